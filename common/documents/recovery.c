@@ -1,5 +1,6 @@
 /* recovery: reads and writes the recovery keys of policies and the recovery shares of envelopes. */
 #include "common/documents/recovery.h"
+#include "common/base/prefix.h"
 #include "common/crypto/mlkem.h"
 #include "common/documents/schema.h"
 #include <string.h>
@@ -115,9 +116,10 @@ int recovery_read_policy(struct reader *r, const struct raw_recovery *raw, struc
 /* Copies the rest of a line that begins with `head`. One that is too long becomes "", which no reader accepts. */
 static bool take_value(struct bytes line, const char *head, char ret[LINE_LEN_MAX])
 {
-    const size_t head_len = strlen(head);
-    if (line.len < head_len || memcmp(line.p, head, head_len) != 0)
+    if (!bytes_start_with(line, head))
         return false;
+
+    const size_t head_len = strlen(head);
     const size_t len = line.len - head_len < LINE_LEN_MAX ? line.len - head_len : 0;
     memcpy(ret, line.p + head_len, len);
     ret[len] = '\0';
@@ -128,7 +130,6 @@ static bool take_value(struct bytes line, const char *head, char ret[LINE_LEN_MA
 static int read_share(struct reader *r, char *words, bool is_hybrid, struct recovery_share *ret)
 {
     static const char key[] = "recovery-share";
-    uint8_t *ciphertext = NULL;
     TRY(read_name(r, key, strsep(&words, " "), ret->name));
     TRY(read_base64_exact(r, key, strsep(&words, " "), ret->key, sizeof(ret->key)));
     TRY(read_base64_exact(r, key, strsep(&words, " "), ret->point, sizeof(ret->point)));
@@ -138,6 +139,7 @@ static int read_share(struct reader *r, char *words, bool is_hybrid, struct reco
         return read_fail(r, ERR_FORMAT, key, "must have an ML-KEM ciphertext if the members have one, and only then");
     if (!is_hybrid)
         return 0;
+    uint8_t *ciphertext = NULL;
     TRY(read_array(r, MLKEM_CIPHERTEXT_LEN, 1, &ciphertext));
     ret->mlkem_ciphertext = BYTES(ciphertext, MLKEM_CIPHERTEXT_LEN);
     return read_base64_exact(r, key, words, ciphertext, MLKEM_CIPHERTEXT_LEN);
@@ -157,15 +159,15 @@ int recovery_read_lines(struct reader *r, struct envelope *e)
 {
     struct envelope_recovery *all = &e->recovery;
     const size_t count = count_shares(r->text);
-    char value[LINE_LEN_MAX];
-    struct bytes line;
-    size_t need_count = 0;
     if (count == 0)
         return 0;
     reader_at(r, "%s", "");
     if (count > RECOVERY_KEYS_MAX)
         return read_fail(r, ERR_FORMAT, "recovery-share", "an envelope has at most %d", RECOVERY_KEYS_MAX);
     TRY(read_array(r, count, sizeof(*all->shares), &all->shares));
+    char value[LINE_LEN_MAX];
+    struct bytes line;
+    size_t need_count = 0;
     for (struct cursor c = {r->text}; cursor_line(&c, &line) == 0;) {
         if (take_value(line, NEED_LINE, value)) {
             TRY(read_unsigned(r, "recovery-need", value, 1, (unsigned)count, &all->need));

@@ -1,5 +1,6 @@
 /* repair: selects the holder of each slot among the valid records, and merges the records of two copies. */
 #include "common/documents/repair.h"
+#include "common/base/cleanup.h"
 #include "common/documents/document.h"
 #include "common/documents/repair_holders.h"
 #include "common/documents/roster_keys.h"
@@ -28,8 +29,9 @@ static void find_holders(const struct document *envelope, const struct document 
 bool repair_is_in_service(const struct envelope_member *m, const struct document *roster, const struct document *status)
 {
     const struct roster_node *node = roster_find(roster, bytes_str(m->node));
-    if (node == NULL || (node->roles & NODE_HSM) == 0 ||
-        (status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(m->node))))
+    if (node == NULL || (node->roles & NODE_HSM) == 0)
+        return false;
+    if (status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(m->node)))
         return false;
     return node->profile == m->profile && roster_keys_has_seal(node, m->seal);
 }
@@ -76,7 +78,8 @@ static const struct repair_record *find_share(const struct selection *s, const c
             continue;
         bool is_in_service = repair_is_in_service(&r->member, s->roster, s->status);
         bool is_newer = best == NULL || repair_holders_share_number(r) > repair_holders_share_number(best);
-        if (is_in_service != is_best_in_service ? is_in_service : is_newer) {
+        bool is_better = is_in_service != is_best_in_service ? is_in_service : is_newer;
+        if (is_better) {
             best = r;
             is_best_in_service = is_in_service;
         }
@@ -91,12 +94,21 @@ static bool is_second_slot(const struct repair_holders *h, const struct repair_r
     const struct repair_record *first = r;
     for (size_t i = 0; i < h->valid_count; i++) {
         const struct repair_record *other = h->valid[i];
-        if (repair_holders_is_replacement(other) && strcmp(other->member.node, r->member.node) == 0 &&
-            repair_holders_is_same_template(h->envelope, other->stage, r->stage) &&
+        if (!repair_holders_is_replacement(other) || strcmp(other->member.node, r->member.node) != 0)
+            continue;
+        if (repair_holders_is_same_template(h->envelope, other->stage, r->stage) &&
             repair_holders_is_earlier(other, first))
             first = other;
     }
     return !repair_holders_is_same_slot(first, r);
+}
+
+/* A node that is in service must have taken part in its replacement, so that other members cannot take its slot. */
+static bool replaces(const struct selection *s, const struct repair_record *r, const char *node, bool is_in_service)
+{
+    if (!repair_holders_is_replacement(r) || !is_for_slot(s, r) || strcmp(r->replaced, node) != 0)
+        return false;
+    return !is_in_service || repair_record_proof(r, node) != NULL;
 }
 
 /* Returns the earliest replacement of the node that counts and has not been followed yet, or NULL. */
@@ -106,8 +118,7 @@ static const struct repair_record *next_replacement(struct selection *s, const c
     const struct repair_record *next = NULL;
     for (size_t i = 0; i < h->valid_count; i++) {
         const struct repair_record *r = h->valid[i];
-        if (s->is_followed[i] || !repair_holders_is_replacement(r) || !is_for_slot(s, r) ||
-            strcmp(r->replaced, node) != 0 || (is_in_service && repair_record_proof(r, node) == NULL))
+        if (s->is_followed[i] || !replaces(s, r, node, is_in_service))
             continue;
         if ((next == NULL || repair_holders_is_earlier(r, next)) && !is_second_slot(h, r))
             next = r;
@@ -232,12 +243,9 @@ static void keep(struct record_list *list, const struct repair_record *r, bool i
 static int rewrite(const struct document *envelope, const struct record_list *list, struct document **ret,
                    struct err *err)
 {
-    struct buf note;
-    int rc = repair_record_write_note(envelope, list->at, list->count, &note, err);
-    if (rc == 0)
-        rc = document_with_note(envelope, buf_view(&note), ret, err);
-    buf_done(&note);
-    return rc;
+    CLEANUP(buf_done) struct buf note;
+    TRY(repair_record_write_note(envelope, list->at, list->count, &note, err));
+    return document_with_note(envelope, buf_view(&note), ret, err);
 }
 
 /* A held record that is invalid now is kept while there is room, because the roster may be the one at fault. */
@@ -246,14 +254,14 @@ int repair_merge(const struct document *held, const struct document *offered, co
 {
     struct repair_holders h = {.envelope = &repair_original(held)->envelope};
     const struct envelope_repairs *own = &h.envelope->repairs;
-    struct record_list list = {.count = 0};
-    const struct repair_record *refused = NULL;
     repair_holders_add(&h, own);
     repair_holders_add(&h, &offered->envelope.repairs);
     repair_holders_validate(&h, roster);
+    struct record_list list = {.count = 0};
     for (size_t i = 0; i < h.valid_count; i++)
         if (repair_holders_needs(&h, i))
             keep(&list, h.valid[i], !is_among(own, h.valid[i]));
+    const struct repair_record *refused = NULL;
     for (size_t i = 0; i < h.invalid_count; i++) {
         const struct repair_record *r = h.invalid[i];
         bool is_new = !is_among(own, r);

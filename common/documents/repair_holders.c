@@ -142,12 +142,20 @@ static bool is_valid(const struct repair_holders *h, const struct repair_record 
                 return has_quorum(h, r);
         return false;
     }
+    /* A record must not turn a hybrid share into a classical one, or the reverse. */
     if ((r->member.mlkem_ciphertext.len > 0) != h->envelope->is_hybrid)
         return false;
-    if (repair_record_proof(r, r->member.node) == NULL || !has_acceptable_commitment(h->envelope, r) ||
-        (slots_of(h, r->stage, r->replaced) & 1u << r->member.slot) == 0)
+    if (repair_record_proof(r, r->member.node) == NULL || !has_acceptable_commitment(h->envelope, r))
         return false;
-    return !repair_holders_is_replacement(r) || (has_quorum(h, r) && !is_owners_member_elsewhere(h->envelope, r));
+    bool replaces_a_holder = (slots_of(h, r->stage, r->replaced) & 1u << r->member.slot) != 0;
+    if (!replaces_a_holder)
+        return false;
+
+    /* A holder reseals its own share alone. Another node needs the proofs of `need` holders, so that no smaller group
+     * can give a slot away. */
+    if (!repair_holders_is_replacement(r))
+        return true;
+    return has_quorum(h, r) && !is_owners_member_elsewhere(h->envelope, r);
 }
 
 void repair_holders_add(struct repair_holders *h, const struct envelope_repairs *repairs)
@@ -229,9 +237,9 @@ static bool is_preferred(const struct repair_record *a, const struct repair_reco
 bool repair_holders_needs(const struct repair_holders *h, size_t index)
 {
     const struct repair_record *r = h->valid[index];
-    bool has_share = false;
     if (r->kind == REPAIR_SHARE)
         return needs_share_record(h, index);
+    bool has_share = false;
     for (size_t i = 0; i < h->valid_count; i++) {
         if (i == index || !has_same_commitment(h->valid[i], r))
             continue;

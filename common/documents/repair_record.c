@@ -1,5 +1,8 @@
 /* repair_record: encodes records as one stream of bytes, which is split into numbered lines of the note. */
 #include "common/documents/repair_record.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/receipt.h"
 #include "common/walk/derive.h"
@@ -138,17 +141,19 @@ static int copy_log_signature(void *arg, struct bytes text, struct bytes name, s
 static int put_receipt(struct buf *out, const char *network, const struct repair_proof *p, struct err *err)
 {
     struct bytes checkpoint, text;
-    struct buf receipt;
-    struct log_signature signature = {.out = &receipt};
     TRY(receipt_note(p->receipt, &checkpoint, err));
     TRY(note_text(checkpoint, &text, err));
-    log_name(network, p->node, signature.name);
+
+    /* Copy everything up to the checkpoint's signatures, and then only the log's own. */
+    CLEANUP(buf_done) struct buf receipt;
     buf_init(&receipt, RECEIPT_MAX);
     buf_put(&receipt, BYTES(p->receipt.p, p->receipt.len - checkpoint.len + text.len + 1));
+    struct log_signature signature = {.out = &receipt};
+    log_name(network, p->node, signature.name);
     int rc = note_each(checkpoint, copy_log_signature, &signature, &text, err);
+
     out->failed = out->failed || !buf_ok(&receipt);
     put_field(out, buf_view(&receipt));
-    buf_done(&receipt);
     return rc;
 }
 
@@ -195,17 +200,20 @@ struct signatures {
 static int copy_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
 {
     struct signatures *s = arg;
-    char copy[NOTE_NAME_MAX + 1];
-    uint8_t id[4];
     (void)text;
     (void)err;
     if (bytes_is(name, REPAIR_LINE_NAME) || name.len > NOTE_NAME_MAX || blob.len != SIGNATURE_LINE_BYTES)
         return 0;
+    uint8_t id[4];
     note_key_id(&s->owner, id);
     if (!s->has_owner && bytes_is(name, s->owner.name) && memcmp(blob.p, id, sizeof(id)) == 0)
         s->has_owner = true;
-    else if (s->others++ >= OTHER_LINES_MAX)
+    else if (s->others < OTHER_LINES_MAX)
+        s->others++;
+    else
         return 0;
+
+    char copy[NOTE_NAME_MAX + 1];
     (void)snprintf(copy, sizeof(copy), "%.*s", (int)name.len, (const char *)name.p);
     note_line(copy, blob, s->out);
     return 0;
@@ -214,22 +222,22 @@ static int copy_signature(void *arg, struct bytes text, struct bytes name, struc
 static int write_lines(const struct document *envelope, const struct buf *stream, size_t count, struct buf *out,
                        struct err *err)
 {
-    const struct envelope *e = &envelope->envelope;
-    struct signatures s = {.out = out};
-    struct bytes text;
     if (count > REPAIR_RECORDS_MAX || stream->len > REPAIR_BYTES_MAX)
         return err_set(err, ERR_FULL, "envelope %s has no room for more repair records; its owner must reseal it",
                        envelope->name);
     if (!buf_ok(stream))
         return err_set(err, ERR_NOMEM, "a field of a repair record is too large, or there is not enough memory");
+    const struct envelope *e = &envelope->envelope;
+    struct signatures s = {.out = out};
     (void)snprintf(s.owner.name, sizeof(s.owner.name), "%s", e->repairs.signer != NULL ? e->repairs.signer : "");
     memcpy(s.owner.public, e->owner, ED25519_PUBLIC_LEN);
+    struct bytes text;
     buf_put(out, envelope->text);
     buf_str(out, "\n");
     TRY(note_each(envelope->note, copy_signature, &s, &text, err));
     for (size_t at = 0; at < stream->len; at += LINE_BYTES) {
         uint8_t blob[4 + LINE_BYTES] = {0, 0, 0, (uint8_t)(at / LINE_BYTES)};
-        size_t len = stream->len - at < LINE_BYTES ? stream->len - at : LINE_BYTES;
+        size_t len = min_size(stream->len - at, LINE_BYTES);
         memcpy(blob + 4, stream->p + at, len);
         note_line(REPAIR_LINE_NAME, BYTES(blob, 4 + len), out);
     }
@@ -240,31 +248,26 @@ int repair_record_attach(const struct document *envelope, const struct repair_re
                          struct buf *ret_note, struct err *err)
 {
     const struct envelope_repairs *held = &envelope->envelope.repairs;
-    struct buf stream;
-    int rc = 0;
+    CLEANUP(buf_done) struct buf stream;
     buf_init(ret_note, NOTE_MAX);
     buf_init(&stream, NOTE_MAX);
+
     for (size_t i = 0; i < held->count; i++)
         buf_put(&stream, held->records[i].encoded);
-    for (size_t i = 0; i < count && rc == 0; i++)
-        rc = put_record(&stream, envelope->network, &records[i], err);
-    if (rc == 0)
-        rc = write_lines(envelope, &stream, held->count + count, ret_note, err);
-    buf_done(&stream);
-    return rc;
+    for (size_t i = 0; i < count; i++)
+        TRY(put_record(&stream, envelope->network, &records[i], err));
+    return write_lines(envelope, &stream, held->count + count, ret_note, err);
 }
 
 int repair_record_write_note(const struct document *envelope, const struct repair_record *const *records, size_t count,
                              struct buf *ret_note, struct err *err)
 {
-    struct buf stream;
+    CLEANUP(buf_done) struct buf stream;
     buf_init(ret_note, NOTE_MAX);
     buf_init(&stream, NOTE_MAX);
     for (size_t i = 0; i < count; i++)
         buf_put(&stream, records[i]->encoded);
-    int rc = write_lines(envelope, &stream, count, ret_note, err);
-    buf_done(&stream);
-    return rc;
+    return write_lines(envelope, &stream, count, ret_note, err);
 }
 
 /* ---- decoding */
@@ -375,13 +378,13 @@ static int take_record(struct cursor *c, struct document *d, struct repair_recor
 static int collect_line(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
 {
     struct buf *stream = arg;
-    struct cursor c = {blob};
-    uint32_t number = 0;
     (void)text;
     if (!bytes_is(name, REPAIR_LINE_NAME))
         return 0;
-    if (cursor_u32be(&c, &number) != 0 || stream->len != (uint64_t)number * LINE_BYTES || c.left.len > LINE_BYTES ||
-        stream->len + c.left.len > REPAIR_BYTES_MAX)
+    struct cursor c = {blob};
+    uint32_t number = 0;
+    bool is_next = cursor_u32be(&c, &number) == 0 && stream->len == (uint64_t)number * LINE_BYTES;
+    if (!is_next || c.left.len > LINE_BYTES || stream->len + c.left.len > REPAIR_BYTES_MAX)
         return err_set(err, ERR_FORMAT, "the lines with repair records are out of order or too long");
     buf_put(stream, c.left);
     return buf_ok(stream) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
@@ -400,23 +403,19 @@ static int read_stream(struct document *d, struct bytes stream)
 {
     struct envelope_repairs *repairs = &d->envelope.repairs;
     const size_t least_record_len = 3 + HASH_LEN + ED25519_PUBLIC_LEN + 2 * ED25519_SIGNATURE_LEN;
-    size_t max =
-        stream.len / least_record_len < REPAIR_RECORDS_MAX ? stream.len / least_record_len : REPAIR_RECORDS_MAX;
+    size_t max = min_size(stream.len / least_record_len, REPAIR_RECORDS_MAX);
     uint8_t *copy = arena_alloc(&d->memory, stream.len, 1);
     repairs->records = arena_alloc(&d->memory, max + 1, sizeof(*repairs->records));
     if (copy == NULL || repairs->records == NULL)
         return ERR_NOMEM;
     struct cursor c = {BYTES(memcpy(copy, stream.p, stream.len), stream.len)};
     for (; c.left.len > 0; repairs->count++) {
-        TRY(repairs->count < max ? take_record(&c, d, &repairs->records[repairs->count]) : ERR_FORMAT);
+        if (repairs->count >= max)
+            return ERR_FORMAT;
+        TRY(take_record(&c, d, &repairs->records[repairs->count]));
         add_to_digest(repairs, repairs->records[repairs->count].encoded);
     }
     return 0;
-}
-
-static bool starts_with(struct bytes line, const char *head)
-{
-    return line.len >= strlen(head) && memcmp(line.p, head, strlen(head)) == 0;
 }
 
 /* A renewal changes only the dates, so records remain valid for it. */
@@ -424,22 +423,22 @@ static int compute_subject(struct document *d, struct err *err)
 {
     struct cursor c = {d->text};
     struct bytes line;
-    struct buf undated;
+    CLEANUP(buf_done) struct buf undated;
     buf_init(&undated, DOCUMENT_MAX);
     while (cursor_line(&c, &line) == 0)
-        if (!starts_with(line, "issued:") && !starts_with(line, "expires:"))
+        if (!bytes_start_with(line, "issued:") && !bytes_start_with(line, "expires:"))
             buf_put(&undated, BYTES(line.p, line.len + 1));
-    bool is_ok = buf_ok(&undated);
-    if (is_ok)
-        sha256(buf_view(&undated), d->envelope.repairs.subject);
-    buf_done(&undated);
-    return is_ok ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(&undated))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    sha256(buf_view(&undated), d->envelope.repairs.subject);
+    return 0;
 }
 
 /* The text of a note is ASCII, so it cannot contain the dash. */
 static bool is_record_line(struct bytes line)
 {
-    return starts_with(line, "\xe2\x80\x94 " REPAIR_LINE_NAME " ");
+    return bytes_start_with(line, "\xe2\x80\x94 " REPAIR_LINE_NAME " ");
 }
 
 int repair_record_copy_lines(struct bytes from, struct buf *note, struct err *err)
@@ -464,22 +463,22 @@ bool repair_record_is_in_note(struct bytes note)
 
 int repair_record_read_note(struct document *d, struct err *err)
 {
-    struct buf stream;
-    struct bytes text;
     TRY(compute_subject(d, err));
     if (!repair_record_is_in_note(BYTES(d->note.p + d->text.len, d->note.len - d->text.len)))
         return 0;
+    CLEANUP(buf_done) struct buf stream;
     buf_init(&stream, REPAIR_BYTES_MAX);
-    int rc = note_each(d->note, collect_line, &stream, &text, err);
-    if (rc == 0 && stream.len > 0) {
-        rc = read_stream(d, buf_view(&stream));
-        if (rc != 0)
-            rc = rc == ERR_NOMEM
-                     ? err_set(err, rc, "out of memory")
-                     : err_set(err, ERR_FORMAT, "repair record %zu is malformed", d->envelope.repairs.count + 1);
-    }
-    buf_done(&stream);
-    return rc;
+    struct bytes text;
+    TRY(note_each(d->note, collect_line, &stream, &text, err));
+    if (stream.len == 0)
+        return 0;
+
+    int rc = read_stream(d, buf_view(&stream));
+    if (rc == ERR_NOMEM)
+        return err_set(err, rc, "out of memory");
+    if (rc != 0)
+        return err_set(err, ERR_FORMAT, "repair record %zu is malformed", d->envelope.repairs.count + 1);
+    return 0;
 }
 
 /* ---- verifying */
@@ -496,13 +495,13 @@ static int verify_proof(const char *network, const struct repair_proof *p, const
                         struct err *err)
 {
     uint8_t leaf[HASH_LEN];
-    struct note_key key;
-    struct checkpoint checkpoint;
-    uint64_t index = 0;
     merkle_leaf(BYTES(statement, HASH_LEN), leaf);
     if (merkle_verify_inclusion(leaf, p->index, p->batch_size, (const uint8_t(*)[HASH_LEN])p->path.p,
                                 (unsigned)(p->path.len / HASH_LEN), p->batch_root) != 0)
         return err_set(err, ERR_PROOF, "its log entry does not cover this record");
+    struct note_key key;
+    struct checkpoint checkpoint;
+    uint64_t index = 0;
     log_name(network, p->node, key.name);
     memcpy(key.public, p->log_key, sizeof(key.public));
     TRY(receipt_verify(p->receipt, p->entry, &key, &index, &checkpoint, err));
@@ -511,10 +510,10 @@ static int verify_proof(const char *network, const struct repair_proof *p, const
 
 int repair_record_verify(const struct document *envelope, const struct repair_record *r, struct err *err)
 {
-    uint8_t agreed[HASH_LEN], accepted[HASH_LEN];
     bool is_share = r->kind == REPAIR_SHARE;
     if (is_share && (ec_point_check(BYTES_OF(r->member.seal)) != 0 || ec_point_check(BYTES_OF(r->member.point)) != 0))
         return err_set(err, ERR_FORMAT, "a key is not a point on P-256");
+    uint8_t agreed[HASH_LEN], accepted[HASH_LEN];
     repair_member_statement(envelope, r, agreed);
     repair_successor_statement(envelope, r, accepted);
     for (size_t i = 0; i < r->proof_count; i++) {

@@ -1,5 +1,6 @@
 /* revoked: searches a status's text first, and then its parts. */
 #include "common/documents/revoked.h"
+#include "common/base/minmax.h"
 #include "common/documents/secret_name.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -74,8 +75,10 @@ bool revoked_is_listed(const struct status *s, enum revoked_kind kind, struct by
 {
     for (size_t i = 0; i < s->revocation_count; i++) {
         const struct revocation *v = &s->revocations[i];
-        if (v->kind == kind &&
-            (kind >= REVOKED_CHAIN ? bytes_equal(id_or_hash, BYTES_OF(v->hash)) : bytes_is(id_or_hash, v->id)))
+        if (v->kind != kind)
+            continue;
+        bool is_by_hash = kind >= REVOKED_CHAIN;
+        if (is_by_hash ? bytes_equal(id_or_hash, BYTES_OF(v->hash)) : bytes_is(id_or_hash, v->id))
             return true;
     }
     return false;
@@ -83,10 +86,10 @@ bool revoked_is_listed(const struct status *s, enum revoked_kind kind, struct by
 
 int revoked_check_device(const struct document *status, struct bytes id, struct err *err)
 {
-    struct bytes values[PART_COLUMNS_MAX] = {{0}};
-    const struct part_row *row = NULL;
     if (status == NULL)
         return 0;
+    struct bytes values[PART_COLUMNS_MAX] = {{0}};
+    const struct part_row *row = NULL;
     name_device(id, values);
     if (!revoked_is_listed(&status->status, REVOKED_DEVICE, id)) {
         TRY(find_row(status, values, &row, err));
@@ -115,13 +118,13 @@ bool revoked_is_hash_id(const char *id)
 
 bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash)
 {
-    name_text id;
     if (kind == REVOKED_DEVICE)
         return revoked_check_device(status, id_or_hash, NULL) != 0;
     if (revoked_is_listed(&status->status, kind, id_or_hash))
         return true;
     if (kind < REVOKED_CHAIN || id_or_hash.len != HASH_LEN || status->status.level < LEVEL_REVOKED_ROWS)
         return false;
+    name_text id;
     revoked_hash_id(kind, id_or_hash.p, id);
     /* A workload may lack the part. Nodes have all parts, and they enforce these revocations. */
     return revoked_check_device(status, bytes_str(id), NULL) == ERR_REVOKED;
@@ -141,14 +144,18 @@ static uint64_t least_listed(const struct status *s, const uint8_t *owner, const
 int revoked_least_generation(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN],
                              const uint8_t id[ENVELOPE_ID_LEN], uint64_t *ret, struct err *err)
 {
+    if (status == NULL) {
+        *ret = 0;
+        return 0;
+    }
+
     struct bytes values[PART_COLUMNS_MAX] = {{0}};
     char text[ID_TEXT_LEN + 1];
-    const struct part_row *row = NULL;
     name_envelope(owner, id, text, values);
-    if (status != NULL)
-        TRY(find_row(status, values, &row, err));
-    uint64_t listed = status != NULL ? least_listed(&status->status, owner, id) : 0;
-    *ret = row != NULL && generation_of(row) > listed ? generation_of(row) : listed;
+    const struct part_row *row = NULL;
+    TRY(find_row(status, values, &row, err));
+
+    *ret = max_u64(least_listed(&status->status, owner, id), row != NULL ? generation_of(row) : 0);
     return 0;
 }
 
@@ -181,8 +188,10 @@ static int visit_row(void *arg, const struct part_row *row)
 int revoked_each_in_parts(const struct document *status, const struct document *other, const struct revoked_visits *v,
                           struct err *err)
 {
+    if (status == NULL)
+        return 0;
     struct revoked_visits visits = *v;
-    return status != NULL ? parts_each(status->parts, other != NULL ? other->parts : NULL, visit_row, &visits, err) : 0;
+    return parts_each(status->parts, other != NULL ? other->parts : NULL, visit_row, &visits, err);
 }
 
 bool revoked_names_withdrawal(const char *network, const char *what, const struct withdrawal *w)

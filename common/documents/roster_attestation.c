@@ -27,9 +27,12 @@ bool roster_attestation_equal(const struct roster_node *a, const struct roster_n
 
 bool roster_attestation_is_new(const struct roster_node *before, const struct roster_node *next)
 {
-    return roster_attestation_exists(next) &&
-           (before == NULL || !roster_attestation_equal(before, next) || strcmp(before->vendor, next->vendor) != 0 ||
-            !roster_keys_equal(roster_keys_newest(before), roster_keys_newest(next)));
+    if (!roster_attestation_exists(next))
+        return false;
+    if (before == NULL || !roster_attestation_equal(before, next))
+        return true;
+    return strcmp(before->vendor, next->vendor) != 0 ||
+           !roster_keys_equal(roster_keys_newest(before), roster_keys_newest(next));
 }
 
 bool roster_attestation_shares_device(const struct roster_node *a, const struct roster_node *b)

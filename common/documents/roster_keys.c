@@ -1,5 +1,6 @@
 /* roster_keys: compares, reads and writes the key sets of a roster's nodes. */
 #include "common/documents/roster_keys.h"
+#include "common/base/prefix.h"
 #include "common/documents/schema.h"
 #include <stdio.h>
 #include <string.h>
@@ -62,8 +63,9 @@ const uint8_t *roster_keys_newest_seal(const struct roster_node *node)
 
 bool roster_keys_has_point(const struct roster_node *node, const uint8_t point[EC_POINT_LEN])
 {
-    return is(node->kem, point) || is(node->peer, point) || roster_keys_has_seal(node, point) ||
-           (roster_keys_has_next(node) && (is(node->next.kem, point) || is(node->next.peer, point)));
+    if (is(node->kem, point) || is(node->peer, point) || roster_keys_has_seal(node, point))
+        return true;
+    return roster_keys_has_next(node) && (is(node->next.kem, point) || is(node->next.peer, point));
 }
 
 /* "NODE KEM SEAL PEER" */
@@ -90,7 +92,7 @@ int roster_keys_read(struct reader *r, struct roster *roster)
     struct bytes line;
     reader_at(r, "%s", "");
     while (cursor_line(&c, &line) == 0)
-        if (line.len >= head && memcmp(line.p, LINE, head) == 0)
+        if (bytes_start_with(line, LINE))
             TRY(read_line(r, BYTES(line.p + head, line.len - head), roster));
     return 0;
 }

@@ -1,5 +1,6 @@
 /* roster_mlkem: reads and writes the roster's lines for ML-KEM keys. */
 #include "common/documents/roster_mlkem.h"
+#include "common/base/prefix.h"
 #include "common/crypto/mlkem.h"
 #include <string.h>
 
@@ -18,11 +19,12 @@ static struct roster_node *find_node(const struct roster *roster, struct bytes n
 static int read_line(struct reader *r, struct bytes value, const struct roster *roster)
 {
     const uint8_t *space = memchr(value.p, ' ', value.len);
-    size_t name_len = space != NULL ? (size_t)(space - value.p) : 0, len = 0;
+    size_t name_len = space != NULL ? (size_t)(space - value.p) : 0;
     struct roster_node *node = find_node(roster, BYTES(value.p, name_len));
-    uint8_t *key = NULL;
     if (node == NULL || (node->roles & NODE_HSM) == 0 || node->mlkem.len > 0)
         return read_fail(r, ERR_FORMAT, KEY, "each such line needs its own HSM node and a key");
+    uint8_t *key = NULL;
+    size_t len = 0;
     TRY(read_array(r, MLKEM_PUBLIC_LEN, 1, &key));
     if (base64_decode(BYTES(value.p + name_len + 1, value.len - name_len - 1), key, MLKEM_PUBLIC_LEN, &len) != 0 ||
         !mlkem_public_is_valid(BYTES(key, len)))
@@ -41,7 +43,7 @@ int roster_mlkem_read(struct reader *r, struct roster *roster)
     struct bytes line;
     reader_at(r, "%s", "");
     while (cursor_line(&c, &line) == 0)
-        if (line.len >= head && memcmp(line.p, LINE, head) == 0)
+        if (bytes_start_with(line, LINE))
             TRY(read_line(r, BYTES(line.p + head, line.len - head), roster));
     return 0;
 }

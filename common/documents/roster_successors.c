@@ -136,8 +136,8 @@ static bool is_missing_from(const struct roster *roster, const struct roster_nod
 static void pair_node(struct pairing *p, const name_text replaced, const char *operator_)
 {
     for (const struct roster_node *n = p->after->nodes; n < p->after->nodes + p->after->count; n++) {
-        if ((operator_ != NULL && strcmp(n->operator_, operator_) != 0) || !is_missing_from(p->before, n) ||
-            find_pair(p->pairs, p->count, replaced, n->name) != NULL)
+        bool has_operator = operator_ == NULL || strcmp(n->operator_, operator_) == 0;
+        if (!has_operator || !is_missing_from(p->before, n) || find_pair(p->pairs, p->count, replaced, n->name) != NULL)
             continue;
         memcpy(p->pairs[p->count].replaced, replaced, sizeof(name_text));
         memcpy(p->pairs[p->count++].successor, n->name, sizeof(name_text));

@@ -1,6 +1,7 @@
 /* row_set: a hash table with open addressing. The hash function needs no secret key, because only signed data is
  * inserted. */
 #include "common/documents/row_set.h"
+#include "common/base/minmax.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +13,7 @@ static size_t hash_of(struct bytes value)
     uint64_t hash = 0;
     for (size_t at = 0; at < value.len; at += sizeof(hash)) {
         uint64_t word = 0;
-        memcpy(&word, value.p + at, value.len - at < sizeof(word) ? value.len - at : sizeof(word));
+        memcpy(&word, value.p + at, min_size(value.len - at, sizeof(word)));
         hash = (hash ^ word) * GOLDEN;
         hash ^= hash >> 32;
     }

@@ -24,8 +24,9 @@ bool secret_kind_read_value(struct bytes value, char ret_name[SECRET_NAME_MAX + 
 {
     struct cursor c = {value};
     struct bytes format, name;
-    if (cursor_line(&c, &format) != 0 || !bytes_is(format, SECRET_KIND_FORMAT_LINE) || cursor_line(&c, &name) != 0 ||
-        name.len > SECRET_NAME_MAX || c.left.len != 2 * SECRET_KIND_KEY_LEN + 1)
+    if (cursor_line(&c, &format) != 0 || !bytes_is(format, SECRET_KIND_FORMAT_LINE))
+        return false;
+    if (cursor_line(&c, &name) != 0 || name.len > SECRET_NAME_MAX || c.left.len != 2 * SECRET_KIND_KEY_LEN + 1)
         return false;
     memcpy(ret_name, name.p, name.len);
     ret_name[name.len] = '\0';

@@ -9,7 +9,9 @@ static bool is_allowed_at(const char *text, size_t i)
 {
     const char c = text[i];
     const bool is_first = i == 0 || text[i - 1] == '/';
-    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || (!is_first && c != '\0' && strchr("._-/", c) != NULL);
+    const bool is_letter_or_digit = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
+    const bool is_punctuation = c != '\0' && strchr("._-/", c) != NULL;
+    return is_letter_or_digit || (is_punctuation && !is_first);
 }
 
 /* Returns true if the text is a name, or a name followed by one slash. */
@@ -23,14 +25,13 @@ static bool has_valid_segments(const char *text, size_t len)
 
 struct secret_name_fault secret_name_fault(const char *name)
 {
-    struct secret_name_fault fault;
-    char what[60];
     size_t i = 0;
     while (is_allowed_at(name, i))
         i++;
     struct cursor rest = {bytes_str(name + i)};
     uint32_t c = (uint8_t)name[i];
     (void)!cursor_utf8(&rest, &c);
+    char what[60];
     if (c == ' ')
         (void)snprintf(what, sizeof(what), "character %zu is a space", i + 1);
     else if (c > ' ' && c < 0x7f)
@@ -41,6 +42,7 @@ struct secret_name_fault secret_name_fault(const char *name)
         (void)snprintf(what, sizeof(what), "it has %zu characters", i);
     else
         (void)snprintf(what, sizeof(what), "it ends with '%c'", name[i - 1]);
+    struct secret_name_fault fault;
     (void)snprintf(fault.text, sizeof(fault.text), "%s; " SECRET_NAME_RULE, what);
     return fault;
 }

@@ -1,5 +1,6 @@
 /* secret_state: compares versions with the bounds in a record and in the status. */
 #include "common/documents/secret_state.h"
+#include "common/base/minmax.h"
 #include "common/documents/revoked.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -28,11 +29,11 @@ int secret_version_read_origin(struct bytes text, uint64_t generation, uint64_t 
 {
     static const char head[] = "\n" ENVELOPE_ORIGIN_LINE;
     const uint8_t *found = memmem(text.p, text.len, head, strlen(head));
-    struct bytes line = BYTES_NONE;
-    char digits[24];
     *ret = generation;
     if (found == NULL)
         return 0;
+    struct bytes line = BYTES_NONE;
+    char digits[24];
     found += strlen(head);
     (void)!cursor_line(&(struct cursor){BYTES(found, text.len - (size_t)(found - text.p))}, &line);
     (void)snprintf(digits, sizeof(digits), "%.*s", (int)line.len, line.len > 0 ? (const char *)line.p : "");
@@ -151,13 +152,12 @@ void secret_state_lock(struct document *next, struct document *const *envelopes,
 {
     struct owner_record *o = &next->record;
     const struct weaker found = find_weaker(envelopes, count, next->version, &o->bounds, NULL);
-    uint64_t closed_below = o->bounds.withdrawn_below;
-    if (o->bounds.removed_below > closed_below)
-        closed_below = o->bounds.removed_below;
     if (found.envelope != NULL && found.envelope->version >= o->locked_below)
         o->locked_below = found.envelope->version + 1;
-    if (o->locked_below > closed_below)
-        o->locked_below = closed_below;
+
+    /* The lock may cover only versions that are closed. */
+    const uint64_t closed_below = max_u64(o->bounds.withdrawn_below, o->bounds.removed_below);
+    o->locked_below = min_u64(o->locked_below, closed_below);
 }
 
 int secret_state_check_unapproved(const struct document *previous, const struct document *next,

@@ -104,19 +104,27 @@ static bool is_below_name_limit(const struct shelf *s, const struct document *in
     return others < SHELF_POLICIES_MAX;
 }
 
+static bool can_evict(const struct shelf *s, const struct document *d, const struct document *incoming)
+{
+    if (incoming->type == DOCUMENT_POLICY)
+        return can_evict_policy(s, d) && s->archive.holds(s->archive.arg, d);
+    return can_evict_envelope(s, d, incoming) && (s->archive.holds(s->archive.arg, d) || is_obsolete_envelope(s, d));
+}
+
 void shelf_evict_for(struct shelf *s, const struct document *incoming)
 {
     struct row *r = shelf_row(s, incoming->type);
-    bool is_envelope = incoming->type == DOCUMENT_ENVELOPE;
-    if (r == &s->policies && r->count == r->max && r->max < SHELF_VERSIONS_MAX && is_below_name_limit(s, incoming))
+    bool can_grow = r == &s->policies && r->max < SHELF_VERSIONS_MAX;
+    if (can_grow && r->count == r->max && is_below_name_limit(s, incoming))
         (void)grow_policies(s); /* if this fails, the row stays full */
-    if (s->archive.holds == NULL || r->count < r->max || (!is_envelope && incoming->type != DOCUMENT_POLICY))
+
+    bool is_archived_type = incoming->type == DOCUMENT_ENVELOPE || incoming->type == DOCUMENT_POLICY;
+    if (s->archive.holds == NULL || r->count < r->max || !is_archived_type)
         return;
+
     r->is_partial = true;
     for (size_t i = 0; i < r->count; i++) {
-        const struct document *d = r->at[i];
-        if ((is_envelope ? can_evict_envelope(s, d, incoming) : can_evict_policy(s, d)) &&
-            (s->archive.holds(s->archive.arg, d) || (is_envelope && is_obsolete_envelope(s, d)))) {
+        if (can_evict(s, r->at[i], incoming)) {
             shelf_row_remove(r, i);
             return;
         }

@@ -216,6 +216,13 @@ static int equivocation(const struct offer *o, const struct document *held)
                    document_type_name(held->type), (unsigned long long)held->version, hash);
 }
 
+static int check_version_and_time(const struct offer *o, const struct document *held, const struct document *d)
+{
+    if (held != NULL && d->version == held->version)
+        return equivocation(o, held);
+    return check_time(o, d);
+}
+
 /* No earlier root vouches for the first one, so the configuration must. */
 static int check_pin(const struct offer *o)
 {
@@ -233,14 +240,15 @@ static int check_pin(const struct offer *o)
 static int offer_root(struct offer *o)
 {
     const struct document *held = shelf_root(o->s);
-    struct document *d = NULL;
     if (held == NULL)
         TRY(check_pin(o));
     else if (o->claim.version < held->version)
         return stale(o, held->version);
+    struct document *d = NULL;
     struct document_trust trust = {.root = shelf_root_before(o->s, o->claim.version)};
     TRY(open_note(o, trust, &d));
-    int rc = held != NULL && d->version == held->version ? equivocation(o, held) : check_time(o, d);
+
+    int rc = check_version_and_time(o, held, d);
     if (rc == 0)
         rc = row_add(o, &o->s->roots, d);
     if (rc != 0) {
@@ -321,7 +329,8 @@ static int check_succession(const struct offer *o, const struct document *d)
         rc = check_inventory(s, held, last, d, &why);
     else if (last != NULL)
         rc = succession_status(last, d, shelf_root_of(s, last), &shelf_root(s)->root, &why);
-    if (rc == 0 && d->type == DOCUMENT_STATUS && last != NULL && !s->follows_clock_resets)
+    const bool checks_clock = d->type == DOCUMENT_STATUS && last != NULL && !s->follows_clock_resets;
+    if (rc == 0 && checks_clock)
         rc = succession_clock(last, d, &why);
     if (rc == ERR_THRESHOLD && is_signed_by_root(s, d))
         return 0;
@@ -353,7 +362,6 @@ static int check_whole(const struct offer *o, struct document *d)
 {
     struct shelf *s = o->s;
     struct document **incomplete = &s->incomplete[shelf_slot(d->type)];
-    struct err why = {0};
     if (!s->needs_whole)
         return 0;
     if (!parts_is_complete(d->parts)) {
@@ -366,7 +374,10 @@ static int check_whole(const struct offer *o, struct document *d)
                        "%s: parts of this %s, version %llu, are missing; put the directory `" PARTS_DIR "` next to it",
                        o->source, document_type_name(d->type), (unsigned long long)d->version);
     }
-    int rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, s->in_force[IN_FORCE_INVENTORY], &why) : 0;
+    if (d->type != DOCUMENT_INVENTORY)
+        return 0;
+    struct err why = {0};
+    int rc = devices_check_distinct(d, s->in_force[IN_FORCE_INVENTORY], &why);
     return rc != 0 ? err_set(o->err, rc, "%s: %s", o->source, why.text) : 0;
 }
 
@@ -423,7 +434,7 @@ static int put_in_force(struct offer *o, struct document *d)
         (void)keep_baseline(o->s, d); /* other programs may still need it */
         return stale(o, held->version);
     }
-    int rc = held != NULL && d->version == held->version ? equivocation(o, held) : check_time(o, d);
+    int rc = check_version_and_time(o, held, d);
     if (rc == ERR_EXPIRED)
         return offer_expired(o, d);
     if (rc == 0)
@@ -461,12 +472,12 @@ static bool is_outrun(const struct shelf *s, const struct document_claim *claim)
 static int offer_in_force(struct offer *o)
 {
     const struct document *held = o->s->in_force[shelf_slot(o->claim.type)];
-    struct document *d = NULL;
     struct document_trust trust = {.root = shelf_root(o->s)};
     if (trust.root == NULL)
         return err_set(o->err, ERR_DOCUMENTS, "%s: the root document is missing; provide it first", o->source);
     if (is_outrun(o->s, &o->claim))
         return stale(o, held->version);
+    struct document *d = NULL;
     TRY(open_note(o, trust, &d));
     shelf_share_parts(o->s, d->parts);
     int rc = put_in_force(o, d);
@@ -479,10 +490,12 @@ static int offer_in_force(struct offer *o)
 /* The same text again, with the signatures or objections of other owners. */
 static bool has_other_owners(const struct document *held, const struct document *d)
 {
-    for (size_t i = 0; i < d->policy.owner_count; i++)
-        if ((d->policy.owner_signed[i] && !held->policy.owner_signed[i]) ||
-            (d->policy.owner_objects[i] && !held->policy.owner_objects[i]))
+    for (size_t i = 0; i < d->policy.owner_count; i++) {
+        const bool adds_signature = d->policy.owner_signed[i] && !held->policy.owner_signed[i];
+        const bool adds_objection = d->policy.owner_objects[i] && !held->policy.owner_objects[i];
+        if (adds_signature || adds_objection)
             return true;
+    }
     return false;
 }
 
@@ -491,15 +504,14 @@ static int replace_by_both(struct offer *o, struct document *held, const struct 
 {
     struct row *r = &o->s->policies;
     struct document_trust trust = {.root = shelf_root(o->s)};
-    struct document *both = NULL;
     struct buf note;
     int rc = merge_policy(held, d, trust.root, &note, o->err);
     if (rc != 0)
         return err_wrap(o->err, rc, "%s", o->source);
+    struct document *both = NULL;
     rc = document_open(buf_view(&note), trust, o->source, &both, o->err);
     buf_done(&note);
-    if (rc != 0)
-        return rc;
+    TRY(rc);
     for (size_t i = 0; i < r->count; i++)
         if (r->at[i] == held)
             r->at[i] = o->taken = both;
@@ -538,10 +550,10 @@ static int place_policy(struct offer *o, struct document *d)
 
 static int offer_policy(struct offer *o)
 {
-    struct document *d = NULL;
     struct document_trust trust = {.root = shelf_root(o->s)};
     if (trust.root == NULL)
         return err_set(o->err, ERR_DOCUMENTS, "%s: the root document is missing; provide it first", o->source);
+    struct document *d = NULL;
     TRY(open_note(o, trust, &d));
     int rc = place_policy(o, d);
     if (o->taken != d)
@@ -577,8 +589,11 @@ static int open_envelope(const struct offer *o, struct document **ret)
 /* Another copy of a known envelope may bring repair records ("Merging" in PROTOCOL.md). */
 static int add_records(struct offer *o, const struct document *d)
 {
+    if (is_from_store(o))
+        return 0;
+
     bool is_changed = false;
-    int rc = is_from_store(o) ? 0 : shelf_repair_add(o->s, d, &is_changed, o->err);
+    int rc = shelf_repair_add(o->s, d, &is_changed, o->err);
     if (rc != 0)
         return err_wrap(o->err, rc, "%s", o->source);
     if (is_changed) {
@@ -610,9 +625,11 @@ static int place_envelope(struct offer *o, struct document *d)
 {
     const struct row *r = &o->s->envelopes;
     const struct shelf_archive *a = &o->s->archive;
-    int rc = a->admit != NULL && !o->restore ? a->admit(a->arg, d, o->is_replica, o->err) : 0;
-    if (rc != 0)
-        return err_wrap(o->err, rc, "%s", o->source);
+    if (a->admit != NULL && !o->restore) {
+        int rc = a->admit(a->arg, d, o->is_replica, o->err);
+        if (rc != 0)
+            return err_wrap(o->err, rc, "%s", o->source);
+    }
     o->known = shelf_find_hash(o->s, DOCUMENT_ENVELOPE, d->hash); /* the archive had it */
     if (o->known != NULL)
         return add_records(o, d);
@@ -638,16 +655,22 @@ static int offer_envelope(struct offer *o)
     return rc;
 }
 
-static int offer_record(struct offer *o)
+static int place_record(struct offer *o, struct document *d)
 {
     const struct shelf_archive *a = &o->s->archive;
+    if (a->admit_record != NULL && !o->restore)
+        TRY(a->admit_record(a->arg, d, o->is_replica, o->err));
+
+    TRY(shelf_records_add(o->s, d, o->err));
+    o->taken = d;
+    return 0;
+}
+
+static int offer_record(struct offer *o)
+{
     struct document *d = NULL;
     TRY(open_note(o, (struct document_trust){.root = shelf_root(o->s)}, &d));
-    int rc = a->admit_record != NULL && !o->restore ? a->admit_record(a->arg, d, o->is_replica, o->err) : 0;
-    if (rc == 0)
-        rc = shelf_records_add(o->s, d, o->err);
-    if (rc == 0)
-        o->taken = d;
+    int rc = place_record(o, d);
     document_unref(d);
     return rc != 0 ? err_wrap(o->err, rc, "%s", o->source) : 0;
 }
@@ -705,7 +728,9 @@ static int take(struct offer *o)
 {
     struct err why = {0};
     int rc = document_peek(o->note, &o->claim, &why);
-    return rc == 0 ? place(o) : err_set(o->err, rc, "%s: %s", o->source, why.text);
+    if (rc != 0)
+        return err_set(o->err, rc, "%s: %s", o->source, why.text);
+    return place(o);
 }
 
 static void outcome(const struct offer *o, enum shelf_outcome *ret_outcome, const struct document **ret_document)
@@ -814,7 +839,9 @@ int shelf_judges_open(const struct shelf_judges *j, struct bytes note, const cha
 {
     struct document_trust trust = {.root = j->root};
     *ret_policy = NULL;
-    int rc = j->policy_count == 0 ? document_open(note, trust, source, ret, err) : ERR_SIGNATURE;
+    int rc = ERR_SIGNATURE;
+    if (j->policy_count == 0)
+        rc = document_open(note, trust, source, ret, err);
     for (size_t i = 0; i < j->policy_count && rc != 0; i++) {
         trust.policy = j->policy[i];
         rc = document_open(note, trust, source, ret, err);

@@ -1,5 +1,6 @@
 /* shelf_parts: passes parts from one version of a document to the next. */
 #include "common/documents/shelf_parts.h"
+#include "common/base/cleanup.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_inside.h"
 #include <string.h>
@@ -76,15 +77,22 @@ void shelf_preload_parts(const struct shelf *s, struct parts *p)
 struct bytes shelf_part_text(const struct shelf *s, enum document_type type, const uint8_t hash[HASH_LEN])
 {
     int slot = shelf_slot(type);
-    struct buf text;
+    if (slot < 0)
+        return BYTES_NONE;
+
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, DOCUMENT_MAX);
-    bool is_held = slot >= 0 && (parts_write_text(parts_of(s->in_force[slot]), hash, &text) ||
-                                 parts_write_text(parts_of(s->last[slot]), hash, &text) ||
-                                 parts_write_text(parts_of(s->baseline[slot]), hash, &text));
-    uint8_t *kept = is_held && buf_ok(&text) ? arena_alloc(&((struct shelf *)s)->part_texts, text.len, 1) : NULL;
-    struct bytes view = kept != NULL ? BYTES(memcpy(kept, text.p, text.len), text.len) : BYTES_NONE;
-    buf_done(&text);
-    return view;
+    bool is_held = parts_write_text(parts_of(s->in_force[slot]), hash, &text) ||
+                   parts_write_text(parts_of(s->last[slot]), hash, &text) ||
+                   parts_write_text(parts_of(s->baseline[slot]), hash, &text);
+    if (!is_held || !buf_ok(&text))
+        return BYTES_NONE;
+
+    uint8_t *kept = arena_alloc(&((struct shelf *)s)->part_texts, text.len, 1);
+    if (kept == NULL)
+        return BYTES_NONE;
+    memcpy(kept, text.p, text.len);
+    return BYTES(kept, text.len);
 }
 
 void shelf_forget_part_texts(const struct shelf *s)

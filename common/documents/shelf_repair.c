@@ -1,8 +1,11 @@
 /* shelf_repair: merges repair records into the shelf's envelopes, and keeps those envelopes effective. */
+#include "common/base/cleanup.h"
 #include "common/documents/past_nodes.h"
 #include "common/documents/repair.h"
 #include "common/documents/shelf_inside.h"
 #include <string.h>
+
+DEFINE_CLEANUP_POINTER(struct document, document_unref)
 
 /* A node stores and forwards what it accepts, so it accepts only valid records. Other programs may get their roster
  * after the envelope. */
@@ -25,14 +28,13 @@ static bool is_renewal(const struct document *a, const struct document *b)
 /* Replaces *place if `from` has records that it lacks. */
 static int merge_into(const struct shelf *s, struct document **place, const struct document *from, struct err *err)
 {
-    struct document *merged = NULL, *effective = NULL;
+    CLEANUP_POINTER(document_unref) struct document *merged = NULL;
     if (from->envelope.repairs.count > 0)
         TRY(repair_merge(*place, from, s->last[IN_FORCE_ROSTER], keeps_pending(s), &merged, err));
     if (merged == NULL)
         return 0;
-    int rc = apply(s, merged, &effective, err);
-    document_unref(merged);
-    TRY(rc);
+    struct document *effective = NULL;
+    TRY(apply(s, merged, &effective, err));
     document_unref(*place);
     *place = effective;
     return 0;
@@ -65,20 +67,25 @@ static int inherit(const struct shelf *s, struct document **place, const struct 
 int shelf_repair_prepare(const struct shelf *s, const struct document *d, bool is_from_store, struct document **ret,
                          struct err *err)
 {
-    struct document *result = NULL;
-    bool filters = !is_from_store && !keeps_pending(s);
-    TRY(filters ? repair_strip(d, &result, err) : apply(s, d, &result, err));
-    int rc = 0;
-    for (size_t i = 0; i < s->envelopes.count && !is_from_store && rc == 0; i++)
-        if (is_renewal(s->envelopes.at[i], d))
-            rc = inherit(s, &result, s->envelopes.at[i], err);
-    if (rc == 0 && filters)
-        rc = inherit(s, &result, d, err);
-    if (rc == 0)
-        *ret = result;
+    if (is_from_store)
+        return apply(s, d, ret, err);
+
+    /* A node starts without the offered records, and merges them last, which leaves out the invalid ones. */
+    const bool filters = !keeps_pending(s);
+    CLEANUP_POINTER(document_unref) struct document *result = NULL;
+    if (filters)
+        TRY(repair_strip(d, &result, err));
     else
-        document_unref(result);
-    return rc;
+        TRY(apply(s, d, &result, err));
+
+    for (size_t i = 0; i < s->envelopes.count; i++)
+        if (is_renewal(s->envelopes.at[i], d))
+            TRY(inherit(s, &result, s->envelopes.at[i], err));
+    if (filters)
+        TRY(inherit(s, &result, d, err));
+
+    *ret = document_ref(result);
+    return 0;
 }
 
 static bool has_same_members(const struct envelope *a, const struct envelope *b)
@@ -107,8 +114,9 @@ static bool revokes_same_nodes(const struct shelf *s, const struct document *a, 
 /* Without memory an envelope keeps its members. That opens nothing, because chain_check refuses those who have left. */
 void shelf_repair_refresh(struct shelf *s, const struct document *previous, const struct document *current)
 {
-    if (current->type != DOCUMENT_ROSTER &&
-        (current->type != DOCUMENT_STATUS || revokes_same_nodes(s, previous, current)))
+    const bool may_change_holders = current->type == DOCUMENT_ROSTER ||
+                                    (current->type == DOCUMENT_STATUS && !revokes_same_nodes(s, previous, current));
+    if (!may_change_holders)
         return;
     for (size_t i = 0; i < s->envelopes.count; i++) {
         struct document *held = s->envelopes.at[i], *effective = NULL;

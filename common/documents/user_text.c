@@ -1,5 +1,6 @@
 /* user_text: undoes what editors do to a text, and falls back to reading it as a draft. */
 #include "common/documents/user_text.h"
+#include "common/base/cleanup.h"
 #include "common/documents/diagnose.h"
 #include "common/documents/draft.h"
 #include <stdio.h>
@@ -55,48 +56,67 @@ static unsigned long line_of(const struct err *e, const char **ret_what)
     return what != NULL ? strtoul(at + strlen(word), NULL, 10) : 0;
 }
 
-/* Tries a text as a draft after the parser refused it with `err`. If the draft has the same mistake, that error is
- * kept, because it is more precise. So is an error that lies beyond the line at which the text fails as a draft. */
+static int parse_draft(const char *source, const struct draft *draft, struct document **ret, struct err *err)
+{
+    struct document *d = NULL;
+    int rc = document_parse(buf_view(&draft->text), source, &d, err);
+    if (rc != 0) {
+        draft_locate(buf_view(&draft->places), err);
+        return rc;
+    }
+
+    rc = draft_attach(d, buf_view(&draft->places), err);
+    if (rc == 0)
+        *ret = d;
+    else
+        document_unref(d);
+    return rc;
+}
+
+/* If the draft has the same mistake, the parser's error is kept, because it is more precise. So is one that lies beyond
+ * the line at which the text fails as a draft. */
+static bool keeps_parser_error(const struct err *of_parser, const struct err *of_draft, bool is_converted)
+{
+    const char *what, *what_before;
+    unsigned long line = line_of(of_draft, &what), line_before = line_of(of_parser, &what_before);
+    if (is_converted)
+        return line == line_before && strcmp(what, what_before) == 0;
+    return line == line_before || (line > 0 && line < line_before);
+}
+
+/* Tries a text as a draft after the parser refused it with `err`. On success, *file becomes the signed form. */
 static int read_draft(const char *source, struct buf *file, struct document **ret, struct err *err)
 {
-    struct draft draft;
-    struct document *d = NULL;
+    CLEANUP(draft_done) struct draft draft;
     struct err why = {0};
-    const char *what, *what_before;
     int rc = draft_convert(buf_view(file), &draft, &why);
-    bool is_converted = rc == 0;
-    if (is_converted && (rc = document_parse(buf_view(&draft.text), source, &d, &why)) != 0)
-        draft_locate(buf_view(&draft.places), &why);
-    if (!is_converted)
+    const bool is_converted = rc == 0;
+    if (is_converted)
+        rc = parse_draft(source, &draft, ret, &why);
+    else
         (void)err_wrap(&why, rc, "%s", source);
-    if (rc == 0)
-        rc = draft_attach(d, buf_view(&draft.places), &why);
-    if (rc == 0) {
-        struct buf original = *file;
-        *file = draft.text;
-        draft.text = original;
-        *ret = document_ref(d);
+
+    if (rc != 0) {
+        if (rc != ERR_NOT_FOUND && !keeps_parser_error(err, &why, is_converted))
+            *err = why;
+        return rc == ERR_NOMEM ? rc : ERR_CONFIG;
     }
-    unsigned long line = line_of(&why, &what), line_before = line_of(err, &what_before);
-    bool keeps_error = is_converted ? line == line_before && strcmp(what, what_before) == 0
-                                    : line == line_before || (line > 0 && line < line_before);
-    if (rc != 0 && rc != ERR_NOT_FOUND && !keeps_error)
-        *err = why;
-    document_unref(d);
-    draft_done(&draft);
-    return rc == 0 || rc == ERR_NOMEM ? rc : ERR_CONFIG;
+
+    struct buf original = *file;
+    *file = draft.text;
+    draft.text = original;
+    return 0;
 }
 
 int user_text_parse(struct bytes file, const char *source, struct buf *ret_file, char ret_notice[USER_TEXT_NOTICE_MAX],
                     struct document **ret_document, struct err *err)
 {
     bool note = false;
-    struct bytes text;
     struct err inner = {0};
     int rc = normalize_file(file, ret_file, ret_notice, &note, &inner);
     if (rc != 0)
         return err_set(err, rc, "%s: %s", source, inner.text);
-    text = buf_view(ret_file);
+    struct bytes text = buf_view(ret_file);
     if (note)
         rc = note_text(text, &text, &inner);
     if (rc != 0)

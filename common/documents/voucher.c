@@ -1,6 +1,8 @@
 /* voucher: compares each voucher with the text that the device's row in the inventory would produce. */
 #include "common/documents/voucher.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/base/normalize.h"
 #include "common/documents/schema.h"
 #include <stdio.h>
@@ -36,16 +38,20 @@ static int take_signature(void *arg, struct bytes text, struct bytes name, struc
 {
     struct signature *s = arg;
     (void)text;
-    if (s->count++ > 0 || blob.len != KEY_ID_LEN + ED25519_SIGNATURE_LEN)
+    s->count++;
+    if (s->count > 1 || blob.len != KEY_ID_LEN + ED25519_SIGNATURE_LEN)
         return err_set(err, ERR_SIGNATURE, "a voucher must have exactly one Ed25519 signature");
     memcpy(s->bytes, blob.p + KEY_ID_LEN, ED25519_SIGNATURE_LEN);
-    for (size_t i = 0; (s->signer = vouched_signer(s->tree, i)) != NULL; i++) {
+    for (size_t i = 0;; i++) {
+        s->signer = vouched_signer(s->tree, i);
+        if (s->signer == NULL)
+            return 0;
+
         uint8_t id[KEY_ID_LEN];
         note_key_id(s->signer, id);
         if (bytes_is(name, s->signer->name) && memcmp(id, blob.p, KEY_ID_LEN) == 0)
-            break;
+            return 0;
     }
-    return 0;
 }
 
 /* Returns the time in the last line, or 0 if there is none. A malformed time makes the later comparison of the texts
@@ -78,25 +84,25 @@ static int report_difference(struct bytes given, struct bytes wanted, struct err
         wanted_line = next_line(&b);
     }
     return err_set(err, ERR_DEVICE, "has '%.*s' where the inventory has '%.*s'",
-                   (int)(given_line.len < SHOWN_MAX ? given_line.len : SHOWN_MAX), (const char *)given_line.p,
-                   (int)(wanted_line.len < SHOWN_MAX ? wanted_line.len : SHOWN_MAX), (const char *)wanted_line.p);
+                   (int)min_size(given_line.len, SHOWN_MAX), (const char *)given_line.p,
+                   (int)min_size(wanted_line.len, SHOWN_MAX), (const char *)wanted_line.p);
 }
 
 static int check_text(const struct voucher_check *c, struct bytes text, struct err *err)
 {
     uint64_t expires_ms = expiry_of(text);
-    struct buf wanted;
-    int rc = 0;
+    CLEANUP(buf_done) struct buf wanted;
     buf_init(&wanted, TEXT_MAX);
     voucher_text(c->network, c->device, expires_ms, &wanted);
     if (!buf_ok(&wanted))
-        rc = err_set(err, ERR_NOMEM, "cannot be checked: out of memory");
-    else if (!bytes_equal(text, buf_view(&wanted)))
-        rc = report_difference(text, buf_view(&wanted), err);
-    else if (expires_ms != 0 && expires_ms <= c->now_ms)
-        rc = err_set(err, ERR_EXPIRED, "has expired");
-    buf_done(&wanted);
-    return rc;
+        return err_set(err, ERR_NOMEM, "cannot be checked: out of memory");
+
+    /* The exact comparison keeps the inventory's signers from giving a vouched name to other keys or hardware. */
+    if (!bytes_equal(text, buf_view(&wanted)))
+        return report_difference(text, buf_view(&wanted), err);
+    if (expires_ms != 0 && expires_ms <= c->now_ms)
+        return err_set(err, ERR_EXPIRED, "has expired");
+    return 0;
 }
 
 static int check_signed(const struct voucher_check *c, const struct signature *s, struct bytes text, struct err *err)
@@ -155,22 +161,30 @@ void vouchers_verify(const struct voucher_check *c, struct bytes notes, struct v
                        VOUCHERS_MAX);
 }
 
+static int read_file(const char *path, struct buf *notes, struct err *err)
+{
+    CLEANUP(buf_done) struct buf file = {.p = NULL};
+    TRY(file_read(path, 2 * VOUCHERS_LEN_MAX, &file, err));
+    CLEANUP(buf_done) struct buf text = {.p = NULL};
+    TRY(normalize_text(buf_view(&file), &text, NULL, err));
+    if (text.len == 0)
+        return 0;
+
+    buf_put(notes, buf_view(&text));
+    buf_str(notes, text.p[text.len - 1] != '\n' ? "\n" : "");
+    if (!buf_ok(notes))
+        return err_set(err, ERR_CONFIG, "%s has more than %zu bytes: remove old vouchers", path, VOUCHERS_LEN_MAX);
+    return 0;
+}
+
 int vouchers_load(const char *path, struct buf *ret_notes, struct err *err)
 {
-    struct buf file = {.p = NULL}, text = {.p = NULL};
-    struct err why = {.code = 0};
     buf_init(ret_notes, VOUCHERS_LEN_MAX);
-    int rc = path != NULL ? file_read(path, 2 * VOUCHERS_LEN_MAX, &file, &why) : ERR_NOT_FOUND;
-    if (rc == 0)
-        rc = normalize_text(buf_view(&file), &text, NULL, &why);
-    if (rc == 0 && text.len > 0) {
-        buf_put(ret_notes, buf_view(&text));
-        buf_str(ret_notes, text.p[text.len - 1] != '\n' ? "\n" : "");
-    }
-    if (!buf_ok(ret_notes))
-        rc = err_set(&why, ERR_CONFIG, "%s has more than %zu bytes: remove old vouchers", path, VOUCHERS_LEN_MAX);
-    buf_done(&file);
-    buf_done(&text);
+    if (path == NULL)
+        return 0;
+
+    struct err why = {.code = 0};
+    int rc = read_file(path, ret_notes, &why);
     if (rc == 0 || rc == ERR_NOT_FOUND)
         return 0;
     return err_set(err, rc == ERR_IO ? rc : ERR_CONFIG, "device.vouchers: %s", why.text);

@@ -1,5 +1,6 @@
 /* withdrawal_request: accepts a request only if writing its values again gives the same text. */
 #include "common/documents/withdrawal_request.h"
+#include "common/base/cleanup.h"
 #include "common/documents/schema.h"
 #include <stdio.h>
 #include <string.h>
@@ -26,22 +27,23 @@ static void write_text(const char *network, const struct withdrawal *w, struct b
 int withdrawal_request_sign(const char *network, const struct withdrawal *w, const struct ed25519_signer *signer,
                             struct buf *ret_note, struct err *err)
 {
-    struct buf text;
     buf_init(ret_note, WITHDRAWAL_REQUEST_MAX);
     if (memcmp(signer->public, w->owner, sizeof(w->owner)) != 0)
         return err_set(err, ERR_SIGNATURE, "only the owner of a secret can withdraw it");
+    CLEANUP(buf_done) struct buf text;
     write_text(network, w, &text);
-    int rc = buf_ok(&text) ? note_sign_by(buf_view(&text), KEY_NAME, signer, ret_note, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return note_sign_by(buf_view(&text), KEY_NAME, signer, ret_note, err);
 }
 
 /* Returns what follows the first space of the next line. */
 static struct bytes next_value(struct cursor *c)
 {
     struct bytes line;
-    const uint8_t *space = cursor_line(c, &line) == 0 && line.len > 0 ? memchr(line.p, ' ', line.len) : NULL;
+    if (cursor_line(c, &line) != 0 || line.len == 0)
+        return BYTES_NONE;
+    const uint8_t *space = memchr(line.p, ' ', line.len);
     return space != NULL ? BYTES(space + 1, line.len - (size_t)(space + 1 - line.p)) : BYTES_NONE;
 }
 
@@ -70,15 +72,15 @@ static int check_text(const char *network, struct bytes text, struct withdrawal 
 
 int withdrawal_request_open(const char *network, struct bytes note, struct withdrawal *ret, struct err *err)
 {
-    struct withdrawal w = {.least_generation = 0};
-    struct note_key owner;
-    struct bytes text;
-    bool has_signed = false;
     if (note.len > WITHDRAWAL_REQUEST_MAX)
         return err_set(err, ERR_TOO_LONG, "a withdrawal has at most %u bytes", WITHDRAWAL_REQUEST_MAX);
+    struct bytes text;
+    struct withdrawal w = {.least_generation = 0};
+    struct note_key owner;
     TRY(note_text(note, &text, err));
     if (check_text(network, text, &w) != 0 || note_key_make(KEY_NAME, w.owner, &owner) != 0)
         return err_set(err, ERR_FORMAT, "this is not a withdrawal for the network %s", network);
+    bool has_signed = false;
     TRY(note_verify(note, &owner, 1, &has_signed, &text, err));
     if (!has_signed)
         return err_set(err, ERR_SIGNATURE, "the withdrawal is not signed by the secret's owner");
