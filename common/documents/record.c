@@ -46,13 +46,16 @@ static int read_state(struct reader *r, const struct raw_record *raw, uint64_t n
     TRY(read_optional(r, "removed_below", raw->removed_below, number, &o->bounds.removed_below));
     TRY(read_optional(r, "undo_withdrawn_below", raw->undo_withdrawn_below, number, &o->undo.withdrawn_below));
     TRY(read_optional(r, "undo_removed_below", raw->undo_removed_below, number, &o->undo.removed_below));
+
     TRY(read_optional(r, "locked_below", raw->locked_below, number, &o->locked_below));
     if (o->locked_below > o->bounds.withdrawn_below && o->locked_below > o->bounds.removed_below)
         return read_fail(r, ERR_FORMAT, "locked_below", "covers versions that are neither withdrawn nor removed");
+
     TRY(read_optional(r, "current", raw->current, number, &o->current));
     TRY(read_optional(r, "as_of", raw->as_of, number, &o->as_of));
     if ((o->current == 0) != (o->as_of == 0) || o->current > o->as_of)
         return read_fail(r, ERR_FORMAT, "current", "needs `as_of`, and must not be above it");
+
     if (raw->destroy != NULL && strcmp(raw->destroy, "now") != 0)
         return read_fail(r, ERR_FORMAT, "destroy", "must be now, or absent");
     o->destroys = raw->destroy != NULL;
@@ -66,6 +69,7 @@ static int read_secret_name(struct reader *r, const char *name, struct document 
         return 0;
     if (!secret_name_is_valid(name))
         return read_fail(r, ERR_FORMAT, "name", SECRET_NAME_RULE);
+
     secret_name_id(d->network, d->record.owner, name, id);
     if (memcmp(id, d->record.id, sizeof(id)) != 0)
         return read_fail(r, ERR_FORMAT, "name", "the record's id does not belong to the name %s", name);
@@ -81,10 +85,12 @@ static int read_record(struct reader *r, const void *raw_, struct document *d)
     TRY(read_name(r, "network", raw->head.network, d->network));
     TRY(read_time(r, "issued", raw->head.issued, &d->issued_ms));
     d->expires_ms = VERSION_MAX;
+
     TRY(read_hex(r, "id", raw->id, o->id, ENVELOPE_ID_LEN));
     hex_encode(BYTES_OF(o->id), d->name);
     TRY(read_hex(r, "owner", raw->owner, o->owner, ED25519_PUBLIC_LEN));
     TRY(read_secret_name(r, raw->name, d));
+
     TRY(read_u64(r, "number", raw->number, 1, VERSION_MAX, &d->version));
     return read_state(r, raw, d->version, o);
 }
@@ -107,6 +113,7 @@ static void write_record(const struct document *d, struct buf *out)
         buf_printf(out, "name: %s\n", o->secret_name);
     write_optional("number", d->version, out);
     write_time(out, "issued: ", d->issued_ms);
+
     write_optional("withdrawn_below", o->bounds.withdrawn_below, out);
     write_optional("removed_below", o->bounds.removed_below, out);
     write_optional("locked_below", o->locked_below, out);

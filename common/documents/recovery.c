@@ -23,6 +23,7 @@ enum recovery_state recovery_state_of(const struct envelope *e, const struct pol
 {
     if (e->recovery.count == 0)
         return p->recovery.count > 0 && e->key.use == KEY_USE_NONE ? RECOVERY_MISSING : RECOVERY_NONE;
+
     bool is_same = e->recovery.count == p->recovery.count && e->recovery.need == p->recovery.need;
     for (size_t i = 0; is_same && i < p->recovery.count; i++)
         is_same = recovery_find_share(e, p->recovery.keys[i].point) >= 0;
@@ -75,6 +76,7 @@ static int read_key(struct reader *r, const struct raw_recovery_key *raw, bool n
     if (raw->mlkem == NULL && needs_mlkem)
         return read_fail(r, ERR_FORMAT, NULL,
                          "has no `mlkem`, which `post_quantum` requires; create the key with OpenSSL 3.5 or later");
+
     if (raw->mlkem == NULL)
         return 0;
     TRY(read_base64(r, "mlkem", raw->mlkem, MLKEM_PUBLIC_LEN, &ret->mlkem));
@@ -96,9 +98,11 @@ int recovery_read_policy(struct reader *r, const struct raw_recovery *raw, struc
     struct policy_recovery *all = &p->recovery;
     if (raw == NULL)
         return 0;
+
     reader_at(r, "recovery");
     TRY(read_unsigned(r, "need", raw->need, 1, raw->keys_count, &all->need));
     TRY(read_array(r, raw->keys_count, sizeof(*all->keys), &all->keys));
+
     for (; all->count < raw->keys_count; all->count++) {
         struct recovery_key *key = &all->keys[all->count];
         reader_at(r, "recovery.keys[%zu]", all->count);
@@ -107,6 +111,7 @@ int recovery_read_policy(struct reader *r, const struct raw_recovery *raw, struc
             if (repeated_field(&all->keys[i], key) != NULL)
                 return read_fail(r, ERR_FORMAT, repeated_field(&all->keys[i], key), "the same as that of keys[%zu]", i);
     }
+
     p->level = LEVEL_ONLINE;
     return 0;
 }
@@ -135,10 +140,12 @@ static int read_share(struct reader *r, char *words, bool is_hybrid, struct reco
     TRY(read_base64_exact(r, key, strsep(&words, " "), ret->point, sizeof(ret->point)));
     TRY(read_base64_exact(r, key, strsep(&words, " "), ret->sealed, sizeof(ret->sealed)));
     TRY(read_base64_exact(r, key, strsep(&words, " "), ret->commitment, sizeof(ret->commitment)));
+
     if ((words != NULL) != is_hybrid)
         return read_fail(r, ERR_FORMAT, key, "must have an ML-KEM ciphertext if the members have one, and only then");
     if (!is_hybrid)
         return 0;
+
     uint8_t *ciphertext = NULL;
     TRY(read_array(r, MLKEM_CIPHERTEXT_LEN, 1, &ciphertext));
     ret->mlkem_ciphertext = BYTES(ciphertext, MLKEM_CIPHERTEXT_LEN);
@@ -161,10 +168,12 @@ int recovery_read_lines(struct reader *r, struct envelope *e)
     const size_t count = count_shares(r->text);
     if (count == 0)
         return 0;
+
     reader_at(r, "%s", "");
     if (count > RECOVERY_KEYS_MAX)
         return read_fail(r, ERR_FORMAT, "recovery-share", "an envelope has at most %d", RECOVERY_KEYS_MAX);
     TRY(read_array(r, count, sizeof(*all->shares), &all->shares));
+
     char value[LINE_LEN_MAX];
     struct bytes line;
     size_t need_count = 0;
@@ -179,6 +188,7 @@ int recovery_read_lines(struct reader *r, struct envelope *e)
             all->count++;
         }
     }
+
     return need_count == 1 ? 0 : read_fail(r, ERR_FORMAT, "recovery-need", "must be given once");
 }
 
@@ -190,6 +200,7 @@ void recovery_write_lines(const struct envelope *e, struct buf *out)
         const struct recovery_share *s = &e->recovery.shares[i];
         const struct bytes words[] = {BYTES_OF(s->key), BYTES_OF(s->point), BYTES_OF(s->sealed),
                                       BYTES_OF(s->commitment), s->mlkem_ciphertext};
+
         buf_printf(out, SHARE_LINE "%s", s->name);
         for (size_t k = 0; k < sizeof(words) / sizeof(words[0]) && words[k].len > 0; k++) {
             buf_str(out, " ");

@@ -42,6 +42,7 @@ int repair_each_holder(const struct document *envelope, size_t stage, repair_hol
     for (size_t s = 0; s < e->stage_count; s++)
         for (size_t i = 0; i < e->stages[s].count && repair_holders_is_same_template(e, s, stage); i++)
             TRY(visit(arg, s, &e->stages[s].members[i]));
+
     for (size_t i = 0; i < e->repairs.count; i++) {
         const struct repair_record *r = &e->repairs.records[i];
         if (r->kind == REPAIR_SHARE && repair_holders_is_same_template(e, r->stage, stage))
@@ -76,6 +77,7 @@ static const struct repair_record *find_share(const struct selection *s, const c
         const struct repair_record *r = s->holders->valid[i];
         if (r->kind != REPAIR_SHARE || !is_for_slot(s, r) || strcmp(r->member.node, node) != 0)
             continue;
+
         bool is_in_service = repair_is_in_service(&r->member, s->roster, s->status);
         bool is_newer = best == NULL || repair_holders_share_number(r) > repair_holders_share_number(best);
         bool is_better = is_in_service != is_best_in_service ? is_in_service : is_newer;
@@ -84,6 +86,7 @@ static const struct repair_record *find_share(const struct selection *s, const c
             is_best_in_service = is_in_service;
         }
     }
+
     *ret_is_in_service = is_best_in_service;
     return best;
 }
@@ -123,6 +126,7 @@ static const struct repair_record *next_replacement(struct selection *s, const c
         if ((next == NULL || repair_holders_is_earlier(r, next)) && !is_second_slot(h, r))
             next = r;
     }
+
     for (size_t i = 0; next != NULL && i < h->valid_count; i++)
         s->is_followed[i] = s->is_followed[i] || repair_holders_is_same_replacement(h->valid[i], next);
     return next;
@@ -135,6 +139,7 @@ static const char *find_holder(struct selection *s, const char *node) /* NOLINT(
     bool is_in_service = false;
     (void)find_share(s, node, &is_in_service);
     s->last_node = node;
+
     for (const struct repair_record *r; (r = next_replacement(s, node, is_in_service)) != NULL;) {
         const char *successor = find_holder(s, r->member.node);
         if (successor != NULL)
@@ -159,6 +164,7 @@ static struct envelope_member select_member(struct selection *s)
     const struct repair_record *share = find_share(s, node != NULL ? node : s->last_node, &is_in_service);
     if (share == NULL)
         return *s->original;
+
     struct envelope_member m = share->member;
     m.is_unverified = !is_verified(s->holders, share);
     return m;
@@ -171,14 +177,17 @@ static int fill_stages(struct document *d, const struct document *roster, const 
     struct repair_holders h;
     struct envelope *e = &d->envelope;
     find_holders(d, roster, &h);
+
     e->stages = arena_alloc(&d->memory, e->stage_count, sizeof(*e->stages));
     e->sharings = arena_alloc(&d->memory, e->sharing_count, sizeof(*e->sharings));
     if (e->stages == NULL || e->sharings == NULL)
         return ERR_NOMEM;
+
     for (size_t i = 0; i < e->sharing_count; i++) {
         e->sharings[i] = h.envelope->sharings[i];
         e->sharings[i].stages = e->stages + (h.envelope->sharings[i].stages - h.envelope->stages);
     }
+
     for (size_t i = 0; i < e->stage_count; i++) {
         const struct envelope_stage *original = &h.envelope->stages[i];
         e->stages[i] = *original;
@@ -202,6 +211,7 @@ int repair_apply(const struct document *envelope, const struct document *roster,
         *ret = ref(original);
         return 0;
     }
+
     struct document *d = malloc(sizeof(*d));
     if (d == NULL)
         return ERR_NOMEM;
@@ -210,6 +220,7 @@ int repair_apply(const struct document *envelope, const struct document *roster,
     d->parts = NULL;
     d->refs = 1;
     d->memory = (struct arena){.first = NULL};
+
     int rc = fill_stages(d, roster, status);
     if (rc == 0)
         *ret = d;
@@ -257,10 +268,12 @@ int repair_merge(const struct document *held, const struct document *offered, co
     repair_holders_add(&h, own);
     repair_holders_add(&h, &offered->envelope.repairs);
     repair_holders_validate(&h, roster);
+
     struct record_list list = {.count = 0};
     for (size_t i = 0; i < h.valid_count; i++)
         if (repair_holders_needs(&h, i))
             keep(&list, h.valid[i], !is_among(own, h.valid[i]));
+
     const struct repair_record *refused = NULL;
     for (size_t i = 0; i < h.invalid_count; i++) {
         const struct repair_record *r = h.invalid[i];
@@ -270,6 +283,7 @@ int repair_merge(const struct document *held, const struct document *offered, co
         else if (list.count < REPAIR_RECORDS_MAX && list.bytes + r->encoded.len <= REPAIR_BYTES_MAX)
             keep(&list, r, is_new);
     }
+
     *ret = NULL;
     if (list.new_count > 0)
         return rewrite(held, &list, ret, err);

@@ -96,6 +96,7 @@ static bool has_quorum(const struct repair_holders *h, const struct repair_recor
     for (size_t i = 0; i < r->proof_count; i++) {
         if (r->kind == REPAIR_SHARE && strcmp(r->proofs[i].node, r->member.node) == 0)
             continue;
+
         uint32_t slots = slots_of(h, r->stage, r->proofs[i].node) & ~counted;
         counted |= slots & (~slots + 1); /* the lowest */
         count += slots != 0;
@@ -142,6 +143,7 @@ static bool is_valid(const struct repair_holders *h, const struct repair_record 
                 return has_quorum(h, r);
         return false;
     }
+
     /* A record must not turn a hybrid share into a classical one, or the reverse. */
     if ((r->member.mlkem_ciphertext.len > 0) != h->envelope->is_hybrid)
         return false;
@@ -164,6 +166,7 @@ void repair_holders_add(struct repair_holders *h, const struct envelope_repairs 
         size_t same = 0;
         while (same < h->invalid_count && !bytes_equal(h->invalid[same]->encoded, repairs->records[i].encoded))
             same++;
+
         assert(h->invalid_count < REPAIR_MERGED_MAX);
         if (same == h->invalid_count)
             h->invalid[h->invalid_count++] = &repairs->records[i];
@@ -172,6 +175,7 @@ void repair_holders_add(struct repair_holders *h, const struct envelope_repairs 
 
 void repair_holders_validate(struct repair_holders *h, const struct document *roster)
 {
+    /* Each valid record adds a holder, whose proof may make further records valid. */
     for (bool has_progress = roster != NULL; has_progress;) {
         size_t left = 0;
         for (size_t i = 0; i < h->invalid_count; i++) {
@@ -181,6 +185,7 @@ void repair_holders_validate(struct repair_holders *h, const struct document *ro
             else
                 h->invalid[left++] = r;
         }
+
         has_progress = left < h->invalid_count;
         h->invalid_count = left;
     }
@@ -196,6 +201,7 @@ static bool needs_as_replacement(const struct repair_holders *h, size_t index)
     for (size_t i = 0; i < h->valid_count; i++) {
         if (i == index || !repair_holders_is_same_replacement(h->valid[i], r))
             continue;
+
         is_first = is_first && i > index;
         is_earliest =
             is_earliest && (i < index ? time_of(r) < time_of(h->valid[i]) : time_of(r) <= time_of(h->valid[i]));
@@ -212,9 +218,12 @@ static bool needs_as_share(const struct repair_holders *h, size_t index)
         const struct repair_record *other = h->valid[i];
         if (i == index || !is_same_holder(other, r))
             continue;
+
+        /* Only newer shares of the same holder count. */
         uint64_t own = repair_holders_share_number(r), others = repair_holders_share_number(other);
         if (others < own || (others == own && i > index))
             continue;
+
         if (memcmp(other->member.seal, r->member.seal, EC_POINT_LEN) == 0 ||
             (newer_seal != NULL && memcmp(other->member.seal, newer_seal, EC_POINT_LEN) != 0))
             return false;
@@ -239,6 +248,8 @@ bool repair_holders_needs(const struct repair_holders *h, size_t index)
     const struct repair_record *r = h->valid[index];
     if (r->kind == REPAIR_SHARE)
         return needs_share_record(h, index);
+
+    /* A verification is needed if no other one is preferred, and if the share that it verifies is needed. */
     bool has_share = false;
     for (size_t i = 0; i < h->valid_count; i++) {
         if (i == index || !has_same_commitment(h->valid[i], r))

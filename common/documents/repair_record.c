@@ -34,6 +34,7 @@ void repair_member_statement(const struct document *envelope, const struct repai
         verified_statement(envelope, r, ret);
         return;
     }
+
     struct th *t = th_begin("repair-agreed");
     th_add(t, BYTES_OF(envelope->envelope.repairs.subject));
     th_add_u64(t, r->stage);
@@ -50,6 +51,7 @@ void repair_successor_statement(const struct document *envelope, const struct re
 {
     uint8_t agreed[HASH_LEN];
     repair_member_statement(envelope, r, agreed);
+
     struct th *t = th_begin("repair-accepted");
     th_add(t, BYTES_OF(agreed));
     th_add(t, BYTES_OF(r->member.point));
@@ -72,6 +74,8 @@ void repair_batch_add(struct repair_batch *b, const uint8_t statement[HASH_LEN])
     assert(b->count < REPAIR_BATCH_MAX);
     size_t at = heap_index(0, b->count++);
     merkle_leaf(BYTES(statement, HASH_LEN), b->nodes[at]);
+
+    /* Hash each subtree that this leaf completes. */
     for (; at > 1 && at % 2 == 1; at /= 2)
         merkle_node(b->nodes[at - 1], b->nodes[at], b->nodes[at / 2]);
 }
@@ -163,6 +167,7 @@ static int put_record(struct buf *out, const char *network, const struct repair_
     put_number(out, r->stage);
     put_number(out, r->member.slot);
     buf_put(out, BYTES_OF(r->member.commitment));
+
     if (r->kind == REPAIR_SHARE) {
         buf_put(out, BYTES_OF(r->policy_hash));
         put_field(out, bytes_str(r->replaced));
@@ -174,6 +179,7 @@ static int put_record(struct buf *out, const char *network, const struct repair_
         buf_put(out, BYTES_OF(r->member.sealed));
         put_field(out, r->member.mlkem_ciphertext);
     }
+
     put_number(out, r->proof_count);
     for (size_t i = 0; i < r->proof_count; i++) {
         const struct repair_proof *p = &r->proofs[i];
@@ -204,6 +210,7 @@ static int copy_signature(void *arg, struct bytes text, struct bytes name, struc
     (void)err;
     if (bytes_is(name, REPAIR_LINE_NAME) || name.len > NOTE_NAME_MAX || blob.len != SIGNATURE_LINE_BYTES)
         return 0;
+
     uint8_t id[4];
     note_key_id(&s->owner, id);
     if (!s->has_owner && bytes_is(name, s->owner.name) && memcmp(blob.p, id, sizeof(id)) == 0)
@@ -227,14 +234,17 @@ static int write_lines(const struct document *envelope, const struct buf *stream
                        envelope->name);
     if (!buf_ok(stream))
         return err_set(err, ERR_NOMEM, "a field of a repair record is too large, or there is not enough memory");
+
     const struct envelope *e = &envelope->envelope;
     struct signatures s = {.out = out};
     (void)snprintf(s.owner.name, sizeof(s.owner.name), "%s", e->repairs.signer != NULL ? e->repairs.signer : "");
     memcpy(s.owner.public, e->owner, ED25519_PUBLIC_LEN);
+
     struct bytes text;
     buf_put(out, envelope->text);
     buf_str(out, "\n");
     TRY(note_each(envelope->note, copy_signature, &s, &text, err));
+
     for (size_t at = 0; at < stream->len; at += LINE_BYTES) {
         uint8_t blob[4 + LINE_BYTES] = {0, 0, 0, (uint8_t)(at / LINE_BYTES)};
         size_t len = min_size(stream->len - at, LINE_BYTES);
@@ -265,6 +275,7 @@ int repair_record_write_note(const struct document *envelope, const struct repai
     CLEANUP(buf_done) struct buf stream;
     buf_init(ret_note, NOTE_MAX);
     buf_init(&stream, NOTE_MAX);
+
     for (size_t i = 0; i < count; i++)
         buf_put(&stream, records[i]->encoded);
     return write_lines(envelope, &stream, count, ret_note, err);
@@ -309,6 +320,7 @@ static int read_entry(struct repair_proof *p)
 {
     struct message *m = NULL;
     TRY(entry_parse(p->entry, &m, NULL));
+
     const struct msg_entry *e = &m->entry;
     bool is_repair = e->type == ENTRY_REPAIR && e->count <= REPAIR_BATCH_MAX;
     if (is_repair) {
@@ -341,6 +353,7 @@ static int take_share(struct cursor *c, struct repair_record *r)
     TRY(take_name(c, m->node));
     TRY(take_number(c, DERIVE_PROFILE_MIN, DERIVE_PROFILE_MAX, &profile));
     m->profile = profile;
+
     TRY(take_number(c, 0, SLOT_MAX, &m->commitment_slot));
     TRY(take_array(c, m->seal, sizeof(m->seal)));
     TRY(take_array(c, m->point, sizeof(m->point)));
@@ -360,15 +373,18 @@ static int take_record(struct cursor *c, struct document *d, struct repair_recor
     TRY(take_array(c, r->member.commitment, HASH_LEN));
     if (r->kind == REPAIR_SHARE)
         TRY(take_share(c, r));
+
     TRY(take_number(c, 1, REPAIR_PROOFS_MAX, &count));
     r->proofs = arena_alloc(&d->memory, count, sizeof(*r->proofs));
     if (r->proofs == NULL)
         return ERR_NOMEM;
+
     for (; r->proof_count < count; r->proof_count++) {
         TRY(take_proof(c, &r->proofs[r->proof_count]));
         if (repair_record_proof(r, r->proofs[r->proof_count].node) != NULL)
             return ERR_FORMAT;
     }
+
     r->encoded = BYTES(start.p, start.len - c->left.len);
     return 0;
 }
@@ -381,11 +397,13 @@ static int collect_line(void *arg, struct bytes text, struct bytes name, struct 
     (void)text;
     if (!bytes_is(name, REPAIR_LINE_NAME))
         return 0;
+
     struct cursor c = {blob};
     uint32_t number = 0;
     bool is_next = cursor_u32be(&c, &number) == 0 && stream->len == (uint64_t)number * LINE_BYTES;
     if (!is_next || c.left.len > LINE_BYTES || stream->len + c.left.len > REPAIR_BYTES_MAX)
         return err_set(err, ERR_FORMAT, "the lines with repair records are out of order or too long");
+
     buf_put(stream, c.left);
     return buf_ok(stream) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
@@ -404,10 +422,12 @@ static int read_stream(struct document *d, struct bytes stream)
     struct envelope_repairs *repairs = &d->envelope.repairs;
     const size_t least_record_len = 3 + HASH_LEN + ED25519_PUBLIC_LEN + 2 * ED25519_SIGNATURE_LEN;
     size_t max = min_size(stream.len / least_record_len, REPAIR_RECORDS_MAX);
+
     uint8_t *copy = arena_alloc(&d->memory, stream.len, 1);
     repairs->records = arena_alloc(&d->memory, max + 1, sizeof(*repairs->records));
     if (copy == NULL || repairs->records == NULL)
         return ERR_NOMEM;
+
     struct cursor c = {BYTES(memcpy(copy, stream.p, stream.len), stream.len)};
     for (; c.left.len > 0; repairs->count++) {
         if (repairs->count >= max)
@@ -466,6 +486,7 @@ int repair_record_read_note(struct document *d, struct err *err)
     TRY(compute_subject(d, err));
     if (!repair_record_is_in_note(BYTES(d->note.p + d->text.len, d->note.len - d->text.len)))
         return 0;
+
     CLEANUP(buf_done) struct buf stream;
     buf_init(&stream, REPAIR_BYTES_MAX);
     struct bytes text;
@@ -494,17 +515,22 @@ const struct repair_proof *repair_record_proof(const struct repair_record *r, co
 static int verify_proof(const char *network, const struct repair_proof *p, const uint8_t statement[HASH_LEN],
                         struct err *err)
 {
+    /* The statement must be in the batch whose root the entry has. */
     uint8_t leaf[HASH_LEN];
     merkle_leaf(BYTES(statement, HASH_LEN), leaf);
     if (merkle_verify_inclusion(leaf, p->index, p->batch_size, (const uint8_t(*)[HASH_LEN])p->path.p,
                                 (unsigned)(p->path.len / HASH_LEN), p->batch_root) != 0)
         return err_set(err, ERR_PROOF, "its log entry does not cover this record");
+
+    /* The entry must be in the node's log. */
     struct note_key key;
     struct checkpoint checkpoint;
     uint64_t index = 0;
     log_name(network, p->node, key.name);
     memcpy(key.public, p->log_key, sizeof(key.public));
     TRY(receipt_verify(p->receipt, p->entry, &key, &index, &checkpoint, err));
+
+    /* The index decides which of a node's shares is the newest, so the entry must state its true one. */
     return index == p->log_index ? 0 : err_set(err, ERR_PROOF, "its receipt is for another index");
 }
 
@@ -513,9 +539,11 @@ int repair_record_verify(const struct document *envelope, const struct repair_re
     bool is_share = r->kind == REPAIR_SHARE;
     if (is_share && (ec_point_check(BYTES_OF(r->member.seal)) != 0 || ec_point_check(BYTES_OF(r->member.point)) != 0))
         return err_set(err, ERR_FORMAT, "a key is not a point on P-256");
+
     uint8_t agreed[HASH_LEN], accepted[HASH_LEN];
     repair_member_statement(envelope, r, agreed);
     repair_successor_statement(envelope, r, accepted);
+
     for (size_t i = 0; i < r->proof_count; i++) {
         const struct repair_proof *p = &r->proofs[i];
         bool is_successor = is_share && strcmp(p->node, r->member.node) == 0;

@@ -39,6 +39,7 @@ void revoked_pack_withdrawal(const struct withdrawal *w, struct buf *out)
     struct bytes values[PART_COLUMNS_MAX] = {{0}};
     char id[ID_TEXT_LEN + 1], generation[24];
     name_envelope(w->owner, w->envelope, id, values);
+
     (void)snprintf(generation, sizeof(generation), "%" PRIu64, w->least_generation);
     values[REVOKED_GENERATION] = bytes_str(generation);
     part_row_pack(PART_REVOKED, values, out);
@@ -88,6 +89,7 @@ int revoked_check_device(const struct document *status, struct bytes id, struct 
 {
     if (status == NULL)
         return 0;
+
     struct bytes values[PART_COLUMNS_MAX] = {{0}};
     const struct part_row *row = NULL;
     name_device(id, values);
@@ -107,6 +109,7 @@ void revoked_hash_id(enum revoked_kind kind, const uint8_t hash[HASH_LEN], name_
     const size_t len = (size_t)snprintf(text, sizeof(text) - HASH_LEN, "%s ", revoked_kind_name(kind));
     memcpy(text + len, hash, HASH_LEN);
     sha256(BYTES(text, len + HASH_LEN), digest);
+
     memcpy(ret, HASH_ID_PREFIX, prefix_len + 1);
     hex_encode(BYTES(digest, (NAME_MAX_LEN - prefix_len) / 2), ret + prefix_len);
 }
@@ -122,10 +125,14 @@ bool status_revokes(const struct document *status, enum revoked_kind kind, struc
         return revoked_check_device(status, id_or_hash, NULL) != 0;
     if (revoked_is_listed(&status->status, kind, id_or_hash))
         return true;
+
+    /* From level 4 on, a hash may be revoked under a device's id instead. */
     if (kind < REVOKED_CHAIN || id_or_hash.len != HASH_LEN || status->status.level < LEVEL_REVOKED_ROWS)
         return false;
+
     name_text id;
     revoked_hash_id(kind, id_or_hash.p, id);
+
     /* A workload may lack the part. Nodes have all parts, and they enforce these revocations. */
     return revoked_check_device(status, bytes_str(id), NULL) == ERR_REVOKED;
 }
@@ -179,6 +186,7 @@ static int visit_row(void *arg, const struct part_row *row)
         memcpy(name, id.p, id.len);
         return v->device != NULL ? v->device(v->arg, name) : 0;
     }
+
     struct withdrawal w = {.least_generation = generation_of(row)};
     memcpy(w.owner, owner.p, sizeof(w.owner));
     TRY(hex_decode(id, w.envelope, sizeof(w.envelope)));

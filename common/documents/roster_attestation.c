@@ -56,6 +56,7 @@ int roster_attestation_load(const char *documents, const struct roster_node *nod
     *ret_text = (struct buf){0};
     TRY(path_of(documents, node->attestation.hash, path, err));
     TRY(file_read(path, ROSTER_ATTESTATION_MAX, ret_text, err));
+
     if (!roster_attestation_is(node, buf_view(ret_text)))
         return err_set(err, ERR_INTEGRITY, "%s was modified: copy it again from the host of %s", path, node->name);
     return 0;
@@ -66,6 +67,7 @@ int roster_attestation_save(const char *documents, struct bytes text, struct err
     char path[PATH_MAX];
     uint8_t hash[HASH_LEN];
     sha256(text, hash);
+
     TRY(file_join(documents, ROSTER_ATTESTATION_DIR, path, sizeof(path), err));
     TRY(file_make_folder(path, 0755, err));
     TRY(path_of(documents, hash, path, err));

@@ -74,12 +74,14 @@ static int read_line(struct reader *r, struct bytes value, struct roster *roster
     char words[WORDS_MAX], *left = words;
     (void)snprintf(words, sizeof(words), "%.*s", (int)value.len, (const char *)value.p);
     const char *name = strsep(&left, " "), *kem = strsep(&left, " "), *seal = strsep(&left, " ");
+
     struct roster_node *node = NULL;
     for (size_t i = 0; i < roster->count; i++)
         if (strcmp(roster->nodes[i].name, name) == 0)
             node = &roster->nodes[i];
     if (left == NULL || node == NULL || (node->roles & NODE_HSM) == 0 || roster_keys_has_next(node))
         return read_fail(r, ERR_FORMAT, KEY, "each such line needs its own HSM node and three keys");
+
     TRY(read_point(r, KEY, kem, node->next.kem));
     TRY(read_point(r, KEY, seal, node->next.seal));
     return read_point(r, KEY, left, node->next.peer);
@@ -101,6 +103,7 @@ void roster_keys_write(const struct roster_node *node, struct buf *out)
 {
     if (!roster_keys_has_next(node))
         return;
+
     buf_printf(out, LINE "%s ", node->name);
     buf_base64(out, BYTES_OF(node->next.kem));
     buf_str(out, " ");

@@ -23,15 +23,18 @@ static int read_line(struct reader *r, struct bytes value, const struct roster *
     struct roster_node *node = find_node(roster, BYTES(value.p, name_len));
     if (node == NULL || (node->roles & NODE_HSM) == 0 || node->mlkem.len > 0)
         return read_fail(r, ERR_FORMAT, KEY, "each such line needs its own HSM node and a key");
+
     uint8_t *key = NULL;
     size_t len = 0;
     TRY(read_array(r, MLKEM_PUBLIC_LEN, 1, &key));
     if (base64_decode(BYTES(value.p + name_len + 1, value.len - name_len - 1), key, MLKEM_PUBLIC_LEN, &len) != 0 ||
         !mlkem_public_is_valid(BYTES(key, len)))
         return read_fail(r, ERR_FORMAT, KEY, "the key of %s is not an ML-KEM-768 public key in base64", node->name);
+
     for (size_t i = 0; i < roster->count; i++)
         if (roster->nodes[i].mlkem.len > 0 && memcmp(roster->nodes[i].mlkem.p, key, len) == 0)
             return read_fail(r, ERR_FORMAT, KEY, "%s and %s have the same key", roster->nodes[i].name, node->name);
+
     node->mlkem = BYTES(key, len);
     return 0;
 }

@@ -33,6 +33,7 @@ static bool add_line(struct roster *roster, const struct successor_pair *pair)
     if (former_nodes_find_hsm(roster, pair->successor) == NULL || strcmp(pair->replaced, pair->successor) == 0 ||
         roster_successors_has(roster, pair->replaced, pair->successor))
         return true;
+
     if (roster->successor_count == lines_max(roster))
         return false;
     roster->successors[roster->successor_count++] = *pair;
@@ -44,13 +45,16 @@ static bool parse_line(struct bytes line, struct successor_pair *ret)
     const size_t head = strlen(ROSTER_SUCCESSOR_LINE);
     if (line.len <= head || memcmp(line.p, ROSTER_SUCCESSOR_LINE, head) != 0)
         return false;
+
     const uint8_t *start = line.p + head, *end = line.p + line.len, *space = memchr(start, ' ', line.len - head);
     if (space == NULL)
         return false;
+
     const struct bytes replaced = BYTES(start, (size_t)(space - start));
     const struct bytes successor = BYTES(space + 1, (size_t)(end - space - 1));
     if (!name_ok(replaced) || !name_ok(successor))
         return false;
+
     *ret = (struct successor_pair){.replaced = ""};
     memcpy(ret->replaced, replaced.p, replaced.len);
     memcpy(ret->successor, successor.p, successor.len);
@@ -108,6 +112,7 @@ int roster_successors_inherit(const struct roster *last, const struct successor_
     next->successors = arena_alloc(memory, lines_max(next) + 1, sizeof(*next->successors));
     if (next->successors == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < last->successor_count + count; i++) {
         const bool is_kept = i < last->successor_count;
         if (!add_line(next, is_kept ? &last->successors[i] : &pairs[i - last->successor_count]))
@@ -139,6 +144,7 @@ static void pair_node(struct pairing *p, const name_text replaced, const char *o
         bool has_operator = operator_ == NULL || strcmp(n->operator_, operator_) == 0;
         if (!has_operator || !is_missing_from(p->before, n) || find_pair(p->pairs, p->count, replaced, n->name) != NULL)
             continue;
+
         memcpy(p->pairs[p->count].replaced, replaced, sizeof(name_text));
         memcpy(p->pairs[p->count++].successor, n->name, sizeof(name_text));
         return;
@@ -161,14 +167,18 @@ int roster_successors_pair(const struct roster *before, const struct roster *aft
     struct pairing p = {before, after, arena_alloc(memory, added_count + 1, sizeof(*p.pairs)), 0};
     if (p.pairs == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     pair_removed_nodes(&p, true);
     pair_removed_nodes(&p, false);
+
+    /* Added nodes that are left over succeed the newest former nodes that have no successor. */
     for (size_t i = before->former_count; i-- > 0 && p.count < added_count;) {
         const char *former = before->former[i].name;
         if (former_nodes_find_hsm(after, former) == NULL &&
             find_pair(before->successors, before->successor_count, former, "") == NULL)
             pair_node(&p, former, NULL);
     }
+
     *ret = p.pairs;
     *ret_count = p.count;
     return 0;

@@ -35,9 +35,11 @@ static int grow(struct row_set *s)
     larger.slots = calloc(larger.size, sizeof(*larger.slots));
     if (larger.slots == NULL)
         return ERR_NOMEM;
+
     for (size_t i = 0; i < s->size; i++)
         if (s->slots[i] != NULL)
             *slot_of(&larger, part_row_value(s->slots[i], s->column)) = s->slots[i];
+
     free(s->slots);
     *s = larger;
     return 0;
@@ -50,6 +52,7 @@ int row_set_add(struct row_set *s, const struct part_row *row)
         return 0;
     if (2 * s->count >= s->size)
         TRY(grow(s));
+
     const struct part_row **slot = slot_of(s, value);
     if (*slot != NULL)
         return ERR_EQUIVOCATION;

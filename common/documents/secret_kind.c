@@ -28,6 +28,7 @@ bool secret_kind_read_value(struct bytes value, char ret_name[SECRET_NAME_MAX + 
         return false;
     if (cursor_line(&c, &name) != 0 || name.len > SECRET_NAME_MAX || c.left.len != 2 * SECRET_KIND_KEY_LEN + 1)
         return false;
+
     memcpy(ret_name, name.p, name.len);
     ret_name[name.len] = '\0';
     return strlen(ret_name) == name.len && secret_name_is_valid(ret_name) && secret_kind_id_in(ret_name) != NULL;
@@ -46,6 +47,7 @@ enum secret_kind secret_kind_of(const struct envelope *e)
         return SECRET_KIND_ORDINARY;
     if (e->key.use != KEY_USE_NONE || strcmp(e->bridge_key, SECRET_KIND_NO_KEY) == 0)
         return SECRET_KIND_ORDINARY;
+
     if (secret_kind_id_in(e->secret_name) != NULL)
         return SECRET_KIND_DECRYPTING;
     return e->bridge_key[0] != '\0' ? SECRET_KIND_ENCRYPTING : SECRET_KIND_MAYBE_ENCRYPTING;

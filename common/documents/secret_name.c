@@ -28,9 +28,11 @@ struct secret_name_fault secret_name_fault(const char *name)
     size_t i = 0;
     while (is_allowed_at(name, i))
         i++;
+
     struct cursor rest = {bytes_str(name + i)};
     uint32_t c = (uint8_t)name[i];
     (void)!cursor_utf8(&rest, &c);
+
     char what[60];
     if (c == ' ')
         (void)snprintf(what, sizeof(what), "character %zu is a space", i + 1);
@@ -42,6 +44,7 @@ struct secret_name_fault secret_name_fault(const char *name)
         (void)snprintf(what, sizeof(what), "it has %zu characters", i);
     else
         (void)snprintf(what, sizeof(what), "it ends with '%c'", name[i - 1]);
+
     struct secret_name_fault fault;
     (void)snprintf(fault.text, sizeof(fault.text), "%s; " SECRET_NAME_RULE, what);
     return fault;
@@ -95,6 +98,7 @@ bool secret_name_parse_want(struct bytes name, uint8_t ret_id[ENVELOPE_ID_LEN], 
     if (name.len <= ID_HEX_LEN || name.len >= sizeof(text) || name.p[ID_HEX_LEN] != '-' ||
         memchr(name.p, '\0', name.len) != NULL)
         return false;
+
     (void)snprintf(text, sizeof(text), "%.*s", (int)name.len, (const char *)name.p);
     return hex_decode(BYTES(name.p, ID_HEX_LEN), ret_id, ENVELOPE_ID_LEN) == 0 &&
            text_u64(text + ID_HEX_LEN + 1, "generation", 1, UINT64_MAX - 1, ret_generation, NULL) == 0;

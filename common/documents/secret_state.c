@@ -32,6 +32,7 @@ int secret_version_read_origin(struct bytes text, uint64_t generation, uint64_t 
     *ret = generation;
     if (found == NULL)
         return 0;
+
     struct bytes line = BYTES_NONE;
     char digits[24];
     found += strlen(head);
@@ -139,6 +140,7 @@ static struct weaker find_weaker(struct document *const *envelopes, size_t count
         const struct secret_version v = secret_version_of(d);
         if (v.generation >= number)
             continue;
+
         const char *how = strictest != NULL ? weakness(&d->envelope, &strictest->envelope) : NULL;
         if (how == NULL)
             strictest = d;
@@ -163,10 +165,13 @@ void secret_state_lock(struct document *next, struct document *const *envelopes,
 int secret_state_check_unapproved(const struct document *previous, const struct document *next,
                                   struct document *const *envelopes, size_t count, struct err *err)
 {
+    /* A thief of the owner's key must not be able to prevent a restore. */
     if (next->record.destroys)
         return err_set(err, ERR_THRESHOLD, "it deletes versions before their recovery window has ended");
     if (previous == NULL)
         return 0;
+
+    /* Such a thief must not be able to reopen a version with weaker rules either. */
     const struct weaker found =
         find_weaker(envelopes, count, next->version, &previous->record.bounds, &next->record.bounds);
     if (found.envelope != NULL)

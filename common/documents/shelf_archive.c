@@ -9,6 +9,7 @@ static int grow_policies(struct shelf *s)
     struct document **at = realloc(s->policies.at, (size_t)SHELF_VERSIONS_MAX * sizeof(*at));
     if (at == NULL)
         return ERR_NOMEM;
+
     s->policies.at = at;
     s->policies.max = SHELF_VERSIONS_MAX;
     return 0;
@@ -47,6 +48,7 @@ void shelf_load_archived(const struct shelf *s, enum document_type type, struct 
 {
     if (!shelf_is_partial(s, type))
         return;
+
     struct document *held = hash != NULL ? shelf_find_hash(s, type, hash) : NULL;
     if (held == NULL)
         s->archive.recall(s->archive.arg, type, name, hash);
@@ -72,6 +74,7 @@ static bool can_evict_envelope(const struct shelf *s, const struct document *d, 
     bool is_newest = shelf_find_envelope(s, d->envelope.owner, d->envelope.id) == d;
     if (is_same_secret(d, incoming))
         return !is_newest && d->version != incoming->version;
+
     for (size_t i = 0; is_newest && i < s->envelopes.count; i++)
         if (s->envelopes.at[i] != d && is_same_secret(s->envelopes.at[i], d))
             return false;

@@ -75,6 +75,7 @@ static int check_time(const struct offer *o, const struct document *d)
 {
     if (o->restore)
         return 0;
+
     const bool is_from_future = d->issued_ms > o->now_ms && d->issued_ms - o->now_ms > CLOCK_SKEW_MS;
     const bool may_be_expired = d->type == DOCUMENT_ROOT || is_history(o, d);
     if (is_from_future && !may_be_dated_ahead(o, d))
@@ -138,11 +139,13 @@ static int row_add(struct offer *o, struct row *r, struct document *d)
             shelf_row_remove(r, i);
             break;
         }
+
     if (r->count == r->max)
         return err_set(o->err, ERR_FULL,
                        "%s: %s %s, version %llu: %zu documents of type %s are held, which is the limit", o->source,
                        document_type_name(d->type), d->name, (unsigned long long)d->version, r->max,
                        document_type_name(d->type));
+
     r->at[r->count++] = d;
     o->taken = d;
     return 0;
@@ -159,11 +162,13 @@ static int open_note(const struct offer *o, struct document_trust trust, struct 
 {
     if (is_from_store(o))
         return document_open_stored(o->note, trust, o->source, ret, o->err);
+
     /* Another thread's result counts only if the root or policy that it used is still the right one. */
     if (o->opened != NULL && o->by.root == trust.root && o->by.policy == trust.policy) {
         *ret = document_ref(o->opened);
         return 0;
     }
+
     if (o->s->skips_certificates)
         return document_open_skipping_certificates(o->note, trust, o->source, ret, o->err);
     return document_open(o->note, trust, o->source, ret, o->err);
@@ -195,6 +200,7 @@ static void judge_again(struct shelf *s, const struct document *root)
         leave_unless_signed(&s->baseline[i], &root->root, roles[i]);
         leave_unless_signed(&s->baseline[i], &root->root, ROLE_ROOT);
     }
+
     for (size_t i = s->policies.count; i-- > 0;)
         if (document_check_role(s->policies.at[i]->note, &root->root, ROLE_POLICY, NULL) != 0)
             shelf_row_remove(&s->policies, i);
@@ -230,6 +236,7 @@ static int check_pin(const struct offer *o)
     uint8_t hash[HASH_LEN];
     TRY(note_text(o->note, &text, o->err));
     sha256(text, hash);
+
     if (o->s->pinned && memcmp(hash, o->s->root_hash, HASH_LEN) != 0)
         return err_set(o->err, ERR_DOCUMENTS,
                        "%s: the first root must be the one that root_hash pins; provide that one first", o->source);
@@ -244,6 +251,7 @@ static int offer_root(struct offer *o)
         TRY(check_pin(o));
     else if (o->claim.version < held->version)
         return stale(o, held->version);
+
     struct document *d = NULL;
     struct document_trust trust = {.root = shelf_root_before(o->s, o->claim.version)};
     TRY(open_note(o, trust, &d));
@@ -255,6 +263,7 @@ static int offer_root(struct offer *o)
         document_unref(d);
         return rc;
     }
+
     if (!mutant("FLOOR_RESET"))
         judge_again(o->s, d);
     shelf_roots_prune(o->s);
@@ -274,6 +283,7 @@ static const struct document *before(const struct shelf *s, const struct documen
     const struct document *baseline = shelf_baseline(s, d->type), *held = shelf_find(s, d->type, BYTES_NONE);
     if (baseline == NULL || baseline->version >= d->version)
         return have;
+
     const bool was_missed = held == NULL || held->version < baseline->version;
     return was_missed ? baseline : have;
 }
@@ -287,9 +297,11 @@ static int check_log_keys(const struct offer *o, const struct document *d, struc
     const struct past_nodes past = shelf_past_nodes(o->s);
     if (last == NULL || o->restore)
         return 0;
+
     const bool is_node = shelf_has_store(o->s), has_gap = d->version != last->version + 1;
     if (has_gap && !is_node)
         return 0;
+
     int rc = past_nodes_check_log_keys(&last->roster, &d->roster, &past, err);
     return rc == ERR_EQUIVOCATION && is_signed_by_root(o->s, d) ? 0 : rc;
 }
@@ -322,6 +334,7 @@ static int check_succession(const struct offer *o, const struct document *d)
     struct err why = {0};
     const struct document *held = before(s, s->in_force[shelf_slot(d->type)], d);
     const struct document *last = before(s, s->last[shelf_slot(d->type)], d);
+
     int rc = 0;
     if (d->type == DOCUMENT_ROSTER)
         rc = check_roster(o, held, d, &why);
@@ -329,9 +342,11 @@ static int check_succession(const struct offer *o, const struct document *d)
         rc = check_inventory(s, held, last, d, &why);
     else if (last != NULL)
         rc = succession_status(last, d, shelf_root_of(s, last), &shelf_root(s)->root, &why);
+
     const bool checks_clock = d->type == DOCUMENT_STATUS && last != NULL && !s->follows_clock_resets;
     if (rc == 0 && checks_clock)
         rc = succession_clock(last, d, &why);
+
     if (rc == ERR_THRESHOLD && is_signed_by_root(s, d))
         return 0;
     return rc != 0 ? err_set(o->err, rc, "%s: %s", o->source, why.text) : 0;
@@ -352,6 +367,7 @@ static bool keep_baseline(struct shelf *s, struct document *d)
 {
     if (d->type == DOCUMENT_ROSTER)
         return false;
+
     const bool lacks_parts = s->needs_whole && !parts_is_complete(d->parts);
     return !lacks_parts && is_signed_by_root(s, d) && keep_newest(&s->baseline[shelf_slot(d->type)], d);
 }
@@ -364,6 +380,7 @@ static int check_whole(const struct offer *o, struct document *d)
     struct document **incomplete = &s->incomplete[shelf_slot(d->type)];
     if (!s->needs_whole)
         return 0;
+
     if (!parts_is_complete(d->parts)) {
         if (*incomplete == NULL || (*incomplete)->version <= d->version) { /* the same again may have more by now */
             struct document *earlier = *incomplete;
@@ -374,6 +391,7 @@ static int check_whole(const struct offer *o, struct document *d)
                        "%s: parts of this %s, version %llu, are missing; put the directory `" PARTS_DIR "` next to it",
                        o->source, document_type_name(d->type), (unsigned long long)d->version);
     }
+
     if (d->type != DOCUMENT_INVENTORY)
         return 0;
     struct err why = {0};
@@ -390,6 +408,7 @@ static bool take_waiting(struct offer *o, enum document_type type)
     struct offer again = *o;
     again.err = NULL;
     *place = NULL;
+
     bool taken = waiting != NULL && put_in_force(&again, waiting) == 0;
     document_unref(waiting);
     if (taken)
@@ -403,10 +422,12 @@ static int offer_expired(struct offer *o, struct document *d)
 {
     struct offer quiet = *o;
     quiet.err = NULL;
+
     const bool has_expired = d->expires_ms <= o->now_ms; /* and is not merely from the future */
     const bool is_baseline = has_expired && check_succession(&quiet, d) == 0 && keep_baseline(o->s, d);
     if (!is_baseline || !take_waiting(o, d->type))
         return ERR_EXPIRED;
+
     if (o->err != NULL)
         *o->err = (struct err){0};
     return 0;
@@ -418,6 +439,7 @@ static void settle_incomplete(struct document **incomplete, const struct documen
 {
     if (*incomplete == NULL || rc == ERR_DOCUMENTS)
         return;
+
     const bool is_superseded = rc == 0 && (*incomplete)->version <= d->version;
     const bool is_refused = rc != 0 && memcmp((*incomplete)->hash, d->hash, HASH_LEN) == 0;
     if (is_superseded || is_refused)
@@ -434,6 +456,7 @@ static int put_in_force(struct offer *o, struct document *d)
         (void)keep_baseline(o->s, d); /* other programs may still need it */
         return stale(o, held->version);
     }
+
     int rc = check_version_and_time(o, held, d);
     if (rc == ERR_EXPIRED)
         return offer_expired(o, d);
@@ -441,17 +464,22 @@ static int put_in_force(struct offer *o, struct document *d)
         rc = check_succession(o, d);
     if (rc == 0)
         rc = check_whole(o, d);
+
+    /* Even a refused document may change which ones are INCOMPLETE and WAITING. */
     settle_incomplete(&o->s->incomplete[slot], d, rc);
     const bool may_lack_baseline = rc == ERR_THRESHOLD && d->type != DOCUMENT_ROSTER;
     if (may_lack_baseline)
         (void)keep_newest(&o->s->waiting[slot], d);
     TRY(rc);
+
     document_unref(*place);
     *place = o->taken = document_ref(d);
+
     struct document *previous = *last;
     *last = document_ref(d);
     shelf_repair_refresh(o->s, previous, d);
     document_unref(previous);
+
     (void)keep_baseline(o->s, d);
     return 0;
 }
@@ -464,6 +492,7 @@ static bool is_outrun(const struct shelf *s, const struct document_claim *claim)
     const struct document *held = has_one_current ? shelf_find(s, claim->type, BYTES_NONE) : NULL;
     if (held == NULL || claim->version >= held->version || mutant("ROLLBACK"))
         return false;
+
     const struct document *baseline = shelf_baseline(s, claim->type);
     const bool has_baselines = claim->type == DOCUMENT_STATUS || claim->type == DOCUMENT_INVENTORY;
     return !has_baselines || (baseline != NULL && claim->version <= baseline->version);
@@ -477,6 +506,7 @@ static int offer_in_force(struct offer *o)
         return err_set(o->err, ERR_DOCUMENTS, "%s: the root document is missing; provide it first", o->source);
     if (is_outrun(o->s, &o->claim))
         return stale(o, held->version);
+
     struct document *d = NULL;
     TRY(open_note(o, trust, &d));
     shelf_share_parts(o->s, d->parts);
@@ -508,10 +538,12 @@ static int replace_by_both(struct offer *o, struct document *held, const struct 
     int rc = merge_policy(held, d, trust.root, &note, o->err);
     if (rc != 0)
         return err_wrap(o->err, rc, "%s", o->source);
+
     struct document *both = NULL;
     rc = document_open(buf_view(&note), trust, o->source, &both, o->err);
     buf_done(&note);
     TRY(rc);
+
     for (size_t i = 0; i < r->count; i++)
         if (r->at[i] == held)
             r->at[i] = o->taken = both;
@@ -535,6 +567,7 @@ static int place_policy(struct offer *o, struct document *d)
     if (same != NULL && memcmp(same->hash, d->hash, HASH_LEN) != 0)
         return equivocation(o, same);
     TRY(check_time(o, d));
+
     if (same == NULL) {
         const bool is_outdated = newest != NULL && d->version < newest->version;
         const bool is_stored = o->is_recalled || o->is_replica;
@@ -542,6 +575,7 @@ static int place_policy(struct offer *o, struct document *d)
             return stale(o, newest->version);
         return row_add(o, r, d);
     }
+
     if (has_other_owners(same, d))
         return replace_by_both(o, same, d);
     o->known = same;
@@ -553,6 +587,7 @@ static int offer_policy(struct offer *o)
     struct document_trust trust = {.root = shelf_root(o->s)};
     if (trust.root == NULL)
         return err_set(o->err, ERR_DOCUMENTS, "%s: the root document is missing; provide it first", o->source);
+
     struct document *d = NULL;
     TRY(open_note(o, trust, &d));
     int rc = place_policy(o, d);
@@ -577,6 +612,7 @@ static int open_envelope(const struct offer *o, struct document **ret)
     struct err why = {0}; /* what one policy says is no error if another one vouches */
     struct offer trial = *o;
     trial.err = &why;
+
     int rc = err_set(&why, ERR_DOCUMENTS, "%s: policy %s is missing; provide it first", o->source, o->claim.policy);
     for (size_t i = policies->count; rc != 0 && i-- > 0;) {
         const struct document *policy = policies->at[i];
@@ -596,6 +632,7 @@ static int add_records(struct offer *o, const struct document *d)
     int rc = shelf_repair_add(o->s, d, &is_changed, o->err);
     if (rc != 0)
         return err_wrap(o->err, rc, "%s", o->source);
+
     if (is_changed) {
         o->taken = shelf_find_hash(o->s, DOCUMENT_ENVELOPE, d->hash);
         o->known = NULL;
@@ -609,6 +646,7 @@ static int add_envelope(struct offer *o, const struct document *d)
     int rc = shelf_repair_prepare(o->s, d, is_from_store(o), &effective, o->err);
     if (rc != 0)
         return err_wrap(o->err, rc, "%s", o->source);
+
     rc = row_add(o, &o->s->envelopes, effective);
     if (rc != 0)
         document_unref(effective);
@@ -630,14 +668,17 @@ static int place_envelope(struct offer *o, struct document *d)
         if (rc != 0)
             return err_wrap(o->err, rc, "%s", o->source);
     }
+
     o->known = shelf_find_hash(o->s, DOCUMENT_ENVELOPE, d->hash); /* the archive had it */
     if (o->known != NULL)
         return add_records(o, d);
+
     /* One generation has one content. Its copies may differ only in their dates. */
     for (size_t i = 0; i < r->count; i++)
         if (is_same_generation(r->at[i], d) && !succession_renews(r->at[i], d))
             return equivocation(o, r->at[i]);
     TRY(check_time(o, d));
+
     /* Nodes keep a withdrawn envelope, because the root role can lift the withdrawal. */
     const bool is_kept = o->is_replica || is_from_store(o);
     if (!is_kept && is_withdrawn(o->s, d))
@@ -681,6 +722,7 @@ static int offer_chain(struct offer *o)
     struct document *d = NULL;
     struct document_trust none = {NULL, NULL};
     TRY(open_note(o, none, &d));
+
     int rc = check_time(o, d);
     if (rc == 0)
         rc = row_add(o, &o->s->chains, d);
@@ -700,9 +742,11 @@ static struct document *find_known(const struct offer *o)
     if (o->claim.type != DOCUMENT_CHAIN && note_text(o->note, &text, NULL) != 0)
         return NULL;
     sha256(text, hash);
+
     struct document *d = shelf_find_hash(o->s, o->claim.type, hash);
     if (d == NULL)
         return NULL;
+
     const bool may_add_lines = d->type == DOCUMENT_POLICY || (d->type == DOCUMENT_ENVELOPE && o->claim.has_repairs);
     return may_add_lines && !bytes_equal(d->note, o->note) ? NULL : d;
 }
@@ -714,12 +758,15 @@ static int place(struct offer *o)
         [DOCUMENT_STATUS] = offer_in_force, [DOCUMENT_POLICY] = offer_policy,   [DOCUMENT_ENVELOPE] = offer_envelope,
         [DOCUMENT_CHAIN] = offer_chain,     [DOCUMENT_RECORD] = offer_record,
     };
+
     if (strcmp(o->claim.network, o->s->network) != 0)
         return err_set(o->err, ERR_CONFIG, "%s: belongs to network %s, this is %s", o->source, o->claim.network,
                        o->s->network);
+
     o->known = find_known(o);
     if (o->known != NULL)
         return 0;
+
     assert((size_t)o->claim.type < sizeof(offers) / sizeof(offers[0]) && offers[o->claim.type] != NULL);
     return offers[o->claim.type](o);
 }
@@ -765,14 +812,17 @@ static void remember(struct shelf *s, struct bytes note, const char *source, str
     struct document *d = NULL, *held = NULL;
     size_t place = open_by_any_root(s, note, source, &d);
     size_t held_place = *last != NULL ? open_by_any_root(s, (*last)->note, source, &held) : 0;
+
     bool is_newer = *last == NULL;
     if (held != NULL && d != NULL)
         is_newer = place != held_place ? place > held_place : d->version > held->version;
     document_unref(held);
+
     if (d == NULL || !is_newer) {
         document_unref(d);
         return;
     }
+
     shelf_share_parts(s, d->parts);
     document_unref(*last);
     *last = d;
@@ -783,9 +833,11 @@ int shelf_restore(struct shelf *s, struct bytes note, const char *source, enum s
 {
     struct offer o = {.s = s, .note = note, .source = source, .restore = true, .err = err};
     int rc = take(&o);
+
     int slot = shelf_slot(o.claim.type);
     if (rc == ERR_THRESHOLD && slot >= 0)
         remember(s, note, source, &s->last[slot]);
+
     TRY(rc);
     outcome(&o, ret_outcome, ret_document);
     return 0;
@@ -807,6 +859,7 @@ bool shelf_judges(const struct shelf *s, const struct document_claim *claim, con
     const bool may_add_lines = claim->type == DOCUMENT_POLICY || claim->has_repairs; /* as in find_known */
     if ((held != NULL && !may_add_lines) || is_outrun(s, claim))
         return false;
+
     const struct document *root = claim->type == DOCUMENT_ROOT ? shelf_root_before(s, claim->version) : shelf_root(s);
     if (root != NULL && claim->type != DOCUMENT_ENVELOPE && claim->type != DOCUMENT_CHAIN)
         ret->root = document_ref((struct document *)(uintptr_t)root);
@@ -821,6 +874,7 @@ bool shelf_judges_go_back(const struct shelf *s, struct shelf_judges *j)
     const struct document *older = j->root != NULL ? shelf_root_before(s, j->root->version) : shelf_root(s);
     if (older == NULL || older == j->root)
         return false;
+
     document_unref(j->root);
     j->root = document_ref((struct document *)(uintptr_t)older);
     return true;
@@ -839,6 +893,7 @@ int shelf_judges_open(const struct shelf_judges *j, struct bytes note, const cha
 {
     struct document_trust trust = {.root = j->root};
     *ret_policy = NULL;
+
     int rc = ERR_SIGNATURE;
     if (j->policy_count == 0)
         rc = document_open(note, trust, source, ret, err);
@@ -847,6 +902,7 @@ int shelf_judges_open(const struct shelf_judges *j, struct bytes note, const cha
         rc = document_open(note, trust, source, ret, err);
         *ret_policy = trust.policy;
     }
+
     if (rc == 0 && err != NULL)
         *err = (struct err){.code = 0}; /* what the policies before said */
     return rc;
@@ -860,6 +916,7 @@ int shelf_offer_opened(struct shelf *s, struct document *d, const struct shelf_j
     o.opened = d;
     o.is_replica = j->is_replica;
     o.by = (struct document_trust){.root = j->root, .policy = policy};
+
     o.claim = (struct document_claim){.type = d->type, .version = d->version};
     memcpy(o.claim.network, d->network, sizeof(o.claim.network));
     memcpy(o.claim.name, d->name, sizeof(o.claim.name));
@@ -867,6 +924,7 @@ int shelf_offer_opened(struct shelf *s, struct document *d, const struct shelf_j
         memcpy(o.claim.policy, d->envelope.policy_name, sizeof(o.claim.policy));
         o.claim.has_repairs = d->envelope.repairs.count > 0;
     }
+
     TRY(place(&o));
     outcome(&o, ret_outcome, ret_document);
     return 0;

@@ -30,6 +30,7 @@ bool shelf_wants_parts(const struct shelf *s, const struct document *d)
 {
     if (parts_is_complete(d->parts))
         return false;
+
     const struct document *held = shelf_find(s, d->type, BYTES_NONE);
     return held == NULL || d->version > held->version ||
            document_check_role(d->note, &shelf_root(s)->root, ROLE_ROOT, NULL) == 0;
@@ -56,10 +57,12 @@ void shelf_share_parts(const struct shelf *s, struct parts *p)
 {
     if (p == NULL)
         return;
+
     int slot = slot_of(p);
     const struct parts *const held[] = {parts_of(s->last[slot]), parts_of(s->baseline[slot]),
                                         parts_of(s->waiting[slot]), parts_of(s->incomplete[slot]), s->lent[slot]};
     add_folders(s, p);
+
     for (unsigned round = 0; round < 2; round++) /* twice, because the index may come from the last one */
         for (size_t i = 0; i < sizeof(held) / sizeof(held[0]) && !parts_is_complete(p); i++)
             parts_share(p, held[i]);
@@ -69,6 +72,7 @@ void shelf_preload_parts(const struct shelf *s, struct parts *p)
 {
     if (p == NULL)
         return;
+
     struct parts **place = &((struct shelf *)s)->lent[slot_of(p)], *before = *place;
     *place = parts_ref(p);
     parts_unref(before);

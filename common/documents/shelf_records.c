@@ -32,8 +32,8 @@ static bool may_evict(const struct shelf *s, const struct document *record)
     return !shelf_has_store(s) || s->archive.holds(s->archive.arg, record);
 }
 
-/* A node also stores the last approved record of a secret, so the next record does not displace one that is unwritten.
- */
+/* A node also stores the last approved record of a secret, so the next record does not displace that one before it is
+ * written. */
 static void make_room(struct shelf *s, const struct document *incoming)
 {
     struct row *r = &s->records;
@@ -43,6 +43,7 @@ static void make_room(struct shelf *s, const struct document *incoming)
             (!d->record.is_approved || may_evict(s, d)))
             shelf_row_remove(r, i);
     }
+
     for (size_t i = 0; r->count == r->max && i < r->count; i++)
         if (may_evict(s, r->at[i]))
             shelf_row_remove(r, i);
@@ -53,6 +54,7 @@ int shelf_records_add(struct shelf *s, struct document *record, struct err *err)
     const struct document *held = shelf_find_record(s, record->record.owner, record->record.id);
     if (held != NULL && !owner_record_replaces(record, held))
         return err_set(err, ERR_STALE, "record %" PRIu64 " of this secret is newer", held->version);
+
     make_room(s, record);
     if (s->records.count == s->records.max)
         return err_set(err, ERR_BUSY, "too many records are waiting to be written");
@@ -68,6 +70,7 @@ void shelf_secret_consider(struct shelf_secret *secret, struct secret_version v,
     bool is_renewal = v.generation == secret->best.generation && issued_ms > secret->issued_ms;
     if (!is_renewal && !secret_state_prefers(&secret->state, v, secret->best))
         return;
+
     secret->best = v;
     secret->issued_ms = issued_ms;
     memcpy(secret->hash, hash, HASH_LEN);
@@ -80,6 +83,7 @@ int shelf_secret_read(const struct shelf *s, const uint8_t owner[ED25519_PUBLIC_
     int rc = secret_state_read(shelf_last_status(s), shelf_find_record(s, owner, id), owner, id, &ret->state, err);
     if (s->archive.read_secret != NULL && s->archive.read_secret(s->archive.arg, owner, id, ret) != 0)
         return err_set(err, ERR_STORAGE, "the stored state of the secret cannot be read");
+
     for (size_t i = 0; i < s->envelopes.count; i++) {
         const struct document *d = s->envelopes.at[i];
         if (memcmp(d->envelope.id, id, ENVELOPE_ID_LEN) == 0 &&

@@ -33,6 +33,7 @@ static int merge_into(const struct shelf *s, struct document **place, const stru
         TRY(repair_merge(*place, from, s->last[IN_FORCE_ROSTER], keeps_pending(s), &merged, err));
     if (merged == NULL)
         return 0;
+
     struct document *effective = NULL;
     TRY(apply(s, merged, &effective, err));
     document_unref(*place);
@@ -47,6 +48,7 @@ int shelf_repair_add(struct shelf *s, const struct document *d, bool *ret_is_cha
         struct document **place = &s->envelopes.at[i];
         if (!is_renewal(*place, d))
             continue;
+
         struct document *before = document_ref(*place);
         rc = merge_into(s, place, d, err);
         *ret_is_changed = *ret_is_changed || *place != before;
@@ -55,8 +57,8 @@ int shelf_repair_add(struct shelf *s, const struct document *d, bool *ret_is_cha
     return *ret_is_changed && rc == ERR_PROOF ? 0 : rc;
 }
 
-/* Anybody can append records to a note, so invalid ones are left out and do not keep the envelope from being accepted.
- */
+/* Anybody can append records to a note, so invalid ones are left out, and do not keep the envelope from being
+ * accepted. */
 static int inherit(const struct shelf *s, struct document **place, const struct document *from, struct err *err)
 {
     struct err why = {.code = 0};
@@ -118,10 +120,12 @@ void shelf_repair_refresh(struct shelf *s, const struct document *previous, cons
                                     (current->type == DOCUMENT_STATUS && !revokes_same_nodes(s, previous, current));
     if (!may_change_holders)
         return;
+
     for (size_t i = 0; i < s->envelopes.count; i++) {
         struct document *held = s->envelopes.at[i], *effective = NULL;
         if (held->envelope.repairs.count == 0 || apply(s, held, &effective, NULL) != 0)
             continue;
+
         bool is_same = has_same_members(&held->envelope, &effective->envelope);
         s->envelopes.at[i] = is_same ? held : effective;
         document_unref(is_same ? effective : held);

@@ -25,6 +25,7 @@ void shelf_roots_each_of_tail(const struct shelf *s, void (*visit)(void *arg, st
     while (first > 0 && s->roots.count - first < count_max &&
            bytes + s->roots.at[first - 1]->note.len <= SHELF_ROOTS_TAIL_BYTES)
         bytes += s->roots.at[--first]->note.len;
+
     for (size_t i = first; i < s->roots.count; i++)
         visit(arg, s->roots.at[i]);
 }
@@ -35,6 +36,7 @@ static bool has_same_role(const struct document *x, const struct document *y, en
     const struct role_keys *a = &x->root.role[role], *b = &y->root.role[role];
     if (a->threshold != b->threshold || a->count != b->count)
         return false;
+
     for (size_t i = 0; i < a->count; i++)
         if (memcmp(a->keys[i].public, b->keys[i].public, ED25519_PUBLIC_LEN) != 0 ||
             strcmp(a->keys[i].name, b->keys[i].name) != 0)
@@ -57,6 +59,7 @@ void shelf_roots_prune(struct shelf *s)
     const struct root *named = status != NULL ? shelf_root_of(s, status) : NULL;
     if (!shelf_roots_are_pruned(s))
         return;
+
     for (size_t i = 1; i + SHELF_ROOTS_RECENT < roots->count;) {
         const struct document *before = roots->at[i - 1], *d = roots->at[i];
         const bool is_named = named != NULL && named == &d->root;
@@ -67,6 +70,8 @@ void shelf_roots_prune(struct shelf *s)
         else
             i++;
     }
+
+    /* If there is still no room for another root, drop the oldest ones except the first, which is pinned. */
     while (roots->count == roots->max || count_bytes(roots) > SHELF_ROOTS_BYTES_MAX)
         shelf_row_remove(roots, 1);
 }

@@ -14,6 +14,7 @@ int user_text_check(struct bytes file, const char *source, struct err *err)
     struct err inner = {0};
     if (cursor_line(&c, &line) == 0 && diagnose_resembles_first_line(line) && memchr(line.p, '\r', line.len) == NULL)
         return 0; /* the parser checks the first line strictly */
+
     int rc = diagnose_text(file, &inner);
     return err_set(err, rc, "%s: %s", source, inner.text);
 }
@@ -29,6 +30,8 @@ static int normalize_file(struct bytes file, struct buf *ret, char ret_notice[US
     int rc = normalize_text(file, ret, &changes, err);
     if (rc != 0)
         return rc == ERR_NOMEM ? rc : err_set(err, ERR_CONFIG, "not a document: %s", err != NULL ? err->text : "");
+
+    /* A signed note is kept exactly as it is. */
     *ret_note = diagnose_has_signatures(buf_view(ret));
     if (*ret_note) {
         if ((changes & DIAGNOSE_EDITOR_CHANGES) != 0)
@@ -37,9 +40,11 @@ static int normalize_file(struct bytes file, struct buf *ret, char ret_notice[US
         buf_put(ret, file);
         return buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
     }
+
     bool lacks_newline = ret->len > 0 && ret->p[ret->len - 1] != '\n';
     if (lacks_newline)
         buf_str(ret, "\n");
+
     diagnose_describe_changes(changes, description);
     if (changes != 0 || lacks_newline)
         (void)snprintf(ret_notice, USER_TEXT_NOTICE_MAX, "read as plain text, correcting %.120s%s%s", description,
@@ -116,11 +121,13 @@ int user_text_parse(struct bytes file, const char *source, struct buf *ret_file,
     int rc = normalize_file(file, ret_file, ret_notice, &note, &inner);
     if (rc != 0)
         return err_set(err, rc, "%s: %s", source, inner.text);
+
     struct bytes text = buf_view(ret_file);
     if (note)
         rc = note_text(text, &text, &inner);
     if (rc != 0)
         return err_set(err, rc, "%s: %s", source, inner.text);
+
     rc = document_parse(text, source, ret_document, &inner);
     if (!note && (rc == ERR_FORMAT || rc == ERR_TOO_LONG)) {
         rc = read_draft(source, ret_file, ret_document, &inner);

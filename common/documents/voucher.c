@@ -42,6 +42,8 @@ static int take_signature(void *arg, struct bytes text, struct bytes name, struc
     if (s->count > 1 || blob.len != KEY_ID_LEN + ED25519_SIGNATURE_LEN)
         return err_set(err, ERR_SIGNATURE, "a voucher must have exactly one Ed25519 signature");
     memcpy(s->bytes, blob.p + KEY_ID_LEN, ED25519_SIGNATURE_LEN);
+
+    /* Find the key that the signature names among those that the factors list. */
     for (size_t i = 0;; i++) {
         s->signer = vouched_signer(s->tree, i);
         if (s->signer == NULL)
@@ -63,6 +65,7 @@ static uint64_t expiry_of(struct bytes text)
     uint64_t ms = 0;
     if (text.len < line_len || memcmp(text.p + text.len - line_len, EXPIRES, strlen(EXPIRES)) != 0)
         return 0;
+
     memcpy(time, text.p + text.len - CLOCK_TEXT_LEN - 1, CLOCK_TEXT_LEN);
     return clock_parse(time, &ms) == 0 ? ms : 0;
 }
@@ -83,6 +86,7 @@ static int report_difference(struct bytes given, struct bytes wanted, struct err
         given_line = next_line(&a);
         wanted_line = next_line(&b);
     }
+
     return err_set(err, ERR_DEVICE, "has '%.*s' where the inventory has '%.*s'",
                    (int)min_size(given_line.len, SHOWN_MAX), (const char *)given_line.p,
                    (int)min_size(wanted_line.len, SHOWN_MAX), (const char *)wanted_line.p);
@@ -122,6 +126,7 @@ static void verify_note(const struct voucher_check *c, struct bytes note, struct
     struct err err = {.code = 0};
     struct bytes text;
     bool is_note = note_each(note, take_signature, &s, &text, &err) == 0;
+
     if (!is_note || s.signer == NULL) {
         if (to->why[0] == '\0')
             (void)snprintf(to->why, sizeof(to->why), "a voucher %s",
@@ -142,6 +147,7 @@ static struct bytes next_note(struct bytes *left)
     const uint8_t *next = memmem(left->p, left->len, boundary, strlen(boundary));
     struct bytes note = BYTES(left->p, next != NULL ? (size_t)(next + 1 - left->p) : left->len);
     *left = BYTES(left->p + note.len, left->len - note.len);
+
     while (note.len > 1 && note.p[note.len - 1] == '\n' && note.p[note.len - 2] == '\n')
         note.len--;
     return note;
@@ -152,6 +158,7 @@ void vouchers_verify(const struct voucher_check *c, struct bytes notes, struct v
     *ret = (struct vouchers){.count = 0};
     if (c->device == NULL || !vouched_is_asked(c->tree))
         return;
+
     if (notes.len == 0)
         (void)snprintf(ret->why, sizeof(ret->why), "it has no voucher: see device.vouchers in client.yaml");
     for (size_t i = 0; i < VOUCHERS_MAX && notes.len > 0; i++)

@@ -30,6 +30,7 @@ int withdrawal_request_sign(const char *network, const struct withdrawal *w, con
     buf_init(ret_note, WITHDRAWAL_REQUEST_MAX);
     if (memcmp(signer->public, w->owner, sizeof(w->owner)) != 0)
         return err_set(err, ERR_SIGNATURE, "only the owner of a secret can withdraw it");
+
     CLEANUP(buf_done) struct buf text;
     write_text(network, w, &text);
     if (!buf_ok(&text))
@@ -52,8 +53,10 @@ static int read_values(struct bytes text, struct withdrawal *w)
     struct cursor c = {text};
     (void)next_value(&c);
     (void)next_value(&c);
+
     TRY(hex_decode(next_value(&c), w->owner, sizeof(w->owner)));
     TRY(hex_decode(next_value(&c), w->envelope, sizeof(w->envelope)));
+
     struct bytes digits = next_value(&c);
     for (size_t i = 0; i < digits.len; i++) /* other characters and overflows fail the comparison of the texts */
         w->least_generation = w->least_generation * 10 + (digits.p[i] & 0x0fu);
@@ -74,16 +77,20 @@ int withdrawal_request_open(const char *network, struct bytes note, struct withd
 {
     if (note.len > WITHDRAWAL_REQUEST_MAX)
         return err_set(err, ERR_TOO_LONG, "a withdrawal has at most %u bytes", WITHDRAWAL_REQUEST_MAX);
+
     struct bytes text;
     struct withdrawal w = {.least_generation = 0};
     struct note_key owner;
     TRY(note_text(note, &text, err));
     if (check_text(network, text, &w) != 0 || note_key_make(KEY_NAME, w.owner, &owner) != 0)
         return err_set(err, ERR_FORMAT, "this is not a withdrawal for the network %s", network);
+
+    /* The key in the text must have signed, so that nobody can withdraw another owner's secret. */
     bool has_signed = false;
     TRY(note_verify(note, &owner, 1, &has_signed, &text, err));
     if (!has_signed)
         return err_set(err, ERR_SIGNATURE, "the withdrawal is not signed by the secret's owner");
+
     *ret = w;
     return 0;
 }
