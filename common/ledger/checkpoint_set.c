@@ -24,13 +24,18 @@ void checkpoint_set_done(struct checkpoint_set *set)
 
 int checkpoint_set_kind(const char *name, enum checkpoint_set_kind *ret, struct err *err)
 {
-    enum checkpoint_set_kind kind = name == NULL ? CHECKPOINT_SET_BEST : CHECKPOINT_SET_SIGNED;
-    while (kind < CHECKPOINT_SET_KINDS && strcmp(name, kind_names[kind]) != 0)
-        kind++;
-    if (name != NULL && kind == CHECKPOINT_SET_KINDS)
-        return err_set(err, ERR_USAGE, "--until: '%s' is not one of signed, confirmed, witnessed", name);
-    *ret = kind;
-    return 0;
+    if (name == NULL) {
+        *ret = CHECKPOINT_SET_BEST;
+        return 0;
+    }
+
+    for (enum checkpoint_set_kind kind = CHECKPOINT_SET_SIGNED; kind < CHECKPOINT_SET_KINDS; kind++) {
+        if (strcmp(name, kind_names[kind]) == 0) {
+            *ret = kind;
+            return 0;
+        }
+    }
+    return err_set(err, ERR_USAGE, "--until: '%s' is not one of signed, confirmed, witnessed", name);
 }
 
 static uint64_t size_of(const struct checkpoint_set *set, enum checkpoint_set_kind kind)
@@ -56,15 +61,17 @@ static int reload(const struct checkpoint_source *source, struct checkpoint_set 
 static bool should_wait(const struct checkpoint_set *set, enum checkpoint_set_kind kind, uint64_t size)
 {
     uint64_t confirmed = size_of(set, CHECKPOINT_SET_CONFIRMED);
-    return confirmed < size && (kind == CHECKPOINT_SET_CONFIRMED || (kind == CHECKPOINT_SET_BEST && confirmed > 0));
+    bool wants_mirrors = kind == CHECKPOINT_SET_CONFIRMED || (kind == CHECKPOINT_SET_BEST && confirmed > 0);
+    return wants_mirrors && confirmed < size;
 }
 
 static enum checkpoint_set_kind best_of(const struct checkpoint_set *set, uint64_t size)
 {
     if (size > 0 && size_of(set, CHECKPOINT_SET_WITNESSED) >= size)
         return CHECKPOINT_SET_WITNESSED;
-    return size > 0 && size_of(set, CHECKPOINT_SET_CONFIRMED) >= size ? CHECKPOINT_SET_CONFIRMED
-                                                                      : CHECKPOINT_SET_SIGNED;
+    if (size > 0 && size_of(set, CHECKPOINT_SET_CONFIRMED) >= size)
+        return CHECKPOINT_SET_CONFIRMED;
+    return CHECKPOINT_SET_SIGNED;
 }
 
 int checkpoint_set_choose(const struct checkpoint_source *source, enum checkpoint_set_kind kind,
