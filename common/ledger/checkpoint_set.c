@@ -49,6 +49,7 @@ static int reload(const struct checkpoint_source *source, struct checkpoint_set 
     checkpoint_set_done(set);
     checkpoint_set_init(set);
     TRY(source->read(source->arg, set, err));
+
     if (!buf_ok(&set->note[CHECKPOINT_SET_SIGNED]) || !buf_ok(&set->note[CHECKPOINT_SET_CONFIRMED]) ||
         !buf_ok(&set->note[CHECKPOINT_SET_WITNESSED]) || !buf_ok(&set->witnesses))
         return err_set(err, ERR_NOMEM, "no memory for checkpoints");
@@ -80,18 +81,22 @@ int checkpoint_set_choose(const struct checkpoint_source *source, enum checkpoin
 {
     const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000000L};
     TRY(reload(source, set, err));
+
+    /* Wait only for the entries that are signed now, because a busy log keeps growing. */
     uint64_t size = size_of(set, CHECKPOINT_SET_SIGNED);
     for (unsigned ms = 0; source->is_running && ms < CHECKPOINT_SET_WAIT_MS && should_wait(set, kind, size);
          ms += PAUSE_MS) {
         (void)nanosleep(&pause, NULL);
         TRY(reload(source, set, err));
     }
+
     if (kind == CHECKPOINT_SET_BEST)
         kind = best_of(set, size);
     if (set->note[kind].len == 0)
         return err_set(err, ERR_UNAVAILABLE, "no checkpoint of this log is %s yet: %s", kind_names[kind],
                        kind == CHECKPOINT_SET_CONFIRMED ? "see enfilade audit status"
                                                         : "see `witnesses` in its node.yaml, and the node's messages");
+
     *ret_note = buf_view(&set->note[kind]);
     return checkpoint_peek(*ret_note, ret_head, err);
 }

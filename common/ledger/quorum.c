@@ -50,17 +50,21 @@ int quorum_verify(const struct quorum *q, struct bytes note, unsigned *ret_count
     bool has_signed[COSIGN_KEYS_MAX];
     uint64_t witnesses = 0, groups = 0;
     TRY(cosign_signers(note, q->witness, q->witness_count, has_signed, err));
+
     for (size_t i = 0; i < q->witness_count; i++)
         witnesses |= has_signed[i] ? BIT(i) : 0;
     for (size_t i = 0; i < q->group_count; i++)
         groups |= met_in(&q->group[i], witnesses, groups) >= q->group[i].need ? BIT(i) : 0;
     *ret_count = bits(witnesses);
+
     const struct quorum_group *g = &q->top;
     if (met_in(g, witnesses, groups) >= g->need)
         return 0;
     if (g->groups == 0 && bits(g->witnesses) == q->witness_count)
         return err_set(err, ERR_QUORUM, "%u cosignatures of %zu mirrors, but the policy requires %u", *ret_count,
                        q->witness_count, g->need);
+
+    /* Report the innermost group that is not met. */
     while ((g->groups & ~groups) != 0)
         g = &q->group[__builtin_ctzll(g->groups & ~groups)];
     return err_set(err, ERR_QUORUM, "%u cosignatures, but group '%s' has only %u and the policy requires %u",

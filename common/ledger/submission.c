@@ -19,6 +19,7 @@ int submission_parse(struct bytes text, struct submission *ret, struct err *err)
     if (cursor_take(&c, sizeof(OLD) - 1, &word) != 0 || !bytes_is(word, OLD) || cursor_line(&c, &size) != 0 ||
         line_u64(size, &ret->old_size) != 0)
         return err_set(err, ERR_FORMAT, "the first line is not \"old SIZE\"");
+
     TRY(line_proof(&c, ret->proof, &ret->count, err));
     ret->note = c.left;
     return 0;
