@@ -1,5 +1,6 @@
 /* reader: wraps the strict converters, and adds the source, line and path to their errors. */
 #include "common/reader/reader.h"
+#include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -112,16 +113,15 @@ int read_names(struct reader *r, const char *key, char *const *texts, size_t cou
 
 int read_base64(struct reader *r, const char *key, const char *text, size_t max, struct bytes *ret)
 {
-    struct buf raw;
+    CLEANUP(buf_done) struct buf raw = {0};
     TRY(located(r, text_base64(text, field(r, key), max, &raw, r->err)));
+
     uint8_t *copy;
-    int rc = read_array(r, raw.len, 1, &copy);
-    if (rc == 0 && raw.len > 0)
+    TRY(read_array(r, raw.len, 1, &copy));
+    if (raw.len > 0)
         memcpy(copy, raw.p, raw.len);
-    if (rc == 0)
-        *ret = BYTES(copy, raw.len);
-    buf_done(&raw);
-    return rc;
+    *ret = BYTES(copy, raw.len);
+    return 0;
 }
 
 int read_base64_exact(struct reader *r, const char *key, const char *text, uint8_t *ret, size_t len)
