@@ -54,6 +54,7 @@ int read_fail(struct reader *r, int code, const char *key, const char *format, .
     va_start(ap, format);
     (void)vsnprintf(what, sizeof(what), format, ap);
     va_end(ap);
+
     (void)err_set(r->err, code, "%s: %s", field(r, key), what);
     return located(r, code);
 }
@@ -102,10 +103,12 @@ int read_names(struct reader *r, const char *key, char *const *texts, size_t cou
         char entry[64];
         (void)snprintf(entry, sizeof(entry), "%s[%zu]", key, i);
         TRY(read_name(r, entry, texts[i], names[i]));
+
         for (size_t j = 0; j < i; j++)
             if (strcmp(names[j], names[i]) == 0)
                 return read_fail(r, ERR_FORMAT, entry, "%s is listed twice; keep one", names[i]);
     }
+
     *ret_names = names;
     *ret_count = count;
     return 0;
@@ -156,10 +159,12 @@ int read_vkeys(struct reader *r, const char *key, char *const *texts, size_t cou
         char entry[64];
         (void)snprintf(entry, sizeof(entry), "%s[%zu]", key, i);
         TRY(read_vkey(r, entry, texts[i], &keys[i]));
+
         for (size_t j = 0; j < i; j++)
             if (memcmp(keys[j].public, keys[i].public, ED25519_PUBLIC_LEN) == 0)
                 return read_fail(r, ERR_FORMAT, entry, "the same public key as %s[%zu]; keep one", key, j);
     }
+
     *ret_keys = keys;
     *ret_count = count;
     return 0;
@@ -182,6 +187,7 @@ int read_distinct(struct reader *r, struct distinct *values, size_t count)
 {
     if (count > 1)
         qsort(values, count, sizeof(*values), by_value);
+
     for (size_t i = 1; i < count; i++) {
         const struct distinct *a = &values[i - 1], *b = &values[i];
         if (bytes_compare(a->value, b->value) != 0)
