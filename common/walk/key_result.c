@@ -3,9 +3,9 @@
 
 size_t key_result_wrapped_len(enum key_use use, enum key_type type)
 {
-    return use == KEY_USE_SIGN      ? key_type_signature_len(type) + KEYWRAP_OVERHEAD
-           : use == KEY_USE_DECRYPT ? KEY_RESULT_Z_LEN + KEYWRAP_OVERHEAD
-                                    : 0;
+    if (use == KEY_USE_SIGN)
+        return key_type_signature_len(type) + KEYWRAP_OVERHEAD;
+    return use == KEY_USE_DECRYPT ? KEY_RESULT_Z_LEN + KEYWRAP_OVERHEAD : 0;
 }
 
 int key_result_wrap_signature(const uint8_t cover[32], struct bytes sig, uint8_t ret[KEY_RESULT_WRAPPED_MAX])
@@ -24,9 +24,9 @@ int key_result_wrap_signature(const uint8_t cover[32], struct bytes sig, uint8_t
 static int open_signature(const struct key_result_session *s, struct bytes wrapped, struct secret **ret)
 {
     uint8_t ctx_session[HASH_LEN], ctx[HASH_LEN];
-    struct secret *key = NULL, *cover = NULL;
     context_session(s->fields, ctx_session);
     context_signature(ctx_session, ctx);
+    struct secret *key = NULL, *cover = NULL;
     int rc = derive(s->fields->profile, s->e, BYTES(s->kem, EC_POINT_LEN), ctx, &key);
     if (rc == 0)
         rc = secret_new(32, &cover);
@@ -46,5 +46,7 @@ int key_result_open(const struct key_result_session *s, enum key_use use, enum k
 {
     if (wrapped.len != key_result_wrapped_len(use, type))
         return ERR_FORMAT;
-    return use == KEY_USE_SIGN ? open_signature(s, wrapped, ret) : keywrap_unwrap(s->kek, wrapped, ret);
+    if (use == KEY_USE_SIGN)
+        return open_signature(s, wrapped, ret);
+    return keywrap_unwrap(s->kek, wrapped, ret);
 }
