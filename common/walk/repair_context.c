@@ -13,6 +13,7 @@ void context_party(struct bytes network, struct bytes node, const uint8_t seal[E
     th_add(t, BYTES(seal, EC_POINT_LEN));
     th_add(t, mlkem_hash);
     th_finish(t, hash);
+
     memcpy(ret, hash, PARTY_FINGERPRINT_LEN);
 }
 
@@ -24,6 +25,7 @@ void context_repair(const struct repair_fields *f, uint8_t ret[HASH_LEN])
     th_add(t, f->replaced);
     th_add_u64(t, f->is_hybrid);
     th_add(t, BYTES_OF(f->successor));
+
     for (size_t i = 0; i < f->helper_count; i++) {
         th_add_u64(t, f->slot[i]);
         th_add(t, BYTES_OF(f->helper[i]));
