@@ -109,9 +109,8 @@ void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *ar
     else if ((measured & (LOADER_PCRS | KERNEL_PCRS)) == PCR(7))
         warn(arg, "only-secure-boot", want->format,
              "PCR 7 does not identify the system: anything that boots under the same Secure Boot keys and settings "
-             "passes, with any "
-             "initramfs and command line. Add PCR 4, and PCRs 11 to 13 for a unified kernel image or PCRs 8 and 9 with "
-             "GRUB");
+             "passes, with any initramfs and command line. Add PCR 4, and PCRs 11 to 13 for a unified kernel image or "
+             "PCRs 8 and 9 with GRUB");
 }
 
 /* The customers of AWS and Google can set neither host data nor an ID block. */
@@ -120,8 +119,7 @@ const char *boot_pcrs_firmware_only(const struct reference *want)
     if (strcmp(want->format, "snp") == 0 && !is_pinned(want, "host_data") && !is_pinned(want, "id_key_digest") &&
         !is_pinned(want, "author_key_digest"))
         return "on AWS and Google Cloud, the SEV-SNP measurement covers only the firmware, so any customer's VM "
-               "passes. "
-               "Require the virtual TPM too. On your own host, measure the kernel and set host_data";
+               "passes. Require the virtual TPM too. On your own host, measure the kernel and set host_data";
     if (strcmp(want->format, "tdx") == 0 && !is_pinned(want, "rtmr1") && !is_pinned(want, "rtmr2"))
         return "MRTD usually covers only the firmware, so any VM that uses the same firmware passes. Require the "
                "values of rtmr1 and rtmr2 too";

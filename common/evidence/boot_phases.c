@@ -28,7 +28,9 @@ const char *boot_phases_hash_name(size_t len)
 static int hash(size_t len, struct bytes data, uint8_t *ret)
 {
     const char *name = boot_phases_hash_name(len);
-    return name != NULL && EVP_Q_digest(NULL, name, NULL, data.p, data.len, ret, NULL) == 1 ? 0 : ERR_NOMEM;
+    if (name == NULL || EVP_Q_digest(NULL, name, NULL, data.p, data.len, ret, NULL) != 1)
+        return ERR_NOMEM;
+    return 0;
 }
 
 int boot_phases_extend(uint8_t *value, struct bytes digest)
@@ -87,7 +89,9 @@ int boot_phases_add(struct boot_values *to, const uint8_t *start, unsigned neede
     for (size_t i = 0; i < PHASE_COUNT; i++)
         if ((phases[i].needed_in & needed_in) != 0)
             TRY(add_path(to, start, phases[i].path));
-    return has_verity_root && (needed_in & NEEDED_IN_SYSTEM) != 0 ? add_path(to, start, VERITY_MARK) : 0;
+    if (has_verity_root && (needed_in & NEEDED_IN_SYSTEM) != 0)
+        return add_path(to, start, VERITY_MARK);
+    return 0;
 }
 
 const char *boot_phases_find(struct bytes start, struct bytes value)

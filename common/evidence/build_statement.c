@@ -1,6 +1,9 @@
 /* build_statement: reads a statement line by line, and checks its spelling by writing it again. */
 #include "common/evidence/build_statement.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/evidence/evidence.h"
 #include <inttypes.h>
 #include <jansson.h>
@@ -20,15 +23,14 @@ bool build_measure_is_possible(const struct claim_rule *rule)
 
 static bool is_key_of(const struct claim_rule *rule, struct bytes key, struct build_measure *ret)
 {
-    size_t len = strlen(rule->key);
-    uint64_t index = 0;
-    if (key.len < len || key.len >= sizeof(ret->key) || memcmp(key.p, rule->key, len) != 0 ||
-        memchr(key.p, '\0', key.len) != NULL)
+    if (!bytes_start_with(key, rule->key) || key.len >= sizeof(ret->key) || memchr(key.p, '\0', key.len) != NULL)
         return false;
+    size_t len = strlen(rule->key);
     *ret = (struct build_measure){.rule = rule};
     memcpy(ret->key, key.p, key.len);
     if (rule->kind == RULE_HEX)
         return key.len == len;
+    uint64_t index = 0;
     if (ret->key[len] != '.' || text_u64(ret->key + len + 1, "index", 0, rule->number, &index, NULL) != 0)
         return false;
     ret->index = (unsigned)index;
@@ -39,16 +41,16 @@ int build_measure_find(const struct evidence_format *f, struct bytes key, struct
 {
     char known[256] = "";
     for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++) {
-        size_t used = strlen(known);
         if (!build_measure_is_possible(rule))
             continue;
         if (is_key_of(rule, key, ret))
             return 0;
+        size_t used = strlen(known);
         (void)snprintf(known + used, sizeof(known) - used, "%s%s%s", used > 0 ? ", " : "", rule->key,
                        rule->kind == RULE_REGISTERS ? ".INDEX" : "");
     }
     return err_set(err, ERR_FORMAT, "'%.*s' is not a measurement of format %s, which has: %s",
-                   (int)(key.len < 48 ? key.len : 48), (const char *)key.p, f->name, known[0] != '\0' ? known : "none");
+                   (int)min_size(key.len, 48), (const char *)key.p, f->name, known[0] != '\0' ? known : "none");
 }
 
 const char *build_measure_claim(const struct claims *c, const struct claim_rule *rule, unsigned index)
@@ -62,13 +64,13 @@ const char *build_measure_claim(const struct claims *c, const struct claim_rule 
 int build_statement_check_value(const struct evidence_format *f, struct bytes line, struct err *err)
 {
     const uint8_t *colon = line.len > 0 ? memmem(line.p, line.len, ": ", 2) : NULL;
-    struct build_measure m = {.rule = NULL};
-    uint8_t value[VALUE_MAX];
     if (colon == NULL)
         return err_set(err, ERR_FORMAT, "a value must have the form KEY: HEX");
     size_t key_len = (size_t)(colon - line.p);
     struct bytes hex = BYTES(colon + 2, line.len - key_len - 2);
+    struct build_measure m = {.rule = NULL};
     TRY(build_measure_find(f, BYTES(line.p, key_len), &m, err));
+    uint8_t value[VALUE_MAX];
     size_t len = m.rule->len != 0 ? m.rule->len : hex.len / 2;
     if (len > 0 && len <= sizeof(value) && hex_decode(hex, value, len) == 0)
         return 0;
@@ -87,7 +89,9 @@ static int check_values(const struct build_statement *s, struct err *err)
             return err_set(err, ERR_FORMAT, "its values are repeated or not in ascending order");
         previous = line;
     }
-    return previous.len > 0 ? 0 : err_set(err, ERR_FORMAT, "it lists no measurement");
+    if (previous.len == 0)
+        return err_set(err, ERR_FORMAT, "it lists no measurement");
+    return 0;
 }
 
 /* The values follow a newline of the head, which the search includes. */
@@ -96,8 +100,11 @@ bool build_statement_lists(const struct build_statement *s, const char *key, con
     char line[FIELD_SIZE];
     int len = hex != NULL ? snprintf(line, sizeof(line), "\n%s: %s\n", key, hex)
                           : snprintf(line, sizeof(line), "\n%s: ", key);
-    return len > 0 && (size_t)len < sizeof(line) && (hex == NULL || strchr(hex, '\n') == NULL) &&
-           memmem(s->values.p - 1, s->values.len + 1, line, (size_t)len) != NULL;
+    if (len <= 0 || (size_t)len >= sizeof(line))
+        return false;
+    if (hex != NULL && strchr(hex, '\n') != NULL)
+        return false;
+    return memmem(s->values.p - 1, s->values.len + 1, line, (size_t)len) != NULL;
 }
 
 /* ---- the text */
@@ -122,8 +129,8 @@ static int take_field(struct cursor *c, const char *key, char ret[FIELD_SIZE], s
     struct cursor next = *c;
     struct bytes line;
     size_t skip = strlen(key) + 2;
-    if (cursor_line(&next, &line) != 0 || line.len <= skip || line.len - skip >= FIELD_SIZE ||
-        memcmp(line.p, key, skip - 2) != 0 || memcmp(line.p + skip - 2, ": ", 2) != 0)
+    bool has_value = cursor_line(&next, &line) == 0 && line.len > skip && line.len - skip < FIELD_SIZE;
+    if (!has_value || !bytes_start_with(line, key) || memcmp(line.p + skip - 2, ": ", 2) != 0)
         return err_set(err, ERR_FORMAT, "the line `%s: ...` is missing, too long or out of order", key);
     memcpy(ret, line.p + skip, line.len - skip);
     ret[line.len - skip] = '\0';
@@ -157,18 +164,20 @@ static int read_head(struct cursor *c, struct build_statement *s, struct err *er
     TRY(text_time(text, "issued", &s->issued_ms, err));
     if (take_field(c, "expires", text, NULL) == 0)
         TRY(text_time(text, "expires", &s->expires_ms, err));
-    return s->expires_ms > s->issued_ms ? 0 : err_set(err, ERR_FORMAT, "expires: not after issued");
+    if (s->expires_ms <= s->issued_ms)
+        return err_set(err, ERR_FORMAT, "expires: not after issued");
+    return 0;
 }
 
 int build_statement_peek(struct bytes note, struct build_statement *ret, struct err *err)
 {
-    struct build_statement s = {.note = note, .expires_ms = BUILD_NEVER_MS};
-    struct cursor c = {note};
-    struct bytes line;
     if (note.len > BUILD_STATEMENT_MAX)
         return err_set(err, ERR_TOO_LONG, "a build statement may have %zu bytes", BUILD_STATEMENT_MAX);
+    struct cursor c = {note};
+    struct bytes line;
     if (cursor_line(&c, &line) != 0 || !bytes_is(line, FIRST_LINE))
         return err_set(err, ERR_FORMAT, "not a build statement, which begins with `" FIRST_LINE "`");
+    struct build_statement s = {.note = note, .expires_ms = BUILD_NEVER_MS};
     TRY(note_text(note, &s.text, err));
     c.left = s.text;
     TRY(cursor_line(&c, &line));
@@ -180,26 +189,28 @@ int build_statement_peek(struct bytes note, struct build_statement *ret, struct 
 
 /* ---- verifying */
 
-static int count_signature(void *count, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int count_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
 {
     (void)text;
     (void)name;
     (void)blob;
-    return ++*(size_t *)count == 1 ? 0 : err_set(err, ERR_SIGNATURE, "it must have exactly one signature");
+    size_t *count = arg;
+    (*count)++;
+    if (*count != 1)
+        return err_set(err, ERR_SIGNATURE, "it must have exactly one signature");
+    return 0;
 }
 
 static int check_spelling(const struct build_statement *s, struct err *err)
 {
-    struct buf again;
-    int rc = 0;
+    CLEANUP(buf_done) struct buf again;
     buf_init(&again, 2 * BUILD_STATEMENT_MAX);
     build_statement_write(s, &again);
     if (!buf_ok(&again))
-        rc = err_set(err, ERR_NOMEM, "out of memory");
-    else if (!bytes_equal(buf_view(&again), s->text))
-        rc = err_set(err, ERR_FORMAT, "it is not spelled as `enfilade build sign` writes it");
-    buf_done(&again);
-    return rc;
+        return err_set(err, ERR_NOMEM, "out of memory");
+    if (!bytes_equal(buf_view(&again), s->text))
+        return err_set(err, ERR_FORMAT, "it is not spelled as `enfilade build sign` writes it");
+    return 0;
 }
 
 int build_statement_verify(const struct build_statement *s, struct err *err)
@@ -244,12 +255,13 @@ void build_statement_item_name(const char *series, uint64_t version, name_text r
     (void)snprintf(ret, sizeof(name_text), "%.*s%019" PRIu64, (int)BUILD_SERIES_LEN, series, version);
 }
 
-static int endorse(struct bytes note, const char *network, uint64_t now_ms, struct collateral_label *ret,
+static int endorse(const struct piece *item, const char *network, uint64_t now_ms, struct collateral_label *ret,
                    struct err *err)
 {
+    if (item->count != 1)
+        return err_set(err, ERR_FORMAT, "the item must have exactly one part");
     struct build_statement s = {.format = NULL};
-    name_text series;
-    TRY(build_statement_peek(note, &s, err));
+    TRY(build_statement_peek(piece_part(item, BUILD_ITEM_PART), &s, err));
     TRY(build_statement_verify(&s, err));
     if (strcmp(s.network, network) != 0)
         return err_set(err, ERR_CONFIG, "it belongs to network %s, not to %s", s.network, network);
@@ -257,6 +269,7 @@ static int endorse(struct bytes note, const char *network, uint64_t now_ms, stru
         return err_set(err, ERR_EXPIRED, "%s %" PRIu64 " has expired: sign it again", s.name, s.version);
     if (s.issued_ms > now_ms + CLOCK_SKEW_MS)
         return err_set(err, ERR_EXPIRED, "it was issued in the future: check the clocks");
+    name_text series;
     *ret = (struct collateral_label){.serial = s.version, .issued_ms = s.issued_ms, .expires_ms = s.expires_ms};
     build_statement_series(s.name, s.format->name, s.signer.public, series);
     build_statement_item_name(series, s.version, ret->name);
@@ -266,7 +279,8 @@ static int endorse(struct bytes note, const char *network, uint64_t now_ms, stru
 int build_statement_endorse(const struct piece *item, const char *network, uint64_t now_ms,
                             struct collateral_label *ret, struct err *err)
 {
-    int rc = item->count == 1 ? endorse(piece_part(item, BUILD_ITEM_PART), network, now_ms, ret, err)
-                              : err_set(err, ERR_FORMAT, "the item must have exactly one part");
-    return rc == 0 ? 0 : err_wrap(err, rc, "build statement");
+    int rc = endorse(item, network, now_ms, ret, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "build statement");
+    return 0;
 }

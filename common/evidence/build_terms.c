@@ -113,7 +113,8 @@ uint32_t build_terms_registers(const struct build_terms *t, const struct claim_r
         return 0;
     uint32_t bits = rule == t->pcr_rule ? UINT32_C(1) << PCR_SIGNATURE_INDEX : 0;
     for (size_t i = 0; i < t->measure_count; i++)
-        bits |= t->measures[i].rule == rule ? UINT32_C(1) << t->measures[i].index : 0;
+        if (t->measures[i].rule == rule)
+            bits |= UINT32_C(1) << t->measures[i].index;
     return bits;
 }
 
@@ -142,11 +143,11 @@ bool build_terms_name_pcr11_key(const struct build_terms *t, struct bytes key)
 
 static const char *builds_exceed(const struct build_terms *a, const struct build_terms *b)
 {
-    size_t foreign = 0;
     if (a == NULL || a->signer_count == 0)
         return "code without a build statement";
     if (strcmp(a->name, b->name) != 0)
         return "a build with another name";
+    size_t foreign = 0;
     for (size_t i = 0; i < a->signer_count; i++)
         foreign += !build_terms_name_signer(b, a->signers[i].public);
     if (a->threshold < b->threshold + foreign)

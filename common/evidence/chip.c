@@ -52,9 +52,9 @@ bool chip_is_possible(size_t len)
 
 void chip_describe_text(struct verification *q, struct bytes text)
 {
-    uint8_t hash[HASH_LEN];
     if (text.len == 0)
         return;
+    uint8_t hash[HASH_LEN];
     sha256(text, hash);
     field_hex(q, q->claims.fields, "machine_id", BYTES_OF(hash));
 }

@@ -48,6 +48,6 @@ const char *claims_text(const struct claims *c, const char *path)
 
 int claims_check_nonce(const struct claims *c, struct bytes nonce)
 {
-    struct bytes is = BYTES(c->report_data, c->report_data_len);
-    return bytes_equal(is, nonce) && !bytes_is_zero(is) ? 0 : ERR_BIND;
+    struct bytes data = BYTES(c->report_data, c->report_data_len);
+    return bytes_equal(data, nonce) && !bytes_is_zero(data) ? 0 : ERR_BIND;
 }

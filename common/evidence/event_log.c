@@ -73,7 +73,8 @@ static int take_event(struct cursor *c, const struct header *h, struct log_event
         if (digest_len_of(h, id) == 0)
             return ERR_FORMAT;
         TRY(cursor_take(c, digest_len_of(h, id), &digest));
-        e.digest = id == h->wanted ? digest : e.digest;
+        if (id == h->wanted)
+            e.digest = digest;
     }
     TRY(field_take_sized(c, 4, &e.data));
     *ret = e;
@@ -114,30 +115,40 @@ static int add_event(struct event_log *log, struct log_event e, struct err *err)
     return 0;
 }
 
+static int add_events(struct event_log *log, struct bytes file, struct cursor *c, const struct header *h,
+                      struct err *err)
+{
+    size_t padding = padding_len(file);
+    while (c->left.len > padding) {
+        struct log_event e;
+        size_t at = file.len - c->left.len;
+        if (take_event(c, h, &e) != 0)
+            return err_set(err, ERR_FORMAT, "the event at byte %zu of the log is truncated or malformed", at);
+        TRY(add_event(log, e, err));
+    }
+    return 0;
+}
+
 int event_log_read(struct bytes file, size_t digest_len, bool is_tdx, struct event_log *ret, struct err *err)
 {
     const struct bank *bank = bank_of(digest_len);
-    struct event_log log = {.digest_len = digest_len, .is_tdx = is_tdx};
     struct header h = {.wanted = bank != NULL ? bank->id : 0};
     struct cursor c = {file};
     if (take_header(&c, &h) != 0)
         return err_set(err, ERR_FORMAT, "not a binary TCG event log of TPM 2.0 or TDX");
     if (bank == NULL || digest_len_of(&h, bank->id) != digest_len)
         return err_set(err, ERR_NOT_FOUND, "the event log has no SHA-%zu digests", 8 * digest_len);
+    struct event_log log = {.digest_len = digest_len, .is_tdx = is_tdx};
     log.events = calloc(EVENT_LOG_EVENTS_MAX, sizeof(*log.events));
-    int rc = log.events != NULL ? 0 : ERR_NOMEM;
-    for (size_t padding = padding_len(file); rc == 0 && c.left.len > padding;) {
-        struct log_event e;
-        size_t at = file.len - c.left.len;
-        rc = take_event(&c, &h, &e) == 0
-                 ? add_event(&log, e, err)
-                 : err_set(err, ERR_FORMAT, "the event at byte %zu of the log is truncated or malformed", at);
-    }
-    if (rc == 0)
-        *ret = log;
-    else
+    if (log.events == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = add_events(&log, file, &c, &h, err);
+    if (rc != 0) {
         free(log.events);
-    return rc == ERR_NOMEM ? err_set(err, rc, "out of memory") : rc;
+        return rc;
+    }
+    *ret = log;
+    return 0;
 }
 
 void event_log_done(struct event_log *log)

@@ -9,7 +9,8 @@
 /* Appends ASCII or UTF-16 text up to its first NUL. It appends nothing if the data is not text. */
 static void add_text(struct bytes data, char *to)
 {
-    size_t step = data.len >= 2 && data.p[1] == 0 ? 2 : 1, start = strlen(to), len = start;
+    size_t step = data.len >= 2 && data.p[1] == 0 ? 2 : 1;
+    size_t start = strlen(to), len = start;
     for (size_t i = 0; i + step <= data.len && len + 2 < EVENT_LOG_TEXT_MAX; i += step) {
         uint64_t c = field_le(data, i, step);
         if (c == 0)

@@ -1,6 +1,7 @@
 /* issuer_keys: writes and reads the note line by line, in a fixed order. */
 #include "common/evidence/issuer_keys.h"
 #include "common/base/clock.h"
+#include "common/base/prefix.h"
 #include "common/crypto/hash.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,12 +34,12 @@ void issuer_keys_write(const struct issuer_keys *k, struct buf *out)
 
 static int take_value(struct cursor *c, const char *key, struct bytes *ret, struct err *err)
 {
-    struct cursor line;
-    struct bytes head, colon;
-    if (cursor_line(c, &line.left) != 0 || cursor_take(&line, strlen(key), &head) != 0 || !bytes_is(head, key) ||
-        cursor_take(&line, 2, &colon) != 0 || !bytes_is(colon, ": ") || line.left.len == 0)
+    struct bytes line;
+    size_t key_len = strlen(key);
+    bool has_value = cursor_line(c, &line) == 0 && line.len > key_len + 2;
+    if (!has_value || !bytes_start_with(line, key) || memcmp(line.p + key_len, ": ", 2) != 0)
         return err_set(err, ERR_FORMAT, "expected the line `%s: VALUE`", key);
-    *ret = line.left;
+    *ret = BYTES(line.p + key_len + 2, line.len - key_len - 2);
     return 0;
 }
 
@@ -77,13 +78,13 @@ static int take_head(struct cursor *c, struct issuer_keys *k, struct err *err)
 
 static int take_key(struct cursor *c, struct issuer_key *ret, struct err *err)
 {
-    uint8_t der[KEY_DER_MAX];
     struct bytes line = BYTES("", 0);
-    size_t len = 0;
     TRY(take_value(c, "key", &line, err));
     const uint8_t *space = memchr(line.p, ' ', line.len);
     ret->base64 = BYTES(line.p, space != NULL ? (size_t)(space - line.p) : line.len);
     ret->id = space != NULL ? BYTES(space + 1, line.len - ret->base64.len - 1) : BYTES_NONE;
+    uint8_t der[KEY_DER_MAX];
+    size_t len = 0;
     if (base64_decode(ret->base64, der, sizeof(der), &len) != 0 || len == 0 || ret->id.len > KEY_ID_MAX)
         return err_set(err, ERR_FORMAT, "key: must be a public key in base64, and an id of at most %u characters",
                        KEY_ID_MAX);
@@ -94,11 +95,10 @@ static int take_key(struct cursor *c, struct issuer_key *ret, struct err *err)
 
 int issuer_keys_open(struct bytes note, struct issuer_keys *ret, struct err *err)
 {
-    struct issuer_keys k = {.count = 0};
-    struct cursor c;
-    bool is_signed = false;
     if (note.len > ISSUER_KEYS_NOTE_MAX)
         return err_set(err, ERR_TOO_LONG, "issuer keys of more than %zu bytes", ISSUER_KEYS_NOTE_MAX);
+    struct issuer_keys k = {.count = 0};
+    struct cursor c;
     TRY(note_text(note, &c.left, err));
     TRY(take_head(&c, &k, err));
     do {
@@ -106,6 +106,7 @@ int issuer_keys_open(struct bytes note, struct issuer_keys *ret, struct err *err
             return err_set(err, ERR_TOO_LONG, "more than %u keys", ISSUER_KEYS_MAX);
         TRY(take_key(&c, &k.keys[k.count++], err));
     } while (c.left.len > 0);
+    bool is_signed = false;
     TRY(note_verify(note, &k.signer, 1, &is_signed, &c.left, err));
     if (!is_signed)
         return err_set(err, ERR_SIGNATURE, "%s has not signed these issuer keys", k.signer.name);

@@ -78,8 +78,10 @@ bool issuer_signers_hold(const struct issuer_signers *s, const struct claims *c,
         hex_encode(BYTES_OF(s->signers[i].public), hex);
         bool is_revoked = (revoked >> i & 1) != 0;
         explanation_expected(&found, "%s %s%s", i > 0 ? "," : "", s->signers[i].name, is_revoked ? " (revoked)" : "");
-        if (!is_revoked && json_object_get(recorded, hex) != NULL)
-            explanation_actual(&found, "%s %s", count++ > 0 ? "," : " only", s->signers[i].name);
+        if (is_revoked || json_object_get(recorded, hex) == NULL)
+            continue;
+        explanation_actual(&found, "%s %s", count > 0 ? "," : " only", s->signers[i].name);
+        count++;
     }
     if (count >= s->threshold)
         return true;

@@ -36,8 +36,9 @@ static bool meets_list(const struct claim_rule *rule, const struct value_list *l
     size_t count = json_is_array(claim) ? json_array_size(claim) : 1;
     for (size_t i = 0; i < count; i++) {
         const char *is = json_string_value(json_is_array(claim) ? json_array_get(claim, i) : claim);
-        if (is_among(is, l->texts, l->count) || is_among(is, &rule->text, usual) ||
-            (rule->check == CHECK_TCB && is_among(is, overrides->tcb, overrides->tcb_count)))
+        bool is_listed = is_among(is, l->texts, l->count) || is_among(is, &rule->text, usual);
+        bool is_overridden = rule->check == CHECK_TCB && is_among(is, overrides->tcb, overrides->tcb_count);
+        if (is_listed || is_overridden)
             continue;
         return differs(rule->key, l->count > 0 ? l->texts[0] : rule->text, l->count + usual, is, ret);
     }
@@ -68,15 +69,23 @@ static bool meets_registers(const struct claim_rule *rule, const struct rule_val
     return true;
 }
 
+static bool is_within_bound(enum rule_kind kind, uint64_t value, uint64_t bound)
+{
+    if (kind == RULE_LEAST)
+        return value >= bound;
+    if (kind == RULE_MOST)
+        return value <= bound;
+    if (kind == RULE_BITS)
+        return (value & bound) == bound;
+    return value == bound;
+}
+
 static bool meets_number(const struct claim_rule *rule, uint64_t bound, const json_t *claim, struct explanation *ret)
 {
     bool is_mask = rule->kind == RULE_BITS && json_is_string(claim);
     bool is_there = is_mask || (json_is_integer(claim) && json_integer_value(claim) >= 0);
     uint64_t is = is_mask ? strtoull(json_string_value(claim), NULL, 16) : (uint64_t)json_integer_value(claim);
-    if (is_there && (rule->kind == RULE_LEAST  ? is >= bound
-                     : rule->kind == RULE_MOST ? is <= bound
-                     : rule->kind == RULE_BITS ? (is & bound) == bound
-                                               : is == bound))
+    if (is_there && is_within_bound(rule->kind, is, bound))
         return true;
     explanation_expected(ret, "%s = %" PRIu64, rule->key, bound);
     if (is_there)
@@ -92,15 +101,15 @@ static bool meets(const struct claim_rule *rule, const struct rule_value *t, con
     if (rule->kind == RULE_COUNT || rule->kind == RULE_TOKEN)
         return true;
     const json_t *claim = claims_at(c, rule->claim);
-    const json_t *second = rule->or_claim != NULL ? claims_at(c, rule->or_claim) : NULL;
-    const struct value_list *l = t->count > 0 ? t->lists : &no_values;
-    uint64_t bound = t->is_given ? t->number : rule->number;
     if (claim == NULL && (rule->flags & RULE_IF_PRESENT) != 0)
         return true;
+    uint64_t bound = t->is_given ? t->number : rule->number;
     if (rule->check == CHECK_VMPL && overrides->vmpl > bound)
         bound = overrides->vmpl;
     if (rule->kind >= RULE_LEAST)
         return meets_number(rule, bound, claim, ret);
+    const json_t *second = rule->or_claim != NULL ? claims_at(c, rule->or_claim) : NULL;
+    const struct value_list *l = t->count > 0 ? t->lists : &no_values;
     if (rule->kind == RULE_REGISTERS)
         return meets_registers(rule, t, claim, second, ret);
     if (rule->kind == RULE_EACH)
@@ -121,7 +130,8 @@ static enum check match_rules(const struct claim_rule *rules, const struct rule_
         if (flags == 0 && (rule->flags & RULE_LOOKED_UP) != 0) /* match_values: the verifier did not get them */
             continue;
         count += rule->kind == RULE_REGISTERS ? t->count : t->is_given;
-        if ((!t->is_given && (rule->flags & flags) == 0) || meets(rule, t, c, overrides, ret))
+        bool applies = t->is_given || (rule->flags & flags) != 0;
+        if (!applies || meets(rule, t, c, overrides, ret))
             continue;
         if (rule->check != CHECK_NONE)
             return rule->check;
@@ -135,9 +145,11 @@ static enum check match_rules(const struct claim_rule *rules, const struct rule_
 static bool is_allowed(const struct caveat *caveat, const struct reference *want,
                        const struct match_overrides *overrides)
 {
-    if (((caveat == &caveat_unknown_key || caveat == &caveat_unmarked_ak) && overrides->enrolled) ||
-        (caveat == &caveat_debug && overrides->debug) ||
-        (caveat->check == CHECK_COLLATERAL && overrides->no_collateral))
+    if (overrides->enrolled && (caveat == &caveat_unknown_key || caveat == &caveat_unmarked_ak))
+        return true;
+    if (overrides->debug && caveat == &caveat_debug)
+        return true;
+    if (overrides->no_collateral && caveat->check == CHECK_COLLATERAL)
         return true;
     return want != NULL ? reference_allows(want, caveat) : !caveat->is_grave;
 }

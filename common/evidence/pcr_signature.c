@@ -2,11 +2,14 @@
  *
  * The signed digest covers the PCR's index and bank, so the members `pcrs` and `pkfp` need not be trusted or read. */
 #include "common/evidence/pcr_signature.h"
+#include "common/base/cleanup.h"
 #include "common/evidence/kit/key.h"
 #include <jansson.h>
 #include <string.h>
 
 #define SIGNATURE_MAX 512u
+
+DEFINE_CLEANUP_POINTER(json_t, json_decref)
 
 static bool is_usable(const EVP_PKEY *key)
 {
@@ -17,9 +20,9 @@ static bool is_usable(const EVP_PKEY *key)
 bool pcr_signature_is_key(struct bytes spki)
 {
     EVP_PKEY *key = spki.len > 0 && spki.p[0] == 0x30 ? key_read(spki) : NULL;
-    bool is = is_usable(key);
+    bool is_key = is_usable(key);
     EVP_PKEY_free(key);
-    return is;
+    return is_key;
 }
 
 void pcr_signature_digest(const uint8_t pcr[HASH_LEN], uint8_t ret[HASH_LEN])
@@ -46,13 +49,13 @@ static struct bytes text_of(const json_t *entry, const char *key)
 /* The caller releases *ret, also after an error. A PE section may be padded with zeros. */
 static int parse(struct bytes file, json_t **ret, struct err *err)
 {
-    json_error_t why;
     if (file.len > PCR_SIGNATURE_FILE_MAX)
         return err_set(err, ERR_TOO_LONG, "the PCR signature file has more than %zu bytes", PCR_SIGNATURE_FILE_MAX);
     while (file.len > 0 && file.p[file.len - 1] == '\0')
         file.len--;
     if (file.len == 0)
         return err_set(err, ERR_FORMAT, "the PCR signature file is missing or empty");
+    json_error_t why;
     *ret = json_loadb((const char *)file.p, file.len, JSON_REJECT_DUPLICATES, &why);
     if (*ret == NULL)
         return err_set(err, ERR_FORMAT, "the PCR signature file is not valid JSON in line %d", why.line);
@@ -75,15 +78,13 @@ static int read_digest(const json_t *entries, size_t index, uint8_t ret[HASH_LEN
 int pcr_signature_list(struct bytes file, uint8_t ret[PCR_SIGNATURE_ENTRIES_MAX][HASH_LEN], size_t *ret_count,
                        struct err *err)
 {
-    json_t *all = NULL;
-    int rc = parse(file, &all, err);
+    CLEANUP_POINTER(json_decref) json_t *all = NULL;
+    TRY(parse(file, &all, err));
     const json_t *entries = json_object_get(all, "sha256");
-    for (size_t i = 0; rc == 0 && i < json_array_size(entries); i++)
-        rc = read_digest(entries, i, ret[i], err);
-    if (rc == 0)
-        *ret_count = json_array_size(entries);
-    json_decref(all);
-    return rc;
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        TRY(read_digest(entries, i, ret[i], err));
+    *ret_count = json_array_size(entries);
+    return 0;
 }
 
 /* ---- verifying */
@@ -92,15 +93,17 @@ static bool is_signed(const json_t *entry, const uint8_t digest[HASH_LEN], const
 {
     uint8_t signature[SIGNATURE_MAX];
     size_t len = 0;
-    bool is = false;
     if (base64_decode(text_of(entry, "sig"), signature, sizeof(signature), &len) != 0)
         return false;
-    for (size_t i = 0; i < key_count && !is; i++) {
+    for (size_t i = 0; i < key_count; i++) {
         EVP_PKEY *key = key_read(keys[i]);
-        is = is_usable(key) && key_verify_rsa(key, EVP_sha256(), false, BYTES(digest, HASH_LEN), BYTES(signature, len));
+        bool is_valid =
+            is_usable(key) && key_verify_rsa(key, EVP_sha256(), false, BYTES(digest, HASH_LEN), BYTES(signature, len));
         EVP_PKEY_free(key);
+        if (is_valid)
+            return true;
     }
-    return is;
+    return false;
 }
 
 static int find_signature(const json_t *entries, const uint8_t digest[HASH_LEN], const struct bytes *keys,
@@ -124,10 +127,7 @@ static int find_signature(const json_t *entries, const uint8_t digest[HASH_LEN],
 int pcr_signature_verify(struct bytes file, const uint8_t digest[HASH_LEN], const struct bytes *keys, size_t key_count,
                          struct err *err)
 {
-    json_t *all = NULL;
-    int rc = parse(file, &all, err);
-    if (rc == 0)
-        rc = find_signature(json_object_get(all, "sha256"), digest, keys, key_count, err);
-    json_decref(all);
-    return rc;
+    CLEANUP_POINTER(json_decref) json_t *all = NULL;
+    TRY(parse(file, &all, err));
+    return find_signature(json_object_get(all, "sha256"), digest, keys, key_count, err);
 }

@@ -6,7 +6,7 @@
 
 /* Returns the next value of this kind that the policy sets, starting at *at, and moves *at past it. Returns NULL if
  * there is none. */
-static const struct rule_value *next(const struct reference *want, enum rule_kind kind, size_t *at)
+static const struct rule_value *next_given(const struct reference *want, enum rule_kind kind, size_t *at)
 {
     while (want->known != NULL && want->known->rules[*at].key != NULL) {
         size_t i = (*at)++;
@@ -33,7 +33,7 @@ static int add_all(const struct rule_value *t, struct bytes to[TRUSTED_MAX], siz
 static int add_names(const struct reference *want, struct anchors *to)
 {
     size_t rule = 0;
-    const struct rule_value *t = next(want, RULE_EACH, &rule);
+    const struct rule_value *t = next_given(want, RULE_EACH, &rule);
     if (t == NULL || (want->known->rules[rule - 1].flags & RULE_LOOKED_UP) == 0)
         return 0;
     for (size_t i = 0; i < t->lists->count; i++) {
@@ -65,8 +65,8 @@ int reference_anchors(const struct reference *want, struct anchors *to)
     if (want->issuer != NULL)
         TRY(add_issuer(want->issuer, to));
     TRY(add_names(want, to));
-    TRY(add_all(next(want, RULE_KEYS, &(size_t){0}), to->keys, &to->key_count));
-    return add_all(next(want, RULE_ROOTS, &(size_t){0}), to->roots, &to->root_count);
+    TRY(add_all(next_given(want, RULE_KEYS, &(size_t){0}), to->keys, &to->key_count));
+    return add_all(next_given(want, RULE_ROOTS, &(size_t){0}), to->roots, &to->root_count);
 }
 
 static size_t bank_of(size_t len)
@@ -76,22 +76,23 @@ static size_t bank_of(size_t len)
 
 void reference_registers(const struct reference *want, struct registers *to)
 {
-    size_t at = 0;
-    for (size_t i = 0; want->builds != NULL && want->known->rules[i].key != NULL; i++)
-        to->bank[bank_of(want->known->rules[i].len)] |= build_terms_registers(want->builds, &want->known->rules[i]);
-    for (const struct rule_value *t; (t = next(want, RULE_REGISTERS, &at)) != NULL;) {
-        size_t bank = bank_of(t->lists->decoded->len);
-        for (size_t i = 0; i < t->count && t->lists[i].index < 32; i++)
-            to->bank[bank] |= 1u << t->lists[i].index;
+    for (size_t i = 0; want->known != NULL && want->known->rules[i].key != NULL; i++) {
+        const struct claim_rule *rule = &want->known->rules[i];
+        const struct rule_value *t = &want->terms[i];
+        to->bank[bank_of(rule->len)] |= build_terms_registers(want->builds, rule);
+        if (!t->is_given)
+            continue;
+        if (rule->kind == RULE_MOST)
+            to->boot_age |= strcmp(rule->claim, "boot_age_s") == 0;
+        if (rule->kind == RULE_REGISTERS)
+            for (size_t j = 0; j < t->count && t->lists[j].index < 32; j++)
+                to->bank[bank_of(t->lists->decoded->len)] |= 1u << t->lists[j].index;
     }
-    at = 0;
-    while (next(want, RULE_MOST, &at) != NULL)
-        to->boot_age |= strcmp(want->known->rules[at - 1].claim, "boot_age_s") == 0;
 }
 
 bool reference_needs_enrolment(const struct reference *want)
 {
-    return want->known == NULL || (want->known->is_enrolled && next(want, RULE_ROOTS, &(size_t){0}) == NULL);
+    return want->known == NULL || (want->known->is_enrolled && next_given(want, RULE_ROOTS, &(size_t){0}) == NULL);
 }
 
 bool reference_allows(const struct reference *want, const struct caveat *caveat)
@@ -104,7 +105,7 @@ bool reference_allows(const struct reference *want, const struct caveat *caveat)
 
 uint64_t reference_devices(const struct reference *want)
 {
-    const struct rule_value *t = next(want, RULE_COUNT, &(size_t){0});
+    const struct rule_value *t = next_given(want, RULE_COUNT, &(size_t){0});
     return t != NULL ? t->number : 1;
 }
 

@@ -57,11 +57,11 @@ static bool registers_imply(const struct rule_value *a, const struct rule_value 
 
 static bool term_implies(const struct claim_rule *rule, const struct rule_value *a, const struct rule_value *b)
 {
-    uint64_t x = bound_of(rule, a), y = bound_of(rule, b);
     if (rule->kind == RULE_COUNT || rule->kind == RULE_TOKEN || !is_active(rule, b))
         return true;
     if (!is_active(rule, a))
         return false;
+    uint64_t x = bound_of(rule, a), y = bound_of(rule, b);
     switch (rule->kind) {
     case RULE_REGISTERS:
         return registers_imply(a, b);
@@ -84,8 +84,11 @@ bool reference_implies(const struct reference *a, const struct reference *b)
 {
     if (build_terms_exceed(a->builds, b->builds) != NULL)
         return false;
-    if (a->known != b->known || reference_needs_enrolment(a) != reference_needs_enrolment(b) ||
-        reference_devices(a) < reference_devices(b) || !is_within(list_at(&a->allow, 0), list_at(&b->allow, 0), NULL))
+    if (a->known != b->known || reference_needs_enrolment(a) != reference_needs_enrolment(b))
+        return false;
+    if (reference_devices(a) < reference_devices(b))
+        return false;
+    if (!is_within(list_at(&a->allow, 0), list_at(&b->allow, 0), NULL))
         return false;
     for (size_t i = 0; a->known->rules[i].key != NULL; i++)
         if (!term_implies(&a->known->rules[i], &a->terms[i], &b->terms[i]))
@@ -99,11 +102,12 @@ bool reference_implies(const struct reference *a, const struct reference *b)
  * either, because those may attest several parts of one machine. */
 size_t reference_pins(const struct reference *want, struct pin ret[PINS_MAX])
 {
-    struct anchors own = {.key_count = 0};
-    size_t count = 0;
-    if (want->known == NULL || want->known->subject == OF_ACCESSORY || reference_anchors(want, &own) != 0 ||
-        own.key_count + own.root_count > 0)
+    if (want->known == NULL || want->known->subject == OF_ACCESSORY)
         return 0;
+    struct anchors own = {.key_count = 0};
+    if (reference_anchors(want, &own) != 0 || own.key_count + own.root_count > 0)
+        return 0;
+    size_t count = 0;
     for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
         const struct claim_rule *rule = &want->known->rules[i];
         if (rule->kind != RULE_REGISTERS && (rule->kind != RULE_HEX || rule->len == 0))
@@ -169,10 +173,11 @@ static json_t *value_of(const struct example *e, size_t i)
 /* Takes ownership of the value. */
 static int set_claim(json_t *at, const char *path, json_t *value)
 {
-    for (size_t len; path[len = strcspn(path, ".")] == '.'; path += len + 1) {
+    for (size_t len = strcspn(path, "."); path[len] == '.'; len = strcspn(path, ".")) {
         if (json_object_getn(at, path, len) == NULL)
             (void)json_object_setn_new(at, path, len, json_object());
         at = json_object_getn(at, path, len);
+        path += len + 1;
     }
     return json_object_set_new(at, path, value) == 0 ? 0 : ERR_NOMEM;
 }
@@ -192,5 +197,7 @@ int reference_example(const struct reference *want, const struct reference *cons
             TRY(set_claim(ret->fields, f->rules[i].claim, value_of(&e, i)));
     if (want->issuer != NULL)
         TRY(issuer_signers_example(want->issuer, others, other_count, ret));
-    return want->token != NULL ? token_rules_example(want, others, other_count, ret) : 0;
+    if (want->token != NULL)
+        TRY(token_rules_example(want, others, other_count, ret));
+    return 0;
 }

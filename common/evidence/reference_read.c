@@ -51,13 +51,18 @@ static size_t index_of(const char *key)
     return i;
 }
 
+static const cyaml_schema_value_t *schema_of(const struct claim_rule *rule)
+{
+    if (rule->kind == RULE_TOKEN)
+        return rule->schema;
+    if (rule->kind == RULE_REGISTERS)
+        return &as_registers;
+    return rule->kind >= RULE_LEAST ? &as_number : &as_list;
+}
+
 static void add_key(const struct claim_rule *rule)
 {
-    const cyaml_schema_value_t *as = rule->kind == RULE_REGISTERS ? &as_registers
-                                     : rule->kind >= RULE_LEAST   ? &as_number
-                                                                  : &as_list;
-    if (rule->kind == RULE_TOKEN)
-        as = rule->schema;
+    const cyaml_schema_value_t *as = schema_of(rule);
     size_t i = index_of(rule->key);
     size_t at = offsetof(struct raw_reference, key) + i * sizeof(struct raw_key);
     assert(i < REFERENCE_KEYS_MAX);
@@ -103,7 +108,6 @@ static int check_word(struct reader *r, const char *path, const char *text, cons
 static int read_value(struct reader *r, const char *path, const struct claim_rule *rule, const char *text,
                       struct bytes *ret)
 {
-    uint8_t *data;
     if (rule->kind == RULE_TEXT || rule->kind == RULE_EACH)
         return rule->words != NULL ? check_word(r, path, text, rule->words) : 0;
     if (rule->kind == RULE_KEYS)
@@ -111,6 +115,7 @@ static int read_value(struct reader *r, const char *path, const struct claim_rul
     size_t len = rule->len != 0 ? rule->len : (strlen(text) + 1) / 2;
     if (len > HEX_MAX)
         return read_fail(r, ERR_FORMAT, path, "must be at most %d bytes in hex", HEX_MAX);
+    uint8_t *data;
     TRY(read_array(r, len, 1, &data));
     *ret = BYTES(data, len);
     return read_hex(r, path, text, data, len);
@@ -179,16 +184,17 @@ static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw
         return read_fail(r, ERR_FORMAT, "evidence.format", "there is no format %s", raw->format);
     for (size_t i = 0; all_keys[i].key != NULL; i++) {
         const char *key = all_keys[i].key;
-        char path[64];
         if (raw->key[i].value == NULL)
             continue;
         bool is_own = f->allowable != NULL && strcmp(key, allow_rule.key) == 0;
         for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++)
             is_own |= strcmp(rule->key, key) == 0 && (rule->flags & flags) == flags;
+        if (is_own)
+            continue;
+        char path[64];
         (void)snprintf(path, sizeof(path), "evidence.%s", key);
-        if (!is_own)
-            return read_fail(r, ERR_FORMAT, path, "format %s has no such key%s", raw->format,
-                             flags != 0 ? ": it is unknown here" : "");
+        return read_fail(r, ERR_FORMAT, path, "format %s has no such key%s", raw->format,
+                         flags != 0 ? ": it is unknown here" : "");
     }
     return 0;
 }
@@ -231,17 +237,26 @@ static struct raw_token_list token_list(const struct raw_reference *raw, const c
     return (struct raw_token_list){given->value, given->count};
 }
 
+static int read_allow(struct reader *r, const struct raw_reference *raw, const struct evidence_format *f,
+                      struct rule_value *ret)
+{
+    const char *caveats[2 * CAVEATS_MAX] = {NULL};
+    for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
+        caveats[i] = f->allowable[i]->name;
+    struct claim_rule allow = allow_rule;
+    allow.words = caveats;
+    return read_rule_value(r, raw, &allow, NULL, ret);
+}
+
 /* Accepts only keys whose rules have all of `flags`. */
 static int read_as(struct reader *r, const struct raw_reference *raw, const struct evidence_format *f, unsigned flags,
                    struct reference *ret)
 {
-    const char *caveats[2 * CAVEATS_MAX] = {NULL};
-    struct claim_rule allow = allow_rule;
+    TRY(refuse_foreign_keys(r, raw, f, flags));
+    TRY(build_terms_read(r, &raw->signers, f, &ret->builds));
     size_t count = 0;
     while (f->rules[count].key != NULL)
         count++;
-    TRY(refuse_foreign_keys(r, raw, f, flags));
-    TRY(build_terms_read(r, &raw->signers, f, &ret->builds));
     TRY(read_array(r, count, sizeof(*ret->terms), &ret->terms));
     for (size_t i = 0; i < count; i++)
         TRY(read_rule_value(r, raw, &f->rules[i], ret->builds, &ret->terms[i]));
@@ -253,21 +268,18 @@ static int read_as(struct reader *r, const struct raw_reference *raw, const stru
                              &ret->token));
     if (token_list(raw, "issuer_keys").value != NULL)
         TRY(issuer_signers_read(r, token_list(raw, "issuer_keys").value, &ret->issuer));
-    for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
-        caveats[i] = f->allowable[i]->name;
-    allow.words = caveats;
-    return read_rule_value(r, raw, &allow, NULL, &ret->allow);
+    return read_allow(r, raw, f, &ret->allow);
 }
 
 int reference_read(struct reader *r, const struct raw_reference *raw, struct reference *ret)
 {
-    struct reader quiet = *r;
-    struct err why = {.code = 0};
     struct reference unused = {.known = NULL};
     TRY(read_name(r, "evidence.format", raw->format, ret->format));
     const struct evidence_format *f = evidence_find(bytes_str(ret->format));
     if (f == NULL)
         return read_as(r, raw, evidence_formats[0], RULE_FIRST_LEVEL, &unused);
+    struct err why = {.code = 0};
+    struct reader quiet = *r;
     quiet.err = &why;
     int rc = read_as(&quiet, raw, f, 0, ret);
     if (rc == 0) {

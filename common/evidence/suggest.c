@@ -6,21 +6,30 @@
 #include <string.h>
 #include <strings.h>
 
+static json_t *value_of(const struct claim_rule *rule, json_t *claim)
+{
+    if (rule->kind == RULE_EACH) {
+        json_t *keys = json_array();
+        for (void *at = json_object_iter(claim); at != NULL; at = json_object_iter_next(claim, at))
+            (void)json_array_append_new(keys, json_string(json_object_iter_key(at)));
+        return keys;
+    }
+    if (rule->kind == RULE_REGISTERS && rule->words != NULL) {
+        json_t *chosen = json_object();
+        for (size_t i = 0; rule->words[i] != NULL; i++)
+            (void)json_object_set(chosen, rule->words[i], json_object_get(claim, rule->words[i]));
+        return chosen;
+    }
+    return json_incref(claim);
+}
+
 json_t *suggest_of_claims(const struct evidence_format *f, const struct claims *c)
 {
     json_t *values = json_object();
     for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++) {
         json_t *claim = (rule->flags & RULE_SUGGESTED) != 0 ? claims_at(c, rule->claim) : NULL;
-        if (claim == NULL)
-            continue;
-        bool is_choice = rule->kind == RULE_REGISTERS && rule->words != NULL;
-        json_t *value = rule->kind == RULE_EACH ? json_array() : is_choice ? json_object() : json_incref(claim);
-        for (size_t i = 0; is_choice && rule->words[i] != NULL; i++)
-            (void)json_object_set(value, rule->words[i], json_object_get(claim, rule->words[i]));
-        for (void *at = json_object_iter(claim); rule->kind == RULE_EACH && at != NULL;
-             at = json_object_iter_next(claim, at))
-            (void)json_array_append_new(value, json_string(json_object_iter_key(at)));
-        (void)json_object_set_new(values, rule->key, value);
+        if (claim != NULL)
+            (void)json_object_set_new(values, rule->key, value_of(rule, claim));
     }
     return values;
 }
@@ -28,14 +37,15 @@ json_t *suggest_of_claims(const struct evidence_format *f, const struct claims *
 static void add_value(struct verification *q, json_t *to, const char *key, const struct claim_rule *rule,
                       const char *text)
 {
-    uint8_t data[HASH512_LEN];
-    size_t len;
     if (text == NULL)
         return;
+    uint8_t data[HASH512_LEN];
+    size_t len;
     struct bytes value = jose_hex(q, text + (strncmp(text, "0x", 2) == 0 ? 2 : 0));
     if (value.len == 0 && base64_decode(bytes_str(text), data, sizeof(data), &len) == 0)
         value = BYTES(data, len);
-    if (rule->len != 0 ? value.len == rule->len : value.len >= HASH_LEN && value.len <= HASH512_LEN)
+    bool has_hash_len = value.len >= HASH_LEN && value.len <= HASH512_LEN;
+    if (rule->len != 0 ? value.len == rule->len : has_hash_len)
         field_hex(q, to, key, value);
 }
 
@@ -44,8 +54,10 @@ static void search(json_t *object, const char *key, const char **found, unsigned
 {
     for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
         json_t *value = json_object_iter_value(at);
-        if (strcasecmp(json_object_iter_key(at), key) == 0 && json_is_string(value))
-            *found = (*count)++ == 0 ? json_string_value(value) : NULL;
+        if (strcasecmp(json_object_iter_key(at), key) == 0 && json_is_string(value)) {
+            *found = *count == 0 ? json_string_value(value) : NULL;
+            (*count)++;
+        }
         search(value, key, found, count);
     }
 }
@@ -77,7 +89,6 @@ static void add_from_json(struct verification *q, const struct claim_rule *rule,
 json_t *suggest_of_text(const struct evidence_format *f, struct bytes text)
 {
     struct verification q = {.piece = NULL};
-    char word[256];
     verification_begin(&q);
     while (text.len > 0 && isspace(text.p[text.len - 1]))
         text.len--;
@@ -86,6 +97,7 @@ json_t *suggest_of_text(const struct evidence_format *f, struct bytes text)
     json_t *json = jose_parse(&q, text);
     for (const struct claim_rule *rule = f->rules; json != NULL && rule->key != NULL; rule++)
         add_from_json(&q, rule, json);
+    char word[256];
     (void)snprintf(word, sizeof(word), "%.*s", (int)text.len, (const char *)text.p);
     if (json == NULL && f->rules->kind == RULE_HEX)
         add_value(&q, q.claims.fields, f->rules->key, f->rules, word);

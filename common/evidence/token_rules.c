@@ -56,20 +56,20 @@ static int read_rule(struct reader *r, const char *key, struct raw_token_list pa
 int token_rules_read(struct reader *r, struct raw_token_list subject, struct raw_token_list subject_claim,
                      struct raw_token_list claims, const struct token_rules **ret)
 {
-    static const char *const sub[] = {"sub"};
     const char *const *subjects = subject.value;
-    const struct raw_rule *raw = claims.value;
-    struct token_rules *rules;
     for (size_t i = 0; i < subject.count; i++)
         if (subjects[i][0] == '*')
             return read_fail(r, ERR_FORMAT, "evidence.subject",
                              "must not begin with *, which would admit the issuer's other customers");
+    struct token_rules *rules;
     TRY(read_array(r, 1, sizeof(*rules), &rules));
     rules->count = 1 + (size_t)claims.count;
     TRY(read_array(r, rules->count, sizeof(*rules->at), &rules->at));
+    static const char *const sub[] = {"sub"};
     if (subject_claim.value == NULL)
         subject_claim = (struct raw_token_list){sub, 1};
     TRY(read_rule(r, "evidence.subject", subject_claim, subject, &rules->at[0]));
+    const struct raw_rule *raw = claims.value;
     for (size_t i = 0; i < claims.count; i++) {
         char key[64];
         (void)snprintf(key, sizeof(key), "evidence.claims[%zu].values", i);
@@ -114,8 +114,10 @@ static bool has_match(const struct token_rule *rule, const json_t *at, size_t de
     const char *text = json_string_value(at);
     if (json_is_boolean(at))
         text = json_is_true(at) ? "true" : "false";
-    if (json_is_integer(at) && snprintf(number, sizeof(number), "%" JSON_INTEGER_FORMAT, json_integer_value(at)) > 0)
+    if (json_is_integer(at)) {
+        (void)snprintf(number, sizeof(number), "%" JSON_INTEGER_FORMAT, json_integer_value(at));
         text = number;
+    }
     if (text != NULL && seen[0] == '\0')
         (void)snprintf(seen, EXPLANATION_TEXT_MAX, "%s", text);
     return text != NULL && accepts(rule, text);

@@ -1,5 +1,7 @@
 /* uki: repeats what the firmware and systemd-stub measure. */
 #include "common/evidence/uki.h"
+#include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,8 +26,7 @@ static struct bytes text_of(const struct pe_image *image, const char *name)
     const struct pe_section *s = pe_image_find(image, name);
     if (s == NULL)
         return BYTES_NONE;
-    size_t len = s->loaded_len < s->data.len ? s->loaded_len : s->data.len;
-    return BYTES(s->data.p, strnlen((const char *)s->data.p, len));
+    return BYTES(s->data.p, strnlen((const char *)s->data.p, min_u64(s->loaded_len, s->data.len)));
 }
 
 /* `program` is "systemd-stub " or "systemd-boot ". Returns 0 if the image is something else. */
@@ -33,12 +34,14 @@ static unsigned release_of(const struct pe_image *image, const char *program)
 {
     struct bytes magic = text_of(image, ".sdmagic");
     const uint8_t *at = magic.len > 0 ? memmem(magic.p, magic.len, program, strlen(program)) : NULL;
-    unsigned release = 0;
     if (at == NULL)
         return 0;
+    const uint8_t *end = magic.p + magic.len;
     at += strlen(program);
-    at += at < magic.p + magic.len && *at == 'v';
-    for (; at < magic.p + magic.len && isdigit(*at) && release < 1000; at++)
+    if (at < end && *at == 'v')
+        at++;
+    unsigned release = 0;
+    for (; at < end && isdigit(*at) && release < 1000; at++)
         release = 10 * release + (unsigned)(*at - '0');
     return release;
 }
@@ -47,10 +50,11 @@ bool uki_has_verity_root(const struct pe_image *image)
 {
     static const char key[] = "roothash=";
     struct bytes line = text_of(image, ".cmdline");
-    for (size_t i = 0; i + strlen(key) < line.len; i++)
-        if ((i == 0 || isspace(line.p[i - 1])) && memcmp(line.p + i, key, strlen(key)) == 0 &&
-            isxdigit(line.p[i + strlen(key)]))
+    for (size_t i = 0; i + strlen(key) < line.len; i++) {
+        bool begins_word = i == 0 || isspace(line.p[i - 1]);
+        if (begins_word && memcmp(line.p + i, key, strlen(key)) == 0 && isxdigit(line.p[i + strlen(key)]))
             return true;
+    }
     return false;
 }
 
@@ -87,16 +91,16 @@ static int load(const struct pe_image *image, const struct pe_section *s, uint8_
     *ret = calloc(1, s->loaded_len);
     if (*ret == NULL)
         return ERR_NOMEM;
-    memcpy(*ret, s->data.p, s->loaded_len < s->data.len ? s->loaded_len : s->data.len);
+    memcpy(*ret, s->data.p, min_u64(s->loaded_len, s->data.len));
     return 0;
 }
 
 /* The stub has the firmware load and measure the kernel, except under Secure Boot and from release 258 on. */
 static int add_with_kernel(struct bytes kernel, uint8_t *value, struct boot_values *to, struct err *err)
 {
-    struct pe_image inner;
-    if (kernel.len < 2 || memcmp(kernel.p, "MZ", 2) != 0)
+    if (!bytes_start_with(kernel, "MZ"))
         return 0;
+    struct pe_image inner;
     if (pe_image_read(kernel, &inner, err) != 0)
         return err_wrap(err, ERR_FORMAT, "the kernel in .linux");
     TRY(pe_image_measure(&inner, value, to->digest_len));
@@ -140,7 +144,8 @@ static int add_sections(const struct uki_boot *boot, unsigned release, struct bo
 static int add_passed_line(struct bytes line, struct boot_values *to, struct err *err)
 {
     uint8_t wide[2 * COMMAND_LINE_MAX + 2] = {0}, value[HASH512_LEN] = {0};
-    line.len -= line.len > 0 && line.p[line.len - 1] == '\n';
+    if (line.len > 0 && line.p[line.len - 1] == '\n')
+        line.len--;
     for (size_t i = 0; i < line.len; i++) {
         if (i == COMMAND_LINE_MAX || line.p[i] < ' ' || line.p[i] > '~')
             return err_set(err, ERR_FORMAT,
@@ -173,5 +178,7 @@ static int predict(const struct uki_boot *boot, struct boot_values *to, struct e
 int uki_predict(const struct uki_boot *boot, struct boot_values *to, struct err *err)
 {
     int rc = predict(boot, to, err);
-    return rc == ERR_NOMEM ? err_set(err, rc, "out of memory") : rc;
+    if (rc == ERR_NOMEM)
+        return err_set(err, rc, "out of memory");
+    return rc;
 }

@@ -4,6 +4,7 @@
  *   11:sha256=HEX
  *
  *   {"sha256": [{"phase": "enter-initrd", "pcr": 11, "hash": "HEX"}]} */
+#include "common/base/prefix.h"
 #include "common/evidence/uki.h"
 #include <jansson.h>
 #include <string.h>
@@ -26,9 +27,9 @@ static bool contains(struct bytes text, const char *word)
 
 static bool skip(struct bytes *text, const char *prefix)
 {
-    size_t len = strlen(prefix);
-    if (text->len < len || memcmp(text->p, prefix, len) != 0)
+    if (!bytes_start_with(*text, prefix))
         return false;
+    size_t len = strlen(prefix);
     *text = BYTES(text->p + len, text->len - len);
     return true;
 }
@@ -55,7 +56,8 @@ static int read_text(struct output *o, struct bytes text, struct err *err)
             line = c.left;
             c.left = BYTES_NONE;
         }
-        line.len -= line.len > 0 && line.p[line.len - 1] == '\r';
+        if (line.len > 0 && line.p[line.len - 1] == '\r')
+            line.len--;
         if (skip(&line, "# PCR[11] Phase")) {
             phase = line;
         } else if (skip(&line, "11:")) {
@@ -117,8 +119,14 @@ int uki_read_measure(struct bytes text, unsigned needed_in, struct boot_values *
     if (text.len == 0 || text.len > MEASURE_MAX)
         return ERR_NOT_FOUND;
     json_t *json = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, NULL);
-    int rc = json != NULL ? read_json(&o, json, err) : read_text(&o, text, err);
+    int rc;
+    if (json != NULL)
+        rc = read_json(&o, json, err);
+    else
+        rc = read_text(&o, text, err);
     json_decref(json);
     TRY(rc);
-    return o.is_recognised ? choose(&o, needed_in, to, err) : ERR_NOT_FOUND;
+    if (!o.is_recognised)
+        return ERR_NOT_FOUND;
+    return choose(&o, needed_in, to, err);
 }

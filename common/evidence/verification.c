@@ -31,7 +31,9 @@ void verification_release(struct verification *q)
 int verification_end(struct verification *q, int rc)
 {
     verification_release(q);
-    return q->is_out_of_memory ? err_set(q->err, ERR_NOMEM, "out of memory") : rc;
+    if (q->is_out_of_memory)
+        return err_set(q->err, ERR_NOMEM, "out of memory");
+    return rc;
 }
 
 void *verification_alloc(struct verification *q, size_t len)
@@ -68,12 +70,12 @@ struct bytes verification_take_buf(struct verification *q, struct buf *b)
 
 struct piece verification_collateral(struct verification *q, const char *name)
 {
-    struct piece item = {.count = 0};
     bool has_caveat = false; /* keep the name of the first item that was missing or stale */
     for (size_t i = 0; i < q->claims.caveat_count; i++)
         has_caveat |= q->claims.caveats[i]->check == CHECK_COLLATERAL;
     if (!has_caveat)
         (void)json_object_set_new(q->claims.fields, "collateral", json_string(name));
+    struct piece item = {.count = 0};
     if (q->collateral.find == NULL || !q->collateral.find(q->collateral.arg, name, &item))
         item.count = 0;
     return item;
@@ -81,11 +83,12 @@ struct piece verification_collateral(struct verification *q, const char *name)
 
 void verification_caveat(struct verification *q, bool applies, const struct caveat *caveat)
 {
-    struct claims *c = &q->claims;
-    for (size_t i = 0; i < c->caveat_count; i++)
-        applies = applies && c->caveats[i] != caveat;
     if (!applies)
         return;
+    struct claims *c = &q->claims;
+    for (size_t i = 0; i < c->caveat_count; i++)
+        if (c->caveats[i] == caveat)
+            return;
     assert(c->caveat_count < CAVEATS_MAX);
     c->caveats[c->caveat_count++] = caveat;
 }

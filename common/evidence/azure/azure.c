@@ -3,6 +3,7 @@
  *   SNP report or TD quote ─ hash of the paravisor's claims ─ their key HCLAkPub ─ quote ─ nonce
  *
  * Any VM can write such claims. Only the measurement of the paravisor shows that the key belongs to a TPM. */
+#include "common/base/minmax.h"
 #include "common/evidence/chip.h"
 #include "common/evidence/snp/snp.h"
 #include "common/evidence/tdx/tdx.h"
@@ -69,7 +70,7 @@ static int read_reports(struct verification *q, struct hcl *h)
     field_text(q, to, "vm_id", bytes_str(jose_text(vm, "vmUniqueId")));
     chip_describe_text(q, bytes_str(jose_text(vm, "vmUniqueId")));
     struct bytes user = bytes_str(jose_text(h->claims, "user-data")); /* hex: a hash, then more */
-    field_text(q, to, "user_data", field_at(user, 0, user.len < 64 ? user.len : 64));
+    field_text(q, to, "user_data", field_at(user, 0, min_size(user.len, 64)));
     field_text(q, to, "user_data_whole", user);
     verification_caveat(q, !json_is_true(json_object_get(vm, "secure-boot")), &no_secure_boot);
     verification_caveat(q, json_is_true(json_object_get(vm, "tpm-persisted")), &tpm_persisted);
@@ -126,19 +127,18 @@ static struct bytes pcrs_of_json(struct verification *q, struct bytes text)
 
 static int verify(struct verification *q)
 {
-    struct bytes quote = piece_part(q->piece, "tpm_quote.msg"), pcrs = piece_part(q->piece, "pcrs.bin");
-    struct tpm2_attest attest;
     struct hcl h;
     TRY(read_reports(q, &h));
+    struct bytes quote = piece_part(q->piece, "tpm_quote.msg"), pcrs = piece_part(q->piece, "pcrs.bin");
+    struct tpm2_attest attest;
     TRY(tpm2_read_quote(q, quote, field_set(q, q->claims.fields, "tpm", json_object()), &attest));
     if (pcrs.len == 0)
         pcrs = pcrs_of_json(q, piece_part(q->piece, "evidence.json"));
     TRY(tpm2_pcrs_check(q, &attest, EVP_sha256(), pcrs));
     TRY(authenticate_claims(q, &h));
-    return REQUIRE(
-        q, SIGNATURE,
-        key_verify_rsa(attestation_key(q, h.claims), EVP_sha256(), false, quote, piece_part(q->piece, "tpm_quote.sig")),
-        "the TPM's quote is not signed by the key HCLAkPub");
+    EVP_PKEY *key = attestation_key(q, h.claims);
+    return REQUIRE(q, SIGNATURE, key_verify_rsa(key, EVP_sha256(), false, quote, piece_part(q->piece, "tpm_quote.sig")),
+                   "the TPM's quote is not signed by the key HCLAkPub");
 }
 
 static int fetch(struct verification *q, const struct fetcher *f)

@@ -24,7 +24,6 @@ static int read_token(struct verification *q, const struct item *top, int64_t la
                       struct token *ret)
 {
     const struct item *entry = item_get(top, label);
-    char key[32];
     if (top->tag == TAG_CMW) {
         TRY(REQUIRE(q, FORMAT,
                     entry->kind == ITEM_ARRAY && entry->count == 2 && entry->at[0].kind == ITEM_NUMBER &&
@@ -35,6 +34,7 @@ static int read_token(struct verification *q, const struct item *top, int64_t la
     TRY(REQUIRE(q, FORMAT, entry->kind == ITEM_BYTES, "it has no %s token", name));
     TRY(cose_parse(q, entry->bytes, &ret->cose));
     TRY(item_parse(q, ret->cose.payload, &ret->claims));
+    char key[32];
     item_describe(q, q->claims.fields, name, &ret->claims);
     (void)snprintf(key, sizeof(key), "%s_alg", name);
     field_set(q, q->claims.fields, key, json_string(ret->cose.alg));
@@ -88,15 +88,20 @@ static int read_rak(struct verification *q, struct bytes rak, EVP_PKEY **ret)
     return REQUIRE(q, KEY, *ret != NULL, "the realm's key is not on the curve");
 }
 
+static const EVP_MD *hash_named(struct bytes name)
+{
+    if (bytes_is(name, "sha-256"))
+        return EVP_sha256();
+    if (bytes_is(name, "sha-384"))
+        return EVP_sha384();
+    return bytes_is(name, "sha-512") ? EVP_sha512() : NULL;
+}
+
 /* The last check binds the two tokens. Without it, any genuine platform token would certify any realm. */
 static int authenticate(struct verification *q, const struct token *platform, const struct token *realm)
 {
     struct bytes rak = item_bytes(item_get(&realm->claims, RAK));
-    struct bytes hash = item_text(item_get(&realm->claims, RAK_HASH));
-    const EVP_MD *md = bytes_is(hash, "sha-256")   ? EVP_sha256()
-                       : bytes_is(hash, "sha-384") ? EVP_sha384()
-                       : bytes_is(hash, "sha-512") ? EVP_sha512()
-                                                   : NULL;
+    const EVP_MD *md = hash_named(item_text(item_get(&realm->claims, RAK_HASH)));
     EVP_PKEY *key;
     TRY(read_rak(q, rak, &key));
     TRY(REQUIRE(q, ALGORITHM, md != NULL, "the realm's key is hashed with an unknown algorithm"));

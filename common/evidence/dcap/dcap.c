@@ -6,10 +6,10 @@
 static bool vouches_for_key(struct verification *q, const struct dcap_quote *quote)
 {
     struct buf both;
-    uint8_t report_data[64] = {0};
     buf_init(&both, quote->key.len + quote->qe_auth.len);
     buf_put(&both, quote->key);
     buf_put(&both, quote->qe_auth);
+    uint8_t report_data[64] = {0};
     sha256(verification_take_buf(q, &both), report_data);
     return bytes_equal(BYTES_OF(report_data), field_at(quote->qe_report, 320, 64));
 }

@@ -2,6 +2,7 @@
  *
  * Each item holds the TCB info, the QE identity and two CRLs. */
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/evidence/dcap/dcap.h"
 #include "common/evidence/kit/signature_cache.h"
 #include <stdio.h>
@@ -41,11 +42,10 @@ static int read_signed(struct verification *q, const struct reading *r, const ch
                        const json_t **ret)
 {
     struct bytes text = piece_part(r->item, part), signed_bytes, unused;
-    struct validity valid;
-    uint8_t id[HASH_LEN];
     const json_t *body = jose_slice(q, text, key, &signed_bytes);
     const char *signature = json_string_value(jose_slice(q, text, "signature", &unused));
     TRY(REQUIRE(q, COLLATERAL, body != NULL && signature != NULL, "%s is missing or malformed", part));
+    uint8_t id[HASH_LEN];
     struct th *t = th_begin("memo/dcap");
     th_add(t, BYTES_OF(r->signer.id));
     th_add(t, signed_bytes);
@@ -57,6 +57,7 @@ static int read_signed(struct verification *q, const struct reading *r, const ch
                     "the signature of %s does not verify", part));
         signature_cache_put(id, NULL);
     }
+    struct validity valid;
     if (clock_parse(jose_text(body, "issueDate"), &valid.from_ms) != 0 ||
         clock_parse(jose_text(body, "nextUpdate"), &valid.until_ms) != 0)
         return REFUSE(q, COLLATERAL, "%s has no dates", part);
@@ -75,6 +76,15 @@ static bool is_kind(const json_t *body, const char *id, uint64_t version)
     return strcmp(jose_text(body, "id"), id) == 0 && number(body, "version") == version;
 }
 
+static bool has_known_kinds(const struct reading *r)
+{
+    if (number(r->tcb_info, "tcbType") != 0)
+        return false;
+    if (r->is_tdx)
+        return is_kind(r->tcb_info, "TDX", 3) && is_kind(r->qe_identity, "TD_QE", 2);
+    return (is_kind(r->tcb_info, "SGX", 3) || is_kind(r->tcb_info, "", 2)) && is_kind(r->qe_identity, "QE", 2);
+}
+
 /* `root` is Intel's root certificate, in case the item's chain omits it. */
 static int read_item(struct verification *q, struct reading *r, struct bytes root)
 {
@@ -86,13 +96,10 @@ static int read_item(struct verification *q, struct reading *r, struct bytes roo
     TRY(check_crl(q, r, "root_ca_crl.der", &r->signer, 1));
     TRY(read_signed(q, r, "tcb_info.json", "tcbInfo", &r->tcb_info));
     TRY(read_signed(q, r, "qe_identity.json", "enclaveIdentity", &r->qe_identity));
-    bool fits =
-        r->is_tdx ? is_kind(r->tcb_info, "TDX", 3) : is_kind(r->tcb_info, "SGX", 3) || is_kind(r->tcb_info, "", 2);
-    fits = fits && number(r->tcb_info, "tcbType") == 0 && is_kind(r->qe_identity, r->is_tdx ? "TD_QE" : "QE", 2);
-    uint64_t a = number(r->tcb_info, "tcbEvaluationDataNumber");
-    uint64_t b = number(r->qe_identity, "tcbEvaluationDataNumber");
-    r->label->serial = a < b ? a : b;
-    return REQUIRE(q, COLLATERAL, fits, "the collateral has an unsupported version or is for another kind of TEE");
+    r->label->serial =
+        min_u64(number(r->tcb_info, "tcbEvaluationDataNumber"), number(r->qe_identity, "tcbEvaluationDataNumber"));
+    return REQUIRE(q, COLLATERAL, has_known_kinds(r),
+                   "the collateral has an unsupported version or is for another kind of TEE");
 }
 
 int dcap_collateral_verify(struct verification *q, const struct dcap_quote *quote, const struct dcap_pck *pck)
@@ -100,12 +107,12 @@ int dcap_collateral_verify(struct verification *q, const struct dcap_quote *quot
     struct collateral_label label = {.serial = 0};
     name_item(quote->is_tdx, pck->fmspc, pck->ca, label.name);
     struct piece item = verification_collateral(q, label.name);
-    struct reading r = {.item = &item, .is_tdx = quote->is_tdx, .label = &label};
     verification_caveat(q, item.count == 0, &caveat_no_collateral);
     if (item.count == 0)
         return 0;
     for (const char *const *part = LIST_OF(DCAP_ITEM_PARTS); *part != NULL; part++)
         TRY(REQUIRE(q, COLLATERAL, piece_part(&item, *part).len > 0, "%s is missing", *part));
+    struct reading r = {.item = &item, .is_tdx = quote->is_tdx, .label = &label};
     TRY(read_item(q, &r, x509_pem(q, &pck->chain.at[2], 1)));
     TRY(check_crl(q, &r, "root_ca_crl.der", &pck->chain, 2));
     TRY(check_crl(q, &r, "pck_crl.der", &pck->chain, 1));
@@ -116,9 +123,9 @@ int dcap_collateral_verify(struct verification *q, const struct dcap_quote *quot
 int dcap_collateral_endorse(struct verification *q, struct collateral_label *label)
 {
     struct reading r = {.item = q->piece, .is_tdx = bytes_is(q->piece->format, "tdx"), .label = label};
+    TRY(read_item(q, &r, BYTES_NONE));
     struct x509_given given = {{piece_part(q->piece, "pck_crl_chain.pem")}, dcap_pins, false};
     struct x509_chain ca;
-    TRY(read_item(q, &r, BYTES_NONE));
     TRY(x509_chain(q, &given, &ca));
     label->issued_ms = 0; /* Only this CRL dates the item. Otherwise a newer part could bring back an older CRL. */
     TRY(check_crl(q, &r, "pck_crl.der", &ca, 0));

@@ -20,9 +20,12 @@ static struct cursor member(struct cursor sequence, uint8_t arc, uint8_t sub)
     wanted[10] = sub;
     if (x509_take(&sequence, V_ASN1_SEQUENCE, &all.left) != 0)
         return found;
-    while (x509_take(&all, V_ASN1_SEQUENCE, &pair.left) == 0)
-        if (x509_take(&pair, V_ASN1_OBJECT, &oid) == 0 && bytes_equal(oid, BYTES(wanted, sub != 0 ? 11 : 10)))
-            found.left = count++ == 0 ? pair.left : BYTES_NONE;
+    while (x509_take(&all, V_ASN1_SEQUENCE, &pair.left) == 0) {
+        if (x509_take(&pair, V_ASN1_OBJECT, &oid) != 0 || !bytes_equal(oid, BYTES(wanted, sub != 0 ? 11 : 10)))
+            continue;
+        found.left = count == 0 ? pair.left : BYTES_NONE;
+        count++;
+    }
     return found;
 }
 

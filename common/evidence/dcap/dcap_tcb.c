@@ -49,33 +49,39 @@ static bool platform_reaches(const struct dcap_pck *pck, const uint8_t *td_svn, 
 /* Returns the first level that the platform reaches, or NULL. Intel lists the levels in descending order. */
 static const json_t *platform_level(const json_t *info, const struct dcap_pck *pck, const uint8_t *td_svn)
 {
-    const json_t *all = json_object_get(info, "tcbLevels"), *level;
-    for (size_t i = 0; (level = json_array_get(all, i)) != NULL; i++)
+    const json_t *all = json_object_get(info, "tcbLevels");
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *level = json_array_get(all, i);
         if (platform_reaches(pck, td_svn, json_object_get(level, "tcb")))
-            break;
-    return level;
+            return level;
+    }
+    return NULL;
 }
 
 static const json_t *identity_level(const json_t *identity, uint64_t svn)
 {
-    const json_t *all = json_object_get(identity, "tcbLevels"), *level;
-    for (size_t i = 0; (level = json_array_get(all, i)) != NULL; i++)
+    const json_t *all = json_object_get(identity, "tcbLevels");
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *level = json_array_get(all, i);
         if (reaches(svn, json_object_get(json_object_get(level, "tcb"), "isvsvn")))
-            break;
-    return level;
+            return level;
+    }
+    return NULL;
 }
 
 static const json_t *module_identity(const json_t *info, uint8_t major)
 {
-    const json_t *all = json_object_get(info, "tdxModuleIdentities"), *one;
-    char id[8];
     if (major == 0)
         return json_object_get(info, "tdxModule");
+    char id[8];
     (void)snprintf(id, sizeof(id), "TDX_%02X", major);
-    for (size_t i = 0; (one = json_array_get(all, i)) != NULL; i++)
+    const json_t *all = json_object_get(info, "tdxModuleIdentities");
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *one = json_array_get(all, i);
         if (strcasecmp(jose_text(one, "id"), id) == 0)
-            break;
-    return one;
+            return one;
+    }
+    return NULL;
 }
 
 /* Returns false if the platform or the module has no level. A module without a major version uses the platform's. */
@@ -102,10 +108,12 @@ static bool combine_statuses(const json_t *const levels[LEVELS], enum status *re
         configure |= s == CONFIGURE || s == CONFIGURE_HARDEN || s == OLD_CONFIGURE;
         harden |= s == HARDEN || s == CONFIGURE_HARDEN;
     }
-    if (configure)
-        *ret = is_old ? OLD_CONFIGURE : harden ? CONFIGURE_HARDEN : CONFIGURE;
+    if (is_old)
+        *ret = configure ? OLD_CONFIGURE : OLD;
+    else if (configure)
+        *ret = harden ? CONFIGURE_HARDEN : CONFIGURE;
     else
-        *ret = is_old ? OLD : harden ? HARDEN : CURRENT;
+        *ret = harden ? HARDEN : CURRENT;
     return true;
 }
 
@@ -117,10 +125,10 @@ static bool is_hex_of(struct verification *q, const json_t *object, const char *
 static bool is_masked(struct verification *q, const json_t *identity, const char *key, const char *mask_key,
                       struct bytes is)
 {
-    uint8_t masked[16];
     struct bytes mask = jose_hex(q, jose_text(identity, mask_key));
     if (mask.len != is.len)
         return false;
+    uint8_t masked[16];
     for (size_t i = 0; i < is.len; i++)
         masked[i] = is.p[i] & mask.p[i];
     return is_hex_of(q, identity, key, BYTES(masked, is.len));
@@ -155,7 +163,6 @@ static void describe(struct verification *q, const json_t *const levels[LEVELS],
 {
     json_t *to = q->claims.fields, *advisories = field_set(q, to, "advisories", json_array());
     const char *oldest = jose_text(levels[PLATFORM], "tcbDate");
-    uint64_t date_ms;
     for (size_t i = 0; i < LEVELS; i++) {
         const json_t *ids = json_object_get(levels[i], "advisoryIDs");
         for (size_t j = 0; j < json_array_size(ids); j++)
@@ -165,29 +172,39 @@ static void describe(struct verification *q, const json_t *const levels[LEVELS],
     }
     field_set(q, to, "tcb_status", json_string(dcap_statuses[status]));
     field_set(q, to, "tcb_date", json_string(oldest));
+    uint64_t date_ms;
     if (clock_parse(oldest, &date_ms) == 0)
         field_number(q, to, "tcb_age_days", q->now_ms > date_ms ? (q->now_ms - date_ms) / 86400000 : 0);
+}
+
+static enum status after_update(const struct dcap_quote *quote, const struct dcap_pck *pck, const json_t *info,
+                                const json_t *qe, enum status launched)
+{
+    if (launched < OLD || quote->body.len < DCAP_TD_15_LEN)
+        return launched;
+    const json_t *current[LEVELS] = {[QE] = qe};
+    enum status updated;
+    if (!find_levels(info, pck, quote->body.p + DCAP_TD_LEN, current))
+        return launched;
+    if (!combine_statuses(current, &updated) || updated >= OLD)
+        return launched;
+    return launched == OLD && updated < CONFIGURE ? RELAUNCH : RELAUNCH_CONFIGURE;
 }
 
 int dcap_tcb_evaluate(struct verification *q, const struct dcap_quote *quote, const struct dcap_pck *pck,
                       const json_t *tcb_info, const json_t *qe_identity)
 {
-    const json_t *qe = identity_level(qe_identity, field_le(quote->qe_report, 258, 2));
-    const json_t *launch[LEVELS] = {[QE] = qe}, *current[LEVELS] = {[QE] = qe};
-    enum status status, updated;
     TRY(REQUIRE(q, COLLATERAL,
                 is_hex_of(q, tcb_info, "fmspc", pck->fmspc) && is_hex_of(q, tcb_info, "pceId", pck->pce_id),
                 "the TCB info is for another platform"));
     TRY(check_identities(q, quote, tcb_info, qe_identity));
+    const json_t *qe = identity_level(qe_identity, field_le(quote->qe_report, 258, 2));
+    const json_t *launch[LEVELS] = {[QE] = qe};
+    enum status status;
     TRY(REQUIRE(q, TCB, qe != NULL && find_levels(tcb_info, pck, quote->is_tdx ? quote->body.p : NULL, launch),
                 "its TCB is below every level that Intel supports"));
     TRY(REQUIRE(q, REVOCATION, combine_statuses(launch, &status), "its TCB is revoked, or has an unknown status"));
     field_set(q, q->claims.fields, "tcb_launch_status", json_string(dcap_statuses[status]));
-    /* TEE_TCB_SVN2 shows whether the module was updated while the VM was running. */
-    if (status >= OLD && quote->body.len >= DCAP_TD_15_LEN &&
-        find_levels(tcb_info, pck, quote->body.p + DCAP_TD_LEN, current) && combine_statuses(current, &updated) &&
-        updated < OLD)
-        status = status == OLD && updated < CONFIGURE ? RELAUNCH : RELAUNCH_CONFIGURE;
-    describe(q, launch, status);
+    describe(q, launch, after_update(quote, pck, tcb_info, qe, status));
     return 0;
 }

@@ -17,14 +17,16 @@ static bool is_one_of(const char *text, const char *const *texts)
  * make no claim. */
 static bool is_affirming(const json_t *submod)
 {
+    const json_t *status = json_object_get(submod, "ear.status");
+    if (strcmp(jose_text(submod, "ear.status"), "affirming") != 0 && json_integer_value(status) != 2)
+        return false;
     json_t *vector = json_object_get(submod, "ear.trustworthiness-vector");
-    bool is = strcmp(jose_text(submod, "ear.status"), "affirming") == 0 ||
-              json_integer_value(json_object_get(submod, "ear.status")) == 2;
     for (void *at = json_object_iter(vector); at != NULL; at = json_object_iter_next(vector, at)) {
         const json_t *v = json_object_iter_value(at);
-        is = is && json_is_integer(v) && json_integer_value(v) >= -32 && json_integer_value(v) <= 31;
+        if (!json_is_integer(v) || json_integer_value(v) < -32 || json_integer_value(v) > 31)
+            return false;
     }
-    return is && (vector == NULL || json_is_object(vector));
+    return vector == NULL || json_is_object(vector);
 }
 
 static int check_result(struct verification *q, const json_t *payload)
@@ -53,8 +55,13 @@ static struct bytes read_nonce(struct verification *q, const char *text)
     uint8_t *url = verification_alloc(q, len);
     if (url == NULL || text[len + strspn(text + len, "=")] != '\0')
         return BYTES_NONE;
-    for (size_t i = 0; i < len; i++)
-        url[i] = text[i] == '+' ? '-' : text[i] == '/' ? '_' : (uint8_t)text[i];
+    for (size_t i = 0; i < len; i++) {
+        url[i] = (uint8_t)text[i];
+        if (url[i] == '+')
+            url[i] = '-';
+        if (url[i] == '/')
+            url[i] = '_';
+    }
     return jose_base64url(q, BYTES(url, len));
 }
 

@@ -122,12 +122,14 @@ static bool has_signed(struct verification *q, const struct jws *t, const struct
 static int verify_by_signer(struct verification *q, const struct jws *t, const struct issuer_signers *s, size_t signer)
 {
     const char *who = s->signers[signer].name;
-    struct issuer_keys k;
     name_text item_name;
     issuer_keys_item_name(s->name, &s->signers[signer], item_name);
     struct piece item = verification_collateral(q, item_name);
-    if (issuer_keys_open(piece_part(&item, ISSUER_KEYS_PART), &k, NULL) != 0 || strcmp(k.name, s->name) != 0 ||
-        memcmp(k.signer.public, s->signers[signer].public, ED25519_PUBLIC_LEN) != 0)
+    struct issuer_keys k;
+    bool is_published = issuer_keys_open(piece_part(&item, ISSUER_KEYS_PART), &k, NULL) == 0 &&
+                        strcmp(k.name, s->name) == 0 &&
+                        memcmp(k.signer.public, s->signers[signer].public, ED25519_PUBLIC_LEN) == 0;
+    if (!is_published)
         return REFUSE(q, COLLATERAL, "%.64s has not published the issuer keys %s: run `enfilade issuer publish`", who,
                       s->name);
     if (q->now_ms >= k.expires_ms)
@@ -150,9 +152,9 @@ static int verify_by_signer(struct verification *q, const struct jws *t, const s
 static int verify_signature(struct verification *q, const struct jws *t)
 {
     const struct anchors *a = q->anchors;
-    bool is_signed = false;
     TRY(REQUIRE(q, TRUST, a->key_count + a->root_count + a->issuer_count > 0,
                 "no trusted key is configured to verify it"));
+    bool is_signed = false;
     if (a->key_count > 0)
         is_signed |= verify_by_key(q, t) == 0;
     if (a->root_count > 0)
@@ -187,7 +189,9 @@ static void suggest_rule(struct verification *q, const json_t *payload, const ch
     const json_t *at = payload;
     for (size_t i = 0; names[i] != NULL; i++)
         at = json_object_get(at, names[i]);
-    const char *text = json_is_boolean(at) ? (json_is_true(at) ? "true" : "false") : json_string_value(at);
+    const char *text = json_string_value(at);
+    if (json_is_boolean(at))
+        text = json_is_true(at) ? "true" : "false";
     if (text == NULL || strchr(text, '*') != NULL)
         return;
     json_t *rule = field_set(q, to, NULL, json_object()), *path = field_set(q, rule, "path", json_array());

@@ -11,35 +11,55 @@ static void put_string(struct buf *b, struct bytes data)
     buf_put(b, data);
 }
 
+static const char *algorithm_name(int64_t number)
+{
+    switch (number) {
+    case -7:
+        return "ES256";
+    case -35:
+        return "ES384";
+    case -36:
+        return "ES512";
+    default:
+        return NULL;
+    }
+}
+
 static int read_algorithm(struct verification *q, struct cose *c)
 {
     struct item header = {.kind = ITEM_NONE};
     if (c->protected.len > 0)
         TRY(item_parse(q, c->protected, &header));
-    int64_t alg = item_get(&header, HEADER_ALG)->number;
-    c->alg = alg == -7 ? "ES256" : alg == -35 ? "ES384" : alg == -36 ? "ES512" : NULL;
+    c->alg = algorithm_name(item_get(&header, HEADER_ALG)->number);
     TRY(REQUIRE(q, ALGORITHM, c->alg != NULL, "COSE: the protected header names none of ES256, ES384, ES512"));
     return REQUIRE(q, FORMAT, item_get(&header, HEADER_CRITICAL)->kind == ITEM_NONE, "COSE: it has critical headers");
 }
 
-int cose_parse(struct verification *q, struct bytes data, struct cose *ret)
+static bool is_sign1(const struct item *top)
 {
     static const enum item_kind kinds[] = {ITEM_BYTES, ITEM_MAP, ITEM_BYTES, ITEM_BYTES};
+    if (top->kind != ITEM_ARRAY || top->count != 4)
+        return false;
+    for (size_t i = 0; i < 4; i++)
+        if (top->at[i].kind != kinds[i] || top->at[i].tag != ITEM_UNTAGGED)
+            return false;
+    return top->tag == COSE_SIGN1_TAG || top->tag == ITEM_UNTAGGED;
+}
+
+int cose_parse(struct verification *q, struct bytes data, struct cose *ret)
+{
     struct item top;
-    struct buf b;
     TRY(item_parse(q, data, &top));
     if (top.tag == TAG_MAC0)
         return REFUSE(q, ALGORITHM, "COSE: a Mac0 cannot be verified with a public key");
-    bool ok = top.kind == ITEM_ARRAY && top.count == 4 && (top.tag == COSE_SIGN1_TAG || top.tag == ITEM_UNTAGGED);
-    for (size_t i = 0; ok && i < 4; i++)
-        ok = top.at[i].kind == kinds[i] && top.at[i].tag == ITEM_UNTAGGED;
-    TRY(REQUIRE(q, FORMAT, ok, "not a COSE_Sign1"));
+    TRY(REQUIRE(q, FORMAT, is_sign1(&top), "not a COSE_Sign1"));
     struct cose c = {.is_tagged = top.tag == COSE_SIGN1_TAG,
                      .has_unprotected = top.at[1].count > 0,
                      .protected = top.at[0].bytes,
                      .payload = top.at[2].bytes,
                      .signature = top.at[3].bytes};
     TRY(read_algorithm(q, &c));
+    struct buf b;
     buf_init(&b, data.len + 64);
     buf_str(&b, "\x84\x6aSignature1");
     put_string(&b, c.protected);

@@ -6,7 +6,11 @@
 
 json_t *field_set(struct verification *q, json_t *to, const char *key, json_t *value)
 {
-    int rc = key != NULL ? json_object_set_new(to, key, value) : json_array_append_new(to, value);
+    int rc;
+    if (key != NULL)
+        rc = json_object_set_new(to, key, value);
+    else
+        rc = json_array_append_new(to, value);
     q->is_out_of_memory |= rc != 0;
     return rc == 0 ? value : NULL;
 }
@@ -40,9 +44,9 @@ void field_printf(struct verification *q, json_t *to, const char *key, const cha
 void field_unknown(struct verification *q, const char *format, ...)
 {
     json_t *all = json_object_get(q->claims.fields, "unknown");
-    va_list ap;
     if (all == NULL)
         all = field_set(q, q->claims.fields, "unknown", json_array());
+    va_list ap;
     va_start(ap, format);
     field_set(q, all, NULL, json_vsprintf(format, ap));
     va_end(ap);

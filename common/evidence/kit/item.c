@@ -120,7 +120,9 @@ static int allocate_children(struct parser *p, struct item *i, int64_t entries)
         return ERR_FORMAT;
     size_t count = (size_t)entries * (i->kind == ITEM_MAP ? 2 : 1);
     p->count += count;
-    i->at = p->count <= ITEMS_MAX ? verification_alloc(p->q, count * sizeof(*i)) : NULL;
+    if (p->count > ITEMS_MAX)
+        return ERR_FORMAT;
+    i->at = verification_alloc(p->q, count * sizeof(*i));
     return i->at != NULL ? 0 : ERR_FORMAT;
 }
 

@@ -16,9 +16,7 @@ json_t *jose_parse(struct verification *q, struct bytes text)
 
 json_t *jose_slice(struct verification *q, struct bytes text, const char *key, struct bytes *ret_text)
 {
-    const size_t flags = JSON_REJECT_DUPLICATES | JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY;
     char quoted[64];
-    json_error_t end;
     (void)snprintf(quoted, sizeof(quoted), "\"%s\"", key);
     const uint8_t *found = text.len > 0 ? memmem(text.p, text.len, quoted, strlen(quoted)) : NULL;
     if (found == NULL)
@@ -26,6 +24,8 @@ json_t *jose_slice(struct verification *q, struct bytes text, const char *key, s
     size_t at = (size_t)(found - text.p) + strlen(quoted);
     while (at < text.len && memchr(": \t\r\n", text.p[at], 5) != NULL)
         at++;
+    const size_t flags = JSON_REJECT_DUPLICATES | JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY;
+    json_error_t end;
     json_t *json = json_loadb((const char *)text.p + at, text.len - at, flags, &end);
     if (json != NULL)
         *ret_text = field_at(text, at, (size_t)end.position);
@@ -48,9 +48,15 @@ struct bytes jose_base64url(struct verification *q, struct bytes text)
     for (size_t i = 0; i < text.len; i++) {
         if (memchr("+/=", text.p[i], 3) != NULL)
             return BYTES_NONE;
-        standard[i] = text.p[i] == '-' ? '+' : text.p[i] == '_' ? '/' : text.p[i];
+        standard[i] = text.p[i];
+        if (standard[i] == '-')
+            standard[i] = '+';
+        if (standard[i] == '_')
+            standard[i] = '/';
     }
-    return base64_decode(BYTES(standard, padded), data, padded, &len) == 0 ? BYTES(data, len) : BYTES_NONE;
+    if (base64_decode(BYTES(standard, padded), data, padded, &len) != 0)
+        return BYTES_NONE;
+    return BYTES(data, len);
 }
 
 struct bytes jose_hex(struct verification *q, const char *text)

@@ -23,9 +23,9 @@ int jws_read(struct verification *q, struct bytes text, struct jws *ret)
 static int read_date(struct verification *q, const json_t *payload, const char *key, uint64_t *ms)
 {
     const json_t *claim = json_object_get(payload, key);
-    double seconds = json_number_value(claim);
     if (claim == NULL)
         return 0;
+    double seconds = json_number_value(claim);
     TRY(REQUIRE(q, FORMAT, json_is_number(claim) && seconds >= 0 && seconds <= SECONDS_MAX, "%s is not a date", key));
     *ms = (uint64_t)(seconds * 1000);
     return 0;
@@ -70,7 +70,9 @@ bool jws_has_known_algorithm(const struct jws *t)
 bool jws_is_signed_by(const struct jws *t, EVP_PKEY *key)
 {
     const struct algorithm *a = algorithm_of(t);
-    if (a != NULL && a->rsa_digest != NULL)
+    if (a == NULL)
+        return false;
+    if (a->rsa_digest != NULL)
         return key_verify_rsa(key, a->rsa_digest(), a->is_pss, t->signed_bytes, t->signature);
-    return a != NULL && key_verify(key, a->name, t->signed_bytes, t->signature);
+    return key_verify(key, a->name, t->signed_bytes, t->signature);
 }

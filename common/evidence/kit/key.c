@@ -48,9 +48,9 @@ static EVP_PKEY *from_params(const char *type, OSSL_PARAM_BLD *build)
 
 EVP_PKEY *key_ec(struct bytes x, struct bytes y)
 {
-    uint8_t point[1 + 2 * COORDINATE_MAX] = {0x04};
     if (x.len == 0 || x.len > COORDINATE_MAX || x.len != y.len)
         return NULL;
+    uint8_t point[1 + 2 * COORDINATE_MAX] = {0x04};
     memcpy(point + 1, x.p, x.len);
     memcpy(point + 1 + x.len, y.p, y.len);
     return curve_key(BYTES(point, 1 + 2 * x.len));
@@ -60,12 +60,12 @@ EVP_PKEY *key_rsa(struct bytes n, struct bytes e)
 {
     if (n.len < 256 || n.len > MODULUS_MAX || n.p[0] == 0 || e.len == 0 || e.len > EXPONENT_LEN)
         return NULL;
-    EVP_PKEY *key = NULL;
     BIGNUM *modulus = BN_bin2bn(n.p, (int)n.len, NULL);
     BIGNUM *exponent = BN_bin2bn(e.p, (int)e.len, NULL);
     OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
-    if (b != NULL && modulus != NULL && exponent != NULL && BN_is_odd(exponent) && !BN_is_one(exponent) &&
-        OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_N, modulus) == 1 &&
+    bool is_sound = modulus != NULL && exponent != NULL && BN_is_odd(exponent) && !BN_is_one(exponent);
+    EVP_PKEY *key = NULL;
+    if (b != NULL && is_sound && OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_N, modulus) == 1 &&
         OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_E, exponent) == 1)
         key = from_params("RSA", b);
     OSSL_PARAM_BLD_free(b);
@@ -81,11 +81,11 @@ static EVP_PKEY *from_der(struct bytes der)
 
 EVP_PKEY *key_read(struct bytes spki)
 {
-    char no_password[] = ""; /* or OpenSSL might ask for one at the terminal */
     if (spki.len == 0)
         return NULL;
     if (spki.p[0] == 0x30)
         return from_der(spki);
+    char no_password[] = ""; /* or OpenSSL might ask for one at the terminal */
     BIO *in = BIO_new_mem_buf(spki.p, (int)spki.len);
     uint8_t *der = NULL;
     long len = 0;
@@ -135,12 +135,12 @@ size_t key_ec_len(const EVP_PKEY *key)
 
 bool key_is_published(EVP_PKEY *key)
 {
-    uint8_t point[1 + 2 * COORDINATE_MAX];
-    char x[2 * 16 + 1];
     if (curve_of(key) == NULL)
         return false;
+    uint8_t point[1 + 2 * COORDINATE_MAX];
     if (EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_PUB_KEY, point, sizeof(point), NULL) != 1)
         return true;
+    char x[2 * 16 + 1];
     hex_encode(BYTES(point + 1, 16), x);
     for (size_t i = 0; i < sizeof(published) / sizeof(published[0]); i++)
         if (strcmp(published[i], x) == 0)
@@ -163,10 +163,10 @@ static bool verify(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes da
 
 bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct bytes r, struct bytes s)
 {
-    uint8_t *der = NULL;
-    int len = 0;
     if (curve_of(key) == NULL)
         return false;
+    uint8_t *der = NULL;
+    int len = 0;
     ECDSA_SIG *both = ECDSA_SIG_new();
     BIGNUM *big_r = BN_bin2bn(r.p, (int)r.len, NULL), *big_s = BN_bin2bn(s.p, (int)s.len, NULL);
     if (both != NULL && ECDSA_SIG_set0(both, big_r, big_s) == 1) {
@@ -189,9 +189,9 @@ bool key_verify_rsa(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes d
 
 bool key_verify(EVP_PKEY *key, const char *alg, struct bytes data, struct bytes signature)
 {
-    const struct curve *c = curve_of(key);
     if (strcmp(alg, "EdDSA") == 0)
         return key != NULL && EVP_PKEY_is_a(key, "ED25519") && verify(key, NULL, false, data, signature);
+    const struct curve *c = curve_of(key);
     if (c == NULL || strcmp(c->alg, alg) != 0 || signature.len != 2 * c->len)
         return false;
     return key_verify_ecdsa(key, c->md(), data, field_at(signature, 0, c->len), field_at(signature, c->len, c->len));

@@ -30,9 +30,9 @@ void signature_cache_put(const uint8_t id[HASH_LEN], STACK_OF(X509) * chain)
 bool signature_cache_get(const uint8_t id[HASH_LEN], STACK_OF(X509) * *ret_chain)
 {
     struct row *r = &rows[id[0]];
-    bool found = false;
     if (atomic_exchange(&r->is_locked, true))
         return false;
+    bool found = false;
     for (size_t i = 0; i < WAYS && !found; i++) {
         found = memcmp(r->at[i].id, id, HASH_LEN) == 0;
         if (found && ret_chain != NULL) {

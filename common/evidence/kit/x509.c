@@ -1,6 +1,7 @@
 /* x509: lets OpenSSL verify chains and CRLs, and caches the valid signatures. */
 #include "common/evidence/kit/x509.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/evidence/kit/signature_cache.h"
 #include <openssl/pem.h>
 #include <string.h>
@@ -15,12 +16,12 @@ static bool is_test_root(const X509 *x)
 
 static bool is_trusted(const struct verification *q, const char *const *pins, const X509 *x, uint8_t ret_hash[HASH_LEN])
 {
-    char hex[2 * HASH_LEN + 1];
-    bool found = false;
     if (X509_digest(x, EVP_sha256(), ret_hash, NULL) != 1)
         return false;
     if (is_test_root(x))
         return x509_takes_test_roots();
+    char hex[2 * HASH_LEN + 1];
+    bool found = false;
     hex_encode(BYTES(ret_hash, HASH_LEN), hex);
     for (; *pins != NULL; pins++)
         found |= strcmp(*pins, hex) == 0;
@@ -31,11 +32,11 @@ static bool is_trusted(const struct verification *q, const char *const *pins, co
 
 static int read_certificates(struct verification *q, const struct x509_given *given, STACK_OF(X509) * *ret)
 {
-    STACK_OF(X509) * more;
     TRY(x509_read(q, given->texts[0], ret));
     if (sk_X509_num(*ret) == 0)
         return REFUSE(q, CHAIN, "there is no certificate");
     for (size_t i = 1; i <= X509_GIVEN_MAX; i++) {
+        STACK_OF(X509) * more;
         TRY(x509_read(q, i < X509_GIVEN_MAX ? given->texts[i] : q->anchors->certificates, &more));
         if (X509_add_certs(*ret, more, X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP) != 1 ||
             sk_X509_num(*ret) > X509_GIVEN_MAX)
@@ -61,7 +62,7 @@ static int find_roots(struct verification *q, const char *const *pins, STACK_OF(
 }
 
 /* X509_STRICT and a purpose cannot be used, because the leaves of AMD and AWS have neither key ids nor key usages. */
-static int build(struct verification *q, const struct x509_given *given, STACK_OF(X509) * *ret)
+static int build_chain(struct verification *q, const struct x509_given *given, STACK_OF(X509) * *ret)
 {
     STACK_OF(X509) * all, *roots;
     TRY(read_certificates(q, given, &all));
@@ -120,15 +121,14 @@ int x509_chain(struct verification *q, const struct x509_given *given, struct x5
     cache_id(q, given, c.id);
     bool is_cached = signature_cache_get(c.id, &chain);
     if (!is_cached)
-        TRY(build(q, given, &chain));
+        TRY(build_chain(q, given, &chain));
     int count = sk_X509_num(verification_own(q, chain, release_chain));
     TRY(REQUIRE(q, CHAIN, count >= 2 && count <= X509_GIVEN_MAX, "a root certificate alone is not a chain"));
     for (; c.count < (size_t)count; c.count++) {
-        X509 *x = c.at[c.count] = sk_X509_value(chain, (int)c.count);
-        uint64_t from_ms = x509_time_ms(X509_get0_notBefore(x));
-        uint64_t until_ms = x509_time_ms(X509_get0_notAfter(x));
-        c.valid.from_ms = from_ms > c.valid.from_ms ? from_ms : c.valid.from_ms;
-        c.valid.until_ms = until_ms < c.valid.until_ms ? until_ms : c.valid.until_ms;
+        X509 *x = sk_X509_value(chain, (int)c.count);
+        c.at[c.count] = x;
+        c.valid.from_ms = max_u64(c.valid.from_ms, x509_time_ms(X509_get0_notBefore(x)));
+        c.valid.until_ms = min_u64(c.valid.until_ms, x509_time_ms(X509_get0_notAfter(x)));
     }
     TRY(REQUIRE(q, TRUST, is_trusted(q, given->pins, c.at[c.count - 1], c.root),
                 "no trusted root is among its certificates"));
@@ -160,21 +160,36 @@ static void release_crl(void *crl)
 
 static X509_CRL *read_crl(struct bytes text)
 {
-    char no_password[] = "";
     if (text.len == 0)
         return NULL;
     if (text.p[0] == 0x30)
         return d2i_X509_CRL(NULL, &text.p, (long)text.len);
+    char no_password[] = "";
     BIO *in = BIO_new_mem_buf(text.p, (int)text.len);
     X509_CRL *crl = in != NULL ? PEM_read_bio_X509_CRL(in, NULL, NULL, no_password) : NULL;
     BIO_free(in);
     return crl;
 }
 
+static bool is_crl_signed(X509_CRL *list, struct bytes crl, const X509 *ca)
+{
+    uint8_t id[HASH_LEN];
+    const ASN1_BIT_STRING *key = X509_get0_pubkey_bitstr(ca);
+    struct th *t = th_begin("memo/crl");
+    th_add(t, crl);
+    th_add(t, BYTES(ASN1_STRING_get0_data(key), (size_t)ASN1_STRING_length(key)));
+    th_finish(t, id);
+    if (signature_cache_get(id, NULL))
+        return true;
+    if (X509_CRL_verify(list, X509_get0_pubkey(ca)) != 1)
+        return false;
+    signature_cache_put(id, NULL);
+    return true;
+}
+
 int x509_crl(struct verification *q, struct bytes crl, const struct x509_chain *chain, size_t issuer,
              struct validity *ret)
 {
-    uint8_t id[HASH_LEN];
     X509 *ca = chain->at[issuer];
     X509_CRL *list = verification_own(q, read_crl(crl), release_crl);
     /* A critical extension marks a partial CRL or a delta CRL. */
@@ -182,16 +197,7 @@ int x509_crl(struct verification *q, struct bytes crl, const struct x509_chain *
                 "a CRL is missing, malformed or partial"));
     TRY(REQUIRE(q, COLLATERAL, X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_subject_name(ca)) == 0,
                 "a CRL is from another issuer"));
-    const ASN1_BIT_STRING *key = X509_get0_pubkey_bitstr(ca);
-    struct th *t = th_begin("memo/crl");
-    th_add(t, crl);
-    th_add(t, BYTES(ASN1_STRING_get0_data(key), (size_t)ASN1_STRING_length(key)));
-    th_finish(t, id);
-    if (!signature_cache_get(id, NULL)) {
-        TRY(REQUIRE(q, COLLATERAL, X509_CRL_verify(list, X509_get0_pubkey(ca)) == 1,
-                    "the signature of a CRL does not verify"));
-        signature_cache_put(id, NULL);
-    }
+    TRY(REQUIRE(q, COLLATERAL, is_crl_signed(list, crl, ca), "the signature of a CRL does not verify"));
     *ret =
         (struct validity){x509_time_ms(X509_CRL_get0_lastUpdate(list)), x509_time_ms(X509_CRL_get0_nextUpdate(list))};
     if (issuer == 0)
@@ -204,14 +210,14 @@ int x509_crl(struct verification *q, struct bytes crl, const struct x509_chain *
 void x509_collateral_dates(struct verification *q, struct validity v, struct collateral_label *label)
 {
     verification_caveat(q, !is_valid(q, v), &caveat_stale_collateral);
-    if (label != NULL && v.from_ms > label->issued_ms)
-        label->issued_ms = v.from_ms;
-    if (label != NULL && v.until_ms < label->expires_ms)
-        label->expires_ms = v.until_ms;
+    if (label == NULL)
+        return;
+    label->issued_ms = max_u64(label->issued_ms, v.from_ms);
+    label->expires_ms = min_u64(label->expires_ms, v.until_ms);
 }
 
 void x509_label_chain(const struct x509_chain *chain, struct collateral_label *label)
 {
-    if (label != NULL && chain->valid.until_ms < label->expires_ms)
-        label->expires_ms = chain->valid.until_ms;
+    if (label != NULL)
+        label->expires_ms = min_u64(label->expires_ms, chain->valid.until_ms);
 }

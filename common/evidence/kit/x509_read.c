@@ -13,9 +13,9 @@ static void release(void *all)
 /* Requires exact DER. OpenSSL also accepts BER, which would let unsigned bytes around the signed part vary. */
 static bool add_der(struct bytes der, STACK_OF(X509) * all)
 {
-    uint8_t *again = NULL;
     if (der.len > CERTIFICATE_MAX || sk_X509_num(all) == X509_GIVEN_MAX)
         return false;
+    uint8_t *again = NULL;
     X509 *x = d2i_X509(NULL, &(const uint8_t *){der.p}, (long)der.len);
     int len = x != NULL ? i2d_X509(x, &again) : 0;
     bool ok = len > 0 && bytes_equal(der, BYTES(again, (size_t)len)) && sk_X509_push(all, x) > 0;
@@ -52,11 +52,17 @@ static bool add_pem(struct bytes text, STACK_OF(X509) * all)
     return sk_X509_num(all) > 0;
 }
 
+static bool add_text(struct bytes text, STACK_OF(X509) * all)
+{
+    if (text.len > 1 && text.p[0] == 0x30 && text.p[1] >= 0x80)
+        return add_der(text, all);
+    return text.len == 0 || add_pem(text, all);
+}
+
 int x509_read(struct verification *q, struct bytes text, STACK_OF(X509) * *ret)
 {
     STACK_OF(X509) *all = verification_own(q, sk_X509_new_null(), release);
-    bool is_der = text.len > 1 && text.p[0] == 0x30 && text.p[1] >= 0x80;
-    if (all == NULL || (text.len > 0 && !(is_der ? add_der(text, all) : add_pem(text, all))))
+    if (all == NULL || !add_text(text, all))
         return REFUSE(q, CHAIN, "a certificate is malformed, or there are more than %d", X509_GIVEN_MAX);
     *ret = all;
     return 0;
@@ -115,13 +121,15 @@ uint64_t x509_time_ms(const ASN1_TIME *t)
 
 int x509_take(struct cursor *c, int tag, struct bytes *ret_content)
 {
-    const uint8_t *p = c->left.p;
-    struct bytes head;
-    long len;
-    int is, class;
-    if (c->left.len == 0 || (ASN1_get_object(&p, &len, &is, &class, (long)c->left.len) & ~V_ASN1_CONSTRUCTED) != 0 ||
-        is != tag || class != V_ASN1_UNIVERSAL)
+    if (c->left.len == 0)
         return ERR_FORMAT;
+    const uint8_t *p = c->left.p;
+    long len;
+    int found_tag, class;
+    int flags = ASN1_get_object(&p, &len, &found_tag, &class, (long)c->left.len);
+    if ((flags & ~V_ASN1_CONSTRUCTED) != 0 || found_tag != tag || class != V_ASN1_UNIVERSAL)
+        return ERR_FORMAT;
+    struct bytes head;
     TRY(cursor_take(c, (size_t)(p - c->left.p), &head));
     return cursor_take(c, (size_t)len, ret_content);
 }
@@ -129,9 +137,11 @@ int x509_take(struct cursor *c, int tag, struct bytes *ret_content)
 int x509_take_number(struct cursor *c, uint64_t *ret)
 {
     const uint8_t *p = c->left.p;
-    struct bytes taken;
     ASN1_INTEGER *n = c->left.len > 0 ? d2i_ASN1_INTEGER(NULL, &p, (long)c->left.len) : NULL;
     bool ok = n != NULL && ASN1_INTEGER_get_uint64(ret, n) == 1;
     ASN1_INTEGER_free(n);
-    return ok ? cursor_take(c, (size_t)(p - c->left.p), &taken) : ERR_FORMAT;
+    if (!ok)
+        return ERR_FORMAT;
+    struct bytes taken;
+    return cursor_take(c, (size_t)(p - c->left.p), &taken);
 }

@@ -32,8 +32,8 @@ static int check_pcrs(struct verification *q, const struct item *pcrs, int last)
     for (size_t i = 0; ok && i < pcrs->count; i++) {
         const struct item *index = &pcrs->at[2 * i];
         size_t len = item_bytes(index + 1).len;
-        ok = index->kind == ITEM_NUMBER && index->number >= 0 && index->number <= last &&
-             (len == 32 || len == 48 || len == 64);
+        bool is_index = index->kind == ITEM_NUMBER && index->number >= 0 && index->number <= last;
+        ok = is_index && (len == 32 || len == 48 || len == 64);
     }
     return REQUIRE(q, FORMAT, ok, "its PCRs are missing or malformed");
 }
@@ -124,7 +124,6 @@ static int verify(struct verification *q, module_reader read_module)
     struct bytes data = piece_part(q->piece, "attestation.cbor");
     struct cose c;
     struct item d;
-    EVP_PKEY *key;
     TRY(cose_parse(q, data, &c));
     TRY(item_parse_open(q, c.payload, &d));
     TRY(read_document(q, &d, read_module));
@@ -132,6 +131,7 @@ static int verify(struct verification *q, module_reader read_module)
     q->claims.is_read = true;
     TRY(REQUIRE(q, ALGORITHM, bytes_is(c.protected, "\xa1\x01\x38\x22") && !c.has_unprotected,
                 "its headers must specify only ES384"));
+    EVP_PKEY *key;
     TRY(find_key(q, &d, &key));
     return REQUIRE(q, SIGNATURE, key_verify(key, c.alg, c.signed_bytes, c.signature),
                    "the document's signature does not verify");

@@ -63,8 +63,9 @@ static int read_opaque(struct cursor c, struct report *r)
         TRY(field_take_sized(&c, 2, &value));
         if (type >= OPAQUE_KNOWN)
             continue;
-        if (r->opaque[type].p != NULL &&
-            (type == OPAQUE_DRIVER || type == OPAQUE_VBIOS || type == OPAQUE_NVDEC || type == OPAQUE_FWID))
+        bool must_be_unique =
+            type == OPAQUE_DRIVER || type == OPAQUE_VBIOS || type == OPAQUE_NVDEC || type == OPAQUE_FWID;
+        if (must_be_unique && r->opaque[type].p != NULL)
             return ERR_FORMAT;
         r->opaque[type] = value;
     }
@@ -137,10 +138,10 @@ static void describe_manifests(struct verification *q, const struct report *r, c
 {
     json_t *to = field_set(q, q->claims.fields, "manifests", json_array());
     const uint8_t *v = r->opaque[OPAQUE_VBIOS].p;
-    char id[96];
     if (r->opaque[OPAQUE_DRIVER].len == 0 || r->opaque[OPAQUE_VBIOS].len < 5 || r->opaque[OPAQUE_PROJECT].len == 0 ||
         r->opaque[OPAQUE_PROJECT_SKU].len == 0 || r->opaque[OPAQUE_CHIP_SKU].len == 0)
         return;
+    char id[96];
     if (strcmp(chip, "GH100") == 0)
         (void)snprintf(id, sizeof(id), "NV_GPU_DRIVER_GH100_%.*s", TEXT_OF(r, OPAQUE_DRIVER));
     else if (r->opaque[OPAQUE_CHIP].len > 0)
@@ -184,12 +185,11 @@ static bool certifies(const X509 *leaf, struct bytes fwid)
 static int verify(struct verification *q)
 {
     struct report r = {.head = BYTES_NONE};
-    struct x509_chain chain;
-    char fault[NVIDIA_FAULT_MAX];
     TRY(REQUIRE(q, FORMAT, read_report(q, piece_part(q->piece, "report.bin"), &r) == 0,
                 "not a well-formed request for all measurements followed by its response"));
     describe(q, &r);
     TRY(REQUIRE(q, FORMAT, r.tail.len <= 1 && bytes_is_zero(r.tail), "%zu bytes after its end", r.tail.len));
+    struct x509_chain chain;
     int rc = read_chain(q, &chain);
     describe_gpu(q, &r);
     TRY(rc);
@@ -202,6 +202,7 @@ static int verify(struct verification *q)
     /* The boot ROM's key identifies the device, because it stays the same when the firmware changes. */
     q->is_out_of_memory |= X509_pubkey_digest(chain.at[1], EVP_sha256(), q->claims.key_hash, NULL) != 1;
     field_hex(q, q->claims.fields, "device_id", BYTES_OF(q->claims.key_hash));
+    char fault[NVIDIA_FAULT_MAX];
     TRY(nvidia_ocsp_verify(q, NVIDIA_DEVICE, &chain, fault));
     TRY(REQUIRE(q, REVOCATION, fault[0] == '\0', "%s", fault));
     return nvidia_signers_verify(q);

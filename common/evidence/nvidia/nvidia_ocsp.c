@@ -31,7 +31,10 @@ static bool is_checked(enum nvidia_kind kind, const struct x509_chain *chain, si
 void nvidia_id(struct verification *q, enum nvidia_kind kind, const X509 *x, char ret[NVIDIA_ID_LEN + 1])
 {
     uint8_t hash[HASH_LEN] = {0};
-    q->is_out_of_memory |= (kind == NVIDIA_SIGNER ? X509_digest : X509_pubkey_digest)(x, EVP_sha256(), hash, NULL) != 1;
+    if (kind == NVIDIA_SIGNER)
+        q->is_out_of_memory |= X509_digest(x, EVP_sha256(), hash, NULL) != 1;
+    else
+        q->is_out_of_memory |= X509_pubkey_digest(x, EVP_sha256(), hash, NULL) != 1;
     hex_encode(BYTES(hash, NVIDIA_ID_LEN / 2), ret);
 }
 
@@ -85,15 +88,15 @@ static bool is_signed_cached(OCSP_BASICRESP *response, struct bytes der, const s
 static int read_response(struct verification *q, struct bytes der, const struct x509_chain *chain, size_t i,
                          struct collateral_label *label, int *ret_status)
 {
-    const EVP_MD *hashes[] = {EVP_sha384(), EVP_sha256(), EVP_sha1()}; /* only for the certificate's id */
-    ASN1_GENERALIZEDTIME *from = NULL, *until = NULL;
-    bool found = false;
     const uint8_t *next = der.p;
     OCSP_RESPONSE *whole = der.len > 0 ? d2i_OCSP_RESPONSE(NULL, &next, (long)der.len) : NULL;
     OCSP_BASICRESP *response = verification_own(q, whole != NULL ? OCSP_response_get1_basic(whole) : NULL, release);
     OCSP_RESPONSE_free(whole);
     TRY(REQUIRE(q, COLLATERAL, response != NULL && is_signed_cached(response, der, chain),
                 "an OCSP response is malformed, or not signed by the issuer or its responder"));
+    const EVP_MD *hashes[] = {EVP_sha384(), EVP_sha256(), EVP_sha1()}; /* only for the certificate's id */
+    ASN1_GENERALIZEDTIME *from = NULL, *until = NULL;
+    bool found = false;
     for (size_t h = 0; h < sizeof(hashes) / sizeof(hashes[0]) && !found; h++) {
         OCSP_CERTID *id = OCSP_cert_to_id(hashes[h], chain->at[i], chain->at[i + 1]);
         found = id != NULL && OCSP_resp_find_status(response, id, ret_status, NULL, NULL, &from, &until) == 1;
@@ -119,16 +122,16 @@ int nvidia_ocsp_verify(struct verification *q, enum nvidia_kind kind, const stru
 {
     ret_fault[0] = '\0';
     for (size_t i = 0; i + 1 < chain->count && ret_fault[0] == '\0'; i++) {
-        name_text name;
-        int status;
         if (!is_checked(kind, chain, i))
             continue;
+        name_text name;
         name_item(q, kind, chain->at[i], name);
         struct piece item = verification_collateral(q, name);
         if (item.count == 0) {
             report_missing(q, chain->at[i], name);
             continue;
         }
+        int status;
         TRY(read_response(q, piece_part(&item, "ocsp.der"), chain, i, NULL, &status));
         if (status != V_OCSP_CERTSTATUS_GOOD)
             (void)snprintf(ret_fault, NVIDIA_FAULT_MAX, "a certificate is %s (%s)", OCSP_cert_status_str(status), name);
@@ -152,11 +155,11 @@ static struct bytes build_request(struct verification *q, const X509 *x, const X
     OCSP_CERTID *id = OCSP_cert_to_id(EVP_sha384(), x, issuer);
     uint8_t *der = NULL;
     int len = 0;
-    struct buf copy;
     if (request != NULL && id != NULL && OCSP_request_add0_id(request, id) != NULL)
         len = i2d_OCSP_REQUEST(request, &der);
     else
         OCSP_CERTID_free(id);
+    struct buf copy;
     buf_init(&copy, PIECE_PART_MAX);
     copy.failed = len <= 0;
     if (len > 0)
@@ -175,12 +178,12 @@ int nvidia_ocsp_fetch(struct verification *q, enum nvidia_kind kind, struct byte
     struct x509_chain chain;
     TRY(nvidia_chain(q, kind, pem, &chain));
     for (size_t i = 0; i + 1 < chain.count; i++) {
-        struct piece item = {.format = bytes_str("nvidia")};
-        struct bytes response;
         if (!is_checked(kind, &chain, i))
             continue;
+        struct bytes response;
         r.post = build_request(q, chain.at[i], chain.at[i + 1]);
         TRY(f->ask(f->arg, q, &r, &response, NULL));
+        struct piece item = {.format = bytes_str("nvidia")};
         piece_add(&item, "ocsp.der", response);
         piece_add(&item, chain_parts[kind], x509_pem(q, &chain.at[i], chain.count - i));
         TRY(f->keep(f->arg, q, &item));

@@ -90,10 +90,10 @@ static bool is_signed(struct verification *q, xmlNode *signature, X509 *signer)
 static int read_resource(struct verification *q, xmlNode *n, json_t *to)
 {
     uint64_t index, count;
-    char name[32];
     if (text_u64(attribute(q, n, "index"), "", 0, 254, &index, NULL) != 0 ||
         text_u64(attribute(q, n, "alternatives"), "", 1, 16, &count, NULL) != 0)
         return REFUSE(q, FORMAT, "a resource must have an index and 1 to 16 alternatives");
+    char name[32];
     (void)snprintf(name, sizeof(name), "%u", (unsigned)index + 1);
     TRY(REQUIRE(q, FORMAT, json_object_get(to, name) == NULL, "measurement %s is given twice", name));
     json_t *values = field_set(q, to, name, json_array());
@@ -121,10 +121,10 @@ int nvidia_rim_read(struct verification *q, struct bytes xml, json_t *to, json_t
     const int options = XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING;
     xmlDoc *document =
         verification_own(q, xmlReadMemory((const char *)xml.p, (int)xml.len, NULL, NULL, options), release_document);
-    struct x509_chain chain;
     TRY(REQUIRE(q, FORMAT, document != NULL && document->intSubset == NULL, "it is not XML, or it has a DTD"));
     xmlNode *top = named(document->children, "SoftwareIdentity"), *signature = child(top, "Signature");
     TRY(REQUIRE(q, FORMAT, signature != NULL, "no signed SoftwareIdentity"));
+    struct x509_chain chain;
     TRY(find_signer(q, signature, &chain));
     TRY(REQUIRE(q, SIGNATURE, is_signed(q, signature, chain.at[0]), "its signature does not verify"));
     add_signer(q, chain.at[0], signers);

@@ -18,13 +18,13 @@ int nvidia_signers_verify(struct verification *q)
     json_t *faults = field_set(q, q->claims.fields, "revoked_signers", json_object());
     for (size_t i = 0; i < q->anchors->name_count; i++) {
         const char *id = q->anchors->names[i];
-        char fault[NVIDIA_FAULT_MAX] = "";
-        struct x509_chain chain;
         name_text name;
         (void)snprintf(name, sizeof(name), NVIDIA_SIGNER_ITEM "%.*s", NVIDIA_ID_LEN, id);
         struct piece item = verification_collateral(q, name);
         verification_caveat(q, item.count == 0, &caveat_no_revocation);
+        char fault[NVIDIA_FAULT_MAX] = "";
         if (item.count > 0) {
+            struct x509_chain chain;
             TRY(nvidia_chain(q, NVIDIA_SIGNER, piece_part(&item, "signer.pem"), &chain));
             TRY(nvidia_ocsp_verify(q, NVIDIA_SIGNER, &chain, fault));
         }
@@ -40,7 +40,10 @@ struct bytes nvidia_signer_pem(struct verification *q, struct bytes xml)
 {
     struct buf pem;
     buf_init(&pem, 2 * xml.len + 1);
-    for (const uint8_t *at; xml.len > 0 && (at = memmem(xml.p, xml.len, TAG, strlen(TAG))) != NULL;) {
+    while (xml.len > 0) {
+        const uint8_t *at = memmem(xml.p, xml.len, TAG, strlen(TAG));
+        if (at == NULL)
+            break;
         size_t start = (size_t)(at - xml.p) + strlen(TAG);
         xml = field_at(xml, start, xml.len - start);
         const uint8_t *end = xml.len > 0 ? memchr(xml.p, '<', xml.len) : NULL;

@@ -57,12 +57,16 @@ int psa_authenticate(struct verification *q, const struct cose *c)
 static int find_labels(struct verification *q, const struct item *token, const struct psa_labels **ret)
 {
     const struct item *profile = item_get(token, psa_labels.profile);
-    const struct item *legacy = item_get(token, legacy_labels.profile); /* optional in that profile */
-    bool is_known = bytes_is(item_text(profile), "tag:psacertified.org,2023:psa#tfm") ||
-                    bytes_is(item_text(profile), "http://arm.com/psa/2.0.0");
-    *ret = profile->kind != ITEM_NONE ? &psa_labels : &legacy_labels;
-    if (profile->kind == ITEM_NONE)
+    bool is_known;
+    if (profile->kind != ITEM_NONE) {
+        *ret = &psa_labels;
+        is_known = bytes_is(item_text(profile), "tag:psacertified.org,2023:psa#tfm") ||
+                   bytes_is(item_text(profile), "http://arm.com/psa/2.0.0");
+    } else {
+        const struct item *legacy = item_get(token, legacy_labels.profile); /* optional in that profile */
+        *ret = &legacy_labels;
         is_known = legacy->kind == ITEM_NONE || bytes_is(item_text(legacy), "PSA_IOT_PROFILE_1");
+    }
     return REQUIRE(q, FORMAT, is_known, "its profile is unknown");
 }
 

@@ -15,11 +15,11 @@ const struct caveat snp_no_alias_check = {"no-alias-check", CHECK_POLICY, false,
 
 int snp_authenticate(struct verification *q, struct snp_report *r, struct bytes leaf)
 {
-    EVP_PKEY *key;
     verification_caveat(q, (r->policy & POLICY_DEBUG) != 0, &caveat_debug);
     verification_caveat(q, (r->policy & POLICY_MIGRATE_MA) != 0, &caveat_migration);
     verification_caveat(q, r->version == 2, &snp_report_v2);
     verification_caveat(q, (r->platform_info & PLATFORM_ALIAS_CHECKED) == 0, &snp_no_alias_check);
+    EVP_PKEY *key;
     int rc = snp_keys_find(q, r, leaf, &key);
     if (r->product != NULL) {
         field_set(q, q->claims.fields, "product", json_string(r->product->lower_name));

@@ -1,4 +1,5 @@
 /* snp_chain: tells from their names which product AMD's certificates are for. */
+#include "common/base/prefix.h"
 #include "common/evidence/snp/snp.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -19,36 +20,39 @@ static bool is_named(const X509 *ask, bool is_vlek, const char *product)
 /* Reads NAME from "ARK-NAME". It becomes part of a URL, so only letters and digits are accepted. */
 static bool read_product(const X509 *root, struct snp_new_chain *ret)
 {
-    struct cursor c = {x509_name(root)};
-    struct bytes prefix;
-    if (cursor_take(&c, 4, &prefix) != 0 || !bytes_is(prefix, "ARK-") || c.left.len == 0 ||
-        c.left.len >= sizeof(ret->name))
+    struct bytes name = x509_name(root);
+    if (!bytes_start_with(name, "ARK-"))
         return false;
-    for (size_t i = 0; i < c.left.len; i++)
-        if (c.left.p[i] > 'z' || !isalnum(c.left.p[i]))
+    name = field_at(name, 4, name.len - 4);
+    if (name.len == 0 || name.len >= sizeof(ret->name))
+        return false;
+    for (size_t i = 0; i < name.len; i++)
+        if (name.p[i] > 'z' || !isalnum(name.p[i]))
             return false;
-    (void)snprintf(ret->name, sizeof(ret->name), "%.*s", (int)c.left.len, (const char *)c.left.p);
+    (void)snprintf(ret->name, sizeof(ret->name), "%.*s", (int)name.len, (const char *)name.p);
     return true;
 }
 
 const struct snp_product *snp_signs_for(const X509 *ask, const X509 *root, bool is_vlek)
 {
-    struct snp_new_chain other;
     for (size_t i = 0; i < SNP_PRODUCTS; i++)
         if (is_named(ask, is_vlek, snp_products[i].name))
             return &snp_products[i];
-    return read_product(root, &other) && is_named(ask, is_vlek, other.name) ? &snp_new_product : NULL;
+    struct snp_new_chain other;
+    if (read_product(root, &other) && is_named(ask, is_vlek, other.name))
+        return &snp_new_product;
+    return NULL;
 }
 
 bool snp_read_new_chain(struct verification *q, const struct piece *p, struct snp_new_chain *ret)
 {
     STACK_OF(X509) *upper = NULL, *roots = NULL;
-    uint8_t hash[HASH_LEN];
     if (x509_read(q, piece_part(p, "intermediate.pem"), &upper) != 0 ||
         x509_read(q, piece_part(p, "root_ark.pem"), &roots) != 0)
         return false;
     const X509 *ask = sk_X509_value(upper, 0);
     const X509 *root = sk_X509_num(roots) > 0 ? sk_X509_value(roots, 0) : sk_X509_value(upper, 1);
+    uint8_t hash[HASH_LEN];
     if (ask == NULL || root == NULL || X509_digest(root, EVP_sha256(), hash, NULL) != 1)
         return false;
     hex_encode(BYTES_OF(hash), ret->root);

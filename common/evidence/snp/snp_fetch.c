@@ -13,9 +13,9 @@ static int fetch_file(struct verification *q, const struct snp_report *r, const 
 static int keep_item(struct verification *q, const struct snp_report *r, const char *product, const char *part,
                      struct bytes data, const struct fetcher *f)
 {
-    struct piece item = {.format = bytes_str("snp")};
     struct bytes chain;
     TRY(fetch_file(q, r, product, "cert_chain", f, &chain));
+    struct piece item = {.format = bytes_str("snp")};
     piece_add(&item, "intermediate.pem", chain); /* the ARK follows in it */
     piece_add(&item, part, data);
     return f->keep(f->arg, q, &item);
@@ -34,13 +34,13 @@ static int fetch_vcek(struct verification *q, const struct snp_report *r, const 
 {
     char id[2 * 64 + 1], fmc[16] = "", file[256];
     const uint8_t *tcb = r->reported;
-    STACK_OF(X509) * leaves;
-    struct bytes leaf;
     hex_encode(field_at(r->chip_id, 0, snp_products[r->has_fmc ? SNP_TURIN : SNP_MILAN].chip_id_len), id);
     if (r->has_fmc)
         (void)snprintf(fmc, sizeof(fmc), "fmcSPL=%u&", tcb[SNP_FMC]);
     (void)snprintf(file, sizeof(file), "%s?%sblSPL=%u&teeSPL=%u&snpSPL=%u&ucodeSPL=%u", id, fmc, tcb[SNP_BL],
                    tcb[SNP_TEE], tcb[SNP_SNP], tcb[SNP_UCODE]);
+    struct bytes leaf;
+    STACK_OF(X509) * leaves;
     TRY(fetch_file(q, r, product, file, f, &leaf));
     TRY(x509_read(q, leaf, &leaves));
     TRY(REQUIRE(q, SIGNATURE,

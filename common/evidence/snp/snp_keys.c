@@ -5,6 +5,7 @@
  *
  * A new product's root is not built in. Its items are named after that root's fingerprint, so they cannot replace other
  * items, and they are used only under a policy that lists the root. */
+#include "common/base/minmax.h"
 #include "common/evidence/snp/snp.h"
 #include <stdio.h>
 #include <string.h>
@@ -31,7 +32,7 @@ static void name_chip(const uint8_t *root, struct bytes chip_id, const uint8_t t
 {
     uint8_t id[NAMED_LEN] = {0};
     char root_hex[2 * NAMED_LEN + 1], id_hex[2 * NAMED_LEN + 1], tcb_hex[2 * SNP_COMPONENTS + 1];
-    memcpy(id, chip_id.p, chip_id.len < sizeof(id) ? chip_id.len : sizeof(id));
+    memcpy(id, chip_id.p, min_size(chip_id.len, sizeof(id)));
     hex_encode(BYTES_OF(id), id_hex);
     hex_encode(BYTES(tcb, SNP_COMPONENTS), tcb_hex);
     if (root == NULL) {
@@ -83,7 +84,7 @@ static int check_leaf(struct verification *q, const struct snp_report *r, const 
 static size_t new_root_count(const struct verification *q, const struct snp_report *r)
 {
     size_t count = snp_may_be(r, &snp_new_product) ? q->anchors->root_count : 0;
-    return count < NEW_ROOTS_MAX ? count : NEW_ROOTS_MAX;
+    return min_size(count, NEW_ROOTS_MAX);
 }
 
 static int find_vcek(struct verification *q, const struct snp_report *r, struct piece *ret)
@@ -111,17 +112,17 @@ static void add_upper(const struct piece *from, struct x509_given *to, size_t *c
 /* The report's product selects the root. The chain comes from the host, or otherwise from the collateral. */
 static int find_chain(struct verification *q, const struct snp_report *r, struct bytes leaf, struct x509_chain *ret)
 {
-    const char *pins[SNP_PRODUCTS + 1] = {NULL};
     struct piece from = *q->piece;
-    name_text name;
-    size_t count = 1;
     if (leaf.len == 0) {
         TRY(find_vcek(q, r, &from));
         leaf = piece_part(&from, "leaf.der");
     }
+    const char *pins[SNP_PRODUCTS + 1] = {NULL};
+    size_t count = 1;
     struct x509_given given = {{leaf}, pins, false};
     add_upper(&from, &given, &count);
     bool is_complete = given.texts[1].len > 0 && given.texts[2].len > 0;
+    name_text name;
     for (size_t i = 0; !is_complete && i < new_root_count(q, r); i++) {
         name_product(&snp_new_product, q->anchors->roots[i].p, r->is_vlek, name);
         from = verification_collateral(q, name);
@@ -156,13 +157,13 @@ static void describe_root(struct verification *q, const struct snp_product *p, c
 static int check_revocation(struct verification *q, const struct snp_report *r, const struct x509_chain *chain)
 {
     name_text name;
-    struct validity valid;
     name_product(r->product, new_root(r->product, chain), r->is_vlek, name);
     struct piece item = verification_collateral(q, name);
     struct bytes crl = piece_part(&item, "crl.der");
     verification_caveat(q, crl.len == 0, &caveat_no_revocation);
     if (crl.len == 0)
         return 0;
+    struct validity valid;
     TRY(x509_crl(q, crl, chain, 2, &valid));
     x509_collateral_dates(q, valid, NULL);
     return 0;

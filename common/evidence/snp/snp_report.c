@@ -168,7 +168,7 @@ static bool has_reserved(struct verification *q, struct bytes data, json_t *to, 
         {0},
     };
     json_t *zeros = field_set(q, to, "mbz", json_object());
-    bool has = false;
+    bool has_any = false;
     for (const struct field *f = ranges; f->name != NULL; f++) {
         bool is_zero = bytes_is_zero(field_at(data, f->at, f->len));
         field_set(q, zeros, f->name, json_boolean(is_zero));
@@ -177,9 +177,9 @@ static bool has_reserved(struct verification *q, struct bytes data, json_t *to, 
         if (version >= VERSION_NEWEST && f->at < AT_R)
             field_unknown(q, "bytes-0x%x", f->at);
         else
-            has = true;
+            has_any = true;
     }
-    return has;
+    return has_any;
 }
 
 static int check_cpu(struct verification *q, uint8_t family, uint8_t model)
@@ -194,7 +194,6 @@ static int check_cpu(struct verification *q, uint8_t family, uint8_t model)
 
 static int check(struct verification *q, struct bytes data, json_t *to, const struct snp_report *r)
 {
-    uint64_t flags = field_le(data, AT_FLAGS, 4);
     TRY(REQUIRE(q, FORMAT, !has_reserved(q, data, to, r->version), "reserved bytes are not zero"));
     TRY(REQUIRE(q, FORMAT, (r->policy >> 17 & 1) == 1, "reserved bits of the guest policy are wrong"));
     for (unsigned bit = POLICY_BITS; bit < 64; bit++)
@@ -202,11 +201,14 @@ static int check(struct verification *q, struct bytes data, json_t *to, const st
             field_unknown(q, "policy-bit-%u", bit);
     if (r->version > 2 && r->product == NULL)
         TRY(check_cpu(q, data.p[AT_CPUID], data.p[AT_CPUID + 1]));
+    uint64_t flags = field_le(data, AT_FLAGS, 4);
     TRY(REQUIRE(q, ALGORITHM, field_le(data, AT_ALGORITHM, 4) == 1, "not ECDSA P-384 with SHA-384"));
     TRY(REQUIRE(q, KEY, (flags & 2) == 0 && flags >> 2 <= 1, "signed by neither a VCEK nor a VLEK"));
     if (!bytes_is_zero(field_at(data, AT_R + 48, 24)) || !bytes_is_zero(field_at(data, AT_S + 48, 24)))
         return REFUSE(q, SIGNATURE, "r or s of the signature is too large");
-    return r->vmpl <= 3 ? 0 : REFUSE(q, VMPL, "this report was requested by the host, not by the VM");
+    if (r->vmpl > 3)
+        return REFUSE(q, VMPL, "this report was requested by the host, not by the VM");
+    return 0;
 }
 
 int snp_report_read(struct verification *q, struct bytes data, json_t *to, struct snp_report *ret)

@@ -17,7 +17,7 @@ static const char *const pins[] = {
 
 struct quote {
     struct bytes attest, signature, public, certificate;
-    const struct msg_tpm_evidence *message; /* NULL: it came in parts */
+    const struct msg_tpm_evidence *message; /* NULL if the evidence came as named parts */
 };
 
 static void describe_selection(struct verification *q, json_t *to, const struct tpm2_attest *a)
@@ -52,8 +52,8 @@ int tpm2_read_quote(struct verification *q, struct bytes data, json_t *to, struc
         verification_set_report_data(q, ret->extra_data);
         q->claims.is_read = true;
     }
-    return verification_record(
-        q, rc != 0 && ret->has_head && ret->type == TPM_ST_ATTEST_QUOTE ? CHECK_PCRS : CHECK_FORMAT, rc);
+    bool is_about_pcrs = rc != 0 && ret->has_head && ret->type == TPM_ST_ATTEST_QUOTE;
+    return verification_record(q, is_about_pcrs ? CHECK_PCRS : CHECK_FORMAT, rc);
 }
 
 static void release(void *message)
@@ -78,7 +78,6 @@ static int gather(struct verification *q, struct quote *ret)
 {
     const struct piece *p = q->piece;
     struct bytes whole = piece_part(p, tpm2_format.bare_part);
-    struct message *m;
     if (whole.len == 0) {
         *ret = (struct quote){
             .attest = unwrap(piece_part(p, "quote.bin")),
@@ -88,6 +87,7 @@ static int gather(struct verification *q, struct quote *ret)
         };
         return 0;
     }
+    struct message *m;
     TRY(verification_record(q, CHECK_FORMAT, message_unpack(MESSAGE_TPM_EVIDENCE, whole, &m, q->err)));
     if (verification_own(q, m, release) == NULL)
         return ERR_NOMEM;
@@ -133,14 +133,14 @@ static bool is_marked_as_ak(const X509 *x)
 {
     EXTENDED_KEY_USAGE *usages = X509_get_ext_d2i(x, NID_ext_key_usage, NULL, NULL);
     CERTIFICATEPOLICIES *policies = X509_get_ext_d2i(x, NID_certificate_policies, NULL, NULL);
-    bool is = x509_extension(x, GOOGLE_INSTANCE_OID).len > 0;
+    bool is_marked = x509_extension(x, GOOGLE_INSTANCE_OID).len > 0;
     for (int i = 0; i < sk_ASN1_OBJECT_num(usages); i++)
-        is |= is_oid(sk_ASN1_OBJECT_value(usages, i), AK_USAGE_OID);
+        is_marked |= is_oid(sk_ASN1_OBJECT_value(usages, i), AK_USAGE_OID);
     for (int i = 0; i < sk_POLICYINFO_num(policies); i++)
-        is |= is_oid(sk_POLICYINFO_value(policies, i)->policyid, RESTRICTED_POLICY_OID);
+        is_marked |= is_oid(sk_POLICYINFO_value(policies, i)->policyid, RESTRICTED_POLICY_OID);
     EXTENDED_KEY_USAGE_free(usages);
     CERTIFICATEPOLICIES_free(policies);
-    return is;
+    return is_marked;
 }
 
 static int read_certificate(struct verification *q, struct bytes certificate, EVP_PKEY **key)
@@ -165,19 +165,22 @@ static int read_certificate(struct verification *q, struct bytes certificate, EV
 
 static int find_key(struct verification *q, const struct quote *quote, const struct tpm2_signature *sig, EVP_PKEY **ret)
 {
-    bool is_pinned = false;
     *ret = NULL;
     if (quote->public.len > 0 || quote->message != NULL)
         TRY(read_public(q, quote->public, sig, ret));
     if (quote->certificate.len > 0)
         return read_certificate(q, quote->certificate, ret);
+    bool is_pinned = false;
     for (size_t i = 0; i < q->anchors->key_count; i++) {
         EVP_PKEY *pinned = key_own(q, key_read(q->anchors->keys[i]));
-        *ret = *ret != NULL ? *ret : pinned;
+        if (*ret == NULL)
+            *ret = pinned;
         is_pinned |= pinned != NULL && EVP_PKEY_eq(*ret, pinned) == 1;
     }
     verification_caveat(q, !is_pinned, &caveat_unknown_key);
-    return *ret != NULL ? 0 : REFUSE(q, TRUST, "no trusted key is configured to verify it");
+    if (*ret == NULL)
+        return REFUSE(q, TRUST, "no trusted key is configured to verify it");
+    return 0;
 }
 
 /* A quote's own clock never starts anew; TPM2_GetTime tells the time since power came. Waking from
@@ -185,10 +188,10 @@ static int find_key(struct verification *q, const struct quote *quote, const str
 static int read_boot_age(struct verification *q, EVP_PKEY *key, const struct tpm2_attest *quote)
 {
     struct bytes data = unwrap(piece_part(q->piece, "time.bin"));
-    struct tpm2_signature sig;
-    struct tpm2_time t;
     if (data.len == 0)
         return 0;
+    struct tpm2_signature sig;
+    struct tpm2_time t;
     TRY(verification_record(q, CHECK_FORMAT, tpm2_time_parse(data, &t, q->err)));
     TRY(verification_record(q, CHECK_ALGORITHM,
                             tpm2_signature_parse(piece_part(q->piece, "time_sig.bin"), &sig, q->err)));
@@ -204,14 +207,12 @@ static int read_boot_age(struct verification *q, EVP_PKEY *key, const struct tpm
 
 static int verify(struct verification *q)
 {
-    struct bytes values = piece_part(q->piece, "pcrs.bin");
-    struct bytes of_tools = piece_part(q->piece, "pcrs_keylime.bin");
     struct quote quote;
     struct tpm2_attest a;
-    struct tpm2_signature sig;
-    EVP_PKEY *key;
     TRY(gather(q, &quote));
     TRY(tpm2_read_quote(q, quote.attest, q->claims.fields, &a));
+    struct tpm2_signature sig;
+    EVP_PKEY *key;
     TRY(verification_record(q, CHECK_ALGORITHM, tpm2_signature_parse(quote.signature, &sig, q->err)));
     TRY(find_key(q, &quote, &sig, &key));
     TRY(verification_record(q, CHECK_SIGNATURE, tpm2_signature_verify(key, quote.attest, &sig, q->err)));
@@ -219,6 +220,8 @@ static int verify(struct verification *q)
         return verification_record(
             q, CHECK_NONCE, err_set(q->err, ERR_BIND, "quote: extraData has %zu bytes, must be 32", a.extra_data.len));
     TRY(read_boot_age(q, key, &a));
+    struct bytes values = piece_part(q->piece, "pcrs.bin");
+    struct bytes of_tools = piece_part(q->piece, "pcrs_keylime.bin");
     if (quote.message != NULL)
         TRY(tpm2_pcrs_of_message(q, &a, quote.message, &values));
     else if (of_tools.len > 0)

@@ -41,11 +41,12 @@ static struct bytes guess(struct verification *q, const struct tpm2_attest *a, c
     for (size_t n = 0, digits = 0; values != NULL && digits == 0 && n < GUESSES_MAX; n++) {
         size_t len = 0;
         digits = n;
-        for (size_t i = 0; i < count; len += pcrs[i++].bank->len) {
+        for (size_t i = 0; i < count; i++) {
             const struct value_list *l = wanted_for(q->wanted, pcrs[i]);
             if (l == NULL)
                 return BYTES_NONE;
             memcpy(values + len, l->decoded[digits % l->count].p, pcrs[i].bank->len);
+            len += pcrs[i].bank->len;
             digits /= l->count;
         }
         if (bytes_equal(key_digest(q, md, BYTES(values, len)), a->digest))
@@ -56,24 +57,25 @@ static struct bytes guess(struct verification *q, const struct tpm2_attest *a, c
 
 int tpm2_pcrs_check(struct verification *q, const struct tpm2_attest *a, const EVP_MD *md, struct bytes values)
 {
-    struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
-    size_t count = list_selected(a, pcrs), len = 0;
     TRY(REQUIRE(q, FORMAT, a->digest.len == (size_t)EVP_MD_get_size(md),
                 "the PCR digest does not use the signature's hash"));
     if (values.len == 0 && q->wanted != NULL)
         values = guess(q, a, md);
     if (values.len == 0)
         return 0;
+    struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
+    size_t count = list_selected(a, pcrs), len = 0;
     for (size_t i = 0; i < count; i++)
         len += pcrs[i].bank->len;
     TRY(REQUIRE(q, PCRS, values.len == len, "PCR values: %zu bytes, the quote selects %zu", values.len, len));
     TRY(REQUIRE(q, PCRS, bytes_equal(key_digest(q, md, values), a->digest) || mutant("PCR_DIGEST"),
                 "PCR values: they do not hash to the quoted digest"));
     json_t *banks = field_set(q, q->claims.fields, "pcrs", json_object()), *bank = NULL;
-    for (size_t i = 0, at = 0; i < count; at += pcrs[i++].bank->len) {
+    for (size_t i = 0, at = 0; i < count; i++) {
         if (i == 0 || pcrs[i].bank != pcrs[i - 1].bank)
             bank = field_set(q, banks, pcrs[i].bank->name, json_object());
         field_indexed(q, bank, pcrs[i].index, field_at(values, at, pcrs[i].bank->len));
+        at += pcrs[i].bank->len;
     }
     return 0;
 }
@@ -83,7 +85,6 @@ int tpm2_pcrs_of_message(struct verification *q, const struct tpm2_attest *a, co
 {
     struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
     size_t count = list_selected(a, pcrs);
-    struct buf all;
     for (size_t i = 0; i < count; i++) {
         if (i == m->pcrs.count || m->pcrs.at[i].index != pcrs[i].index)
             return REFUSE(q, PCRS, "PCR values: expected the value of PCR %u, which the quote selects", pcrs[i].index);
@@ -94,6 +95,7 @@ int tpm2_pcrs_of_message(struct verification *q, const struct tpm2_attest *a, co
     }
     if (count != m->pcrs.count)
         return REFUSE(q, PCRS, "PCR values: %zu more than the quote selects", m->pcrs.count - count);
+    struct buf all;
     buf_init(&all, VALUES_MAX);
     for (size_t i = 0; i < count; i++)
         buf_put(&all, m->pcrs.at[i].value);

@@ -10,7 +10,9 @@ static int take_2b(struct cursor *c, size_t max, struct bytes *ret)
 {
     uint16_t len;
     TRY(cursor_u16be(c, &len));
-    return len > max ? ERR_FORMAT : cursor_take(c, len, ret);
+    if (len > max)
+        return ERR_FORMAT;
+    return cursor_take(c, len, ret);
 }
 
 static int short_or_long(struct err *err, const char *what)
@@ -20,7 +22,9 @@ static int short_or_long(struct err *err, const char *what)
 
 static int end_of(const struct cursor *c, struct err *err, const char *what)
 {
-    return c->left.len == 0 ? 0 : err_set(err, ERR_FORMAT, "%s: %zu bytes after its end", what, c->left.len);
+    if (c->left.len != 0)
+        return err_set(err, ERR_FORMAT, "%s: %zu bytes after its end", what, c->left.len);
+    return 0;
 }
 
 const struct tpm2_hash *tpm2_hash_find(uint16_t id)
@@ -56,7 +60,9 @@ static int take_schemes(struct cursor *c, struct tpm2_public *p)
         TRY(cursor_u16be(c, &p->mode));
     }
     TRY(cursor_u16be(c, &p->scheme));
-    return p->scheme != TPM_NULL ? cursor_u16be(c, &p->scheme_hash) : 0;
+    if (p->scheme != TPM_NULL)
+        TRY(cursor_u16be(c, &p->scheme_hash));
+    return 0;
 }
 
 EVP_PKEY *tpm2_public_key(const struct tpm2_public *p)
@@ -116,7 +122,10 @@ int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct 
         return err_set(err, ERR_FORMAT, PUBLIC ": authPolicy of %zu bytes", p.policy.len);
     if (take_schemes(&c, &p) != 0)
         return short_or_long(err, PUBLIC);
-    TRY(p.type == TPM_ECC ? take_ecc(&c, &p, err) : take_rsa(&c, &p, err));
+    if (p.type == TPM_ECC)
+        TRY(take_ecc(&c, &p, err));
+    else
+        TRY(take_rsa(&c, &p, err));
     TRY(end_of(&c, err, PUBLIC));
     *ret = p;
     return 0;
@@ -167,7 +176,12 @@ int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret
         return err_set(err, ERR_EVIDENCE, "%s: algorithm 0x%04x is not ECDSA, RSASSA or RSAPSS", what, s.scheme);
     if (s.hash == NULL)
         return err_set(err, ERR_EVIDENCE, "%s: hash 0x%04x is not SHA-256, -384 or -512", what, hash);
-    if (is_rsa ? take_2b(&c, 512, &s.rsa) != 0 : take_2b(&c, 48, &s.r) != 0 || take_2b(&c, 48, &s.s) != 0)
+    bool is_complete;
+    if (is_rsa)
+        is_complete = take_2b(&c, 512, &s.rsa) == 0;
+    else
+        is_complete = take_2b(&c, 48, &s.r) == 0 && take_2b(&c, 48, &s.s) == 0;
+    if (!is_complete)
         return short_or_long(err, what);
     TRY(end_of(&c, err, what));
     if (!is_rsa && (bytes_is_zero(s.r) || bytes_is_zero(s.s))) /* empty is zero too */
@@ -229,7 +243,9 @@ static int take_quoted(struct cursor *c, struct tpm2_attest *a, struct err *err)
     }
     if (take_2b(c, HASH512_LEN, &a->digest) != 0 || a->digest.len < HASH_LEN)
         return err_set(err, ERR_FORMAT, "quote: the PCR digest is not 32 bytes or more");
-    return any != 0 ? 0 : err_set(err, ERR_EVIDENCE, SELECTION ": no PCR is selected");
+    if (any == 0)
+        return err_set(err, ERR_EVIDENCE, SELECTION ": no PCR is selected");
+    return 0;
 }
 
 static int take_clock_info(struct cursor *c, struct tpm2_attest *a)
@@ -240,7 +256,9 @@ static int take_clock_info(struct cursor *c, struct tpm2_attest *a)
     TRY(cursor_u32be(c, &a->restart_count));
     TRY(cursor_u8(c, &safe));
     a->safe = safe == 1;
-    return safe > 1 ? ERR_FORMAT : cursor_u64be(c, &a->firmware);
+    if (safe > 1)
+        return ERR_FORMAT;
+    return cursor_u64be(c, &a->firmware);
 }
 
 static int take_head(struct cursor *c, const char *what, struct tpm2_attest *ret, struct err *err)
@@ -273,10 +291,10 @@ int tpm2_time_parse(struct bytes data, struct tpm2_time *ret, struct err *err)
 {
     static const char what[] = "time (TPMS_ATTEST)";
     struct cursor c = {data};
-    struct tpm2_attest plain;
     TRY(take_head(&c, what, &ret->head, err));
     if (ret->head.type != TPM_ST_ATTEST_TIME)
         return err_set(err, ERR_EVIDENCE, "%s: type 0x%04x is not a time", what, ret->head.type);
+    struct tpm2_attest plain;
     if (cursor_u64be(&c, &ret->time_ms) != 0 || take_clock_info(&c, &plain) != 0)
         return short_or_long(err, what);
     ret->restart_count = plain.restart_count;
