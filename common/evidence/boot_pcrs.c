@@ -71,9 +71,11 @@ const char *boot_pcrs_command_line_gap(const struct reference *want)
     if ((named & PCR(11)) != 0 && (named & PCR(12)) == 0)
         return "PCR 11 is read without PCR 12, so the same image passes with another kernel command line, even under "
                "Secure Boot. Add PCRs 12 and 13, also if they are zero";
+
     if (strcmp(want->format, "nitrotpm") == 0 && named != 0 && (named & (PCR(8) | PCR(12))) == 0)
         return "neither PCR 12 nor PCR 8 is read, so the same image passes with another kernel command line. Add PCRs "
                "12 and 13, also if they are zero, or PCRs 8 and 9 with GRUB";
+
     if (strcmp(want->format, "tdx") == 0 && is_pinned(want, "rtmr1") && !is_read(want, "rtmr2"))
         return "rtmr1 is read without rtmr2, so the same kernel passes with another command line or initramfs. Add "
                "rtmr2";
@@ -86,18 +88,22 @@ void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *ar
     const char *gap = boot_pcrs_command_line_gap(want);
     if (gap != NULL)
         warn(arg, "no-command-line", want->format, gap);
+
     if (strcmp(want->format, "tdx") == 0 && is_pinned(want, "rtmr2") && !is_read(want, "rtmr1"))
         warn(arg, "no-loader-rtmr", want->format,
              "rtmr2 is read without rtmr1: the same firmware can boot another system that reproduces it. Add rtmr1");
+
     for (unsigned i = 0; i < PCR_COUNT; i++) {
         char index[16], text[128];
         if ((named & RESETTABLE_PCRS & PCR(i)) == 0)
             continue;
+
         (void)snprintf(index, sizeof(index), "%u", i);
         (void)snprintf(text, sizeof(text), "PCR %u proves nothing: software can reset it and extend it to any value",
                        i);
         warn(arg, "resettable-pcr", index, text);
     }
+
     if (named != 0 && (measured & (FIRMWARE_PCRS | DYNAMIC_LAUNCH_PCRS)) == 0)
         warn(arg, "no-boot-pcr", want->format,
              "no boot PCR (0 to 7) holds a measurement: any other system that boots on the machine can reproduce these "
@@ -120,6 +126,7 @@ const char *boot_pcrs_firmware_only(const struct reference *want)
         !is_pinned(want, "author_key_digest"))
         return "on AWS and Google Cloud, the SEV-SNP measurement covers only the firmware, so any customer's VM "
                "passes. Require the virtual TPM too. On your own host, measure the kernel and set host_data";
+
     if (strcmp(want->format, "tdx") == 0 && !is_pinned(want, "rtmr1") && !is_pinned(want, "rtmr2"))
         return "MRTD usually covers only the firmware, so any VM that uses the same firmware passes. Require the "
                "values of rtmr1 and rtmr2 too";

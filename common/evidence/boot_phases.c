@@ -48,10 +48,12 @@ int boot_phases_measure(uint8_t *value, size_t len, struct bytes data)
     return boot_phases_extend(value, BYTES(digest, len));
 }
 
+/* Computes the value that `start` has after the phases of `path`. */
 static int follow(struct bytes start, const char *path, uint8_t ret[HASH512_LEN])
 {
     if (boot_phases_hash_name(start.len) == NULL)
         return ERR_FORMAT;
+
     memcpy(ret, start.p, start.len);
     while (*path != '\0') {
         size_t len = strcspn(path, ":");
@@ -89,6 +91,7 @@ int boot_phases_add(struct boot_values *to, const uint8_t *start, unsigned neede
     for (size_t i = 0; i < PHASE_COUNT; i++)
         if ((phases[i].needed_in & needed_in) != 0)
             TRY(add_path(to, start, phases[i].path));
+
     if (has_verity_root && (needed_in & NEEDED_IN_SYSTEM) != 0)
         return add_path(to, start, VERITY_MARK);
     return 0;
@@ -134,6 +137,7 @@ bool boot_phases_lack_verity(const struct bytes *values, size_t count)
             is_later = true;
             is_marked |= has_mark(values[j], values, count);
         }
+
         if (is_later && !is_marked)
             return true;
     }

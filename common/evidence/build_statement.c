@@ -25,11 +25,14 @@ static bool is_key_of(const struct claim_rule *rule, struct bytes key, struct bu
 {
     if (!bytes_start_with(key, rule->key) || key.len >= sizeof(ret->key) || memchr(key.p, '\0', key.len) != NULL)
         return false;
+
     size_t len = strlen(rule->key);
     *ret = (struct build_measure){.rule = rule};
     memcpy(ret->key, key.p, key.len);
     if (rule->kind == RULE_HEX)
         return key.len == len;
+
+    /* The key of a register continues with its index, as in "pcrs.4". */
     uint64_t index = 0;
     if (ret->key[len] != '.' || text_u64(ret->key + len + 1, "index", 0, rule->number, &index, NULL) != 0)
         return false;
@@ -45,10 +48,12 @@ int build_measure_find(const struct evidence_format *f, struct bytes key, struct
             continue;
         if (is_key_of(rule, key, ret))
             return 0;
+
         size_t used = strlen(known);
         (void)snprintf(known + used, sizeof(known) - used, "%s%s%s", used > 0 ? ", " : "", rule->key,
                        rule->kind == RULE_REGISTERS ? ".INDEX" : "");
     }
+
     return err_set(err, ERR_FORMAT, "'%.*s' is not a measurement of format %s, which has: %s",
                    (int)min_size(key.len, 48), (const char *)key.p, f->name, known[0] != '\0' ? known : "none");
 }
@@ -68,8 +73,10 @@ int build_statement_check_value(const struct evidence_format *f, struct bytes li
         return err_set(err, ERR_FORMAT, "a value must have the form KEY: HEX");
     size_t key_len = (size_t)(colon - line.p);
     struct bytes hex = BYTES(colon + 2, line.len - key_len - 2);
+
     struct build_measure m = {.rule = NULL};
     TRY(build_measure_find(f, BYTES(line.p, key_len), &m, err));
+
     uint8_t value[VALUE_MAX];
     size_t len = m.rule->len != 0 ? m.rule->len : hex.len / 2;
     if (len > 0 && len <= sizeof(value) && hex_decode(hex, value, len) == 0)
@@ -89,12 +96,13 @@ static int check_values(const struct build_statement *s, struct err *err)
             return err_set(err, ERR_FORMAT, "its values are repeated or not in ascending order");
         previous = line;
     }
+
     if (previous.len == 0)
         return err_set(err, ERR_FORMAT, "it lists no measurement");
     return 0;
 }
 
-/* The values follow a newline of the head, which the search includes. */
+/* The search begins at the newline that ends the head, so that the first value follows a newline like the others. */
 bool build_statement_lists(const struct build_statement *s, const char *key, const char *hex)
 {
     char line[FIELD_SIZE];
@@ -102,6 +110,8 @@ bool build_statement_lists(const struct build_statement *s, const char *key, con
                           : snprintf(line, sizeof(line), "\n%s: ", key);
     if (len <= 0 || (size_t)len >= sizeof(line))
         return false;
+
+    /* A value with a newline in it could match two lines of the statement. */
     if (hex != NULL && strchr(hex, '\n') != NULL)
         return false;
     return memmem(s->values.p - 1, s->values.len + 1, line, (size_t)len) != NULL;
@@ -115,11 +125,13 @@ void build_statement_write(const struct build_statement *s, struct buf *out)
     buf_printf(out, FIRST_LINE "\nnetwork: %s\nname: %s\nversion: %" PRIu64 "\nformat: %s\nsigner: ", s->network,
                s->name, s->version, s->format->name);
     note_key_text(&s->signer, out);
+
     clock_text(s->issued_ms, time);
     buf_printf(out, "\nissued: %s\n", time);
     clock_text(s->expires_ms, time);
     if (s->expires_ms != BUILD_NEVER_MS)
         buf_printf(out, "expires: %s\n", time);
+
     buf_put(out, s->values);
 }
 
@@ -132,6 +144,7 @@ static int take_field(struct cursor *c, const char *key, char ret[FIELD_SIZE], s
     bool has_value = cursor_line(&next, &line) == 0 && line.len > skip && line.len - skip < FIELD_SIZE;
     if (!has_value || !bytes_start_with(line, key) || memcmp(line.p + skip - 2, ": ", 2) != 0)
         return err_set(err, ERR_FORMAT, "the line `%s: ...` is missing, too long or out of order", key);
+
     memcpy(ret, line.p + skip, line.len - skip);
     ret[line.len - skip] = '\0';
     *c = next;
@@ -154,12 +167,15 @@ static int read_head(struct cursor *c, struct build_statement *s, struct err *er
     TRY(take_name(c, "name", s->name, err));
     TRY(take_field(c, "version", text, err));
     TRY(text_u64(text, "version", 1, INT64_MAX, &s->version, err));
+
     TRY(take_field(c, "format", text, err));
     s->format = evidence_find(bytes_str(text));
     if (s->format == NULL)
         return err_set(err, ERR_FORMAT, "format: '%.40s' is not a format of evidence", text);
+
     TRY(take_field(c, "signer", text, err));
     TRY(note_key_parse(text, &s->signer, err));
+
     TRY(take_field(c, "issued", text, err));
     TRY(text_time(text, "issued", &s->issued_ms, err));
     if (take_field(c, "expires", text, NULL) == 0)
@@ -173,16 +189,20 @@ int build_statement_peek(struct bytes note, struct build_statement *ret, struct 
 {
     if (note.len > BUILD_STATEMENT_MAX)
         return err_set(err, ERR_TOO_LONG, "a build statement may have %zu bytes", BUILD_STATEMENT_MAX);
+
     struct cursor c = {note};
     struct bytes line;
     if (cursor_line(&c, &line) != 0 || !bytes_is(line, FIRST_LINE))
         return err_set(err, ERR_FORMAT, "not a build statement, which begins with `" FIRST_LINE "`");
+
+    /* Read the rest from the signed text, which ends before the signatures. */
     struct build_statement s = {.note = note, .expires_ms = BUILD_NEVER_MS};
     TRY(note_text(note, &s.text, err));
     c.left = s.text;
     TRY(cursor_line(&c, &line));
     TRY(read_head(&c, &s, err));
     s.values = c.left;
+
     *ret = s;
     return 0;
 }
@@ -194,6 +214,7 @@ static int count_signature(void *arg, struct bytes text, struct bytes name, stru
     (void)text;
     (void)name;
     (void)blob;
+
     size_t *count = arg;
     (*count)++;
     if (*count != 1)
@@ -208,6 +229,7 @@ static int check_spelling(const struct build_statement *s, struct err *err)
     build_statement_write(s, &again);
     if (!buf_ok(&again))
         return err_set(err, ERR_NOMEM, "out of memory");
+
     if (!bytes_equal(buf_view(&again), s->text))
         return err_set(err, ERR_FORMAT, "it is not spelled as `enfilade build sign` writes it");
     return 0;
@@ -221,6 +243,7 @@ int build_statement_verify(const struct build_statement *s, struct err *err)
     TRY(note_verify(s->note, &s->signer, 1, &is_signed, &text, err));
     if (!is_signed)
         return err_set(err, ERR_SIGNATURE, "it is not signed by %s, whom it names as its signer", s->signer.name);
+
     TRY(check_spelling(s, err));
     return check_values(s, err);
 }
@@ -245,6 +268,7 @@ void build_statement_series(const char *name, const char *format, const uint8_t 
     th_add_str(t, format);
     th_add(t, BYTES(signer, ED25519_PUBLIC_LEN));
     th_finish(t, hash);
+
     hex_encode(BYTES(hash, HASH_LEN / 2), hex);
     (void)snprintf(ret, sizeof(name_text), BUILD_ITEM_PREFIX "%s-", hex);
 }
@@ -260,15 +284,20 @@ static int endorse(const struct piece *item, const char *network, uint64_t now_m
 {
     if (item->count != 1)
         return err_set(err, ERR_FORMAT, "the item must have exactly one part");
+
     struct build_statement s = {.format = NULL};
     TRY(build_statement_peek(piece_part(item, BUILD_ITEM_PART), &s, err));
     TRY(build_statement_verify(&s, err));
+
+    /* A signer may serve several networks, and a statement for one must not admit a build in another. */
     if (strcmp(s.network, network) != 0)
         return err_set(err, ERR_CONFIG, "it belongs to network %s, not to %s", s.network, network);
+
     if (s.expires_ms <= now_ms)
         return err_set(err, ERR_EXPIRED, "%s %" PRIu64 " has expired: sign it again", s.name, s.version);
     if (s.issued_ms > now_ms + CLOCK_SKEW_MS)
         return err_set(err, ERR_EXPIRED, "it was issued in the future: check the clocks");
+
     name_text series;
     *ret = (struct collateral_label){.serial = s.version, .issued_ms = s.issued_ms, .expires_ms = s.expires_ms};
     build_statement_series(s.name, s.format->name, s.signer.public, series);

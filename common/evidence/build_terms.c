@@ -47,6 +47,7 @@ static int read_builds(struct reader *r, const struct raw_builds *raw, const str
 {
     if (f->subject == OF_ACCESSORY)
         return read_fail(r, ERR_FORMAT, "evidence.builds", "format %s has no such key", f->name);
+
     TRY(read_name(r, "evidence.builds.name", raw->name, t->name));
     TRY(read_vkeys(r, "evidence.builds.signers", raw->signers, raw->signers_count, &t->signers, &t->signer_count));
     TRY(read_unsigned(r, "evidence.builds.threshold", raw->threshold, 1, raw->signers_count, &t->threshold));
@@ -63,6 +64,7 @@ static int read_pcr11_keys(struct reader *r, const struct raw_build_terms *raw, 
             t->pcr_rule = rule;
     if (t->pcr_rule == NULL)
         return read_fail(r, ERR_FORMAT, path, "format %s has no SHA-256 PCRs; use `builds` instead", f->name);
+
     for (size_t i = 0; i < raw->pcr11_keys_count; i++) {
         TRY(read_base64(r, path, raw->pcr11_keys[i], KEY_MAX, &t->pcr11_keys[i]));
         if (!pcr_signature_is_key(t->pcr11_keys[i]))
@@ -81,24 +83,29 @@ int build_terms_read(struct reader *r, const struct raw_build_terms *raw, const 
     struct build_terms *t = NULL;
     if (raw->builds != NULL || raw->pcr11_keys != NULL)
         TRY(read_array(r, 1, sizeof(*t), &t));
+
     if (t != NULL && raw->builds != NULL)
         TRY(read_builds(r, raw->builds, f, t));
     if (t != NULL && raw->pcr11_keys != NULL)
         TRY(read_pcr11_keys(r, raw, f, t));
+
     *ret = t;
     return 0;
 }
 
-/* Whatever the firmware boots can extend PCR 11 to a signed value. */
+/* Requires PCR 4 or 7 beside `pcr11_keys`. Without them, any system that the firmware boots could extend PCR 11 to a
+ * signed value. */
 int build_terms_check(struct reader *r, const struct evidence_format *f, const struct reference *want)
 {
     const struct build_terms *t = want->builds;
     if (t == NULL || t->pcr_rule == NULL)
         return 0;
+
     const struct rule_value *pinned = &want->terms[t->pcr_rule - f->rules];
     uint32_t read = build_terms_registers(t, t->pcr_rule);
     for (size_t i = 0; i < pinned->count; i++)
         read |= UINT32_C(1) << pinned->lists[i].index;
+
     if ((read & (1u << 4 | 1u << 7)) != 0)
         return 0;
     return read_fail(r, ERR_FORMAT, "evidence.pcr11_keys",
@@ -111,6 +118,7 @@ uint32_t build_terms_registers(const struct build_terms *t, const struct claim_r
 {
     if (t == NULL || rule->kind != RULE_REGISTERS)
         return 0;
+
     uint32_t bits = rule == t->pcr_rule ? UINT32_C(1) << PCR_SIGNATURE_INDEX : 0;
     for (size_t i = 0; i < t->measure_count; i++)
         if (t->measures[i].rule == rule)
@@ -147,11 +155,14 @@ static const char *builds_exceed(const struct build_terms *a, const struct build
         return "code without a build statement";
     if (strcmp(a->name, b->name) != 0)
         return "a build with another name";
+
+    /* Signers whom only `a` lists may all be among those who signed, and `b` does not count them. */
     size_t foreign = 0;
     for (size_t i = 0; i < a->signer_count; i++)
         foreign += !build_terms_name_signer(b, a->signers[i].public);
     if (a->threshold < b->threshold + foreign)
         return "a build that other or fewer signers have signed";
+
     if (a->least_version < b->least_version)
         return "a build with a lower version";
     for (size_t i = 0; i < b->measure_count; i++)
@@ -164,10 +175,12 @@ const char *build_terms_exceed(const struct build_terms *a, const struct build_t
 {
     if (b == NULL)
         return NULL;
+
     if (b->pcr11_key_count > 0 && (a == NULL || a->pcr11_key_count == 0))
         return "a PCR 11 without a signature";
     for (size_t i = 0; b->pcr11_key_count > 0 && i < a->pcr11_key_count; i++)
         if (!build_terms_name_pcr11_key(b, a->pcr11_keys[i]))
             return "a kernel image whose PCR 11 another key has signed";
+
     return b->signer_count > 0 ? builds_exceed(a, b) : NULL;
 }

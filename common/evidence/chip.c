@@ -27,6 +27,7 @@ bool chip_take(const struct evidence_format *f, const struct claims *c, struct d
         struct device named = {.chip_id_len = 0};
         if (!read_claim(c, *path, &named))
             continue;
+
         memcpy(to->chip_id, named.chip_id, sizeof(to->chip_id));
         to->chip_id_len = named.chip_id_len;
         return true;
@@ -54,6 +55,7 @@ void chip_describe_text(struct verification *q, struct bytes text)
 {
     if (text.len == 0)
         return;
+
     uint8_t hash[HASH_LEN];
     sha256(text, hash);
     field_hex(q, q->claims.fields, "machine_id", BYTES_OF(hash));

@@ -40,9 +40,11 @@ static int take_header(struct cursor *c, struct header *h)
     TRY(field_take_sized(c, 4, &spec.left));
     TRY(cursor_take(&spec, 24, &fixed));
     TRY(field_take_le(&spec, 4, &h->count));
+
     if (field_le(head, 4, 4) != EV_NO_ACTION || memcmp(fixed.p, signature, sizeof(signature)) != 0 ||
         h->count > ALGORITHMS_MAX)
         return ERR_FORMAT;
+
     for (size_t i = 0; i < h->count; i++) {
         TRY(field_take_le(&spec, 2, &h->ids[i]));
         TRY(field_take_le(&spec, 2, &h->lens[i]));
@@ -66,6 +68,7 @@ static int take_event(struct cursor *c, const struct header *h, struct log_event
     uint64_t count = field_le(head, 8, 4);
     if (count > h->count)
         return ERR_FORMAT;
+
     for (uint64_t i = 0; i < count; i++) {
         struct bytes digest;
         uint64_t id;
@@ -76,6 +79,7 @@ static int take_event(struct cursor *c, const struct header *h, struct log_event
         if (id == h->wanted)
             e.digest = digest;
     }
+
     TRY(field_take_sized(c, 4, &e.data));
     *ret = e;
     return 0;
@@ -99,11 +103,13 @@ static int add_event(struct event_log *log, struct log_event e, struct err *err)
             log->locality = e.data.p[sizeof(locality)];
         return 0;
     }
+
     if (!log->is_tdx && e.index == 0 && e.type == EV_EFI_HCRTM_EVENT) /* hardware measured the firmware */
         log->locality = HCRTM_LOCALITY;
     if (log->is_tdx && e.index == 0) /* MRTD, which is not extended; the RTMRs are numbered from 1 */
         return 0;
     e.index -= log->is_tdx;
+
     if (e.index >= (log->is_tdx ? RTMR_COUNT : EVENT_LOG_REGISTERS))
         return err_set(err, ERR_FORMAT, "an event extends a register that %s does not have",
                        log->is_tdx ? "TDX" : "a TPM");
@@ -111,6 +117,7 @@ static int add_event(struct event_log *log, struct log_event e, struct err *err)
         return err_set(err, ERR_FORMAT, "an event has no digest for this bank");
     if (log->count == EVENT_LOG_EVENTS_MAX)
         return err_set(err, ERR_TOO_LONG, "the event log has more than %u events", EVENT_LOG_EVENTS_MAX);
+
     log->events[log->count++] = e;
     return 0;
 }
@@ -138,15 +145,18 @@ int event_log_read(struct bytes file, size_t digest_len, bool is_tdx, struct eve
         return err_set(err, ERR_FORMAT, "not a binary TCG event log of TPM 2.0 or TDX");
     if (bank == NULL || digest_len_of(&h, bank->id) != digest_len)
         return err_set(err, ERR_NOT_FOUND, "the event log has no SHA-%zu digests", 8 * digest_len);
+
     struct event_log log = {.digest_len = digest_len, .is_tdx = is_tdx};
     log.events = calloc(EVENT_LOG_EVENTS_MAX, sizeof(*log.events));
     if (log.events == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     int rc = add_events(&log, file, &c, &h, err);
     if (rc != 0) {
         free(log.events);
         return rc;
     }
+
     *ret = log;
     return 0;
 }
@@ -162,6 +172,7 @@ int event_log_replay(const struct event_log *log, unsigned index, uint8_t ret[HA
     memset(ret, 0, HASH512_LEN);
     if (index == 0 && log->digest_len > 0)
         ret[log->digest_len - 1] = log->locality;
+
     for (size_t i = 0; i < log->count; i++)
         if (log->events[i].index == index)
             TRY(boot_phases_extend(ret, log->events[i].digest));
@@ -173,6 +184,8 @@ const char *event_log_phase(const struct event_log *log, unsigned index, struct 
     uint8_t replayed[HASH512_LEN];
     if (event_log_replay(log, index, replayed) != 0)
         return NULL;
+
+    /* systemd measures its phases only into PCR 11. Every other register must have the replayed value itself. */
     const char *path = boot_phases_find(BYTES(replayed, log->digest_len), value);
     return path != NULL && (index == BOOT_PHASES_PCR || path[0] == '\0') ? path : NULL;
 }

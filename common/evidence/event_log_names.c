@@ -11,6 +11,7 @@ static void add_text(struct bytes data, char *to)
 {
     size_t step = data.len >= 2 && data.p[1] == 0 ? 2 : 1;
     size_t start = strlen(to), len = start;
+
     for (size_t i = 0; i + step <= data.len && len + 2 < EVENT_LOG_TEXT_MAX; i += step) {
         uint64_t c = field_le(data, i, step);
         if (c == 0)
@@ -19,10 +20,12 @@ static void add_text(struct bytes data, char *to)
             len = start;
             break;
         }
+
         if (len == start && start > 0)
             to[len++] = ' ';
         to[len++] = (char)(c < ' ' ? ' ' : c > '~' ? '?' : c);
     }
+
     while (len > start && to[len - 1] == ' ')
         len--;
     to[len] = '\0';
@@ -42,6 +45,7 @@ static void add_image(struct bytes data, char *to)
     struct bytes head, node;
     if (cursor_take(&c, 32, &head) != 0)
         return;
+
     while (cursor_take(&c, 4, &head) == 0 && field_le(head, 2, 2) >= 4 &&
            cursor_take(&c, field_le(head, 2, 2) - 4, &node) == 0)
         if (head.p[0] == 4 && head.p[1] == 4)
@@ -99,10 +103,12 @@ void event_log_name(const struct log_event *e, char ret[EVENT_LOG_TEXT_MAX])
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         if (kinds[i].type != e->type)
             continue;
+
         (void)snprintf(ret, EVENT_LOG_TEXT_MAX, "%s", kinds[i].words);
         if (kinds[i].add != NULL)
             kinds[i].add(e->data, ret);
         return;
     }
+
     (void)snprintf(ret, EVENT_LOG_TEXT_MAX, "event of type 0x%x", (unsigned)e->type);
 }

@@ -20,6 +20,7 @@ void explanation_actual(struct explanation *f, const char *s, ...)
     va_start(ap, s);
     (void)vsnprintf(f->actual + used, EXPLANATION_TEXT_MAX - used, s, ap);
     va_end(ap);
+
     for (char *c = f->actual + used; *c != '\0'; c++)
         if (*c < ' ' || *c > '~')
             *c = '?';

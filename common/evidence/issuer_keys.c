@@ -21,6 +21,7 @@ void issuer_keys_write(const struct issuer_keys *k, struct buf *out)
     buf_str(out, "\nsigner: ");
     note_key_text(&k->signer, out);
     buf_printf(out, "\nissued_ms: %" PRIu64 "\nexpires: %s\n", k->issued_ms, expires);
+
     for (size_t i = 0; i < k->count; i++) {
         buf_str(out, "key: ");
         buf_put(out, k->keys[i].base64);
@@ -39,6 +40,7 @@ static int take_value(struct cursor *c, const char *key, struct bytes *ret, stru
     bool has_value = cursor_line(c, &line) == 0 && line.len > key_len + 2;
     if (!has_value || !bytes_start_with(line, key) || memcmp(line.p + key_len, ": ", 2) != 0)
         return err_set(err, ERR_FORMAT, "expected the line `%s: VALUE`", key);
+
     *ret = BYTES(line.p + key_len + 2, line.len - key_len - 2);
     return 0;
 }
@@ -49,6 +51,7 @@ static int take_text(struct cursor *c, const char *key, char *ret, size_t size, 
     TRY(take_value(c, key, &value, err));
     if (value.len >= size)
         return err_set(err, ERR_FORMAT, "%s: longer than %zu characters", key, size - 1);
+
     memcpy(ret, value.p, value.len);
     ret[value.len] = '\0';
     return 0;
@@ -60,17 +63,22 @@ static int take_head(struct cursor *c, struct issuer_keys *k, struct err *err)
     TRY(take_text(c, "enfilade", text, sizeof(text), err));
     if (strcmp(text, TYPE) != 0)
         return err_set(err, ERR_FORMAT, "its type is not " TYPE);
+
     TRY(take_text(c, "network", k->network, sizeof(k->network), err));
     TRY(text_name(k->network, "network", err));
     TRY(take_text(c, "name", k->name, sizeof(k->name), err));
     TRY(text_name(k->name, "name", err));
+
     TRY(take_value(c, "issuer", &k->issuer, err));
     TRY(take_text(c, "signer", text, sizeof(text), err));
     TRY(note_key_parse(text, &k->signer, err));
+
     TRY(take_text(c, "issued_ms", text, sizeof(text), err));
     TRY(text_u64(text, "issued_ms", 0, INT64_MAX, &k->issued_ms, err));
     TRY(take_text(c, "expires", text, sizeof(text), err));
     TRY(text_time(text, "expires", &k->expires_ms, err));
+
+    /* The limit keeps a note from vouching indefinitely for a key that the issuer has withdrawn. */
     if (k->expires_ms <= k->issued_ms || k->expires_ms - k->issued_ms > ISSUER_KEYS_LIFETIME_MAX_MS)
         return err_set(err, ERR_FORMAT, "expires: must be within 366 days after it was issued");
     return 0;
@@ -80,14 +88,18 @@ static int take_key(struct cursor *c, struct issuer_key *ret, struct err *err)
 {
     struct bytes line = BYTES("", 0);
     TRY(take_value(c, "key", &line, err));
+
     const uint8_t *space = memchr(line.p, ' ', line.len);
     ret->base64 = BYTES(line.p, space != NULL ? (size_t)(space - line.p) : line.len);
     ret->id = space != NULL ? BYTES(space + 1, line.len - ret->base64.len - 1) : BYTES_NONE;
+
     uint8_t der[KEY_DER_MAX];
     size_t len = 0;
     if (base64_decode(ret->base64, der, sizeof(der), &len) != 0 || len == 0 || ret->id.len > KEY_ID_MAX)
         return err_set(err, ERR_FORMAT, "key: must be a public key in base64, and an id of at most %u characters",
                        KEY_ID_MAX);
+
+    /* The next line is either this key's `alg` or another `key`. */
     if (c->left.len > 0 && c->left.p[0] == 'a')
         TRY(take_value(c, "alg", &ret->alg, err));
     return 0;
@@ -97,6 +109,7 @@ int issuer_keys_open(struct bytes note, struct issuer_keys *ret, struct err *err
 {
     if (note.len > ISSUER_KEYS_NOTE_MAX)
         return err_set(err, ERR_TOO_LONG, "issuer keys of more than %zu bytes", ISSUER_KEYS_NOTE_MAX);
+
     struct issuer_keys k = {.count = 0};
     struct cursor c;
     TRY(note_text(note, &c.left, err));
@@ -106,10 +119,12 @@ int issuer_keys_open(struct bytes note, struct issuer_keys *ret, struct err *err
             return err_set(err, ERR_TOO_LONG, "more than %u keys", ISSUER_KEYS_MAX);
         TRY(take_key(&c, &k.keys[k.count++], err));
     } while (c.left.len > 0);
+
     bool is_signed = false;
     TRY(note_verify(note, &k.signer, 1, &is_signed, &c.left, err));
     if (!is_signed)
         return err_set(err, ERR_SIGNATURE, "%s has not signed these issuer keys", k.signer.name);
+
     *ret = k;
     return 0;
 }
@@ -121,6 +136,7 @@ void issuer_keys_item_name(const char *name, const struct note_key *signer, name
     th_add_str(t, name);
     th_add(t, BYTES_OF(signer->public));
     th_finish(t, hash);
+
     /* The beginning of the name is only for people who read warnings and `collateral list`. */
     int len = snprintf(ret, sizeof(name_text), ISSUER_KEYS_PREFIX "%.19s-", name);
     hex_encode(BYTES(hash, NAME_HASH_LEN), ret + len);

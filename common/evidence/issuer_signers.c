@@ -27,6 +27,7 @@ int issuer_signers_read(struct reader *r, const void *raw, const struct issuer_s
     TRY(read_name(r, "evidence.issuer_keys.name", given->name, s->name));
     TRY(read_vkeys(r, "evidence.issuer_keys.signers", given->signers, given->signers_count, &s->signers, &s->count));
     TRY(read_unsigned(r, "evidence.issuer_keys.threshold", given->threshold, 1, given->signers_count, &s->threshold));
+
     *ret = s;
     return 0;
 }
@@ -43,6 +44,7 @@ bool issuer_signers_use_item(const struct issuer_signers *s, const char *item_na
 {
     if (strncmp(item_name, ISSUER_KEYS_PREFIX, strlen(ISSUER_KEYS_PREFIX)) != 0)
         return false;
+
     for (size_t i = 0; i < s->count; i++) {
         name_text own;
         issuer_keys_item_name(s->name, &s->signers[i], own);
@@ -63,6 +65,7 @@ int issuer_signers_record(const struct issuer_signers *s, size_t signer, struct 
 {
     char hex[2 * ED25519_PUBLIC_LEN + 1];
     hex_encode(BYTES_OF(s->signers[signer].public), hex);
+
     json_t *recorded = member(member(to->fields, CLAIM), s->name);
     return json_object_set_new(recorded, hex, json_string(s->signers[signer].name)) == 0 ? 0 : ERR_NOMEM;
 }
@@ -73,18 +76,22 @@ bool issuer_signers_hold(const struct issuer_signers *s, const struct claims *c,
     const json_t *recorded = json_object_get(claims_at(c, CLAIM), s->name);
     struct explanation found = {"", ""};
     unsigned count = 0;
+
     for (size_t i = 0; i < s->count; i++) {
         char hex[2 * ED25519_PUBLIC_LEN + 1];
         hex_encode(BYTES_OF(s->signers[i].public), hex);
         bool is_revoked = (revoked >> i & 1) != 0;
+
         explanation_expected(&found, "%s %s%s", i > 0 ? "," : "", s->signers[i].name, is_revoked ? " (revoked)" : "");
         if (is_revoked || json_object_get(recorded, hex) == NULL)
             continue;
         explanation_actual(&found, "%s %s", count > 0 ? "," : " only", s->signers[i].name);
         count++;
     }
+
     if (count >= s->threshold)
         return true;
+
     explanation_expected(ret, "a key in the issuer keys %s, published by %u of%s", s->name, s->threshold,
                          found.expected);
     explanation_actual(ret, "a key that is published as %s by%s", s->name, count > 0 ? found.actual : " none of them");
@@ -93,6 +100,7 @@ bool issuer_signers_hold(const struct issuer_signers *s, const struct claims *c,
 
 bool issuer_signers_imply(const struct issuer_signers *a, const struct issuer_signers *b)
 {
+    /* Signers whom only `a` lists may all be among those who published a key, and `b` does not count them. */
     size_t foreign = 0;
     for (size_t i = 0; i < a->count; i++)
         foreign += !issuer_signers_have(b, a->signers[i].public);
@@ -103,6 +111,8 @@ int issuer_signers_example(const struct issuer_signers *s, const struct referenc
                            struct claims *to)
 {
     unsigned count = 0;
+
+    /* The first round takes signers whom no other reference lists, and the second round takes the rest. */
     for (int wants_listed = 0; wants_listed < 2; wants_listed++) {
         for (size_t i = 0; i < s->count && count < s->threshold; i++) {
             bool is_listed = false;
@@ -110,6 +120,7 @@ int issuer_signers_example(const struct issuer_signers *s, const struct referenc
                 is_listed |= others[j]->issuer != NULL && issuer_signers_have(others[j]->issuer, s->signers[i].public);
             if (is_listed != (wants_listed == 1))
                 continue;
+
             TRY(issuer_signers_record(s, i, to));
             count++;
         }

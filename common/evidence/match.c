@@ -21,6 +21,7 @@ static bool is_among(const char *text, const char *const *texts, size_t count)
     return false;
 }
 
+/* Explains a mismatch, and returns false. */
 static bool differs(const char *what, const char *should, size_t count, const char *is, struct explanation *ret)
 {
     explanation_expected(ret, "%s = %s%s", what, should != NULL ? should : "none",
@@ -34,6 +35,8 @@ static bool meets_list(const struct claim_rule *rule, const struct value_list *l
 {
     size_t usual = rule->text != NULL;
     size_t count = json_is_array(claim) ? json_array_size(claim) : 1;
+
+    /* Every element of an array must be allowed, so that one listed value cannot hide an unlisted one. */
     for (size_t i = 0; i < count; i++) {
         const char *is = json_string_value(json_is_array(claim) ? json_array_get(claim, i) : claim);
         bool is_listed = is_among(is, l->texts, l->count) || is_among(is, &rule->text, usual);
@@ -62,6 +65,7 @@ static bool meets_registers(const struct claim_rule *rule, const struct rule_val
         char index[16], what[64];
         (void)snprintf(index, sizeof(index), "%u", l->index);
         (void)snprintf(what, sizeof(what), "%s %u", rule->text, l->index);
+
         const char *is = json_string_value(json_object_get(claim, index));
         if (!is_among(is, l->texts, l->count) && json_object_get(skipped, index) == NULL)
             return differs(what, l->texts[0], l->count, is != NULL ? is : "not in the quote", ret);
@@ -87,6 +91,7 @@ static bool meets_number(const struct claim_rule *rule, uint64_t bound, const js
     uint64_t is = is_mask ? strtoull(json_string_value(claim), NULL, 16) : (uint64_t)json_integer_value(claim);
     if (is_there && is_within_bound(rule->kind, is, bound))
         return true;
+
     explanation_expected(ret, "%s = %" PRIu64, rule->key, bound);
     if (is_there)
         explanation_actual(ret, "%s = %" PRIu64, rule->claim, is);
@@ -100,20 +105,25 @@ static bool meets(const struct claim_rule *rule, const struct rule_value *t, con
 {
     if (rule->kind == RULE_COUNT || rule->kind == RULE_TOKEN)
         return true;
+
     const json_t *claim = claims_at(c, rule->claim);
     if (claim == NULL && (rule->flags & RULE_IF_PRESENT) != 0)
         return true;
+
     uint64_t bound = t->is_given ? t->number : rule->number;
     if (rule->check == CHECK_VMPL && overrides->vmpl > bound)
         bound = overrides->vmpl;
     if (rule->kind >= RULE_LEAST)
         return meets_number(rule, bound, claim, ret);
+
     const json_t *second = rule->or_claim != NULL ? claims_at(c, rule->or_claim) : NULL;
     const struct value_list *l = t->count > 0 ? t->lists : &no_values;
     if (rule->kind == RULE_REGISTERS)
         return meets_registers(rule, t, claim, second, ret);
     if (rule->kind == RULE_EACH)
         return meets_each(rule, l, claim, second, ret);
+
+    /* Either claim may match. If neither does, the explanation is about the first. */
     if (rule->or_claim != NULL && meets_list(rule, l, second, overrides, &(struct explanation){"", ""}))
         return true;
     return meets_list(rule, l, claim, overrides, ret);
@@ -129,14 +139,17 @@ static enum check match_rules(const struct claim_rule *rules, const struct rule_
         const struct rule_value *t = terms != NULL ? &terms[i] : &absent;
         if (flags == 0 && (rule->flags & RULE_LOOKED_UP) != 0) /* match_values: the verifier did not get them */
             continue;
+
         count += rule->kind == RULE_REGISTERS ? t->count : t->is_given;
         bool applies = t->is_given || (rule->flags & flags) != 0;
         if (!applies || meets(rule, t, c, overrides, ret))
             continue;
+
         if (rule->check != CHECK_NONE)
             return rule->check;
         return (rule->flags & RULE_SUGGESTED) != 0 ? CHECK_MEASUREMENT : CHECK_POLICY;
     }
+
     explanation_expected(ret, "%zu reference values", count);
     explanation_actual(ret, "the same, bound to this session");
     return CHECK_NONE;
@@ -151,6 +164,7 @@ static bool is_allowed(const struct caveat *caveat, const struct reference *want
         return true;
     if (overrides->no_collateral && caveat->check == CHECK_COLLATERAL)
         return true;
+
     return want != NULL ? reference_allows(want, caveat) : !caveat->is_grave;
 }
 
@@ -162,17 +176,22 @@ enum check match_claims(const struct evidence_format *f, const struct reference 
         const char *item = claims_text(c, "collateral");
         if (is_allowed(caveat, want, overrides))
             continue;
+
         explanation_expected(ret, "evidence without the caveat %s", caveat->name);
         explanation_actual(ret, "%s", caveat->words);
         if (caveat->check == CHECK_COLLATERAL && item != NULL)
             explanation_actual(ret, ": fetch and import %s", item);
         return caveat->check;
     }
+
+    /* The rules below do not check measurements that are left to signers. Unless the caller does, any code would
+     * pass. */
     if (want != NULL && want->builds != NULL && !overrides->checks_builds) {
         explanation_expected(ret, "measurements that the policy's signers of builds have signed");
         explanation_actual(ret, "no statements, which only nodes have; try `enfilade open` on the machine");
         return CHECK_POLICY;
     }
+
     if (want == NULL)
         return match_rules(f->rules, NULL, RULE_ALWAYS, c, overrides, ret);
     if (want->issuer != NULL && !issuer_signers_hold(want->issuer, c, overrides->revoked_signers, ret))

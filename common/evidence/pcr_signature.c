@@ -33,6 +33,7 @@ void pcr_signature_digest(const uint8_t pcr[HASH_LEN], uint8_t ret[HASH_LEN])
         0x00, 0x0b,             /* TPM_ALG_SHA256 */
         0x03, 0x00, 0x08, 0x00, /* three bytes with the bit of PCR 11 */
     };
+
     uint8_t input[HASH_LEN + sizeof(command) + HASH_LEN] = {0}; /* begins with the empty policy */
     memcpy(input + HASH_LEN, command, sizeof(command));
     sha256(BYTES(pcr, HASH_LEN), input + HASH_LEN + sizeof(command));
@@ -51,14 +52,17 @@ static int parse(struct bytes file, json_t **ret, struct err *err)
 {
     if (file.len > PCR_SIGNATURE_FILE_MAX)
         return err_set(err, ERR_TOO_LONG, "the PCR signature file has more than %zu bytes", PCR_SIGNATURE_FILE_MAX);
+
     while (file.len > 0 && file.p[file.len - 1] == '\0')
         file.len--;
     if (file.len == 0)
         return err_set(err, ERR_FORMAT, "the PCR signature file is missing or empty");
+
     json_error_t why;
     *ret = json_loadb((const char *)file.p, file.len, JSON_REJECT_DUPLICATES, &why);
     if (*ret == NULL)
         return err_set(err, ERR_FORMAT, "the PCR signature file is not valid JSON in line %d", why.line);
+
     size_t count = json_array_size(json_object_get(*ret, "sha256"));
     if (count == 0)
         return err_set(err, ERR_FORMAT, "the PCR signature file has no entry for the bank sha256");
@@ -80,6 +84,7 @@ int pcr_signature_list(struct bytes file, uint8_t ret[PCR_SIGNATURE_ENTRIES_MAX]
 {
     CLEANUP_POINTER(json_decref) json_t *all = NULL;
     TRY(parse(file, &all, err));
+
     const json_t *entries = json_object_get(all, "sha256");
     for (size_t i = 0; i < json_array_size(entries); i++)
         TRY(read_digest(entries, i, ret[i], err));
@@ -95,6 +100,7 @@ static bool is_signed(const json_t *entry, const uint8_t digest[HASH_LEN], const
     size_t len = 0;
     if (base64_decode(text_of(entry, "sig"), signature, sizeof(signature), &len) != 0)
         return false;
+
     for (size_t i = 0; i < key_count; i++) {
         EVP_PKEY *key = key_read(keys[i]);
         bool is_valid =
@@ -109,16 +115,19 @@ static bool is_signed(const json_t *entry, const uint8_t digest[HASH_LEN], const
 static int find_signature(const json_t *entries, const uint8_t digest[HASH_LEN], const struct bytes *keys,
                           size_t key_count, struct err *err)
 {
+    /* The workload supplies the file, so the number of signatures that it can make a node verify is limited. */
     size_t tried = 0;
     for (size_t i = 0; i < json_array_size(entries) && tried < PCR_SIGNATURE_TRIES_MAX; i++) {
         uint8_t listed[HASH_LEN];
         TRY(read_digest(entries, i, listed, err));
         if (memcmp(listed, digest, HASH_LEN) != 0)
             continue;
+
         if (is_signed(json_array_get(entries, i), digest, keys, key_count))
             return 0;
         tried++;
     }
+
     if (tried == 0)
         return err_set(err, ERR_NOT_FOUND, "the PCR signature file is for another image or another phase of the boot");
     return err_set(err, ERR_SIGNATURE, "its signature is wrong, or by a key that is not in pcr11_keys");

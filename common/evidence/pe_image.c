@@ -35,6 +35,8 @@ static int add_section(struct pe_image *image, struct bytes header, struct err *
     uint64_t len = field_le(header, 16, 4);
     memcpy(s.name, header.p, sizeof(s.name) - 1);
     TRY(take(image->file, len > 0 ? field_le(header, 20, 4) : 0, len, &s.data, err));
+
+    /* Keep the sections in the order of the file, in which they are hashed. */
     size_t at = image->section_count++;
     for (; at > 0 && image->sections[at - 1].data.p > s.data.p; at--)
         image->sections[at] = image->sections[at - 1];
@@ -49,6 +51,7 @@ static int check_symbols(struct bytes file, struct bytes coff, struct err *err)
     uint64_t at = field_le(coff, 12, 4), names_at = at + SYMBOL_LEN * field_le(coff, 16, 4);
     if (at == 0)
         return 0;
+
     TRY(take(file, names_at, 4, &names, err));
     return take(file, names_at, field_le(names, 0, 4), &names, err);
 }
@@ -59,16 +62,20 @@ static int split_headers(struct pe_image *image, struct bytes optional, uint64_t
     size_t entries_at = magic == PE32 ? 96 : 112, entry_at = entries_at + (size_t)SIGNATURES_ENTRY * ENTRY_LEN;
     if ((magic != PE32 && magic != PE32_PLUS) || optional.len < entries_at)
         return refuse("it has no optional header", err);
+
     struct bytes all = BYTES_NONE, signatures = BYTES_NONE;
     size_t at = (size_t)(optional.p - image->file.p), after_checksum = at + CHECKSUM_AT + 4;
     bool has_entry = field_le(optional, entries_at - 4, 4) > SIGNATURES_ENTRY;
     TRY(take(image->file, 0, field_le(optional, 60, 4), &all, err));
     if (all.len < at + optional.len || (has_entry && optional.len < entry_at + ENTRY_LEN))
         return refuse("the sizes of its headers are inconsistent", err);
+
+    /* The hash leaves out the checksum and the entry for the signatures, because signing changes both. */
     size_t skip_at = has_entry ? at + entry_at : all.len, resume_at = has_entry ? skip_at + ENTRY_LEN : all.len;
     image->headers[0] = field_at(all, 0, at + CHECKSUM_AT);
     image->headers[1] = field_at(all, after_checksum, skip_at - after_checksum);
     image->headers[2] = field_at(all, resume_at, all.len - resume_at);
+
     if (has_entry && field_le(all, skip_at + 4, 4) > 0)
         TRY(take(image->file, field_le(all, skip_at, 4), field_le(all, skip_at + 4, 4), &signatures, err));
     *ret_signatures_len = signatures.len;
@@ -81,6 +88,7 @@ static int find_trailer(struct pe_image *image, uint64_t signatures_len, struct 
     uint64_t at = (uint64_t)(image->headers[2].p - image->file.p) + image->headers[2].len;
     for (size_t i = 0; i < image->section_count; i++)
         at += image->sections[i].data.len;
+
     if (at >= image->file.len)
         return 0;
     if (signatures_len > image->file.len - at)
@@ -94,23 +102,30 @@ int pe_image_read(struct bytes file, struct pe_image *ret, struct err *err)
     struct pe_image image = {.file = file};
     struct bytes dos = BYTES_NONE, coff = BYTES_NONE, optional = BYTES_NONE, table = BYTES_NONE;
     uint64_t signatures_len = 0;
+
     if (file.len < 2 || memcmp(file.p, "MZ", 2) != 0)
         return refuse("it does not begin with MZ", err);
+
     TRY(take(file, 0, DOS_HEADER_LEN, &dos, err));
     uint64_t at = field_le(dos, 60, 4);
     TRY(take(file, at, COFF_HEADER_LEN, &coff, err));
     if (memcmp(coff.p, "PE\0", 4) != 0)
         return refuse("it has no PE header", err);
+
     uint64_t count = field_le(coff, 6, 2);
     if (count > PE_IMAGE_SECTIONS_MAX)
         return refuse("it has too many sections", err);
+
     TRY(take(file, at + COFF_HEADER_LEN, field_le(coff, 20, 2), &optional, err));
     TRY(split_headers(&image, optional, &signatures_len, err));
+
     TRY(take(file, at + COFF_HEADER_LEN + optional.len, count * SECTION_HEADER_LEN, &table, err));
     for (size_t i = 0; i < count; i++)
         TRY(add_section(&image, field_at(table, i * SECTION_HEADER_LEN, SECTION_HEADER_LEN), err));
+
     TRY(check_symbols(file, coff, err));
     TRY(find_trailer(&image, signatures_len, err));
+
     *ret = image;
     return 0;
 }
@@ -133,11 +148,13 @@ int pe_image_measure(const struct pe_image *image, uint8_t *value, size_t len)
     uint8_t digest[HASH512_LEN];
     EVP_MD_CTX *context = EVP_MD_CTX_new();
     bool ok = context != NULL && EVP_DigestInit(context, EVP_get_digestbyname(boot_phases_hash_name(len))) == 1;
+
     for (size_t i = 0; i < sizeof(image->headers) / sizeof(image->headers[0]); i++)
         ok = ok && add(context, image->headers[i]);
     for (size_t i = 0; i < image->section_count; i++)
         ok = ok && add(context, image->sections[i].data);
     ok = ok && add(context, image->trailer) && EVP_DigestFinal(context, digest, NULL) == 1;
     EVP_MD_CTX_free(context);
+
     return ok ? boot_phases_extend(value, BYTES(digest, len)) : ERR_NOMEM;
 }

@@ -30,6 +30,7 @@ int piece_view(const struct msg_piece *m, struct piece *ret, struct err *err)
 {
     struct piece p = {.format = m->format, .count = m->parts.count};
     assert(p.count <= PIECE_PARTS_MAX);
+
     for (size_t i = 0; i < p.count; i++) {
         struct bytes name = m->parts.at[i].name;
         for (size_t j = 0; j < i; j++)
@@ -37,6 +38,7 @@ int piece_view(const struct msg_piece *m, struct piece *ret, struct err *err)
                 return err_set(err, ERR_FORMAT, "two parts are named %.*s", (int)name.len, (const char *)name.p);
         p.parts[i] = m->parts.at[i];
     }
+
     *ret = p;
     return 0;
 }

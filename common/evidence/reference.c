@@ -36,6 +36,7 @@ static int add_names(const struct reference *want, struct anchors *to)
     const struct rule_value *t = next_given(want, RULE_EACH, &rule);
     if (t == NULL || (want->known->rules[rule - 1].flags & RULE_LOOKED_UP) == 0)
         return 0;
+
     for (size_t i = 0; i < t->lists->count; i++) {
         size_t at = 0;
         while (at < to->name_count && strcmp(to->names[at], t->lists->texts[i]) != 0)
@@ -54,6 +55,7 @@ static int add_issuer(const struct issuer_signers *s, struct anchors *to)
         if (to->issuers[i]->count == s->count && issuer_signers_imply(s, to->issuers[i]) &&
             issuer_signers_imply(to->issuers[i], s))
             return 0;
+
     if (to->issuer_count == TRUSTED_ISSUERS_MAX)
         return ERR_FULL;
     to->issuers[to->issuer_count++] = s;
@@ -82,6 +84,7 @@ void reference_registers(const struct reference *want, struct registers *to)
         to->bank[bank_of(rule->len)] |= build_terms_registers(want->builds, rule);
         if (!t->is_given)
             continue;
+
         if (rule->kind == RULE_MOST)
             to->boot_age |= strcmp(rule->claim, "boot_age_s") == 0;
         if (rule->kind == RULE_REGISTERS)
@@ -117,6 +120,7 @@ unsigned reference_level(const struct reference *want)
         return LEVEL_DEVICES;
     if (want->builds != NULL)
         return LEVEL_BUILDS;
+
     for (size_t i = 0; want->known != NULL && want->known->rules[i].key != NULL; i++)
         if (want->terms[i].is_given && (want->known->rules[i].flags & RULE_THIRD_LEVEL) != 0)
             return LEVEL_DEVICES;

@@ -61,6 +61,7 @@ static bool term_implies(const struct claim_rule *rule, const struct rule_value 
         return true;
     if (!is_active(rule, a))
         return false;
+
     uint64_t x = bound_of(rule, a), y = bound_of(rule, b);
     switch (rule->kind) {
     case RULE_REGISTERS:
@@ -90,9 +91,11 @@ bool reference_implies(const struct reference *a, const struct reference *b)
         return false;
     if (!is_within(list_at(&a->allow, 0), list_at(&b->allow, 0), NULL))
         return false;
+
     for (size_t i = 0; a->known->rules[i].key != NULL; i++)
         if (!term_implies(&a->known->rules[i], &a->terms[i], &b->terms[i]))
             return false;
+
     if (b->issuer != NULL && (a->issuer == NULL || !issuer_signers_imply(a->issuer, b->issuer)))
         return false;
     return a->token == NULL || token_rules_imply(a->token, b->token);
@@ -104,9 +107,11 @@ size_t reference_pins(const struct reference *want, struct pin ret[PINS_MAX])
 {
     if (want->known == NULL || want->known->subject == OF_ACCESSORY)
         return 0;
+
     struct anchors own = {.key_count = 0};
     if (reference_anchors(want, &own) != 0 || own.key_count + own.root_count > 0)
         return 0;
+
     size_t count = 0;
     for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
         const struct claim_rule *rule = &want->known->rules[i];
@@ -125,6 +130,7 @@ struct example {
     size_t other_count;
 };
 
+/* Prefers a value that none of the other references lists. */
 static json_t *pick(const struct example *e, size_t rule, const struct value_list *l)
 {
     for (size_t v = 0; v < l->count; v++) {
@@ -159,6 +165,7 @@ static json_t *value_of(const struct example *e, size_t i)
         return rule->text != NULL ? json_string(rule->text) : json_array();
     if (rule->kind != RULE_REGISTERS && rule->kind != RULE_EACH)
         return pick(e, i, t->lists);
+
     json_t *object = json_object();
     for (size_t j = 0; rule->kind == RULE_EACH && j < t->lists->count; j++)
         object = with_member(object, t->lists->texts[j], json_true());
@@ -188,13 +195,16 @@ int reference_example(const struct reference *want, const struct reference *cons
     const struct example e = {want, others, other_count};
     const struct evidence_format *f = want->known;
     *ret = (struct claims){.fields = json_object(), .is_read = true};
+
     for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
         if (reference_allows(want, f->allowable[i]) && ret->caveat_count < CAVEATS_MAX)
             ret->caveats[ret->caveat_count++] = f->allowable[i];
+
     for (size_t i = 0; f->rules[i].key != NULL; i++)
         if (f->rules[i].kind != RULE_COUNT && f->rules[i].kind != RULE_TOKEN &&
             is_active(&f->rules[i], &want->terms[i]))
             TRY(set_claim(ret->fields, f->rules[i].claim, value_of(&e, i)));
+
     if (want->issuer != NULL)
         TRY(issuer_signers_example(want->issuer, others, other_count, ret));
     if (want->token != NULL)

@@ -67,6 +67,7 @@ static void add_key(const struct claim_rule *rule)
     size_t at = offsetof(struct raw_reference, key) + i * sizeof(struct raw_key);
     assert(i < REFERENCE_KEYS_MAX);
     assert(all_keys[i].key == NULL || all_keys[i].value.data_size == as->data_size);
+
     all_keys[i] = (cyaml_schema_field_t){
         .key = rule->key,
         .value = *as,
@@ -112,9 +113,11 @@ static int read_value(struct reader *r, const char *path, const struct claim_rul
         return rule->words != NULL ? check_word(r, path, text, rule->words) : 0;
     if (rule->kind == RULE_KEYS)
         return read_base64(r, path, text, KEY_MAX, ret);
+
     size_t len = rule->len != 0 ? rule->len : (strlen(text) + 1) / 2;
     if (len > HEX_MAX)
         return read_fail(r, ERR_FORMAT, path, "must be at most %d bytes in hex", HEX_MAX);
+
     uint8_t *data;
     TRY(read_array(r, len, 1, &data));
     *ret = BYTES(data, len);
@@ -126,6 +129,7 @@ static int read_list(struct reader *r, const char *path, const struct claim_rule
 {
     TRY(read_array(r, count, sizeof(*ret->texts), &ret->texts));
     TRY(read_array(r, count, sizeof(*ret->decoded), &ret->decoded));
+
     for (size_t i = 0; i < count; i++) {
         char entry[160];
         (void)snprintf(entry, sizeof(entry), "%s[%zu]", path, i);
@@ -143,6 +147,7 @@ static int read_registers(struct reader *r, const char *path, const struct claim
         char key[128];
         (void)snprintf(key, sizeof(key), "%s[%zu].index", path, i);
         TRY(read_unsigned(r, key, raw[i].index, 0, (unsigned)rule->number, &t->lists[i].index));
+
         (void)snprintf(key, sizeof(key), "%s[%zu].values", path, i);
         TRY(read_list(r, key, rule, raw[i].values, raw[i].values_count, &t->lists[i]));
         if (i > 0 && t->lists[i].index <= t->lists[i - 1].index)
@@ -159,6 +164,7 @@ static int read_rule_value(struct reader *r, const struct raw_reference *raw, co
     const struct raw_key *given = &raw->key[index_of(rule->key)];
     char path[64];
     (void)snprintf(path, sizeof(path), "evidence.%s", rule->key);
+
     t->is_given = given->value != NULL;
     if (!t->is_given && (rule->flags & RULE_REQUIRED) != 0 && !build_terms_cover(builds, rule))
         return read_fail(r, ERR_FORMAT, path, "missing; add this key");
@@ -166,10 +172,12 @@ static int read_rule_value(struct reader *r, const struct raw_reference *raw, co
         return 0;
     if (rule->with != NULL && raw->key[index_of(rule->with)].value == NULL)
         return read_fail(r, ERR_FORMAT, path, "also requires the key %s", rule->with);
+
     if (rule->kind == RULE_TOKEN)
         return 0;
     if (rule->kind >= RULE_LEAST)
         return read_u64(r, path, given->value, rule->kind == RULE_COUNT, INT64_MAX, &t->number);
+
     t->count = rule->kind == RULE_REGISTERS ? given->count : 1;
     TRY(read_array(r, t->count, sizeof(*t->lists), &t->lists));
     if (rule->kind == RULE_REGISTERS)
@@ -177,20 +185,24 @@ static int read_rule_value(struct reader *r, const struct raw_reference *raw, co
     return read_list(r, path, rule, given->value, given->count, t->lists);
 }
 
+/* A key of another format is an error. If it were ignored, the policy would require less than its signer believes. */
 static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw, const struct evidence_format *f,
                                unsigned flags)
 {
     if (flags != 0 && (raw->signers.builds != NULL || raw->signers.pcr11_keys != NULL))
         return read_fail(r, ERR_FORMAT, "evidence.format", "there is no format %s", raw->format);
+
     for (size_t i = 0; all_keys[i].key != NULL; i++) {
         const char *key = all_keys[i].key;
         if (raw->key[i].value == NULL)
             continue;
+
         bool is_own = f->allowable != NULL && strcmp(key, allow_rule.key) == 0;
         for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++)
             is_own |= strcmp(rule->key, key) == 0 && (rule->flags & flags) == flags;
         if (is_own)
             continue;
+
         char path[64];
         (void)snprintf(path, sizeof(path), "evidence.%s", key);
         return read_fail(r, ERR_FORMAT, path, "format %s has no such key%s", raw->format,
@@ -199,6 +211,7 @@ static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw
     return 0;
 }
 
+/* Without a key that identifies the workload, any genuine evidence of the format would meet the factor. */
 static int require_identifying_key(struct reader *r, const struct evidence_format *f, const struct reference *want)
 {
     char path[64] = "", others[128] = "";
@@ -207,11 +220,13 @@ static int require_identifying_key(struct reader *r, const struct evidence_forma
             continue;
         if (want->terms[i].is_given || build_terms_cover(want->builds, &f->rules[i]))
             return 0;
+
         if (path[0] == '\0')
             (void)snprintf(path, sizeof(path), "evidence.%s", f->rules[i].key);
         else
             (void)snprintf(others + strlen(others), sizeof(others) - strlen(others), " or %s", f->rules[i].key);
     }
+
     return read_fail(r, ERR_FORMAT, path, "missing; add this key%s", others);
 }
 
@@ -226,6 +241,7 @@ static int require_one_anchor(struct reader *r, const struct evidence_format *f,
         (void)snprintf(keys + strlen(keys), sizeof(keys) - strlen(keys), "%s%s", keys[0] != '\0' ? ", " : "",
                        f->rules[i].key);
     }
+
     if (keys[0] == '\0' || count == 1)
         return 0;
     return read_fail(r, ERR_FORMAT, "evidence", "format %s needs exactly one of the keys %s", f->name, keys);
@@ -243,6 +259,7 @@ static int read_allow(struct reader *r, const struct raw_reference *raw, const s
     const char *caveats[2 * CAVEATS_MAX] = {NULL};
     for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
         caveats[i] = f->allowable[i]->name;
+
     struct claim_rule allow = allow_rule;
     allow.words = caveats;
     return read_rule_value(r, raw, &allow, NULL, ret);
@@ -254,15 +271,18 @@ static int read_as(struct reader *r, const struct raw_reference *raw, const stru
 {
     TRY(refuse_foreign_keys(r, raw, f, flags));
     TRY(build_terms_read(r, &raw->signers, f, &ret->builds));
+
     size_t count = 0;
     while (f->rules[count].key != NULL)
         count++;
     TRY(read_array(r, count, sizeof(*ret->terms), &ret->terms));
     for (size_t i = 0; i < count; i++)
         TRY(read_rule_value(r, raw, &f->rules[i], ret->builds, &ret->terms[i]));
+
     TRY(build_terms_check(r, f, ret));
     TRY(require_identifying_key(r, f, ret));
     TRY(require_one_anchor(r, f, ret->terms));
+
     if (f->subject == OF_CALLER)
         TRY(token_rules_read(r, token_list(raw, "subject"), token_list(raw, "subject_claim"), token_list(raw, "claims"),
                              &ret->token));
@@ -278,6 +298,7 @@ int reference_read(struct reader *r, const struct raw_reference *raw, struct ref
     const struct evidence_format *f = evidence_find(bytes_str(ret->format));
     if (f == NULL)
         return read_as(r, raw, evidence_formats[0], RULE_FIRST_LEVEL, &unused);
+
     struct err why = {.code = 0};
     struct reader quiet = *r;
     quiet.err = &why;
@@ -286,6 +307,9 @@ int reference_read(struct reader *r, const struct raw_reference *raw, struct ref
         ret->known = f;
         return 0;
     }
+
+    /* Release 0.1 accepted the keys of tpm2 under any format's name. Such a policy stays readable, but `known` stays
+     * NULL, so no evidence meets the factor. */
     quiet.err = NULL;
     if (rc == ERR_FORMAT && read_as(&quiet, raw, evidence_formats[0], RULE_FIRST_LEVEL, &unused) == 0)
         return copy_text(r, why.text, &ret->why_unknown);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+/* Returns a new reference to what a policy would give for this claim. */
 static json_t *value_of(const struct claim_rule *rule, json_t *claim)
 {
     if (rule->kind == RULE_EACH) {
@@ -14,12 +15,14 @@ static json_t *value_of(const struct claim_rule *rule, json_t *claim)
             (void)json_array_append_new(keys, json_string(json_object_iter_key(at)));
         return keys;
     }
+
     if (rule->kind == RULE_REGISTERS && rule->words != NULL) {
         json_t *chosen = json_object();
         for (size_t i = 0; rule->words[i] != NULL; i++)
             (void)json_object_set(chosen, rule->words[i], json_object_get(claim, rule->words[i]));
         return chosen;
     }
+
     return json_incref(claim);
 }
 
@@ -39,11 +42,13 @@ static void add_value(struct verification *q, json_t *to, const char *key, const
 {
     if (text == NULL)
         return;
+
     uint8_t data[HASH512_LEN];
     size_t len;
     struct bytes value = jose_hex(q, text + (strncmp(text, "0x", 2) == 0 ? 2 : 0));
     if (value.len == 0 && base64_decode(bytes_str(text), data, sizeof(data), &len) == 0)
         value = BYTES(data, len);
+
     bool has_hash_len = value.len >= HASH_LEN && value.len <= HASH512_LEN;
     if (rule->len != 0 ? value.len == rule->len : has_hash_len)
         field_hex(q, to, key, value);
@@ -76,12 +81,14 @@ static void add_from_json(struct verification *q, const struct claim_rule *rule,
         add_value(q, to, rule->key, rule, find(json, rule->key));
     if (rule->kind != RULE_REGISTERS)
         return;
+
     json_t *registers = field_set(q, to, rule->key, json_object());
     for (unsigned i = 0; i <= rule->number; i++) {
         char name[64];
         (void)snprintf(name, sizeof(name), "%s%u", rule->text, i);
         add_value(q, registers, name + strlen(rule->text), rule, find(json, name));
     }
+
     if (json_object_size(registers) == 0)
         (void)json_object_del(to, rule->key);
 }
@@ -90,17 +97,22 @@ json_t *suggest_of_text(const struct evidence_format *f, struct bytes text)
 {
     struct verification q = {.piece = NULL};
     verification_begin(&q);
+
     while (text.len > 0 && isspace(text.p[text.len - 1]))
         text.len--;
     while (text.len > 0 && isspace(text.p[0]))
         text = field_at(text, 1, text.len - 1);
+
     json_t *json = jose_parse(&q, text);
     for (const struct claim_rule *rule = f->rules; json != NULL && rule->key != NULL; rule++)
         add_from_json(&q, rule, json);
+
+    /* Anything but JSON is taken as the value of the format's first key. */
     char word[256];
     (void)snprintf(word, sizeof(word), "%.*s", (int)text.len, (const char *)text.p);
     if (json == NULL && f->rules->kind == RULE_HEX)
         add_value(&q, q.claims.fields, f->rules->key, f->rules, word);
+
     if (verification_end(&q, 0) != 0)
         claims_done(&q.claims);
     return q.claims.fields;
@@ -123,6 +135,7 @@ static void write_registers(const struct claim_rule *rule, const json_t *values,
         (void)snprintf(index, sizeof(index), "%u", i);
         if (json_object_get(values, index) == NULL)
             continue;
+
         buf_printf(out, "\n    - {index: %u, values: ", i);
         write_value(json_object_get(values, index), out);
         buf_str(out, "}");
@@ -138,6 +151,7 @@ void suggest_write(const struct evidence_format *f, const json_t *values, struct
             buf_printf(out, "  # %s: also required\n", rule->key);
         if (value == NULL)
             continue;
+
         buf_printf(out, "  %s:%s", rule->key, rule->kind == RULE_REGISTERS ? "" : " ");
         if (rule->kind == RULE_REGISTERS)
             write_registers(rule, value, out);

@@ -49,6 +49,7 @@ static int read_rule(struct reader *r, const char *key, struct raw_token_list pa
     for (size_t i = 0; i < patterns.count; i++)
         if (strchr(texts[i], '*') != strrchr(texts[i], '*'))
             return read_fail(r, ERR_FORMAT, key, "a value may have at most one *");
+
     TRY(copy_texts(r, path, &ret->path));
     return copy_texts(r, patterns, &ret->patterns);
 }
@@ -61,14 +62,17 @@ int token_rules_read(struct reader *r, struct raw_token_list subject, struct raw
         if (subjects[i][0] == '*')
             return read_fail(r, ERR_FORMAT, "evidence.subject",
                              "must not begin with *, which would admit the issuer's other customers");
+
     struct token_rules *rules;
     TRY(read_array(r, 1, sizeof(*rules), &rules));
     rules->count = 1 + (size_t)claims.count;
     TRY(read_array(r, rules->count, sizeof(*rules->at), &rules->at));
+
     static const char *const sub[] = {"sub"};
     if (subject_claim.value == NULL)
         subject_claim = (struct raw_token_list){sub, 1};
     TRY(read_rule(r, "evidence.subject", subject_claim, subject, &rules->at[0]));
+
     const struct raw_rule *raw = claims.value;
     for (size_t i = 0; i < claims.count; i++) {
         char key[64];
@@ -76,6 +80,7 @@ int token_rules_read(struct reader *r, struct raw_token_list subject, struct raw
         TRY(read_rule(r, key, (struct raw_token_list){raw[i].path, raw[i].path_count},
                       (struct raw_token_list){raw[i].values, raw[i].values_count}, &rules->at[1 + i]));
     }
+
     *ret = rules;
     return 0;
 }
@@ -88,6 +93,7 @@ static bool matches(const char *pattern, const char *text)
     const char *star = strchr(pattern, '*');
     if (star == NULL)
         return strcmp(pattern, text) == 0;
+
     size_t len = strlen(text), head_len = (size_t)(star - pattern), tail_len = strlen(star + 1);
     return len >= head_len + tail_len && memcmp(text, pattern, head_len) == 0 &&
            strcmp(text + len - tail_len, star + 1) == 0;
@@ -110,6 +116,8 @@ static bool has_match(const struct token_rule *rule, const json_t *at, size_t de
             return true;
     if (depth < rule->path.count)
         return json_is_object(at) && has_match(rule, json_object_get(at, rule->path.at[depth]), depth + 1, seen);
+
+    /* At the end of the path, booleans and integers are compared as text. */
     char number[32];
     const char *text = json_string_value(at);
     if (json_is_boolean(at))
@@ -118,6 +126,7 @@ static bool has_match(const struct token_rule *rule, const json_t *at, size_t de
         (void)snprintf(number, sizeof(number), "%" JSON_INTEGER_FORMAT, json_integer_value(at));
         text = number;
     }
+
     if (text != NULL && seen[0] == '\0')
         (void)snprintf(seen, EXPLANATION_TEXT_MAX, "%s", text);
     return text != NULL && accepts(rule, text);
@@ -129,6 +138,7 @@ static void explain(const struct token_rule *rule, const char *seen, struct expl
         explanation_expected(ret, "%s%s", i > 0 ? "/" : "", rule->path.at[i]);
         explanation_actual(ret, "%s%s", i > 0 ? "/" : "", rule->path.at[i]);
     }
+
     explanation_expected(ret, " = %s%s", rule->patterns.at[0],
                          rule->patterns.count > 1 ? " or another listed value" : "");
     explanation_actual(ret, " = %s", seen[0] != '\0' ? seen : "not in the token");
@@ -161,6 +171,7 @@ const struct token_rule *token_rules_find(const struct token_rules *rules, const
     size_t count = 0;
     while (path[count] != NULL)
         count++;
+
     for (size_t i = 0; i < rules->count; i++)
         if (has_path(&rules->at[i], path, count))
             return &rules->at[i];
@@ -226,6 +237,7 @@ int token_rules_example(const struct reference *want, const struct reference *co
         json_t *at = member(to->fields, TOKEN_CLAIMS, json_object);
         for (size_t depth = 0; depth < rule->path.count; depth++)
             at = member(at, rule->path.at[depth], depth + 1 < rule->path.count ? json_object : json_array);
+
         if (!json_is_string(at) && json_array_append_new(at, json_string(pick(rule, others, other_count))) != 0)
             return ERR_NOMEM;
     }

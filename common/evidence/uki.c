@@ -36,10 +36,12 @@ static unsigned release_of(const struct pe_image *image, const char *program)
     const uint8_t *at = magic.len > 0 ? memmem(magic.p, magic.len, program, strlen(program)) : NULL;
     if (at == NULL)
         return 0;
+
     const uint8_t *end = magic.p + magic.len;
     at += strlen(program);
     if (at < end && *at == 'v')
         at++;
+
     unsigned release = 0;
     for (; at < end && isdigit(*at) && release < 1000; at++)
         release = 10 * release + (unsigned)(*at - '0');
@@ -68,6 +70,7 @@ static int check_kind(const struct pe_image *image, unsigned release, struct err
     if (release < FIRST_MEASURING_STUB)
         return err_set(err, ERR_FORMAT, "systemd-stub %u does not measure the image: use release %u or later", release,
                        FIRST_MEASURING_STUB);
+
     for (size_t i = 0; i < sizeof(chosen_at_boot) / sizeof(chosen_at_boot[0]); i++)
         if (pe_image_find(image, chosen_at_boot[i]) != NULL)
             return err_set(err, ERR_FORMAT,
@@ -86,8 +89,10 @@ static int load(const struct pe_image *image, const struct pe_section *s, uint8_
             return err_set(err, ERR_FORMAT, "the section %s is repeated or overlaps another: build the image again",
                            s->name);
     }
+
     if (s->loaded_len > PADDING_FACTOR_MAX * image->file.len)
         return err_set(err, ERR_FORMAT, "the section %s is far larger than the file: build the image again", s->name);
+
     *ret = calloc(1, s->loaded_len);
     if (*ret == NULL)
         return ERR_NOMEM;
@@ -100,29 +105,35 @@ static int add_with_kernel(struct bytes kernel, uint8_t *value, struct boot_valu
 {
     if (!bytes_start_with(kernel, "MZ"))
         return 0;
+
     struct pe_image inner;
     if (pe_image_read(kernel, &inner, err) != 0)
         return err_wrap(err, ERR_FORMAT, "the kernel in .linux");
+
     TRY(pe_image_measure(&inner, value, to->digest_len));
     return boot_phases_add_value(to, 4, value);
 }
 
+/* Adds the values of PCR 4, into which the firmware measures each program that it starts. */
 static int add_programs(const struct uki_boot *boot, struct boot_values *to, struct err *err)
 {
     const struct pe_section *kernel = pe_image_find(&boot->image, ".linux");
     uint8_t value[HASH512_LEN] = {0}, *loaded = NULL;
     TRY(boot_phases_measure(value, to->digest_len, bytes_str("Calling EFI Application from Boot Option")));
     TRY(boot_phases_measure(value, to->digest_len, BYTES(zeros, 4))); /* the separator */
+
     for (size_t i = 0; i < boot->loader_count; i++)
         TRY(pe_image_measure(&boot->loaders[i], value, to->digest_len));
     TRY(pe_image_measure(&boot->image, value, to->digest_len));
     TRY(boot_phases_add_value(to, 4, value));
+
     TRY(load(&boot->image, kernel, &loaded, err));
     int rc = add_with_kernel(BYTES(loaded, kernel->loaded_len), value, to, err);
     free(loaded);
     return rc;
 }
 
+/* Adds the values of PCR 11, into which the stub measures the name and the content of each section. */
 static int add_sections(const struct uki_boot *boot, unsigned release, struct boot_values *to, struct err *err)
 {
     uint8_t value[HASH512_LEN] = {0};
@@ -131,12 +142,14 @@ static int add_sections(const struct uki_boot *boot, unsigned release, struct bo
         uint8_t *loaded = NULL;
         if (s == NULL || release < measured[i].since)
             continue;
+
         TRY(boot_phases_measure(value, to->digest_len, BYTES(s->name, strlen(s->name) + 1)));
         TRY(load(&boot->image, s, &loaded, err));
         int rc = boot_phases_measure(value, to->digest_len, BYTES(loaded, s->loaded_len));
         free(loaded);
         TRY(rc);
     }
+
     return boot_phases_add(to, value, boot->needed_in, uki_has_verity_root(&boot->image));
 }
 
@@ -146,6 +159,7 @@ static int add_passed_line(struct bytes line, struct boot_values *to, struct err
     uint8_t wide[2 * COMMAND_LINE_MAX + 2] = {0}, value[HASH512_LEN] = {0};
     if (line.len > 0 && line.p[line.len - 1] == '\n')
         line.len--;
+
     for (size_t i = 0; i < line.len; i++) {
         if (i == COMMAND_LINE_MAX || line.p[i] < ' ' || line.p[i] > '~')
             return err_set(err, ERR_FORMAT,
@@ -154,6 +168,7 @@ static int add_passed_line(struct bytes line, struct boot_values *to, struct err
                            FIRST_SILENT_LOADER, COMMAND_LINE_MAX);
         wide[2 * i] = line.p[i];
     }
+
     for (int i = 0; line.len > 0 && i < 2; i++) {
         TRY(boot_phases_measure(value, to->digest_len, BYTES(wide, 2 * line.len + 2)));
         TRY(boot_phases_add_value(to, 12, value));
@@ -167,11 +182,13 @@ static int predict(const struct uki_boot *boot, struct boot_values *to, struct e
     TRY(check_kind(&boot->image, release, err));
     TRY(add_programs(boot, to, err));
     TRY(add_sections(boot, release, to, err));
+
     TRY(boot_phases_add_value(to, 12, zeros));
     if (boot->loader_count > 0)
         loader = release_of(&boot->loaders[boot->loader_count - 1], "systemd-boot ");
     if (loader != 0 && loader < FIRST_SILENT_LOADER)
         TRY(add_passed_line(text_of(&boot->image, ".cmdline"), to, err));
+
     return boot_phases_add_value(to, 13, zeros);
 }
 

@@ -29,6 +29,7 @@ static bool skip(struct bytes *text, const char *prefix)
 {
     if (!bytes_start_with(*text, prefix))
         return false;
+
     size_t len = strlen(prefix);
     *text = BYTES(text->p + len, text->len - len);
     return true;
@@ -42,6 +43,7 @@ static int add(struct output *o, struct bytes phase, struct bytes hex, struct er
         return err_set(err, ERR_FORMAT,
                        "a value for %s is missing or truncated: give the whole output of `systemd-measure calculate`",
                        o->bank);
+
     o->is_named_later[o->count++] =
         contains(phase, "leave-initrd") || contains(phase, "sysinit") || contains(phase, "ready");
     return 0;
@@ -58,6 +60,7 @@ static int read_text(struct output *o, struct bytes text, struct err *err)
         }
         if (line.len > 0 && line.p[line.len - 1] == '\r')
             line.len--;
+
         if (skip(&line, "# PCR[11] Phase")) {
             phase = line;
         } else if (skip(&line, "11:")) {
@@ -80,6 +83,7 @@ static int read_json(struct output *o, json_t *json, struct err *err)
     for (void *at = json_object_iter(json); at != NULL; at = json_object_iter_next(json, at))
         o->is_recognised |=
             strncmp(json_object_iter_key(at), "sha", 3) == 0 && json_is_array(json_object_iter_value(at));
+
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *one = json_array_get(list, i);
         bool is_pcr11 = json_integer_value(json_object_get(one, "pcr")) == BOOT_PHASES_PCR;
@@ -108,6 +112,7 @@ static int choose(const struct output *o, unsigned needed_in, struct boot_values
                        "systemd-measure's output shows no %s value for the %s: run it with --bank %s and without "
                        "--phase, or choose another --needed-in",
                        o->bank, needed_in == NEEDED_IN_SYSTEM ? "running system" : "initramfs", o->bank);
+
     TRY(boot_phases_add_value(to, 12, zeros));
     return boot_phases_add_value(to, 13, zeros);
 }
@@ -118,6 +123,7 @@ int uki_read_measure(struct bytes text, unsigned needed_in, struct boot_values *
     struct output o = {.bank = banks[to->digest_len], .digest_len = to->digest_len};
     if (text.len == 0 || text.len > MEASURE_MAX)
         return ERR_NOT_FOUND;
+
     json_t *json = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, NULL);
     int rc;
     if (json != NULL)
@@ -126,6 +132,7 @@ int uki_read_measure(struct bytes text, unsigned needed_in, struct boot_values *
         rc = read_text(&o, text, err);
     json_decref(json);
     TRY(rc);
+
     if (!o.is_recognised)
         return ERR_NOT_FOUND;
     return choose(&o, needed_in, to, err);

@@ -31,6 +31,8 @@ void verification_release(struct verification *q)
 int verification_end(struct verification *q, int rc)
 {
     verification_release(q);
+
+    /* A verifier does not check each write of a claim, so its claims may be incomplete even if it succeeded. */
     if (q->is_out_of_memory)
         return err_set(q->err, ERR_NOMEM, "out of memory");
     return rc;
@@ -47,11 +49,13 @@ void *verification_own(struct verification *q, void *thing, void (*release)(void
 {
     if (thing == NULL)
         return NULL;
+
     struct owned *o = verification_alloc(q, sizeof(*o));
     if (o == NULL) {
         release(thing);
         return NULL;
     }
+
     *o = (struct owned){q->owned, thing, release};
     q->owned = o;
     return thing;
@@ -64,6 +68,7 @@ struct bytes verification_take_buf(struct verification *q, struct buf *b)
     q->is_out_of_memory |= copy == NULL;
     if (len > 0)
         memcpy(copy, b->p, len);
+
     buf_done(b);
     return BYTES(copy, len);
 }
@@ -75,6 +80,7 @@ struct piece verification_collateral(struct verification *q, const char *name)
         has_caveat |= q->claims.caveats[i]->check == CHECK_COLLATERAL;
     if (!has_caveat)
         (void)json_object_set_new(q->claims.fields, "collateral", json_string(name));
+
     struct piece item = {.count = 0};
     if (q->collateral.find == NULL || !q->collateral.find(q->collateral.arg, name, &item))
         item.count = 0;
@@ -85,10 +91,12 @@ void verification_caveat(struct verification *q, bool applies, const struct cave
 {
     if (!applies)
         return;
+
     struct claims *c = &q->claims;
     for (size_t i = 0; i < c->caveat_count; i++)
         if (c->caveats[i] == caveat)
             return;
+
     assert(c->caveat_count < CAVEATS_MAX);
     c->caveats[c->caveat_count++] = caveat;
 }
@@ -121,9 +129,11 @@ void verification_fail(struct verification *q, enum check check, const char *for
     va_start(ap, format);
     (void)vsnprintf(message, sizeof(message), format, ap);
     va_end(ap);
+
     for (char *c = message; *c != '\0'; c++) /* the message may quote untrusted input */
         if (*c < ' ' || *c > '~')
             *c = '?';
+
     q->claims.failed = check;
     (void)err_set(q->err, ERR_EVIDENCE, "%s", message);
 }

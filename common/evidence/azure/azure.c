@@ -47,14 +47,17 @@ static int read_hcl(struct verification *q, struct hcl *h)
                 cursor_take(&c, AT_CLAIMS, &head) == 0 && memcmp(head.p, "HCLA", 4) == 0 &&
                     field_take_sized(&c, 4, &claims) == 0,
                 "not a complete HCL report"));
+
     uint64_t type = field_le(head, AT_TYPE, 4), hash = field_le(head, AT_HASH, 4);
     TRY(REQUIRE(q, FORMAT, type == TYPE_SNP || type == TYPE_TDX, "the HCL report is neither an SNP nor a TDX report"));
     TRY(REQUIRE(q, ALGORITHM, hash >= 1 && hash <= 3, "the HCL report names an unknown hash"));
+
     *h = (struct hcl){.is_tdx = type == TYPE_TDX,
                       .hardware = field_at(head, AT_HARDWARE, SNP_REPORT_LEN),
                       .claims = jose_parse(q, claims)};
     TRY(REQUIRE(q, FORMAT, h->claims != NULL, "the HCL report's claims are not valid JSON"));
     q->is_out_of_memory |= EVP_Q_digest(NULL, hashes[hash - 1], NULL, claims.p, claims.len, h->report_data, NULL) != 1;
+
     field_table(q, q->claims.fields, all, fields);
     field_set(q, q->claims.fields, "report_type", json_string(h->is_tdx ? "TDX" : "SNP"));
     field_set(q, q->claims.fields, "hash_type", json_string(hashes[hash - 1]));
@@ -65,6 +68,7 @@ static int read_reports(struct verification *q, struct hcl *h)
 {
     json_t *to = q->claims.fields;
     TRY(read_hcl(q, h));
+
     json_t *vm = json_object_get(h->claims, "vm-configuration");
     field_set(q, to, "vm_config", vm != NULL ? json_incref(vm) : json_null());
     field_text(q, to, "vm_id", bytes_str(jose_text(vm, "vmUniqueId")));
@@ -72,9 +76,11 @@ static int read_reports(struct verification *q, struct hcl *h)
     struct bytes user = bytes_str(jose_text(h->claims, "user-data")); /* hex: a hash, then more */
     field_text(q, to, "user_data", field_at(user, 0, min_size(user.len, 64)));
     field_text(q, to, "user_data_whole", user);
+
     verification_caveat(q, !json_is_true(json_object_get(vm, "secure-boot")), &no_secure_boot);
     verification_caveat(q, json_is_true(json_object_get(vm, "tpm-persisted")), &tpm_persisted);
     q->claims.is_read = true;
+
     json_t *inner = field_set(q, to, h->is_tdx ? "tdx" : "snp", json_object());
     if (h->is_tdx)
         TRY(tdx_read(q, piece_part(q->piece, "td_quote.bin"), inner, &h->tdx));
@@ -84,6 +90,8 @@ static int read_reports(struct verification *q, struct hcl *h)
     return 0;
 }
 
+/* The hardware's report must carry the hash of the claims. Otherwise anybody could put their own key beside a genuine
+ * report. */
 static int authenticate_claims(struct verification *q, struct hcl *h)
 {
     enum { TDREPORT_DATA = 128, TDREPORT_MRTD = 528 };
@@ -92,6 +100,7 @@ static int authenticate_claims(struct verification *q, struct hcl *h)
         TRY(snp_authenticate(q, &h->snp, piece_part(q->piece, "vcek.der")));
         return REQUIRE(q, BINDING, bytes_equal(h->snp.report_data, wanted), "the report does not match the HCL claims");
     }
+
     TRY(dcap_authenticate(q, &h->tdx));
     bool is_same = bytes_equal(field_at(h->tdx.body, TDX_AT_REPORT_DATA, 64), wanted) &&
                    bytes_equal(field_at(h->hardware, TDREPORT_DATA, 64), wanted) &&
@@ -115,6 +124,7 @@ static struct bytes pcrs_of_json(struct verification *q, struct bytes text)
     struct buf all;
     const json_t *pcrs = jose_slice(q, text, "pcrs", &unused);
     buf_init(&all, text.len);
+
     for (size_t i = 0; i < json_array_size(pcrs); i++) {
         const json_t *one = json_array_get(pcrs, i);
         if (json_is_string(one))
@@ -122,6 +132,7 @@ static struct bytes pcrs_of_json(struct verification *q, struct bytes text)
         for (size_t j = 0; j < json_array_size(one); j++)
             buf_u8(&all, (uint8_t)json_integer_value(json_array_get(one, j)));
     }
+
     return verification_take_buf(q, &all);
 }
 
@@ -129,12 +140,14 @@ static int verify(struct verification *q)
 {
     struct hcl h;
     TRY(read_reports(q, &h));
+
     struct bytes quote = piece_part(q->piece, "tpm_quote.msg"), pcrs = piece_part(q->piece, "pcrs.bin");
     struct tpm2_attest attest;
     TRY(tpm2_read_quote(q, quote, field_set(q, q->claims.fields, "tpm", json_object()), &attest));
     if (pcrs.len == 0)
         pcrs = pcrs_of_json(q, piece_part(q->piece, "evidence.json"));
     TRY(tpm2_pcrs_check(q, &attest, EVP_sha256(), pcrs));
+
     TRY(authenticate_claims(q, &h));
     EVP_PKEY *key = attestation_key(q, h.claims);
     return REQUIRE(q, SIGNATURE, key_verify_rsa(key, EVP_sha256(), false, quote, piece_part(q->piece, "tpm_quote.sig")),

@@ -31,9 +31,11 @@ static int read_token(struct verification *q, const struct item *top, int64_t la
                     "its %s token is missing or has the wrong media type", name));
         entry = &entry->at[1];
     }
+
     TRY(REQUIRE(q, FORMAT, entry->kind == ITEM_BYTES, "it has no %s token", name));
     TRY(cose_parse(q, entry->bytes, &ret->cose));
     TRY(item_parse(q, ret->cose.payload, &ret->claims));
+
     char key[32];
     item_describe(q, q->claims.fields, name, &ret->claims);
     (void)snprintf(key, sizeof(key), "%s_alg", name);
@@ -59,14 +61,17 @@ static int read_realm(struct verification *q, const struct item *r)
     const struct item *profile = item_get(r, PROFILE), *rems = item_get(r, REMS);
     TRY(REQUIRE(q, FORMAT, profile->kind == ITEM_NONE || is_one_of(profile, profiles),
                 "the realm's profile is unknown"));
+
     bool ok = item_bytes(item_get(r, CHALLENGE)).len == 64 && item_bytes(item_get(r, RPV)).len == 64 &&
               psa_is_hash(item_bytes(item_get(r, RIM))) && item_get(r, REALM_HASH)->kind == ITEM_TEXT &&
               rems->kind == ITEM_ARRAY && rems->count == 4;
+
     json_t *to = field_set(q, q->claims.fields, "rems", json_object());
     for (unsigned i = 0; ok && i < rems->count; i++) {
         ok = psa_is_hash(item_bytes(&rems->at[i]));
         field_indexed(q, to, i, rems->at[i].bytes);
     }
+
     verification_set_report_data(q, item_get(r, CHALLENGE)->bytes); /* the platform's challenge is not a nonce */
     return REQUIRE(q, FORMAT, ok, "the realm token lacks a mandatory claim");
 }
@@ -78,6 +83,7 @@ static int read_rak(struct verification *q, struct bytes rak, EVP_PKEY **ret)
     bool is_raw = rak.len == 97 && rak.p[0] == 0x04;
     struct item key;
     field_set(q, q->claims.fields, "rak_encoding", json_string(is_raw ? "raw" : "cose_key"));
+
     if (is_raw) {
         *ret = key_own(q, key_ec(field_at(rak, 1, 48), field_at(rak, 49, 48)));
     } else {
@@ -105,6 +111,7 @@ static int authenticate(struct verification *q, const struct token *platform, co
     EVP_PKEY *key;
     TRY(read_rak(q, rak, &key));
     TRY(REQUIRE(q, ALGORITHM, md != NULL, "the realm's key is hashed with an unknown algorithm"));
+
     TRY(psa_authenticate(q, &platform->cose));
     TRY(REQUIRE(q, SIGNATURE, key_verify(key, realm->cose.alg, realm->cose.signed_bytes, realm->cose.signature),
                 "the realm token's signature does not verify"));
@@ -119,10 +126,12 @@ static int verify(struct verification *q)
     TRY(item_parse(q, piece_part(q->piece, "token.cbor"), &top));
     TRY(REQUIRE(q, FORMAT, (top.tag == TAG_COLLECTION || top.tag == TAG_CMW) && top.count == 2,
                 "expected two tokens under tag 399 or 907"));
+
     field_number(q, q->claims.fields, "outer_tag", (uint64_t)top.tag);
     TRY(read_token(q, &top, REALM_TOKEN, "realm", &realm));
     TRY(read_token(q, &top, PLATFORM_TOKEN, "platform", &platform));
     q->claims.is_read = true;
+
     TRY(read_realm(q, &realm.claims));
     TRY(read_platform(q, &platform.claims));
     return authenticate(q, &platform, &realm);

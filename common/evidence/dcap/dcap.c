@@ -9,6 +9,7 @@ static bool vouches_for_key(struct verification *q, const struct dcap_quote *quo
     buf_init(&both, quote->key.len + quote->qe_auth.len);
     buf_put(&both, quote->key);
     buf_put(&both, quote->qe_auth);
+
     uint8_t report_data[64] = {0};
     sha256(verification_take_buf(q, &both), report_data);
     return bytes_equal(BYTES_OF(report_data), field_at(quote->qe_report, 320, 64));
@@ -19,14 +20,19 @@ int dcap_authenticate(struct verification *q, const struct dcap_quote *quote)
     struct dcap_pck pck;
     TRY(dcap_pck_read(q, quote, &pck));
     TRY(x509_in_date(q, &pck.chain));
+
+    /* The PCK signs the quoting enclave's report, which names the attestation key. Without that link, any key could
+     * sign a quote beside a genuine report. */
     TRY(REQUIRE(q, SIGNATURE,
                 key_verify(X509_get0_pubkey(pck.chain.at[0]), "ES256", quote->qe_report, quote->qe_signature),
                 "the signature of the quoting enclave's report does not verify"));
     TRY(REQUIRE(q, BINDING, vouches_for_key(q, quote), "the quoting enclave's report is for another attestation key"));
+
     EVP_PKEY *key = key_own(q, key_ec(field_at(quote->key, 0, 32), field_at(quote->key, 32, 32)));
     TRY(REQUIRE(q, KEY, key != NULL, "the attestation key is not on the curve"));
     TRY(REQUIRE(q, SIGNATURE, key_verify(key, "ES256", quote->signed_bytes, quote->signature),
                 "the quote's signature does not verify"));
+
     TRY(dcap_collateral_verify(q, quote, &pck));
     return REQUIRE(q, FORMAT, quote->trailing.len <= PADDING_MAX && bytes_is_zero(quote->trailing),
                    "%zu bytes after its end are not padding", quote->trailing.len);

@@ -45,6 +45,7 @@ static int read_signed(struct verification *q, const struct reading *r, const ch
     const json_t *body = jose_slice(q, text, key, &signed_bytes);
     const char *signature = json_string_value(jose_slice(q, text, "signature", &unused));
     TRY(REQUIRE(q, COLLATERAL, body != NULL && signature != NULL, "%s is missing or malformed", part));
+
     uint8_t id[HASH_LEN];
     struct th *t = th_begin("memo/dcap");
     th_add(t, BYTES_OF(r->signer.id));
@@ -57,10 +58,12 @@ static int read_signed(struct verification *q, const struct reading *r, const ch
                     "the signature of %s does not verify", part));
         signature_cache_put(id, NULL);
     }
+
     struct validity valid;
     if (clock_parse(jose_text(body, "issueDate"), &valid.from_ms) != 0 ||
         clock_parse(jose_text(body, "nextUpdate"), &valid.until_ms) != 0)
         return REFUSE(q, COLLATERAL, "%s has no dates", part);
+
     x509_collateral_dates(q, valid, r->label);
     *ret = body;
     return 0;
@@ -90,10 +93,13 @@ static int read_item(struct verification *q, struct reading *r, struct bytes roo
 {
     struct x509_given given = {{piece_part(r->item, "tcb_signing_chain.pem"), root}, dcap_pins, false};
     TRY(x509_chain(q, &given, &r->signer));
+
+    /* The key of every platform has a chain to Intel's root too, and must not be able to sign TCB info. */
     TRY(REQUIRE(q, COLLATERAL, r->signer.count == 2 && bytes_is(x509_name(r->signer.at[0]), "Intel SGX TCB Signing"),
                 "the collateral is not signed by Intel's TCB signing key"));
     x509_collateral_dates(q, r->signer.valid, r->label);
     TRY(check_crl(q, r, "root_ca_crl.der", &r->signer, 1));
+
     TRY(read_signed(q, r, "tcb_info.json", "tcbInfo", &r->tcb_info));
     TRY(read_signed(q, r, "qe_identity.json", "enclaveIdentity", &r->qe_identity));
     r->label->serial =
@@ -110,12 +116,16 @@ int dcap_collateral_verify(struct verification *q, const struct dcap_quote *quot
     verification_caveat(q, item.count == 0, &caveat_no_collateral);
     if (item.count == 0)
         return 0;
+
     for (const char *const *part = LIST_OF(DCAP_ITEM_PARTS); *part != NULL; part++)
         TRY(REQUIRE(q, COLLATERAL, piece_part(&item, *part).len > 0, "%s is missing", *part));
     struct reading r = {.item = &item, .is_tdx = quote->is_tdx, .label = &label};
     TRY(read_item(q, &r, x509_pem(q, &pck->chain.at[2], 1)));
+
+    /* The root's CRL can revoke the PCK CA, and the PCK CA's can revoke this platform. */
     TRY(check_crl(q, &r, "root_ca_crl.der", &pck->chain, 2));
     TRY(check_crl(q, &r, "pck_crl.der", &pck->chain, 1));
+
     field_number(q, q->claims.fields, "tcb_eval_number", label.serial);
     return dcap_tcb_evaluate(q, quote, pck, r.tcb_info, r.qe_identity);
 }
@@ -124,11 +134,14 @@ int dcap_collateral_endorse(struct verification *q, struct collateral_label *lab
 {
     struct reading r = {.item = q->piece, .is_tdx = bytes_is(q->piece->format, "tdx"), .label = label};
     TRY(read_item(q, &r, BYTES_NONE));
+
     struct x509_given given = {{piece_part(q->piece, "pck_crl_chain.pem")}, dcap_pins, false};
     struct x509_chain ca;
     TRY(x509_chain(q, &given, &ca));
+
     label->issued_ms = 0; /* Only this CRL dates the item. Otherwise a newer part could bring back an older CRL. */
     TRY(check_crl(q, &r, "pck_crl.der", &ca, 0));
+
     struct bytes fmspc = jose_hex(q, jose_text(r.tcb_info, "fmspc"));
     const char *kind = dcap_pck_ca(ca.at[0]);
     TRY(REQUIRE(q, COLLATERAL, fmspc.len == 6 && kind != NULL, "it does not name a platform and a PCK CA"));
@@ -156,16 +169,21 @@ int dcap_collateral_fetch(struct verification *q, const struct dcap_quote *quote
     struct piece item = {.format = bytes_str(format)};
     struct dcap_pck pck;
     char fmspc[2 * 6 + 1];
+
     TRY(dcap_pck_read(q, quote, &pck));
     hex_encode(pck.fmspc, fmspc);
     piece_add(&item, "pck_crl_chain.pem", x509_pem(q, &pck.chain.at[1], 2));
     TRY(fetch_part(q, f, &root_crl, "root_ca_crl.der", &item));
+
     (void)snprintf(r.path, sizeof(r.path), "/sgx/certification/v4/pckcrl?ca=%s&encoding=der", pck.ca);
     TRY(fetch_part(q, f, &r, "pck_crl.der", &item));
+
     (void)snprintf(r.path, sizeof(r.path), "/%s/certification/v4/qe/identity", format);
     TRY(fetch_part(q, f, &r, "qe_identity.json", &item));
+
     (void)snprintf(r.path, sizeof(r.path), "/%s/certification/v4/tcb?fmspc=%s", format, fmspc);
     r.header = "TCB-Info-Issuer-Chain";
     TRY(fetch_part(q, f, &r, "tcb_info.json", &item));
+
     return f->keep(f->arg, q, &item);
 }

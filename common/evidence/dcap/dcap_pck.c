@@ -18,6 +18,7 @@ static struct cursor member(struct cursor sequence, uint8_t arc, uint8_t sub)
     unsigned count = 0;
     wanted[9] = arc;
     wanted[10] = sub;
+
     if (x509_take(&sequence, V_ASN1_SEQUENCE, &all.left) != 0)
         return found;
     while (x509_take(&all, V_ASN1_SEQUENCE, &pair.left) == 0) {
@@ -29,6 +30,7 @@ static struct cursor member(struct cursor sequence, uint8_t arc, uint8_t sub)
     return found;
 }
 
+/* Writes an OCTET STRING as a claim, and returns its content. */
 static struct bytes octets(struct verification *q, json_t *to, const char *key, struct cursor value)
 {
     struct bytes data;
@@ -43,10 +45,12 @@ static void describe_platform(struct verification *q, json_t *to, struct cursor 
     static const char *const settings[] = {"cfg1", "cfg2", "cfg3"}; /* dynamic, cached keys, SMT */
     struct cursor value = member(all, 5, 0);
     struct bytes one;
+
     octets(q, to, "ppid", member(all, 1, 0));
     octets(q, to, "platform_instance", member(all, 6, 0));
     if (x509_take(&value, V_ASN1_ENUMERATED, &one) == 0 && one.len == 1)
         field_number(q, to, "sgxtype", one.p[0]);
+
     for (uint8_t i = 1; i <= 3; i++) {
         value = member(member(all, 7, 0), 7, i);
         if (x509_take(&value, V_ASN1_BOOLEAN, &one) == 0)
@@ -64,6 +68,7 @@ static int read_extension(struct verification *q, json_t *to, struct dcap_pck *p
         if (i < DCAP_SVNS)
             field_number(q, components, NULL, p->svn[i]);
     }
+
     field_number(q, to, "pcesvn", p->svn[DCAP_SVNS]);
     octets(q, to, "cpusvn", member(tcb, 2, 18));
     p->pce_id = octets(q, to, "pceid", member(all, 3, 0));
@@ -84,11 +89,13 @@ int dcap_pck_read(struct verification *q, const struct dcap_quote *quote, struct
     if (quote->certificate_type != CERTIFIED_BY_CHAIN)
         return REFUSE(q, CHAIN, "the quote has no PCK certificates: its host needs a quote provider that adds them");
     TRY(x509_chain(q, &(struct x509_given){{quote->certificates}, dcap_pins, true}, &ret->chain));
+
     ret->ca = dcap_pck_ca(ret->chain.at[1]);
     TRY(REQUIRE(q, KEY,
                 ret->chain.count == 3 && ret->ca != NULL &&
                     bytes_is(x509_name(ret->chain.at[0]), "Intel SGX PCK Certificate"),
                 "its certificate is not a PCK certificate"));
+
     json_t *to = field_set(q, quote->fields, "pck", json_object());
     return REQUIRE(q, KEY, read_extension(q, to, ret) == 0, "the PCK certificate does not describe its platform");
 }

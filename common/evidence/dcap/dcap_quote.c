@@ -47,10 +47,13 @@ static int take_body(struct verification *q, struct cursor *c, uint64_t version,
     uint64_t type = d->is_tdx ? BODY_TD : BODY_ENCLAVE;
     if (version < 5)
         return REQUIRE(q, FORMAT, cursor_take(c, lens[type], &d->body) == 0, "the quote's body is truncated");
+
+    /* From version 5 on, the body has a type and a length. */
     TRY(REQUIRE(q, FORMAT, field_take_le(c, 2, &type) == 0 && field_take_sized(c, 4, &d->body) == 0,
                 "the quote's body is truncated"));
     field_number(q, d->fields, "body_type", type);
     field_number(q, d->fields, "body_size", d->body.len);
+
     TRY(REQUIRE(q, FORMAT, d->is_tdx ? type >= BODY_TD : type == BODY_ENCLAVE,
                 "the quote's body has the wrong type, %u, for this kind of TEE", (unsigned)type));
     if (type > BODY_NEWEST)
@@ -66,6 +69,7 @@ static int take_signatures(struct verification *q, struct cursor *outer, uint64_
     field_number(q, d->fields, "sig_len", c.left.len);
     TRY(cursor_take(&c, 64, &d->signature));
     TRY(cursor_take(&c, 64, &d->key));
+
     if (version > 3) {
         uint64_t type, len;
         TRY(field_take_le(&c, 2, &type));
@@ -75,11 +79,13 @@ static int take_signatures(struct verification *q, struct cursor *outer, uint64_
         if (type != CERTIFIED_BY_QE || len != c.left.len)
             return ERR_FORMAT;
     }
+
     TRY(cursor_take(&c, DCAP_ENCLAVE_LEN, &d->qe_report));
     TRY(cursor_take(&c, 64, &d->qe_signature));
     TRY(field_take_sized(&c, 2, &d->qe_auth));
     TRY(field_take_le(&c, 2, &d->certificate_type));
     TRY(field_take_sized(&c, 4, &d->certificates));
+
     field_number(q, d->fields, "auth_len", d->qe_auth.len);
     field_number(q, d->fields, "cert_type", d->certificate_type);
     field_number(q, d->fields, "cert_len", d->certificates.len);
@@ -97,21 +103,26 @@ int dcap_quote_read(struct verification *q, struct bytes data, bool is_tdx, json
     TRY(REQUIRE(q, FORMAT, field_le(header, 4, 4) == (is_tdx ? TEE_TDX : 0), "the quote is from another kind of TEE"));
     TRY(REQUIRE(q, FORMAT, version >= (is_tdx ? 4 : 3) && version <= 5,
                 "the quote has the unsupported version %u; this release reads versions up to 5", (unsigned)version));
+
     field_table(q, to, header, header_fields);
     if (version == 3)
         field_table(q, to, header, v3_fields);
+
     TRY(REQUIRE(q, ALGORITHM, field_le(header, 2, 2) == KEY_ECDSA_P256, "its key is not ECDSA P-256"));
     TRY(REQUIRE(q, FORMAT, bytes_equal(field_at(header, 12, 16), BYTES_OF(intel)),
                 "the vendor of its quoting enclave is not Intel"));
+
     TRY(take_body(q, &c, version, &d));
     d.signed_bytes = field_at(data, 0, data.len - c.left.len);
     TRY(REQUIRE(q, FORMAT, take_signatures(q, &c, version, &d) == 0,
                 "the lengths in the quote's signature data do not add up"));
     d.trailing = c.left;
+
     field_number(q, to, "total_len", data.len);
     field_number(q, to, "trailing", d.trailing.len);
     field_set(q, to, "signed_range", json_pack("[ii]", 0, (int)d.signed_bytes.len));
     field_table(q, field_set(q, to, "qe_report", json_object()), d.qe_report, dcap_enclave_fields);
+
     q->claims.is_read = true;
     *ret = d;
     return 0;

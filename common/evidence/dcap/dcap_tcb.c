@@ -39,6 +39,7 @@ static bool platform_reaches(const struct dcap_pck *pck, const uint8_t *td_svn, 
         const json_t *least = component(tcb, "sgxtcbcomponents", i);
         if (!reaches(pck->svn[i], least != NULL ? least : json_object_get(tcb, of_v2)))
             return false;
+
         /* If the module has a major version, its own identity covers the first two components. */
         if (td_svn != NULL && (i >= 2 || td_svn[1] == 0) && !reaches(td_svn[i], component(tcb, "tdxtcbcomponents", i)))
             return false;
@@ -73,6 +74,7 @@ static const json_t *module_identity(const json_t *info, uint8_t major)
 {
     if (major == 0)
         return json_object_get(info, "tdxModule");
+
     char id[8];
     (void)snprintf(id, sizeof(id), "TDX_%02X", major);
     const json_t *all = json_object_get(info, "tdxModuleIdentities");
@@ -104,10 +106,12 @@ static bool combine_statuses(const json_t *const levels[LEVELS], enum status *re
             s++;
         if (s == RELAUNCH)
             return false;
+
         is_old |= s >= OLD;
         configure |= s == CONFIGURE || s == CONFIGURE_HARDEN || s == OLD_CONFIGURE;
         harden |= s == HARDEN || s == CONFIGURE_HARDEN;
     }
+
     if (is_old)
         *ret = configure ? OLD_CONFIGURE : OLD;
     else if (configure)
@@ -128,12 +132,14 @@ static bool is_masked(struct verification *q, const json_t *identity, const char
     struct bytes mask = jose_hex(q, jose_text(identity, mask_key));
     if (mask.len != is.len)
         return false;
+
     uint8_t masked[16];
     for (size_t i = 0; i < is.len; i++)
         masked[i] = is.p[i] & mask.p[i];
     return is_hex_of(q, identity, key, BYTES(masked, is.len));
 }
 
+/* The PCK can sign the report of another enclave too. Such an enclave could use its key to sign invented quotes. */
 static int check_identities(struct verification *q, const struct dcap_quote *quote, const json_t *info,
                             const json_t *qe)
 {
@@ -143,6 +149,7 @@ static int check_identities(struct verification *q, const struct dcap_quote *quo
                  is_hex_of(q, qe, "mrsigner", field_at(r, 128, 32)) &&
                  json_integer_value(json_object_get(qe, "isvprodid")) == (json_int_t)field_le(r, 256, 2);
     TRY(REQUIRE(q, KEY, is_qe, "its quoting enclave is not the one that Intel's identity describes"));
+
     if (!quote->is_tdx)
         return 0;
     return REQUIRE(q, TCB,
@@ -163,6 +170,7 @@ static void describe(struct verification *q, const json_t *const levels[LEVELS],
 {
     json_t *to = q->claims.fields, *advisories = field_set(q, to, "advisories", json_array());
     const char *oldest = jose_text(levels[PLATFORM], "tcbDate");
+
     for (size_t i = 0; i < LEVELS; i++) {
         const json_t *ids = json_object_get(levels[i], "advisoryIDs");
         for (size_t j = 0; j < json_array_size(ids); j++)
@@ -170,6 +178,7 @@ static void describe(struct verification *q, const json_t *const levels[LEVELS],
         if (strcmp(jose_text(levels[i], "tcbDate"), oldest) < 0)
             oldest = jose_text(levels[i], "tcbDate");
     }
+
     field_set(q, to, "tcb_status", json_string(dcap_statuses[status]));
     field_set(q, to, "tcb_date", json_string(oldest));
     uint64_t date_ms;
@@ -177,17 +186,21 @@ static void describe(struct verification *q, const json_t *const levels[LEVELS],
         field_number(q, to, "tcb_age_days", q->now_ms > date_ms ? (q->now_ms - date_ms) / 86400000 : 0);
 }
 
+/* TEE_TCB_SVN2 shows whether the module was updated while the VM was running. If the platform is no longer out of date
+ * with the new module, the VM only needs to be launched again. */
 static enum status after_update(const struct dcap_quote *quote, const struct dcap_pck *pck, const json_t *info,
                                 const json_t *qe, enum status launched)
 {
     if (launched < OLD || quote->body.len < DCAP_TD_15_LEN)
         return launched;
+
     const json_t *current[LEVELS] = {[QE] = qe};
     enum status updated;
     if (!find_levels(info, pck, quote->body.p + DCAP_TD_LEN, current))
         return launched;
     if (!combine_statuses(current, &updated) || updated >= OLD)
         return launched;
+
     return launched == OLD && updated < CONFIGURE ? RELAUNCH : RELAUNCH_CONFIGURE;
 }
 
@@ -198,12 +211,14 @@ int dcap_tcb_evaluate(struct verification *q, const struct dcap_quote *quote, co
                 is_hex_of(q, tcb_info, "fmspc", pck->fmspc) && is_hex_of(q, tcb_info, "pceId", pck->pce_id),
                 "the TCB info is for another platform"));
     TRY(check_identities(q, quote, tcb_info, qe_identity));
+
     const json_t *qe = identity_level(qe_identity, field_le(quote->qe_report, 258, 2));
     const json_t *launch[LEVELS] = {[QE] = qe};
     enum status status;
     TRY(REQUIRE(q, TCB, qe != NULL && find_levels(tcb_info, pck, quote->is_tdx ? quote->body.p : NULL, launch),
                 "its TCB is below every level that Intel supports"));
     TRY(REQUIRE(q, REVOCATION, combine_statuses(launch, &status), "its TCB is revoked, or has an unknown status"));
+
     field_set(q, q->claims.fields, "tcb_launch_status", json_string(dcap_statuses[status]));
     describe(q, launch, after_update(quote, pck, tcb_info, qe, status));
     return 0;

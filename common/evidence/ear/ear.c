@@ -20,6 +20,7 @@ static bool is_affirming(const json_t *submod)
     const json_t *status = json_object_get(submod, "ear.status");
     if (strcmp(jose_text(submod, "ear.status"), "affirming") != 0 && json_integer_value(status) != 2)
         return false;
+
     json_t *vector = json_object_get(submod, "ear.trustworthiness-vector");
     for (void *at = json_object_iter(vector); at != NULL; at = json_object_iter_next(vector, at)) {
         const json_t *v = json_object_iter_value(at);
@@ -35,16 +36,19 @@ static int check_result(struct verification *q, const json_t *payload)
         LIST_OF("tag:github.com,2023:veraison/ear", "tag:github.com,2024:confidential-containers/Trustee");
     const json_t *verifier = json_object_get(payload, "ear.verifier-id");
     json_t *submods = json_object_get(payload, "submods");
+
     TRY(REQUIRE(q, FORMAT, is_one_of(jose_text(payload, "eat_profile"), profiles),
                 "its eat_profile is missing or unknown"));
     TRY(REQUIRE(q, FORMAT,
                 json_is_string(json_object_get(verifier, "developer")) &&
                     json_is_string(json_object_get(verifier, "build")),
                 "it does not name its verifier"));
+
     TRY(REQUIRE(q, FORMAT, json_object_size(submods) > 0, "it has no submods"));
     for (void *at = json_object_iter(submods); at != NULL; at = json_object_iter_next(submods, at))
         TRY(REQUIRE(q, STATUS, is_affirming(json_object_iter_value(at)), "submod %.64s is not affirming",
                     json_object_iter_key(at)));
+
     return jws_check_dates(q, payload);
 }
 
@@ -55,6 +59,7 @@ static struct bytes read_nonce(struct verification *q, const char *text)
     uint8_t *url = verification_alloc(q, len);
     if (url == NULL || text[len + strspn(text + len, "=")] != '\0')
         return BYTES_NONE;
+
     for (size_t i = 0; i < len; i++) {
         url[i] = (uint8_t)text[i];
         if (url[i] == '+')
@@ -81,16 +86,18 @@ static const char *runtime_binding(json_t *submods)
     return binding != NULL ? binding : "";
 }
 
-/* Copies the token's claims first, so that ours overwrite any with the same name. */
+/* Copies the token's claims first, so that the token cannot set a claim that the verifier writes, such as `signer`. */
 static void describe(struct verification *q, const struct jws *t)
 {
     json_t *to = q->claims.fields, *submods = json_object_get(t->payload, "submods");
     q->is_out_of_memory |= json_object_update(to, t->payload) != 0;
     (void)json_object_del(to, "signer");
     field_set(q, to, "header", json_incref(t->header));
+
     json_t *ids = field_set(q, to, "policy_ids", json_array());
     for (void *at = json_object_iter(submods); at != NULL; at = json_object_iter_next(submods, at))
         field_text(q, ids, NULL, bytes_str(jose_text(json_object_iter_value(at), "ear.appraisal-policy-id")));
+
     const char *nonce = jose_text(t->payload, "eat_nonce");
     verification_set_report_data(q, read_nonce(q, nonce[0] != '\0' ? nonce : runtime_binding(submods)));
     q->claims.is_read = true;
@@ -101,10 +108,12 @@ static int verify(struct verification *q)
     struct jws t;
     TRY(jws_read(q, piece_part(q->piece, "token.jwt"), &t));
     describe(q, &t);
+
     const char *alg = jose_text(t.header, "alg");
     TRY(REQUIRE(q, ALGORITHM, is_one_of(alg, LIST_OF("ES256", "ES384", "ES512", "EdDSA")),
                 "alg '%.16s' is not one of ES256, ES384, ES512, EdDSA", alg));
     TRY(REQUIRE(q, FORMAT, json_object_get(t.header, "crit") == NULL, "it has critical headers"));
+
     TRY(key_verify_anchored(q, alg, t.signed_bytes, t.signature));
     return check_result(q, t.payload);
 }

@@ -22,6 +22,7 @@ void jwt_binding(const uint8_t bind[JWT_BIND_LEN], char ret[JWT_BINDING_MAX])
     uint8_t hash[HASH_LEN], text[48];
     sha256(BYTES(bind, JWT_BIND_LEN), hash);
     (void)EVP_EncodeBlock(text, hash, HASH_LEN);
+
     char *to = stpcpy(ret, BINDING_PREFIX);
     for (const uint8_t *c = text; *c != '='; c++)
         *to++ = (char)(*c == '+' ? '-' : *c == '/' ? '_' : *c);
@@ -63,6 +64,7 @@ static int verify_by_key(struct verification *q, const struct jws *t)
         EVP_PKEY *key = key_own(q, key_read(q->anchors->keys[i]));
         if (!jws_is_signed_by(t, key))
             continue;
+
         struct buf text;
         buf_init(&text, 2 * q->anchors->keys[i].len);
         buf_base64(&text, q->anchors->keys[i]);
@@ -77,6 +79,7 @@ static int read_x5c(struct verification *q, const json_t *x5c, struct x509_given
 {
     TRY(REQUIRE(q, CHAIN, json_array_size(x5c) > 0 && json_array_size(x5c) <= X509_GIVEN_MAX,
                 "its header x5c must have 1 to %d certificates", X509_GIVEN_MAX));
+
     for (size_t i = 0; i < json_array_size(x5c); i++) {
         struct bytes text = bytes_str(json_string_value(json_array_get(x5c, i)));
         uint8_t *der = verification_alloc(q, text.len);
@@ -95,9 +98,11 @@ static int verify_by_root(struct verification *q, const struct jws *t)
     TRY(read_x5c(q, json_object_get(t->header, "x5c"), &given));
     TRY(x509_chain(q, &given, &chain));
     TRY(x509_in_date(q, &chain));
+
     TRY(REQUIRE(q, KEY, x509_may_sign(chain.at[0]), "its first certificate may not sign"));
     if (!jws_is_signed_by(t, X509_get0_pubkey(chain.at[0])))
         return REFUSE(q, SIGNATURE, "the key of its first certificate has not signed it");
+
     field_hex(q, q->claims.fields, "root", BYTES_OF(chain.root));
     return 0;
 }
@@ -108,10 +113,12 @@ static bool has_signed(struct verification *q, const struct jws *t, const struct
         return false;
     if (listed->alg.len > 0 && !bytes_is(listed->alg, jose_text(t->header, "alg")))
         return false;
+
     uint8_t *der = verification_alloc(q, listed->base64.len);
     size_t len = 0;
     if (der == NULL || base64_decode(listed->base64, der, listed->base64.len, &len) != 0)
         return false;
+
     EVP_PKEY *key = key_own(q, key_read(BYTES(der, len)));
     if (!jws_is_signed_by(t, key))
         return false;
@@ -125,6 +132,7 @@ static int verify_by_signer(struct verification *q, const struct jws *t, const s
     name_text item_name;
     issuer_keys_item_name(s->name, &s->signers[signer], item_name);
     struct piece item = verification_collateral(q, item_name);
+
     struct issuer_keys k;
     bool is_published = issuer_keys_open(piece_part(&item, ISSUER_KEYS_PART), &k, NULL) == 0 &&
                         strcmp(k.name, s->name) == 0 &&
@@ -132,11 +140,15 @@ static int verify_by_signer(struct verification *q, const struct jws *t, const s
     if (!is_published)
         return REFUSE(q, COLLATERAL, "%.64s has not published the issuer keys %s: run `enfilade issuer publish`", who,
                       s->name);
+
     if (q->now_ms >= k.expires_ms)
         return REFUSE(q, COLLATERAL, "the issuer keys %s of %.64s have expired: publish them again", s->name, who);
+
+    /* A key that was published for one issuer must not sign tokens in the name of another. */
     if (!bytes_is(k.issuer, jose_text(t->payload, "iss")))
         return REFUSE(q, TRUST, "the issuer keys %s of %.64s are not for its issuer %.100s", s->name, who,
                       jose_text(t->payload, "iss"));
+
     for (size_t i = 0; i < k.count; i++) {
         if (!has_signed(q, t, &k.keys[i]))
             continue;
@@ -154,6 +166,7 @@ static int verify_signature(struct verification *q, const struct jws *t)
     const struct anchors *a = q->anchors;
     TRY(REQUIRE(q, TRUST, a->key_count + a->root_count + a->issuer_count > 0,
                 "no trusted key is configured to verify it"));
+
     bool is_signed = false;
     if (a->key_count > 0)
         is_signed |= verify_by_key(q, t) == 0;
@@ -162,6 +175,7 @@ static int verify_signature(struct verification *q, const struct jws *t)
     for (size_t i = 0; i < a->issuer_count; i++)
         for (size_t signer = 0; signer < a->issuers[i]->count; signer++)
             is_signed |= verify_by_signer(q, t, a->issuers[i], signer) == 0;
+
     if (!is_signed)
         return ERR_EVIDENCE;
     q->claims.failed = CHECK_NONE;
@@ -189,11 +203,13 @@ static void suggest_rule(struct verification *q, const json_t *payload, const ch
     const json_t *at = payload;
     for (size_t i = 0; names[i] != NULL; i++)
         at = json_object_get(at, names[i]);
+
     const char *text = json_string_value(at);
     if (json_is_boolean(at))
         text = json_is_true(at) ? "true" : "false";
     if (text == NULL || strchr(text, '*') != NULL)
         return;
+
     json_t *rule = field_set(q, to, NULL, json_object()), *path = field_set(q, rule, "path", json_array());
     for (size_t i = 0; names[i] != NULL; i++)
         field_text(q, path, NULL, bytes_str(names[i]));
@@ -207,6 +223,7 @@ static void describe(struct verification *q, const struct jws *t)
         suggest_rule(q, t->payload, suggested_paths[i], suggested);
     if (json_array_size(suggested) == 0)
         (void)json_object_del(to, "suggested_claims");
+
     field_set(q, to, "header", json_incref(t->header));
     field_set(q, to, TOKEN_CLAIMS, json_incref(t->payload));
     read_binding(q, t->payload);
@@ -219,14 +236,17 @@ static int verify(struct verification *q)
     struct jws t;
     TRY(REQUIRE(q, FORMAT, text.len <= TOKEN_MAX, "it is longer than %zu bytes", TOKEN_MAX));
     TRY(jws_read(q, text, &t));
+
     TRY(REQUIRE(q, FORMAT, json_object_get(t.payload, "ear.verifier-id") == NULL,
                 "it is an attestation result, which has the format ear"));
     TRY(REQUIRE(q, FORMAT, jose_text(t.payload, "iss")[0] != '\0', "it names no issuer"));
     describe(q, &t);
+
     TRY(REQUIRE(q, ALGORITHM, jws_has_known_algorithm(&t), "alg '%.16s' is not one of " JWS_ALGORITHMS,
                 jose_text(t.header, "alg")));
     TRY(REQUIRE(q, FORMAT, json_object_get(t.header, "crit") == NULL, "it has critical headers"));
     TRY(REQUIRE(q, FORMAT, json_object_get(t.payload, "exp") != NULL, "it has no exp"));
+
     TRY(verify_signature(q, &t));
     return jws_check_dates(q, t.payload);
 }
@@ -237,6 +257,7 @@ static int endorse(struct verification *q, struct collateral_label *label)
     struct issuer_keys k;
     TRY(issuer_keys_open(piece_part(q->piece, ISSUER_KEYS_PART), &k, q->err));
     TRY(REQUIRE(q, FORMAT, q->piece->count == 1, "the item has parts besides the issuer keys"));
+
     issuer_keys_item_name(k.name, &k.signer, label->name);
     label->issued_ms = k.issued_ms;
     label->expires_ms = k.expires_ms;

@@ -11,6 +11,7 @@ json_t *field_set(struct verification *q, json_t *to, const char *key, json_t *v
         rc = json_object_set_new(to, key, value);
     else
         rc = json_array_append_new(to, value);
+
     q->is_out_of_memory |= rc != 0;
     return rc == 0 ? value : NULL;
 }
@@ -46,6 +47,7 @@ void field_unknown(struct verification *q, const char *format, ...)
     json_t *all = json_object_get(q->claims.fields, "unknown");
     if (all == NULL)
         all = field_set(q, q->claims.fields, "unknown", json_array());
+
     va_list ap;
     va_start(ap, format);
     field_set(q, all, NULL, json_vsprintf(format, ap));

@@ -86,16 +86,19 @@ static struct parser parser_of(struct verification *q, struct bytes data)
     return p;
 }
 
+/* Reads one head, with the content of a string but without the children of an array, a map or a tag. */
 static int take_head(struct parser *p, struct item *ret)
 {
     struct bytes left = p->c.left, taken;
     *ret = none;
     if (left.len == 0)
         return ERR_FORMAT;
+
     if (left.p[0] >= 0xc6 && left.p[0] <= 0xd4) { /* libcbor refuses tags 6 to 20, COSE's too */
         on_tag(ret, left.p[0] - 0xc0u);
         return cursor_take(&p->c, 1, &taken);
     }
+
     struct cbor_decoder_result r = cbor_stream_decode(left.p, left.len, &p->on, ret);
     if (r.status != CBOR_DECODER_FINISHED || ret->kind == ITEM_NONE || ret->bytes.len >= r.read)
         return ERR_FORMAT;
@@ -118,10 +121,12 @@ static int allocate_children(struct parser *p, struct item *i, int64_t entries)
 {
     if (entries > ENTRIES_MAX)
         return ERR_FORMAT;
+
     size_t count = (size_t)entries * (i->kind == ITEM_MAP ? 2 : 1);
     p->count += count;
     if (p->count > ITEMS_MAX)
         return ERR_FORMAT;
+
     i->at = verification_alloc(p->q, count * sizeof(*i));
     return i->at != NULL ? 0 : ERR_FORMAT;
 }
@@ -130,10 +135,14 @@ static int take_entry(struct parser *p, unsigned depth, struct item *in)
 {
     if (in->kind == ITEM_ARRAY)
         return take(p, depth, &in->at[in->count++]);
+
     struct item *key = &in->at[2 * in->count];
     TRY(take_head(p, key));
+
+    /* With a duplicate key, the signer and this parser could disagree on the value of a claim. */
     if ((key->kind != ITEM_NUMBER && key->kind != ITEM_TEXT) || find(in, key) != &none)
         return ERR_FORMAT;
+
     in->count++;
     return take(p, depth, key + 1);
 }
@@ -145,10 +154,12 @@ static int take(struct parser *p, unsigned depth, struct item *ret)
     if (tag != ITEM_UNTAGGED)
         TRY(take_head(p, ret));
     ret->tag = tag;
+
     if (ret->kind == ITEM_TAG || depth == DEPTH_MAX)
         return ERR_FORMAT;
     if (ret->kind != ITEM_ARRAY && ret->kind != ITEM_MAP)
         return 0;
+
     TRY(allocate_children(p, ret, ret->number));
     while (ret->count < (size_t)ret->number)
         TRY(take_entry(p, depth + 1, ret));
@@ -170,8 +181,10 @@ int item_parse(struct verification *q, struct bytes data, struct item *ret)
 
 int item_parse_open(struct verification *q, struct bytes data, struct item *ret)
 {
+    /* A map of indefinite length begins with 0xbf and ends with 0xff. */
     if (data.len < 2 || data.p[0] != 0xbf || data.p[data.len - 1] != 0xff)
         return item_parse(q, data, ret);
+
     struct parser p = parser_of(q, field_at(data, 1, data.len - 2));
     *ret = (struct item){.kind = ITEM_MAP, .tag = ITEM_UNTAGGED};
     int rc = allocate_children(&p, ret, ENTRIES_MAX);
@@ -212,6 +225,7 @@ static void describe_pair(struct verification *q, json_t *to, const struct item 
         buf_printable(&name, key->bytes);
         buf_str(&name, "'");
     }
+
     item_describe(q, to, buf_cstr(&name), key + 1);
     buf_done(&name);
 }

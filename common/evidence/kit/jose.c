@@ -21,9 +21,11 @@ json_t *jose_slice(struct verification *q, struct bytes text, const char *key, s
     const uint8_t *found = text.len > 0 ? memmem(text.p, text.len, quoted, strlen(quoted)) : NULL;
     if (found == NULL)
         return NULL;
+
     size_t at = (size_t)(found - text.p) + strlen(quoted);
     while (at < text.len && memchr(": \t\r\n", text.p[at], 5) != NULL)
         at++;
+
     const size_t flags = JSON_REJECT_DUPLICATES | JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY;
     json_error_t end;
     json_t *json = json_loadb((const char *)text.p + at, text.len - at, flags, &end);
@@ -44,6 +46,8 @@ struct bytes jose_base64url(struct verification *q, struct bytes text)
     uint8_t *standard = verification_alloc(q, padded), *data = verification_alloc(q, padded);
     if (standard == NULL || data == NULL)
         return BYTES_NONE;
+
+    /* Translate to padded base64. "+", "/" and "=" are refused, so that a value has only one spelling. */
     memset(standard, '=', padded);
     for (size_t i = 0; i < text.len; i++) {
         if (memchr("+/=", text.p[i], 3) != NULL)
@@ -54,6 +58,7 @@ struct bytes jose_base64url(struct verification *q, struct bytes text)
         if (standard[i] == '_')
             standard[i] = '/';
     }
+
     if (base64_decode(BYTES(standard, padded), data, padded, &len) != 0)
         return BYTES_NONE;
     return BYTES(data, len);

@@ -8,9 +8,11 @@ int jws_read(struct verification *q, struct bytes text, struct jws *ret)
 {
     while (text.len > 0 && memchr(" \t\r\n", text.p[text.len - 1], 4) != NULL)
         text.len--;
+
     const uint8_t *first = text.len > 0 ? memchr(text.p, '.', text.len) : NULL;
     const uint8_t *last = text.len > 0 ? memrchr(text.p, '.', text.len) : NULL;
     TRY(REQUIRE(q, FORMAT, first != NULL && last > first, "not a JWT with three parts"));
+
     ret->signed_bytes = BYTES(text.p, (size_t)(last - text.p));
     ret->header = jose_parse(q, jose_base64url(q, BYTES(text.p, (size_t)(first - text.p))));
     ret->payload = jose_parse(q, jose_base64url(q, BYTES(first + 1, (size_t)(last - first) - 1)));
@@ -25,6 +27,7 @@ static int read_date(struct verification *q, const json_t *payload, const char *
     const json_t *claim = json_object_get(payload, key);
     if (claim == NULL)
         return 0;
+
     double seconds = json_number_value(claim);
     TRY(REQUIRE(q, FORMAT, json_is_number(claim) && seconds >= 0 && seconds <= SECONDS_MAX, "%s is not a date", key));
     *ms = (uint64_t)(seconds * 1000);
@@ -38,6 +41,7 @@ int jws_check_dates(struct verification *q, const json_t *payload)
     TRY(read_date(q, payload, "nbf", &from_ms));
     TRY(read_date(q, payload, "exp", &until_ms));
     TRY(REQUIRE(q, FORMAT, issued_ms != UINT64_MAX, "it has no iat"));
+
     field_age(q, issued_ms);
     return REQUIRE(q, TIME, from_ms <= q->now_ms + q->skew_ms && q->now_ms < until_ms,
                    "it is expired or not yet valid");

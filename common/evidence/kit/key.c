@@ -41,6 +41,7 @@ static EVP_PKEY *from_params(const char *type, OSSL_PARAM_BLD *build)
     EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, type, NULL);
     if (params != NULL && ctx != NULL && EVP_PKEY_fromdata_init(ctx) == 1)
         (void)EVP_PKEY_fromdata(ctx, &key, EVP_PKEY_PUBLIC_KEY, params);
+
     EVP_PKEY_CTX_free(ctx);
     OSSL_PARAM_free(params);
     return key;
@@ -50,6 +51,7 @@ EVP_PKEY *key_ec(struct bytes x, struct bytes y)
 {
     if (x.len == 0 || x.len > COORDINATE_MAX || x.len != y.len)
         return NULL;
+
     uint8_t point[1 + 2 * COORDINATE_MAX] = {0x04};
     memcpy(point + 1, x.p, x.len);
     memcpy(point + 1 + x.len, y.p, y.len);
@@ -60,14 +62,18 @@ EVP_PKEY *key_rsa(struct bytes n, struct bytes e)
 {
     if (n.len < 256 || n.len > MODULUS_MAX || n.p[0] == 0 || e.len == 0 || e.len > EXPONENT_LEN)
         return NULL;
+
     BIGNUM *modulus = BN_bin2bn(n.p, (int)n.len, NULL);
     BIGNUM *exponent = BN_bin2bn(e.p, (int)e.len, NULL);
     OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
+
+    /* With the exponent 1, anybody could make a valid signature. No RSA key has an even one. */
     bool is_sound = modulus != NULL && exponent != NULL && BN_is_odd(exponent) && !BN_is_one(exponent);
     EVP_PKEY *key = NULL;
     if (b != NULL && is_sound && OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_N, modulus) == 1 &&
         OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_E, exponent) == 1)
         key = from_params("RSA", b);
+
     OSSL_PARAM_BLD_free(b);
     BN_free(modulus);
     BN_free(exponent);
@@ -85,6 +91,7 @@ EVP_PKEY *key_read(struct bytes spki)
         return NULL;
     if (spki.p[0] == 0x30)
         return from_der(spki);
+
     char no_password[] = ""; /* or OpenSSL might ask for one at the terminal */
     BIO *in = BIO_new_mem_buf(spki.p, (int)spki.len);
     uint8_t *der = NULL;
@@ -92,6 +99,7 @@ EVP_PKEY *key_read(struct bytes spki)
     EVP_PKEY *key = NULL;
     if (in != NULL && PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_PUBLIC, in, NULL, no_password) == 1)
         key = from_der(BYTES(der, (size_t)len));
+
     OPENSSL_free(der);
     BIO_free(in);
     return key;
@@ -137,9 +145,12 @@ bool key_is_published(EVP_PKEY *key)
 {
     if (curve_of(key) == NULL)
         return false;
+
+    /* A key that cannot be compared counts as published, so that an error does not admit a test key. */
     uint8_t point[1 + 2 * COORDINATE_MAX];
     if (EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_PUB_KEY, point, sizeof(point), NULL) != 1)
         return true;
+
     char x[2 * 16 + 1];
     hex_encode(BYTES(point + 1, 16), x);
     for (size_t i = 0; i < sizeof(published) / sizeof(published[0]); i++)
@@ -157,6 +168,7 @@ static bool verify(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes da
         ok = EVP_PKEY_CTX_set_rsa_padding(how, RSA_PKCS1_PSS_PADDING) == 1 &&
              EVP_PKEY_CTX_set_rsa_pss_saltlen(how, RSA_PSS_SALTLEN_AUTO) == 1;
     ok = ok && EVP_DigestVerify(ctx, signature.p, signature.len, data.p, data.len) == 1;
+
     EVP_MD_CTX_free(ctx);
     return ok;
 }
@@ -165,6 +177,8 @@ bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct
 {
     if (curve_of(key) == NULL)
         return false;
+
+    /* OpenSSL takes r and s as DER. */
     uint8_t *der = NULL;
     int len = 0;
     ECDSA_SIG *both = ECDSA_SIG_new();
@@ -174,6 +188,7 @@ bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct
         len = i2d_ECDSA_SIG(both, &der);
     }
     bool ok = len > 0 && verify(key, md, false, data, BYTES(der, (size_t)len));
+
     BN_free(big_r);
     BN_free(big_s);
     ECDSA_SIG_free(both);
@@ -191,6 +206,7 @@ bool key_verify(EVP_PKEY *key, const char *alg, struct bytes data, struct bytes 
 {
     if (strcmp(alg, "EdDSA") == 0)
         return key != NULL && EVP_PKEY_is_a(key, "ED25519") && verify(key, NULL, false, data, signature);
+
     const struct curve *c = curve_of(key);
     if (c == NULL || strcmp(c->alg, alg) != 0 || signature.len != 2 * c->len)
         return false;
@@ -205,10 +221,12 @@ int key_verify_anchored(struct verification *q, const char *alg, struct bytes da
         EVP_PKEY *key = key_own(q, key_read(spki));
         if (!key_verify(key, alg, data, signature))
             continue;
+
         struct buf text;
         buf_init(&text, 2 * spki.len);
         buf_base64(&text, spki);
         field_text(q, q->claims.fields, "signer", verification_take_buf(q, &text));
+
         verification_caveat(q, key_is_published(key), &caveat_test_key);
         verification_pass(q, CHECK_SIGNATURE);
         return 0;

@@ -20,10 +20,12 @@ void signature_cache_put(const uint8_t id[HASH_LEN], STACK_OF(X509) * chain)
     struct row *r = &rows[id[0]];
     if (atomic_exchange(&r->is_locked, true))
         return;
+
     sk_X509_pop_free(r->at[WAYS - 1].chain, X509_free);
     memmove(&r->at[1], &r->at[0], (WAYS - 1) * sizeof(r->at[0]));
     memcpy(r->at[0].id, id, HASH_LEN);
     r->at[0].chain = chain != NULL ? X509_chain_up_ref(chain) : NULL;
+
     atomic_store(&r->is_locked, false);
 }
 
@@ -32,6 +34,7 @@ bool signature_cache_get(const uint8_t id[HASH_LEN], STACK_OF(X509) * *ret_chain
     struct row *r = &rows[id[0]];
     if (atomic_exchange(&r->is_locked, true))
         return false;
+
     bool found = false;
     for (size_t i = 0; i < WAYS && !found; i++) {
         found = memcmp(r->at[i].id, id, HASH_LEN) == 0;
@@ -40,6 +43,7 @@ bool signature_cache_get(const uint8_t id[HASH_LEN], STACK_OF(X509) * *ret_chain
             found = *ret_chain != NULL;
         }
     }
+
     atomic_store(&r->is_locked, false);
     return found;
 }

@@ -18,8 +18,11 @@ static bool is_trusted(const struct verification *q, const char *const *pins, co
 {
     if (X509_digest(x, EVP_sha256(), ret_hash, NULL) != 1)
         return false;
+
+    /* This check comes first, so that no policy can make an installed program trust the test attester's root. */
     if (is_test_root(x))
         return x509_takes_test_roots();
+
     char hex[2 * HASH_LEN + 1];
     bool found = false;
     hex_encode(BYTES(ret_hash, HASH_LEN), hex);
@@ -35,6 +38,8 @@ static int read_certificates(struct verification *q, const struct x509_given *gi
     TRY(x509_read(q, given->texts[0], ret));
     if (sk_X509_num(*ret) == 0)
         return REFUSE(q, CHAIN, "there is no certificate");
+
+    /* Add the other texts, and in the last round the certificates of the anchors. */
     for (size_t i = 1; i <= X509_GIVEN_MAX; i++) {
         STACK_OF(X509) * more;
         TRY(x509_read(q, i < X509_GIVEN_MAX ? given->texts[i] : q->anchors->certificates, &more));
@@ -56,6 +61,7 @@ static int find_roots(struct verification *q, const char *const *pins, STACK_OF(
         if (is_trusted(q, pins, x, hash))
             q->is_out_of_memory |= X509_add_cert(*ret, x, X509_ADD_FLAG_UP_REF) != 1;
     }
+
     if (sk_X509_num(*ret) == 0 && has_test_root)
         return REFUSE(q, TEST_KEY, "it chains to the test attester's root, which release builds refuse");
     return REQUIRE(q, TRUST, sk_X509_num(*ret) > 0, "no trusted root is among its certificates");
@@ -67,6 +73,7 @@ static int build_chain(struct verification *q, const struct x509_given *given, S
     STACK_OF(X509) * all, *roots;
     TRY(read_certificates(q, given, &all));
     TRY(find_roots(q, given->pins, all, &roots));
+
     int why = X509_V_ERR_OUT_OF_MEM;
     X509_STORE_CTX *ctx = X509_STORE_CTX_new();
     if (ctx != NULL && X509_STORE_CTX_init(ctx, NULL, sk_X509_value(all, 0), all) == 1) {
@@ -77,6 +84,7 @@ static int build_chain(struct verification *q, const struct x509_given *given, S
             *ret = X509_STORE_CTX_get1_chain(ctx);
         why = X509_STORE_CTX_get_error(ctx);
     }
+
     X509_STORE_CTX_free(ctx);
     return REQUIRE(q, CHAIN, *ret != NULL, "certificates: %s", X509_verify_cert_error_string(why));
 }
@@ -124,16 +132,21 @@ int x509_chain(struct verification *q, const struct x509_given *given, struct x5
         TRY(build_chain(q, given, &chain));
     int count = sk_X509_num(verification_own(q, chain, release_chain));
     TRY(REQUIRE(q, CHAIN, count >= 2 && count <= X509_GIVEN_MAX, "a root certificate alone is not a chain"));
+
+    /* The chain is valid only while all of its certificates are. */
     for (; c.count < (size_t)count; c.count++) {
         X509 *x = sk_X509_value(chain, (int)c.count);
         c.at[c.count] = x;
         c.valid.from_ms = max_u64(c.valid.from_ms, x509_time_ms(X509_get0_notBefore(x)));
         c.valid.until_ms = min_u64(c.valid.until_ms, x509_time_ms(X509_get0_notAfter(x)));
     }
+
+    /* The root is checked for a cached chain too, because another format with other pins may have cached it. */
     TRY(REQUIRE(q, TRUST, is_trusted(q, given->pins, c.at[c.count - 1], c.root),
                 "no trusted root is among its certificates"));
     if (!is_cached && given->is_exact && !is_same_text(given->texts[0], x509_pem(q, c.at, c.count)))
         return REFUSE(q, CHAIN, "its certificate list contains data other than the chain");
+
     if (!is_cached)
         signature_cache_put(c.id, chain);
     *ret = c;
@@ -164,6 +177,7 @@ static X509_CRL *read_crl(struct bytes text)
         return NULL;
     if (text.p[0] == 0x30)
         return d2i_X509_CRL(NULL, &text.p, (long)text.len);
+
     char no_password[] = "";
     BIO *in = BIO_new_mem_buf(text.p, (int)text.len);
     X509_CRL *crl = in != NULL ? PEM_read_bio_X509_CRL(in, NULL, NULL, no_password) : NULL;
@@ -181,6 +195,7 @@ static bool is_crl_signed(X509_CRL *list, struct bytes crl, const X509 *ca)
     th_finish(t, id);
     if (signature_cache_get(id, NULL))
         return true;
+
     if (X509_CRL_verify(list, X509_get0_pubkey(ca)) != 1)
         return false;
     signature_cache_put(id, NULL);
@@ -192,16 +207,19 @@ int x509_crl(struct verification *q, struct bytes crl, const struct x509_chain *
 {
     X509 *ca = chain->at[issuer];
     X509_CRL *list = verification_own(q, read_crl(crl), release_crl);
-    /* A critical extension marks a partial CRL or a delta CRL. */
+
+    /* A critical extension marks a partial CRL or a delta CRL, which might not list a certificate that is revoked. */
     TRY(REQUIRE(q, COLLATERAL, list != NULL && X509_CRL_get_ext_by_critical(list, 1, -1) < 0,
                 "a CRL is missing, malformed or partial"));
     TRY(REQUIRE(q, COLLATERAL, X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_subject_name(ca)) == 0,
                 "a CRL is from another issuer"));
     TRY(REQUIRE(q, COLLATERAL, is_crl_signed(list, crl, ca), "the signature of a CRL does not verify"));
+
     *ret =
         (struct validity){x509_time_ms(X509_CRL_get0_lastUpdate(list)), x509_time_ms(X509_CRL_get0_nextUpdate(list))};
     if (issuer == 0)
         return 0;
+
     struct bytes name = x509_name(chain->at[issuer - 1]);
     return REQUIRE(q, REVOCATION, X509_CRL_get0_by_cert(list, NULL, chain->at[issuer - 1]) == 0,
                    "the certificate %.*s is revoked", (int)name.len, (const char *)name.p);
@@ -212,6 +230,7 @@ void x509_collateral_dates(struct verification *q, struct validity v, struct col
     verification_caveat(q, !is_valid(q, v), &caveat_stale_collateral);
     if (label == NULL)
         return;
+
     label->issued_ms = max_u64(label->issued_ms, v.from_ms);
     label->expires_ms = min_u64(label->expires_ms, v.until_ms);
 }

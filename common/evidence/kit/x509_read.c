@@ -15,10 +15,12 @@ static bool add_der(struct bytes der, STACK_OF(X509) * all)
 {
     if (der.len > CERTIFICATE_MAX || sk_X509_num(all) == X509_GIVEN_MAX)
         return false;
+
     uint8_t *again = NULL;
     X509 *x = d2i_X509(NULL, &(const uint8_t *){der.p}, (long)der.len);
     int len = x != NULL ? i2d_X509(x, &again) : 0;
     bool ok = len > 0 && bytes_equal(der, BYTES(again, (size_t)len)) && sk_X509_push(all, x) > 0;
+
     OPENSSL_free(again);
     if (!ok)
         X509_free(x);
@@ -43,6 +45,7 @@ static bool add_pem(struct bytes text, STACK_OF(X509) * all)
         size_t len = 0;
         if (!take_until(&c, "-----END CERTIFICATE-----", &body) || body.len > sizeof(base64))
             return false;
+
         for (size_t i = 0; i < body.len; i++)
             if (memchr(" \t\r\n", body.p[i], 4) == NULL)
                 base64[len++] = body.p[i];
@@ -64,6 +67,7 @@ int x509_read(struct verification *q, struct bytes text, STACK_OF(X509) * *ret)
     STACK_OF(X509) *all = verification_own(q, sk_X509_new_null(), release);
     if (all == NULL || !add_text(text, all))
         return REFUSE(q, CHAIN, "a certificate is malformed, or there are more than %d", X509_GIVEN_MAX);
+
     *ret = all;
     return 0;
 }
@@ -76,6 +80,7 @@ struct bytes x509_pem(struct verification *q, X509 *const *certificates, size_t 
     buf_init(&text, 2 * PIECE_PART_MAX);
     for (size_t i = 0; i < count; i++)
         text.failed |= out == NULL || PEM_write_bio_X509(out, certificates[i]) != 1;
+
     long len = out != NULL ? BIO_get_mem_data(out, &p) : 0;
     buf_put(&text, BYTES(p, (size_t)len));
     BIO_free(out);
@@ -123,12 +128,14 @@ int x509_take(struct cursor *c, int tag, struct bytes *ret_content)
 {
     if (c->left.len == 0)
         return ERR_FORMAT;
+
     const uint8_t *p = c->left.p;
     long len;
     int found_tag, class;
     int flags = ASN1_get_object(&p, &len, &found_tag, &class, (long)c->left.len);
     if ((flags & ~V_ASN1_CONSTRUCTED) != 0 || found_tag != tag || class != V_ASN1_UNIVERSAL)
         return ERR_FORMAT;
+
     struct bytes head;
     TRY(cursor_take(c, (size_t)(p - c->left.p), &head));
     return cursor_take(c, (size_t)len, ret_content);
@@ -142,6 +149,7 @@ int x509_take_number(struct cursor *c, uint64_t *ret)
     ASN1_INTEGER_free(n);
     if (!ok)
         return ERR_FORMAT;
+
     struct bytes taken;
     return cursor_take(c, (size_t)(p - c->left.p), &taken);
 }

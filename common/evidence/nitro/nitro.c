@@ -44,6 +44,7 @@ static int read_enclave(struct verification *q, const struct item *d, struct byt
     TRY(REQUIRE(q, FORMAT, item_named(d, "nitrotpm_pcrs")->kind == ITEM_NONE && instance_of(id, "-tpm").len == id.len,
                 "it comes from an instance's TPM, not from an enclave: its format is nitrotpm"));
     TRY(check_pcrs(q, pcrs, PCR_LAST));
+
     bool is_debug = bytes_is_zero(item_get(pcrs, 0)->bytes);
     chip_describe_text(q, instance_of(id, "-enc"));
     item_describe(q, q->claims.fields, "pcrs", pcrs);
@@ -59,6 +60,7 @@ static int read_tpm(struct verification *q, const struct item *d, struct bytes i
     TRY(REQUIRE(q, FORMAT, item_named(d, "pcrs")->kind == ITEM_NONE && instance_of(id, "-enc").len == id.len,
                 "it comes from an enclave, not from an instance's TPM: its format is nitro"));
     TRY(check_pcrs(q, pcrs, TPM_PCR_LAST));
+
     chip_describe_text(q, instance_of(id, "-tpm"));
     item_describe(q, field_set(q, q->claims.fields, "pcrs", json_object()), "sha384", pcrs);
     return 0;
@@ -73,11 +75,13 @@ static int read_document(struct verification *q, const struct item *d, module_re
     TRY(REQUIRE(q, FORMAT, item_text(id).len > 0 && timestamp->kind == ITEM_NUMBER && timestamp->number > 0,
                 "it lacks module_id or timestamp"));
     TRY(REQUIRE(q, ALGORITHM, bytes_is(item_text(item_named(d, "digest")), "SHA384"), "its digest is not SHA384"));
+
     item_describe(q, to, "module_id", id);
     item_describe(q, to, "digest", item_named(d, "digest"));
     item_describe(q, to, "timestamp_ms", timestamp);
     field_age(q, (uint64_t)timestamp->number);
     TRY(read_module(q, d, item_text(id)));
+
     for (const char *const *key = LIST_OF("public_key", "user_data", "nonce"); *key != NULL; key++) {
         const struct item *i = item_named(d, *key);
         bool is_absent = i->kind == ITEM_NONE || i->kind == ITEM_NULL;
@@ -85,6 +89,7 @@ static int read_document(struct verification *q, const struct item *d, module_re
                     "its %s is not a byte string of at most %d bytes", *key, FIELD_MAX));
         item_describe(q, to, *key, i);
     }
+
     json_t *keys = field_set(q, to, "keys", json_array());
     for (size_t i = 0; i < d->count; i++)
         item_describe(q, keys, NULL, &d->at[2 * i]);
@@ -110,10 +115,12 @@ static int find_key(struct verification *q, const struct item *d, EVP_PKEY **ret
     struct x509_chain chain;
     TRY(REQUIRE(q, FORMAT, bundle->kind == ITEM_ARRAY && bundle->count < X509_GIVEN_MAX,
                 "its cabundle is missing or too long"));
+
     for (size_t i = 0; i < bundle->count; i++)
         given.texts[i + 1] = item_bytes(&bundle->at[i]);
     TRY(x509_chain(q, &given, &chain));
     TRY(x509_in_date(q, &chain));
+
     *ret = X509_get0_pubkey(chain.at[0]);
     field_hex(q, q->claims.fields, "root", BYTES_OF(chain.root));
     return REQUIRE(q, KEY, x509_may_sign(chain.at[0]), "its certificate is not for signing documents");
@@ -129,8 +136,10 @@ static int verify(struct verification *q, module_reader read_module)
     TRY(read_document(q, &d, read_module));
     describe_envelope(q, data, &c);
     q->claims.is_read = true;
+
     TRY(REQUIRE(q, ALGORITHM, bytes_is(c.protected, "\xa1\x01\x38\x22") && !c.has_unprotected,
                 "its headers must specify only ES384"));
+
     EVP_PKEY *key;
     TRY(find_key(q, &d, &key));
     return REQUIRE(q, SIGNATURE, key_verify(key, c.alg, c.signed_bytes, c.signature),
@@ -166,8 +175,7 @@ const struct evidence_format nitro_format = {
 const struct evidence_verifier nitro_verifier = {.verify = verify_enclave};
 
 static const struct claim_rule tpm_rules[] = {
-    /* Suggested: the boot binaries, Secure Boot, what GRUB loads, and what systemd-stub takes from outside the image.
-     */
+    /* Suggested: the boot binaries, Secure Boot, what GRUB loads, and what systemd-stub loads besides the image. */
     RULE("pcrs", REGISTERS, "pcrs.sha384", RULE_IDENTIFIES | RULE_SUGGESTED, .len = 48, .number = TPM_PCR_LAST,
          .text = "PCR", .words = LIST_OF("4", "7", "8", "9", "12", "13")),
     RULE("max_age_s", MOST, "age_s", RULE_DEFAULT, .number = 300, .check = CHECK_TIME),

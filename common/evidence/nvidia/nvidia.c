@@ -36,6 +36,7 @@ static int read_blocks(struct verification *q, struct cursor c, size_t count)
 {
     json_t *set = field_set(q, q->claims.fields, "measurements", json_object());
     json_t *all = field_set(q, q->claims.fields, "blocks", json_object()); /* also the blocks that are zero */
+
     for (size_t i = 0; i < count; i++) {
         struct cursor block;
         struct bytes value;
@@ -47,6 +48,7 @@ static int read_blocks(struct verification *q, struct cursor c, size_t count)
         TRY(field_take_sized(&block, 2, &value));
         if (specification != 1 || block.left.len > 0)
             return ERR_FORMAT;
+
         field_indexed(q, all, index, value);
         if (!bytes_is_zero(value))
             field_indexed(q, set, index, value);
@@ -63,6 +65,7 @@ static int read_opaque(struct cursor c, struct report *r)
         TRY(field_take_sized(&c, 2, &value));
         if (type >= OPAQUE_KNOWN)
             continue;
+
         bool must_be_unique =
             type == OPAQUE_DRIVER || type == OPAQUE_VBIOS || type == OPAQUE_NVDEC || type == OPAQUE_FWID;
         if (must_be_unique && r->opaque[type].p != NULL)
@@ -77,14 +80,19 @@ static int read_report(struct verification *q, struct bytes data, struct report 
     struct cursor c = {data}, record, opaque;
     struct bytes own_nonce;
     TRY(cursor_take(&c, HEAD_LEN, &r->head));
+
+    /* The request must ask for all measurements with a signature, and the response must be one of SPDM 1.1. */
     if (memcmp(r->head.p, "\x11\xe0\x01\xff", 4) != 0 || memcmp(r->head.p + 36, "\x00\x11\x60", 3) != 0)
         return ERR_FORMAT;
+
     TRY(field_take_sized(&c, 3, &record.left));
     TRY(cursor_take(&c, 32, &own_nonce));
     TRY(field_take_sized(&c, 2, &opaque.left));
+
     r->signed_bytes = field_at(data, 0, data.len - c.left.len);
     TRY(cursor_take(&c, SIGNATURE_LEN, &r->signature));
     r->tail = c.left;
+
     TRY(read_blocks(q, record, r->head.p[41]));
     return read_opaque(opaque, r);
 }
@@ -106,6 +114,7 @@ static void describe(struct verification *q, const struct report *r)
     else
         field_set(q, to, "fwid", json_null());
     field_hex(q, to, "unauthenticated_tail", r->tail);
+
     verification_set_report_data(q, field_at(r->head, 4, 32));
     verification_caveat(q, r->opaque[OPAQUE_FWID].p == NULL, &no_fwid);
     q->claims.is_read = true;
@@ -119,6 +128,7 @@ static int read_chain(struct verification *q, struct x509_chain *ret)
     int rc = nvidia_chain(q, NVIDIA_DEVICE, piece_part(q->piece, "chain.pem"), ret);
     if (rc != 0)
         TRY(x509_read(q, piece_part(q->piece, "chain.pem"), &all));
+
     const X509 *leaf = rc == 0 ? ret->at[0] : sk_X509_value(all, 0);
     if (leaf != NULL)
         field_text(q, q->claims.fields, "chip", before(x509_name(leaf), ' '));
@@ -141,6 +151,7 @@ static void describe_manifests(struct verification *q, const struct report *r, c
     if (r->opaque[OPAQUE_DRIVER].len == 0 || r->opaque[OPAQUE_VBIOS].len < 5 || r->opaque[OPAQUE_PROJECT].len == 0 ||
         r->opaque[OPAQUE_PROJECT_SKU].len == 0 || r->opaque[OPAQUE_CHIP_SKU].len == 0)
         return;
+
     char id[96];
     if (strcmp(chip, "GH100") == 0)
         (void)snprintf(id, sizeof(id), "NV_GPU_DRIVER_GH100_%.*s", TEXT_OF(r, OPAQUE_DRIVER));
@@ -150,6 +161,7 @@ static void describe_manifests(struct verification *q, const struct report *r, c
     else
         (void)snprintf(id, sizeof(id), "NV_GPU_CC_DRIVER_%.16s_%.*s", chip, TEXT_OF(r, OPAQUE_DRIVER));
     add_manifest(q, to, id);
+
     (void)snprintf(id, sizeof(id), "NV_GPU_VBIOS_%.*s_%.*s_%.*s_%02X%02X%02X%02X%02X", TEXT_OF(r, OPAQUE_PROJECT),
                    TEXT_OF(r, OPAQUE_PROJECT_SKU), TEXT_OF(r, OPAQUE_CHIP_SKU), v[3], v[2], v[1], v[0], v[4]);
     for (char *c = id; *c != '\0'; c++)
@@ -178,6 +190,7 @@ static bool certifies(const X509 *leaf, struct bytes fwid)
         dice = x509_extension(leaf, "2.23.133.5.4.1");
     if (dice.len == 0 || fwid.len != FWID_LEN || bytes_is_zero(fwid))
         return false;
+
     memcpy(wanted + 2, fwid.p, FWID_LEN);
     return memmem(dice.p, dice.len, wanted, sizeof(wanted)) != NULL;
 }
@@ -189,19 +202,23 @@ static int verify(struct verification *q)
                 "not a well-formed request for all measurements followed by its response"));
     describe(q, &r);
     TRY(REQUIRE(q, FORMAT, r.tail.len <= 1 && bytes_is_zero(r.tail), "%zu bytes after its end", r.tail.len));
+
     struct x509_chain chain;
     int rc = read_chain(q, &chain);
     describe_gpu(q, &r);
     TRY(rc);
     TRY(x509_in_date(q, &chain));
     TRY(REQUIRE(q, CHAIN, chain.count == 5, "a device must have five certificates, but this one has %zu", chain.count));
+
     TRY(REQUIRE(q, SIGNATURE, key_verify(X509_get0_pubkey(chain.at[0]), "ES384", r.signed_bytes, r.signature),
                 "the report's signature does not verify"));
     if (r.opaque[OPAQUE_FWID].p != NULL)
         TRY(REQUIRE(q, BINDING, certifies(chain.at[0], r.opaque[OPAQUE_FWID]), "its certificate is for another FWID"));
+
     /* The boot ROM's key identifies the device, because it stays the same when the firmware changes. */
     q->is_out_of_memory |= X509_pubkey_digest(chain.at[1], EVP_sha256(), q->claims.key_hash, NULL) != 1;
     field_hex(q, q->claims.fields, "device_id", BYTES_OF(q->claims.key_hash));
+
     char fault[NVIDIA_FAULT_MAX];
     TRY(nvidia_ocsp_verify(q, NVIDIA_DEVICE, &chain, fault));
     TRY(REQUIRE(q, REVOCATION, fault[0] == '\0', "%s", fault));

@@ -58,11 +58,13 @@ static bool is_signed(OCSP_BASICRESP *response, const struct x509_chain *chain)
     bool ok = store != NULL && others != NULL && X509_STORE_add_cert(store, chain->at[chain->count - 1]) == 1;
     for (size_t i = 0; ok && i < chain->count; i++)
         ok = sk_X509_push(others, chain->at[i]) > 0;
+
     if (ok) {
         uint64_t produced_ms = x509_time_ms(OCSP_resp_get0_produced_at(response));
         X509_VERIFY_PARAM_set_time(X509_STORE_get0_param(store), (time_t)(produced_ms / 1000));
         ok = OCSP_basic_verify(response, others, store, OCSP_NOEXPLICIT) == 1;
     }
+
     sk_X509_free(others);
     X509_STORE_free(store);
     return ok;
@@ -78,6 +80,7 @@ static bool is_signed_cached(OCSP_BASICRESP *response, struct bytes der, const s
     th_finish(t, id);
     if (signature_cache_get(id, NULL))
         return true;
+
     if (!is_signed(response, chain))
         return false;
     signature_cache_put(id, NULL);
@@ -94,6 +97,7 @@ static int read_response(struct verification *q, struct bytes der, const struct 
     OCSP_RESPONSE_free(whole);
     TRY(REQUIRE(q, COLLATERAL, response != NULL && is_signed_cached(response, der, chain),
                 "an OCSP response is malformed, or not signed by the issuer or its responder"));
+
     const EVP_MD *hashes[] = {EVP_sha384(), EVP_sha256(), EVP_sha1()}; /* only for the certificate's id */
     ASN1_GENERALIZEDTIME *from = NULL, *until = NULL;
     bool found = false;
@@ -103,6 +107,7 @@ static int read_response(struct verification *q, struct bytes der, const struct 
         OCSP_CERTID_free(id);
     }
     TRY(REQUIRE(q, COLLATERAL, found, "an OCSP response is about another certificate"));
+
     x509_collateral_dates(q, (struct validity){x509_time_ms(from), x509_time_ms(until)}, label);
     return 0;
 }
@@ -124,6 +129,7 @@ int nvidia_ocsp_verify(struct verification *q, enum nvidia_kind kind, const stru
     for (size_t i = 0; i + 1 < chain->count && ret_fault[0] == '\0'; i++) {
         if (!is_checked(kind, chain, i))
             continue;
+
         name_text name;
         name_item(q, kind, chain->at[i], name);
         struct piece item = verification_collateral(q, name);
@@ -131,6 +137,7 @@ int nvidia_ocsp_verify(struct verification *q, enum nvidia_kind kind, const stru
             report_missing(q, chain->at[i], name);
             continue;
         }
+
         int status;
         TRY(read_response(q, piece_part(&item, "ocsp.der"), chain, i, NULL, &status));
         if (status != V_OCSP_CERTSTATUS_GOOD)
@@ -159,11 +166,13 @@ static struct bytes build_request(struct verification *q, const X509 *x, const X
         len = i2d_OCSP_REQUEST(request, &der);
     else
         OCSP_CERTID_free(id);
+
     struct buf copy;
     buf_init(&copy, PIECE_PART_MAX);
     copy.failed = len <= 0;
     if (len > 0)
         buf_put(&copy, BYTES(der, (size_t)len));
+
     OPENSSL_free(der);
     OCSP_REQUEST_free(request);
     return verification_take_buf(q, &copy);
@@ -177,12 +186,15 @@ int nvidia_ocsp_fetch(struct verification *q, enum nvidia_kind kind, struct byte
                               .post_type = "application/ocsp-request"};
     struct x509_chain chain;
     TRY(nvidia_chain(q, kind, pem, &chain));
+
     for (size_t i = 0; i + 1 < chain.count; i++) {
         if (!is_checked(kind, &chain, i))
             continue;
+
         struct bytes response;
         r.post = build_request(q, chain.at[i], chain.at[i + 1]);
         TRY(f->ask(f->arg, q, &r, &response, NULL));
+
         struct piece item = {.format = bytes_str("nvidia")};
         piece_add(&item, "ocsp.der", response);
         piece_add(&item, chain_parts[kind], x509_pem(q, &chain.at[i], chain.count - i));

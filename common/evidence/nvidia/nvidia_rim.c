@@ -59,6 +59,7 @@ static int find_signer(struct verification *q, xmlNode *signature, struct x509_c
     buf_init(&pem, 8 * PIECE_PART_MAX);
     for (; n != NULL; n = named(n->next, "X509Certificate"))
         buf_printf(&pem, "-----BEGIN CERTIFICATE-----%s-----END CERTIFICATE-----", own_text(q, xmlNodeGetContent(n)));
+
     TRY(nvidia_chain(q, NVIDIA_SIGNER, verification_take_buf(q, &pem), ret));
     return x509_in_date(q, ret);
 }
@@ -75,12 +76,14 @@ static bool is_signed(struct verification *q, xmlNode *signature, X509 *signer)
     xmlSecDSigCtx *ctx = verification_own(q, xmlSecDSigCtxCreate(NULL), release_context);
     if (ctx == NULL)
         return false;
+
     ctx->flags |= XMLSEC_DSIG_FLAGS_IGNORE_MANIFESTS;
     ctx->enabledReferenceUris = xmlSecTransformUriTypeEmpty;
     for (size_t i = 0; i < sizeof(allowed) / sizeof(allowed[0]); i++)
         if (xmlSecDSigCtxEnableReferenceTransform(ctx, allowed[i]) != 0 ||
             xmlSecDSigCtxEnableSignatureTransform(ctx, allowed[i]) != 0)
             return false;
+
     ctx->signKey = xmlSecKeyCreate();
     return ctx->signKey != NULL &&
            xmlSecKeySetValue(ctx->signKey, xmlSecOpenSSLEvpKeyAdopt(X509_get_pubkey(signer))) == 0 &&
@@ -93,9 +96,12 @@ static int read_resource(struct verification *q, xmlNode *n, json_t *to)
     if (text_u64(attribute(q, n, "index"), "", 0, 254, &index, NULL) != 0 ||
         text_u64(attribute(q, n, "alternatives"), "", 1, 16, &count, NULL) != 0)
         return REFUSE(q, FORMAT, "a resource must have an index and 1 to 16 alternatives");
+
+    /* A manifest counts measurements from 0, and a report from 1. */
     char name[32];
     (void)snprintf(name, sizeof(name), "%u", (unsigned)index + 1);
     TRY(REQUIRE(q, FORMAT, json_object_get(to, name) == NULL, "measurement %s is given twice", name));
+
     json_t *values = field_set(q, to, name, json_array());
     for (unsigned i = 0; i < count; i++) {
         (void)snprintf(name, sizeof(name), "Hash%u", i);
@@ -122,11 +128,14 @@ int nvidia_rim_read(struct verification *q, struct bytes xml, json_t *to, json_t
     xmlDoc *document =
         verification_own(q, xmlReadMemory((const char *)xml.p, (int)xml.len, NULL, NULL, options), release_document);
     TRY(REQUIRE(q, FORMAT, document != NULL && document->intSubset == NULL, "it is not XML, or it has a DTD"));
+
     xmlNode *top = named(document->children, "SoftwareIdentity"), *signature = child(top, "Signature");
     TRY(REQUIRE(q, FORMAT, signature != NULL, "no signed SoftwareIdentity"));
+
     struct x509_chain chain;
     TRY(find_signer(q, signature, &chain));
     TRY(REQUIRE(q, SIGNATURE, is_signed(q, signature, chain.at[0]), "its signature does not verify"));
+
     add_signer(q, chain.at[0], signers);
     for (xmlNode *n = child(child(top, "Payload"), "Resource"); n != NULL; n = named(n->next, "Resource"))
         if (strcasecmp(attribute(q, n, "active"), "false") != 0)

@@ -14,6 +14,7 @@ int nvidia_signers_verify(struct verification *q)
 {
     if (q->anchors->name_count == 0)
         return 0;
+
     json_t *valid = field_set(q, q->claims.fields, "manifest_signers", json_object());
     json_t *faults = field_set(q, q->claims.fields, "revoked_signers", json_object());
     for (size_t i = 0; i < q->anchors->name_count; i++) {
@@ -22,12 +23,14 @@ int nvidia_signers_verify(struct verification *q)
         (void)snprintf(name, sizeof(name), NVIDIA_SIGNER_ITEM "%.*s", NVIDIA_ID_LEN, id);
         struct piece item = verification_collateral(q, name);
         verification_caveat(q, item.count == 0, &caveat_no_revocation);
+
         char fault[NVIDIA_FAULT_MAX] = "";
         if (item.count > 0) {
             struct x509_chain chain;
             TRY(nvidia_chain(q, NVIDIA_SIGNER, piece_part(&item, "signer.pem"), &chain));
             TRY(nvidia_ocsp_verify(q, NVIDIA_SIGNER, &chain, fault));
         }
+
         if (fault[0] == '\0')
             field_set(q, valid, id, json_true());
         else
@@ -44,11 +47,13 @@ struct bytes nvidia_signer_pem(struct verification *q, struct bytes xml)
         const uint8_t *at = memmem(xml.p, xml.len, TAG, strlen(TAG));
         if (at == NULL)
             break;
+
         size_t start = (size_t)(at - xml.p) + strlen(TAG);
         xml = field_at(xml, start, xml.len - start);
         const uint8_t *end = xml.len > 0 ? memchr(xml.p, '<', xml.len) : NULL;
         if (end == NULL || end - xml.p < CERTIFICATE_MIN)
             continue;
+
         size_t len = (size_t)(end - xml.p);
         buf_str(&pem, "-----BEGIN CERTIFICATE-----");
         buf_put(&pem, field_at(xml, 0, len));

@@ -18,6 +18,7 @@ static int read_software(struct verification *q, const struct item *all)
     if (all->kind == ITEM_NONE)
         return 0;
     TRY(REQUIRE(q, FORMAT, all->kind == ITEM_ARRAY && all->count > 0, "its software components are not a list"));
+
     json_t *measurements = field_set(q, q->claims.fields, "software", json_array());
     json_t *signers = field_set(q, q->claims.fields, "software_signers", json_array());
     for (size_t i = 0; i < all->count; i++) {
@@ -34,11 +35,13 @@ int psa_read(struct verification *q, const struct item *token, const struct psa_
     struct bytes instance = item_bytes(item_get(token, labels->instance));
     struct bytes implementation = item_bytes(item_get(token, labels->implementation));
     const struct item *lifecycle = item_get(token, labels->lifecycle);
+
     TRY(REQUIRE(q, FORMAT, psa_is_hash(item_bytes(item_get(token, labels->nonce))),
                 "it must have one nonce of 32, 48 or 64 bytes"));
     TRY(REQUIRE(q, FORMAT, instance.len == 33 && instance.p[0] == 1 && implementation.len == 32,
                 "its instance or implementation id is missing or malformed"));
     TRY(REQUIRE(q, FORMAT, lifecycle->kind == ITEM_NUMBER, "it has no lifecycle claim"));
+
     field_hex(q, q->claims.fields, "instance_id", instance);
     field_hex(q, q->claims.fields, "implementation_id", implementation);
     item_describe(q, q->claims.fields, "lifecycle", lifecycle);
@@ -50,6 +53,7 @@ int psa_authenticate(struct verification *q, const struct cose *c)
     json_int_t state = json_integer_value(claims_at(&q->claims, "lifecycle")) / 256;
     bool is_debug = state == DEBUG_OUTSIDE_ROOT || state == DEBUG_OF_ROOT;
     verification_caveat(q, is_debug, &caveat_debug);
+
     TRY(key_verify_anchored(q, c->alg, c->signed_bytes, c->signature));
     return REQUIRE(q, STATUS, state == SECURED || is_debug, "its lifecycle is not secured");
 }
@@ -76,6 +80,7 @@ static int check_mandatory(struct verification *q, const struct item *token, boo
     bool has_some = claims_at(&q->claims, "software") != NULL;
     TRY(REQUIRE(q, FORMAT, has_some ? !has_none : has_none && is_legacy,
                 "it must either list software components or declare that it has none"));
+
     TRY(REQUIRE(q, FORMAT, item_get(token, is_legacy ? psa_labels.nonce : legacy_labels.nonce)->kind == ITEM_NONE,
                 "it has two nonces"));
     TRY(REQUIRE(q, FORMAT, !is_legacy || item_bytes(item_get(token, LEGACY_BOOT_SEED)).len >= 32,
@@ -93,9 +98,11 @@ static int verify(struct verification *q)
     TRY(item_parse(q, c.payload, &token));
     TRY(find_labels(q, &token, &labels));
     TRY(psa_read(q, &token, labels));
+
     item_describe_pairs(q, q->claims.fields, &token);
     verification_set_report_data(q, item_get(&token, labels->nonce)->bytes);
     q->claims.is_read = true;
+
     TRY(check_mandatory(q, &token, labels == &legacy_labels));
     return psa_authenticate(q, &c);
 }

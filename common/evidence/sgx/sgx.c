@@ -9,10 +9,12 @@ static int verify(struct verification *q)
     struct dcap_quote quote;
     json_t *body = field_set(q, q->claims.fields, "body", json_object());
     TRY(dcap_quote_read(q, piece_part(q->piece, "quote.bin"), false, q->claims.fields, &quote));
+
     uint64_t attributes = field_le(quote.body, 48, 8);
     field_table(q, body, quote.body, dcap_enclave_fields);
     verification_set_report_data(q, field_at(quote.body, 320, 64));
     verification_caveat(q, (attributes & ATTRIBUTE_DEBUG) != 0, &caveat_debug);
+
     TRY(dcap_authenticate(q, &quote));
     return REQUIRE(q, STATUS, (attributes & ATTRIBUTE_INIT) != 0, "the enclave is not initialised");
 }

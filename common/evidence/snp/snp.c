@@ -19,6 +19,8 @@ int snp_authenticate(struct verification *q, struct snp_report *r, struct bytes 
     verification_caveat(q, (r->policy & POLICY_MIGRATE_MA) != 0, &caveat_migration);
     verification_caveat(q, r->version == 2, &snp_report_v2);
     verification_caveat(q, (r->platform_info & PLATFORM_ALIAS_CHECKED) == 0, &snp_no_alias_check);
+
+    /* The product is described whenever it is known, even if its key is refused. */
     EVP_PKEY *key;
     int rc = snp_keys_find(q, r, leaf, &key);
     if (r->product != NULL) {
@@ -28,6 +30,7 @@ int snp_authenticate(struct verification *q, struct snp_report *r, struct bytes 
             verification_caveat(q, r->least[i] < r->product->floor[i], &snp_old_tcb);
     }
     TRY(rc);
+
     return REQUIRE(q, SIGNATURE, key_verify(key, "ES384", r->signed_bytes, BYTES_OF(r->signature)),
                    "the report's signature does not verify");
 }
@@ -37,6 +40,8 @@ static int verify(struct verification *q)
     struct snp_report r;
     TRY(snp_report_read(q, piece_part(q->piece, "report.bin"), q->claims.fields, &r));
     verification_set_report_data(q, r.report_data);
+
+    /* The digest of the author's key counts only if the report says that such a key was used. */
     if (json_integer_value(claims_at(&q->claims, "author_key_en")) == 1)
         field_set(q, q->claims.fields, "author", json_incref(claims_at(&q->claims, "author_key_digest")));
     return snp_authenticate(q, &r, piece_part(q->piece, "leaf.der"));

@@ -23,12 +23,14 @@ static bool read_product(const X509 *root, struct snp_new_chain *ret)
     struct bytes name = x509_name(root);
     if (!bytes_start_with(name, "ARK-"))
         return false;
+
     name = field_at(name, 4, name.len - 4);
     if (name.len == 0 || name.len >= sizeof(ret->name))
         return false;
     for (size_t i = 0; i < name.len; i++)
         if (name.p[i] > 'z' || !isalnum(name.p[i]))
             return false;
+
     (void)snprintf(ret->name, sizeof(ret->name), "%.*s", (int)name.len, (const char *)name.p);
     return true;
 }
@@ -38,6 +40,7 @@ const struct snp_product *snp_signs_for(const X509 *ask, const X509 *root, bool 
     for (size_t i = 0; i < SNP_PRODUCTS; i++)
         if (is_named(ask, is_vlek, snp_products[i].name))
             return &snp_products[i];
+
     struct snp_new_chain other;
     if (read_product(root, &other) && is_named(ask, is_vlek, other.name))
         return &snp_new_product;
@@ -50,11 +53,13 @@ bool snp_read_new_chain(struct verification *q, const struct piece *p, struct sn
     if (x509_read(q, piece_part(p, "intermediate.pem"), &upper) != 0 ||
         x509_read(q, piece_part(p, "root_ark.pem"), &roots) != 0)
         return false;
+
     const X509 *ask = sk_X509_value(upper, 0);
     const X509 *root = sk_X509_num(roots) > 0 ? sk_X509_value(roots, 0) : sk_X509_value(upper, 1);
     uint8_t hash[HASH_LEN];
     if (ask == NULL || root == NULL || X509_digest(root, EVP_sha256(), hash, NULL) != 1)
         return false;
+
     hex_encode(BYTES_OF(hash), ret->root);
     return read_product(root, ret) &&
            (snp_signs_for(ask, root, false) == &snp_new_product || snp_signs_for(ask, root, true) == &snp_new_product);

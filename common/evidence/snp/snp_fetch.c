@@ -15,6 +15,7 @@ static int keep_item(struct verification *q, const struct snp_report *r, const c
 {
     struct bytes chain;
     TRY(fetch_file(q, r, product, "cert_chain", f, &chain));
+
     struct piece item = {.format = bytes_str("snp")};
     piece_add(&item, "intermediate.pem", chain); /* the ARK follows in it */
     piece_add(&item, part, data);
@@ -39,6 +40,7 @@ static int fetch_vcek(struct verification *q, const struct snp_report *r, const 
         (void)snprintf(fmc, sizeof(fmc), "fmcSPL=%u&", tcb[SNP_FMC]);
     (void)snprintf(file, sizeof(file), "%s?%sblSPL=%u&teeSPL=%u&snpSPL=%u&ucodeSPL=%u", id, fmc, tcb[SNP_BL],
                    tcb[SNP_TEE], tcb[SNP_SNP], tcb[SNP_UCODE]);
+
     struct bytes leaf;
     STACK_OF(X509) * leaves;
     TRY(fetch_file(q, r, product, file, f, &leaf));
@@ -47,6 +49,7 @@ static int fetch_vcek(struct verification *q, const struct snp_report *r, const 
                 sk_X509_num(leaves) > 0 && key_verify(X509_get0_pubkey(sk_X509_value(leaves, 0)), "ES384",
                                                       r->signed_bytes, BYTES_OF(r->signature)),
                 "AMD's VCEK for this chip does not verify the report"));
+
     return keep_item(q, r, product, "leaf.der", leaf, f);
 }
 
@@ -62,8 +65,10 @@ int snp_keys_fetch(struct verification *q, const struct snp_report *r, struct by
     for (size_t i = 0; !is_new && i < SNP_PRODUCTS; i++)
         if (snp_may_be(r, &snp_products[i]))
             products[count++] = snp_products[i].name;
+
     for (size_t i = 0; i < count; i++)
         TRY(fetch_crl(q, r, products[i], f));
+
     if (leaf.len > 0 || r->is_vlek) /* only the cloud provider can fetch a VLEK */
         return 0;
     int rc = ERR_EVIDENCE;

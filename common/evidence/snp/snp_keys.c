@@ -35,10 +35,12 @@ static void name_chip(const uint8_t *root, struct bytes chip_id, const uint8_t t
     memcpy(id, chip_id.p, min_size(chip_id.len, sizeof(id)));
     hex_encode(BYTES_OF(id), id_hex);
     hex_encode(BYTES(tcb, SNP_COMPONENTS), tcb_hex);
+
     if (root == NULL) {
         (void)snprintf(ret, sizeof(name_text), "snp-%s-%s", id_hex, tcb_hex);
         return;
     }
+
     hex_encode(BYTES(root, NAMED_LEN), root_hex);
     (void)snprintf(ret, sizeof(name_text), "snp-%s-%.16s-%s", root_hex, id_hex, tcb_hex);
 }
@@ -63,9 +65,11 @@ static int read_tcb(struct verification *q, const X509 *leaf, const struct snp_p
 
 static int check_leaf(struct verification *q, const struct snp_report *r, const X509 *leaf)
 {
+    /* The key is certified for one TCB. Without this comparison, compromised old firmware could report a newer TCB. */
     uint8_t tcb[SNP_COMPONENTS];
     TRY(read_tcb(q, leaf, r->product, tcb));
     TRY(REQUIRE(q, KEY, memcmp(tcb, r->reported, sizeof(tcb)) == 0, "the certificate does not match the reported TCB"));
+
     if (r->is_vlek) {
         struct cursor c = {x509_extension(leaf, OID "5")};
         struct bytes provider;
@@ -73,6 +77,7 @@ static int check_leaf(struct verification *q, const struct snp_report *r, const 
         field_text(q, q->claims.fields, "provider", provider);
         return 0;
     }
+
     size_t len = r->product->chip_id_len;
     TRY(REQUIRE(q, KEY, !bytes_is_zero(r->chip_id), "the host masks the chip's id"));
     bool is_same = bytes_equal(x509_extension(leaf, OID "4"), field_at(r->chip_id, 0, len)); /* not DER-encoded */
@@ -96,6 +101,7 @@ static int find_vcek(struct verification *q, const struct snp_report *r, struct 
         if (piece_part(ret, "leaf.der").len > 0)
             return 0;
     }
+
     name_chip(NULL, r->chip_id, r->reported, name);
     *ret = verification_collateral(q, name);
     if (piece_part(ret, "leaf.der").len == 0)
@@ -117,17 +123,20 @@ static int find_chain(struct verification *q, const struct snp_report *r, struct
         TRY(find_vcek(q, r, &from));
         leaf = piece_part(&from, "leaf.der");
     }
+
     const char *pins[SNP_PRODUCTS + 1] = {NULL};
     size_t count = 1;
     struct x509_given given = {{leaf}, pins, false};
     add_upper(&from, &given, &count);
     bool is_complete = given.texts[1].len > 0 && given.texts[2].len > 0;
+
     name_text name;
     for (size_t i = 0; !is_complete && i < new_root_count(q, r); i++) {
         name_product(&snp_new_product, q->anchors->roots[i].p, r->is_vlek, name);
         from = verification_collateral(q, name);
         add_upper(&from, &given, &count);
     }
+
     for (size_t i = 0, n = 0; i < SNP_PRODUCTS; i++) {
         if (!snp_may_be(r, &snp_products[i]))
             continue;
@@ -138,6 +147,7 @@ static int find_chain(struct verification *q, const struct snp_report *r, struct
         from = verification_collateral(q, name);
         add_upper(&from, &given, &count);
     }
+
     return x509_chain(q, &given, ret);
 }
 
@@ -149,6 +159,7 @@ static void describe_root(struct verification *q, const struct snp_product *p, c
     bool is_from_policy = false;
     for (size_t i = 0; q->anchors->certificates.len == 0 && i < q->anchors->root_count; i++)
         is_from_policy |= bytes_equal(q->anchors->roots[i], BYTES_OF(chain->root));
+
     hex_encode(BYTES_OF(chain->root), hex);
     if (p == &snp_new_product || (is_from_policy && strcmp(hex, p->root) != 0))
         field_hex(q, q->claims.fields, "ark", BYTES_OF(chain->root));
@@ -163,6 +174,7 @@ static int check_revocation(struct verification *q, const struct snp_report *r, 
     verification_caveat(q, crl.len == 0, &caveat_no_revocation);
     if (crl.len == 0)
         return 0;
+
     struct validity valid;
     TRY(x509_crl(q, crl, chain, 2, &valid));
     x509_collateral_dates(q, valid, NULL);
@@ -178,12 +190,14 @@ int snp_keys_find(struct verification *q, struct snp_report *r, struct bytes lea
         return REFUSE(q, TRUST, "this release does not know the product %s; a policy can trust its root with ark: [%s]",
                       other.name, other.root);
     TRY(rc);
+
     TRY(x509_in_date(q, &chain));
     TRY(REQUIRE(q, KEY, bytes_is(x509_name(chain.at[0]), r->is_vlek ? "SEV-VLEK" : "SEV-VCEK"),
                 "the report and the certificate name different kinds of key"));
     const struct snp_product *p = snp_signs_for(chain.at[1], chain.at[chain.count - 1], r->is_vlek);
     TRY(REQUIRE(q, CHAIN, chain.count == 3 && p != NULL && snp_may_be(r, p),
                 "the certificates are for another product or kind of key"));
+
     r->product = p;
     describe_root(q, p, &chain);
     TRY(check_leaf(q, r, chain.at[0]));
@@ -199,6 +213,7 @@ static int endorse_chip(struct verification *q, const struct snp_product *p, con
     uint8_t tcb[SNP_COMPONENTS];
     struct bytes chip_id = x509_extension(chain->at[0], OID "4");
     TRY(REQUIRE(q, COLLATERAL, p != NULL && chip_id.len > 0, "leaf.der is not a VCEK"));
+
     TRY(read_tcb(q, chain->at[0], p, tcb));
     name_chip(new_root(p, chain), chip_id, tcb, label->name);
     x509_collateral_dates(q, chain->valid, label);
@@ -217,16 +232,20 @@ int snp_keys_endorse(struct verification *q, struct collateral_label *label)
     for (size_t i = 0; i < SNP_PRODUCTS; i++)
         pins[i] = is_new ? other.root : snp_products[i].root;
     TRY(x509_chain(q, &given, &chain));
+
     const X509 *signer = chain.at[leaf.len > 0 ? 1 : 0], *ark = chain.at[chain.count - 1];
     bool is_vlek = leaf.len == 0 && snp_signs_for(signer, ark, true) != NULL;
     const struct snp_product *p = snp_signs_for(signer, ark, is_vlek);
     TRY(REQUIRE(q, TRUST, !is_new || p == &snp_new_product, "a known product's certificate leads to an unknown root"));
+
     if (leaf.len > 0)
         return endorse_chip(q, p, &chain, label);
+
     TRY(REQUIRE(q, COLLATERAL, p != NULL, "intermediate.pem is neither an ASK nor an ASVK"));
     /* Only the CRL's signature is checked here, because a CRL that revokes this ASK must also reach the nodes. */
     struct x509_chain root = {.at = {chain.at[1]}, .count = 1};
     TRY(x509_crl(q, piece_part(q->piece, "crl.der"), &root, 0, &valid));
+
     name_product(p, new_root(p, &chain), is_vlek, label->name);
     x509_collateral_dates(q, valid, label);
     x509_label_chain(&chain, label);

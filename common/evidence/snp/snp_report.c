@@ -123,8 +123,12 @@ static void read_tcbs(struct verification *q, struct bytes data, json_t *to, str
     };
     const int *at = snp_products[r->has_fmc ? SNP_TURIN : SNP_MILAN].tcb_at;
     size_t first = at[SNP_FMC] < 0 ? (size_t)SNP_BL : (size_t)SNP_FMC;
+
     for (size_t i = first; i < SNP_COMPONENTS; i++)
         r->least[i] = r->reported[i] = data.p[AT_REPORTED_TCB + at[i]];
+
+    /* `least` becomes the minimum of the reported, committed and launch TCB, so that an update after the launch does
+     * not hide the older firmware that the VM has run under. */
     for (const struct field *t = tcbs; t->name != NULL; t++) {
         json_t *tcb = field_set(q, to, t->name, json_object());
         struct bytes raw = field_at(data, t->at, t->len);
@@ -135,6 +139,7 @@ static void read_tcbs(struct verification *q, struct bytes data, json_t *to, str
         }
         field_hex(q, tcb, "raw", raw);
     }
+
     json_t *least = field_set(q, to, "least_tcb", json_object());
     for (size_t i = first; i < SNP_COMPONENTS; i++)
         field_number(q, least, components[i], r->least[i]);
@@ -150,6 +155,7 @@ static void describe(struct verification *q, struct bytes data, json_t *to, cons
         field_table(q, to, data, v3_fields);
     if (r->version >= 5)
         field_table(q, to, data, v5_fields);
+
     field_set(q, to, "signing_key", json_string(r->is_vlek ? "VLEK" : "VCEK"));
     field_printf(q, to, "current_fw", "%u.%u.%u", firmware[2], firmware[1], firmware[0]);
     field_printf(q, to, "committed_fw", "%u.%u.%u", firmware[6], firmware[5], firmware[4]);
@@ -167,11 +173,13 @@ static bool has_reserved(struct verification *q, struct bytes data, json_t *to, 
         {"sig_tail", AS_HEX, AT_S + 72, 368},
         {0},
     };
+
     json_t *zeros = field_set(q, to, "mbz", json_object());
     bool has_any = false;
     for (const struct field *f = ranges; f->name != NULL; f++) {
         bool is_zero = bytes_is_zero(field_at(data, f->at, f->len));
         field_set(q, zeros, f->name, json_boolean(is_zero));
+
         if (is_zero || (f->at == AT_MITIGATIONS && version >= 5))
             continue;
         if (version >= VERSION_NEWEST && f->at < AT_R)
@@ -196,16 +204,19 @@ static int check(struct verification *q, struct bytes data, json_t *to, const st
 {
     TRY(REQUIRE(q, FORMAT, !has_reserved(q, data, to, r->version), "reserved bytes are not zero"));
     TRY(REQUIRE(q, FORMAT, (r->policy >> 17 & 1) == 1, "reserved bits of the guest policy are wrong"));
+
     for (unsigned bit = POLICY_BITS; bit < 64; bit++)
         if ((r->policy >> bit & 1) != 0)
             field_unknown(q, "policy-bit-%u", bit);
     if (r->version > 2 && r->product == NULL)
         TRY(check_cpu(q, data.p[AT_CPUID], data.p[AT_CPUID + 1]));
+
     uint64_t flags = field_le(data, AT_FLAGS, 4);
     TRY(REQUIRE(q, ALGORITHM, field_le(data, AT_ALGORITHM, 4) == 1, "not ECDSA P-384 with SHA-384"));
     TRY(REQUIRE(q, KEY, (flags & 2) == 0 && flags >> 2 <= 1, "signed by neither a VCEK nor a VLEK"));
     if (!bytes_is_zero(field_at(data, AT_R + 48, 24)) || !bytes_is_zero(field_at(data, AT_S + 48, 24)))
         return REFUSE(q, SIGNATURE, "r or s of the signature is too large");
+
     if (r->vmpl > 3)
         return REFUSE(q, VMPL, "this report was requested by the host, not by the VM");
     return 0;
@@ -226,18 +237,24 @@ int snp_report_read(struct verification *q, struct bytes data, json_t *to, struc
         .vmpl = field_le(data, AT_VMPL, 4),
         .is_vlek = (data.p[AT_FLAGS] >> 2 & 7) == 1,
     };
+
     TRY(REQUIRE(q, FORMAT, r.version >= 2 && r.version <= VERSION_MAX, "the report has the unsupported version %u",
                 (unsigned)r.version));
     if (r.version > VERSION_NEWEST)
         field_unknown(q, "version-%u", (unsigned)r.version);
+
     r.has_fmc = r.version >= 3 && data.p[AT_CPUID] >= FAMILY_TURIN;
     r.product = r.version >= 3 ? product_of(data.p[AT_CPUID], data.p[AT_CPUID + 1]) : NULL;
+
+    /* The report has r and s in little-endian order. */
     for (size_t i = 0; i < 48; i++) {
         r.signature[i] = data.p[AT_R + 47 - i];
         r.signature[48 + i] = data.p[AT_S + 47 - i];
     }
+
     describe(q, data, to, &r);
     read_tcbs(q, data, to, &r);
+
     q->claims.is_read = true;
     TRY(check(q, data, to, &r));
     *ret = r;

@@ -53,16 +53,20 @@ int tdx_read(struct verification *q, struct bytes data, json_t *to, struct dcap_
 {
     json_t *body = field_set(q, to, "body", json_object());
     TRY(dcap_quote_read(q, data, true, to, ret));
+
     field_table(q, body, ret->body, fields);
     if (ret->body.len >= DCAP_TD_15_LEN)
         field_table(q, body, ret->body, fields_15);
     if (ret->body.len >= DCAP_TD_15_EX_LEN)
         field_table(q, body, ret->body, fields_15_ex);
+
     uint64_t attributes = field_le(ret->body, AT_ATTRIBUTES, 8);
     verification_caveat(q, (attributes & UNDER_DEBUG) != 0, &caveat_debug);
+
     /* A nonzero index means that a nested VM requested the report. The measurements are those of its L1 monitor. */
     if (ret->body.len >= DCAP_TD_15_EX_LEN && ret->body.p[AT_VM_INDEX] != 0)
         field_unknown(q, "vm-index-%u", ret->body.p[AT_VM_INDEX]);
+
     verification_caveat(q, (attributes >> BIT_MIGRATABLE & 1) != 0, &caveat_migration);
     verification_caveat(q, (attributes >> BIT_SEPT_VE_DISABLE & 1) == 0, &tdx_sept_ve);
     verification_caveat(q, (attributes >> BIT_PERFMON & 1) != 0, &tdx_perfmon);

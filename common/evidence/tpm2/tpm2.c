@@ -1,4 +1,4 @@
-/* tpm2: the format "tpm2": quote, key, signature, PCR values, and who vouches for the key. */
+/* tpm2: verifies a TPM 2.0 quote, and defines the format's claims and policy keys. */
 #include "common/evidence/tpm2/tpm2.h"
 #include "common/evidence/kit/x509.h"
 #include <inttypes.h>
@@ -32,6 +32,7 @@ static void describe_selection(struct verification *q, json_t *to, const struct 
             if ((a->banks[b].mask >> i & 1) != 0)
                 field_number(q, indexes, NULL, i);
     }
+
     field_hex(q, to, "pcr_digest", a->digest);
 }
 
@@ -52,6 +53,8 @@ int tpm2_read_quote(struct verification *q, struct bytes data, json_t *to, struc
         verification_set_report_data(q, ret->extra_data);
         q->claims.is_read = true;
     }
+
+    /* After the head, a quote has only its selection of PCRs and their digest. */
     bool is_about_pcrs = rc != 0 && ret->has_head && ret->type == TPM_ST_ATTEST_QUOTE;
     return verification_record(q, is_about_pcrs ? CHECK_PCRS : CHECK_FORMAT, rc);
 }
@@ -61,7 +64,7 @@ static void release(void *message)
     message_free(message);
 }
 
-/* What a TPM2B holds; anything else as it is. */
+/* Returns the content of a TPM2B, or the data itself if it does not begin with its own length. */
 static struct bytes unwrap(struct bytes data)
 {
     struct cursor c = {data};
@@ -87,10 +90,12 @@ static int gather(struct verification *q, struct quote *ret)
         };
         return 0;
     }
+
     struct message *m;
     TRY(verification_record(q, CHECK_FORMAT, message_unpack(MESSAGE_TPM_EVIDENCE, whole, &m, q->err)));
     if (verification_own(q, m, release) == NULL)
         return ERR_NOMEM;
+
     const struct msg_tpm_evidence *e = &m->tpm_evidence;
     *ret = (struct quote){e->attest, e->signature, e->ak, BYTES_NONE, e};
     return 0;
@@ -103,6 +108,7 @@ static int read_public(struct verification *q, struct bytes public, const struct
     TRY(verification_record(q, CHECK_KEY, tpm2_public_check_ak(&ak, q->err)));
     TRY(REQUIRE(q, ALGORITHM, ak.scheme == sig->scheme && ak.scheme_hash == sig->hash->id,
                 "the signature does not use the key's scheme and hash"));
+
     sha256(public, q->claims.key_hash);
     *ret = key_own(q, tpm2_public_key(&ak));
     return REQUIRE(q, KEY, *ret != NULL, "attestation key: it is not a valid key");
@@ -116,6 +122,7 @@ static void describe_google(struct verification *q, const X509 *x)
         x509_take(&c, V_ASN1_INTEGER, &number) != 0 || x509_take(&c, V_ASN1_UTF8STRING, &project) != 0 ||
         x509_take(&c, V_ASN1_INTEGER, &number) != 0 || x509_take(&c, V_ASN1_UTF8STRING, &instance) != 0)
         return;
+
     field_text(q, q->claims.fields, "gce_zone", zone);
     field_text(q, q->claims.fields, "gce_project", project);
     field_text(q, q->claims.fields, "gce_instance", instance);
@@ -127,8 +134,9 @@ static bool is_oid(const ASN1_OBJECT *object, const char *oid)
     return OBJ_obj2txt(text, sizeof(text), object, 1) > 0 && strcmp(text, oid) == 0;
 }
 
-/* Only the issuer can say that the key is restricted to what a TPM itself reports: any other key
- * signs a made-up quote too. Google's certificates have the EK's usage or none, and name the VM. */
+/* An unrestricted key can sign an invented quote, and only the issuer of a certificate can say that the key is
+ * restricted. Google's certificates have the usage of an endorsement key or none, so they are recognised by the
+ * extension that names the VM. */
 static bool is_marked_as_ak(const X509 *x)
 {
     EXTENDED_KEY_USAGE *usages = X509_get_ext_d2i(x, NID_ext_key_usage, NULL, NULL);
@@ -138,6 +146,7 @@ static bool is_marked_as_ak(const X509 *x)
         is_marked |= is_oid(sk_ASN1_OBJECT_value(usages, i), AK_USAGE_OID);
     for (int i = 0; i < sk_POLICYINFO_num(policies); i++)
         is_marked |= is_oid(sk_POLICYINFO_value(policies, i)->policyid, RESTRICTED_POLICY_OID);
+
     EXTENDED_KEY_USAGE_free(usages);
     CERTIFICATEPOLICIES_free(policies);
     return is_marked;
@@ -150,15 +159,19 @@ static int read_certificate(struct verification *q, struct bytes certificate, EV
     struct x509_chain chain;
     TRY(x509_chain(q, &given, &chain));
     TRY(x509_in_date(q, &chain));
+
     EVP_PKEY *certified = X509_get0_pubkey(chain.at[0]);
     TRY(REQUIRE(q, KEY, x509_may_sign(chain.at[0]), "its certificate is not for signing quotes"));
     TRY(REQUIRE(q, KEY, *key == NULL || EVP_PKEY_eq(*key, certified) == 1, "its certificate is for another key"));
+
     field_hex(q, q->claims.fields, "ak_root", BYTES_OF(chain.root));
     verification_caveat(q, !is_marked_as_ak(chain.at[0]), &caveat_unmarked_ak);
+
     uint8_t key_hash[HASH_LEN] = {0};
     q->is_out_of_memory |= X509_pubkey_digest(chain.at[0], EVP_sha256(), key_hash, NULL) != 1;
     field_hex(q, q->claims.fields, "machine_id", BYTES_OF(key_hash));
     describe_google(q, chain.at[0]);
+
     *key = certified;
     return 0;
 }
@@ -170,6 +183,9 @@ static int find_key(struct verification *q, const struct quote *quote, const str
         TRY(read_public(q, quote->public, sig, ret));
     if (quote->certificate.len > 0)
         return read_certificate(q, quote->certificate, ret);
+
+    /* Without a certificate, anybody could have made the key. It gets a caveat unless it is one of the trusted keys. If
+     * the evidence has no key, the first trusted one is used. */
     bool is_pinned = false;
     for (size_t i = 0; i < q->anchors->key_count; i++) {
         EVP_PKEY *pinned = key_own(q, key_read(q->anchors->keys[i]));
@@ -178,28 +194,33 @@ static int find_key(struct verification *q, const struct quote *quote, const str
         is_pinned |= pinned != NULL && EVP_PKEY_eq(*ret, pinned) == 1;
     }
     verification_caveat(q, !is_pinned, &caveat_unknown_key);
+
     if (*ret == NULL)
         return REFUSE(q, TRUST, "no trusted key is configured to verify it");
     return 0;
 }
 
-/* A quote's own clock never starts anew; TPM2_GetTime tells the time since power came. Waking from
- * sleep starts that anew too, so a machine that has slept gets no claim. */
+/* The clock in a quote keeps running across boots, so the time since power-on comes from TPM2_GetTime. Waking from
+ * sleep resets that time too, so a machine that has slept gets no claim and cannot appear freshly booted. */
 static int read_boot_age(struct verification *q, EVP_PKEY *key, const struct tpm2_attest *quote)
 {
     struct bytes data = unwrap(piece_part(q->piece, "time.bin"));
     if (data.len == 0)
         return 0;
+
     struct tpm2_signature sig;
     struct tpm2_time t;
     TRY(verification_record(q, CHECK_FORMAT, tpm2_time_parse(data, &t, q->err)));
     TRY(verification_record(q, CHECK_ALGORITHM,
                             tpm2_signature_parse(piece_part(q->piece, "time_sig.bin"), &sig, q->err)));
     TRY(verification_record(q, CHECK_SIGNATURE, tpm2_signature_verify(key, data, &sig, q->err)));
+
+    /* Without this check, a time that was signed soon after a boot could be replayed with later quotes. */
     TRY(REQUIRE(q, BINDING,
                 bytes_equal(t.head.extra_data, quote->extra_data) && t.head.reset_count == quote->reset_count &&
                     t.head.restart_count == quote->restart_count,
                 "the signed time and the quote come from different challenges or boots"));
+
     if (t.restart_count == 0)
         field_number(q, q->claims.fields, "boot_age_s", t.time_ms / 1000);
     return 0;
@@ -211,15 +232,18 @@ static int verify(struct verification *q)
     struct tpm2_attest a;
     TRY(gather(q, &quote));
     TRY(tpm2_read_quote(q, quote.attest, q->claims.fields, &a));
+
     struct tpm2_signature sig;
     EVP_PKEY *key;
     TRY(verification_record(q, CHECK_ALGORITHM, tpm2_signature_parse(quote.signature, &sig, q->err)));
     TRY(find_key(q, &quote, &sig, &key));
     TRY(verification_record(q, CHECK_SIGNATURE, tpm2_signature_verify(key, quote.attest, &sig, q->err)));
+
     if (quote.message != NULL && a.extra_data.len != HASH_LEN)
         return verification_record(
             q, CHECK_NONCE, err_set(q->err, ERR_BIND, "quote: extraData has %zu bytes, must be 32", a.extra_data.len));
     TRY(read_boot_age(q, key, &a));
+
     struct bytes values = piece_part(q->piece, "pcrs.bin");
     struct bytes of_tools = piece_part(q->piece, "pcrs_keylime.bin");
     if (quote.message != NULL)

@@ -38,6 +38,9 @@ static struct bytes guess(struct verification *q, const struct tpm2_attest *a, c
     struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
     size_t count = list_selected(a, pcrs);
     uint8_t *values = verification_alloc(q, VALUES_MAX);
+
+    /* The digits of n, with each list's length as their base, choose a value from each list. A remainder means that all
+     * combinations have been tried. */
     for (size_t n = 0, digits = 0; values != NULL && digits == 0 && n < GUESSES_MAX; n++) {
         size_t len = 0;
         digits = n;
@@ -49,6 +52,7 @@ static struct bytes guess(struct verification *q, const struct tpm2_attest *a, c
             len += pcrs[i].bank->len;
             digits /= l->count;
         }
+
         if (bytes_equal(key_digest(q, md, BYTES(values, len)), a->digest))
             return BYTES(values, len);
     }
@@ -59,10 +63,13 @@ int tpm2_pcrs_check(struct verification *q, const struct tpm2_attest *a, const E
 {
     TRY(REQUIRE(q, FORMAT, a->digest.len == (size_t)EVP_MD_get_size(md),
                 "the PCR digest does not use the signature's hash"));
+
     if (values.len == 0 && q->wanted != NULL)
         values = guess(q, a, md);
     if (values.len == 0)
         return 0;
+
+    /* The quote signs only the digest, so the values become claims only if they hash to it. */
     struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
     size_t count = list_selected(a, pcrs), len = 0;
     for (size_t i = 0; i < count; i++)
@@ -70,6 +77,7 @@ int tpm2_pcrs_check(struct verification *q, const struct tpm2_attest *a, const E
     TRY(REQUIRE(q, PCRS, values.len == len, "PCR values: %zu bytes, the quote selects %zu", values.len, len));
     TRY(REQUIRE(q, PCRS, bytes_equal(key_digest(q, md, values), a->digest) || mutant("PCR_DIGEST"),
                 "PCR values: they do not hash to the quoted digest"));
+
     json_t *banks = field_set(q, q->claims.fields, "pcrs", json_object()), *bank = NULL;
     for (size_t i = 0, at = 0; i < count; i++) {
         if (i == 0 || pcrs[i].bank != pcrs[i - 1].bank)
@@ -95,6 +103,7 @@ int tpm2_pcrs_of_message(struct verification *q, const struct tpm2_attest *a, co
     }
     if (count != m->pcrs.count)
         return REFUSE(q, PCRS, "PCR values: %zu more than the quote selects", m->pcrs.count - count);
+
     struct buf all;
     buf_init(&all, VALUES_MAX);
     for (size_t i = 0; i < count; i++)
@@ -110,6 +119,7 @@ int tpm2_pcrs_of_tools(struct verification *q, struct bytes file, struct bytes *
     struct buf all;
     bool ok = file.len > HEAD_LEN && (file.len - HEAD_LEN) % LIST_LEN == 0;
     buf_init(&all, file.len);
+
     for (size_t at = HEAD_LEN; ok && at < file.len; at += LIST_LEN) {
         for (size_t i = 0; ok && i < 8 && i < field_le(file, at, 4); i++) {
             struct cursor digest = {field_at(file, at + 4 + i * DIGEST_LEN, DIGEST_LEN)};
@@ -118,6 +128,7 @@ int tpm2_pcrs_of_tools(struct verification *q, struct bytes file, struct bytes *
             buf_put(&all, value);
         }
     }
+
     *ret = verification_take_buf(q, &all);
     return REQUIRE(q, FORMAT, ok && ret->len > 0, "PCR values: not a file written by tpm2_quote");
 }

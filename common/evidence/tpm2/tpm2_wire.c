@@ -1,4 +1,4 @@
-/* tpm2_wire: cursors over TPM structures, the rules for keys and signatures. */
+/* tpm2_wire: parses the TPM's structures, and checks attestation keys and signatures. */
 #include "common/evidence/tpm2/tpm2_wire.h"
 #include "common/base/mutant.h"
 #include <string.h>
@@ -41,7 +41,7 @@ const struct tpm2_hash *tpm2_hash_find(uint16_t id)
 
 #define PUBLIC "public area (TPMT_PUBLIC)"
 
-/* Into len zeroed bytes; TPMs may strip leading zeros. */
+/* `ret` has `len` bytes and must be zeroed, because a TPM may strip leading zeros. */
 static int take_coordinate(struct cursor *c, size_t len, uint8_t *ret)
 {
     struct bytes v;
@@ -59,6 +59,7 @@ static int take_schemes(struct cursor *c, struct tpm2_public *p)
         TRY(cursor_u16be(c, &p->bits));
         TRY(cursor_u16be(c, &p->mode));
     }
+
     TRY(cursor_u16be(c, &p->scheme));
     if (p->scheme != TPM_NULL)
         TRY(cursor_u16be(c, &p->scheme_hash));
@@ -82,11 +83,13 @@ static int take_ecc(struct cursor *c, struct tpm2_public *p, struct err *err)
         return err_set(err, ERR_EVIDENCE, PUBLIC ": curve 0x%04x is not NIST P-256 or P-384", p->curve);
     if (kdf != TPM_NULL)
         return err_set(err, ERR_EVIDENCE, PUBLIC ": a KDF (0x%04x) is set", kdf);
+
     size_t len = p->curve == TPM_P256 ? 32 : 48;
     memset(p->point_384, 0, sizeof(p->point_384));
     p->point_384[0] = 0x04;
     if (take_coordinate(c, len, p->point_384 + 1) != 0 || take_coordinate(c, len, p->point_384 + 1 + len) != 0)
         return short_or_long(err, PUBLIC);
+
     EVP_PKEY *key = tpm2_public_key(p);
     if (key == NULL)
         return err_set(err, ERR_FORMAT, PUBLIC ": the point is not on the curve");
@@ -111,6 +114,7 @@ int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct 
     if (cursor_u16be(&c, &p.type) != 0 || cursor_u16be(&c, &p.name_alg) != 0 || cursor_u32be(&c, &p.attributes) != 0 ||
         take_2b(&c, HASH512_LEN, &p.policy) != 0)
         return short_or_long(err, PUBLIC);
+
     const struct tpm2_hash *name = tpm2_hash_find(p.name_alg);
     if (p.type != TPM_ECC && p.type != TPM_RSA)
         return err_set(err, ERR_EVIDENCE, PUBLIC ": key type 0x%04x is neither ECC nor RSA", p.type);
@@ -120,6 +124,7 @@ int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct 
         return err_set(err, ERR_FORMAT, PUBLIC ": reserved attributes are set (0x%08x)", p.attributes);
     if (p.policy.len != 0 && p.policy.len != name->len)
         return err_set(err, ERR_FORMAT, PUBLIC ": authPolicy of %zu bytes", p.policy.len);
+
     if (take_schemes(&c, &p) != 0)
         return short_or_long(err, PUBLIC);
     if (p.type == TPM_ECC)
@@ -127,6 +132,7 @@ int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct 
     else
         TRY(take_rsa(&c, &p, err));
     TRY(end_of(&c, err, PUBLIC));
+
     *ret = p;
     return 0;
 }
@@ -144,14 +150,18 @@ static const struct {
 
 int tpm2_public_check_ak(const struct tpm2_public *p, struct err *err)
 {
+    /* A key that was made outside the TPM, can leave it or is not restricted could sign any data that looks like a
+     * quote. */
     for (size_t i = 0; i < sizeof(ak_attributes) / sizeof(ak_attributes[0]); i++)
         if ((p->attributes & ak_attributes[i].bit) == 0 && !mutant("ATTRIBUTES"))
             return err_set(err, ERR_EVIDENCE, "attestation key: attribute %s is not set (0x%08x)",
                            ak_attributes[i].name, p->attributes);
+
     if ((p->attributes & TPM_DECRYPT) != 0)
         return err_set(err, ERR_EVIDENCE, "attestation key: it may decrypt (0x%08x)", p->attributes);
     if (p->symmetric != TPM_NULL)
         return err_set(err, ERR_EVIDENCE, "attestation key: a symmetric algorithm (0x%04x) is set", p->symmetric);
+
     bool signs = p->type == TPM_ECC ? p->scheme == TPM_ECDSA : p->scheme == TPM_RSASSA || p->scheme == TPM_RSAPSS;
     if (!signs || tpm2_hash_find(p->scheme_hash) == NULL)
         return err_set(err, ERR_EVIDENCE,
@@ -170,12 +180,14 @@ int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret
     uint16_t hash;
     if (cursor_u16be(&c, &s.scheme) != 0 || cursor_u16be(&c, &hash) != 0)
         return short_or_long(err, what);
+
     bool is_rsa = s.scheme == TPM_RSASSA || s.scheme == TPM_RSAPSS;
     s.hash = tpm2_hash_find(hash);
     if (!is_rsa && s.scheme != TPM_ECDSA)
         return err_set(err, ERR_EVIDENCE, "%s: algorithm 0x%04x is not ECDSA, RSASSA or RSAPSS", what, s.scheme);
     if (s.hash == NULL)
         return err_set(err, ERR_EVIDENCE, "%s: hash 0x%04x is not SHA-256, -384 or -512", what, hash);
+
     bool is_complete;
     if (is_rsa)
         is_complete = take_2b(&c, 512, &s.rsa) == 0;
@@ -186,6 +198,7 @@ int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret
     TRY(end_of(&c, err, what));
     if (!is_rsa && (bytes_is_zero(s.r) || bytes_is_zero(s.s))) /* empty is zero too */
         return err_set(err, ERR_FORMAT, "%s: r or s is zero", what);
+
     *ret = s;
     return 0;
 }
@@ -195,6 +208,7 @@ int tpm2_signature_verify(EVP_PKEY *key, struct bytes attest, const struct tpm2_
     size_t len = key_ec_len(key);
     if (len > 0 && (sig->r.len > len || sig->s.len > len))
         return short_or_long(err, "signature (TPMT_SIGNATURE)");
+
     bool ok = sig->scheme == TPM_ECDSA
                   ? key_verify_ecdsa(key, sig->hash->md(), attest, sig->r, sig->s)
                   : key_verify_rsa(key, sig->hash->md(), sig->scheme == TPM_RSAPSS, attest, sig->rsa);
@@ -215,21 +229,24 @@ static int take_bank(struct cursor *c, struct tpm2_attest *a, struct err *err)
     if (cursor_u16be(c, &id) != 0 || cursor_u8(c, &len) != 0 || len < 1 || len > 4 ||
         cursor_take(c, len, &bank.bits) != 0)
         return short_or_long(err, SELECTION);
+
     bank.hash = tpm2_hash_find(id);
     if (bank.hash == NULL)
         return err_set(err, ERR_EVIDENCE, SELECTION ": bank 0x%04x is not SHA-256, -384 or -512", id);
     for (size_t i = 0; i < a->bank_count; i++)
         if (a->banks[i].hash == bank.hash)
             return err_set(err, ERR_EVIDENCE, SELECTION ": bank 0x%04x appears twice", id);
+
     for (size_t i = 0; i < len; i++)
         bank.mask |= (uint32_t)bank.bits.p[i] << (8 * i);
     if (bank.mask >> TPM_PCR_COUNT != 0)
         return err_set(err, ERR_EVIDENCE, SELECTION ": a PCR above 23 is selected");
+
     a->banks[a->bank_count++] = bank;
     return 0;
 }
 
-/* TPMS_QUOTE_INFO */
+/* Reads a TPMS_QUOTE_INFO. */
 static int take_quoted(struct cursor *c, struct tpm2_attest *a, struct err *err)
 {
     uint32_t count, any = 0;
@@ -237,12 +254,16 @@ static int take_quoted(struct cursor *c, struct tpm2_attest *a, struct err *err)
         return short_or_long(err, SELECTION);
     if (count < 1 || count > TPM_BANKS_MAX)
         return err_set(err, ERR_EVIDENCE, SELECTION ": %u banks, must be one to three", count);
+
     for (size_t i = 0; i < count; i++) {
         TRY(take_bank(c, a, err));
         any |= a->banks[i].mask;
     }
+
     if (take_2b(c, HASH512_LEN, &a->digest) != 0 || a->digest.len < HASH_LEN)
         return err_set(err, ERR_FORMAT, "quote: the PCR digest is not 32 bytes or more");
+
+    /* A quote of no PCRs is genuine but proves nothing about the system. */
     if (any == 0)
         return err_set(err, ERR_EVIDENCE, SELECTION ": no PCR is selected");
     return 0;
@@ -266,12 +287,16 @@ static int take_head(struct cursor *c, const char *what, struct tpm2_attest *ret
     *ret = (struct tpm2_attest){0};
     if (cursor_u32be(c, &ret->magic) != 0 || cursor_u16be(c, &ret->type) != 0)
         return short_or_long(err, what);
+
+    /* A restricted key signs outside data too, but never data that begins with this number. */
     if (ret->magic != TPM_GENERATED && !mutant("MAGIC"))
         return err_set(err, ERR_EVIDENCE, "%s: magic 0x%08x, not generated by a TPM", what, ret->magic);
+
     if (take_2b(c, TPM2B_MAX, &ret->signer) != 0 || take_2b(c, TPM2B_MAX, &ret->extra_data) != 0)
         return short_or_long(err, what);
     if (take_clock_info(c, ret) != 0)
         return err_set(err, ERR_FORMAT, "%s: clock info truncated, or its flag is neither 0 nor 1", what);
+
     ret->has_head = true;
     return 0;
 }
@@ -281,8 +306,11 @@ int tpm2_attest_parse(struct bytes data, struct tpm2_attest *ret, struct err *er
     static const char what[] = "quote (TPMS_ATTEST)";
     struct cursor c = {data};
     TRY(take_head(&c, what, ret, err));
+
+    /* The same key signs other kinds of attestation, whose content must not be read as PCRs. */
     if (ret->type != TPM_ST_ATTEST_QUOTE && !mutant("QUOTE_TYPE"))
         return err_set(err, ERR_EVIDENCE, "%s: type 0x%04x is not a quote", what, ret->type);
+
     TRY(take_quoted(&c, ret, err));
     return end_of(&c, err, what);
 }
@@ -294,6 +322,7 @@ int tpm2_time_parse(struct bytes data, struct tpm2_time *ret, struct err *err)
     TRY(take_head(&c, what, &ret->head, err));
     if (ret->head.type != TPM_ST_ATTEST_TIME)
         return err_set(err, ERR_EVIDENCE, "%s: type 0x%04x is not a time", what, ret->head.type);
+
     struct tpm2_attest plain;
     if (cursor_u64be(&c, &ret->time_ms) != 0 || take_clock_info(&c, &plain) != 0)
         return short_or_long(err, what);
