@@ -38,7 +38,6 @@ static int read_approvals(struct reader *r, const void *raw, void *ret_terms)
 {
     const struct raw_approvals *given = raw;
     struct approvals_terms *t = ret_terms;
-    uint64_t seconds = 0;
     (void)snprintf(t->place, sizeof(t->place), "%s", r->at);
     TRY(read_unsigned(r, "approvals.count", given->count, 1, APPROVALS_COUNT_MAX, &t->count));
     TRY(read_name(r, "approvals.of", given->of, t->of));
@@ -46,6 +45,7 @@ static int read_approvals(struct reader *r, const void *raw, void *ret_terms)
         return read_fail(r, ERR_FORMAT, "approvals.text", "must be one line of at most %u ASCII characters",
                          APPROVALS_TEXT_MAX);
     (void)snprintf(t->text, sizeof(t->text), "%s", given->text);
+    uint64_t seconds = 0;
     TRY(read_u64(r, "approvals.within_s", given->within_s, 1, APPROVALS_WITHIN_MAX_S, &seconds));
     t->within_ms = seconds * 1000;
     if (given->standing == NULL)

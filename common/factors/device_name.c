@@ -20,9 +20,9 @@ static const cyaml_schema_field_t names_fields[] = {
 static bool pattern_parse(const char *text, struct device_pattern *ret)
 {
     size_t len = strlen(text), head_len = strcspn(text, "*");
-    name_text example;
     if (len > NAME_MAX_LEN)
         return false;
+    name_text example;
     ret->has_star = head_len < len;
     memcpy(example, text, len + 1);
     memcpy(ret->head, text, head_len);

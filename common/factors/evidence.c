@@ -60,8 +60,9 @@ static bool has_chip_attested(const struct appraise_facts *facts)
 static bool is_of_another_chip(const struct appraise_evidence *e, const struct appraise_facts *facts)
 {
     const struct device *d = facts->device;
-    if (d == NULL || d->chip_id_len == 0 || e->format->chips == NULL ||
-        (!facts->compares_any_chip && !chip_is_possible(d->chip_id_len)))
+    if (d == NULL || d->chip_id_len == 0 || e->format->chips == NULL)
+        return false;
+    if (!facts->compares_any_chip && !chip_is_possible(d->chip_id_len))
         return false;
     if (e->format->is_enrolled)
         return !is_enrolled_key(&e->claims, d) && !has_chip_attested(facts);
@@ -70,10 +71,10 @@ static bool is_of_another_chip(const struct appraise_evidence *e, const struct a
 
 static int refuse_chip(const struct appraise_evidence *e, const struct device *d, struct explanation *ret)
 {
-    struct device named = {.chip_id_len = 0};
     char hex[2 * sizeof(d->chip_id) + 1];
     hex_encode(BYTES(d->chip_id, d->chip_id_len), hex);
     explanation_expected(ret, "the chip that the inventory lists for this workload, %s", hex);
+    struct device named = {.chip_id_len = 0};
     bool has_chip = chip_take(e->format, &e->claims, &named);
     hex_encode(BYTES(named.chip_id, named.chip_id_len), hex);
     explanation_actual(ret, "%s%s", has_chip ? "the chip " : "evidence that names no chip", hex);
@@ -144,9 +145,9 @@ static int evaluate_evidence(const void *terms, const struct appraise_facts *fac
     uint64_t met = 0, count = 0, need = reference_devices(want);
     int code = explain_failure(want, ERR_EVIDENCE, need > 1 ? "no more" : "none", ret);
     for (size_t i = 0; want->known != NULL && i < facts->evidence_count && code != 0; i++) {
-        struct explanation found = {"", ""};
         if (facts->evidence[i].format != want->known)
             continue;
+        struct explanation found = {"", ""};
         int rc = evaluate_piece(want, &facts->evidence[i], facts, NULL, &found);
         if (rc == 0 && is_new_device(facts->evidence, i, met)) {
             met |= UINT64_C(1) << i;
@@ -197,19 +198,23 @@ bool evidence_allows_guests(const struct factor *leaf)
 bool evidence_needs_collateral(const struct factor *leaf)
 {
     const struct evidence_format *f = evidence_of(leaf);
-    if (f != NULL && f->subject == OF_CALLER)
+    if (f == NULL)
+        return false;
+    if (f->subject == OF_CALLER)
         return ((const struct reference *)leaf->terms)->issuer != NULL;
-    return f != NULL && f->items != NULL && !reference_allows(leaf->terms, &caveat_no_collateral) &&
+    return f->items != NULL && !reference_allows(leaf->terms, &caveat_no_collateral) &&
            !reference_allows(leaf->terms, &caveat_no_revocation);
 }
 
 bool evidence_uses_item(const struct factor *leaf, const char *item_name)
 {
     const struct evidence_format *f = evidence_of(leaf);
+    if (f == NULL)
+        return false;
     const struct reference *want = leaf->terms;
-    if (f != NULL && f->subject == OF_CALLER)
+    if (f->subject == OF_CALLER)
         return want->issuer != NULL && issuer_signers_use_item(want->issuer, item_name);
-    for (size_t i = 0; f != NULL && f->items != NULL && f->items[i] != NULL; i++)
+    for (size_t i = 0; f->items != NULL && f->items[i] != NULL; i++)
         if (strncmp(item_name, f->items[i], strlen(f->items[i])) == 0)
             return true;
     return false;

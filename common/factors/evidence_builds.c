@@ -29,8 +29,9 @@ struct search {
 static bool find(const struct search *s, size_t signer, uint64_t max_version, struct build_statement *ret)
 {
     struct bytes note = s->node->find(s->node->statements, s->series[signer], max_version);
-    return note.len > 0 && build_statement_peek(note, ret, NULL) == 0 && ret->version <= max_version &&
-           ret->format == s->want->known && strcmp(ret->name, s->terms->name) == 0 &&
+    if (note.len == 0 || build_statement_peek(note, ret, NULL) != 0 || ret->version > max_version)
+        return false;
+    return ret->format == s->want->known && strcmp(ret->name, s->terms->name) == 0 &&
            memcmp(ret->signer.public, s->terms->signers[signer].public, ED25519_PUBLIC_LEN) == 0;
 }
 
@@ -49,7 +50,7 @@ static bool reject(struct search *s, int code, uint64_t version, const char *sig
     return false;
 }
 
-static bool counts(struct search *s, size_t signer, const struct build_statement *b)
+static bool is_current(struct search *s, size_t signer, const struct build_statement *b)
 {
     const struct note_key *key = &s->terms->signers[signer];
     if (s->node->is_revoked(s->node->status, BUILD_REVOKED_SIGNER, key->public))
@@ -63,17 +64,20 @@ static bool counts(struct search *s, size_t signer, const struct build_statement
  * does not grow with the number of statements. */
 static bool admits_version(struct search *s, size_t first, uint64_t version, struct builds_used *to)
 {
-    struct build_statement agreeing[BUILD_SIGNERS_MAX];
     uint8_t id[HASH_LEN];
-    size_t count = 0;
     build_statement_id(s->terms->name, version, id);
     if (s->node->is_revoked(s->node->status, BUILD_REVOKED_VERSION, id))
         return reject(s, ERR_REVOKED, version, "", "that version is revoked");
     if (version < s->terms->least_version)
         return reject(s, ERR_EVIDENCE, version, "", "that is below least_version");
+    struct build_statement agreeing[BUILD_SIGNERS_MAX];
+    size_t count = 0;
     for (size_t i = first; i < s->terms->signer_count && count < s->terms->threshold; i++) {
         struct build_statement *b = &agreeing[count];
-        count += find(s, i, version, b) && b->version == version && lists_evidence(s, b) && counts(s, i, b);
+        if (!find(s, i, version, b) || b->version != version || !lists_evidence(s, b))
+            continue;
+        if (is_current(s, i, b))
+            count++;
     }
     if (count < s->terms->threshold)
         return reject(s, ERR_EVIDENCE, version, "", "too few signers have published these measurements");
@@ -143,7 +147,6 @@ static int check_pcr11(const struct build_terms *t, const struct claims *c, cons
 {
     const char *hex = build_measure_claim(c, t->pcr_rule, PCR_SIGNATURE_INDEX);
     struct build_used u = {.type = "pcr11"};
-    struct err why = {.code = 0};
     if (hex_decode(bytes_str(hex), u.subject, HASH_LEN) != 0) {
         explanation_actual(ret, "PCR 11 = not in the quote");
         return ERR_EVIDENCE;
@@ -153,6 +156,7 @@ static int check_pcr11(const struct build_terms *t, const struct claims *c, cons
         explanation_actual(ret, "PCR 11 = %s, which is revoked", hex);
         return ERR_REVOKED;
     }
+    struct err why = {.code = 0};
     if (pcr_signature_verify(node->pcr_signatures, u.hash, t->pcr11_keys, t->pcr11_key_count, &why) != 0) {
         explanation_actual(ret, "PCR 11 = %s, but %s", hex, why.text);
         return ERR_EVIDENCE;
@@ -176,44 +180,54 @@ static int check(const struct reference *want, const struct appraise_evidence *e
     }
     if (t->pcr11_key_count > 0)
         TRY(check_pcr11(t, &e->claims, facts->builds, to, ret));
-    return t->signer_count > 0 ? check_statements(want, &e->claims, facts, to, ret) : 0;
+    if (t->signer_count > 0)
+        TRY(check_statements(want, &e->claims, facts, to, ret));
+    return 0;
+}
+
+static void explain_terms(const struct build_terms *t, struct explanation *to)
+{
+    if (t->pcr11_key_count > 0)
+        explanation_expected(to, "a PCR 11 that a key in pcr11_keys has signed%s", t->signer_count > 0 ? ", and " : "");
+    if (t->signer_count > 0)
+        explanation_expected(to, "build %s, version %" PRIu64 " or higher, signed by %u of", t->name, t->least_version,
+                             t->threshold);
+    for (size_t i = 0; i < t->signer_count; i++)
+        explanation_expected(to, "%s %s", i > 0 ? "," : "", t->signers[i].name);
 }
 
 int evidence_builds_check(const struct reference *want, const struct appraise_evidence *e,
                           const struct appraise_facts *facts, struct builds_used *used, struct explanation *ret)
 {
-    const struct build_terms *t = want->builds;
-    if (t == NULL)
+    if (want->builds == NULL)
         return 0;
     struct builds_used found = {.count = 0};
     struct explanation failure = {"", ""};
     int rc = check(want, e, facts, &found, &failure);
-    for (size_t i = 0; rc == 0 && used != NULL && i < found.count; i++)
+    if (rc != 0) {
+        explain_terms(want->builds, &failure);
+        *ret = failure;
+        return rc;
+    }
+    for (size_t i = 0; used != NULL && i < found.count; i++)
         add_used(used, &found.at[i]);
-    if (rc == 0)
-        return 0;
-    if (t->pcr11_key_count > 0)
-        explanation_expected(&failure, "a PCR 11 that a key in pcr11_keys has signed%s",
-                             t->signer_count > 0 ? ", and " : "");
-    if (t->signer_count > 0)
-        explanation_expected(&failure, "build %s, version %" PRIu64 " or higher, signed by %u of", t->name,
-                             t->least_version, t->threshold);
-    for (size_t i = 0; i < t->signer_count; i++)
-        explanation_expected(&failure, "%s %s", i > 0 ? "," : "", t->signers[i].name);
-    *ret = failure;
-    return rc;
+    return 0;
+}
+
+static bool is_revoked(const struct build_facts *node, const struct build_used *u)
+{
+    if (u->version == 0)
+        return is_pcr11_revoked(node, u);
+    uint8_t id[HASH_LEN];
+    build_statement_id(u->name, u->version, id);
+    return node->is_revoked(node->status, BUILD_REVOKED_VERSION, id) ||
+           node->is_revoked(node->status, BUILD_REVOKED_SIGNER, u->subject);
 }
 
 int evidence_builds_recheck(const struct builds_used *used, const struct build_facts *node, struct err *err)
 {
-    for (size_t i = 0; i < used->count; i++) {
-        const struct build_used *u = &used->at[i];
-        uint8_t id[HASH_LEN];
-        build_statement_id(u->name, u->version, id);
-        if (u->version == 0 ? is_pcr11_revoked(node, u)
-                            : node->is_revoked(node->status, BUILD_REVOKED_VERSION, id) ||
-                                  node->is_revoked(node->status, BUILD_REVOKED_SIGNER, u->subject))
+    for (size_t i = 0; i < used->count; i++)
+        if (is_revoked(node, &used->at[i]))
             return err_set(err, ERR_REVOKED, "the workload's build or its signer was revoked during the visit");
-    }
     return 0;
 }

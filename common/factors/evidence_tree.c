@@ -1,14 +1,16 @@
 /* evidence_tree: collects and checks what a whole factor tree requires of evidence. */
+#include "common/base/cleanup.h"
 #include "common/evidence/kit/key.h"
 #include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
 #include <string.h>
 
 bool evidence_is_asked(const struct factor *tree, const struct evidence_format *f)
 {
-    bool is = evidence_of(tree) == f;
-    for (size_t i = 0; i < tree->child_count && !is; i++)
-        is = evidence_is_asked(&tree->children[i], f);
-    return is;
+    for (size_t i = 0; i < tree->child_count; i++)
+        if (evidence_is_asked(&tree->children[i], f))
+            return true;
+    return evidence_of(tree) == f;
 }
 
 static void note_pcr11_keys(void *has_any, const struct reference *want)
@@ -27,7 +29,9 @@ int evidence_anchors(const struct factor *tree, const struct evidence_format *f,
 {
     for (size_t i = 0; i < tree->child_count; i++)
         TRY(evidence_anchors(&tree->children[i], f, to));
-    return evidence_of(tree) == f ? reference_anchors(tree->terms, to) : 0;
+    if (evidence_of(tree) != f)
+        return 0;
+    return reference_anchors(tree->terms, to);
 }
 
 static void add_registers(const struct factor *tree, const char *format, struct registers *to)
@@ -48,12 +52,12 @@ struct registers evidence_registers(const struct factor *tree, const char *forma
 /* Returns whether the factor cannot be met without evidence from a TEE. */
 static bool needs_tee(const struct factor *f)
 {
-    size_t without = 0;
     if (f->kind == FACTOR_LEAF)
         return evidence_of(f) != NULL && evidence_of(f)->subject == OF_TEE;
+    size_t without = 0;
     for (size_t i = 0; i < f->child_count; i++)
         without += !needs_tee(&f->children[i]);
-    return without < (f->kind == FACTOR_ALL ? f->child_count : f->kind == FACTOR_ANY ? 1 : f->at_least);
+    return without < factors_need(f);
 }
 
 static int check_accessories(struct reader *r, const struct factor *f)
@@ -82,9 +86,11 @@ static int check_keys(const struct reference *want, struct err *err)
     TRY(reference_anchors(want, &all));
     for (size_t i = 0; i < all.key_count; i++) {
         EVP_PKEY *key = key_read(all.keys[i]);
-        const char *fault = key == NULL             ? "not a public key (SubjectPublicKeyInfo)"
-                            : key_is_published(key) ? "a test key whose private key is published"
-                                                    : NULL;
+        const char *fault = NULL;
+        if (key == NULL)
+            fault = "not a public key (SubjectPublicKeyInfo)";
+        else if (key_is_published(key))
+            fault = "a test key whose private key is published";
         EVP_PKEY_free(key);
         if (fault != NULL)
             return err_set(err, ERR_CONFIG, "%s: key %zu is %s", want->format, i + 1, fault);
@@ -94,20 +100,18 @@ static int check_keys(const struct reference *want, struct err *err)
 
 int evidence_check_usable(const struct factor *tree, struct err *err)
 {
-    const struct reference *want = tree->terms;
-    struct buf names;
     for (size_t i = 0; i < tree->child_count; i++)
         TRY(evidence_check_usable(&tree->children[i], err));
     if (tree->type != &evidence_factor)
         return 0;
+    const struct reference *want = tree->terms;
     if (want->known != NULL)
         return check_keys(want, err);
     if (want->why_unknown != NULL)
         return err_set(err, ERR_CONFIG, "%s", want->why_unknown);
+    CLEANUP(buf_done) struct buf names;
     buf_init(&names, 1024);
     evidence_names(&names);
-    (void)err_set(err, ERR_CONFIG, "no node can verify evidence of format '%s'; the known formats are: %.*s",
-                  want->format, (int)names.len, (const char *)names.p);
-    buf_done(&names);
-    return ERR_CONFIG;
+    return err_set(err, ERR_CONFIG, "no node can verify evidence of format '%s'; the known formats are: %.*s",
+                   want->format, (int)names.len, (const char *)names.p);
 }

@@ -30,12 +30,12 @@ size_t factors_leaves(const struct factor *tree, const struct factor *ret[FACTOR
 /* Shifts the bits of its leaves out of *met. */
 static bool holds(const struct factor *f, uint64_t *met)
 {
-    size_t count = 0;
     if (f->kind == FACTOR_LEAF) {
-        bool is = (*met & 1) != 0;
+        bool is_met = (*met & 1) != 0;
         *met >>= 1;
-        return is;
+        return is_met;
     }
+    size_t count = 0;
     for (size_t i = 0; i < f->child_count; i++)
         count += holds(&f->children[i], met);
     return count >= factors_need(f);
@@ -48,9 +48,9 @@ bool factors_hold(const struct factor *tree, uint64_t met)
 
 unsigned factors_level(const struct factor *tree)
 {
-    unsigned level = LEVEL_FIRST;
     if (tree->kind == FACTOR_LEAF)
         return tree->type->level != NULL ? tree->type->level(tree->terms) : LEVEL_NEWEST;
+    unsigned level = LEVEL_FIRST;
     for (size_t i = 0; i < tree->child_count; i++) {
         unsigned below = factors_level(&tree->children[i]);
         level = below > level ? below : level;

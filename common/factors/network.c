@@ -32,11 +32,14 @@ bool network_cidr_parse(const char *text, struct cidr *ret)
     memcpy(host, text, (size_t)(slash - text));
     host[slash - text] = '\0';
     bool is_ipv4 = strchr(host, ':') == NULL;
+    int family = is_ipv4 ? AF_INET : AF_INET6;
     uint8_t *at = is_ipv4 ? ret->address + 12 : ret->address;
+    if (inet_pton(family, host, at) != 1)
+        return false;
+    if (inet_ntop(family, at, again, sizeof(again)) == NULL || strcmp(host, again) != 0)
+        return false;
     uint64_t prefix;
-    if (inet_pton(is_ipv4 ? AF_INET : AF_INET6, host, at) != 1 ||
-        inet_ntop(is_ipv4 ? AF_INET : AF_INET6, at, again, sizeof(again)) == NULL || strcmp(host, again) != 0 ||
-        text_u64(slash + 1, "prefix", 0, is_ipv4 ? 32 : 128, &prefix, NULL) != 0)
+    if (text_u64(slash + 1, "prefix", 0, is_ipv4 ? 32 : 128, &prefix, NULL) != 0)
         return false;
     if (!is_ipv4 && is_v4(ret->address))
         return false;

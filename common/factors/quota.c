@@ -55,10 +55,10 @@ const struct quota_terms *quota_of(const struct factor *f)
 
 static bool has_quota(const struct factor *f)
 {
-    bool has = quota_of(f) != NULL;
-    for (size_t i = 0; i < f->child_count && !has; i++)
-        has = has_quota(&f->children[i]);
-    return has;
+    for (size_t i = 0; i < f->child_count; i++)
+        if (has_quota(&f->children[i]))
+            return true;
+    return quota_of(f) != NULL;
 }
 
 static bool is_same_counter(const struct quota_terms *a, const struct quota_terms *b)

@@ -77,23 +77,32 @@ static bool is_confirmed(struct solver *s, uint64_t met)
     *s->found = (struct hypothetical){.has_ca = true};
     for (size_t i = 0; i < s->a.count; i++)
         apply_choice(s, s->a.at[i].kind, s->chosen[i]);
-    bool is = add_evidence(s, met) == 0 && is_tree_met(s, 0) && !is_tree_met(s, 1);
+    bool is_example = add_evidence(s, met) == 0 && is_tree_met(s, 0) && !is_tree_met(s, 1);
     s->steps_left -= CONFIRM_STEPS;
-    s->has_unconfirmed |= !is;
-    return is;
+    s->has_unconfirmed |= !is_example;
+    return is_example;
+}
+
+static bool is_hopeless(const struct solver_space *a, const uint64_t fails[2], uint64_t holds)
+{
+    if (!factors_hold(a->tree[0], ~fails[0]))
+        return true;
+    if (a->is_excluded)
+        return factors_hold(a->tree[1], holds);
+    return a->tree[1] != NULL && !factors_hold(a->tree[1], ~fails[1]);
 }
 
 static bool descend(struct solver *s, size_t depth, const uint64_t fails[2], uint64_t holds)
 {
     const struct solver_space *a = &s->a;
-    if (s->steps_left-- <= 0 || !factors_hold(a->tree[0], ~fails[0]))
-        return false;
-    if (a->is_excluded ? factors_hold(a->tree[1], holds) : a->tree[1] != NULL && !factors_hold(a->tree[1], ~fails[1]))
+    s->steps_left--;
+    if (s->steps_left < 0 || is_hopeless(a, fails, holds))
         return false;
     if (depth == a->count)
         return !a->is_excluded || is_confirmed(s, ~fails[0]);
     for (size_t i = 0; i < a->at[depth].count; i++) {
-        const struct choice *c = s->chosen[depth] = &a->at[depth].choices[i];
+        const struct choice *c = &a->at[depth].choices[i];
+        s->chosen[depth] = c;
         const uint64_t more[2] = {fails[0] | c->fails[0], fails[1] | c->fails[1]};
         if (descend(s, depth + 1, more, holds | c->holds))
             return true;
@@ -126,13 +135,23 @@ static bool follows_leaf_by_leaf(const struct solver_space *a)
     return has_shape_of(a->tree[0], a->tree[1]) && (size_t)__builtin_popcountll(follows) == a->leaf_count[0];
 }
 
+static enum answer search(struct solver *s)
+{
+    if (s->a.is_truncated)
+        return ANSWER_UNKNOWN;
+    if (s->a.is_excluded && follows_leaf_by_leaf(&s->a))
+        return ANSWER_NO;
+    if (descend(s, 0, (const uint64_t[2]){0, 0}, 0))
+        return ANSWER_YES;
+    return s->steps_left > 0 && !s->has_unconfirmed ? ANSWER_NO : ANSWER_UNKNOWN;
+}
+
 static enum answer run(const struct factor *tree, const struct factor *second, struct span when,
                        struct hypothetical *found)
 {
     struct solver *s = calloc(1, sizeof(*s));
-    enum answer answer = ANSWER_UNKNOWN;
     if (s == NULL)
-        return answer;
+        return ANSWER_UNKNOWN;
     s->a.tree[0] = tree;
     s->a.tree[1] = second;
     s->a.is_excluded = found != NULL;
@@ -141,13 +160,7 @@ static enum answer run(const struct factor *tree, const struct factor *second, s
     s->steps_left = STEPS_MAX;
     s->found = found;
     solver_space_build(&s->a);
-    if (!s->a.is_truncated) {
-        bool is_implied = found != NULL && follows_leaf_by_leaf(&s->a);
-        if (!is_implied && descend(s, 0, (const uint64_t[2]){0, 0}, 0))
-            answer = ANSWER_YES;
-        else if (s->steps_left > 0 && !s->has_unconfirmed)
-            answer = ANSWER_NO;
-    }
+    enum answer answer = search(s);
     free(s);
     return answer;
 }

@@ -1,5 +1,6 @@
 /* solver_space: lists the choices of each dimension, and records which leaves each choice meets. */
 #include "common/factors/solver_space.h"
+#include "common/base/minmax.h"
 #include "common/evidence/reference_compare.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
@@ -60,13 +61,13 @@ static bool is_as_good(const struct choice *x, const struct choice *y)
 static void add_choice(struct solver_space *a, const struct choice *c)
 {
     struct dimension *to = &a->at[a->count - 1];
-    size_t kept = 0;
     for (size_t i = 0; i < to->count; i++)
         if (is_as_good(&to->choices[i], c))
             return;
     a->is_truncated |= a->choice_count == CHOICES_MAX;
     if (a->is_truncated)
         return;
+    size_t kept = 0;
     for (size_t i = 0; i < to->count; i++)
         if (!is_as_good(c, &to->choices[i]))
             to->choices[kept++] = to->choices[i];
@@ -87,14 +88,14 @@ static void add_times(struct solver_space *a)
             const struct time_terms *t = terms_at(a, i, &time_factor);
             if (t == NULL)
                 continue;
-            uint64_t edge = time_next_edge(t, at_ms), change = zone_next_change(t->zone, at_ms);
-            edge_ms = edge < edge_ms ? edge : edge_ms;
-            change_ms = change < change_ms ? change : change_ms;
+            edge_ms = min_u64(edge_ms, time_next_edge(t, at_ms));
+            change_ms = min_u64(change_ms, zone_next_change(t->zone, at_ms));
             mark(a, i, time_holds(t, at_ms), &c);
         }
         add_choice(a, &c);
         at_ms = edge_ms - steady_ms > WEEK_MS ? change_ms : edge_ms;
-        steady_ms = at_ms == change_ms ? at_ms : steady_ms;
+        if (at_ms == change_ms)
+            steady_ms = at_ms;
     }
 }
 
@@ -212,6 +213,11 @@ static bool is_approved(const struct solver_space *a, const struct approvals_ter
     return count >= t->count;
 }
 
+static bool needs_enrolment(const struct factor *f)
+{
+    return f->type == &vouched_factor || (f->type == &evidence_factor && !evidence_allows_guests(f));
+}
+
 static void add_device(struct solver_space *a, const char *id)
 {
     bool is_enrolled = id[0] != '\0';
@@ -226,8 +232,7 @@ static void add_device(struct solver_space *a, const char *id)
                 mark(a, i, is_enrolled && device_name_holds(f->terms, id), &c);
             else if (f->type == &approvals_factor)
                 mark(a, i, approves && is_approved(a, f->terms, id), &c);
-            else if (!is_enrolled &&
-                     (f->type == &vouched_factor || (f->type == &evidence_factor && !evidence_allows_guests(f))))
+            else if (!is_enrolled && needs_enrolment(f))
                 mark(a, i, false, &c);
         }
         add_choice(a, &c);
@@ -255,20 +260,24 @@ static void add_joined_ids(struct solver_space *a, const char *head, const char 
 {
     size_t head_len = strlen(head), tail_len = strlen(tail);
     name_text id;
-    if (snprintf(id, sizeof(id), "%s*%s", head, tail) <= NAME_MAX_LEN)
+    int starred_len = snprintf(id, sizeof(id), "%s*%s", head, tail);
+    if (starred_len <= NAME_MAX_LEN)
         add_device(a, id);
-    for (size_t shared = 0; shared <= head_len && shared <= tail_len; shared++)
-        if (memcmp(head + head_len - shared, tail, shared) == 0 &&
-            snprintf(id, sizeof(id), "%s%s", head, tail + shared) <= NAME_MAX_LEN && name_ok(bytes_str(id)))
+    for (size_t shared = 0; shared <= min_size(head_len, tail_len); shared++) {
+        if (memcmp(head + head_len - shared, tail, shared) != 0)
+            continue;
+        int len = snprintf(id, sizeof(id), "%s%s", head, tail + shared);
+        if (len <= NAME_MAX_LEN && name_ok(bytes_str(id)))
             add_device(a, id);
+    }
 }
 
 static void add_devices(struct solver_space *a)
 {
-    struct affixes heads = {{""}, 1}, tails = {{""}, 1};
     begin_dimension(a, DIMENSION_DEVICE);
     add_device(a, "*");
     add_device(a, "");
+    struct affixes heads = {{""}, 1}, tails = {{""}, 1};
     for (size_t i = 0; i < leaf_total(a); i++) {
         const struct device_name_terms *t = terms_at(a, i, &device_name_factor);
         const struct approvals_terms *asked = terms_at(a, i, &approvals_factor);
@@ -324,7 +333,8 @@ static void add_signer_sets(struct solver_space *a, size_t next, uint32_t signer
             if (terms_at(a, i, &vouched_factor) != NULL)
                 mark(a, i, vouched_holds(terms_at(a, i, &vouched_factor), &some), &c);
         add_choice(a, &c);
-        a->is_truncated |= ++*tried > SIGNER_SETS_MAX;
+        (*tried)++;
+        a->is_truncated |= *tried > SIGNER_SETS_MAX;
         return;
     }
     add_signer_sets(a, next + 1, signers, tried);
@@ -338,8 +348,10 @@ static void add_signer_sets(struct solver_space *a, size_t next, uint32_t signer
 static void add_vouchers(struct solver_space *a)
 {
     struct vouchers seen = {.count = 0};
-    const struct note_key *signer;
-    for (size_t i = 0; (signer = vouched_signer(a->tree[0], i)) != NULL; i++) {
+    for (size_t i = 0;; i++) {
+        const struct note_key *signer = vouched_signer(a->tree[0], i);
+        if (signer == NULL)
+            break;
         if (vouchers_have(&seen, signer))
             continue;
         if (a->signer_count == VOUCHERS_MAX) {

@@ -1,5 +1,6 @@
 /* time: requires that the node's current time is in a weekly window. */
 #include "common/factors/time.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "proto/level.h"
 #include <string.h>
@@ -72,7 +73,7 @@ static bool is_inside(const struct time_terms *f, unsigned day, unsigned minute)
     return minute >= f->from_minute ? today : yesterday && minute < f->to_minute;
 }
 
-struct local_time { /* the local time */
+struct local_time {
     unsigned day, minute;
 };
 
@@ -101,20 +102,19 @@ uint64_t time_next_edge(const struct time_terms *f, uint64_t at_ms)
         return change_ms;
     unsigned to_from = (f->from_minute + DAY_MINUTES - w.minute - 1) % DAY_MINUTES + 1;
     unsigned to_end = (f->to_minute + DAY_MINUTES - w.minute - 1) % DAY_MINUTES + 1;
-    uint64_t edge_ms = (at_ms / MINUTE_MS + (to_from < to_end ? to_from : to_end)) * MINUTE_MS;
-    return edge_ms < change_ms ? edge_ms : change_ms;
+    return min_u64((at_ms / MINUTE_MS + min_u64(to_from, to_end)) * MINUTE_MS, change_ms);
 }
 
 static int evaluate_time(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct time_terms *f = terms;
     const char *zone = f->zone_name[0] != '\0' ? f->zone_name : "UTC";
-    struct local_time w;
     for (unsigned i = 0; i < 7; i++)
         if ((f->days >> i & 1) != 0)
             explanation_expected(ret, "%s%s", ret->expected[0] != '\0' ? " " : "", day_names[i].str);
     explanation_expected(ret, ", %02u:%02u", f->from_minute / 60, f->from_minute % 60);
     explanation_expected(ret, " to %02u:%02u %s", f->to_minute / 60, f->to_minute % 60, zone);
+    struct local_time w;
     if (to_local_time(f, facts->now_ms, &w))
         explanation_actual(ret, "%s %02u:%02u %s", day_names[w.day].str, w.minute / 60, w.minute % 60, zone);
     else

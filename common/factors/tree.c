@@ -89,12 +89,12 @@ static int read_leaf(struct reader *r, const struct factor_type *type, const voi
 
 static int check_one_key(struct reader *r, const struct raw_factor *raw)
 {
-    char keys[256] = "all, any, at_least";
     int count = (raw->all != NULL) + (raw->any != NULL) + (raw->at_least != NULL);
     for (size_t i = 0; i < TYPE_COUNT; i++)
         count += raw->leaf[i] != NULL;
     if (count == 1)
         return 0;
+    char keys[256] = "all, any, at_least";
     for (size_t i = 0; i < TYPE_COUNT; i++)
         (void)snprintf(keys + strlen(keys), sizeof(keys) - strlen(keys), ", %s", types[i]->name);
     return read_fail(r, ERR_FORMAT, NULL, "has %d factors, but must have exactly one of %s", count, keys);
@@ -102,13 +102,13 @@ static int check_one_key(struct reader *r, const struct raw_factor *raw)
 
 static int read_factor(struct reader *r, const struct raw_factor *raw, unsigned depth, struct factor *f)
 {
-    const struct raw_at_least *some = raw->at_least;
     if (depth > FACTOR_DEPTH_MAX)
         return read_fail(r, ERR_FORMAT, NULL, "factors nested deeper than %d", FACTOR_DEPTH_MAX);
     TRY(check_one_key(r, raw));
     for (size_t i = 0; i < TYPE_COUNT; i++)
         if (raw->leaf[i] != NULL)
             return read_leaf(r, types[i], raw->leaf[i], f);
+    const struct raw_at_least *some = raw->at_least;
     if (some != NULL) {
         f->kind = FACTOR_AT_LEAST;
         TRY(read_unsigned(r, "at_least.count", some->count, 1, some->of_count, &f->at_least));
