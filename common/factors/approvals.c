@@ -41,13 +41,16 @@ static int read_approvals(struct reader *r, const void *raw, void *ret_terms)
     (void)snprintf(t->place, sizeof(t->place), "%s", r->at);
     TRY(read_unsigned(r, "approvals.count", given->count, 1, APPROVALS_COUNT_MAX, &t->count));
     TRY(read_name(r, "approvals.of", given->of, t->of));
+
     if (!approvals_text_ok(bytes_str(given->text)))
         return read_fail(r, ERR_FORMAT, "approvals.text", "must be one line of at most %u ASCII characters",
                          APPROVALS_TEXT_MAX);
     (void)snprintf(t->text, sizeof(t->text), "%s", given->text);
+
     uint64_t seconds = 0;
     TRY(read_u64(r, "approvals.within_s", given->within_s, 1, APPROVALS_WITHIN_MAX_S, &seconds));
     t->within_ms = seconds * 1000;
+
     if (given->standing == NULL)
         return 0;
     TRY(read_u64(r, "approvals.standing.uses", given->standing->uses, 1, STANDING_USES_MAX, &t->standing_uses));
@@ -69,9 +72,12 @@ bool approver_is_requester(const struct approver_set *set, const struct approver
 {
     if (mutant("APPROVAL_REQUESTER"))
         return false;
+
+    /* A workload without an id could belong to anybody in the set, who could then approve their own request. */
     for (size_t i = 0; device[0] == '\0' && i < set->count; i++)
         if (set->people[i].device_count > 0)
             return true;
+
     for (size_t i = 0; i < who->device_count; i++)
         if (strcmp(who->devices[i], device) == 0)
             return true;
@@ -95,6 +101,7 @@ static int evaluate_approvals(const void *terms, const struct appraise_facts *fa
         const struct approver *who = &t->set->people[i];
         count += has_approved(facts, who) && !approver_is_requester(t->set, who, device);
     }
+
     explanation_expected(ret, "%u of %s, not counting the requester", t->count, t->of);
     explanation_actual(ret, facts->all_approve ? "%u may approve for this workload" : "%u approved", count);
     return count >= t->count ? 0 : ERR_APPROVALS;

@@ -17,6 +17,7 @@ static int evaluate_device(const void *terms, const struct appraise_facts *facts
     static const char unknown[] = "a key that the inventory does not list, or that is revoked";
     char key[2 * HASH_LEN + 1];
     (void)terms;
+
     hex_encode(BYTES(facts->device_key, HASH_LEN), key);
     explanation_expected(ret, "a workload that the inventory lists");
     explanation_actual(ret, "%s (key %s)", facts->device != NULL ? facts->device->id : unknown, key);

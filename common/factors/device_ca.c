@@ -40,16 +40,19 @@ static int evaluate_ca(const void *terms, const struct appraise_facts *facts, st
 {
     const struct device_ca_terms *f = terms;
     char hex[2 * HASH_LEN + 1];
+
     for (size_t i = 0; i < f->count; i++) {
         hex_encode(BYTES(f->hashes[i], SHOWN_LEN), hex);
         explanation_expected(ret, "%s %s...", i == 0 ? "a certificate from the CA" : " or", hex);
     }
+
     if (facts->device_ca != NULL) {
         hex_encode(BYTES(facts->device_ca, HASH_LEN), hex);
         explanation_actual(ret, "a certificate from the CA %s", hex);
     } else {
         explanation_actual(ret, "a self-signed certificate");
     }
+
     return device_ca_holds(f, facts->device_ca) ? 0 : ERR_DEVICE;
 }
 

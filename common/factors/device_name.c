@@ -22,6 +22,8 @@ static bool pattern_parse(const char *text, struct device_pattern *ret)
     size_t len = strlen(text), head_len = strcspn(text, "*");
     if (len > NAME_MAX_LEN)
         return false;
+
+    /* The pattern is valid if it becomes a valid name with a letter in place of the star. */
     name_text example;
     ret->has_star = head_len < len;
     memcpy(example, text, len + 1);
@@ -56,6 +58,7 @@ static int read_patterns(struct reader *r, const void *raw, void *ret_terms)
     for (size_t i = 0; i < given->patterns_count; i++)
         if (strchr(given->patterns[i], ':') != NULL)
             return read_spiffe_patterns(r, given, f);
+
     TRY(read_array(r, given->patterns_count, sizeof(*f->patterns), &f->patterns));
     for (; f->count < given->patterns_count; f->count++) {
         char key[64];
@@ -104,9 +107,11 @@ static int evaluate_name(const void *terms, const struct appraise_facts *facts, 
     const struct device_name_terms *f = terms;
     if (f->spiffe_count > 0)
         return evaluate_spiffe(f, facts->spiffe_id, ret);
+
     for (const struct device_pattern *p = f->patterns; p < f->patterns + f->count; p++)
         explanation_expected(ret, "%s %s%s%s", p == f->patterns ? "a workload enrolled as" : " or", p->head,
                              p->has_star ? "*" : "", p->tail);
+
     explanation_actual(ret, "%s", facts->device != NULL ? facts->device->id : "not enrolled");
     return facts->device != NULL && device_name_holds(f, facts->device->id) ? 0 : ERR_DEVICE;
 }

@@ -64,6 +64,7 @@ static bool is_of_another_chip(const struct appraise_evidence *e, const struct a
         return false;
     if (!facts->compares_any_chip && !chip_is_possible(d->chip_id_len))
         return false;
+
     if (e->format->is_enrolled)
         return !is_enrolled_key(&e->claims, d) && !has_chip_attested(facts);
     return !chip_is_named(e->format, &e->claims, d);
@@ -74,6 +75,7 @@ static int refuse_chip(const struct appraise_evidence *e, const struct device *d
     char hex[2 * sizeof(d->chip_id) + 1];
     hex_encode(BYTES(d->chip_id, d->chip_id_len), hex);
     explanation_expected(ret, "the chip that the inventory lists for this workload, %s", hex);
+
     struct device named = {.chip_id_len = 0};
     bool has_chip = chip_take(e->format, &e->claims, &named);
     hex_encode(BYTES(named.chip_id, named.chip_id_len), hex);
@@ -97,13 +99,19 @@ static int evaluate_piece(const struct reference *want, const struct appraise_ev
     overrides.revoked_signers = find_revoked_signers(want->issuer, facts->builds);
     if (e->code != 0)
         return explain_failure(want, e->code, e->why, ret);
+
+    /* Anybody can create an attestation key. Unless the policy names roots that certify such keys, the inventory must
+     * list it for this device. */
     if (overrides.enrolled && !is_enrolled_key(&e->claims, d)) {
         explanation_expected(ret, "the attestation key that the inventory lists for this workload");
         explanation_actual(ret, "another attestation key, or the workload is not enrolled with one");
         return ERR_DEVICE;
     }
+
+    /* Without this check, a device could pass with genuine evidence that it has obtained from another machine. */
     if (is_of_another_chip(e, facts))
         return refuse_chip(e, d, ret);
+
     if (match_claims(e->format, want, &e->claims, &overrides, ret) != CHECK_NONE)
         return ERR_EVIDENCE;
     return evidence_builds_check(want, e, facts, used, ret);
@@ -129,7 +137,7 @@ void evidence_list_builds(const struct appraise_facts *facts, struct builds_used
     evidence_each_with_builds(facts->tree, list_builds, &(struct listing){facts, to});
 }
 
-/* `met` has a bit for each piece before `last` that has already been counted. */
+/* Keeps one device from being counted twice. `met` has a bit for each piece before `last` that has been counted. */
 static bool is_new_device(const struct appraise_evidence *all, size_t last, uint64_t met)
 {
     for (size_t i = 0; i < last; i++)
@@ -147,6 +155,7 @@ static int evaluate_evidence(const void *terms, const struct appraise_facts *fac
     for (size_t i = 0; want->known != NULL && i < facts->evidence_count && code != 0; i++) {
         if (facts->evidence[i].format != want->known)
             continue;
+
         struct explanation found = {"", ""};
         int rc = evaluate_piece(want, &facts->evidence[i], facts, NULL, &found);
         if (rc == 0 && is_new_device(facts->evidence, i, met)) {
@@ -158,6 +167,7 @@ static int evaluate_evidence(const void *terms, const struct appraise_facts *fac
             *ret = found;
         }
     }
+
     if (need > 1)
         explanation_actual(ret, " (%" PRIu64 " of %" PRIu64 " devices meet it)", count, need);
     return code;
@@ -211,6 +221,7 @@ bool evidence_uses_item(const struct factor *leaf, const char *item_name)
     const struct evidence_format *f = evidence_of(leaf);
     if (f == NULL)
         return false;
+
     const struct reference *want = leaf->terms;
     if (f->subject == OF_CALLER)
         return want->issuer != NULL && issuer_signers_use_item(want->issuer, item_name);

@@ -25,12 +25,14 @@ struct search {
     struct err why; /* the reason why the first statement that lists the values does not count */
 };
 
-/* A series is named by a hash of these fields, but the decision shall not depend on the names of items. */
+/* The fields are compared although the series is named by their hash, so that a statement that is stored under a wrong
+ * name cannot count for another build or signer. */
 static bool find(const struct search *s, size_t signer, uint64_t max_version, struct build_statement *ret)
 {
     struct bytes note = s->node->find(s->node->statements, s->series[signer], max_version);
     if (note.len == 0 || build_statement_peek(note, ret, NULL) != 0 || ret->version > max_version)
         return false;
+
     return ret->format == s->want->known && strcmp(ret->name, s->terms->name) == 0 &&
            memcmp(ret->signer.public, s->terms->signers[signer].public, ED25519_PUBLIC_LEN) == 0;
 }
@@ -43,6 +45,7 @@ static bool lists_evidence(const struct search *s, const struct build_statement 
     return true;
 }
 
+/* Keeps the first reason, and returns false. */
 static bool reject(struct search *s, int code, uint64_t version, const char *signer, const char *reason)
 {
     if (s->why.code == 0)
@@ -70,6 +73,7 @@ static bool admits_version(struct search *s, size_t first, uint64_t version, str
         return reject(s, ERR_REVOKED, version, "", "that version is revoked");
     if (version < s->terms->least_version)
         return reject(s, ERR_EVIDENCE, version, "", "that is below least_version");
+
     struct build_statement agreeing[BUILD_SIGNERS_MAX];
     size_t count = 0;
     for (size_t i = first; i < s->terms->signer_count && count < s->terms->threshold; i++) {
@@ -81,9 +85,11 @@ static bool admits_version(struct search *s, size_t first, uint64_t version, str
     }
     if (count < s->terms->threshold)
         return reject(s, ERR_EVIDENCE, version, "", "too few signers have published these measurements");
+
     for (size_t i = 0; i < count; i++)
         if (build_statement_verify(&agreeing[i], NULL) != 0)
             return reject(s, ERR_EVIDENCE, version, "", "a stored statement is damaged");
+
     for (size_t i = 0; i < count; i++) {
         struct build_used u = {.type = "build", .version = version};
         memcpy(u.name, s->terms->name, sizeof(u.name));
@@ -105,10 +111,12 @@ static int search_statements(struct search *s, struct builds_used *to, struct ex
                 return 0;
         }
     }
+
     if (s->why.code != 0) {
         explanation_actual(ret, "%s", s->why.text);
         return s->why.code;
     }
+
     explanation_actual(ret, "%s", has_any ? "no statement lists" : "this node has no statement of that build; found");
     for (size_t i = 0; i < s->terms->measure_count; i++)
         explanation_actual(ret, "%s %s = %.*s", i > 0 ? "," : "", s->terms->measures[i].key,
@@ -128,6 +136,7 @@ static int check_statements(const struct reference *want, const struct claims *c
             return ERR_EVIDENCE;
         }
     }
+
     for (size_t i = 0; i < t->signer_count; i++)
         build_statement_series(t->name, want->format, t->signers[i].public, s.series[i]);
     return search_statements(&s, to, ret);
@@ -151,11 +160,13 @@ static int check_pcr11(const struct build_terms *t, const struct claims *c, cons
         explanation_actual(ret, "PCR 11 = not in the quote");
         return ERR_EVIDENCE;
     }
+
     pcr_signature_digest(u.subject, u.hash);
     if (is_pcr11_revoked(node, &u)) {
         explanation_actual(ret, "PCR 11 = %s, which is revoked", hex);
         return ERR_REVOKED;
     }
+
     struct err why = {.code = 0};
     if (pcr_signature_verify(node->pcr_signatures, u.hash, t->pcr11_keys, t->pcr11_key_count, &why) != 0) {
         explanation_actual(ret, "PCR 11 = %s, but %s", hex, why.text);
@@ -171,6 +182,8 @@ static int check(const struct reference *want, const struct appraise_evidence *e
                  struct builds_used *to, struct explanation *ret)
 {
     const struct build_terms *t = want->builds;
+
+    /* Only a node has statements. Elsewhere the evidence is hypothetical, and its assumed terms are compared. */
     if (facts->builds == NULL) {
         const char *lacking = build_terms_exceed(e->assumed_builds, t);
         if (lacking == NULL)
@@ -178,6 +191,7 @@ static int check(const struct reference *want, const struct appraise_evidence *e
         explanation_actual(ret, "%s", lacking);
         return ERR_EVIDENCE;
     }
+
     if (t->pcr11_key_count > 0)
         TRY(check_pcr11(t, &e->claims, facts->builds, to, ret));
     if (t->signer_count > 0)
@@ -201,6 +215,7 @@ int evidence_builds_check(const struct reference *want, const struct appraise_ev
 {
     if (want->builds == NULL)
         return 0;
+
     struct builds_used found = {.count = 0};
     struct explanation failure = {"", ""};
     int rc = check(want, e, facts, &found, &failure);
@@ -209,6 +224,7 @@ int evidence_builds_check(const struct reference *want, const struct appraise_ev
         *ret = failure;
         return rc;
     }
+
     for (size_t i = 0; used != NULL && i < found.count; i++)
         add_used(used, &found.at[i]);
     return 0;
@@ -218,6 +234,7 @@ static bool is_revoked(const struct build_facts *node, const struct build_used *
 {
     if (u->version == 0)
         return is_pcr11_revoked(node, u);
+
     uint8_t id[HASH_LEN];
     build_statement_id(u->name, u->version, id);
     return node->is_revoked(node->status, BUILD_REVOKED_VERSION, id) ||

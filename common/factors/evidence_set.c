@@ -30,18 +30,23 @@ static void verify_piece(struct evidence_set *p, const struct evidence_format *f
                              .collateral = p->collateral,
                              .anchors = &anchors,
                              .err = &err};
+
     int rc = evidence_anchors(p->tree, f, &anchors);
     if (rc == 0)
         rc = evidence_verify(f, &q);
     e->claims = q.claims;
+
+    /* Without the binding, evidence that was recorded in another visit could be replayed. */
     if (rc == 0 && !mutant("BIND"))
         rc = evidence_check_bind(f, &e->claims, p->bind);
+
     if (rc == ERR_BIND)
         refuse(e, rc, "generated for another session, node, connection or challenge");
     else if (rc != 0) /* the workload gets the same code for every other failure */
         refuse(e, ERR_EVIDENCE, err.text);
 }
 
+/* Limits the work that a workload can cause. A machine may have many accessories, so only their failures count. */
 static bool is_below_limit(const struct evidence_set *p, const struct evidence_format *f)
 {
     size_t counted = 0;
@@ -70,6 +75,7 @@ static void verify_data(struct evidence_set *p, const struct evidence_format *f,
     } else {
         refuse(add(p, f), ERR_EVIDENCE, err.text);
     }
+
     message_free(m);
 }
 

@@ -54,6 +54,7 @@ static bool needs_tee(const struct factor *f)
 {
     if (f->kind == FACTOR_LEAF)
         return evidence_of(f) != NULL && evidence_of(f)->subject == OF_TEE;
+
     size_t without = 0;
     for (size_t i = 0; i < f->child_count; i++)
         without += !needs_tee(&f->children[i]);
@@ -67,6 +68,7 @@ static int check_accessories(struct reader *r, const struct factor *f)
         return read_fail(r, ERR_FORMAT, NULL,
                          "%s does not attest the machine that it is in: require a TEE's evidence in the same all",
                          format->name);
+
     for (size_t i = 0; i < f->child_count && !needs_tee(f); i++)
         TRY(check_accessories(r, &f->children[i]));
     return 0;
@@ -92,6 +94,7 @@ static int check_keys(const struct reference *want, struct err *err)
         else if (key_is_published(key))
             fault = "a test key whose private key is published";
         EVP_PKEY_free(key);
+
         if (fault != NULL)
             return err_set(err, ERR_CONFIG, "%s: key %zu is %s", want->format, i + 1, fault);
     }
@@ -104,11 +107,13 @@ int evidence_check_usable(const struct factor *tree, struct err *err)
         TRY(evidence_check_usable(&tree->children[i], err));
     if (tree->type != &evidence_factor)
         return 0;
+
     const struct reference *want = tree->terms;
     if (want->known != NULL)
         return check_keys(want, err);
     if (want->why_unknown != NULL)
         return err_set(err, ERR_CONFIG, "%s", want->why_unknown);
+
     CLEANUP(buf_done) struct buf names;
     buf_init(&names, 1024);
     evidence_names(&names);

@@ -11,6 +11,7 @@ int hypothetical_add_evidence(struct hypothetical *s, const struct reference *wa
     for (uint64_t i = 0; i < reference_devices(want); i++) {
         if (s->evidence_count == EVIDENCE_SET_MAX)
             return ERR_FULL;
+
         struct appraise_evidence *e = &s->evidence[s->evidence_count++];
         *e = (struct appraise_evidence){.format = want->known, .assumed_builds = want->builds};
         TRY(reference_example(want, others, other_count, &e->claims));
@@ -31,8 +32,10 @@ struct appraise_facts hypothetical_facts(struct hypothetical *s, const struct fa
                                    .evidence = s->evidence,
                                    .evidence_count = s->evidence_count,
                                    .approvers = (const name_text *)s->names};
+
     s->device.ak_hash[0] = ENROLLED_KEY;
     memcpy(facts.address, s->address, sizeof(facts.address));
+
     for (size_t i = 0; asked != NULL && i < s->approver_count; i++) {
         const struct approver *who = approver_by_key(asked->set, s->approvers[i]->key.public);
         if (who != NULL)

@@ -35,6 +35,7 @@ static bool holds(const struct factor *f, uint64_t *met)
         *met >>= 1;
         return is_met;
     }
+
     size_t count = 0;
     for (size_t i = 0; i < f->child_count; i++)
         count += holds(&f->children[i], met);
@@ -50,6 +51,7 @@ unsigned factors_level(const struct factor *tree)
 {
     if (tree->kind == FACTOR_LEAF)
         return tree->type->level != NULL ? tree->type->level(tree->terms) : LEVEL_NEWEST;
+
     unsigned level = LEVEL_FIRST;
     for (size_t i = 0; i < tree->child_count; i++) {
         unsigned below = factors_level(&tree->children[i]);

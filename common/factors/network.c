@@ -31,6 +31,7 @@ bool network_cidr_parse(const char *text, struct cidr *ret)
         return false;
     memcpy(host, text, (size_t)(slash - text));
     host[slash - text] = '\0';
+
     bool is_ipv4 = strchr(host, ':') == NULL;
     int family = is_ipv4 ? AF_INET : AF_INET6;
     uint8_t *at = is_ipv4 ? ret->address + 12 : ret->address;
@@ -38,14 +39,17 @@ bool network_cidr_parse(const char *text, struct cidr *ret)
         return false;
     if (inet_ntop(family, at, again, sizeof(again)) == NULL || strcmp(host, again) != 0)
         return false;
+
     uint64_t prefix;
     if (text_u64(slash + 1, "prefix", 0, is_ipv4 ? 32 : 128, &prefix, NULL) != 0)
         return false;
     if (!is_ipv4 && is_v4(ret->address))
         return false;
+
     if (is_ipv4)
         memcpy(ret->address, mapped, sizeof(mapped));
     ret->prefix = (unsigned)prefix + (is_ipv4 ? 96 : 0);
+
     for (unsigned bit = ret->prefix; bit < 128; bit++)
         if ((ret->address[bit / 8] >> (7 - bit % 8) & 1) != 0)
             return false;
@@ -58,6 +62,7 @@ static int read_network(struct reader *r, const void *raw, void *ret_terms)
     struct network_terms *f = ret_terms;
     TRY(read_array(r, n->cidrs_count, sizeof(*f->cidrs), &f->cidrs));
     f->cidr_count = n->cidrs_count;
+
     for (size_t i = 0; i < n->cidrs_count; i++) {
         char key[64];
         (void)snprintf(key, sizeof(key), "network.cidrs[%zu]", i);
@@ -79,6 +84,7 @@ static bool in_cidr(const struct cidr *c, const uint8_t address[16])
         return false;
     if (rest == 0)
         return true;
+
     uint8_t mask = (uint8_t)(0xff << (8 - rest));
     return (c->address[whole] & mask) == (address[whole] & mask);
 }
@@ -116,6 +122,7 @@ static int evaluate_network(const void *terms, const struct appraise_facts *fact
         network_address_text(c->address, text);
         explanation_expected(ret, "%s%s/%u", i > 0 ? ", " : "", text, network_prefix(c));
     }
+
     network_address_text(facts->address, text);
     explanation_actual(ret, "%s", text);
     return network_holds(f, facts->address) || mutant("CLIENT_ADDRESS") ? 0 : ERR_NETWORK;

@@ -23,6 +23,7 @@ static int read_quota(struct reader *r, const void *raw, void *ret_terms)
     uint64_t window_s;
     TRY(read_u64(r, "quota.count", given->count, 1, QUOTA_COUNT_MAX, &q->count));
     TRY(read_u64(r, "quota.window_s", given->window_s, 1, QUOTA_WINDOW_MAX_S, &window_s));
+
     q->window_ms = window_s * 1000;
     q->per = given->per;
     return 0;
@@ -73,6 +74,7 @@ int quota_check_placement(struct reader *r, const struct factor *top)
         if (has_quota(f) && (top->kind != FACTOR_ALL || quota_of(f) == NULL))
             return read_fail(r, ERR_FORMAT, NULL,
                              "a quota must be the only factor or be directly under the topmost all");
+
         for (size_t j = 0; j < i; j++)
             if (is_same_counter(quota_of(f), quota_of(&top->children[j])))
                 return read_fail(r, ERR_FORMAT, NULL, "two quotas with the same window_s and per; keep one");

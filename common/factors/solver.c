@@ -59,6 +59,8 @@ static int add_evidence(const struct solver *s, uint64_t met)
     for (size_t i = 0; i < s->a.leaf_count[1]; i++)
         if (evidence_of(s->a.leaf[1][i]) != NULL)
             others[count++] = s->a.leaf[1][i]->terms;
+
+    /* Withhold each piece in turn, and add it only if the tree fails without it. */
     for (size_t i = 0; i < s->a.leaf_count[0]; i++) {
         uint64_t without = met & ~(UINT64_C(1) << i);
         if (evidence_of(s->a.leaf[0][i]) == NULL)
@@ -71,12 +73,14 @@ static int add_evidence(const struct solver *s, uint64_t met)
     return 0;
 }
 
+/* Builds the workload that the choices describe, and lets the factors themselves evaluate it. */
 static bool is_confirmed(struct solver *s, uint64_t met)
 {
     hypothetical_done(s->found);
     *s->found = (struct hypothetical){.has_ca = true};
     for (size_t i = 0; i < s->a.count; i++)
         apply_choice(s, s->a.at[i].kind, s->chosen[i]);
+
     bool is_example = add_evidence(s, met) == 0 && is_tree_met(s, 0) && !is_tree_met(s, 1);
     s->steps_left -= CONFIRM_STEPS;
     s->has_unconfirmed |= !is_example;
@@ -100,6 +104,7 @@ static bool descend(struct solver *s, size_t depth, const uint64_t fails[2], uin
         return false;
     if (depth == a->count)
         return !a->is_excluded || is_confirmed(s, ~fails[0]);
+
     for (size_t i = 0; i < a->at[depth].count; i++) {
         const struct choice *c = &a->at[depth].choices[i];
         s->chosen[depth] = c;
@@ -132,6 +137,7 @@ static bool follows_leaf_by_leaf(const struct solver_space *a)
             always &= x->choices[i].fails[0] | x->choices[i].holds;
         follows |= always;
     }
+
     return has_shape_of(a->tree[0], a->tree[1]) && (size_t)__builtin_popcountll(follows) == a->leaf_count[0];
 }
 
@@ -141,8 +147,11 @@ static enum answer search(struct solver *s)
         return ANSWER_UNKNOWN;
     if (s->a.is_excluded && follows_leaf_by_leaf(&s->a))
         return ANSWER_NO;
+
     if (descend(s, 0, (const uint64_t[2]){0, 0}, 0))
         return ANSWER_YES;
+
+    /* No is certain only if the search was complete and every candidate could be ruled out. */
     return s->steps_left > 0 && !s->has_unconfirmed ? ANSWER_NO : ANSWER_UNKNOWN;
 }
 
@@ -152,6 +161,7 @@ static enum answer run(const struct factor *tree, const struct factor *second, s
     struct solver *s = calloc(1, sizeof(*s));
     if (s == NULL)
         return ANSWER_UNKNOWN;
+
     s->a.tree[0] = tree;
     s->a.tree[1] = second;
     s->a.is_excluded = found != NULL;
@@ -159,6 +169,7 @@ static enum answer run(const struct factor *tree, const struct factor *second, s
     s->a.until_ms = when.until_ms;
     s->steps_left = STEPS_MAX;
     s->found = found;
+
     solver_space_build(&s->a);
     enum answer answer = search(s);
     free(s);

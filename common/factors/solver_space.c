@@ -33,6 +33,7 @@ static const void *terms_at(const struct solver_space *a, size_t i, const struct
     return leaf_at(a, i)->type == type ? leaf_at(a, i)->terms : NULL;
 }
 
+/* Records whether leaf `i` is met with the choice. */
 static void mark(const struct solver_space *a, size_t i, bool is_met, struct choice *c)
 {
     size_t side = i >= a->leaf_count[0];
@@ -64,9 +65,11 @@ static void add_choice(struct solver_space *a, const struct choice *c)
     for (size_t i = 0; i < to->count; i++)
         if (is_as_good(&to->choices[i], c))
             return;
+
     a->is_truncated |= a->choice_count == CHOICES_MAX;
     if (a->is_truncated)
         return;
+
     size_t kept = 0;
     for (size_t i = 0; i < to->count; i++)
         if (!is_as_good(c, &to->choices[i]))
@@ -93,6 +96,8 @@ static void add_times(struct solver_space *a)
             mark(a, i, time_holds(t, at_ms), &c);
         }
         add_choice(a, &c);
+
+        /* The offsets have not changed since steady_ms. After a week the windows repeat, so skip to the next change. */
         at_ms = edge_ms - steady_ms > WEEK_MS ? change_ms : edge_ms;
         if (at_ms == change_ms)
             steady_ms = at_ms;
@@ -121,6 +126,7 @@ static void add_network(struct solver_space *a, const struct cidr *net)
         if ((after[bit / 8] & mask) != 0)
             break;
     }
+
     add_address(a, net->address);
     add_address(a, after);
 }
@@ -192,6 +198,8 @@ static size_t choose_approvers(const struct solver_space *a, const char *id, con
 {
     const struct approvals_terms *t = approvals_in(a->tree[0]), *other = approvals_in(a->tree[1]);
     size_t count = 0;
+
+    /* The first round takes people who do not count in the second tree, and the second round takes the rest. */
     for (int round = 0; t != NULL && round < 2; round++)
         for (size_t i = 0; i < t->set->count && count < t->count; i++)
             if (counts(t, &t->set->people[i], id) && counts(other, &t->set->people[i], id) == round)
@@ -263,6 +271,7 @@ static void add_joined_ids(struct solver_space *a, const char *head, const char 
     int starred_len = snprintf(id, sizeof(id), "%s*%s", head, tail);
     if (starred_len <= NAME_MAX_LEN)
         add_device(a, id);
+
     for (size_t shared = 0; shared <= min_size(head_len, tail_len); shared++) {
         if (memcmp(head + head_len - shared, tail, shared) != 0)
             continue;
@@ -277,6 +286,7 @@ static void add_devices(struct solver_space *a)
     begin_dimension(a, DIMENSION_DEVICE);
     add_device(a, "*");
     add_device(a, "");
+
     struct affixes heads = {{""}, 1}, tails = {{""}, 1};
     for (size_t i = 0; i < leaf_total(a); i++) {
         const struct device_name_terms *t = terms_at(a, i, &device_name_factor);
@@ -288,10 +298,12 @@ static void add_devices(struct solver_space *a)
                 add_device(a, t->patterns[j].head);
             add_affix(a, &tails, t->patterns[j].tail);
         }
+
         for (size_t j = 0; asked != NULL && j < asked->set->count; j++)
             for (size_t k = 0; k < asked->set->people[j].device_count; k++)
                 add_device(a, asked->set->people[j].devices[k]);
     }
+
     for (size_t i = 0; i < heads.count * tails.count; i++)
         add_joined_ids(a, heads.at[i / tails.count], tails.at[i % tails.count]);
 }
@@ -311,6 +323,7 @@ static bool are_interchangeable(const struct solver_space *a, size_t one, size_t
 {
     struct vouchers both;
     solver_space_vouchers(a, (uint32_t)(BIT(one) | BIT(other)), &both);
+
     for (size_t i = 0; i < leaf_total(a); i++) {
         const struct vouched_terms *t = terms_at(a, i, &vouched_factor);
         size_t listed = 0;
@@ -337,6 +350,7 @@ static void add_signer_sets(struct solver_space *a, size_t next, uint32_t signer
         a->is_truncated |= *tried > SIGNER_SETS_MAX;
         return;
     }
+
     add_signer_sets(a, next + 1, signers, tried);
     for (size_t i = 0; i < next; i++)
         if ((signers >> i & 1) == 0 && are_interchangeable(a, i, next))
@@ -361,6 +375,7 @@ static void add_vouchers(struct solver_space *a)
         vouchers_add(&seen, signer);
         a->signers[a->signer_count++] = signer;
     }
+
     begin_dimension(a, DIMENSION_VOUCHERS);
     add_signer_sets(a, 0, 0, &(size_t){0});
 }
@@ -398,6 +413,7 @@ static void add_pin(struct solver_space *a, size_t first, const struct pin *pin)
     }
     if (users < 2)
         return;
+
     begin_dimension(a, DIMENSION_OTHER);
     for (size_t i = first; i < total; i++) {
         for (size_t v = 0; lists[i] != NULL && v < lists[i]->count; v++) {
@@ -430,6 +446,7 @@ static void add_pieces(struct solver_space *a)
         for (size_t j = 0; j < a->leaf_count[1]; j++)
             if (evidence_of(a->leaf[1][j]) != NULL && reference_implies(a->leaf[0][i]->terms, a->leaf[1][j]->terms))
                 shown.holds |= BIT(j);
+
         begin_dimension(a, DIMENSION_OTHER);
         add_choice(a, &(struct choice){.fails = {BIT(i)}});
         add_choice(a, &shown);
@@ -448,6 +465,7 @@ static void add_constants(struct solver_space *a)
                  (evidence_of(f) == NULL || reference_devices(f->terms) > EVIDENCE_SET_MAX))
             mark(a, i, false, &c);
     }
+
     begin_dimension(a, DIMENSION_OTHER);
     add_choice(a, &c);
 }
@@ -456,6 +474,7 @@ void solver_space_build(struct solver_space *a)
 {
     for (size_t side = 0; side < 2 && a->tree[side] != NULL; side++)
         a->leaf_count[side] = factors_leaves(a->tree[side], a->leaf[side]);
+
     add_constants(a);
     add_devices(a);
     add_cas(a);

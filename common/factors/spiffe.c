@@ -9,10 +9,12 @@ bool spiffe_is_pattern(const char *text)
 {
     if (strlen(text) > SPIFFE_ID_MAX || strncmp(text, SPIFFE_PREFIX, strlen(SPIFFE_PREFIX)) != 0)
         return false;
+
     text += strlen(SPIFFE_PREFIX);
     size_t len = strspn(text, DOMAIN_CHARACTERS);
     if (len == 0 || text[len] != '/')
         return false;
+
     while (text[len] == '/') {
         text += len + 1;
         len = strspn(text, SEGMENT_CHARACTERS);

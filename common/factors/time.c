@@ -25,7 +25,7 @@ static const cyaml_schema_field_t time_fields[] = {
     CYAML_FIELD_END,
 };
 
-/* "HH:MM" */
+/* Reads "HH:MM" as minutes since midnight. */
 static bool minute_parse(const char *text, unsigned max, unsigned *ret)
 {
     if (strlen(text) != 5 || text[2] != ':')
@@ -33,6 +33,7 @@ static bool minute_parse(const char *text, unsigned max, unsigned *ret)
     for (size_t i = 0; i < 5; i++)
         if (i != 2 && (text[i] < '0' || text[i] > '9'))
             return false;
+
     unsigned hour = (unsigned)(text[0] - '0') * 10 + (unsigned)(text[1] - '0');
     unsigned minute = (unsigned)(text[3] - '0') * 10 + (unsigned)(text[4] - '0');
     *ret = hour * 60 + minute;
@@ -50,12 +51,14 @@ static int read_window(struct reader *r, const void *raw, void *ret_terms)
     }
     if (t->days_count == 0)
         f->days = DAYS_ALL;
+
     if (!minute_parse(t->from, 1439, &f->from_minute))
         return read_fail(r, ERR_FORMAT, "time.from", "must be \"HH:MM\", at most \"23:59\"");
     if (!minute_parse(t->to, 1440, &f->to_minute))
         return read_fail(r, ERR_FORMAT, "time.to", "must be \"HH:MM\", at most \"24:00\"");
     if (f->from_minute == f->to_minute && !mutant("EMPTY_WINDOW"))
         return read_fail(r, ERR_FORMAT, "time.to", "the same as from: this window never opens");
+
     if (t->zone == NULL)
         return 0;
     TRY(zone_read_name(r, "time.zone", t->zone, f->zone_name));
@@ -69,7 +72,8 @@ static bool is_inside(const struct time_terms *f, unsigned day, unsigned minute)
     bool yesterday = (f->days >> (day + 6) % 7 & 1) != 0;
     if (f->from_minute < f->to_minute)
         return today && minute >= f->from_minute && minute < f->to_minute;
-    /* after midnight the window belongs to the day before */
+
+    /* After midnight, the window belongs to the day before. */
     return minute >= f->from_minute ? today : yesterday && minute < f->to_minute;
 }
 
@@ -82,6 +86,7 @@ static bool to_local_time(const struct time_terms *f, uint64_t at_ms, struct loc
     int offset_minutes = 0;
     if (f->zone_name[0] != '\0' && !zone_offset(f->zone, at_ms, &offset_minutes))
         return false;
+
     /* 1970-01-01 was a Thursday. Counting from the Monday before keeps the sum positive for every offset. */
     uint64_t minutes = (uint64_t)((int64_t)(at_ms / MINUTE_MS) + offset_minutes + 3 * 1440L);
     *ret = (struct local_time){(unsigned)(minutes / DAY_MINUTES % 7), (unsigned)(minutes % DAY_MINUTES)};
@@ -100,6 +105,7 @@ uint64_t time_next_edge(const struct time_terms *f, uint64_t at_ms)
     struct local_time w;
     if (!to_local_time(f, at_ms, &w))
         return change_ms;
+
     unsigned to_from = (f->from_minute + DAY_MINUTES - w.minute - 1) % DAY_MINUTES + 1;
     unsigned to_end = (f->to_minute + DAY_MINUTES - w.minute - 1) % DAY_MINUTES + 1;
     return min_u64((at_ms / MINUTE_MS + min_u64(to_from, to_end)) * MINUTE_MS, change_ms);
@@ -109,16 +115,19 @@ static int evaluate_time(const void *terms, const struct appraise_facts *facts, 
 {
     const struct time_terms *f = terms;
     const char *zone = f->zone_name[0] != '\0' ? f->zone_name : "UTC";
+
     for (unsigned i = 0; i < 7; i++)
         if ((f->days >> i & 1) != 0)
             explanation_expected(ret, "%s%s", ret->expected[0] != '\0' ? " " : "", day_names[i].str);
     explanation_expected(ret, ", %02u:%02u", f->from_minute / 60, f->from_minute % 60);
     explanation_expected(ret, " to %02u:%02u %s", f->to_minute / 60, f->to_minute % 60, zone);
+
     struct local_time w;
     if (to_local_time(f, facts->now_ms, &w))
         explanation_actual(ret, "%s %02u:%02u %s", day_names[w.day].str, w.minute / 60, w.minute % 60, zone);
     else
         explanation_actual(ret, "a time for which the policy lists no UTC offset for %s", zone);
+
     return time_holds(f, facts->now_ms) ? 0 : ERR_TIME;
 }
 

@@ -45,6 +45,7 @@ static void add_types(void)
         cyaml_schema_field_t *field = &factors_fields[BRANCH_KEYS + i];
         if (types[i]->init != NULL)
             types[i]->init();
+
         field->key = types[i]->name;
         field->data_offset = (uint32_t)(offsetof(struct raw_factor, leaf) + i * sizeof(void *));
         field->value = types[i]->raw;
@@ -67,12 +68,14 @@ static int read_children(struct reader *r, const char *key, const struct raw_fac
 {
     char path[sizeof(r->at)];
     (void)snprintf(path, sizeof(path), "%s", r->at);
+
     TRY(read_array(r, count, sizeof(*f->children), &f->children));
     f->child_count = count;
     for (size_t i = 0; i < count; i++) {
         reader_at(r, "%s.%s[%zu]", path, key, i);
         TRY(read_factor(r, &raw[i], depth + 1, &f->children[i]));
     }
+
     reader_at(r, "%s", path);
     return 0;
 }
@@ -94,6 +97,7 @@ static int check_one_key(struct reader *r, const struct raw_factor *raw)
         count += raw->leaf[i] != NULL;
     if (count == 1)
         return 0;
+
     char keys[256] = "all, any, at_least";
     for (size_t i = 0; i < TYPE_COUNT; i++)
         (void)snprintf(keys + strlen(keys), sizeof(keys) - strlen(keys), ", %s", types[i]->name);
@@ -105,9 +109,11 @@ static int read_factor(struct reader *r, const struct raw_factor *raw, unsigned 
     if (depth > FACTOR_DEPTH_MAX)
         return read_fail(r, ERR_FORMAT, NULL, "factors nested deeper than %d", FACTOR_DEPTH_MAX);
     TRY(check_one_key(r, raw));
+
     for (size_t i = 0; i < TYPE_COUNT; i++)
         if (raw->leaf[i] != NULL)
             return read_leaf(r, types[i], raw->leaf[i], f);
+
     const struct raw_at_least *some = raw->at_least;
     if (some != NULL) {
         f->kind = FACTOR_AT_LEAST;
@@ -133,9 +139,11 @@ static size_t count_leaves(const struct factor *f)
 int factors_read(struct reader *r, const struct raw_factor *raw, struct factor *ret)
 {
     TRY(read_factor(r, raw, 1, ret));
+
     size_t leaves = count_leaves(ret);
     if (leaves > FACTOR_LEAVES_MAX)
         return read_fail(r, ERR_FORMAT, NULL, "%zu factors, a stage has at most %d", leaves, FACTOR_LEAVES_MAX);
+
     TRY(evidence_check_placement(r, ret));
     return quota_check_placement(r, ret);
 }

@@ -56,10 +56,12 @@ static int evaluate_vouched(const void *terms, const struct appraise_facts *fact
     explanation_expected(ret, "a workload vouched for by %u of", t->count);
     for (size_t i = 0; i < t->signer_count; i++)
         explanation_expected(ret, "%s %s", i > 0 ? "," : "", t->signers[i].name);
+
     if (facts->device == NULL) {
         explanation_actual(ret, "a workload that is not enrolled");
         return ERR_DEVICE;
     }
+
     explanation_actual(ret, "%u vouched for %s", count_signers(t, v), facts->device->id);
     if (vouched_holds(t, v))
         return 0;
@@ -90,6 +92,7 @@ const struct note_key *vouched_signer(const struct factor *tree, size_t index)
     for (size_t i = 0; i < count; i++) {
         if (leaves[i]->type != &vouched_factor)
             continue;
+
         const struct vouched_terms *t = leaves[i]->terms;
         if (index < t->signer_count)
             return &t->signers[index];

@@ -43,6 +43,7 @@ static bool offset_parse(const char *text, int *ret_minutes)
     if (strspn(text, "+-") != 1 || strspn(text + 1, DIGITS) != 2 || text[3] != ':' || strspn(text + 4, DIGITS) != 2 ||
         text[6] != '\0')
         return false;
+
     int hours = (text[1] - '0') * 10 + text[2] - '0', minutes = (text[4] - '0') * 10 + text[5] - '0';
     *ret_minutes = (hours * 60 + minutes) * (text[0] == '-' ? -1 : 1);
     return hours < 24 && minutes < 60 && strcmp(text, "-00:00") != 0;
@@ -55,6 +56,7 @@ static int read_zone(struct reader *r, size_t index, const struct raw_zone *raw,
     if (zones_find(r->zones, z->name) != NULL)
         return read_fail(r, ERR_FORMAT, "name", "%s is listed twice; keep one", z->name);
     TRY(read_time(r, "until", raw->until, &z->until_ms));
+
     TRY(read_array(r, raw->offsets_count, sizeof(*z->offsets), &z->offsets));
     for (; z->count < raw->offsets_count; z->count++) {
         struct zone_offset *o = &z->offsets[z->count];
@@ -73,6 +75,7 @@ int zones_read(struct reader *r, const struct raw_zone *raw, size_t count)
     struct zones *all;
     TRY(read_array(r, 1, sizeof(*all), &all));
     TRY(read_array(r, count, sizeof(*all->at), &all->at));
+
     r->zones = all;
     for (; all->count < count; all->count++)
         TRY(read_zone(r, all->count, &raw[all->count], &all->at[all->count]));
@@ -92,6 +95,7 @@ bool zone_offset(const struct zone *z, uint64_t at_ms, int *ret_minutes)
 {
     if (z == NULL || at_ms < z->offsets[0].since_ms || at_ms >= z->until_ms)
         return false;
+
     size_t i = z->count - 1;
     while (z->offsets[i].since_ms > at_ms)
         i--;
