@@ -1,5 +1,7 @@
 /* bundle: recognises the vendors' files by their content, and unpacks them with OpenSSL. */
 #include "common/key_attestation/bundle.h"
+#include "common/base/cleanup.h"
+#include "common/base/prefix.h"
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs7.h>
@@ -11,20 +13,17 @@
 #define SIGNATURE_MIN 64u  /* bytes; ECDSA with P-256 */
 #define SIGNATURE_MAX 512u /* RSA with 4096 bits */
 
+DEFINE_CLEANUP_POINTER(BIO, BIO_free)
+
 static const char *const keys[BUNDLE_KINDS] = {"certificate: ", "xml: ", "signature: "};
 
 static bool skip(struct bytes *text, const char *prefix)
 {
-    size_t len = strlen(prefix);
-    if (text->len < len || memcmp(text->p, prefix, len) != 0)
+    if (!bytes_start_with(*text, prefix))
         return false;
+    size_t len = strlen(prefix);
     *text = BYTES(text->p + len, text->len - len);
     return true;
-}
-
-static bool starts_with(struct bytes text, const char *prefix)
-{
-    return skip(&text, prefix);
 }
 
 static X509 *parse_certificate(struct bytes der)
@@ -51,9 +50,11 @@ static int add(struct bundle *b, enum bundle_kind kind, struct bytes data, struc
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     struct bundle_item item = {.kind = kind, .data = BYTES(memcpy(copy, data.p, data.len), data.len)};
-    item.certificate = kind == BUNDLE_CERTIFICATE ? parse_certificate(data) : NULL;
-    if (kind == BUNDLE_CERTIFICATE && item.certificate == NULL)
-        return err_set(err, ERR_FORMAT, "it has a malformed certificate");
+    if (kind == BUNDLE_CERTIFICATE) {
+        item.certificate = parse_certificate(data);
+        if (item.certificate == NULL)
+            return err_set(err, ERR_FORMAT, "it has a malformed certificate");
+    }
     b->at[b->count++] = item;
     return 0;
 }
@@ -62,11 +63,11 @@ static int add(struct bundle *b, enum bundle_kind kind, struct bytes data, struc
 
 static int add_line(struct bundle *b, struct bytes line, struct err *err)
 {
-    uint8_t data[BUNDLE_ITEM_MAX];
-    size_t len = 0;
     enum bundle_kind kind = BUNDLE_CERTIFICATE;
     while (kind < BUNDLE_KINDS && !skip(&line, keys[kind]))
         kind++;
+    uint8_t data[BUNDLE_ITEM_MAX];
+    size_t len = 0;
     if (kind == BUNDLE_KINDS || base64_decode(line, data, sizeof(data), &len) != 0)
         return err_set(err, ERR_FORMAT, "it has a malformed line");
     return add(b, kind, BYTES(data, len), err);
@@ -80,7 +81,9 @@ int bundle_add_text(struct bundle *b, struct bytes text, struct err *err)
         return err_set(err, ERR_FORMAT, "its first line must be `" FIRST_LINE "`, with a Unix line ending");
     while (cursor_line(&c, &line) == 0)
         TRY(add_line(b, line, err));
-    return c.left.len == 0 ? 0 : err_set(err, ERR_FORMAT, "it is truncated");
+    if (c.left.len != 0)
+        return err_set(err, ERR_FORMAT, "it is truncated");
+    return 0;
 }
 
 static int compare_items(const void *left, const void *right)
@@ -108,14 +111,16 @@ void bundle_write(const struct bundle *b, struct buf *out)
 
 static int add_certificates(struct bundle *b, const STACK_OF(X509) * all, struct err *err)
 {
-    int rc = sk_X509_num(all) > 0 ? 0 : err_set(err, ERR_FORMAT, "its PKCS#7 structure has no certificate");
-    for (int i = 0; rc == 0 && i < sk_X509_num(all); i++) {
+    if (sk_X509_num(all) <= 0)
+        return err_set(err, ERR_FORMAT, "its PKCS#7 structure has no certificate");
+    for (int i = 0; i < sk_X509_num(all); i++) {
         uint8_t *der = NULL;
         int len = i2d_X509(sk_X509_value(all, i), &der);
-        rc = add(b, BUNDLE_CERTIFICATE, BYTES(der, len > 0 ? (size_t)len : 0), err);
+        int rc = add(b, BUNDLE_CERTIFICATE, BYTES(der, len > 0 ? (size_t)len : 0), err);
         OPENSSL_free(der);
+        TRY(rc);
     }
-    return rc;
+    return 0;
 }
 
 static int add_der(struct bundle *b, struct bytes der, struct err *err)
@@ -130,24 +135,27 @@ static int add_der(struct bundle *b, struct bytes der, struct err *err)
 
 static int add_pem(struct bundle *b, struct bytes text, struct err *err)
 {
-    BIO *in = BIO_new_mem_buf(text.p, (int)text.len);
+    CLEANUP_POINTER(BIO_free) BIO *in = BIO_new_mem_buf(text.p, (int)text.len);
+    if (in == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
     char *name = NULL, *header = NULL;
     uint8_t *der = NULL;
     long len = 0;
     size_t count = 0;
-    int rc = in != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    for (; rc == 0 && PEM_read_bio(in, &name, &header, &der, &len) == 1; count++) {
-        rc = strcmp(name, PEM_STRING_X509) == 0 || strcmp(name, PEM_STRING_PKCS7) == 0
-                 ? add_der(b, BYTES(der, (size_t)len), err)
-                 : err_set(err, ERR_FORMAT, "it has a PEM block that is neither a certificate nor PKCS#7");
+    for (; PEM_read_bio(in, &name, &header, &der, &len) == 1; count++) {
+        int rc;
+        if (strcmp(name, PEM_STRING_X509) == 0 || strcmp(name, PEM_STRING_PKCS7) == 0)
+            rc = add_der(b, BYTES(der, (size_t)len), err);
+        else
+            rc = err_set(err, ERR_FORMAT, "it has a PEM block that is neither a certificate nor PKCS#7");
         OPENSSL_free(name);
         OPENSSL_free(header);
         OPENSSL_clear_free(der, (size_t)len); /* a private key may have been given by mistake */
+        TRY(rc);
     }
-    BIO_free(in);
-    if (rc == 0 && (count == 0 || ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE))
+    if (count == 0 || ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
         return err_set(err, ERR_FORMAT, "it has a malformed PEM block");
-    return rc;
+    return 0;
 }
 
 static int add_signature(struct bundle *b, struct bytes file, struct err *err)
@@ -167,23 +175,26 @@ static int add_signature(struct bundle *b, struct bytes file, struct err *err)
 /* A long SEQUENCE that fills the file. An RSA signature can begin with the same byte, but not with its own length. */
 static bool is_der(struct bytes file)
 {
-    return file.len > 4 && file.p[0] == 0x30 &&
-           ((file.p[1] == 0x82 && ((size_t)file.p[2] << 8 | file.p[3]) == file.len - 4) || file.len > SIGNATURE_MAX);
+    if (file.len <= 4 || file.p[0] != 0x30)
+        return false;
+    return file.len > SIGNATURE_MAX || (file.p[1] == 0x82 && ((size_t)file.p[2] << 8 | file.p[3]) == file.len - 4);
 }
 
 static int add_any(struct bundle *b, struct bytes file, struct err *err)
 {
-    struct bytes text = file;
-    (void)skip(&text, UTF8_BOM);
     if (file.len > BUNDLE_FILE_MAX)
         return err_set(err, ERR_TOO_LONG, "it has more than %u bytes", BUNDLE_FILE_MAX);
-    if (starts_with(text, FIRST_LINE))
+    struct bytes text = file;
+    (void)skip(&text, UTF8_BOM);
+    if (bytes_start_with(text, FIRST_LINE))
         return bundle_add_text(b, text, err);
-    if (starts_with(text, "<?xml") || starts_with(text, "<private_key"))
+    if (bytes_start_with(text, "<?xml") || bytes_start_with(text, "<private_key"))
         return add(b, BUNDLE_XML, file, err);
     if (text.len > 0 && memmem(text.p, text.len, "-----BEGIN ", strlen("-----BEGIN ")) != NULL)
         return add_pem(b, text, err);
-    return is_der(file) ? add_der(b, file, err) : add_signature(b, file, err);
+    if (is_der(file))
+        return add_der(b, file, err);
+    return add_signature(b, file, err);
 }
 
 int bundle_add_file(struct bundle *b, struct bytes file, struct err *err)

@@ -8,9 +8,10 @@ static bool verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, str
 {
     struct cursor outer = {signature}, inner;
     struct bytes r, s;
-    return x509_take(&outer, V_ASN1_SEQUENCE, &inner.left) == 0 && x509_take(&inner, V_ASN1_INTEGER, &r) == 0 &&
-           x509_take(&inner, V_ASN1_INTEGER, &s) == 0 && outer.left.len + inner.left.len == 0 &&
-           key_verify_ecdsa(key, md, data, r, s);
+    if (x509_take(&outer, V_ASN1_SEQUENCE, &inner.left) != 0 || x509_take(&inner, V_ASN1_INTEGER, &r) != 0 ||
+        x509_take(&inner, V_ASN1_INTEGER, &s) != 0)
+        return false;
+    return outer.left.len + inner.left.len == 0 && key_verify_ecdsa(key, md, data, r, s);
 }
 
 bool issuers_has_signed(const X509 *signer, const EVP_MD *md, struct bytes data, struct bytes signature)
@@ -44,13 +45,16 @@ static bool split(struct bytes der, struct bytes *ret_signed, struct bytes *ret_
 static bool has_issued(const X509 *issuer, const struct bundle_item *subject)
 {
     const X509_ALGOR *algorithm = NULL;
-    struct bytes signed_part, signature;
-    int digest = NID_undef;
     X509_get0_signature(NULL, &algorithm, subject->certificate);
-    return X509_ALGOR_cmp(algorithm, X509_get0_tbs_sigalg(subject->certificate)) == 0 &&
-           OBJ_find_sigid_algs(X509_get_signature_nid(subject->certificate), &digest, NULL) == 1 &&
-           (digest == NID_sha256 || digest == NID_sha384 || digest == NID_sha512) &&
-           split(subject->data, &signed_part, &signature) &&
+    if (X509_ALGOR_cmp(algorithm, X509_get0_tbs_sigalg(subject->certificate)) != 0)
+        return false;
+    int digest = NID_undef;
+    if (OBJ_find_sigid_algs(X509_get_signature_nid(subject->certificate), &digest, NULL) != 1)
+        return false;
+    if (digest != NID_sha256 && digest != NID_sha384 && digest != NID_sha512)
+        return false;
+    struct bytes signed_part, signature;
+    return split(subject->data, &signed_part, &signature) &&
            issuers_has_signed(issuer, EVP_get_digestbynid(digest), signed_part, signature);
 }
 
@@ -88,11 +92,13 @@ static int find_issuer(struct bundle *b, struct bundle_item **subject, struct er
 static int check_constraints(X509 *x, size_t position, struct err *err)
 {
     const uint32_t flags = X509_get_extension_flags(x);
-    const long below_max = X509_get_pathlen(x);
     if ((flags & (EXFLAG_INVALID | EXFLAG_CRITICAL)) != 0)
         return refuse(X509_get_subject_name(x), "has a malformed or unknown critical extension", err);
-    if (position > 0 && ((flags & EXFLAG_CA) == 0 || (X509_get_key_usage(x) & KU_KEY_CERT_SIGN) == 0 ||
-                         (below_max >= 0 && position - 1 > (size_t)below_max)))
+    if (position == 0)
+        return 0;
+    const long below_max = X509_get_pathlen(x);
+    bool is_ca = (flags & EXFLAG_CA) != 0 && (X509_get_key_usage(x) & KU_KEY_CERT_SIGN) != 0;
+    if (!is_ca || (below_max >= 0 && position - 1 > (size_t)below_max))
         return refuse(X509_get_subject_name(x), "may not issue the certificates below it", err);
     return 0;
 }

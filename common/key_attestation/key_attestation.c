@@ -1,5 +1,6 @@
 /* key_attestation: passes each statement to its vendor's file, and compares the results with a node's entry. */
 #include "common/key_attestation/key_attestation.h"
+#include "common/base/cleanup.h"
 #include "common/documents/roster_keys.h"
 #include "common/key_attestation/vendor.h"
 #include <inttypes.h>
@@ -30,7 +31,6 @@ static int read_statement(const struct vendor *v, struct bundle *b, struct bundl
                           struct err *err)
 {
     struct vendor_claims claims = {.key = NULL};
-    char root[2 * HASH_LEN + 1];
     *s = (struct key_statement){.vendor = v->name};
     int rc = v->verify(b, item, &claims, err);
     if (rc == 0)
@@ -41,6 +41,7 @@ static int read_statement(const struct vendor *v, struct bundle *b, struct bundl
         return err_wrap(err, rc, "a %s statement", v->name);
     (void)snprintf(s->device, sizeof(s->device), "%" PRIu64, claims.serial);
     memcpy(s->root, claims.issuers.root, HASH_LEN);
+    char root[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(s->root), root);
     for (const char *const *pin = v->roots; *pin != NULL; pin++)
         s->is_vendor_root |= strcmp(*pin, root) == 0;
@@ -66,12 +67,12 @@ int key_attestation_read(struct bundle *b, struct key_statements *ret, struct er
 
 int key_attestation_check_root(const struct key_statement *s, struct bytes roots, struct err *err)
 {
-    char root[2 * HASH_LEN + 1];
     bool is_trusted = s->is_vendor_root;
     for (size_t at = 0; at + HASH_LEN <= roots.len; at += HASH_LEN)
         is_trusted |= memcmp(roots.p + at, s->root, HASH_LEN) == 0;
     if (is_trusted)
         return 0;
+    char root[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(s->root), root);
     return err_set(err, ERR_POLICY,
                    "it ends at the root %s, which is not a known root of %s. If you trust that root, list it in the "
@@ -79,24 +80,22 @@ int key_attestation_check_root(const struct key_statement *s, struct bytes roots
                    root, s->vendor);
 }
 
-static bool covers(const struct key_statements *s, const uint8_t point[EC_POINT_LEN])
+static int check_covered(const struct key_statements *s, const uint8_t point[EC_POINT_LEN], const char *key,
+                         struct err *err)
 {
     for (size_t i = 0; i < s->count; i++)
         if (s->at[i].point[0] != 0 && memcmp(s->at[i].point, point, EC_POINT_LEN) == 0)
-            return true;
-    return false;
+            return 0;
+    return err_set(err, ERR_INTEGRITY, "no statement is about the node's key `%s`", key);
 }
 
 int key_attestation_match(const struct key_statements *s, const struct roster_node *node, struct err *err)
 {
-    const struct key_statement *first = s->at;
     const struct key_set keys = roster_keys_newest(node);
-    const char *missing = !covers(s, keys.seal)   ? "seal"
-                          : !covers(s, keys.kem)  ? "kem"
-                          : !covers(s, keys.peer) ? "peer"
-                                                  : NULL;
-    if (missing != NULL)
-        return err_set(err, ERR_INTEGRITY, "no statement is about the node's key `%s`", missing);
+    TRY(check_covered(s, keys.seal, "seal", err));
+    TRY(check_covered(s, keys.kem, "kem", err));
+    TRY(check_covered(s, keys.peer, "peer", err));
+    const struct key_statement *first = s->at;
     for (const struct key_statement *other = first; other < first + s->count; other++)
         if (strcmp(other->vendor, first->vendor) != 0 || strcmp(other->device, first->device) != 0 ||
             memcmp(other->root, first->root, HASH_LEN) != 0)
@@ -111,15 +110,12 @@ int key_attestation_match(const struct key_statements *s, const struct roster_no
 static int verify(struct bytes text, const struct roster_node *node, struct bytes roots, struct key_statement *ret,
                   struct err *err)
 {
-    struct bundle b = {.count = 0};
-    struct key_statements s = {.count = 0};
     if (!roster_attestation_is(node, text))
         return err_set(err, ERR_INTEGRITY, "it is not the one that the node's entry names");
-    int rc = bundle_add_text(&b, text, err);
-    if (rc == 0)
-        rc = key_attestation_read(&b, &s, err);
-    bundle_done(&b);
-    TRY(rc);
+    CLEANUP(bundle_done) struct bundle b = {.count = 0};
+    struct key_statements s = {.count = 0};
+    TRY(bundle_add_text(&b, text, err));
+    TRY(key_attestation_read(&b, &s, err));
     TRY(key_attestation_match(&s, node, err));
     if (strcmp(s.at[0].device, node->attestation.device) != 0)
         return err_set(err, ERR_INTEGRITY, "it is from device %s, but the node's entry names device %s", s.at[0].device,
@@ -133,5 +129,7 @@ int key_attestation_verify(struct bytes text, const struct roster_node *node, st
                            struct key_statement *ret, struct err *err)
 {
     int rc = verify(text, node, roots, ret, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "the key attestation of %s", node->name);
+    if (rc != 0)
+        return err_wrap(err, rc, "the key attestation of %s", node->name);
+    return 0;
 }

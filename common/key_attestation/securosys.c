@@ -1,4 +1,5 @@
 /* securosys: the XML description of a key, which a Securosys Primus signs with an attestation key. */
+#include "common/base/prefix.h"
 #include "common/key_attestation/securosys_xml.h"
 #include "common/key_attestation/vendor.h"
 #include <string.h>
@@ -30,8 +31,7 @@ static bool read_serial(const X509 *device, uint64_t *ret)
     const size_t head = strlen(DEVICE_PREFIX);
     struct bytes name = x509_name(device);
     char digits[24] = "";
-    if (name.len <= head || name.len - head > sizeof(digits) || memcmp(name.p, DEVICE_PREFIX, head) != 0 ||
-        name.p[name.len - 1] != ')')
+    if (!bytes_start_with(name, DEVICE_PREFIX) || name.len - head > sizeof(digits) || name.p[name.len - 1] != ')')
         return false;
     memcpy(digits, name.p + head, name.len - head - 1);
     return text_u64(digits + strspn(digits, "0"), "serial", 1, UINT64_MAX, ret, NULL) == 0;
@@ -50,9 +50,6 @@ static int check_key(const struct securosys_key *key, struct err *err)
 
 static int verify(struct bundle *b, struct bundle_item *statement, struct vendor_claims *claims, struct err *err)
 {
-    struct securosys_key key;
-    uint8_t spki[SECUROSYS_VALUE_MAX];
-    size_t len = 0;
     struct bundle_item *signer = find_signer(b, statement->data);
     if (signer == NULL)
         return err_set(err, ERR_SIGNATURE,
@@ -61,8 +58,11 @@ static int verify(struct bundle *b, struct bundle_item *statement, struct vendor
     TRY(issuers_find(b, signer, &claims->issuers, err));
     if (!read_serial(claims->issuers.at[1], &claims->serial))
         return err_set(err, ERR_INTEGRITY, "its attestation key was not certified by a Primus HSM");
+    struct securosys_key key;
     TRY(securosys_xml_read(statement->data, &key, err));
     TRY(check_key(&key, err));
+    uint8_t spki[SECUROSYS_VALUE_MAX];
+    size_t len = 0;
     if (base64_decode(bytes_str(key.values[SECUROSYS_PUBLIC_KEY]), spki, sizeof(spki), &len) == 0)
         claims->key = d2i_PUBKEY(NULL, &(const uint8_t *){spki}, (long)len);
     statement->is_used = true;

@@ -43,8 +43,10 @@ static void on_end(void *arg, const char *name)
 static void on_text(void *arg, const char *text, int len)
 {
     struct reading *r = arg;
-    size_t used = r->value != NULL ? strlen(r->value) : 0;
-    for (int i = 0; r->value != NULL && i < len && !r->is_refused; i++) {
+    if (r->value == NULL)
+        return;
+    size_t used = strlen(r->value);
+    for (int i = 0; i < len && !r->is_refused; i++) {
         r->is_refused = used == SECUROSYS_VALUE_MAX;
         if (!r->is_refused && strchr(" \t\r\n", text[i]) == NULL)
             r->value[used++] = text[i];

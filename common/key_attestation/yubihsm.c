@@ -35,12 +35,13 @@ static bool read_serial(const X509 *x, uint64_t *ret)
 static int verify(struct bundle *b, struct bundle_item *statement, struct vendor_claims *claims, struct err *err)
 {
     X509 *leaf = statement->certificate;
-    uint64_t origin = 0, capabilities = 0, leaf_serial = 0;
+    uint64_t leaf_serial = 0;
     TRY(issuers_find(b, statement, &claims->issuers, err));
     /* Yubico's newer root also certifies YubiKeys. Only the certificate of a YubiHSM has this serial number. */
     if (!read_serial(claims->issuers.at[1], &claims->serial) || !read_serial(leaf, &leaf_serial) ||
         leaf_serial != claims->serial)
         return err_set(err, ERR_INTEGRITY, "it was not signed by the factory key of the YubiHSM that it names");
+    uint64_t origin = 0, capabilities = 0;
     if (!read_bits(leaf, OID_ORIGIN, 1, &origin) || !read_bits(leaf, OID_CAPABILITIES, 8, &capabilities))
         return err_set(err, ERR_FORMAT, "it lacks the key's origin or capabilities");
     if (origin != ORIGIN_GENERATED)
