@@ -21,6 +21,7 @@ static bool skip(struct bytes *text, const char *prefix)
 {
     if (!bytes_start_with(*text, prefix))
         return false;
+
     size_t len = strlen(prefix);
     *text = BYTES(text->p + len, text->len - len);
     return true;
@@ -41,11 +42,13 @@ static int add(struct bundle *b, enum bundle_kind kind, struct bytes data, struc
     for (size_t i = 0; i < b->count; i++)
         if (b->at[i].kind == kind && bytes_equal(b->at[i].data, data))
             return 0;
+
     if (data.len == 0)
         return err_set(err, ERR_FORMAT, "it has an empty item");
     if (b->count == BUNDLE_ITEMS_MAX || data.len > BUNDLE_ITEM_MAX)
         return err_set(err, ERR_TOO_LONG, "there may be at most %u certificates and statements of %u bytes each",
                        BUNDLE_ITEMS_MAX, BUNDLE_ITEM_MAX);
+
     uint8_t *copy = arena_alloc(&b->memory, data.len, 1);
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -55,6 +58,7 @@ static int add(struct bundle *b, enum bundle_kind kind, struct bytes data, struc
         if (item.certificate == NULL)
             return err_set(err, ERR_FORMAT, "it has a malformed certificate");
     }
+
     b->at[b->count++] = item;
     return 0;
 }
@@ -66,6 +70,7 @@ static int add_line(struct bundle *b, struct bytes line, struct err *err)
     enum bundle_kind kind = BUNDLE_CERTIFICATE;
     while (kind < BUNDLE_KINDS && !skip(&line, keys[kind]))
         kind++;
+
     uint8_t data[BUNDLE_ITEM_MAX];
     size_t len = 0;
     if (kind == BUNDLE_KINDS || base64_decode(line, data, sizeof(data), &len) != 0)
@@ -79,6 +84,7 @@ int bundle_add_text(struct bundle *b, struct bytes text, struct err *err)
     struct bytes line;
     if (cursor_line(&c, &line) != 0 || !bytes_is(line, FIRST_LINE))
         return err_set(err, ERR_FORMAT, "its first line must be `" FIRST_LINE "`, with a Unix line ending");
+
     while (cursor_line(&c, &line) == 0)
         TRY(add_line(b, line, err));
     if (c.left.len != 0)
@@ -97,6 +103,7 @@ void bundle_write(const struct bundle *b, struct buf *out)
     struct bundle_item sorted[BUNDLE_ITEMS_MAX];
     memcpy(sorted, b->at, sizeof(sorted));
     qsort(sorted, b->count, sizeof(sorted[0]), compare_items);
+
     buf_str(out, FIRST_LINE "\n");
     for (size_t i = 0; i < b->count; i++) {
         if (!sorted[i].is_used)
@@ -113,6 +120,7 @@ static int add_certificates(struct bundle *b, const STACK_OF(X509) * all, struct
 {
     if (sk_X509_num(all) <= 0)
         return err_set(err, ERR_FORMAT, "its PKCS#7 structure has no certificate");
+
     for (int i = 0; i < sk_X509_num(all); i++) {
         uint8_t *der = NULL;
         int len = i2d_X509(sk_X509_value(all, i), &der);
@@ -128,6 +136,7 @@ static int add_der(struct bundle *b, struct bytes der, struct err *err)
     PKCS7 *p7 = d2i_PKCS7(NULL, &(const uint8_t *){der.p}, (long)der.len);
     if (p7 == NULL)
         return add(b, BUNDLE_CERTIFICATE, der, err);
+
     int rc = add_certificates(b, PKCS7_type_is_signed(p7) && p7->d.sign != NULL ? p7->d.sign->cert : NULL, err);
     PKCS7_free(p7);
     return rc;
@@ -138,6 +147,7 @@ static int add_pem(struct bundle *b, struct bytes text, struct err *err)
     CLEANUP_POINTER(BIO_free) BIO *in = BIO_new_mem_buf(text.p, (int)text.len);
     if (in == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     char *name = NULL, *header = NULL;
     uint8_t *der = NULL;
     long len = 0;
@@ -148,16 +158,20 @@ static int add_pem(struct bundle *b, struct bytes text, struct err *err)
             rc = add_der(b, BYTES(der, (size_t)len), err);
         else
             rc = err_set(err, ERR_FORMAT, "it has a PEM block that is neither a certificate nor PKCS#7");
+
         OPENSSL_free(name);
         OPENSSL_free(header);
         OPENSSL_clear_free(der, (size_t)len); /* a private key may have been given by mistake */
         TRY(rc);
     }
+
+    /* OpenSSL reports the end of the text as a missing start line. */
     if (count == 0 || ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
         return err_set(err, ERR_FORMAT, "it has a malformed PEM block");
     return 0;
 }
 
+/* The file is decoded if it is base64, and is otherwise taken as it is. */
 static int add_signature(struct bundle *b, struct bytes file, struct err *err)
 {
     uint8_t text[2 * SIGNATURE_MAX], decoded[SIGNATURE_MAX];
@@ -167,6 +181,7 @@ static int add_signature(struct bundle *b, struct bytes file, struct err *err)
             text[len++] = file.p[i];
     if (len > 0 && base64_decode(BYTES(text, len), decoded, sizeof(decoded), &len) == 0)
         file = BYTES(decoded, len);
+
     if (file.len < SIGNATURE_MIN || file.len > SIGNATURE_MAX)
         return err_set(err, ERR_FORMAT, "it is not a certificate, PKCS#7, XML or a signature");
     return add(b, BUNDLE_SIGNATURE, file, err);
@@ -184,6 +199,7 @@ static int add_any(struct bundle *b, struct bytes file, struct err *err)
 {
     if (file.len > BUNDLE_FILE_MAX)
         return err_set(err, ERR_TOO_LONG, "it has more than %u bytes", BUNDLE_FILE_MAX);
+
     struct bytes text = file;
     (void)skip(&text, UTF8_BOM);
     if (bytes_start_with(text, FIRST_LINE))
@@ -192,6 +208,7 @@ static int add_any(struct bundle *b, struct bytes file, struct err *err)
         return add(b, BUNDLE_XML, file, err);
     if (text.len > 0 && memmem(text.p, text.len, "-----BEGIN ", strlen("-----BEGIN ")) != NULL)
         return add_pem(b, text, err);
+
     if (is_der(file))
         return add_der(b, file, err);
     return add_signature(b, file, err);

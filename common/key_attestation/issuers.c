@@ -30,13 +30,16 @@ static bool split(struct bytes der, struct bytes *ret_signed, struct bytes *ret_
     struct bytes skipped, bits;
     if (x509_take(&outer, V_ASN1_SEQUENCE, &inner.left) != 0)
         return false;
+
     const struct bytes all = inner.left;
     if (x509_take(&inner, V_ASN1_SEQUENCE, &skipped) != 0)
         return false;
     const size_t signed_len = all.len - inner.left.len;
+
     if (x509_take(&inner, V_ASN1_SEQUENCE, &skipped) != 0 || x509_take(&inner, V_ASN1_BIT_STRING, &bits) != 0 ||
         bits.len == 0 || bits.p[0] != 0) /* the number of unused bits */
         return false;
+
     *ret_signed = BYTES(all.p, signed_len);
     *ret_signature = BYTES(bits.p + 1, bits.len - 1);
     return true;
@@ -48,11 +51,14 @@ static bool has_issued(const X509 *issuer, const struct bundle_item *subject)
     X509_get0_signature(NULL, &algorithm, subject->certificate);
     if (X509_ALGOR_cmp(algorithm, X509_get0_tbs_sigalg(subject->certificate)) != 0)
         return false;
+
+    /* A collision in a weaker hash could carry a signature over to another certificate. */
     int digest = NID_undef;
     if (OBJ_find_sigid_algs(X509_get_signature_nid(subject->certificate), &digest, NULL) != 1)
         return false;
     if (digest != NID_sha256 && digest != NID_sha384 && digest != NID_sha512)
         return false;
+
     struct bytes signed_part, signature;
     return split(subject->data, &signed_part, &signature) &&
            issuers_has_signed(issuer, EVP_get_digestbynid(digest), signed_part, signature);
@@ -70,6 +76,7 @@ static int refuse(const X509_NAME *name, const char *what, struct err *err)
     return err_set(err, ERR_SIGNATURE, "the certificate %s %s", text, what);
 }
 
+/* Replaces *subject with the certificate that issued it. */
 static int find_issuer(struct bundle *b, struct bundle_item **subject, struct err *err)
 {
     const X509_NAME *name = X509_get_issuer_name((*subject)->certificate);
@@ -83,6 +90,7 @@ static int find_issuer(struct bundle *b, struct bundle_item **subject, struct er
             return 0;
         }
     }
+
     if (is_present)
         return refuse(X509_get_subject_name((*subject)->certificate), "has a wrong or weak signature", err);
     return refuse(name, "is missing: give every certificate from the device's up to the vendor's root", err);
@@ -96,6 +104,8 @@ static int check_constraints(X509 *x, size_t position, struct err *err)
         return refuse(X509_get_subject_name(x), "has a malformed or unknown critical extension", err);
     if (position == 0)
         return 0;
+
+    /* An issuer must be a CA, or the user of an attested key could issue statements with that key. */
     const long below_max = X509_get_pathlen(x);
     bool is_ca = (flags & EXFLAG_CA) != 0 && (X509_get_key_usage(x) & KU_KEY_CERT_SIGN) != 0;
     if (!is_ca || (below_max >= 0 && position - 1 > (size_t)below_max))
@@ -112,13 +122,16 @@ int issuers_find(struct bundle *b, struct bundle_item *leaf, struct issuers *ret
         found.at[found.count++] = item->certificate;
         if (is_root(item->certificate))
             break;
+
         if (found.count == ISSUERS_MAX)
             return err_set(err, ERR_SIGNATURE, "a chain has more than %u certificates", ISSUERS_MAX);
         TRY(check_constraints(item->certificate, found.count - 1, err));
         TRY(find_issuer(b, &item, err));
     }
+
     if (found.count < 3)
         return refuse(X509_get_subject_name(leaf->certificate), "was not issued by a device", err);
+
     sha256(item->data, found.root);
     *ret = found;
     return 0;

@@ -16,6 +16,7 @@ static int take_key(EVP_PKEY *key, struct key_statement *s, struct err *err)
     int len = key != NULL ? i2d_PUBKEY(key, &der) : 0;
     if (len <= 0)
         return err_set(err, ERR_FORMAT, "its public key is missing or malformed");
+
     sha256(BYTES(der, (size_t)len), s->key_hash);
     if (len == EC_SPKI_LEN) {
         const uint8_t *point = der + EC_SPKI_LEN - EC_POINT_LEN;
@@ -23,6 +24,7 @@ static int take_key(EVP_PKEY *key, struct key_statement *s, struct err *err)
         if (memcmp(der, expected, EC_SPKI_LEN) == 0)
             memcpy(s->point, point, EC_POINT_LEN);
     }
+
     OPENSSL_free(der);
     return 0;
 }
@@ -39,8 +41,10 @@ static int read_statement(const struct vendor *v, struct bundle *b, struct bundl
     ERR_clear_error();
     if (rc != 0)
         return err_wrap(err, rc, "a %s statement", v->name);
+
     (void)snprintf(s->device, sizeof(s->device), "%" PRIu64, claims.serial);
     memcpy(s->root, claims.issuers.root, HASH_LEN);
+
     char root[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(s->root), root);
     for (const char *const *pin = v->roots; *pin != NULL; pin++)
@@ -59,6 +63,7 @@ int key_attestation_read(struct bundle *b, struct key_statements *ret, struct er
                 return err_set(err, ERR_TOO_LONG, "there are more than %u statements", KEY_STATEMENTS_MAX);
             TRY(read_statement(vendors[v], b, item, &found.at[found.count++], err));
         }
+
     if (found.count == 0)
         return err_set(err, ERR_FORMAT, "there is no statement of a YubiHSM 2, a Luna or a Securosys Primus");
     *ret = found;
@@ -72,6 +77,7 @@ int key_attestation_check_root(const struct key_statement *s, struct bytes roots
         is_trusted |= memcmp(roots.p + at, s->root, HASH_LEN) == 0;
     if (is_trusted)
         return 0;
+
     char root[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(s->root), root);
     return err_set(err, ERR_POLICY,
@@ -95,12 +101,15 @@ int key_attestation_match(const struct key_statements *s, const struct roster_no
     TRY(check_covered(s, keys.seal, "seal", err));
     TRY(check_covered(s, keys.kem, "kem", err));
     TRY(check_covered(s, keys.peer, "peer", err));
+
+    /* Only the first statement's root is checked later, so without this the others could be forged under any root. */
     const struct key_statement *first = s->at;
     for (const struct key_statement *other = first; other < first + s->count; other++)
         if (strcmp(other->vendor, first->vendor) != 0 || strcmp(other->device, first->device) != 0 ||
             memcmp(other->root, first->root, HASH_LEN) != 0)
             return err_set(err, ERR_INTEGRITY, "the statements are from different devices or roots: %s %s and %s %s",
                            first->vendor, first->device, other->vendor, other->device);
+
     if (strcmp(node->vendor, first->vendor) != 0)
         return err_set(err, ERR_INTEGRITY, "the statements are from a %s, but the node's vendor is %s", first->vendor,
                        node->vendor);
@@ -112,14 +121,17 @@ static int verify(struct bytes text, const struct roster_node *node, struct byte
 {
     if (!roster_attestation_is(node, text))
         return err_set(err, ERR_INTEGRITY, "it is not the one that the node's entry names");
+
     CLEANUP(bundle_done) struct bundle b = {.count = 0};
     struct key_statements s = {.count = 0};
     TRY(bundle_add_text(&b, text, err));
     TRY(key_attestation_read(&b, &s, err));
+
     TRY(key_attestation_match(&s, node, err));
     if (strcmp(s.at[0].device, node->attestation.device) != 0)
         return err_set(err, ERR_INTEGRITY, "it is from device %s, but the node's entry names device %s", s.at[0].device,
                        node->attestation.device);
+
     TRY(key_attestation_check_root(&s.at[0], roots, err));
     *ret = s.at[0];
     return 0;

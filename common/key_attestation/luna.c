@@ -22,6 +22,7 @@ static bool has_usage(const X509 *x, unsigned usage)
     if (sk_ASN1_OBJECT_num(all) == 1)
         (void)OBJ_obj2txt(found, sizeof(found), sk_ASN1_OBJECT_value(all, 0), 1);
     EXTENDED_KEY_USAGE_free(all);
+
     (void)snprintf(wanted, sizeof(wanted), USAGE_PREFIX "%u", usage);
     return strcmp(found, wanted) == 0;
 }
@@ -46,6 +47,7 @@ static bool read_serial(const X509 *device, uint64_t *ret)
     char text[NAME_MAX_LEN + 1] = "";
     if (name.len == 0 || name.len >= sizeof(text))
         return false;
+
     memcpy(text, name.p, name.len);
     const char *dash = strrchr(text, '-'), *digits = dash != NULL ? dash + 1 : text;
     return text_u64(digits + strspn(digits, "0"), "serial", 1, UINT64_MAX, ret, NULL) == 0;
@@ -56,6 +58,7 @@ static int verify(struct bundle *b, struct bundle_item *statement, struct vendor
     TRY(issuers_find(b, statement, &claims->issuers, err));
     if (!has_usages(&claims->issuers, chains[0]) && !has_usages(&claims->issuers, chains[1]))
         return err_set(err, ERR_INTEGRITY, "it was not signed by the factory key of a Luna");
+
     if (!read_serial(claims->issuers.at[1], &claims->serial))
         return err_set(err, ERR_FORMAT, "the device's certificate has no serial number in its name");
     claims->key = X509_get_pubkey(statement->certificate);

@@ -33,6 +33,7 @@ static bool read_serial(const X509 *device, uint64_t *ret)
     char digits[24] = "";
     if (!bytes_start_with(name, DEVICE_PREFIX) || name.len - head > sizeof(digits) || name.p[name.len - 1] != ')')
         return false;
+
     memcpy(digits, name.p + head, name.len - head - 1);
     return text_u64(digits + strspn(digits, "0"), "serial", 1, UINT64_MAX, ret, NULL) == 0;
 }
@@ -55,12 +56,15 @@ static int verify(struct bundle *b, struct bundle_item *statement, struct vendor
         return err_set(err, ERR_SIGNATURE,
                        "no signature matches its XML: give the unchanged XML, its signature and the certificate of the "
                        "attestation key");
+
     TRY(issuers_find(b, signer, &claims->issuers, err));
     if (!read_serial(claims->issuers.at[1], &claims->serial))
         return err_set(err, ERR_INTEGRITY, "its attestation key was not certified by a Primus HSM");
+
     struct securosys_key key;
     TRY(securosys_xml_read(statement->data, &key, err));
     TRY(check_key(&key, err));
+
     uint8_t spki[SECUROSYS_VALUE_MAX];
     size_t len = 0;
     if (base64_decode(bytes_str(key.values[SECUROSYS_PUBLIC_KEY]), spki, sizeof(spki), &len) == 0)

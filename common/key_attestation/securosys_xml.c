@@ -18,10 +18,12 @@ static void on_start(void *arg, const char *name, const char **attributes)
     struct reading *r = arg;
     r->depth++;
     r->is_refused |= r->value != NULL || (r->depth == 1 && strcmp(name, "private_key") != 0);
+
     for (; r->depth == 1 && attributes[0] != NULL; attributes += 2)
         r->key.is_generated |= strcmp(attributes[0], "creation") == 0 && strcmp(attributes[1], "generated") == 0;
     if (r->depth == 2)
         r->is_in_attributes = strcmp(name, "attributes") == 0;
+
     for (unsigned field = 0; field < SECUROSYS_FIELDS; field++) {
         bool is_in_place = field == SECUROSYS_PUBLIC_KEY ? r->depth == 2 : r->depth == 3 && r->is_in_attributes;
         if (!is_in_place || strcmp(name, names[field]) != 0)
@@ -45,6 +47,7 @@ static void on_text(void *arg, const char *text, int len)
     struct reading *r = arg;
     if (r->value == NULL)
         return;
+
     size_t used = strlen(r->value);
     for (int i = 0; i < len && !r->is_refused; i++) {
         r->is_refused = used == SECUROSYS_VALUE_MAX;
@@ -53,7 +56,8 @@ static void on_text(void *arg, const char *text, int len)
     }
 }
 
-/* Only the XML declaration may begin like that. A NUL means UTF-16, in which this search would miss the others. */
+/* Looks for "<!", and for "<?" anywhere but at the beginning, where the XML declaration is. A NUL means UTF-16, in
+ * which this search would miss them. */
 static bool has_other_markup(struct bytes xml)
 {
     for (size_t i = 0; i + 1 < xml.len; i++)
@@ -68,11 +72,13 @@ int securosys_xml_read(struct bytes xml, struct securosys_key *ret, struct err *
     XML_Parser parser = XML_ParserCreate("UTF-8");
     if (parser == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     XML_SetUserData(parser, &r);
     XML_SetElementHandler(parser, on_start, on_end);
     XML_SetCharacterDataHandler(parser, on_text);
     bool is_read = !r.is_refused && XML_Parse(parser, (const char *)xml.p, (int)xml.len, 1) == XML_STATUS_OK;
     XML_ParserFree(parser);
+
     if (!is_read || r.is_refused)
         return err_set(err, ERR_FORMAT, "its XML is not the plain description of one private key");
     *ret = r.key;

@@ -21,6 +21,7 @@ static bool read_bits(const X509 *x, const char *oid, size_t len, uint64_t *ret)
     struct bytes bits;
     if (x509_take(&c, V_ASN1_BIT_STRING, &bits) != 0 || bits.len != len + 1 || bits.p[0] != 0)
         return false;
+
     *ret = 0;
     for (size_t i = 1; i <= len; i++)
         *ret = *ret << 8 | bits.p[i];
@@ -37,10 +38,12 @@ static int verify(struct bundle *b, struct bundle_item *statement, struct vendor
     X509 *leaf = statement->certificate;
     uint64_t leaf_serial = 0;
     TRY(issuers_find(b, statement, &claims->issuers, err));
+
     /* Yubico's newer root also certifies YubiKeys. Only the certificate of a YubiHSM has this serial number. */
     if (!read_serial(claims->issuers.at[1], &claims->serial) || !read_serial(leaf, &leaf_serial) ||
         leaf_serial != claims->serial)
         return err_set(err, ERR_INTEGRITY, "it was not signed by the factory key of the YubiHSM that it names");
+
     uint64_t origin = 0, capabilities = 0;
     if (!read_bits(leaf, OID_ORIGIN, 1, &origin) || !read_bits(leaf, OID_CAPABILITIES, 8, &capabilities))
         return err_set(err, ERR_FORMAT, "it lacks the key's origin or capabilities");
@@ -48,6 +51,7 @@ static int verify(struct bundle *b, struct bundle_item *statement, struct vendor
         return err_set(err, ERR_INTEGRITY, "the key was imported, not generated in the HSM");
     if ((capabilities & CAPABILITY_EXPORTABLE_UNDER_WRAP) != 0)
         return err_set(err, ERR_INTEGRITY, "the key can be exported: it has the capability exportable-under-wrap");
+
     claims->key = X509_get_pubkey(leaf);
     return 0;
 }
