@@ -30,21 +30,24 @@ static bool is_in_series(const char *item_name, const char *series)
     return strncmp(item_name, series, BUILD_SERIES_LEN) == 0;
 }
 
+static bool is_wanted(const struct signer_search *s, const struct reference *want, const struct note_key *signer)
+{
+    name_text series = "";
+    if (s->item_name != NULL)
+        build_statement_series(want->builds->name, want->format, signer->public, series);
+    return (s->name == NULL || strcmp(s->name, want->builds->name) == 0) &&
+           (s->key == NULL || memcmp(s->key, signer->public, ED25519_PUBLIC_LEN) == 0) &&
+           (s->item_name == NULL || is_in_series(s->item_name, series)) &&
+           !status_revokes(s->status, REVOKED_APPROVER, BYTES_OF(signer->public));
+}
+
 static void find_signer(void *arg, const struct reference *want)
 {
     struct signer_search *s = arg;
     const struct build_terms *t = want->builds;
-    for (size_t i = 0; i < t->signer_count && s->found == NULL; i++) {
-        const struct note_key *signer = &t->signers[i];
-        name_text series = "";
-        if (s->item_name != NULL)
-            build_statement_series(t->name, want->format, signer->public, series);
-        if ((s->name == NULL || strcmp(s->name, t->name) == 0) &&
-            (s->key == NULL || memcmp(s->key, signer->public, ED25519_PUBLIC_LEN) == 0) &&
-            (s->item_name == NULL || is_in_series(s->item_name, series)) &&
-            !status_revokes(s->status, REVOKED_APPROVER, BYTES_OF(signer->public)))
-            s->found = signer;
-    }
+    for (size_t i = 0; i < t->signer_count && s->found == NULL; i++)
+        if (is_wanted(s, want, &t->signers[i]))
+            s->found = &t->signers[i];
 }
 
 const struct note_key *collateral_builds_signer(const struct shelf *s, const char *name,
@@ -73,9 +76,9 @@ static size_t index_after(const struct collateral_set *set, const char *series, 
 int collateral_builds_check(const struct shelf *s, const struct collateral_set *set, const char *item_name,
                             struct err *err)
 {
-    struct signer_search search = {.status = shelf_last_status(s), .item_name = item_name};
     if (!is_statement(item_name))
         return 0;
+    struct signer_search search = {.status = shelf_last_status(s), .item_name = item_name};
     collateral_builds_each(s, find_signer, &search);
     if (search.found == NULL)
         return err_set(err, ERR_POLICY,
@@ -91,9 +94,9 @@ int collateral_builds_check(const struct shelf *s, const struct collateral_set *
 static int check_same_values(const struct collateral_set *set, const struct collateral_item *item, struct err *err)
 {
     const struct collateral_item *held = collateral_set_find(set, bytes_str(item->label.name));
-    struct build_statement was, now;
     if (held == NULL || held->piece.parts.count == 0)
         return 0;
+    struct build_statement was, now;
     TRY(build_statement_peek(held->parts[0].data, &was, err));
     TRY(build_statement_peek(item->parts[0].data, &now, err));
     if (bytes_equal(was.values, now.values))

@@ -1,5 +1,6 @@
 /* collateral_expiry: compares the evidence factors of the current policies with the labels of a collateral set. */
 #include "common/collateral/collateral_expiry.h"
+#include "common/base/minmax.h"
 #include "common/collateral/collateral_builds.h"
 #include "common/factors/evidence.h"
 #include <string.h>
@@ -87,15 +88,17 @@ static void report_step(const struct usage *v, enum expiry_step step, collateral
     size_t found = 0;
     for (size_t i = 0; i < collateral_set_count(v->set); i++) {
         const struct collateral_label *l = &collateral_set_at(v->set, i)->label;
-        if (!v->is_used[i] || expiry_step(l->issued_ms, l->expires_ms, v->now_ms) != step ||
-            (step == EXPIRY_OVER && v->now_ms - l->expires_ms > RETIRED_MS))
+        if (!v->is_used[i] || expiry_step(l->issued_ms, l->expires_ms, v->now_ms) != step)
             continue;
-        if (found++ < COLLATERAL_EXPIRY_NAMED_MAX) {
+        if (step == EXPIRY_OVER && v->now_ms - l->expires_ms > RETIRED_MS)
+            continue;
+        found++;
+        if (found <= COLLATERAL_EXPIRY_NAMED_MAX) {
             report(arg, &(struct expiry_item){EXPIRY_COLLATERAL, l->name, 0, l->expires_ms}, step);
             continue;
         }
         more.version++;
-        more.expires_ms = l->expires_ms < more.expires_ms ? l->expires_ms : more.expires_ms;
+        more.expires_ms = min_u64(more.expires_ms, l->expires_ms);
     }
     if (more.version > 0)
         report(arg, &more, step);

@@ -7,10 +7,10 @@
 static int take_item(struct cursor *c, struct bytes *ret)
 {
     uint8_t byte = 0;
-    size_t len = 0;
     TRY(cursor_u8(c, &byte));
     if (byte != PIECES_TAG)
         return ERR_FORMAT;
+    size_t len = 0;
     for (unsigned shift = 0; shift < LENGTH_BITS_MAX; shift += 7) {
         TRY(cursor_u8(c, &byte));
         len |= (size_t)(byte & 0x7f) << shift;

@@ -42,10 +42,10 @@ static bool is_wanted(const struct search *s, const struct issuer_signers *t, co
 
 static void search_tree(struct search *s, const struct factor *f)
 {
-    const struct reference *want = f->terms;
-    const struct issuer_signers *t = evidence_of(f) != NULL ? want->issuer : NULL;
     for (size_t i = 0; i < f->child_count; i++)
         search_tree(s, &f->children[i]);
+    const struct reference *want = f->terms;
+    const struct issuer_signers *t = evidence_of(f) != NULL ? want->issuer : NULL;
     for (size_t i = 0; t != NULL && i < t->count && s->found == NULL; i++)
         if (is_wanted(s, t, &t->signers[i]) && (s->issuer == NULL || lists_issuer(s, want)))
             s->found = &t->signers[i];
@@ -84,9 +84,9 @@ int collateral_issuers_check_issuer(const struct shelf *s, const struct issuer_k
 
 int collateral_issuers_check(const struct shelf *s, const char *item_name, struct err *err)
 {
-    struct search search = {.item_name = item_name};
     if (strncmp(item_name, ISSUER_KEYS_PREFIX, strlen(ISSUER_KEYS_PREFIX)) != 0)
         return 0;
+    struct search search = {.item_name = item_name};
     search_policies(&search, s);
     if (search.found == NULL)
         return err_set(err, ERR_POLICY,
@@ -96,9 +96,9 @@ int collateral_issuers_check(const struct shelf *s, const char *item_name, struc
 
 int collateral_issuers_check_network(const struct piece *item, const char *network, struct err *err)
 {
-    struct issuer_keys k;
     if (!bytes_is(item->format, ISSUER_KEYS_FORMAT))
         return 0;
+    struct issuer_keys k;
     TRY(issuer_keys_open(piece_part(item, ISSUER_KEYS_PART), &k, err));
     if (strcmp(k.network, network) != 0)
         return err_set(err, ERR_CONFIG, "these issuer keys are for the network %s", k.network);

@@ -1,5 +1,6 @@
 /* collateral_missing: holds the samples in a table of fixed size. */
 #include "common/collateral/collateral_missing.h"
+#include "common/base/prefix.h"
 #include "common/evidence/evidence.h"
 #include <stdio.h>
 #include <string.h>
@@ -8,15 +9,15 @@ void collateral_missing_note(void *notes, const char *name, const struct piece *
 {
     struct collateral_notes *n = notes;
     const struct evidence_format *f = evidence_find(evidence->format);
-    struct collateral_label label = {.serial = 0};
-    struct piece sample = {.format = evidence->format};
-    struct collateral_item *item;
     if (f == NULL || evidence_verifier_of(f)->fetch == NULL || n->count == COLLATERAL_NOTES_MAX)
         return;
+    struct collateral_label label = {.serial = 0};
+    struct piece sample = {.format = evidence->format};
     (void)snprintf(label.name, sizeof(label.name), "%s", name);
     piece_add(&sample, COLLATERAL_MISSING_PART, bytes_str(label.name));
     for (size_t i = 0; f->parts[i] != NULL && sample.count < PIECE_PARTS_MAX; i++)
         piece_add(&sample, f->parts[i], piece_part(evidence, f->parts[i]));
+    struct collateral_item *item;
     if (collateral_item_new(&label, &(struct msg_piece){sample.format, {sample.parts, sample.count}}, &item, NULL) != 0)
         return;
     if (item->size <= COLLATERAL_MISSING_BYTES_MAX)
@@ -88,14 +89,15 @@ void collateral_missing_prune(struct collateral_missing *m, const struct collate
 
 const struct collateral_item *collateral_missing_find(const struct collateral_missing *m, struct bytes name)
 {
-    struct cursor c = {name};
-    struct bytes prefix;
+    if (!bytes_start_with(name, COLLATERAL_MISSING_NAME))
+        return NULL;
+    const size_t head_len = strlen(COLLATERAL_MISSING_NAME);
     char digits[8];
     uint64_t index;
-    if (cursor_take(&c, strlen(COLLATERAL_MISSING_NAME), &prefix) != 0 || !bytes_is(prefix, COLLATERAL_MISSING_NAME))
+    (void)snprintf(digits, sizeof(digits), "%.*s", (int)(name.len - head_len), (const char *)name.p + head_len);
+    if (text_u64(digits, "", 0, COLLATERAL_MISSING_MAX - 1, &index, NULL) != 0)
         return NULL;
-    (void)snprintf(digits, sizeof(digits), "%.*s", (int)c.left.len, (const char *)c.left.p);
-    return text_u64(digits, "", 0, COLLATERAL_MISSING_MAX - 1, &index, NULL) == 0 ? m->at[index].item : NULL;
+    return m->at[index].item;
 }
 
 void collateral_missing_done(struct collateral_missing *m)

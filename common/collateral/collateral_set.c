@@ -46,7 +46,10 @@ int collateral_item_new(const struct collateral_label *label, const struct msg_p
 
 void collateral_item_unref(struct collateral_item *item)
 {
-    if (item != NULL && --item->refs == 0)
+    if (item == NULL)
+        return;
+    item->refs--;
+    if (item->refs == 0)
         free(item);
 }
 
@@ -82,7 +85,10 @@ struct collateral_set *collateral_set_ref(struct collateral_set *s)
 
 void collateral_set_unref(struct collateral_set *s)
 {
-    if (s == NULL || --s->refs > 0)
+    if (s == NULL)
+        return;
+    s->refs--;
+    if (s->refs > 0)
         return;
     for (size_t i = 0; i < s->count; i++)
         collateral_item_unref(s->at[i]);
@@ -213,8 +219,9 @@ static int open_gap(struct collateral_set *s, size_t i, struct err *err)
         s->at = at;
         s->capacity *= 2;
     }
-    memmove(s->at + i + 1, s->at + i, (s->count++ - i) * sizeof(struct collateral_item *));
+    memmove(s->at + i + 1, s->at + i, (s->count - i) * sizeof(struct collateral_item *));
     s->at[i] = NULL;
+    s->count++;
     return 0;
 }
 
@@ -240,15 +247,17 @@ static bool forget_expired(struct collateral_set *s, uint64_t now_ms)
 int collateral_set_put(struct collateral_set *s, struct collateral_item *item, uint64_t now_ms, bool *ret_is_new,
                        struct err *err)
 {
-    const char *name = item->label.name;
     assert(s->refs == 1);
+    const char *name = item->label.name;
     const struct collateral_item *held = collateral_set_find(s, bytes_str(name));
     if (held != NULL && is_newer(&held->label, &item->label))
         return err_set(err, ERR_STALE, "a newer %s is already stored", name);
-    const bool needs_room = held == NULL && s->count == COLLATERAL_SET_NAMES_MAX;
-    if (needs_room && (item->label.expires_ms <= now_ms || !forget_expired(s, now_ms)))
-        return err_set(err, ERR_FULL, "no space for %s: a node stores at most %u names", name,
-                       COLLATERAL_SET_NAMES_MAX);
+    if (held == NULL && s->count == COLLATERAL_SET_NAMES_MAX) {
+        bool has_room = item->label.expires_ms > now_ms && forget_expired(s, now_ms);
+        if (!has_room)
+            return err_set(err, ERR_FULL, "no space for %s: a node stores at most %u names", name,
+                           COLLATERAL_SET_NAMES_MAX);
+    }
     bool is_new = collateral_set_lacks(s, &item->label);
     if (is_new) {
         size_t i = collateral_set_after(s, bytes_str(name)) - (held != NULL);
@@ -268,5 +277,6 @@ void collateral_set_remove(struct collateral_set *s, size_t index)
     toggle_digest(s, s->at[index]);
     s->bytes -= s->at[index]->size;
     collateral_item_unref(s->at[index]);
-    memmove(s->at + index, s->at + index + 1, (--s->count - index) * sizeof(struct collateral_item *));
+    s->count--;
+    memmove(s->at + index, s->at + index + 1, (s->count - index) * sizeof(struct collateral_item *));
 }
