@@ -1,5 +1,4 @@
-/* collateral_builds: uses the order of names, in which the statements of a series are adjacent and ascend by version.
- */
+/* collateral_builds: relies on the order of names, in which a series' statements are adjacent and ascend by version. */
 #include "common/collateral/collateral_builds.h"
 #include "common/factors/evidence.h"
 #include <inttypes.h>
@@ -35,6 +34,7 @@ static bool is_wanted(const struct signer_search *s, const struct reference *wan
     name_text series = "";
     if (s->item_name != NULL)
         build_statement_series(want->builds->name, want->format, signer->public, series);
+
     return (s->name == NULL || strcmp(s->name, want->builds->name) == 0) &&
            (s->key == NULL || memcmp(s->key, signer->public, ED25519_PUBLIC_LEN) == 0) &&
            (s->item_name == NULL || is_in_series(s->item_name, series)) &&
@@ -78,11 +78,14 @@ int collateral_builds_check(const struct shelf *s, const struct collateral_set *
 {
     if (!is_statement(item_name))
         return 0;
+
+    /* Anybody can sign a statement, so without this check a stranger could fill the set. */
     struct signer_search search = {.status = shelf_last_status(s), .item_name = item_name};
     collateral_builds_each(s, find_signer, &search);
     if (search.found == NULL)
         return err_set(err, ERR_POLICY,
                        "no current policy lists this key as a signer of this build and format, or the key is revoked");
+
     if (index_after(set, item_name, INT64_MAX) >= collateral_set_after(set, bytes_str(item_name)) + BUILD_SERIES_MAX)
         return err_set(err, ERR_STALE, "the node has %u higher versions of this build, and keeps no more",
                        BUILD_SERIES_MAX);
@@ -96,6 +99,7 @@ static int check_same_values(const struct collateral_set *set, const struct coll
     const struct collateral_item *held = collateral_set_find(set, bytes_str(item->label.name));
     if (held == NULL || held->piece.parts.count == 0)
         return 0;
+
     struct build_statement was, now;
     TRY(build_statement_peek(held->parts[0].data, &was, err));
     TRY(build_statement_peek(item->parts[0].data, &now, err));
@@ -113,7 +117,10 @@ int collateral_builds_put(const struct shelf *s, struct collateral_set *set, str
     TRY(collateral_builds_check(s, set, name, err));
     if (is_statement(name))
         TRY(check_same_values(set, item, err));
+
     TRY(collateral_set_put(set, item, now_ms, ret_is_new, err));
+
+    /* Drop the lowest version if the series has grown too long. */
     if (is_statement(name) && index_after(set, name, INT64_MAX) - index_after(set, name, 0) > BUILD_SERIES_MAX)
         collateral_set_remove(set, index_after(set, name, 0));
     return 0;

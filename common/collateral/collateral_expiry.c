@@ -75,9 +75,11 @@ static void add_usage(void *arg, const struct factor *leaf)
         const struct collateral_item *item = collateral_set_at(v->set, i);
         if (!evidence_uses_item(leaf, item->label.name))
             continue;
+
         v->is_used[i] = true;
         is_missing = is_missing && (item->size == 0 || item->label.expires_ms <= v->now_ms);
     }
+
     if (is_missing)
         note_missing(v, evidence_asked(leaf));
 }
@@ -92,6 +94,7 @@ static void report_step(const struct usage *v, enum expiry_step step, collateral
             continue;
         if (step == EXPIRY_OVER && v->now_ms - l->expires_ms > RETIRED_MS)
             continue;
+
         found++;
         if (found <= COLLATERAL_EXPIRY_NAMED_MAX) {
             report(arg, &(struct expiry_item){EXPIRY_COLLATERAL, l->name, 0, l->expires_ms}, step);
@@ -100,6 +103,7 @@ static void report_step(const struct usage *v, enum expiry_step step, collateral
         more.version++;
         more.expires_ms = min_u64(more.expires_ms, l->expires_ms);
     }
+
     if (more.version > 0)
         report(arg, &more, step);
 }
@@ -111,6 +115,7 @@ void collateral_expiry_each(const struct shelf *s, const struct collateral_set *
     each_leaf(s, add_usage, &v);
     for (size_t i = 0; i < v.missing_count; i++)
         report(arg, &(struct expiry_item){EXPIRY_COLLATERAL_MISSING, v.missing[i], 0, 0}, EXPIRY_OVER);
+
     for (enum expiry_step step = EXPIRY_OVER; step > EXPIRY_FAR; step--)
         report_step(&v, step, report, arg);
 }

@@ -10,6 +10,8 @@ static int take_item(struct cursor *c, struct bytes *ret)
     TRY(cursor_u8(c, &byte));
     if (byte != PIECES_TAG)
         return ERR_FORMAT;
+
+    /* The length is a varint of Protocol Buffers: seven bits in each byte, the lowest first. */
     size_t len = 0;
     for (unsigned shift = 0; shift < LENGTH_BITS_MAX; shift += 7) {
         TRY(cursor_u8(c, &byte));
@@ -31,5 +33,6 @@ int collateral_file_next_batch(struct cursor *file, struct message **ret, struct
             return err_set(err, ERR_TOO_LONG, "an item of more than %zu bytes", COLLATERAL_ITEM_MAX);
         len = all.len - file->left.len;
     }
+
     return message_unpack(MESSAGE_PIECES, BYTES(all.p, len), ret, err);
 }

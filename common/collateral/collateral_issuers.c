@@ -20,6 +20,7 @@ static bool lists_issuer(struct search *s, const struct reference *want)
     for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
         if (strcmp(want->known->rules[i].key, "issuer") != 0)
             continue;
+
         const struct value_list *issuers = want->terms[i].lists;
         for (size_t j = 0; j < issuers->count; j++)
             if (bytes_is(*s->issuer, issuers->texts[j]))
@@ -34,6 +35,7 @@ static bool is_wanted(const struct search *s, const struct issuer_signers *t, co
     name_text item_name = "";
     if (s->item_name != NULL)
         issuer_keys_item_name(t->name, signer, item_name);
+
     return (s->name == NULL || strcmp(s->name, t->name) == 0) &&
            (s->key == NULL || memcmp(s->key, signer->public, ED25519_PUBLIC_LEN) == 0) &&
            (s->item_name == NULL || strcmp(s->item_name, item_name) == 0) &&
@@ -44,6 +46,7 @@ static void search_tree(struct search *s, const struct factor *f)
 {
     for (size_t i = 0; i < f->child_count; i++)
         search_tree(s, &f->children[i]);
+
     const struct reference *want = f->terms;
     const struct issuer_signers *t = evidence_of(f) != NULL ? want->issuer : NULL;
     for (size_t i = 0; t != NULL && i < t->count && s->found == NULL; i++)
@@ -86,6 +89,7 @@ int collateral_issuers_check(const struct shelf *s, const char *item_name, struc
 {
     if (strncmp(item_name, ISSUER_KEYS_PREFIX, strlen(ISSUER_KEYS_PREFIX)) != 0)
         return 0;
+
     struct search search = {.item_name = item_name};
     search_policies(&search, s);
     if (search.found == NULL)
@@ -98,6 +102,7 @@ int collateral_issuers_check_network(const struct piece *item, const char *netwo
 {
     if (!bytes_is(item->format, ISSUER_KEYS_FORMAT))
         return 0;
+
     struct issuer_keys k;
     TRY(issuer_keys_open(piece_part(item, ISSUER_KEYS_PART), &k, err));
     if (strcmp(k.network, network) != 0)

@@ -11,12 +11,14 @@ void collateral_missing_note(void *notes, const char *name, const struct piece *
     const struct evidence_format *f = evidence_find(evidence->format);
     if (f == NULL || evidence_verifier_of(f)->fetch == NULL || n->count == COLLATERAL_NOTES_MAX)
         return;
+
     struct collateral_label label = {.serial = 0};
     struct piece sample = {.format = evidence->format};
     (void)snprintf(label.name, sizeof(label.name), "%s", name);
     piece_add(&sample, COLLATERAL_MISSING_PART, bytes_str(label.name));
     for (size_t i = 0; f->parts[i] != NULL && sample.count < PIECE_PARTS_MAX; i++)
         piece_add(&sample, f->parts[i], piece_part(evidence, f->parts[i]));
+
     struct collateral_item *item;
     if (collateral_item_new(&label, &(struct msg_piece){sample.format, {sample.parts, sample.count}}, &item, NULL) != 0)
         return;
@@ -50,12 +52,16 @@ static struct collateral_sample *place_for(struct collateral_missing *m, const s
             return s;
         if (goes_before(s, first))
             first = s;
+
         if (!sample->is_guest || !s->is_guest || memcmp(s->source, sample->source, sizeof(s->source)) != 0)
             continue;
         own_count++;
         if (own_first == NULL || goes_before(s, own_first))
             own_first = s;
     }
+
+    /* Guests at an address that has reached its limit replace their own samples, so that they cannot displace all
+     * others. */
     return own_first != NULL && own_count >= COLLATERAL_MISSING_PER_SOURCE_MAX ? own_first : first;
 }
 
@@ -66,10 +72,13 @@ void collateral_missing_add(struct collateral_missing *m, struct collateral_note
         struct collateral_sample sample = {.item = notes->at[i], .is_guest = is_guest, .order = m->added_count++};
         memcpy(sample.source, source, sizeof(sample.source));
         struct collateral_sample *place = place_for(m, &sample);
+
+        /* Anybody can be a guest, so a guest's sample must not displace that of a device. */
         if (is_guest && place->item != NULL && !place->is_guest) {
             clear(&sample);
             continue;
         }
+
         clear(place);
         *place = sample;
     }
@@ -91,6 +100,7 @@ const struct collateral_item *collateral_missing_find(const struct collateral_mi
 {
     if (!bytes_start_with(name, COLLATERAL_MISSING_NAME))
         return NULL;
+
     const size_t head_len = strlen(COLLATERAL_MISSING_NAME);
     char digits[8];
     uint64_t index;

@@ -30,9 +30,12 @@ int collateral_item_new(const struct collateral_label *label, const struct msg_p
         size += piece->parts.at[i].name.len + piece->parts.at[i].data.len;
     if (size > COLLATERAL_ITEM_MAX)
         return err_set(err, ERR_TOO_LONG, "%s has %zu bytes, at most %zu", label->name, size, COLLATERAL_ITEM_MAX);
+
+    /* One allocation holds the item, its list of parts, and their bytes. */
     struct collateral_item *item = malloc(sizeof(*item) + count * sizeof(item->parts[0]) + size);
     if (item == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     uint8_t *dest = (uint8_t *)(item->parts + count);
     *item = (struct collateral_item){.label = *label, .size = size, .refs = 1};
     item->piece = (struct msg_piece){copy_to(&dest, piece->format), {item->parts, count}};
@@ -40,6 +43,7 @@ int collateral_item_new(const struct collateral_label *label, const struct msg_p
         item->parts[i].name = copy_to(&dest, piece->parts.at[i].name);
         item->parts[i].data = copy_to(&dest, piece->parts.at[i].data);
     }
+
     *ret = item;
     return 0;
 }
@@ -48,6 +52,7 @@ void collateral_item_unref(struct collateral_item *item)
 {
     if (item == NULL)
         return;
+
     item->refs--;
     if (item->refs == 0)
         free(item);
@@ -65,6 +70,7 @@ int collateral_set_copy(const struct collateral_set *s, struct collateral_set **
         free(at);
         return ERR_NOMEM;
     }
+
     *copy = (struct collateral_set){.at = at, .count = count, .capacity = capacity, .refs = 1};
     collateral_set_digest(s, copy->digest);
     for (size_t i = 0; i < count; i++) {
@@ -72,6 +78,7 @@ int collateral_set_copy(const struct collateral_set *s, struct collateral_set **
         at[i]->refs++;
         copy->bytes += at[i]->size;
     }
+
     *ret = copy;
     return 0;
 }
@@ -87,9 +94,11 @@ void collateral_set_unref(struct collateral_set *s)
 {
     if (s == NULL)
         return;
+
     s->refs--;
     if (s->refs > 0)
         return;
+
     for (size_t i = 0; i < s->count; i++)
         collateral_item_unref(s->at[i]);
     free(s->at);
@@ -173,6 +182,7 @@ static void toggle_digest(struct collateral_set *s, const struct collateral_item
     th_add_u64(t, item->label.expires_ms);
     th_add_u64(t, item->size);
     th_finish(t, hash);
+
     for (size_t i = 0; i < HASH_LEN; i++)
         s->digest[i] ^= hash[i];
 }
@@ -185,6 +195,7 @@ static void replace(struct collateral_set *s, size_t i, struct collateral_item *
         s->bytes -= s->at[i]->size;
         collateral_item_unref(s->at[i]);
     }
+
     toggle_digest(s, item);
     s->bytes += item->size;
     s->at[i] = item;
@@ -202,6 +213,7 @@ static int drop_expired_until_it_fits(struct collateral_set *s, const struct col
         TRY(collateral_item_new(&s->at[i]->label, &nothing, &label_only, err));
         replace(s, i, label_only);
     }
+
     if (s->bytes > limit)
         return err_set(err, ERR_FULL,
                        "no space for %s: unexpired collateral has reached the limit of %zu MiB; import only what your "
@@ -219,6 +231,7 @@ static int open_gap(struct collateral_set *s, size_t i, struct err *err)
         s->at = at;
         s->capacity *= 2;
     }
+
     memmove(s->at + i + 1, s->at + i, (s->count - i) * sizeof(struct collateral_item *));
     s->at[i] = NULL;
     s->count++;
@@ -238,6 +251,7 @@ static bool forget_expired(struct collateral_set *s, uint64_t now_ms)
             before_ms = label->expires_ms;
         }
     }
+
     if (oldest == s->count)
         return false;
     collateral_set_remove(s, oldest);
@@ -249,15 +263,19 @@ int collateral_set_put(struct collateral_set *s, struct collateral_item *item, u
 {
     assert(s->refs == 1);
     const char *name = item->label.name;
+
+    /* An older item could bring back a CRL or a TCB level that the vendor has replaced. */
     const struct collateral_item *held = collateral_set_find(s, bytes_str(name));
     if (held != NULL && is_newer(&held->label, &item->label))
         return err_set(err, ERR_STALE, "a newer %s is already stored", name);
+
     if (held == NULL && s->count == COLLATERAL_SET_NAMES_MAX) {
         bool has_room = item->label.expires_ms > now_ms && forget_expired(s, now_ms);
         if (!has_room)
             return err_set(err, ERR_FULL, "no space for %s: a node stores at most %u names", name,
                            COLLATERAL_SET_NAMES_MAX);
     }
+
     bool is_new = collateral_set_lacks(s, &item->label);
     if (is_new) {
         size_t i = collateral_set_after(s, bytes_str(name)) - (held != NULL);
@@ -277,6 +295,7 @@ void collateral_set_remove(struct collateral_set *s, size_t index)
     toggle_digest(s, s->at[index]);
     s->bytes -= s->at[index]->size;
     collateral_item_unref(s->at[index]);
+
     s->count--;
     memmove(s->at + index, s->at + index + 1, (s->count - index) * sizeof(struct collateral_item *));
 }
