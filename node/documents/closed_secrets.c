@@ -32,15 +32,23 @@ static int check_opens(const struct portion *p, const struct document *policy, c
     return err_set(err, ERR_POLICY, "%.*s", (int)c->cause.len, (const char *)c->cause.p);
 }
 
+/* Returns true if the envelope is current, has not expired, and its policy is not halted. */
+static bool is_in_use(const struct portion *p, const struct document *d)
+{
+    return d->expires_ms > p->now_ms && shelf_is_current(p->shelf, d) &&
+           !status_halts(p->state.status, BYTES_NONE, bytes_str(d->envelope.policy_name));
+}
+
 /* Returns true if the envelope is a published secret that cannot be opened. */
 static bool check_envelope(struct portion *p, const struct document *d)
 {
     const struct envelope *e = &d->envelope;
-    struct err why = {.code = 0};
     const struct document *policy = shelf_policy_in_force(p->shelf, bytes_str(e->policy_name));
-    if (policy == NULL || d->expires_ms <= p->now_ms || !shelf_is_current(p->shelf, d) ||
-        status_halts(p->state.status, BYTES_NONE, bytes_str(e->policy_name)) || check_opens(p, policy, d, &why) == 0 ||
-        why.code == ERR_NOMEM)
+    if (policy == NULL || !is_in_use(p, d))
+        return false;
+
+    struct err why = {.code = 0};
+    if (check_opens(p, policy, d, &why) == 0 || why.code == ERR_NOMEM)
         return false;
     const struct note_key *owner = impact_owner(policy, e->owner);
     char line[2 * ERR_TEXT_MAX];
@@ -97,6 +105,21 @@ static void add_input(void *arg, struct document *d)
     inputs[(d->hash[0] + 1) % HASH_LEN] ^= (uint8_t)(d->note.len >> 8);
 }
 
+static void forget_outdated_results(struct closed_secrets_scan *c, const struct portion *p)
+{
+    uint8_t inputs[HASH_LEN] = {(uint8_t)(p->now_ms / RESCAN_MS)};
+    shelf_each(p->shelf, add_input, inputs);
+    for (size_t i = 0; i < p->closures.count; i++) /* collateral changes them while the documents stay the same */
+        for (size_t k = 0; k < p->closures.at[i].policy.len; k++)
+            inputs[(i + k) % HASH_LEN] += p->closures.at[i].policy.p[k];
+    if (memcmp(inputs, c->inputs, HASH_LEN) == 0)
+        return;
+
+    memcpy(c->inputs, inputs, HASH_LEN);
+    memset(c->results, 0, sizeof(c->results));
+    c->logged_count = 0;
+}
+
 void closed_secrets_tick(struct closed_secrets_scan *c, struct node *n)
 {
     struct portion p = {.scan = c,
@@ -107,18 +130,9 @@ void closed_secrets_tick(struct closed_secrets_scan *c, struct node *n)
                         .now_ms = clock_now_ms(&n->clock)};
     if (p.state.roster == NULL || p.state.status == NULL)
         return;
-    if (!c->is_running) { /* A running scan is never restarted, so it finishes even if the documents keep changing. */
-        uint8_t inputs[HASH_LEN] = {(uint8_t)(p.now_ms / RESCAN_MS)};
-        shelf_each(n->shelf, add_input, inputs);
-        for (size_t i = 0; i < p.closures.count; i++) /* collateral changes them while the documents stay the same */
-            for (size_t k = 0; k < p.closures.at[i].policy.len; k++)
-                inputs[(i + k) % HASH_LEN] += p.closures.at[i].policy.p[k];
-        if (memcmp(inputs, c->inputs, HASH_LEN) != 0) {
-            memcpy(c->inputs, inputs, HASH_LEN);
-            memset(c->results, 0, sizeof(c->results));
-            c->logged_count = 0;
-        }
-    }
+    /* A running scan is never restarted, so it finishes even if the documents keep changing. */
+    if (!c->is_running)
+        forget_outdated_results(c, &p);
     c->current = !c->current;
     memset(c->results[c->current], 0, sizeof(c->results[0]));
     shelf_each(n->shelf, count_envelope, &p);

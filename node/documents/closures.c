@@ -1,5 +1,6 @@
 /* closures: evaluates each stage's tree of factors, first for the best possible workload and then for the real ones. */
 #include "node/documents/closures.h"
+#include "common/base/minmax.h"
 #include "common/documents/devices.h"
 #include "common/evidence/issuer_keys.h"
 #include "common/evidence/issuer_signers.h"
@@ -41,8 +42,7 @@ static bool is_valid(const struct evaluation *e, const struct collateral_item *i
     if (item == NULL || item->size == 0 || item->label.expires_ms <= c->from_ms)
         return false;
 
-    if (item->label.expires_ms < c->until_ms)
-        c->until_ms = item->label.expires_ms;
+    c->until_ms = min_u64(c->until_ms, item->label.expires_ms);
     return true;
 }
 

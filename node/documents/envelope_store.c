@@ -1,5 +1,7 @@
 /* envelope_store: maintains the envelopes' rows and their indexes. */
 #include "node/documents/envelope_store.h"
+#include "common/base/cleanup.h"
+#include "common/base/prefix.h"
 #include "common/documents/secret_name.h"
 #include "node/documents/envelope_layout.h"
 #include "node/documents/late_arrivals.h"
@@ -35,11 +37,6 @@ static struct key key_of(const char *prefix, struct bytes rest)
 static struct bytes view(const struct key *k)
 {
     return BYTES(k->at, k->len);
-}
-
-static bool starts_with(struct bytes key, const char *prefix)
-{
-    return key.len >= strlen(prefix) && memcmp(key.p, prefix, strlen(prefix)) == 0;
 }
 
 static struct key note_key(const uint8_t id[ENVELOPE_ID_LEN], const uint8_t hash[HASH_LEN])
@@ -145,16 +142,16 @@ struct scan {
 
 static enum envelope_rank rank_after(const struct envelope_store_cursor *p, const struct envelope_record *c)
 {
-    return !p->has_begun || !envelope_record_is_same_secret(c, &p->last) ? ENVELOPE_RANK_NEWEST
-           : c->generation != p->last.generation                         ? ENVELOPE_RANK_OLDER
-                                                                         : ENVELOPE_RANK_RENEWED;
+    if (!p->has_begun || !envelope_record_is_same_secret(c, &p->last))
+        return ENVELOPE_RANK_NEWEST;
+    return c->generation != p->last.generation ? ENVELOPE_RANK_OLDER : ENVELOPE_RANK_RENEWED;
 }
 
 static bool on_record(void *arg, struct bytes key, struct bytes value)
 {
     struct scan *s = arg;
     struct envelope_record c;
-    if (!starts_with(key, RECORD_PREFIX))
+    if (!bytes_start_with(key, RECORD_PREFIX))
         return false;
     if (record_read(key, value, &c) != 0) {
         s->rc = ERR_STORAGE;
@@ -229,7 +226,7 @@ static bool on_hash(void *arg, struct bytes key, struct bytes value)
 {
     size_t *left = arg;
     (void)value;
-    return starts_with(key, "hash/") && --*left > 0;
+    return bytes_start_with(key, "hash/") && --*left > 0;
 }
 
 bool envelope_store_exceeds(struct store_txn *t, size_t count)
@@ -329,7 +326,7 @@ static void find_name(struct store_txn *t, const struct envelope_record *c, char
     memset(ret, 0, SECRET_NAME_MAX + 1);
     (void)!envelope_store_note(t, c->hash, &note.left);
     while (ret[0] == '\0' && note.left.len > 0 && cursor_line(&note, &line) == 0 && line.len > 0)
-        if (starts_with(line, SECRET_NAME_LINE) && line.len - label_len <= SECRET_NAME_MAX)
+        if (bytes_start_with(line, SECRET_NAME_LINE) && line.len - label_len <= SECRET_NAME_MAX)
             memcpy(ret, line.p + label_len, line.len - label_len);
 }
 
@@ -361,21 +358,22 @@ static int list_repairs(struct store_txn *t, const struct document *d, struct er
 static int put_record(struct store_txn *t, const struct document *d, struct err *err)
 {
     struct envelope_record c = envelope_record_of(d);
-    struct buf layout, value;
+    CLEANUP(buf_done) struct buf layout;
     buf_init(&layout, ENVELOPE_LAYOUT_MAX);
-    buf_init(&value, 256);
     envelope_layout_write(&d->envelope, &layout);
     sha256(buf_view(&layout), c.layout);
+    CLEANUP(buf_done) struct buf value;
+    buf_init(&value, 256);
     buf_put(&value, BYTES_OF(c.hash));
     buf_u64be(&value, c.expires_ms);
     buf_put(&value, BYTES_OF(c.layout));
     buf_str(&value, d->envelope.operation);
-    int rc = buf_ok(&layout) && buf_ok(&value) ? put(t, record_key(&c), buf_view(&value), err) : ERR_NOMEM;
-    if (rc == 0)
-        rc = put(t, key_of("outline/", BYTES_OF(c.layout)), buf_view(&layout), err);
-    buf_done(&layout);
-    buf_done(&value);
-    return rc == 0 ? list_record(t, &c, err) : rc;
+    if (!buf_ok(&layout) || !buf_ok(&value))
+        return ERR_NOMEM;
+
+    TRY(put(t, record_key(&c), buf_view(&value), err));
+    TRY(put(t, key_of("outline/", BYTES_OF(c.layout)), buf_view(&layout), err));
+    return list_record(t, &c, err);
 }
 
 int envelope_store_put(struct store_txn *t, const struct document *envelope, struct err *err)
@@ -459,7 +457,7 @@ struct old_row {
 static bool on_old_row(void *arg, struct bytes key, struct bytes value)
 {
     struct old_row *r = arg;
-    if (!starts_with(key, NOTE_PREFIX) || key.len >= sizeof(r->key.at))
+    if (!bytes_start_with(key, NOTE_PREFIX) || key.len >= sizeof(r->key.at))
         return false;
     r->key = key_of("", key);
     r->note = value;
@@ -474,20 +472,36 @@ static int next_old_row(struct store_txn *t, struct old_row *r)
     return store_scan(t, STORE_DOCUMENTS, view(&after), on_old_row, r);
 }
 
+static int add_indexes(struct store_txn *t, const struct document *d, size_t note_len, struct err *err)
+{
+    TRY(put(t, key_of("hash/", BYTES_OF(d->hash)), BYTES_OF(d->envelope.id), err));
+    TRY(put_record(t, d, err));
+    return envelope_store_count(t, d->envelope.owner, note_len, 0, err);
+}
+
 /* A damaged envelope is left alone here, and is reported when the node loads it. */
-static int add_indexes(struct store_txn *t, struct bytes note, struct err *err)
+static int index_note(struct store_txn *t, struct bytes note, struct err *err)
 {
     struct document *d = NULL;
     int rc = parse(note, &d);
     if (rc != 0)
         return rc == ERR_NOMEM ? rc : 0;
-    if (!envelope_store_has(t, d->hash)) {
-        rc = put(t, key_of("hash/", BYTES_OF(d->hash)), BYTES_OF(d->envelope.id), err);
-        rc = rc != 0 ? rc : put_record(t, d, err);
-        rc = rc != 0 ? rc : envelope_store_count(t, d->envelope.owner, note.len, 0, err);
-    }
+
+    if (!envelope_store_has(t, d->hash))
+        rc = add_indexes(t, d, note.len, err);
     document_unref(d);
     return rc;
+}
+
+static int index_all(struct store_txn *t, struct err *err)
+{
+    struct old_row r = {.key = key_of(NOTE_PREFIX, BYTES_NONE)};
+    for (;;) {
+        TRY(next_old_row(t, &r));
+        if (r.note.len == 0)
+            return 0;
+        TRY(index_note(t, r.note, err));
+    }
 }
 
 int envelope_store_migrate(struct store *s, struct err *err)
@@ -500,11 +514,8 @@ int envelope_store_migrate(struct store *s, struct err *err)
     store_abort(t);
     if (!is_due)
         return 0;
-    r.key = key_of(NOTE_PREFIX, BYTES_NONE);
     TRY(store_begin(s, true, &t, err));
-    int rc = 0;
-    while (rc == 0 && (rc = next_old_row(t, &r)) == 0 && r.note.len > 0)
-        rc = add_indexes(t, r.note, err);
+    int rc = index_all(t, err);
     return finish(t, rc, "indexed", err);
 }
 
@@ -517,19 +528,27 @@ static bool take_one(void *ret, const struct envelope_record *c, enum envelope_r
     return false;
 }
 
+static int list_all(struct store_txn *t, struct err *err)
+{
+    struct envelope_store_cursor cursor = {.has_begun = false};
+    struct envelope_record c = {.generation = 0};
+    for (;;) {
+        TRY(envelope_store_each(t, &cursor, take_one, &c));
+        if (cursor.is_at_end)
+            return mark_feed_complete(t, err);
+        TRY(list_record(t, &c, err));
+    }
+}
+
 int envelope_store_complete_feed(struct store *s, struct err *err)
 {
     struct store_txn *t = NULL;
-    struct envelope_store_cursor cursor = {.has_begun = false};
-    struct envelope_record c = {.generation = 0};
     TRY(store_begin(s, false, &t, err));
     bool is_complete = is_feed_complete(t);
     store_abort(t);
     if (is_complete)
         return 0;
     TRY(store_begin(s, true, &t, err));
-    int rc = 0;
-    while (rc == 0 && (rc = envelope_store_each(t, &cursor, take_one, &c)) == 0 && !cursor.is_at_end)
-        rc = list_record(t, &c, err);
-    return finish(t, rc == 0 ? mark_feed_complete(t, err) : rc, "indexed", err);
+    int rc = list_all(t, err);
+    return finish(t, rc, "indexed", err);
 }

@@ -119,7 +119,8 @@ void expiry_monitor_tick(struct expiry_monitor *c, const struct node *n)
 {
     struct logger s = {c, clock_now_ms(&n->clock)};
     uint64_t at_ms = clock_monotonic_ms(&n->clock);
-    if (!has_status_changed(c, n, s.now_ms) && at_ms < c->next_ms)
+    const bool has_changed = has_status_changed(c, n, s.now_ms);
+    if (!has_changed && at_ms < c->next_ms)
         return;
     c->next_ms = at_ms + CHECK_PERIOD_MS;
     expiry_monitor_each(c, n, log_warning, &s);

@@ -207,21 +207,26 @@ int feed_store_each(struct store_txn *t, struct feed_position *at, bool (*visit)
 
 /* ---- writing */
 
-int feed_store_delete(struct store_txn *t, const uint8_t hash[HASH_LEN])
+static int delete_row(struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
+    struct row_key key;
+    TRY(find_key(t, hash, &key));
+
     struct hash_key by_hash = hash_key(hash);
     struct repairs_key repairs = repairs_key(hash);
+    TRY(store_delete(t, STORE_FEED, VIEW(by_hash)));
+    TRY(store_delete(t, STORE_FEED, VIEW(key)));
+    return store_delete(t, STORE_FEED, VIEW(repairs));
+}
+
+int feed_store_delete(struct store_txn *t, const uint8_t hash[HASH_LEN])
+{
     struct origin_key origin = origin_key(hash);
-    struct row_key key;
     int rc = store_delete(t, STORE_FEED, VIEW(origin));
-    if (rc == 0 || rc == ERR_NOT_FOUND)
-        rc = find_key(t, hash, &key);
-    if (rc == 0)
-        rc = store_delete(t, STORE_FEED, VIEW(by_hash));
-    if (rc == 0)
-        rc = store_delete(t, STORE_FEED, VIEW(key));
-    if (rc == 0)
-        rc = store_delete(t, STORE_FEED, VIEW(repairs));
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return rc;
+
+    rc = delete_row(t, hash);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 

@@ -1,5 +1,6 @@
 /* fence: stores the fences, and marks the documents that arrive behind one. */
 #include "node/documents/fence.h"
+#include "common/base/minmax.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
 #include "node/documents/late_arrivals.h"
@@ -37,12 +38,13 @@ int fence_raise(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], co
 {
     const struct fence_key key = fence_key(owner, id);
     struct fence held;
-    uint8_t value[16];
     TRY(fence_read(t, owner, id, &held));
     if (wanted.records_below <= held.records_below && wanted.values_below <= held.values_below)
         return 0;
-    u64be_put(wanted.records_below > held.records_below ? wanted.records_below : held.records_below, value);
-    u64be_put(wanted.values_below > held.values_below ? wanted.values_below : held.values_below, value + 8);
+
+    uint8_t value[16];
+    u64be_put(max_u64(wanted.records_below, held.records_below), value);
+    u64be_put(max_u64(wanted.values_below, held.values_below), value + 8);
     return store_put(t, STORE_RESERVATIONS, VIEW(key), BYTES_OF(value), false, err);
 }
 
@@ -59,13 +61,16 @@ static bool adds_value(struct store_txn *t, const struct document *envelope)
 int fence_check(struct store_txn *t, const struct document *d, struct err *err)
 {
     const bool is_record = d->type == DOCUMENT_RECORD;
-    struct fence fence;
-    struct feed_row stored;
     const struct fence_key key =
         is_record ? fence_key(d->record.owner, d->record.id) : fence_key(d->envelope.owner, d->envelope.id);
+    struct fence fence;
     TRY(fence_read(t, key.owner, key.id, &fence));
+
     const uint64_t below = is_record ? fence.records_below : fence.values_below;
-    if (d->version >= below || feed_store_find(t, d->hash, &stored) == 0 || (!is_record && !adds_value(t, d)))
+    struct feed_row stored;
+    if (d->version >= below || feed_store_find(t, d->hash, &stored) == 0)
+        return 0;
+    if (!is_record && !adds_value(t, d))
         return 0;
     return err_set(err, ERR_STALE, "another command has reserved version %" PRIu64 " of this secret meanwhile", below);
 }

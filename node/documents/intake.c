@@ -69,7 +69,7 @@ static void note_error(struct intake *i, const struct err *err)
 
 /* ---- one document after the other */
 
-static void step(struct intake *i);
+static void open_next(struct intake *i);
 
 static void open_run(struct worker_job *job)
 {
@@ -83,9 +83,10 @@ static void open_run(struct worker_job *job)
 static void shelve(struct intake *i, bool cancelled)
 {
     const struct note_item *item = &i->notes.at[i->next_note];
-    if (i->open_err.code == 0 && !cancelled && (i->is_past_roster || i->is_past_root))
+    const bool is_verified = i->open_err.code == 0 && !cancelled;
+    if (is_verified && (i->is_past_roster || i->is_past_root))
         papers_keep_past(i->papers, i->opened);
-    else if (i->open_err.code == 0 && !cancelled)
+    else if (is_verified)
         i->accepted += papers_shelve(i->papers, i->opened, &i->judges, i->opened_by, item->source, &i->open_err);
     if (i->open_err.code != 0)
         note_error(i, &i->open_err);
@@ -102,7 +103,7 @@ static void shelve(struct intake *i, bool cancelled)
     if (cancelled)
         finish(i);
     else
-        step(i);
+        open_next(i);
 }
 
 static void on_gathered(void *arg)
@@ -125,13 +126,19 @@ static bool start_opening(struct intake *i)
 static void open_done(struct worker_job *job, bool cancelled)
 {
     struct intake *i = (struct intake *)job;
+    const bool may_try_older_root = !cancelled && i->open_err.code != 0 && i->is_past_roster;
+    if (may_try_older_root && shelf_judges_go_back(i->node->shelf, &i->judges)) {
+        if (start_opening(i))
+            return;
+    }
+
     struct updater_parts *gatherer = i->papers->gatherer;
-    if (!cancelled && i->open_err.code != 0 && i->is_past_roster && shelf_judges_go_back(i->node->shelf, &i->judges) &&
-        start_opening(i))
-        return;
-    if (cancelled || i->open_err.code != 0 || gatherer == NULL ||
-        !updater_parts_gather(gatherer, i->opened, on_gathered, i))
-        shelve(i, cancelled);
+    if (!cancelled && i->open_err.code == 0 && gatherer != NULL) {
+        if (updater_parts_gather(gatherer, i->opened, on_gathered, i))
+            return;
+    }
+
+    shelve(i, cancelled);
 }
 
 /* The very same bytes. */
@@ -156,14 +163,15 @@ static bool choose_judges(struct intake *i, const struct note_item *item)
         i->judges.root = document_ref((struct document *)(uintptr_t)shelf_root_before(shelf, item->claim.version));
         return true;
     }
-    if (is_held(i, item) || papers_has_put_away(i->papers, item) ||
-        !shelf_judges(shelf, &item->claim, item->hash, &i->judges))
+    if (is_held(i, item) || papers_has_put_away(i->papers, item))
+        return false;
+    if (!shelf_judges(shelf, &item->claim, item->hash, &i->judges))
         return false;
     i->judges.is_replica = i->notes.are_replicas;
     return true;
 }
 
-static void step(struct intake *i)
+static void open_next(struct intake *i)
 {
     for (; i->next_note < i->notes.count; i->next_note++) {
         const struct note_item *item = &i->notes.at[i->next_note];
@@ -205,7 +213,7 @@ static void read_done(struct worker_job *job, bool cancelled)
     if (cancelled)
         finish(i);
     else
-        step(i);
+        open_next(i);
 }
 
 static int start(struct intake *i)
@@ -236,7 +244,9 @@ static int enqueue(struct intake *i)
     struct intake **last = &i->papers->intakes;
     while (*last != NULL)
         last = &(*last)->next;
-    int rc = last == &i->papers->intakes ? start(i) : 0;
+    int rc = 0;
+    if (last == &i->papers->intakes)
+        rc = start(i);
     if (rc == 0)
         *last = i;
     else

@@ -1,5 +1,6 @@
 /* lazy_load: implements the shelf's callbacks for the store. */
 #include "node/documents/lazy_load.h"
+#include "common/base/prefix.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_archive.h"
 #include "node/documents/envelope_store.h"
@@ -30,7 +31,7 @@ static bool on_version(void *arg, struct bytes key, struct bytes value)
 {
     struct newest_scan *n = arg;
     struct document_claim claim;
-    if (key.len < strlen(prefix) || memcmp(key.p, prefix, strlen(prefix)) != 0)
+    if (!bytes_start_with(key, prefix))
         return false;
     if (document_peek(value, &claim, NULL) != 0) {
         n->rc = notes_add(n->notes, value, "store");
@@ -136,7 +137,12 @@ static void load_by_name(const struct node *n, struct store_txn *t, struct bytes
     for (unsigned i = 0; i < LAZY_LOAD_OWNERS_MAX && envelope_store_seek(t, &from, &c) == 0; i++) {
         if (memcmp(c.id, from.id, ENVELOPE_ID_LEN) != 0 || load(n, t, DOCUMENT_ENVELOPE, c.hash) != 0)
             return;
-        if ((generation != 0 ? load_next(n, t, c, generation, UINT64_MAX) : load_current(n, t, &c)) != 0)
+        int rc;
+        if (generation != 0)
+            rc = load_next(n, t, c, generation, UINT64_MAX);
+        else
+            rc = load_current(n, t, &c);
+        if (rc != 0)
             return;
         from = c;
         from.generation = 0; /* continue after this owner's records */
@@ -147,10 +153,12 @@ static void load_by_name(const struct node *n, struct store_txn *t, struct bytes
 static void load_envelope(const struct node *n, struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
     struct bytes note, text;
+    if (envelope_store_note(t, hash, &note) != 0 || note_text(note, &text, NULL) != 0)
+        return;
+
     struct document *d = NULL;
-    if (envelope_store_note(t, hash, &note) == 0 && note_text(note, &text, NULL) == 0 &&
-        document_parse(text, "store", &d, NULL) == 0 && d->type == DOCUMENT_ENVELOPE &&
-        load_next(n, t, envelope_record_of(d), UINT64_MAX, UINT64_MAX) == 0)
+    const bool is_envelope = document_parse(text, "store", &d, NULL) == 0 && d->type == DOCUMENT_ENVELOPE;
+    if (is_envelope && load_next(n, t, envelope_record_of(d), UINT64_MAX, UINT64_MAX) == 0)
         (void)load(n, t, DOCUMENT_ENVELOPE, hash);
     document_unref(d);
 }
@@ -241,7 +249,9 @@ static int admit_record(void *arg, struct document *record, bool is_replica, str
     if (rc == 0 && is_replica && record_admission_is_past_destruction(n, t, record))
         record->record.is_approved = true;
     store_abort(t);
-    return rc != 0 ? err_set(err, rc, "%s", why.code != 0 ? why.text : err_advice_text(rc)) : 0;
+    if (rc == 0)
+        return 0;
+    return err_set(err, rc, "%s", why.code != 0 ? why.text : err_advice_text(rc));
 }
 
 static int read_secret(void *arg, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],

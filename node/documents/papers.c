@@ -1,6 +1,9 @@
 /* papers: loading, accepting and persisting documents. */
 #include "node/documents/papers.h"
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
 #include "node/documents/entry_details.h"
@@ -64,11 +67,33 @@ static bool is_past(const struct paper *p)
     return is_trust(p->document->type) && !p->is_held;
 }
 
-/* A baseline has a record of its own beside the newest: "status/step". */
+/* A baseline has a row of its own beside the newest document, such as "status/step". */
+static int put_note(struct store_txn *t, const struct paper *p, struct err *err)
+{
+    const struct document *d = p->document;
+    CLEANUP(buf_done) struct buf key;
+    put_key(&key, d->type, d->name, d->version, d->hash);
+    if (!buf_ok(&key))
+        return ERR_NOMEM;
+
+    if (d->type == DOCUMENT_ROSTER)
+        TRY(roster_history_put(t, buf_view(&key), d, err));
+    if (p->is_held)
+        TRY(store_put(t, STORE_DOCUMENTS, buf_view(&key), d->note, false, err));
+    if (d->type == DOCUMENT_POLICY || d->type == DOCUMENT_ROOT) /* also when a policy has only gained a signature */
+        TRY(feed_store_add_document(t, d, err));
+    if (!p->is_baseline)
+        return 0;
+
+    buf_str(&key, "step");
+    if (!buf_ok(&key))
+        return ERR_NOMEM;
+    return store_put(t, STORE_DOCUMENTS, buf_view(&key), d->note, false, err);
+}
+
 static int put_document(struct store_txn *t, const struct paper *p, struct err *err)
 {
     const struct document *d = p->document;
-    struct buf key;
     if (d->type == DOCUMENT_ENVELOPE) {
         TRY(fence_note_arrival(t, d, err));
         TRY(envelope_store_put(t, d, err));
@@ -78,34 +103,30 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
         TRY(record_store_put(t, d, err));
         return removals_apply_record(t, d, p->now_ms, err);
     }
+    if (is_past(p) && d->type == DOCUMENT_ROOT)
+        return stored_notes_put_past_root(t, d, err);
     if (is_past(p))
-        return d->type == DOCUMENT_ROOT ? stored_notes_put_past_root(t, d, err) : roster_history_add_past(t, d, err);
-    put_key(&key, d->type, d->name, d->version, d->hash);
-    int rc = buf_ok(&key) ? 0 : ERR_NOMEM;
-    if (rc == 0 && d->type == DOCUMENT_ROSTER)
-        rc = roster_history_put(t, buf_view(&key), d, err);
-    if (rc == 0 && p->is_held)
-        rc = store_put(t, STORE_DOCUMENTS, buf_view(&key), d->note, false, err);
-    if (rc == 0 && d->type == DOCUMENT_POLICY) /* also when it has only gained a signature */
-        rc = feed_store_add_document(t, d, err);
-    if (rc == 0 && d->type == DOCUMENT_ROOT)
-        rc = feed_store_add_document(t, d, err);
-    buf_str(&key, "step");
-    if (rc == 0 && p->is_baseline)
-        rc = buf_ok(&key) ? store_put(t, STORE_DOCUMENTS, buf_view(&key), d->note, false, err) : ERR_NOMEM;
-    buf_done(&key);
-    if (rc == 0 && p->is_held)
-        rc = stored_parts_put(t, d, false, p->mends_parts, err);
-    return rc == 0 && p->is_baseline ? stored_parts_put(t, d, true, p->mends_parts && !p->is_held, err) : rc;
+        return roster_history_add_past(t, d, err);
+
+    TRY(put_note(t, p, err));
+    if (p->is_held)
+        TRY(stored_parts_put(t, d, false, p->mends_parts, err));
+    if (p->is_baseline)
+        TRY(stored_parts_put(t, d, true, p->mends_parts && !p->is_held, err));
+    return 0;
 }
 
 static int delete_document(struct store_txn *t, const struct note_item *item)
 {
-    struct buf key;
+    CLEANUP(buf_done) struct buf key;
     put_key(&key, item->claim.type, item->claim.name, item->claim.version, item->hash);
-    int rc = buf_ok(&key) ? store_delete(t, STORE_DOCUMENTS, buf_view(&key)) : ERR_NOMEM;
-    buf_done(&key);
-    return rc == 0 || rc == ERR_NOT_FOUND ? feed_store_delete(t, item->hash) : rc;
+    if (!buf_ok(&key))
+        return ERR_NOMEM;
+
+    int rc = store_delete(t, STORE_DOCUMENTS, buf_view(&key));
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return rc;
+    return feed_store_delete(t, item->hash);
 }
 
 /* The shelf evicts only what is written, so an envelope that is not there has all its accepted records on disk. */
@@ -117,25 +138,29 @@ static bool is_envelope_written(struct store_txn *t, const struct note_item *ite
     return envelope_store_note(t, item->hash, &stored) == 0 && bytes_equal(stored, held->note);
 }
 
+static bool is_note_written(struct store_txn *t, const struct note_item *item, const struct document *held)
+{
+    CLEANUP(buf_done) struct buf key;
+    put_key(&key, item->claim.type, item->claim.name, item->claim.version, item->hash);
+
+    struct bytes stored;
+    return buf_ok(&key) && store_get(t, STORE_DOCUMENTS, buf_view(&key), &stored) == 0 &&
+           bytes_equal(stored, held != NULL ? held->note : item->text);
+}
+
 bool papers_is_written(const struct papers *p, const struct note_item *item)
 {
     const struct node *n = p->node;
     const struct document *d = shelf_find_hash(n->shelf, item->claim.type, item->hash);
-    struct store_txn *t = NULL;
-    struct bytes stored;
-    struct buf key;
     if (d != NULL && memcmp(d->hash, n->config->root_hash, HASH_LEN) == 0)
         return true; /* the pinned root is in the configuration */
     if (item->claim.type == DOCUMENT_ROOT || item->claim.type == DOCUMENT_RECORD)
         return papers_is_stored(p, item->claim.type, item->hash);
+    struct store_txn *t = NULL;
     if (store_begin(n->store, false, &t, NULL) != 0)
         return false;
-    put_key(&key, item->claim.type, item->claim.name, item->claim.version, item->hash);
-    bool is_stored = item->claim.type == DOCUMENT_ENVELOPE
-                         ? is_envelope_written(t, item, d)
-                         : buf_ok(&key) && store_get(t, STORE_DOCUMENTS, buf_view(&key), &stored) == 0 &&
-                               bytes_equal(stored, d != NULL ? d->note : item->text);
-    buf_done(&key);
+    bool is_stored =
+        item->claim.type == DOCUMENT_ENVELOPE ? is_envelope_written(t, item, d) : is_note_written(t, item, d);
     store_abort(t);
     return is_stored;
 }
@@ -223,7 +248,7 @@ static uint64_t not_before_status(const struct node *n)
 {
     const struct document *status = shelf_last_status(n->shelf);
     uint64_t now_ms = node_believed_ms(n);
-    return status != NULL && status->issued_ms > now_ms ? status->issued_ms : now_ms;
+    return status != NULL ? max_u64(status->issued_ms, now_ms) : now_ms;
 }
 
 /* Without a log it joins the group. So does a past root or roster, which gets no entry in the log. */
@@ -295,10 +320,12 @@ bool papers_take_trust_changed(struct papers *p)
 
 bool papers_has_put_away(const struct papers *p, const struct note_item *item)
 {
+    if (item->claim.type != DOCUMENT_ENVELOPE || !shelf_is_partial(p->node->shelf, DOCUMENT_ENVELOPE))
+        return false;
+
     struct store_txn *t = NULL;
     struct bytes stored;
-    bool has = item->claim.type == DOCUMENT_ENVELOPE && shelf_is_partial(p->node->shelf, DOCUMENT_ENVELOPE) &&
-               store_begin(p->node->store, false, &t, NULL) == 0 && envelope_store_note(t, item->hash, &stored) == 0 &&
+    bool has = store_begin(p->node->store, false, &t, NULL) == 0 && envelope_store_note(t, item->hash, &stored) == 0 &&
                bytes_equal(stored, item->text);
     store_abort(t);
     return has;
@@ -336,9 +363,11 @@ static void took(struct papers *p, const struct document *d, enum origin origin)
     if (origin == OFFERED && !is_kept_by_hash(d->type)) /* it takes the place of the damaged one */
         skipped_resolve(&p->of_store, d->type);
     p->trust_changed = p->trust_changed || is_trust(d->type);
-    if (origin == OFFERED && mine != NULL && d->type != DOCUMENT_CHAIN)
-        add_unwritten(p, mine); /* chains come from the folder, again with each start */
-    if (origin == OFFERED && mine != NULL && d->type == DOCUMENT_ENVELOPE && d->envelope.repairs.count > 0) {
+    if (origin != OFFERED || mine == NULL)
+        return;
+    if (d->type != DOCUMENT_CHAIN) /* chains are read from the directory at each start */
+        add_unwritten(p, mine);
+    if (d->type == DOCUMENT_ENVELOPE && d->envelope.repairs.count > 0) {
         const struct envelope *e = &d->envelope;
         struct document *renewed = shelf_find_generation(p->node->shelf, e->owner, e->id, e->generation);
         if (renewed != mine) /* the shelf has given it the same records */
@@ -394,10 +423,15 @@ static int offer_one(struct papers *p, struct bytes note, const char *source, en
     const struct document *baseline =
         document_peek(note, &claim, NULL) == 0 ? shelf_baseline(n->shelf, claim.type) : NULL;
     uint64_t now_ms = node_believed_ms(n);
-    if (!stored_parts_lend(n, note) && origin == STORED)
+    const bool has_all_parts = stored_parts_lend(n, note);
+    if (!has_all_parts && origin == STORED)
         p->damaged_parts |= 1u << claim.type;
-    int rc = origin == STORED ? shelf_restore(n->shelf, note, source, &outcome, &d, err)
-                              : shelf_offer(n->shelf, note, source, now_ms, &outcome, &d, err);
+
+    int rc;
+    if (origin == STORED)
+        rc = shelf_restore(n->shelf, note, source, &outcome, &d, err);
+    else
+        rc = shelf_offer(n->shelf, note, source, now_ms, &outcome, &d, err);
     if (rc == 0 && outcome == SHELF_ACCEPTED)
         took(p, d, origin);
     if (origin == OFFERED && claim.type != DOCUMENT_NONE)
@@ -444,7 +478,11 @@ static bool on_stored(void *arg, struct bytes key, struct bytes value)
     size_t len = strlen(s->type);
     if (key.len <= len || memcmp(key.p, s->type, len) != 0 || key.p[len] != '/')
         return false; /* here the next type begins */
-    s->rc = s->notes->count < s->max ? notes_add(s->notes, value, "store") : ERR_FULL;
+
+    if (s->notes->count < s->max)
+        s->rc = notes_add(s->notes, value, "store");
+    else
+        s->rc = ERR_FULL;
     return s->rc == 0;
 }
 
@@ -459,16 +497,25 @@ static void say_unread(struct papers *p, enum document_type type, int code, cons
     skipped_add(&p->of_store, type, words);
 }
 
-/* Too many are no reason to stay away. Of more envelopes than fit none is read now: each is recalled when it is needed.
- */
+static size_t max_loaded(enum document_type type)
+{
+    if (type == DOCUMENT_ENVELOPE)
+        return SHELF_ENVELOPES_MAX;
+    return type == DOCUMENT_POLICY ? SHELF_VERSIONS_MAX : NOTES_MAX;
+}
+
+/* Too many documents do not prevent the start. If there are more envelopes than fit, none is read now, and each is
+ * loaded when it is needed. */
 static int read_stored(struct papers *p, enum document_type type, struct notes *notes, struct err *err)
 {
     struct store_txn *t = NULL;
-    struct stored s = {.type = document_type_name(type), .notes = notes};
-    s.max = type == DOCUMENT_ENVELOPE ? SHELF_ENVELOPES_MAX : type == DOCUMENT_POLICY ? SHELF_VERSIONS_MAX : NOTES_MAX;
+    struct stored s = {.type = document_type_name(type), .notes = notes, .max = max_loaded(type)};
     TRY(store_begin(p->node->store, false, &t, err));
-    s.rc = type == DOCUMENT_ENVELOPE && envelope_store_exceeds(t, s.max) ? ERR_FULL : 0;
-    int rc = s.rc == 0 ? store_scan(t, STORE_DOCUMENTS, bytes_str(s.type), on_stored, &s) : 0;
+    int rc = 0;
+    if (type == DOCUMENT_ENVELOPE && envelope_store_exceeds(t, s.max))
+        s.rc = ERR_FULL;
+    else
+        rc = store_scan(t, STORE_DOCUMENTS, bytes_str(s.type), on_stored, &s);
     if (s.rc == ERR_FULL && type == DOCUMENT_POLICY) {
         notes_done(notes);
         shelf_set_partial(p->node->shelf, type);
@@ -585,7 +632,7 @@ static bool on_stored_root(void *arg, struct bytes key, struct bytes note)
 {
     struct papers *p = arg;
     struct err why = {.code = 0};
-    if (key.len < strlen(STORED_ROOT_PREFIX) || memcmp(key.p, STORED_ROOT_PREFIX, strlen(STORED_ROOT_PREFIX)) != 0)
+    if (!bytes_start_with(key, STORED_ROOT_PREFIX))
         return false;
     int rc = offer_one(p, note, "store", STORED, &why);
     if (rc != 0 && rc != ERR_STALE)
@@ -603,7 +650,15 @@ static int load_stored_roots(struct papers *p, struct err *err)
     return rc == 0 ? 0 : err_set(err, rc, "the stored roots cannot be read: %s", err_advice_text(rc));
 }
 
-/* Each type finds on the shelf what judges it. */
+static int load_stored_type(struct papers *p, enum document_type type, struct err *err)
+{
+    CLEANUP(notes_done) struct notes notes = {.count = 0};
+    TRY(read_stored(p, type, &notes, err));
+    restore_all(p, type, &notes);
+    return delete_dead(p->node, &notes, err);
+}
+
+/* In this order, each type finds the documents that verify it on the shelf. */
 static int load_stored(struct papers *p, struct err *err)
 {
     static const enum document_type order[] = {DOCUMENT_ROSTER, DOCUMENT_INVENTORY, DOCUMENT_POLICY,
@@ -611,17 +666,9 @@ static int load_stored(struct papers *p, struct err *err)
     if (lazy_load_attach(p->node) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     TRY(load_stored_roots(p, err));
-    int rc = envelope_store_migrate(p->node->store, err);
-    for (size_t i = 0; i < sizeof(order) / sizeof(order[0]) && rc == 0; i++) {
-        struct notes notes = {.count = 0};
-        rc = read_stored(p, order[i], &notes, err);
-        if (rc == 0) {
-            restore_all(p, order[i], &notes);
-            rc = delete_dead(p->node, &notes, err);
-        }
-        notes_done(&notes);
-    }
-    TRY(rc);
+    TRY(envelope_store_migrate(p->node->store, err));
+    for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
+        TRY(load_stored_type(p, order[i], err));
     follow_status(p->node);
     complete_feed(p->node->store);
     return 0;
@@ -668,20 +715,23 @@ static int load_folder(struct papers *p, struct err *err)
     return rc;
 }
 
+static int load_pinned_root(struct papers *p, struct err *err)
+{
+    const char *path = p->node->config->root;
+    CLEANUP(buf_done) struct buf root;
+    buf_init(&root, NOTE_MAX);
+    TRY(file_read(path, NOTE_MAX, &root, err));
+
+    *err = (struct err){.code = 0};
+    return offer_one(p, buf_view(&root), path, PINNED, err);
+}
+
 int papers_load(struct papers *p, struct err *err)
 {
     const struct node *n = p->node;
-    struct buf root;
     p->mistake = (struct err){.code = 0};
     shelf_require_all_parts(n->shelf);
-    buf_init(&root, NOTE_MAX);
-    int rc = file_read(n->config->root, NOTE_MAX, &root, err);
-    if (rc == 0) {
-        *err = (struct err){.code = 0};
-        rc = offer_one(p, buf_view(&root), n->config->root, PINNED, err);
-    }
-    buf_done(&root);
-    TRY(rc);
+    TRY(load_pinned_root(p, err));
     if (n->store != NULL)
         TRY(load_stored(p, err));
     return n->config->documents != NULL ? load_folder(p, err) : 0;

@@ -1,5 +1,6 @@
 /* papers_find: selects the documents that answer a GetDocuments request. */
 #include "common/admission/guest.h"
+#include "common/base/minmax.h"
 #include "common/dial/want_hints.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_archive.h"
@@ -61,8 +62,9 @@ static bool may_read(const struct reply *r, const struct document *d)
 
 static void put_note(struct reply *r, const struct document *d)
 {
-    if (d == NULL || r->count == PAPERS_REPLY_MAX || r->bytes + d->note.len > REPLY_BYTES_MAX ||
-        is_listed(r->notes, r->count, d) || !may_read(r, d) || is_held(r, d))
+    if (d == NULL || r->count == PAPERS_REPLY_MAX || r->bytes + d->note.len > REPLY_BYTES_MAX)
+        return;
+    if (is_listed(r->notes, r->count, d) || !may_read(r, d) || is_held(r, d))
         return;
     r->bytes += d->note.len;
     r->notes[r->count++] = (struct msg_note){d->note};
@@ -97,19 +99,27 @@ static void put_policies(struct reply *r, const struct envelope *e)
     put_by_hash(r, DOCUMENT_POLICY, e->policy_hash);
 }
 
+/* Returns the envelope to send for d's owner. Only one of each owner's envelopes gives a result other than NULL. */
+static const struct document *wanted_version(const struct reply *r, const struct document *d)
+{
+    const struct envelope *e = &d->envelope;
+    if (r->generation == 0) {
+        const bool is_newest = d == shelf_find_envelope(r->shelf, e->owner, e->id);
+        return is_newest ? shelf_find_current(r->shelf, e->owner, e->id) : NULL;
+    }
+
+    const bool is_wanted = d == shelf_find_generation(r->shelf, e->owner, e->id, r->generation);
+    return is_wanted && shelf_is_readable(r->shelf, d) ? d : NULL;
+}
+
 /* Each owner's envelope is sent, because several owners may use one id and only the peer knows which it means. */
 static void put_envelope(void *arg, struct document *d)
 {
     struct reply *r = arg;
-    const struct envelope *e = &d->envelope;
-    const struct document *found = NULL;
-    if (d->type != DOCUMENT_ENVELOPE || memcmp(e->id, r->id, ENVELOPE_ID_LEN) != 0)
+    if (d->type != DOCUMENT_ENVELOPE || memcmp(d->envelope.id, r->id, ENVELOPE_ID_LEN) != 0)
         return;
     size_t count = r->count;
-    if (r->generation == 0
-            ? d == shelf_find_envelope(r->shelf, e->owner, e->id)
-            : d == shelf_find_generation(r->shelf, e->owner, e->id, r->generation) && shelf_is_readable(r->shelf, d))
-        found = r->generation == 0 ? shelf_find_current(r->shelf, e->owner, e->id) : d;
+    const struct document *found = wanted_version(r, d);
     put_note(r, found);
     if (found != NULL && r->wants_policies && r->count > count)
         put_policies(r, &found->envelope);
@@ -123,8 +133,7 @@ static void put_record(void *arg, struct document *record)
 /* A generation may follow the id in the name of an envelope. */
 static struct bytes id_of(struct bytes name)
 {
-    const size_t id_len = 2 * (size_t)ENVELOPE_ID_LEN;
-    return BYTES(name.p, name.len < id_len ? name.len : id_len);
+    return BYTES(name.p, min_size(name.len, 2 * (size_t)ENVELOPE_ID_LEN));
 }
 
 static void put_records(struct reply *r, struct bytes id)
@@ -146,20 +155,30 @@ static bool depends_on_content(const struct reply *r, enum document_type type)
     return r->for_guest || (r->for_workload && type == DOCUMENT_ENVELOPE);
 }
 
+static bool has_hash(const struct document *d, const uint8_t hash[HASH_LEN])
+{
+    return d != NULL && memcmp(d->hash, hash, HASH_LEN) == 0;
+}
+
+static bool has_room(const struct reply *r)
+{
+    return !r->is_full && r->count < PAPERS_REPLY_MAX;
+}
+
 /* Archived notes are sent as they are stored, so reading many of them costs no signature check and evicts nothing from
  * the shelf. That is impossible if the right to read a document depends on its content. */
 static void put_by_hash(struct reply *r, enum document_type type, const uint8_t hash[HASH_LEN])
 {
     const struct document *d = shelf_find_hash(r->shelf, type, hash), *baseline = shelf_baseline(r->shelf, type);
-    if (d == NULL && baseline != NULL && memcmp(baseline->hash, hash, HASH_LEN) == 0)
+    if (d == NULL && has_hash(baseline, hash))
         d = baseline;
     const struct document *last = shelf_last_status(r->shelf); /* not on the shelf if its key was replaced */
-    if (d == NULL && type == DOCUMENT_STATUS && last != NULL && memcmp(last->hash, hash, HASH_LEN) == 0)
+    if (d == NULL && type == DOCUMENT_STATUS && has_hash(last, hash))
         d = last;
     if (d != NULL && type == DOCUMENT_ENVELOPE && r->for_workload && !shelf_is_readable(r->shelf, d))
         return;
     put_note(r, d);
-    if (d != NULL || depends_on_content(r, type) || r->is_full || r->count == PAPERS_REPLY_MAX)
+    if (d != NULL || depends_on_content(r, type) || !has_room(r))
         return;
     struct bytes note = shelf_archived_note(r->shelf, type, hash);
     r->is_full = r->bytes + note.len > REPLY_BYTES_MAX;
@@ -176,14 +195,16 @@ static void put_current(struct reply *r, enum document_type type)
     const struct document *d = is_baseline ? shelf_baseline(r->shelf, type) : shelf_find(r->shelf, type, r->want->name);
     if (type == DOCUMENT_INVENTORY && !is_baseline)
         r->wants_short = bytes_is(r->want->name, INVENTORY_SHORT);
-    if (d != NULL && !(type == DOCUMENT_INVENTORY && r->wants_short && d->note.len > INVENTORY_SHORT_MAX))
+    const bool must_be_short = type == DOCUMENT_INVENTORY && r->wants_short;
+    if (d != NULL && (!must_be_short || d->note.len <= INVENTORY_SHORT_MAX))
         put_note(r, d);
 }
 
 static void put_part(struct reply *r, enum document_type type, const uint8_t hash[HASH_LEN])
 {
-    if (r->is_full || r->count == PAPERS_REPLY_MAX ||
-        (r->for_guest && (type != DOCUMENT_STATUS || r->part_count == GUEST_PARTS_MAX)))
+    if (!has_room(r))
+        return;
+    if (r->for_guest && (type != DOCUMENT_STATUS || r->part_count == GUEST_PARTS_MAX))
         return;
     for (size_t i = 0; i < r->part_count; i++)
         if (memcmp(r->parts[i], hash, HASH_LEN) == 0)
@@ -259,7 +280,8 @@ static void recall_all(const struct reply *r)
         enum document_type type = document_type_from(w->type);
         const uint8_t *hash = w->hash.len == HASH_LEN ? w->hash.p : NULL;
         bool is_of_secret = type == DOCUMENT_ENVELOPE || type == DOCUMENT_RECORD;
-        if (!shelf_is_partial(s, type) || !(hash == NULL ? is_of_secret : depends_on_content(r, type)))
+        bool needs_shelf = hash == NULL ? is_of_secret : depends_on_content(r, type);
+        if (!shelf_is_partial(s, type) || !needs_shelf)
             continue;
         recalls += hash == NULL || shelf_find_hash(s, type, hash) == NULL;
         shelf_load_archived(s, type, w->name, hash);
@@ -290,7 +312,9 @@ void papers_find(const struct shelf *s, enum papers_audience audience, const str
             put_envelopes(&r);
             put_records(&r, id_of(wants[i].name));
         }
-        if (type == DOCUMENT_NONE || is_repeated(wants, i) || put_parts(&r, type))
+        if (type == DOCUMENT_NONE || is_repeated(wants, i))
+            continue;
+        if (put_parts(&r, type))
             continue;
         if (wants[i].hash.len == HASH_LEN)
             put_by_hash(&r, type, wants[i].hash.p);

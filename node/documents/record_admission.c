@@ -110,13 +110,15 @@ static int compare_with_versions(struct store_txn *t, const struct document *pre
 {
     struct versions v = {.txn = t};
     buf_init(&v.documents, VERSIONS_LEN_MAX);
-    int rc = reopens(previous, record)
-                 ? envelope_store_each_of(t, record->record.owner, record->record.id, parse_version, &v)
-                 : 0;
+    int rc = 0;
+    if (reopens(previous, record))
+        rc = envelope_store_each_of(t, record->record.owner, record->record.id, parse_version, &v);
+    if (rc == 0)
+        rc = v.rc;
     struct document **envelopes = (struct document **)(void *)v.documents.p;
     const size_t count = v.documents.len / sizeof(struct document *);
     if (rc == 0)
-        rc = v.rc != 0 ? v.rc : secret_state_check_unapproved(previous, record, envelopes, count, err);
+        rc = secret_state_check_unapproved(previous, record, envelopes, count, err);
     for (size_t i = 0; i < count; i++)
         document_unref(envelopes[i]);
     buf_done(&v.documents);
@@ -150,8 +152,9 @@ static int check_next(const struct node *n, struct store_txn *t, const struct do
     if (record->record.is_approved)
         return 0;
     TRY(check_unapproved(t, previous, record, is_replica, err));
-    return record->note.len > OWNER_RECORD_MAX ? record_admission_check_space(n, t, record, record->record.owner, err)
-                                               : 0;
+    if (record->note.len <= OWNER_RECORD_MAX)
+        return 0;
+    return record_admission_check_space(n, t, record, record->record.owner, err);
 }
 
 int record_admission_check(const struct node *n, struct store_txn *t, const struct document *record, bool is_replica,
@@ -163,7 +166,9 @@ int record_admission_check(const struct node *n, struct store_txn *t, const stru
         return err_set(err, ERR_VERSION, "records need a network of level %u; raise the level", LEVEL_OWNER_RECORDS);
     TRY(secret_state_check_number(record->version, clock_now_ms(&n->clock), err));
     const struct document *previous = shelf_find_record(n->shelf, o->owner, o->id);
-    int rc = previous == NULL ? record_store_newest(t, o->owner, o->id, &stored) : 0;
+    int rc = 0;
+    if (previous == NULL)
+        rc = record_store_newest(t, o->owner, o->id, &stored);
     if (rc == 0 || rc == ERR_NOT_FOUND)
         rc = check_next(n, t, previous != NULL ? previous : stored, record, is_replica, err);
     document_unref(stored);

@@ -67,8 +67,9 @@ static bool read_feed_number(const struct node *n, uint64_t *ret)
 void removal_sweep_tick(struct removal_sweep *s, struct node *n)
 {
     uint64_t now_ms = 0, feed_number = 0;
-    if (s->is_running || n->is_catching_up || node_now(n, &now_ms, NULL) != 0 ||
-        shelf_fresh(n->shelf, now_ms, NULL) != 0)
+    if (s->is_running || n->is_catching_up)
+        return;
+    if (node_now(n, &now_ms, NULL) != 0 || shelf_fresh(n->shelf, now_ms, NULL) != 0)
         return;
     if (s->pause_ticks > 0) {
         s->pause_ticks--;

@@ -1,5 +1,7 @@
 /* removals: keeps one mark for each closed envelope, and the sums of their sizes. */
 #include "node/documents/removals.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/documents/secret_kind.h"
 #include "node/base/node.h"
 #include "node/documents/feed_store.h"
@@ -77,16 +79,16 @@ static int get_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], struct ma
 static int put_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], const struct mark *m, struct err *err)
 {
     const struct mark_key key = mark_key(hash);
-    struct buf value;
+    CLEANUP(buf_done) struct buf value;
     buf_init(&value, 256);
     buf_u64be(&value, m->since_ms);
     buf_u64be(&value, m->len);
     buf_u8(&value, (uint8_t)m->kind);
     buf_put(&value, BYTES_OF(m->owner));
     buf_str(&value, m->policy);
-    int rc = buf_ok(&value) ? store_put(t, STORE_DOCUMENTS, VIEW(key), buf_view(&value), false, err) : ERR_NOMEM;
-    buf_done(&value);
-    return rc;
+    if (!buf_ok(&value))
+        return ERR_NOMEM;
+    return store_put(t, STORE_DOCUMENTS, VIEW(key), buf_view(&value), false, err);
 }
 
 int removals_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret)
@@ -189,21 +191,21 @@ int removals_apply_record(struct store_txn *t, const struct document *record, ui
     const struct owner_record *o = &record->record;
     const bool destroys = o->destroys && o->is_approved;
     struct stored_state stored;
-    struct buf versions;
     TRY(record_store_state(t, o->owner, o->id, &stored));
     if (memcmp(stored.hash, record->hash, HASH_LEN) != 0)
         return 0;
+    CLEANUP(buf_done) struct buf versions;
     buf_init(&versions, VERSIONS_LEN_MAX);
-    int rc = envelope_store_each_of(t, o->owner, o->id, collect_version, &versions);
-    if (rc == 0 && !buf_ok(&versions))
-        rc = ERR_NOMEM;
-    for (size_t at = 0; rc == 0 && at < versions.len; at += sizeof(struct envelope_record)) {
+    TRY(envelope_store_each_of(t, o->owner, o->id, collect_version, &versions));
+    if (!buf_ok(&versions))
+        return ERR_NOMEM;
+
+    for (size_t at = 0; at < versions.len; at += sizeof(struct envelope_record)) {
         struct envelope_record c;
         memcpy(&c, versions.p + at, sizeof(c));
-        rc = apply_to_version(t, &stored.state, destroys, &c, now_ms, err);
+        TRY(apply_to_version(t, &stored.state, destroys, &c, now_ms, err));
     }
-    buf_done(&versions);
-    return rc;
+    return 0;
 }
 
 int removals_apply_envelope(struct store_txn *t, const struct document *envelope, uint64_t now_ms, struct err *err)
@@ -273,8 +275,7 @@ static uint64_t deletion_ms(const struct removal_pass *pass, const struct mark *
     if (was_dated_ahead) /* it was made before the clock was corrected */
         return pass->steady_since_ms + window_ms;
 
-    const uint64_t steady_ms = pass->steady_since_ms + node_steady_needed_ms(window_ms);
-    return end_ms > steady_ms ? end_ms : steady_ms;
+    return max_u64(end_ms, pass->steady_since_ms + node_steady_needed_ms(window_ms));
 }
 
 static bool on_mark(void *arg, struct bytes key, struct bytes value)

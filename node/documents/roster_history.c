@@ -1,5 +1,6 @@
 /* roster_history: rows in the table of documents, sorted by the time of issue. */
 #include "node/documents/roster_history.h"
+#include "common/base/cleanup.h"
 #include "node/base/node.h"
 #include "node/documents/feed_store.h"
 #include <string.h>
@@ -7,6 +8,8 @@
 #define PREFIX ROSTER_HISTORY_PREFIX
 #define PREFIX_LEN (sizeof(PREFIX) - 1)
 #define KEY_LEN (PREFIX_LEN + 8 + HASH_LEN)
+
+DEFINE_CLEANUP_POINTER(struct document, document_unref)
 
 struct scan {
     bool (*visit)(void *arg, struct bytes note); /* NULL: the rows are only counted */
@@ -67,17 +70,17 @@ int roster_history_add_past(struct store_txn *t, const struct document *roster, 
 /* A damaged roster is skipped, so that it cannot prevent its successor from being stored. */
 static int put_replaced(struct store_txn *t, struct bytes stored, struct err *err)
 {
-    struct document *roster = NULL;
+    CLEANUP_POINTER(document_unref) struct document *roster = NULL;
     struct bytes text;
-    struct buf note;
     if (note_text(stored, &text, NULL) != 0 || document_parse(text, "store", &roster, NULL) != 0)
         return 0;
+
+    CLEANUP(buf_done) struct buf note;
     buf_init(&note, NOTE_MAX);
     buf_put(&note, stored); /* copied, because the first write invalidates the view */
-    int rc = buf_ok(&note) ? put(t, roster, buf_view(&note), err) : ERR_NOMEM;
-    buf_done(&note);
-    document_unref(roster);
-    return rc;
+    if (!buf_ok(&note))
+        return ERR_NOMEM;
+    return put(t, roster, buf_view(&note), err);
 }
 
 static bool is_other(void *stored, struct bytes note)

@@ -50,7 +50,9 @@ static int next_row(struct store_txn *t, struct seek *s)
     TRY(seek_row(t, s));
     if (s->is_found)
         return 0;
-    const int rc = request->prefix.len > 0 ? secret_index_next_name(t, request->prefix, &s->name) : ERR_NOT_FOUND;
+    int rc = ERR_NOT_FOUND;
+    if (request->prefix.len > 0)
+        rc = secret_index_next_name(t, request->prefix, &s->name);
     s->is_at_end = rc == ERR_NOT_FOUND;
     if (rc != 0)
         return s->is_at_end ? 0 : rc;
@@ -75,10 +77,13 @@ static bool is_well_formed(const struct msg_secrets_get *request)
 {
     const size_t name_max = request->prefix.len > 0 ? SECRET_NAME_MAX + 1 : 0, after_len = request->after.len;
     const bool has_owner = request->owner.len > 0;
-    return (!has_owner || request->owner.len == ED25519_PUBLIC_LEN) && request->prefix.len <= SECRET_NAME_MAX &&
-           (request->id.len == 0 || (has_owner && request->id.len == ENVELOPE_ID_LEN && request->prefix.len == 0)) &&
-           (after_len == 0 ||
-            (after_len >= SECRET_LISTING_POSITION_LEN && after_len <= name_max + SECRET_LISTING_POSITION_LEN));
+
+    const bool is_owner_valid = !has_owner || request->owner.len == ED25519_PUBLIC_LEN;
+    const bool is_id_valid =
+        request->id.len == 0 || (has_owner && request->id.len == ENVELOPE_ID_LEN && request->prefix.len == 0);
+    const bool is_after_valid = after_len == 0 || (after_len >= SECRET_LISTING_POSITION_LEN &&
+                                                   after_len <= name_max + SECRET_LISTING_POSITION_LEN);
+    return is_owner_valid && request->prefix.len <= SECRET_NAME_MAX && is_id_valid && is_after_valid;
 }
 
 static void start_at_name(struct seek *s)

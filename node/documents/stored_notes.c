@@ -1,5 +1,6 @@
 /* stored_notes: uses the index for envelopes, and scans the keys of policies and rosters, which are few. */
 #include "node/documents/stored_notes.h"
+#include "common/base/prefix.h"
 #include "common/documents/document.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
@@ -16,15 +17,10 @@ struct search {
     struct bytes suffix, note;
 };
 
-static bool has_prefix(struct bytes key, const char *prefix)
-{
-    return key.len >= strlen(prefix) && memcmp(key.p, prefix, strlen(prefix)) == 0;
-}
-
 static bool on_key(void *arg, struct bytes key, struct bytes value)
 {
     struct search *s = arg;
-    if (!has_prefix(key, s->prefix))
+    if (!bytes_start_with(key, s->prefix))
         return false;
     if (key.len >= s->suffix.len && memcmp(key.p + key.len - s->suffix.len, s->suffix.p, s->suffix.len) == 0)
         s->note = value;
@@ -66,14 +62,14 @@ static int find_root(struct store_txn *t, const uint8_t hash[HASH_LEN], struct b
 
 int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN], struct bytes *ret)
 {
-    char hex[2 * HASH_LEN + 1];
-    struct search s = {.prefix = ROSTER_HISTORY_PREFIX, .suffix = BYTES(hash, HASH_LEN)};
     if (type == DOCUMENT_RECORD)
         return record_store_note(t, hash, ret);
     if (type == DOCUMENT_ENVELOPE)
         return envelope_store_note(t, hash, ret);
     if (type == DOCUMENT_ROOT)
         return find_root(t, hash, ret);
+    char hex[2 * HASH_LEN + 1];
+    struct search s = {.prefix = ROSTER_HISTORY_PREFIX, .suffix = BYTES(hash, HASH_LEN)};
     if (type == DOCUMENT_POLICY) {
         hex_encode(BYTES(hash, HASH_LEN), hex);
         s = (struct search){.prefix = STORED_POLICY_PREFIX, .suffix = bytes_str(hex)};
@@ -98,7 +94,7 @@ static bool on_note(void *arg, struct bytes key, struct bytes value)
     struct feed_row row = {.type = DOCUMENT_NONE}, listed;
     struct document_claim claim;
     struct bytes text;
-    if (!has_prefix(key, u->prefix))
+    if (!bytes_start_with(key, u->prefix))
         return false;
     if (note_text(value, &text, NULL) != 0)
         return true;

@@ -1,5 +1,6 @@
 /* stored_parts: writes only the parts that have changed, and reads them back at the start. */
 #include "node/documents/stored_parts.h"
+#include "common/base/cleanup.h"
 #include "common/documents/shelf_parts.h"
 #include <stdio.h>
 #include <string.h>
@@ -54,15 +55,16 @@ static bool is_named_too(const struct parts *p, unsigned number, const struct pa
 static int put_one(struct store_txn *t, const struct parts *p, unsigned number, struct err *err)
 {
     const struct key k = key_of(hash_of(p, number));
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, DOCUMENT_MAX);
     if (number < p->count)
         part_write(p->at[number], &text);
     else
         parts_write_index(p, &text);
-    int rc = buf_ok(&text) ? store_put(t, STORE_DOCUMENTS, BYTES_OF(k.at), buf_view(&text), false, err) : ERR_NOMEM;
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return ERR_NOMEM;
+
+    return store_put(t, STORE_DOCUMENTS, BYTES_OF(k.at), buf_view(&text), false, err);
 }
 
 static int delete_key(struct store_txn *t, struct bytes key)

@@ -99,7 +99,8 @@ static void check_directory(struct updater *s)
 void updater_tick(struct updater *s, const struct leaf *l)
 {
     bool can_check = s->node->config->documents != NULL && !s->is_checking && s->intake == NULL;
-    if (++s->ticks % CHECK_TICKS == 0 && can_check)
+    s->ticks++;
+    if (s->ticks % CHECK_TICKS == 0 && can_check)
         check_directory(s);
     updater_envelopes_tick(s->envelopes);
     updater_parts_tick(s->parts, l);

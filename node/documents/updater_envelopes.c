@@ -50,8 +50,9 @@ static void begin_scan(struct updater_envelopes *b)
     struct stat st;
     if (stat(b->path, &st) != 0)
         return;
-    bool is_other = st.st_ino != b->seen.st_ino || st.st_dev != b->seen.st_dev;
-    if (!b->is_due && !is_other && st.st_ctime == b->seen.st_ctime && st.st_ctime < b->since_s)
+    const bool is_other = st.st_ino != b->seen.st_ino || st.st_dev != b->seen.st_dev;
+    const bool is_as_before = !is_other && st.st_ctime == b->seen.st_ctime && st.st_ctime < b->since_s;
+    if (!b->is_due && is_as_before)
         return;
     b->began_s = time(NULL);
     if (is_other || b->began_s < b->since_s)
@@ -168,7 +169,8 @@ static void read_done(struct worker_job *job, bool cancelled)
 static void step(struct updater_envelopes *b)
 {
     struct papers *p = b->papers;
-    if (b->is_stopped || b->is_reading || b->intake != NULL || p->unwritten_count + p->writing > PORTION)
+    const bool is_waiting = b->is_reading || b->intake != NULL || p->unwritten_count + p->writing > PORTION;
+    if (b->is_stopped || is_waiting)
         return;
     if (b->notes.count > 0) /* if the intake is too busy, the next tick retries */
         (void)!intake_notes(p, &b->notes, on_refused, on_intake_done, b, &b->intake);

@@ -135,7 +135,9 @@ static void on_answer(void *arg, const struct msg_documents *documents, const st
 {
     struct updater_parts *g = arg;
     struct gathering *w = &g->now;
-    int rc = err != NULL ? err_set(&w->why, err->code, "%s: %.600s", w->server, err->text) : 0;
+    int rc = 0;
+    if (err != NULL)
+        rc = err_set(&w->why, err->code, "%s: %.600s", w->server, err->text);
     for (size_t i = 0; rc == 0 && i < documents->notes.count; i++)
         rc = notes_add(&w->answer, documents->notes.at[i].text, w->server);
     disconnect(w);
@@ -171,15 +173,18 @@ static bool start_asking(struct updater_parts *g)
     w->awaits_tick = !g->has_ticked; /* The first tick provides the TLS certificate that a request needs. */
     if (w->awaits_tick)
         return true;
-    if (g->leaf == NULL || leaf_key(g->leaf) == NULL ||
-        (clock_monotonic_ms(&g->node->clock) < g->retry_at_ms &&
-         memcmp(g->failed_index, w->document->parts->hash, HASH_LEN) == 0))
+    if (g->leaf == NULL || leaf_key(g->leaf) == NULL)
+        return false;
+    const bool is_pausing = clock_monotonic_ms(&g->node->clock) < g->retry_at_ms;
+    if (is_pausing && memcmp(g->failed_index, w->document->parts->hash, HASH_LEN) == 0)
         return false;
     for (;; w->tried++) {
         const struct roster_node *server =
             updater_plan_server(g->node->shelf, g->node->config->name, UPDATER_STATUS_EXPIRED, g->round, w->tried);
-        if (server == NULL || ask(g, server) == 0)
-            return server != NULL;
+        if (server == NULL)
+            return false;
+        if (ask(g, server) == 0)
+            return true;
         disconnect(w);
     }
 }

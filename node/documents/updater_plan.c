@@ -11,9 +11,9 @@ enum updater_plan_status updater_plan_status(const struct shelf *s, uint64_t now
 {
     const struct document *d = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     enum expiry_step step = d != NULL ? expiry_step(d->issued_ms, d->expires_ms, now_ms) : EXPIRY_OVER;
-    return step == EXPIRY_OVER  ? UPDATER_STATUS_EXPIRED
-           : step == EXPIRY_FAR ? UPDATER_STATUS_VALID
-                                : UPDATER_STATUS_EXPIRING;
+    if (step == EXPIRY_OVER)
+        return UPDATER_STATUS_EXPIRED;
+    return step == EXPIRY_FAR ? UPDATER_STATUS_VALID : UPDATER_STATUS_EXPIRING;
 }
 
 /* ---- which node */

@@ -118,17 +118,20 @@ static void on_intake_done(void *arg, unsigned accepted, const struct err *err)
 static void on_documents(void *arg, const struct msg_documents *documents, const struct err *err)
 {
     struct updater_poll *a = arg;
-    struct err mine = {.code = 0};
-    if (err == NULL) {
-        int rc = intake_offer(a->papers, documents->notes.at, documents->notes.count, a->server, on_intake_done, a,
-                              &a->intake);
-        if (rc != 0)
-            (void)err_set(&mine, rc, "this node is too busy to verify them");
+    if (err != NULL) {
+        failed(a, err);
+        return;
     }
-    if (err != NULL || mine.code != 0)
-        failed(a, err != NULL ? err : &mine);
-    else
-        a->state = OFFERING;
+
+    int rc =
+        intake_offer(a->papers, documents->notes.at, documents->notes.count, a->server, on_intake_done, a, &a->intake);
+    if (rc != 0) {
+        struct err mine = {.code = 0};
+        (void)err_set(&mine, rc, "this node is too busy to verify them");
+        failed(a, &mine);
+        return;
+    }
+    a->state = OFFERING;
 }
 
 static void ask(struct updater_poll *a, const struct fetch_want *wants, size_t count, fetch_done done)
@@ -145,10 +148,9 @@ static void ask(struct updater_poll *a, const struct fetch_want *wants, size_t c
 /* `theirs` is a status that is newer than ours, or NULL. */
 static void ask_for_rest(struct updater_poll *a, const struct document *theirs)
 {
-    const struct document *ours = shelf_find(a->node->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    const struct document *status = theirs != NULL ? theirs : shelf_find(a->node->shelf, DOCUMENT_STATUS, BYTES_NONE);
     struct fetch_want wants[FETCH_WANTS_MAX];
-    size_t count =
-        theirs != NULL || ours != NULL ? updater_plan_wants(a->node->shelf, theirs != NULL ? theirs : ours, wants) : 0;
+    size_t count = status != NULL ? updater_plan_wants(a->node->shelf, status, wants) : 0;
     if (theirs != NULL && count == 0)
         wants[count++] = (struct fetch_want){.type = DOCUMENT_STATUS};
     if (count < FETCH_WANTS_MAX &&
