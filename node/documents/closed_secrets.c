@@ -50,12 +50,14 @@ static bool check_envelope(struct portion *p, const struct document *d)
     struct err why = {.code = 0};
     if (check_opens(p, policy, d, &why) == 0 || why.code == ERR_NOMEM)
         return false;
+
     const struct note_key *owner = impact_owner(policy, e->owner);
     char line[2 * ERR_TEXT_MAX];
     (void)snprintf(line, sizeof(line),
                    "secret %s (envelope %s) of %s cannot be opened under version %llu of policy %s: %s", e->operation,
                    d->name, owner != NULL ? owner->name : "a former owner", (unsigned long long)policy->version,
                    policy->name, why.text);
+
     if (p->scan->logged_count++ < LOGGED_MAX && log_once_is_new(&p->scan->logged, line))
         log_warn("%s", line);
     return true;
@@ -77,9 +79,13 @@ static void count_envelope(void *arg, struct document *d)
     uint64_t key = 0;
     if (d->type != DOCUMENT_ENVELOPE)
         return;
+
     memcpy(&key, d->hash, sizeof(key));
-    key |= (uint64_t)1 << 63;
+    key |= (uint64_t)1 << 63; /* because 0 marks an empty slot */
+
+    /* Use the result of the last tick if there is one. */
     struct closed_secrets_result result = *find_result(c->results[!c->current], key);
+
     if (result.key == 0 && p->checked_count == PER_TICK) {
         p->is_incomplete = true;
         return;
@@ -89,6 +95,7 @@ static void count_envelope(void *arg, struct document *d)
         p->checked_count++;
     } else if (result.is_closed) /* a newer generation or a record may have arrived */
         result.is_closed = shelf_is_current(p->shelf, d);
+
     *find_result(c->results[c->current], key) = result;
     p->closed_count += result.is_closed;
 }
@@ -130,15 +137,19 @@ void closed_secrets_tick(struct closed_secrets_scan *c, struct node *n)
                         .now_ms = clock_now_ms(&n->clock)};
     if (p.state.roster == NULL || p.state.status == NULL)
         return;
+
     /* A running scan is never restarted, so it finishes even if the documents keep changing. */
     if (!c->is_running)
         forget_outdated_results(c, &p);
+
     c->current = !c->current;
     memset(c->results[c->current], 0, sizeof(c->results[0]));
     shelf_each(n->shelf, count_envelope, &p);
+
     c->is_running = p.is_incomplete;
     if (c->is_running)
         return;
+
     n->closed_count = p.closed_count;
     if (p.closed_count == 0) {
         c->logged = (struct log_once){.next = 0};

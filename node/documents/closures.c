@@ -36,6 +36,7 @@ struct evaluation {
 
 /* ---- factors that nobody can meet. Each check returns 0 or the cause. */
 
+/* Also lowers until_ms, so that the result is computed again when this item expires. */
 static bool is_valid(const struct evaluation *e, const struct collateral_item *item)
 {
     struct closures *c = e->result;
@@ -77,6 +78,7 @@ static int check_collateral(const struct evaluation *e, const struct factor *lea
         if (evidence_uses_item(leaf, item->label.name) && (accepts_expired || is_valid(e, item)))
             return 0;
     }
+
     return err_set(err, ERR_EVIDENCE,
                    "the collateral for %s evidence is missing or expired; read `journalctl -u enfilade-collateral`, or "
                    "run `enfilade collateral import`",
@@ -274,6 +276,7 @@ struct closure_list closures_current(const struct node *n)
     c->from_ms = now_ms;
     c->until_ms = UINT64_MAX;
     c->count = 0;
+
     for (size_t i = 0; i < e.status->status.document_count; i++) {
         e.policy = policy_at(n, e.status, i);
         for (size_t k = 0; e.policy != NULL && k < e.policy->policy.template_count; k++) {

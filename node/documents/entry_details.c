@@ -31,6 +31,7 @@ static int put_record(struct store_txn *t, uint64_t entry_index, const struct do
     TRY(record_store_state(t, r->owner, r->id, &before));
     if (before.state.number >= d->version)
         return 0; /* what it changed is no longer known */
+
     const struct msg_entry_details details = {.owner = BYTES_OF(r->owner),
                                               .id = BYTES_OF(r->id),
                                               .name = bytes_str(r->secret_name),
@@ -45,6 +46,7 @@ int entry_details_put_document(struct store_txn *t, uint64_t entry_index, const 
         return put_record(t, entry_index, d, err);
     if (d->type != DOCUMENT_ENVELOPE)
         return 0;
+
     struct msg_entry_details details = entry_details_of_envelope(d);
     details.action = bytes_str(d->envelope.origin == d->envelope.generation ? "put" : "reseal");
     return salts_put_details(t, entry_index, NULL, &details, err);

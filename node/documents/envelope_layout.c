@@ -58,6 +58,7 @@ static int take_stage(struct cursor *c, struct envelope_stage *s)
     TRY(take_count(c, SLOT_MAX, &need));
     TRY(take_count(c, SLOT_MAX, &s->count));
     s->need = (unsigned)need;
+
     for (struct envelope_member *m = s->members; m < s->members + s->count; m++) {
         struct bytes seal;
         TRY(take_name(c, m->node));
@@ -76,6 +77,7 @@ int envelope_layout_read(struct bytes text, struct envelope_layout *ret)
     struct envelope *e = &ret->document.envelope;
     ret->document.type = DOCUMENT_ENVELOPE;
     *e = (struct envelope){.sharings = ret->sharings, .stages = ret->stages};
+
     TRY(take_count(&c, TEMPLATES_MAX, &e->sharing_count));
     for (struct envelope_sharing *s = e->sharings; s < e->sharings + e->sharing_count; s++) {
         s->stages = &e->stages[e->stage_count];
@@ -85,5 +87,6 @@ int envelope_layout_read(struct bytes text, struct envelope_layout *ret)
             TRY(take_stage(&c, &s->stages[i]));
         }
     }
+
     return c.left.len == 0 ? 0 : ERR_FORMAT;
 }

@@ -116,12 +116,16 @@ static int take(struct cursor *c, void *ret, size_t len)
 static int record_read(struct bytes key, struct bytes value, struct envelope_record *ret)
 {
     struct cursor k = {BYTES(key.p + strlen(RECORD_PREFIX), key.len - strlen(RECORD_PREFIX))}, v = {value};
+
+    /* The key. */
     TRY(take(&k, ret->id, ENVELOPE_ID_LEN));
     TRY(take(&k, ret->owner, ED25519_PUBLIC_LEN));
     TRY(cursor_u64be(&k, &ret->generation));
     TRY(cursor_u64be(&k, &ret->issued_ms));
     ret->generation = ~ret->generation;
     ret->issued_ms = ~ret->issued_ms;
+
+    /* The value. */
     TRY(take(&v, ret->hash, HASH_LEN));
     TRY(cursor_u64be(&v, &ret->expires_ms));
     TRY(take(&v, ret->layout, HASH_LEN));
@@ -153,15 +157,17 @@ static bool on_record(void *arg, struct bytes key, struct bytes value)
     struct envelope_record c;
     if (!bytes_start_with(key, RECORD_PREFIX))
         return false;
+
     if (record_read(key, value, &c) != 0) {
         s->rc = ERR_STORAGE;
         return false;
     }
+
     c.origin = feed_store_origin(s->txn, c.hash);
     bool wants_more = s->visit != NULL && s->visit(s->arg, &c, rank_after(s->cursor, &c));
-    *s->cursor =
-        /* is_at_end stays true only if no further record follows. */
-        (struct envelope_store_cursor){.has_begun = true, .is_at_end = wants_more, .last = c};
+
+    /* is_at_end stays true only if no further record follows. */
+    *s->cursor = (struct envelope_store_cursor){.has_begun = true, .is_at_end = wants_more, .last = c};
     return wants_more;
 }
 
@@ -172,6 +178,7 @@ int envelope_store_seek(struct store_txn *t, const struct envelope_record *from,
     struct key k = record_key(from);
     TRY(store_scan(t, STORE_DOCUMENTS, view(&k), on_record, &s));
     TRY(s.rc);
+
     if (!cursor.has_begun)
         return ERR_NOT_FOUND;
     *ret = cursor.last;
@@ -183,8 +190,9 @@ int envelope_store_each(struct store_txn *t, struct envelope_store_cursor *curso
 {
     struct scan s = {.txn = t, .cursor = cursor, .visit = visit, .arg = arg};
     struct key from = cursor->has_begun ? record_key(&cursor->last) : key_of(RECORD_PREFIX, BYTES_NONE);
-    if (cursor->has_begun)
+    if (cursor->has_begun) /* a zero byte makes the smallest key after the last one */
         key_add(&from, BYTES("", 1));
+
     cursor->is_at_end = true;
     TRY(store_scan(t, STORE_DOCUMENTS, view(&from), on_record, &s));
     return s.rc;
@@ -210,6 +218,7 @@ int envelope_store_each_of(struct store_txn *t, const uint8_t owner[ED25519_PUBL
     struct secret_scan s = {.secret = {.generation = UINT64_MAX, .issued_ms = UINT64_MAX}, .visit = visit, .arg = arg};
     memcpy(s.secret.owner, owner, ED25519_PUBLIC_LEN);
     memcpy(s.secret.id, id, ENVELOPE_ID_LEN);
+
     struct envelope_store_cursor cursor = {.has_begun = true, .last = s.secret};
     return envelope_store_each(t, &cursor, on_version, &s);
 }
@@ -277,6 +286,7 @@ static bool is_feed_complete(struct store_txn *t)
     if (store_get(t, STORE_FEED, bytes_str(INDEXED_KEY), &mark.left) == 0 &&
         (cursor_u64be(&mark, &indexed) != 0 || mark.left.len == 0))
         return false;
+
     return envelope_store_bytes(t, NULL, &all) == 0 && all == indexed;
 }
 
@@ -325,6 +335,7 @@ static void find_name(struct store_txn *t, const struct envelope_record *c, char
     struct bytes line;
     memset(ret, 0, SECRET_NAME_MAX + 1);
     (void)!envelope_store_note(t, c->hash, &note.left);
+
     while (ret[0] == '\0' && note.left.len > 0 && cursor_line(&note, &line) == 0 && line.len > 0)
         if (bytes_start_with(line, SECRET_NAME_LINE) && line.len - label_len <= SECRET_NAME_MAX)
             memcpy(ret, line.p + label_len, line.len - label_len);
@@ -336,9 +347,11 @@ static int list_record(struct store_txn *t, const struct envelope_record *c, str
     char name[SECRET_NAME_MAX + 1];
     find_name(t, c, name);
     TRY(secret_index_put_name(t, &row, bytes_str(name), err));
+
     int rc = feed_store_find(t, c->hash, &row);
     if (rc != ERR_NOT_FOUND)
         return rc;
+
     row = row_of(c);
     TRY(feed_store_add(t, &row, err));
     return secret_index_put(t, &row, c->issued_ms, err);
@@ -362,6 +375,7 @@ static int put_record(struct store_txn *t, const struct document *d, struct err 
     buf_init(&layout, ENVELOPE_LAYOUT_MAX);
     envelope_layout_write(&d->envelope, &layout);
     sha256(buf_view(&layout), c.layout);
+
     CLEANUP(buf_done) struct buf value;
     buf_init(&value, 256);
     buf_put(&value, BYTES_OF(c.hash));
@@ -381,6 +395,7 @@ int envelope_store_put(struct store_txn *t, const struct document *envelope, str
     const struct envelope *e = &envelope->envelope;
     struct bytes before = BYTES_NONE;
     size_t replaced = envelope_store_note(t, envelope->hash, &before) == 0 ? before.len : 0;
+
     TRY(put(t, note_key(e->id, envelope->hash), envelope->note, err));
     TRY(put(t, key_of("hash/", BYTES_OF(envelope->hash)), BYTES_OF(e->id), err));
     TRY(put_record(t, envelope, err));
@@ -396,10 +411,13 @@ static int delete_record(struct store_txn *t, const struct envelope_record *c, s
     TRY(feed_store_delete(t, c->hash));
     TRY(late_arrivals_forget(t, c->hash));
     TRY(secret_index_delete(t, &row, c->issued_ms));
+
     find_name(t, c, name);
     TRY(secret_index_delete_name(t, &row, bytes_str(name)));
+
     if (envelope_store_note(t, c->hash, &note) == 0)
         TRY(envelope_store_count(t, c->owner, 0, note.len, err));
+
     TRY(drop(t, note_key(c->id, c->hash)));
     TRY(drop(t, key_of("hash/", BYTES_OF(c->hash))));
     return drop(t, record_key(c));
@@ -429,6 +447,7 @@ int envelope_store_delete(struct store_txn *t, struct bytes note, struct err *er
     return delete_record(t, &c, err);
 }
 
+/* Commits the transaction if rc is 0, and aborts it otherwise. */
 static int finish(struct store_txn *t, int rc, const char *what, struct err *err)
 {
     if (rc == 0)
@@ -509,11 +528,13 @@ int envelope_store_migrate(struct store *s, struct err *err)
     struct store_txn *t = NULL;
     struct old_row r = {.key = key_of(NOTE_PREFIX, BYTES_NONE)};
     struct bytes all;
+
     TRY(store_begin(s, false, &t, err));
     bool is_due = get(t, bytes_key(NULL), &all) == ERR_NOT_FOUND && next_old_row(t, &r) == 0 && r.note.len > 0;
     store_abort(t);
     if (!is_due)
         return 0;
+
     TRY(store_begin(s, true, &t, err));
     int rc = index_all(t, err);
     return finish(t, rc, "indexed", err);
@@ -543,11 +564,13 @@ static int list_all(struct store_txn *t, struct err *err)
 int envelope_store_complete_feed(struct store *s, struct err *err)
 {
     struct store_txn *t = NULL;
+
     TRY(store_begin(s, false, &t, err));
     bool is_complete = is_feed_complete(t);
     store_abort(t);
     if (is_complete)
         return 0;
+
     TRY(store_begin(s, true, &t, err));
     int rc = list_all(t, err);
     return finish(t, rc, "indexed", err);

@@ -11,6 +11,7 @@ void envelope_summary_add(struct envelope_summary *c, const struct envelope_reco
 {
     struct envelope_summary_step *s = &c->steps[expiry_step(newest->issued_ms, newest->expires_ms, c->now_ms)];
     keep_earliest(&c->first_end_ms, newest->expires_ms);
+
     if (s->count < ENVELOPE_SUMMARY_LISTED)
         s->listed[s->count] = *newest;
     else
@@ -35,6 +36,7 @@ void envelope_summary_each_expiring(const struct envelope_summary *c,
             expiring(arg, &(struct expiry_item){"envelope", id, s->listed[i].generation, s->listed[i].expires_ms},
                      step);
         }
+
         if (s->count > ENVELOPE_SUMMARY_LISTED)
             expiring(
                 arg,

@@ -47,10 +47,11 @@ static void check_certificate(const struct expiry_check *l, const char *type, co
 
 static void check_device(const struct expiry_check *l, const struct node *n, const struct expiry_monitor_device *d)
 {
-    if (l->now_ms >=
-        /* The device cannot connect with this certificate, and this node cannot know whether it has a new one. */
-        d->expires_ms)
+    /* After the expiry, the device cannot connect with this certificate, and this node cannot know whether it has a new
+     * one. */
+    if (l->now_ms >= d->expires_ms)
         return;
+
     const struct document *inventory = shelf_find(n->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     struct device known;
@@ -67,18 +68,22 @@ void expiry_monitor_each(const struct expiry_monitor *c, const struct node *n,
     const struct document *root = shelf_find(n->shelf, DOCUMENT_ROOT, BYTES_NONE);
     const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     const struct roster_node *me = roster != NULL ? roster_find(roster, bytes_str(n->config->name)) : NULL;
+
     expiry_each(n->shelf, l.now_ms, on_document, &l);
     if (l.uses_summary)
         envelope_summary_each_expiring(n->envelope_summary, expiring, arg);
     collateral_expiry_each(n->shelf, n->stock, l.now_ms, expiring, arg);
+
     if (me != NULL)
         check_certificate(&l, "identity", me->name, &me->identity);
+
     for (size_t i = 0; root != NULL && i < root->root.device_ca_count; i++) {
         const struct certificate *ca = &root->root.device_cas[i];
         char name[CERTIFICATE_NAME_MAX + 1];
         if (certificate_name(BYTES(ca->der, ca->len), name) == 0)
             check_certificate(&l, "device-ca", name, ca);
     }
+
     for (size_t i = 0; i < EXPIRY_MONITOR_DEVICES_MAX; i++)
         if (c->devices[i].expires_ms != 0)
             check_device(&l, n, &c->devices[i]);
@@ -99,6 +104,7 @@ static void log_warning(void *arg, const struct expiry_item *i, enum expiry_step
                    (unsigned long long)i->expires_ms, (int)step);
     if (!log_once_is_new(&s->expiry_monitor->logged, key))
         return;
+
     expiry_message(i, s->now_ms, message);
     log_warn("%s", message);
 }
@@ -110,6 +116,7 @@ static bool has_status_changed(struct expiry_monitor *c, const struct node *n, u
     uint64_t version = d != NULL ? d->version : 0;
     enum expiry_step step = d != NULL ? expiry_step(d->issued_ms, d->expires_ms, now_ms) : EXPIRY_FAR;
     bool changed = version != c->status_version || step != c->status_step;
+
     c->status_version = version;
     c->status_step = step;
     return changed;
@@ -122,6 +129,7 @@ void expiry_monitor_tick(struct expiry_monitor *c, const struct node *n)
     const bool has_changed = has_status_changed(c, n, s.now_ms);
     if (!has_changed && at_ms < c->next_ms)
         return;
+
     c->next_ms = at_ms + CHECK_PERIOD_MS;
     expiry_monitor_each(c, n, log_warning, &s);
 }
@@ -133,21 +141,26 @@ void expiry_monitor_add_peer(struct expiry_monitor *c, const struct node *n, con
     for (size_t i = 0; i < EXPIRY_MONITOR_DEVICES_MAX && known == NULL; i++)
         if (c->devices[i].expires_ms != 0 && memcmp(c->devices[i].key_hash, peer->key_hash, HASH_LEN) == 0)
             known = &c->devices[i];
+
     bool expires_soon = expiry_step(peer->not_before_ms, peer->not_after_ms, now_ms) != EXPIRY_FAR;
     const struct document *inventory = shelf_find(n->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
     struct device enrolled;
     if (known == NULL && (!expires_soon || devices_by_key(inventory, peer->key_hash, &enrolled, NULL) != 0))
         return;
+
     if (known == NULL) {
         known = &c->devices[c->next_device];
         c->next_device = (c->next_device + 1) % EXPIRY_MONITOR_DEVICES_MAX;
     }
+
     *known = (struct expiry_monitor_device){.expires_ms = 0}; /* renewed */
     if (!expires_soon)
         return;
+
     memcpy(known->key_hash, peer->key_hash, HASH_LEN);
     known->from_ms = peer->not_before_ms;
     known->expires_ms = peer->not_after_ms;
+
     struct logger s = {c, now_ms};
     struct expiry_check l = {now_ms, log_warning, &s, false};
     check_device(&l, n, known);

@@ -123,6 +123,7 @@ int feed_store_find(struct store_txn *t, const uint8_t hash[HASH_LEN], struct fe
     struct row_value value;
     TRY(find_key(t, hash, &key));
     TRY(get(t, VIEW(key), &value, sizeof(value)));
+
     *ret = row_of(&value);
     feed_store_complete_row(t, ret);
     return 0;
@@ -134,6 +135,7 @@ int feed_store_head(struct store_txn *t, struct feed_position *ret)
     int rc = get(t, bytes_str(HEAD_KEY), &head, sizeof(head));
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
+
     ret->number = number_of(head.number);
     memcpy(ret->chain, head.chain, HASH_LEN);
     return 0;
@@ -153,10 +155,13 @@ static bool is_position(struct store_txn *t, const struct feed_position *at, con
     struct row_key key = row_key(at->number), next_key = row_key(at->number + 1);
     struct row_value value;
     uint8_t expected[HASH_LEN];
+
     if (at->number == head->number)
         return memcmp(at->chain, head->chain, HASH_LEN) == 0;
+
     if (get(t, VIEW(key), &value, sizeof(value)) == 0)
         return memcmp(at->chain, value.chain, HASH_LEN) == 0;
+
     if (get(t, VIEW(next_key), &value, sizeof(value)) != 0)
         return false;
     next_chain(at->chain, value.hash, expected);
@@ -179,12 +184,14 @@ static bool on_row(void *arg, struct bytes key, struct bytes value)
         return false;
     if (value.len != sizeof(v))
         return true;
+
     memcpy(&v, value.p, sizeof(v));
     struct feed_row row = row_of(&v);
     feed_store_complete_row(s->txn, &row);
     s->is_cut = !s->visit(s->arg, &row);
     if (s->is_cut)
         return false;
+
     s->at->number = number_of(key.p + strlen(ROW_PREFIX));
     memcpy(s->at->chain, v.chain, HASH_LEN);
     return true;
@@ -196,8 +203,10 @@ int feed_store_each(struct store_txn *t, struct feed_position *at, bool (*visit)
     struct scan s = {.txn = t, .at = at, .visit = visit, .arg = arg};
     struct feed_position head;
     TRY(feed_store_head(t, &head));
+
     if (!is_position(t, at, &head))
         *at = (struct feed_position){.number = 0};
+
     struct row_key from = row_key(at->number + 1);
     TRY(store_scan(t, STORE_FEED, VIEW(from), on_row, &s));
     if (!s.is_cut)
@@ -235,6 +244,7 @@ int feed_store_add(struct store_txn *t, const struct feed_row *row, struct err *
     struct feed_position last;
     struct head_value head;
     struct row_value value = {.type = (uint8_t)row->type};
+
     TRY(feed_store_delete(t, row->hash));
     TRY(feed_store_head(t, &last));
     next_chain(last.chain, row->hash, head.chain);
@@ -250,14 +260,17 @@ int feed_store_add(struct store_txn *t, const struct feed_row *row, struct err *
     struct hash_key by_hash = hash_key(row->hash);
     TRY(store_put(t, STORE_FEED, VIEW(key), VIEW(value), false, err));
     TRY(store_put(t, STORE_FEED, VIEW(by_hash), BYTES_OF(key.number), false, err));
+
     struct repairs_key repairs = repairs_key(row->hash);
     if (feed_store_repairs(row).len > 0)
         TRY(store_put(t, STORE_FEED, VIEW(repairs), BYTES_OF(row->repairs), false, err));
+
     struct origin_key origin = origin_key(row->hash);
     uint8_t origin_value[8];
     u64be_put(row->origin, origin_value);
     if (row->origin != 0)
         TRY(store_put(t, STORE_FEED, VIEW(origin), BYTES_OF(origin_value), false, err));
+
     return store_put(t, STORE_FEED, bytes_str(HEAD_KEY), VIEW(head), false, err);
 }
 

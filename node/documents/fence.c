@@ -27,6 +27,7 @@ int fence_read(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], con
     const struct fence_key key = fence_key(owner, id);
     struct cursor c;
     *ret = (struct fence){.records_below = 0};
+
     int rc = store_get(t, STORE_RESERVATIONS, VIEW(key), &c.left);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -48,11 +49,13 @@ int fence_raise(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], co
     return store_put(t, STORE_RESERVATIONS, VIEW(key), BYTES_OF(value), false, err);
 }
 
+/* Returns false for a resealed or repaired envelope, and for a renewal of a stored generation. */
 static bool adds_value(struct store_txn *t, const struct document *envelope)
 {
     struct envelope_record from = envelope_record_of(envelope), found;
     if (from.origin != 0 || envelope->envelope.repairs.count > 0)
         return false;
+
     from.issued_ms = UINT64_MAX;
     return envelope_store_seek(t, &from, &found) != 0 || !envelope_record_is_same_secret(&from, &found) ||
            found.generation != from.generation;

@@ -43,7 +43,7 @@ static void intake_free(struct intake *i)
     free(i);
 }
 
-/* It stays the first in the list while done runs, which may offer again. */
+/* The intake stays first in the list while `done` runs, because `done` may offer more documents. */
 static void finish(struct intake *i)
 {
     struct papers *p = i->papers;
@@ -51,6 +51,7 @@ static void finish(struct intake *i)
         p->of_folder = *i->skipped;
     if (i->done != NULL)
         i->done(i->arg, i->accepted, i->first.code != 0 ? &i->first : NULL);
+
     p->intakes = i->next;
     intake_free(i);
     if (p->intakes != NULL && start(p->intakes) != 0)
@@ -90,12 +91,16 @@ static void shelve(struct intake *i, bool cancelled)
         i->accepted += papers_shelve(i->papers, i->opened, &i->judges, i->opened_by, item->source, &i->open_err);
     if (i->open_err.code != 0)
         note_error(i, &i->open_err);
+
+    /* The operator must hear of another node's status that contradicts ours, and of a lack of room. */
     bool has_diverged = i->notes.are_replicas && item->claim.type == DOCUMENT_STATUS && i->opened != NULL &&
                         (i->open_err.code == ERR_THRESHOLD || i->open_err.code == ERR_EQUIVOCATION);
     if (has_diverged || (i->open_err.code == ERR_FULL && i->folder == NULL))
         skipped_add(&i->papers->of_peers, item->claim.type, i->open_err.text);
+
     if (i->papers->unwritten_count >= UNWRITTEN_MAX)
         papers_flush(i->papers);
+
     shelf_judges_done(&i->judges);
     document_unref(i->opened);
     i->opened = NULL;
@@ -141,7 +146,7 @@ static void open_done(struct worker_job *job, bool cancelled)
     shelve(i, cancelled);
 }
 
-/* The very same bytes. */
+/* Returns true if the shelf has exactly this note, with the same signatures. */
 static bool is_held(const struct intake *i, const struct note_item *item)
 {
     const struct document *d = shelf_find_hash(i->node->shelf, item->claim.type, item->hash);
@@ -157,12 +162,14 @@ static bool choose_judges(struct intake *i, const struct note_item *item)
                         item->claim.version < roster->version;
     i->is_past_root = i->notes.are_replicas && item->claim.type == DOCUMENT_ROOT && !is_held(i, item) &&
                       item->claim.version < shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE)->version;
+
     if (i->is_past_roster)
         return shelf_judges_go_back(shelf, &i->judges);
     if (i->is_past_root) {
         i->judges.root = document_ref((struct document *)(uintptr_t)shelf_root_before(shelf, item->claim.version));
         return true;
     }
+
     if (is_held(i, item) || papers_has_put_away(i->papers, item))
         return false;
     if (!shelf_judges(shelf, &item->claim, item->hash, &i->judges))
@@ -177,12 +184,15 @@ static void open_next(struct intake *i)
         const struct note_item *item = &i->notes.at[i->next_note];
         i->open_err = (struct err){.code = 0};
         i->opened_by = NULL;
-        if (i->folder == NULL && item->claim.type == DOCUMENT_CHAIN) { /* nobody signs them: strangers' would gather */
+
+        /* Nobody signs chains, so any peer could otherwise fill the shelf with them. */
+        if (i->folder == NULL && item->claim.type == DOCUMENT_CHAIN) {
             (void)err_set(&i->open_err, ERR_CHAIN, "%s: chains are accepted only from the documents directory",
                           item->source);
             note_error(i, &i->open_err);
             continue;
         }
+
         if (!choose_judges(i, item))
             continue;
         if (start_opening(i))
@@ -210,6 +220,7 @@ static void read_done(struct worker_job *job, bool cancelled)
         note_error(i, &i->notes.wrong[k]);
     if (i->read_err.code != 0 && i->notes.wrong_count == 0)
         note_error(i, &i->read_err);
+
     if (cancelled)
         finish(i);
     else
@@ -238,12 +249,13 @@ static struct intake *intake_new(struct papers *p, intake_done done, void *arg)
     return i;
 }
 
-/* Behind those that wait already. Frees i when it cannot be. */
+/* Appends the intake to the list, and starts it if it is the first. Frees it on failure. */
 static int enqueue(struct intake *i)
 {
     struct intake **last = &i->papers->intakes;
     while (*last != NULL)
         last = &(*last)->next;
+
     int rc = 0;
     if (last == &i->papers->intakes)
         rc = start(i);
@@ -280,6 +292,7 @@ int intake_offer(struct papers *p, const struct msg_note *notes, size_t count, c
         bytes += notes[k].text.len;
     if (!has_room(p, bytes))
         return ERR_BUSY;
+
     struct intake *i = intake_new(p, done, arg);
     if (i == NULL)
         return ERR_NOMEM;
@@ -291,6 +304,7 @@ int intake_offer(struct papers *p, const struct msg_note *notes, size_t count, c
         intake_free(i);
         return rc;
     }
+
     TRY(enqueue(i));
     *ret = i;
     return 0;
@@ -302,9 +316,11 @@ int intake_notes(struct papers *p, struct notes *notes, void (*refused)(void *ar
     struct intake *i = intake_new(p, done, arg);
     if (i == NULL)
         return ERR_NOMEM;
+
     i->refused = refused;
     i->notes = *notes;
     i->lent = true;
+
     TRY(enqueue(i));
     i->lent = false;
     *notes = (struct notes){.count = 0};
@@ -317,6 +333,7 @@ int intake_folder_each(struct papers *p, void (*refused)(void *arg, const struct
 {
     if (p->node->config->documents == NULL)
         return ERR_NOT_FOUND;
+
     struct intake *i = intake_new(p, done, arg);
     if (i == NULL)
         return ERR_NOMEM;
@@ -325,6 +342,7 @@ int intake_folder_each(struct papers *p, void (*refused)(void *arg, const struct
         intake_free(i);
         return ERR_NOMEM;
     }
+
     i->folder = p->node->config->documents;
     i->refused = refused;
     TRY(enqueue(i));

@@ -37,6 +37,7 @@ static bool on_version(void *arg, struct bytes key, struct bytes value)
         n->rc = notes_add(n->notes, value, "store");
         return n->rc == 0;
     }
+
     if (strcmp(claim.name, n->claim.name) != 0)
         keep_newest(n);
     if (n->note.len == 0 || claim.version > n->claim.version) {
@@ -97,6 +98,7 @@ static int load(const struct node *n, struct store_txn *t, enum document_type ty
     struct bytes note;
     if (shelf_find_hash(n->shelf, type, hash) != NULL)
         return 0;
+
     int rc = stored_notes_find(t, type, hash, &note);
     if (rc == 0)
         rc = shelf_restore_archived(n->shelf, note, NULL);
@@ -113,6 +115,7 @@ static int load_next(const struct node *n, struct store_txn *t, struct envelope_
     int rc = envelope_store_seek(t, &from, &c);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
+
     bool matches =
         envelope_record_is_same_secret(&c, &from) && (generation == UINT64_MAX || c.generation == generation);
     return matches ? load(n, t, DOCUMENT_ENVELOPE, c.hash) : 0;
@@ -134,6 +137,7 @@ static void load_by_name(const struct node *n, struct store_txn *t, struct bytes
     uint64_t generation = 0;
     if (!secret_name_parse_want(name, from.id, &generation) && hex_decode(name, from.id, ENVELOPE_ID_LEN) != 0)
         return;
+
     for (unsigned i = 0; i < LAZY_LOAD_OWNERS_MAX && envelope_store_seek(t, &from, &c) == 0; i++) {
         if (memcmp(c.id, from.id, ENVELOPE_ID_LEN) != 0 || load(n, t, DOCUMENT_ENVELOPE, c.hash) != 0)
             return;
@@ -179,6 +183,7 @@ static void load_missing(void *arg, enum document_type type, struct bytes name, 
     struct store_txn *t = NULL;
     if (store_begin(n->store, false, &t, NULL) != 0)
         return;
+
     if (type == DOCUMENT_ENVELOPE && hash != NULL)
         load_envelope(n, t, hash);
     else if (type == DOCUMENT_ENVELOPE)
@@ -199,14 +204,17 @@ static int check_new(const struct node *n, struct store_txn *t, const struct doc
     const struct envelope *e = &d->envelope;
     if (envelope_store_has(t, d->hash))
         return 0;
+
     const struct secret_version v = secret_version_of(d);
     const bool stays_deleted = is_replica ? record_store_was_destroyed(t, e->owner, e->id, v)
                                           : record_store_was_deleted(t, e->owner, e->id, v);
     if (stays_deleted)
         return err_set(err, ERR_STALE, "envelope %s, version %llu: its owner has removed it, and it was deleted",
                        d->name, (unsigned long long)d->version);
+
     if (shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS)
         TRY(secret_state_check_number(d->version, clock_now_ms(&n->clock), err));
+
     return record_admission_check_space(n, t, d, e->owner, err);
 }
 
@@ -230,6 +238,7 @@ static int admit(void *arg, const struct document *d, bool is_replica, struct er
     if (rc == 0 && shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE))
         rc = load_comparable(n, t, d);
     store_abort(t);
+
     if (rc != 0 && why.code == 0)
         return err_set(err, rc, "envelope %s cannot be compared with the stored ones: %s", d->name,
                        err_advice_text(rc));
@@ -248,6 +257,7 @@ static int admit_record(void *arg, struct document *record, bool is_replica, str
         rc = record_admission_check(n, t, record, is_replica, &why);
     if (rc == 0 && is_replica && record_admission_is_past_destruction(n, t, record))
         record->record.is_approved = true;
+
     store_abort(t);
     if (rc == 0)
         return 0;

@@ -25,6 +25,7 @@ bool log_once_is_new(struct log_once *s, const char *text)
     uint64_t hash = digest(text);
     if (find(s, hash) != NULL)
         return false;
+
     s->at[s->next] = hash;
     s->next = (s->next + 1) % LOG_ONCE_MAX;
     return true;

@@ -46,8 +46,8 @@ static bool is_kept_by_hash(enum document_type type)
     return type == DOCUMENT_ENVELOPE || type == DOCUMENT_POLICY || type == DOCUMENT_CHAIN;
 }
 
-/* One record for what replaces its like. Every root is kept, in order: each is judged by the one before it. Of others
- * several stand beside one another: generations, versions that old envelopes name, owners with one id, chains. */
+/* Documents of most types have one key, so a newer one replaces the older. Every root is kept, in order, because each
+ * is verified by the one before it. Envelopes, policies and chains are kept side by side, by their hash. */
 static void put_key(struct buf *key, enum document_type type, const char *name, uint64_t version,
                     const uint8_t hash[HASH_LEN])
 {
@@ -152,10 +152,12 @@ bool papers_is_written(const struct papers *p, const struct note_item *item)
 {
     const struct node *n = p->node;
     const struct document *d = shelf_find_hash(n->shelf, item->claim.type, item->hash);
+
     if (d != NULL && memcmp(d->hash, n->config->root_hash, HASH_LEN) == 0)
         return true; /* the pinned root is in the configuration */
     if (item->claim.type == DOCUMENT_ROOT || item->claim.type == DOCUMENT_RECORD)
         return papers_is_stored(p, item->claim.type, item->hash);
+
     struct store_txn *t = NULL;
     if (store_begin(n->store, false, &t, NULL) != 0)
         return false;
@@ -171,13 +173,14 @@ static void add_unwritten(struct papers *p, struct document *d)
         p->unwritten[p->unwritten_count++] = document_ref(d);
 }
 
-/* Not written: papers_flush tries again. */
+/* If the document was not written, papers_flush tries again. */
 static void paper_done(struct paper *p, bool written)
 {
     p->owner->writing--;
     p->owner->written_count += written;
     if (written && p->mends_parts && p->is_held)
         p->owner->damaged_parts &= ~(1u << p->document->type);
+
     if (!written)
         add_unwritten(p->owner, p->document);
     document_unref(p->document);
@@ -207,6 +210,7 @@ static void put_run(struct worker_job *job)
     struct store_txn *t = NULL;
     if (store_begin(p->owner->node->store, true, &t, &p->err) != 0)
         return;
+
     int rc = 0;
     for (const struct paper *each = p; each != NULL && rc == 0; each = each->next)
         rc = put_document(t, each, &p->err);
@@ -214,6 +218,7 @@ static void put_run(struct worker_job *job)
         (void)!store_commit(t, &p->err);
         return;
     }
+
     store_abort(t);
     if (p->err.code == 0)
         (void)err_set(&p->err, rc, "%s", err_advice_text(rc));
@@ -235,8 +240,8 @@ static void put_done(struct worker_job *job, bool cancelled)
     group_done(p, !cancelled && p->err.code == 0);
 }
 
-/* What has been replaced meanwhile is not written over what replaced it. Effective envelopes that differ only because
- * of the roster or the status share their note. */
+/* This check keeps a document that was replaced meanwhile from overwriting its successor. It compares the notes, which
+ * effective envelopes share if they differ only because of the roster or the status. */
 static bool is_on_shelf(const struct node *n, const struct document *d)
 {
     const struct document *held = shelf_find_hash(n->shelf, d->type, d->hash);
@@ -251,7 +256,8 @@ static uint64_t not_before_status(const struct node *n)
     return status != NULL ? max_u64(status->issued_ms, now_ms) : now_ms;
 }
 
-/* Without a log it joins the group. So does a past root or roster, which gets no entry in the log. */
+/* On a node without a log, the document is added to the group, which is written in one transaction. So is a past root
+ * or roster, which gets no entry in the log. */
 static void write_one(struct papers *owner, struct document *d, struct paper **group)
 {
     const struct node *n = owner->node;
@@ -260,6 +266,7 @@ static void write_one(struct papers *owner, struct document *d, struct paper **g
         add_unwritten(owner, d);
         return;
     }
+
     p->owner = owner;
     p->document = document_ref(d);
     p->is_held = is_on_shelf(n, d);
@@ -272,6 +279,7 @@ static void write_one(struct papers *owner, struct document *d, struct paper **g
                                     .done = on_appended,
                                     .arg = p};
     p->job = (struct worker_job){.run = put_run, .done = put_done};
+
     owner->writing++;
     if (!n->config->hsm || is_past(p)) {
         while (*group != NULL) /* in order, because a record is ignored after a newer one */
@@ -288,13 +296,15 @@ void papers_flush(struct papers *p)
     struct paper *group = NULL;
     if ((n->config->hsm && n->log == NULL) || count == 0)
         return;
+
     p->unwritten_count = 0;
-    for (size_t i = 0; i < count; i++) { /* what fails at once goes to the front, behind i */
+    for (size_t i = 0; i < count; i++) { /* one that fails at once is added again, at an index up to i */
         struct document *d = p->unwritten[i];
         if (is_on_shelf(n, d) || shelf_baseline(n->shelf, d->type) == d || is_trust(d->type))
             write_one(p, d, &group);
         document_unref(d);
     }
+
     if (group != NULL && worker_submit(n->store_thread, &group->job) != 0)
         group_done(group, false);
 }
@@ -363,6 +373,7 @@ static void took(struct papers *p, const struct document *d, enum origin origin)
     if (origin == OFFERED && !is_kept_by_hash(d->type)) /* it takes the place of the damaged one */
         skipped_resolve(&p->of_store, d->type);
     p->trust_changed = p->trust_changed || is_trust(d->type);
+
     if (origin != OFFERED || mine == NULL)
         return;
     if (d->type != DOCUMENT_CHAIN) /* chains are read from the directory at each start */
@@ -375,7 +386,7 @@ static void took(struct papers *p, const struct document *d, enum origin origin)
     }
 }
 
-/* A baseline may have come without being accepted itself: it is too old. */
+/* A document that is too old to be accepted may still have become the baseline, which must be stored too. */
 static void took_baseline(struct papers *p, enum document_type type, const struct document *before)
 {
     struct document *baseline = shelf_baseline(p->node->shelf, type);
@@ -383,8 +394,8 @@ static void took_baseline(struct papers *p, enum document_type type, const struc
         add_unwritten(p, baseline);
 }
 
-/* What has expired opens nothing, but its version and what it revokes still count: it is taken where nothing better is
- * in force, and from the own folder also in place of an older one. */
+/* An expired document releases nothing, but its version and its revocations still count. It is accepted if the node
+ * holds no valid one. From the node's own directory, it also replaces an older one that is still valid. */
 static bool is_floor(const struct node *n, const struct document *d, bool is_own)
 {
     const struct document *held = shelf_find(n->shelf, d->type, BYTES_NONE);
@@ -423,6 +434,7 @@ static int offer_one(struct papers *p, struct bytes note, const char *source, en
     const struct document *baseline =
         document_peek(note, &claim, NULL) == 0 ? shelf_baseline(n->shelf, claim.type) : NULL;
     uint64_t now_ms = node_believed_ms(n);
+
     const bool has_all_parts = stored_parts_lend(n, note);
     if (!has_all_parts && origin == STORED)
         p->damaged_parts |= 1u << claim.type;
@@ -434,6 +446,7 @@ static int offer_one(struct papers *p, struct bytes note, const char *source, en
         rc = shelf_offer(n->shelf, note, source, now_ms, &outcome, &d, err);
     if (rc == 0 && outcome == SHELF_ACCEPTED)
         took(p, d, origin);
+
     if (origin == OFFERED && claim.type != DOCUMENT_NONE)
         took_baseline(p, claim.type, baseline);
     if (rc == ERR_EXPIRED && origin == OFFERED)
@@ -451,11 +464,13 @@ unsigned papers_shelve(struct papers *p, struct document *d, const struct shelf_
     const struct document *mine = NULL, *baseline = shelf_baseline(n->shelf, d->type);
     struct err why = {.code = 0};
     uint64_t now_ms = node_believed_ms(n);
+
     shelf_preload_parts(n->shelf, d->parts); /* in case it is opened again */
     int rc = shelf_offer_opened(n->shelf, d, judges, policy, source, now_ms, &outcome, &mine, &why);
     if (rc == 0 && outcome == SHELF_ACCEPTED)
         took(p, mine, OFFERED);
     took_baseline(p, d->type, baseline);
+
     if (rc != 0 && rc != ERR_STALE && err->code == 0)
         *err = why;
     if (rc == ERR_EXPIRED && is_floor(n, d, false))
@@ -486,7 +501,7 @@ static bool on_stored(void *arg, struct bytes key, struct bytes value)
     return s->rc == 0;
 }
 
-/* With a status its revocations are lost until another one comes: whoever runs this node has to know. */
+/* The operator must know this, because the revocations in a skipped status are lost until another status arrives. */
 static void say_unread(struct papers *p, enum document_type type, int code, const char *why)
 {
     char words[ERR_TEXT_MAX];
@@ -510,6 +525,7 @@ static int read_stored(struct papers *p, enum document_type type, struct notes *
 {
     struct store_txn *t = NULL;
     struct stored s = {.type = document_type_name(type), .notes = notes, .max = max_loaded(type)};
+
     TRY(store_begin(p->node->store, false, &t, err));
     int rc = 0;
     if (type == DOCUMENT_ENVELOPE && envelope_store_exceeds(t, s.max))
@@ -522,6 +538,7 @@ static int read_stored(struct papers *p, enum document_type type, struct notes *
         s.rc = lazy_load_newest_policies(t, notes);
     }
     store_abort(t);
+
     if (s.rc == ERR_FULL && type == DOCUMENT_ENVELOPE) {
         notes_done(notes);
         shelf_set_partial(p->node->shelf, type);
@@ -542,13 +559,15 @@ static void judge_by(void *arg, struct document *root)
     struct judging *j = arg;
     struct document_trust trust = {.root = root};
     struct document *d = NULL;
+
     if (root->type != DOCUMENT_ROOT || j->was_right || document_open(j->note, trust, "store", &d, NULL) != 0)
         return;
     j->was_right = true;
     document_unref(d);
 }
 
-/* Replaced, or its signers have lost their role since, or its owner has left the policy. */
+/* Returns true if a stored document is refused for an ordinary reason: it was replaced, its signers have lost their
+ * role, or its owner has left the policy. */
 static bool is_outlived(const struct node *n, const struct note_item *item, int rc)
 {
     struct judging j = {.note = item->text};
@@ -558,7 +577,7 @@ static bool is_outlived(const struct node *n, const struct note_item *item, int 
            (item->claim.type == DOCUMENT_ENVELOPE && (rc == ERR_SIGNATURE || rc == ERR_DOCUMENTS));
 }
 
-/* Restoring asks no clock. But where the shelf is full, what has expired makes room, as it did while the node ran. */
+/* Restoring ignores the clock. If the shelf is full, expired documents make room, as they did while the node ran. */
 static int restore_one(struct papers *p, struct bytes note, struct err *err)
 {
     int rc = offer_one(p, note, "store", STORED, err);
@@ -576,12 +595,14 @@ static void restore_all(struct papers *p, enum document_type type, struct notes 
     notes_sort(notes, &ignored);
     for (size_t i = 0; i < notes->wrong_count; i++)
         say_unread(p, type, ERR_FORMAT, notes->wrong[i].text);
+
     for (size_t i = 0; i < notes->count; i++) {
         struct note_item *item = &notes->at[i];
         struct err why = {.code = 0};
         int rc = item->claim.type == DOCUMENT_CHAIN ? ERR_STALE : restore_one(p, item->text, &why);
         if (rc != 0 && !is_outlived(p->node, item, rc))
             say_unread(p, type, rc, why.text);
+
         if (!is_kept_by_hash(item->claim.type) || item->claim.type == DOCUMENT_ENVELOPE || rc != ERR_STALE)
             item->claim.type = DOCUMENT_NONE; /* stays on the disk */
     }
@@ -595,18 +616,20 @@ static int delete_dead(struct node *n, const struct notes *notes, struct err *er
         count += notes->at[i].claim.type != DOCUMENT_NONE;
     if (count == 0)
         return 0;
+
     TRY(store_begin(n->store, true, &t, err));
     int rc = 0;
     for (size_t i = 0; i < notes->count && rc == 0; i++)
         if (notes->at[i].claim.type != DOCUMENT_NONE)
             rc = delete_document(t, &notes->at[i]);
+
     if (rc == 0)
         return store_commit(t, err);
     store_abort(t);
     return err_set(err, rc, "expired documents cannot be deleted from the store");
 }
 
-/* What the status says of documents that were not restored. */
+/* Loads the policy versions that the status names, in case they were not restored. */
 static void follow_status(struct node *n)
 {
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
@@ -634,6 +657,7 @@ static bool on_stored_root(void *arg, struct bytes key, struct bytes note)
     struct err why = {.code = 0};
     if (!bytes_start_with(key, STORED_ROOT_PREFIX))
         return false;
+
     int rc = offer_one(p, note, "store", STORED, &why);
     if (rc != 0 && rc != ERR_STALE)
         say_unread(p, DOCUMENT_ROOT, rc, why.text);
@@ -665,10 +689,12 @@ static int load_stored(struct papers *p, struct err *err)
                                                DOCUMENT_STATUS, DOCUMENT_ENVELOPE,  DOCUMENT_CHAIN};
     if (lazy_load_attach(p->node) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     TRY(load_stored_roots(p, err));
     TRY(envelope_store_migrate(p->node->store, err));
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
         TRY(load_stored_type(p, order[i], err));
+
     follow_status(p->node);
     complete_feed(p->node->store);
     return 0;
@@ -690,7 +716,7 @@ static void leave_out(struct papers *p, const struct err *why, bool is_mistake)
         log_warn("%s", why->text);
 }
 
-/* Age is no mistake: what has expired in the folder waits for its successor. */
+/* An expired document in the directory is no mistake of the operator, because its successor may still arrive. */
 static int load_folder(struct papers *p, struct err *err)
 {
     const struct node *n = p->node;
@@ -698,8 +724,10 @@ static int load_folder(struct papers *p, struct err *err)
     struct err first = {.code = 0};
     int rc = notes_read_folder(&notes, n->config->documents, err);
     notes_sort(&notes, &first);
+
     for (size_t i = 0; i < notes.wrong_count && rc == 0; i++)
         leave_out(p, &notes.wrong[i], true);
+
     for (size_t i = 0; i < notes.count; i++) {
         struct err why = {.code = 0};
         if (papers_has_put_away(p, &notes.at[i]))
@@ -711,6 +739,7 @@ static int load_folder(struct papers *p, struct err *err)
         if (code != 0 && code != ERR_STALE)
             leave_out(p, &why, !waits);
     }
+
     notes_done(&notes);
     return rc;
 }
@@ -731,6 +760,7 @@ int papers_load(struct papers *p, struct err *err)
     const struct node *n = p->node;
     p->mistake = (struct err){.code = 0};
     shelf_require_all_parts(n->shelf);
+
     TRY(load_pinned_root(p, err));
     if (n->store != NULL)
         TRY(load_stored(p, err));

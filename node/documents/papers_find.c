@@ -43,6 +43,7 @@ static bool is_held(const struct reply *r, const struct document *d)
     uint8_t digest[HASH_LEN];
     if (!r->has_held)
         return false;
+
     want_hints_digest(d, digest);
     for (size_t i = 0; i < r->want_count; i++)
         if (bytes_is(r->wants[i].type, WANT_HELD) && bytes_equal(r->wants[i].hash, BYTES_OF(digest)))
@@ -66,6 +67,7 @@ static void put_note(struct reply *r, const struct document *d)
         return;
     if (is_listed(r->notes, r->count, d) || !may_read(r, d) || is_held(r, d))
         return;
+
     r->bytes += d->note.len;
     r->notes[r->count++] = (struct msg_note){d->note};
 }
@@ -83,6 +85,7 @@ static void put_roots(struct reply *r)
         shelf_roots_each_of_tail(r->shelf, put_root, r);
         return;
     }
+
     const size_t count_max = r->count + ROOT_PAGE_ROOTS, bytes_max = r->bytes + ROOT_PAGE_BYTES;
     for (size_t i = 0; i < shelf_roots_count(r->shelf) && r->count < count_max && r->bytes < bytes_max; i++)
         if (shelf_roots_at(r->shelf, i)->version >= from)
@@ -118,6 +121,7 @@ static void put_envelope(void *arg, struct document *d)
     struct reply *r = arg;
     if (d->type != DOCUMENT_ENVELOPE || memcmp(d->envelope.id, r->id, ENVELOPE_ID_LEN) != 0)
         return;
+
     size_t count = r->count;
     const struct document *found = wanted_version(r, d);
     put_note(r, found);
@@ -175,15 +179,19 @@ static void put_by_hash(struct reply *r, enum document_type type, const uint8_t 
     const struct document *last = shelf_last_status(r->shelf); /* not on the shelf if its key was replaced */
     if (d == NULL && type == DOCUMENT_STATUS && has_hash(last, hash))
         d = last;
+
+    /* A workload must not get a version that was removed or withdrawn. */
     if (d != NULL && type == DOCUMENT_ENVELOPE && r->for_workload && !shelf_is_readable(r->shelf, d))
         return;
     put_note(r, d);
     if (d != NULL || depends_on_content(r, type) || !has_room(r))
         return;
+
     struct bytes note = shelf_archived_note(r->shelf, type, hash);
     r->is_full = r->bytes + note.len > REPLY_BYTES_MAX;
     if (note.len == 0 || r->is_full)
         return;
+
     r->bytes += note.len;
     r->notes[r->count++] = (struct msg_note){note};
 }
@@ -195,6 +203,7 @@ static void put_current(struct reply *r, enum document_type type)
     const struct document *d = is_baseline ? shelf_baseline(r->shelf, type) : shelf_find(r->shelf, type, r->want->name);
     if (type == DOCUMENT_INVENTORY && !is_baseline)
         r->wants_short = bytes_is(r->want->name, INVENTORY_SHORT);
+
     const bool must_be_short = type == DOCUMENT_INVENTORY && r->wants_short;
     if (d != NULL && (!must_be_short || d->note.len <= INVENTORY_SHORT_MAX))
         put_note(r, d);
@@ -209,10 +218,12 @@ static void put_part(struct reply *r, enum document_type type, const uint8_t has
     for (size_t i = 0; i < r->part_count; i++)
         if (memcmp(r->parts[i], hash, HASH_LEN) == 0)
             return;
+
     struct bytes text = shelf_part_text(r->shelf, type, hash);
     r->is_full = r->bytes + text.len > REPLY_BYTES_MAX;
     if (text.len == 0 || r->is_full)
         return;
+
     r->bytes += text.len;
     r->parts[r->part_count++] = hash;
     r->notes[r->count++] = (struct msg_note){text};
@@ -226,13 +237,16 @@ static bool put_parts(struct reply *r, enum document_type type)
     uint8_t position[2];
     if (type != DOCUMENT_STATUS && type != DOCUMENT_INVENTORY)
         return false;
+
     if (bytes_is(name, PARTS_WANT) && r->want->hash.len == HASH_LEN) {
         put_part(r, type, r->want->hash.p);
         return true;
     }
+
     if (name.len <= head || memcmp(name.p, PARTS_WANT "-", head) != 0 ||
         hex_decode(BYTES(name.p + head, name.len - head), position, sizeof(position)) != 0)
         return false;
+
     const struct document *d = shelf_find(r->shelf, type, BYTES_NONE);
     if (d != NULL && d->parts != NULL && d->parts->count > 0) {
         put_part(r, type, d->parts->hash);
@@ -283,6 +297,7 @@ static void recall_all(const struct reply *r)
         bool needs_shelf = hash == NULL ? is_of_secret : depends_on_content(r, type);
         if (!shelf_is_partial(s, type) || !needs_shelf)
             continue;
+
         recalls += hash == NULL || shelf_find_hash(s, type, hash) == NULL;
         shelf_load_archived(s, type, w->name, hash);
     }
@@ -297,14 +312,17 @@ void papers_find(const struct shelf *s, enum papers_audience audience, const str
                       .wants = wants,
                       .want_count = count,
                       .notes = ret};
+
     for (size_t i = 0; i < count; i++) {
         r.has_held = r.has_held || bytes_is(wants[i].type, WANT_HELD);
         r.wants_policies = r.wants_policies || bytes_is(wants[i].type, WANT_POLICIES);
     }
+
     if (count > 0)
         shelf_forget_part_texts(s);
     recall_secrets(&r);
     recall_all(&r);
+
     for (size_t i = 0; i < count; i++) {
         enum document_type type = document_type_from(wants[i].type);
         r.want = &wants[i];
@@ -312,10 +330,12 @@ void papers_find(const struct shelf *s, enum papers_audience audience, const str
             put_envelopes(&r);
             put_records(&r, id_of(wants[i].name));
         }
+
         if (type == DOCUMENT_NONE || is_repeated(wants, i))
             continue;
         if (put_parts(&r, type))
             continue;
+
         if (wants[i].hash.len == HASH_LEN)
             put_by_hash(&r, type, wants[i].hash.p);
         else if (type == DOCUMENT_ROOT)
@@ -327,5 +347,6 @@ void papers_find(const struct shelf *s, enum papers_audience audience, const str
         else
             put_current(&r, type);
     }
+
     *ret_count = r.count;
 }

@@ -27,9 +27,11 @@ int record_admission_check_space(const struct node *n, struct store_txn *t, cons
     uint64_t store = (uint64_t)(n->config->store_gib > 0 ? n->config->store_gib : 1) << 30, own = 0, all = 0;
     TRY(read_charged(t, owner, store / STORE_DIVISOR_REMOVED_PER_OWNER, &own));
     TRY(read_charged(t, NULL, store / STORE_DIVISOR_REMOVED_ALL_OWNERS, &all));
+
     bool is_own = own + d->note.len > store / STORE_DIVISOR_PER_OWNER;
     if (!is_own && all + d->note.len <= store / STORE_DIVISOR_ALL_OWNERS)
         return 0;
+
     const char *remedy = shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS
                              ? "withdraw old versions as their owner, destroy removed ones,"
                              : "raise the network's level to 4 and withdraw old versions as their owner,";
@@ -70,6 +72,7 @@ static int check_first(const struct node *n, struct store_txn *t, const struct d
     TRY(envelope_store_each_of(t, o->owner, o->id, note_version, &has_version));
     if (has_version)
         return 0;
+
     shelf_each(n->shelf, find_owner, &search);
     if (!search.is_found)
         return err_set(err, ERR_DOCUMENTS, "record %s: no policy lists its owner", record->name);
@@ -91,6 +94,7 @@ static bool parse_version(void *arg, const struct envelope_record *c)
     struct document *d = NULL;
     if (envelope_store_note(v->txn, c->hash, &note) != 0 || document_parse_note(note, "store", &d, NULL) != 0)
         return true; /* a damaged envelope opens nothing */
+
     buf_put(&v->documents, BYTES(&d, sizeof(struct document *)));
     if (buf_ok(&v->documents))
         return true;
@@ -115,10 +119,12 @@ static int compare_with_versions(struct store_txn *t, const struct document *pre
         rc = envelope_store_each_of(t, record->record.owner, record->record.id, parse_version, &v);
     if (rc == 0)
         rc = v.rc;
+
     struct document **envelopes = (struct document **)(void *)v.documents.p;
     const size_t count = v.documents.len / sizeof(struct document *);
     if (rc == 0)
         rc = secret_state_check_unapproved(previous, record, envelopes, count, err);
+
     for (size_t i = 0; i < count; i++)
         document_unref(envelopes[i]);
     buf_done(&v.documents);
@@ -136,6 +142,7 @@ static int check_unapproved(struct store_txn *t, const struct document *previous
         rc = compare_with_versions(t, previous, record, &why);
     else if (previous != NULL && record->record.locked_below < previous->record.locked_below)
         rc = err_set(&why, ERR_THRESHOLD, "it reopens a version with weaker rules");
+
     if (rc == ERR_THRESHOLD)
         return err_set(err, rc, "record %" PRIu64 " needs the signatures of the policy role too: %.300s",
                        record->version, why.text);
@@ -149,6 +156,7 @@ static int check_next(const struct node *n, struct store_txn *t, const struct do
         TRY(check_first(n, t, record, err));
     else if (!owner_record_replaces(record, previous))
         return err_set(err, ERR_STALE, "the node has record %" PRIu64 " of this secret", previous->version);
+
     if (record->record.is_approved)
         return 0;
     TRY(check_unapproved(t, previous, record, is_replica, err));
@@ -165,12 +173,14 @@ int record_admission_check(const struct node *n, struct store_txn *t, const stru
     if (shelf_level(n->shelf) < LEVEL_OWNER_RECORDS)
         return err_set(err, ERR_VERSION, "records need a network of level %u; raise the level", LEVEL_OWNER_RECORDS);
     TRY(secret_state_check_number(record->version, clock_now_ms(&n->clock), err));
+
     const struct document *previous = shelf_find_record(n->shelf, o->owner, o->id);
     int rc = 0;
     if (previous == NULL)
         rc = record_store_newest(t, o->owner, o->id, &stored);
     if (rc == 0 || rc == ERR_NOT_FOUND)
         rc = check_next(n, t, previous != NULL ? previous : stored, record, is_replica, err);
+
     document_unref(stored);
     return rc;
 }

@@ -64,11 +64,13 @@ int record_store_state(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_L
     struct cursor c;
     struct bytes hash;
     *ret = (struct stored_state){.deleted_below = 0};
+
     int rc = store_get(t, STORE_DOCUMENTS, VIEW(key), &c.left);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     if (c.left.len != sizeof(struct state_value))
         return ERR_STORAGE;
+
     TRY(cursor_take(&c, HASH_LEN, &hash));
     memcpy(ret->hash, hash.p, HASH_LEN);
     for (size_t i = 0; i < STATE_NUMBERS; i++)
@@ -94,6 +96,7 @@ int record_store_raise_deleted(struct store_txn *t, const uint8_t owner[ED25519_
     TRY(record_store_state(t, owner, id, &s));
     if (below <= s.deleted_below)
         return 0;
+
     s.deleted_below = below;
     return put_state(t, owner, id, &s, err);
 }
@@ -117,6 +120,7 @@ int record_store_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struct 
     struct feed_row row;
     uint8_t stored[HASH_LEN];
     TRY(feed_store_find(t, hash, &row));
+
     for (size_t i = 0; i < sizeof(slots); i++)
         if (read_slot(t, note_key(row.owner, row.id, slots[i]), ret, stored) == 0 &&
             memcmp(stored, hash, HASH_LEN) == 0)
@@ -166,8 +170,10 @@ static int put_slot(struct store_txn *t, const struct document *record, uint8_t 
     int rc = read_slot(t, key, &old, old_hash);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
+
     TRY(envelope_store_count(t, o->owner, record->note.len, old.len, err));
     TRY(store_put(t, STORE_DOCUMENTS, VIEW(key), record->note, false, err));
+
     if (old.len == 0 || record_store_note(t, old_hash, &kept) != ERR_NOT_FOUND)
         return 0;
     TRY(late_arrivals_forget(t, old_hash));
@@ -182,10 +188,12 @@ int record_store_put(struct store_txn *t, const struct document *record, struct 
     TRY(record_store_state(t, o->owner, o->id, &s));
     if (record->version < s.state.number)
         return 0;
+
     TRY(fence_note_arrival(t, record, err));
     if (o->is_approved)
         TRY(put_slot(t, record, SLOT_APPROVED, err));
     TRY(put_slot(t, record, SLOT_NEWEST, err));
+
     TRY(secret_state_read(NULL, record, o->owner, o->id, &s.state, err));
     memcpy(s.hash, record->hash, HASH_LEN);
     if (o->destroys && o->is_approved)
@@ -219,6 +227,7 @@ int record_store_read_secret(struct store_txn *t, const uint8_t owner[ED25519_PU
         stored.state.blocked_below = secret->state.blocked_below;
         secret->state = stored.state;
     }
+
     return envelope_store_each_of(t, owner, id, consider_version, secret);
 }
 
@@ -245,6 +254,7 @@ bool record_store_is_current(struct store_txn *t, const struct document *status,
     struct shelf_secret secret = {.issued_ms = 0};
     if (read_state(t, status, c, &secret.state) != 0)
         return true;
+
     if (!secret_state_prefers(&secret.state, envelope_record_version(c), secret.best))
         return false;
     if (envelope_store_each_of(t, c->owner, c->id, consider_version, &secret) != 0)

@@ -18,6 +18,7 @@ static void delete_portion(struct worker_job *job)
         rc = store_commit(t, &s->err);
     else
         store_abort(t);
+
     if (rc != 0 && s->err.code == 0)
         (void)err_set(&s->err, rc, "%s", err_advice_text(rc));
 }
@@ -29,6 +30,7 @@ static void finish(struct removal_sweep *s, bool is_complete)
         log_info("deleted %zu envelopes that their owners had removed", s->deleted_count);
     if (s->err.code != 0 && !s->node->draining)
         log_warn("cannot delete removed envelopes: %s", s->err.text);
+
     if (is_complete)
         return;
     s->pause_ticks = PAUSE_TICKS_AFTER_ERROR;
@@ -42,9 +44,11 @@ static void on_portion_done(struct worker_job *job, bool cancelled)
         finish(s, false);
         return;
     }
+
     for (size_t i = 0; i < s->pass.deleted_count; i++)
         shelf_forget_envelope(s->node->shelf, s->pass.deleted[i]);
     s->deleted_count += s->pass.deleted_count;
+
     s->pause_ticks += !s->pass.is_done; /* a longer pass is followed by a longer pause */
     if (s->pass.is_done || s->node->draining || worker_submit(s->node->store_thread, &s->job) != 0)
         finish(s, s->pass.is_done);
@@ -71,16 +75,21 @@ void removal_sweep_tick(struct removal_sweep *s, struct node *n)
         return;
     if (node_now(n, &now_ms, NULL) != 0 || shelf_fresh(n->shelf, now_ms, NULL) != 0)
         return;
+
     if (s->pause_ticks > 0) {
         s->pause_ticks--;
         return;
     }
+
     if (!read_feed_number(n, &feed_number))
         return;
+
+    /* Another pass is needed only if a window has ended, or if the feed or the status has changed. */
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     bool is_due = s->pass.next_due_ms != 0 && s->pass.next_due_ms <= now_ms;
     if (!is_due && feed_number == s->feed_number && memcmp(status->hash, s->status_hash, HASH_LEN) == 0)
         return;
+
     *s = (struct removal_sweep){.job = {.run = delete_portion, .done = on_portion_done},
                                 .node = n,
                                 .pass.now_ms = now_ms,
@@ -89,6 +98,7 @@ void removal_sweep_tick(struct removal_sweep *s, struct node *n)
                                 .feed_number = feed_number};
     memcpy(s->status_hash, status->hash, HASH_LEN);
     removals_read_windows(n->shelf, &s->pass.windows);
+
     if (worker_submit(n->store_thread, &s->job) != 0)
         finish(s, false);
 }

@@ -62,6 +62,7 @@ static int decode_mark(struct bytes value, struct mark *ret)
     if (cursor_u64be(&c, &ret->since_ms) != 0 || cursor_u64be(&c, &ret->len) != 0 || cursor_u8(&c, &kind) != 0 ||
         kind > MARK_DESTROYED || cursor_take(&c, sizeof(ret->owner), &owner) != 0)
         return ERR_STORAGE;
+
     ret->kind = (enum mark_kind)kind;
     memcpy(ret->owner, owner.p, sizeof(ret->owner));
     (void)snprintf(ret->policy, sizeof(ret->policy), "%.*s", (int)c.left.len, (const char *)c.left.p);
@@ -86,6 +87,7 @@ static int put_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], const str
     buf_u8(&value, (uint8_t)m->kind);
     buf_put(&value, BYTES_OF(m->owner));
     buf_str(&value, m->policy);
+
     if (!buf_ok(&value))
         return ERR_NOMEM;
     return store_put(t, STORE_DOCUMENTS, VIEW(key), buf_view(&value), false, err);
@@ -125,6 +127,7 @@ static int add_mark(struct store_txn *t, const struct document *envelope, uint64
     m.kind = secret_kind_is_kept(e) ? MARK_KEPT : MARK_FOR_WINDOW;
     memcpy(m.owner, e->owner, sizeof(m.owner));
     memcpy(m.policy, e->policy_name, sizeof(m.policy));
+
     TRY(put_mark(t, envelope->hash, &m, err));
     return count(t, m.owner, m.len, 0, err);
 }
@@ -146,6 +149,7 @@ static int close_version(struct store_txn *t, const uint8_t hash[HASH_LEN], uint
         rc = document_parse_note(note, "store", &d, NULL);
     if (rc != 0)
         return rc == ERR_NOMEM || rc == ERR_STORAGE ? rc : 0;
+
     if (d->type == DOCUMENT_ENVELOPE)
         rc = add_mark(t, d, now_ms, err);
     document_unref(d);
@@ -157,6 +161,7 @@ static int reopen_version(struct store_txn *t, const uint8_t hash[HASH_LEN], con
 {
     struct feed_row row;
     TRY(drop_mark(t, hash, m, err));
+
     int rc = feed_store_find(t, hash, &row);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -170,10 +175,12 @@ static int apply_to_version(struct store_txn *t, const struct secret_state *stat
     int rc = get_mark(t, c->hash, &m);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
+
     if (!secret_state_is_closed(state, envelope_record_version(c)))
         return rc == 0 ? reopen_version(t, c->hash, &m, err) : 0;
     if (rc == ERR_NOT_FOUND)
         TRY(close_version(t, c->hash, now_ms, err));
+
     if (!destroys || get_mark(t, c->hash, &m) != 0)
         return 0;
     m.kind = MARK_DESTROYED;
@@ -194,6 +201,7 @@ int removals_apply_record(struct store_txn *t, const struct document *record, ui
     TRY(record_store_state(t, o->owner, o->id, &stored));
     if (memcmp(stored.hash, record->hash, HASH_LEN) != 0)
         return 0;
+
     CLEANUP(buf_done) struct buf versions;
     buf_init(&versions, VERSIONS_LEN_MAX);
     TRY(envelope_store_each_of(t, o->owner, o->id, collect_version, &versions));
@@ -227,17 +235,20 @@ void removals_read_windows(const struct shelf *s, struct removal_windows *ret)
         const struct status_entry *e = &status->status.documents[i];
         if (e->type != DOCUMENT_POLICY)
             continue;
+
         const struct document *policy = shelf_find_hash(s, DOCUMENT_POLICY, e->hash);
         memcpy(ret->at[ret->count].policy, e->name, sizeof(name_text));
         ret->at[ret->count++].ms = policy != NULL ? policy->policy.recovery_window_ms : 0;
     }
 }
 
-/* Each envelope follows its own policy, so an owner cannot choose a shorter window with a later version. */
+/* Returns 0 if the envelope is kept, and 1 if it is due at once. Each envelope follows its own policy, so an owner
+ * cannot choose a shorter window with a later version. */
 static uint64_t due_ms(const struct removal_windows *windows, const struct mark *m)
 {
     if (m->kind != MARK_FOR_WINDOW)
         return m->kind == MARK_DESTROYED ? 1 : 0;
+
     for (size_t i = 0; i < windows->count; i++)
         if (strcmp(windows->at[i].policy, m->policy) == 0)
             return windows->at[i].ms > 0 ? m->since_ms + windows->at[i].ms : 0;
@@ -263,7 +274,8 @@ struct portion {
     size_t read_count;
 };
 
-/* The window must also have passed by the monotonic clock (node_steady_ms). */
+/* The window must also have passed by the monotonic clock (node_steady_ms), so that a wall clock that is set forward
+ * deletes nothing early. */
 static uint64_t deletion_ms(const struct removal_pass *pass, const struct mark *m)
 {
     const uint64_t end_ms = due_ms(&pass->windows, m);
@@ -285,10 +297,12 @@ static bool on_mark(void *arg, struct bytes key, struct bytes value)
     struct mark m;
     if (key.len != sizeof(struct mark_key) || memcmp(key.p, MARK_PREFIX, strlen(MARK_PREFIX)) != 0)
         return false;
+
     memcpy(pass->after, key.p + strlen(MARK_PREFIX), HASH_LEN);
     pass->is_done = p->read_count++ < REMOVALS_READS_MAX && pass->deleted_count < REMOVALS_DELETES_MAX;
     if (!pass->is_done) /* the next portion begins with this mark */
         return false;
+
     uint64_t due = decode_mark(value, &m) == 0 ? deletion_ms(pass, &m) : 0;
     if (due != 0 && due <= pass->now_ms)
         memcpy(pass->deleted[pass->deleted_count++], pass->after, HASH_LEN);
@@ -305,9 +319,11 @@ static int delete_marked(struct store_txn *t, const uint8_t hash[HASH_LEN], stru
     struct bytes note;
     TRY(get_mark(t, hash, &m));
     TRY(drop_mark(t, hash, &m, err));
+
     int rc = feed_store_find(t, hash, &row);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
+
     TRY(record_store_raise_deleted(t, row.owner, row.id, row.version + 1, err));
     TRY(envelope_store_note(t, hash, &note));
     return envelope_store_delete(t, note, err);
@@ -319,6 +335,7 @@ int removals_delete_due(struct store_txn *t, struct removal_pass *pass, struct e
     pass->deleted_count = 0;
     pass->is_done = true;
     TRY(store_scan(t, STORE_DOCUMENTS, VIEW(from), on_mark, &(struct portion){.pass = pass}));
+
     for (size_t i = 0; i < pass->deleted_count; i++)
         TRY(delete_marked(t, pass->deleted[i], err));
     return 0;

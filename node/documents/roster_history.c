@@ -48,10 +48,13 @@ static int put(struct store_txn *t, const struct document *roster, struct bytes 
 {
     uint8_t key[KEY_LEN];
     struct scan s = {.count = 0};
+
     memcpy(key, PREFIX, PREFIX_LEN);
     u64be_put(roster->issued_ms, key + PREFIX_LEN);
     memcpy(key + PREFIX_LEN + 8, roster->hash, HASH_LEN);
     TRY(store_put(t, STORE_DOCUMENTS, BYTES_OF(key), note, false, err));
+
+    /* If the history is now too long, delete the oldest roster. */
     TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(PREFIX), on_row, &s));
     TRY(feed_store_add_document(t, roster, err));
     if (s.count <= ROSTER_HISTORY_MAX)
@@ -98,5 +101,6 @@ int roster_history_put(struct store_txn *t, struct bytes key, const struct docum
         TRY(roster_history_each(t, is_other, &replaced)); /* empties `replaced` if the history has it already */
     if (replaced.len > 0)
         TRY(put_replaced(t, replaced, err));
+
     return put(t, roster, roster->note, err);
 }

@@ -34,11 +34,13 @@ int secret_chunks_init(struct secret_chunks *c, const struct secret_page *page, 
     buf_init(&c->packed, message_max(MESSAGE_SECRETS));
     if (known.len % SECRETS_DIGEST_LEN != 0 || known.len / SECRETS_DIGEST_LEN > SECRETS_CHUNKS_MAX)
         return ERR_FORMAT;
+
     for (size_t i = 0; i < page->chunk_count; i++) {
         const struct message chunk = chunk_at(page, i);
         const size_t start = c->packed.len;
         if (chunk.secrets.versions.count + chunk.secrets.records.count == 0)
             continue;
+
         TRY(message_pack(&chunk, &c->packed, &(struct err){0}));
         const struct bytes packed = BYTES(c->packed.p + start, c->packed.len - start);
         if (mark_if_known(c, packed, known))
@@ -46,8 +48,10 @@ int secret_chunks_init(struct secret_chunks *c, const struct secret_page *page, 
         else
             c->notes[count++].text.len = packed.len;
     }
+
     for (size_t i = 0, start = 0; i < count; start += c->notes[i++].text.len) /* the buffer no longer moves */
         c->notes[i].text.p = c->packed.p + start;
+
     c->message = (struct message){.type = MESSAGE_SECRETS,
                                   .secrets = {.next = page->message.secrets.next,
                                               .chunks = {c->notes, count},

@@ -73,6 +73,7 @@ int secret_index_put_name(struct store_txn *t, const struct feed_row *secret, st
 {
     if (name.len == 0 || name.len > SECRET_NAME_MAX)
         return 0;
+
     const struct name_key k = name_key_of(secret, name);
     return store_put(t, STORE_FEED, BYTES(k.at, k.len), bytes_str(""), false, err);
 }
@@ -99,9 +100,11 @@ int secret_index_delete_name(struct store_txn *t, const struct feed_row *secret,
     struct bytes found;
     if (name.len == 0 || name.len > SECRET_NAME_MAX)
         return 0;
+
     int rc = find_key(t, BYTES(&rows, common_len), common_len, &found);
     if (rc != ERR_NOT_FOUND)
         return rc;
+
     const struct name_key k = name_key_of(secret, name);
     rc = store_delete(t, STORE_FEED, BYTES(k.at, k.len));
     return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -113,10 +116,12 @@ int secret_index_next_name(struct store_txn *t, struct bytes prefix, struct secr
     struct bytes found;
     if (position->len < prefix.len || !bytes_equal(BYTES(position->at, prefix.len), prefix))
         return ERR_NOT_FOUND;
+
     TRY(find_key(t, BYTES(from.at, from.len), NAME_PREFIX_LEN + prefix.len, &found));
     const size_t len = found.len - NAME_PREFIX_LEN;
     if (len <= OWNER_AND_ID_LEN || len > sizeof(position->at))
         return ERR_STORAGE;
+
     memcpy(position->at, found.p + NAME_PREFIX_LEN, len);
     position->len = len;
     return 0;

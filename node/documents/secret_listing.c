@@ -26,6 +26,7 @@ static bool on_row(void *arg, struct bytes key, struct bytes value)
         return false;
     if (memcmp(key.p, &s->key, key.len) == 0)
         return true;
+
     memcpy(&s->key, key.p, key.len);
     struct cursor numbers = {BYTES_OF(s->key.numbers)};
     s->is_found = cursor_u64be(&numbers, &s->row.version) == 0;
@@ -50,12 +51,14 @@ static int next_row(struct store_txn *t, struct seek *s)
     TRY(seek_row(t, s));
     if (s->is_found)
         return 0;
+
     int rc = ERR_NOT_FOUND;
     if (request->prefix.len > 0)
         rc = secret_index_next_name(t, request->prefix, &s->name);
     s->is_at_end = rc == ERR_NOT_FOUND;
     if (rc != 0)
         return s->is_at_end ? 0 : rc;
+
     const uint8_t *owner = s->name.at + s->name.len - OWNER_AND_ID_LEN;
     const bool is_wanted = request->owner.len == 0 || bytes_equal(request->owner, BYTES(owner, ED25519_PUBLIC_LEN));
     memcpy(s->key.owner, owner, sizeof(s->key.owner));
@@ -92,8 +95,10 @@ static void start_at_name(struct seek *s)
     struct bytes from = request->prefix;
     if (request->after.len > 0)
         from = BYTES(request->after.p, request->after.len - sizeof(s->key.numbers));
+
     memcpy(s->name.at, from.p, from.len);
     s->name.len = from.len;
+
     s->common_len = offsetof(struct secret_index_key, numbers);
     if (request->after.len == 0 || (request->owner.len > 0 && !bytes_equal(request->owner, BYTES_OF(s->key.owner))))
         memset(s->key.numbers, 0xff, sizeof(s->key.numbers));
@@ -104,11 +109,13 @@ static int read_request(const struct msg_secrets_get *request, struct seek *ret)
     struct secret_index_key *k = &ret->key;
     if (!is_well_formed(request))
         return ERR_FORMAT;
+
     *ret = (struct seek){.request = request, .common_len = sizeof(k->prefix) + request->owner.len + request->id.len};
     memcpy(k->prefix, SECRET_INDEX_PREFIX, sizeof(k->prefix));
     if (request->after.len > 0)
         memcpy((uint8_t *)k + sizeof(k->prefix), request->after.p + request->after.len - SECRET_LISTING_POSITION_LEN,
                SECRET_LISTING_POSITION_LEN);
+
     if (request->prefix.len > 0)
         start_at_name(ret);
     else if (request->owner.len > 0)
@@ -141,6 +148,7 @@ static int add_record(struct store_txn *t, struct secret_page *page, const struc
 {
     struct stored_state stored;
     TRY(record_store_state(t, found->owner, found->id, &stored));
+
     size_t i = page->message.secrets.records.count++;
     page->record_rows[i] = *found;
     page->record_rows[i].version = stored.state.number;
@@ -155,6 +163,7 @@ static int add_current(struct store_txn *t, const struct document *status, struc
     struct feed_row row = *found;
     TRY(secret_state_read(status, NULL, row.owner, row.id, &secret.state, NULL));
     TRY(record_store_read_secret(t, row.owner, row.id, &secret));
+
     row.version = secret.best.generation;
     memcpy(row.hash, secret.hash, HASH_LEN);
     if (shelf_secret_has_current(&secret))
@@ -178,6 +187,7 @@ static int add_row(struct store_txn *t, const struct document *status, struct se
         memset(s->key.numbers, 0xff, sizeof(s->key.numbers)); /* skip this secret's other versions */
         return add_current(t, status, page, &s->row);
     }
+
     if (s->request->all_versions != 0 || is_readable(t, status, &s->row))
         add_version(t, page, &s->row);
     return 0;
@@ -201,23 +211,28 @@ int secret_listing_read(struct store_txn *t, const struct msg_secrets_get *reque
 {
     struct seek s;
     TRY(read_request(request, &s));
+
     struct seek last = s;
     size_t count = 0;
     ret->message = (struct message){.type = MESSAGE_SECRETS,
                                     .secrets = {.versions = {.at = ret->versions}, .records = {.at = ret->records}}};
     ret->chunk_count = 0;
+
     for (; count < SECRET_LISTING_PAGE; count++, last = s) {
         TRY(next_row(t, &s));
         if (s.is_at_end)
             break;
+
         if (request->in_chunks != 0 && count > 0 && ends_chunk(&last.key, &s.key)) {
             if (count >= ENOUGH_ROWS || ret->chunk_count + 1 == SECRETS_CHUNKS_MAX)
                 break;
             end_chunk(ret, &last);
         }
+
         if (s.is_found && (s.row.version == SECRET_INDEX_RECORD || is_stored(t, s.row.hash)))
             TRY(add_row(t, status, &s, ret));
     }
+
     if (count > 0)
         end_chunk(ret, &last);
     if (!s.is_at_end) {

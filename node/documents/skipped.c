@@ -8,6 +8,7 @@ void skipped_add(struct skipped *l, enum document_type type, const char *message
     for (size_t i = 0; i < l->count && i < SKIPPED_LISTED; i++)
         if (strcmp(l->messages[i], message) == 0)
             return;
+
     if (l->count < SKIPPED_LISTED)
         (void)snprintf(l->messages[l->count], ERR_TEXT_MAX, "%s", message);
     l->count++;

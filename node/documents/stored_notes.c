@@ -55,6 +55,7 @@ static int find_root(struct store_txn *t, const uint8_t hash[HASH_LEN], struct b
     TRY(feed_store_find(t, hash, &row));
     if (row.type != DOCUMENT_ROOT)
         return ERR_NOT_FOUND;
+
     (void)snprintf(key, sizeof(key), STORED_ROOT_PREFIX "%020" PRIu64, row.version);
     int rc = store_get(t, STORE_DOCUMENTS, BYTES(&past, sizeof(past)), ret);
     return rc == ERR_NOT_FOUND ? store_get(t, STORE_DOCUMENTS, bytes_str(key), ret) : rc;
@@ -68,6 +69,7 @@ int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_
         return envelope_store_note(t, hash, ret);
     if (type == DOCUMENT_ROOT)
         return find_root(t, hash, ret);
+
     char hex[2 * HASH_LEN + 1];
     struct search s = {.prefix = ROSTER_HISTORY_PREFIX, .suffix = BYTES(hash, HASH_LEN)};
     if (type == DOCUMENT_POLICY) {
@@ -75,6 +77,7 @@ int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_
         s = (struct search){.prefix = STORED_POLICY_PREFIX, .suffix = bytes_str(hex)};
     } else if (type != DOCUMENT_ROSTER)
         return ERR_NOT_FOUND;
+
     TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(s.prefix), on_key, &s));
     *ret = s.note;
     return s.note.len > 0 ? 0 : ERR_NOT_FOUND;
@@ -96,11 +99,13 @@ static bool on_note(void *arg, struct bytes key, struct bytes value)
     struct bytes text;
     if (!bytes_start_with(key, u->prefix))
         return false;
+
     if (note_text(value, &text, NULL) != 0)
         return true;
     sha256(text, row.hash);
     if (feed_store_find(u->txn, row.hash, &listed) != ERR_NOT_FOUND || document_peek(value, &claim, NULL) != 0)
         return true;
+
     row.type = claim.type;
     row.version = claim.version;
     buf_put(&u->rows, BYTES(&row, sizeof(row)));
@@ -130,6 +135,7 @@ static int add_rows(struct store *s, struct bytes rows, struct err *err)
         memcpy(&row, rows.p + at, sizeof(row));
         rc = feed_store_add(t, &row, err);
     }
+
     if (rc == 0)
         return store_commit(t, err);
     store_abort(t);

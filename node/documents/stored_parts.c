@@ -79,6 +79,7 @@ static int replace_parts(struct store_txn *t, const struct parts *next, const st
     for (unsigned i = 0; next != NULL && i <= next->count; i++)
         if (repair || (!is_named_too(next, i, previous) && !is_named_too(next, i, kept)))
             TRY(put_one(t, next, i, err));
+
     for (unsigned i = 0; previous != NULL && i <= previous->count; i++) {
         const struct key k = key_of(hash_of(previous, i));
         if (!is_named_too(previous, i, next) && !is_named_too(previous, i, kept))
@@ -93,14 +94,17 @@ int stored_parts_put(struct store_txn *t, const struct document *d, bool as_base
     char own[32], other[32];
     if (d->type != DOCUMENT_INVENTORY && d->type != DOCUMENT_STATUS)
         return 0;
+
     (void)snprintf(own, sizeof(own), "parts/%s/%s", document_type_name(d->type), as_baseline ? SHELF_BASELINE : "");
     (void)snprintf(other, sizeof(other), "parts/%s/%s", document_type_name(d->type), as_baseline ? "" : SHELF_BASELINE);
+
     struct parts *previous = named_by(t, own, list), *kept = named_by(t, other, list);
     int rc = replace_parts(t, d->parts, previous, kept, repair, err);
     if (rc == 0 && d->parts != NULL)
         rc = store_put(t, STORE_DOCUMENTS, bytes_str(own), BYTES_OF(d->parts->hash), false, err);
     else if (rc == 0 && previous != NULL)
         rc = delete_key(t, bytes_str(own));
+
     parts_unref(previous);
     parts_unref(kept);
     return rc;
@@ -124,14 +128,18 @@ bool stored_parts_lend(const struct node *n, struct bytes note)
     struct store_txn *t = NULL;
     if (parts_from_text(note, "", &p, NULL) != 0 || p == NULL)
         return true;
+
     if (n->store == NULL || store_begin(n->store, false, &t, NULL) != 0)
         t = NULL;
+
+    /* Load the index first, and then the parts that it names and that the shelf lacks. */
     shelf_share_parts(n->shelf, p);
     bool has_all = p->count > 0 || load_part(n, t, p, p->hash);
     shelf_share_parts(n->shelf, p);
     for (unsigned i = 0; i < p->count; i++)
         if (p->at[i] == NULL && !load_part(n, t, p, p->hashes[i]))
             has_all = false;
+
     store_abort(t);
     shelf_preload_parts(n->shelf, p);
     parts_unref(p);

@@ -33,10 +33,12 @@ int updater_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), v
     struct updater *s = calloc(1, sizeof(*s));
     if (s == NULL)
         return ERR_NOMEM;
+
     s->papers = p;
     s->node = p->node;
     s->changed = changed;
     s->arg = arg;
+
     if (updater_parts_new(p->node, loop, &s->parts) != 0 ||
         updater_envelopes_new(p, changed, arg, &s->envelopes) != 0 ||
         updater_poll_new(p, loop, changed, arg, &s->poll) != 0) {
@@ -45,6 +47,7 @@ int updater_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), v
         free(s);
         return ERR_NOMEM;
     }
+
     p->gatherer = s->parts;
     *ret = s;
     return 0;
@@ -64,9 +67,11 @@ static void on_intake_done(void *arg, unsigned accepted, const struct err *err)
 {
     struct updater *s = arg;
     s->intake = NULL;
+
+    /* If no errors are left, the next one is logged even if it was seen before. */
     if (err == NULL)
-        /* No errors are left, so the next one is logged even if it was seen before. */
         s->logged = (struct log_once){.next = 0};
+
     if (accepted == 0)
         return;
     log_info("%u new documents from %s", accepted, s->node->config->documents);
@@ -102,6 +107,7 @@ void updater_tick(struct updater *s, const struct leaf *l)
     s->ticks++;
     if (s->ticks % CHECK_TICKS == 0 && can_check)
         check_directory(s);
+
     updater_envelopes_tick(s->envelopes);
     updater_parts_tick(s->parts, l);
     updater_poll_tick(s->poll, l);
@@ -113,6 +119,7 @@ void updater_stop(struct updater *s)
     if (s->intake != NULL)
         intake_detach(s->intake);
     s->intake = NULL;
+
     updater_envelopes_stop(s->envelopes);
     updater_poll_stop(s->poll);
     updater_parts_stop(s->parts);

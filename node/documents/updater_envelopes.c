@@ -50,10 +50,12 @@ static void begin_scan(struct updater_envelopes *b)
     struct stat st;
     if (stat(b->path, &st) != 0)
         return;
+
     const bool is_other = st.st_ino != b->seen.st_ino || st.st_dev != b->seen.st_dev;
     const bool is_as_before = !is_other && st.st_ctime == b->seen.st_ctime && st.st_ctime < b->since_s;
     if (!b->is_due && is_as_before)
         return;
+
     b->began_s = time(NULL);
     if (is_other || b->began_s < b->since_s)
         b->since_s = 0;
@@ -74,6 +76,7 @@ static bool is_stored(struct store_txn *t, struct bytes note)
     uint8_t hash[HASH_LEN];
     if (t == NULL || note_text(note, &text, NULL) != 0)
         return false;
+
     sha256(text, hash);
     if (repair_record_is_in_note(note))
         return envelope_store_note(t, hash, &stored) == 0 && bytes_equal(stored, note);
@@ -91,6 +94,7 @@ static void read_file(struct updater_envelopes *b, struct store_txn *t, const ch
     char path[PATH_MAX + 260];
     struct buf note = {0};
     struct err why = {.code = 0};
+
     (void)snprintf(path, sizeof(path), "%s/%s", b->path, name);
     int rc = file_read(path, NOTE_MAX, &note, &why);
     if (rc == 0 && !is_stored(t, buf_view(&note)) && notes_add(&b->notes, buf_view(&note), path) != 0)
@@ -108,6 +112,7 @@ static void read_run(struct worker_job *job)
         begin_scan(b);
     if (b->dir == NULL)
         return;
+
     if (store_begin(b->papers->node->store, false, &t, NULL) != 0)
         t = NULL;
     for (unsigned i = 0; i < FILES_PER_JOB_MAX && b->notes.count < PORTION && !b->has_ended; i++) {
@@ -130,6 +135,7 @@ static void end_scan(struct updater_envelopes *b)
     b->is_due = b->has_ended = false;
     b->since_s = b->began_s - SETTLED_S;
     b->ticks = 0;
+
     if (b->accepted > 0)
         log_info("%zu new documents from %s", b->accepted, b->path);
     if (b->refused > 0) {
@@ -137,6 +143,7 @@ static void end_scan(struct updater_envelopes *b)
         skipped_add(&b->papers->of_peers, DOCUMENT_ENVELOPE, b->first.text);
         b->was_refused = true;
     }
+
     b->accepted = b->refused = 0;
 }
 
@@ -150,9 +157,11 @@ static void on_intake_done(void *arg, unsigned accepted, const struct err *err)
     struct updater_envelopes *b = arg;
     (void)err;
     b->intake = NULL;
+
     if ((b->accepted + accepted) / PROGRESS > b->accepted / PROGRESS)
         log_info("%s: %zu envelopes accepted so far", b->path, b->accepted + accepted);
     b->accepted += accepted;
+
     if (accepted > 0)
         b->changed(b->arg);
     step(b);
@@ -172,6 +181,7 @@ static void step(struct updater_envelopes *b)
     const bool is_waiting = b->is_reading || b->intake != NULL || p->unwritten_count + p->writing > PORTION;
     if (b->is_stopped || is_waiting)
         return;
+
     if (b->notes.count > 0) /* if the intake is too busy, the next tick retries */
         (void)!intake_notes(p, &b->notes, on_refused, on_intake_done, b, &b->intake);
     else if (b->dir != NULL && b->has_ended)
@@ -188,6 +198,7 @@ static void schedule(struct updater_envelopes *b)
     const struct document *status = shelf_last_status(b->papers->node->shelf);
     uint64_t version = status != NULL ? status->version : 0;
     b->is_due = ++b->ticks >= SCAN_TICKS;
+
     if (b->was_refused && (version != b->status_version || ++b->ticks_refused >= RETRY_TICKS)) {
         b->was_refused = false;
         b->ticks_refused = 0;
@@ -210,6 +221,7 @@ int updater_envelopes_new(struct papers *p, void (*changed)(void *arg), void *ar
     struct updater_envelopes *b = calloc(1, sizeof(*b));
     if (b == NULL)
         return ERR_NOMEM;
+
     b->papers = p;
     b->changed = changed;
     b->arg = arg;

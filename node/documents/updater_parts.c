@@ -64,9 +64,11 @@ static void end(struct updater_parts *g)
         g->retry_at_ms = clock_monotonic_ms(&g->node->clock) + RETRY_MS;
         g->round++;
     }
+
     if (!parts_is_complete(d->parts) && w->why.code != 0 && log_once_is_new(&g->logged, w->why.text))
         log_warn("parts of the %s, version %llu: %s", document_type_name(d->type), (unsigned long long)d->version,
                  w->why.text);
+
     disconnect(w);
     *w = (struct gathering){.document = NULL};
 }
@@ -100,6 +102,7 @@ static void read_directory(struct worker_job *job)
         note_result(&g->now, parts_add_file(p, directory, p->hash, &why), &why);
         return; /* most of the parts that the index names are on the shelf already */
     }
+
     for (unsigned i = 0; i < p->count; i++)
         if (p->at[i] == NULL)
             note_result(&g->now, parts_add_file(p, directory, p->hashes[i], &why), &why);
@@ -141,8 +144,10 @@ static void on_answer(void *arg, const struct msg_documents *documents, const st
     for (size_t i = 0; rc == 0 && i < documents->notes.count; i++)
         rc = notes_add(&w->answer, documents->notes.at[i].text, w->server);
     disconnect(w);
+
     if (rc == 0 && start_reading(g, read_answer))
         return;
+
     notes_done(&w->answer);
     w->tried++;
     resume(g);
@@ -158,6 +163,7 @@ static int ask(struct updater_parts *g, const struct roster_node *server)
         wants[i] = (struct fetch_want){.type = w->document->type, .name = PARTS_WANT, .by_hash = true};
         memcpy(wants[i].hash, missing[i], HASH_LEN);
     }
+
     struct bytes identity = BYTES(server->identity.der, server->identity.len);
     struct tls_settings s = {
         .leaf_der = leaf_der(g->leaf), .leaf_key = leaf_key(g->leaf), .anchors = &identity, .anchor_count = 1};
@@ -173,11 +179,13 @@ static bool start_asking(struct updater_parts *g)
     w->awaits_tick = !g->has_ticked; /* The first tick provides the TLS certificate that a request needs. */
     if (w->awaits_tick)
         return true;
+
     if (g->leaf == NULL || leaf_key(g->leaf) == NULL)
         return false;
     const bool is_pausing = clock_monotonic_ms(&g->node->clock) < g->retry_at_ms;
     if (is_pausing && memcmp(g->failed_index, w->document->parts->hash, HASH_LEN) == 0)
         return false;
+
     for (;; w->tried++) {
         const struct roster_node *server =
             updater_plan_server(g->node->shelf, g->node->config->name, UPDATER_STATUS_EXPIRED, g->round, w->tried);
@@ -198,6 +206,7 @@ static bool step(struct updater_parts *g)
     shelf_share_parts(g->node->shelf, p);
     if (parts_is_complete(p) || g->stopped)
         return false;
+
     if (g->node->config->documents != NULL && !w->has_searched[p->count > 0]) {
         w->has_searched[p->count > 0] = true;
         if (start_reading(g, read_directory))
@@ -231,6 +240,7 @@ bool updater_parts_gather(struct updater_parts *g, struct document *d, void (*do
 {
     if (!shelf_wants_parts(g->node->shelf, d))
         return false;
+
     g->now = (struct gathering){.document = d, .done = done, .arg = arg};
     if (step(g))
         return true;

@@ -48,9 +48,11 @@ const struct roster_node *updater_plan_server(const struct shelf *s, const char 
     const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
     if (roster == NULL || tried >= UPDATER_TRIES_MAX)
         return NULL;
+
     size_t servers = count(s, roster, me, true);
     if (tried < servers)
         return nth(s, roster, me, true, (round + tried) % servers);
+
     size_t others = state == UPDATER_STATUS_EXPIRED ? count(s, roster, me, false) : 0;
     return tried - servers < others ? nth(s, roster, me, false, (round + tried - servers) % others) : NULL;
 }
@@ -83,12 +85,14 @@ size_t updater_plan_wants(const struct shelf *s, const struct document *status, 
         const struct status_entry *e = &status->status.documents[i];
         if (!is_missing(s, e))
             continue;
+
         ret[found] = (struct fetch_want){.type = e->type, .by_hash = e->type == DOCUMENT_POLICY};
         memcpy(ret[found].name, e->name, sizeof(e->name));
         if (e->type == DOCUMENT_ROOT)
             root_pages_name(s, ret[found].name);
         memcpy(ret[found++].hash, e->hash, HASH_LEN);
     }
+
     if (found > 0)
         ret[found++] = (struct fetch_want){.type = DOCUMENT_STATUS};
     return found;
@@ -106,6 +110,7 @@ size_t updater_plan_signatures(const struct shelf *s, size_t round, struct fetch
 {
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     size_t found = 0, count = status != NULL ? status->status.document_count : 0;
+
     for (size_t i = 0; i < count && found < max; i++) {
         const struct status_entry *e = &status->status.documents[(round * max + i) % count];
         if (e->type != DOCUMENT_POLICY || !lacks_signature(shelf_find_hash(s, e->type, e->hash)))
@@ -140,9 +145,11 @@ bool updater_plan_envelope(const struct shelf *s, uint64_t now_ms, size_t round,
     struct expiring all = {.count = 0};
     if (round % ENVELOPE_ROUNDS != 0)
         return false;
+
     expiry_each(s, now_ms, count_envelope, &all);
     if (all.count == 0)
         return false;
+
     struct expiring one = {.chosen = round / ENVELOPE_ROUNDS % all.count, .want = ret};
     expiry_each(s, now_ms, count_envelope, &one);
     return true;

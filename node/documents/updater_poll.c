@@ -83,6 +83,7 @@ static void answered(struct updater_poll *a, unsigned accepted)
 {
     log_once_forget(&a->logged, a->server);
     end_poll(a);
+
     if (accepted > 0)
         a->tried = 0;
     else if (status_state(a) == UPDATER_STATUS_EXPIRED)
@@ -108,6 +109,7 @@ static void on_intake_done(void *arg, unsigned accepted, const struct err *err)
     a->intake = NULL;
     if (err != NULL && log_once_is_new(&a->logged, err->text))
         log_warn("%s sent a document that was not accepted: %s", a->server, err->text);
+
     if (accepted > 0) {
         log_info("%u new documents from %s", accepted, a->server);
         a->changed(a->arg);
@@ -139,6 +141,7 @@ static void ask(struct updater_poll *a, const struct fetch_want *wants, size_t c
     struct err err = {.code = 0};
     struct dial_target to = {
         .node = roster_find(shelf_find(a->node->shelf, DOCUMENT_ROSTER, BYTES_NONE), bytes_str(a->server))};
+
     fetch_free(a->fetch);
     a->fetch = NULL;
     if (fetch_start(a->loop, a->tls, &to, wants, count, done, a, &a->fetch, &err) != 0)
@@ -153,15 +156,19 @@ static void ask_for_rest(struct updater_poll *a, const struct document *theirs)
     size_t count = status != NULL ? updater_plan_wants(a->node->shelf, status, wants) : 0;
     if (theirs != NULL && count == 0)
         wants[count++] = (struct fetch_want){.type = DOCUMENT_STATUS};
+
+    /* Use the remaining room to ask for a renewed envelope and for owners' signatures. */
     if (count < FETCH_WANTS_MAX &&
         updater_plan_envelope(a->node->shelf, clock_now_ms(&a->node->clock), a->round, &wants[count]))
         count++;
     if (count + SIGNATURE_WANTS_MAX <= FETCH_WANTS_MAX)
         count += updater_plan_signatures(a->node->shelf, a->round, &wants[count], SIGNATURE_WANTS_MAX);
+
     if (count == 0) {
         answered(a, 0);
         return;
     }
+
     a->state = FETCHING;
     ask(a, wants, count, on_documents);
 }
@@ -179,6 +186,7 @@ static void read_done(struct worker_job *job, bool cancelled)
     struct updater_poll *a = (struct updater_poll *)((char *)job - offsetof(struct updater_poll, job));
     if (a->theirs != NULL && a->theirs->type != DOCUMENT_STATUS)
         (void)err_set(&a->why, ERR_FORMAT, "it sent a document that is not a status");
+
     if (a->stopped || cancelled)
         end_poll(a);
     else if (a->why.code != 0)
@@ -200,11 +208,13 @@ static void on_status(void *arg, const struct msg_documents *documents, const st
         failed(a, err != NULL ? err : &a->why);
         return;
     }
+
     struct bytes newest = documents->notes.at[0].text; /* a baseline may follow it */
     if (ours != NULL && bytes_equal(newest, ours->note)) {
         ask_for_rest(a, NULL);
         return;
     }
+
     buf_init(&a->note, NOTE_MAX);
     buf_put(&a->note, newest);
     a->job = (struct worker_job){.run = read_run, .done = read_done};
@@ -224,15 +234,18 @@ static void begin(struct updater_poll *a, const struct leaf *l)
         end_round(a);
         return;
     }
+
     struct err err = {.code = 0};
     struct bytes identity = BYTES(server->identity.der, server->identity.len);
     struct tls_settings s = {.leaf_der = leaf_der(l), .leaf_key = leaf_key(l), .anchors = &identity, .anchor_count = 1};
     struct fetch_want status = {.type = DOCUMENT_STATUS};
     memcpy(a->server, server->name, sizeof(a->server));
+
     if (tls_context_new(&s, &a->tls, &err) != 0) {
         failed(a, &err);
         return;
     }
+
     a->state = ASKING;
     ask(a, &status, 1, on_status);
 }
@@ -245,6 +258,7 @@ int updater_poll_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *ar
     struct updater_poll *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return ERR_NOMEM;
+
     a->papers = p;
     a->node = p->node;
     a->loop = loop;
@@ -264,14 +278,17 @@ void updater_poll_tick(struct updater_poll *a, const struct leaf *l)
 {
     if (a->stopped || a->state != IDLE || l == NULL || leaf_key(l) == NULL)
         return;
+
     if (!a->began) {
         a->began = true;
         a->round = jitter(a);
         uint64_t first_ms = status_state(a) == UPDATER_STATUS_EXPIRED ? FIRST_EXPIRED_MS : FIRST_MS;
         a->next_ms = clock_monotonic_ms(&a->node->clock) + first_ms * jitter(a) / 65536;
     }
+
     if (lacks_parts(a->node->shelf) && a->next_ms > clock_monotonic_ms(&a->node->clock) + MISSING_PARTS_MS)
         a->next_ms = clock_monotonic_ms(&a->node->clock) + MISSING_PARTS_MS;
+
     if (clock_monotonic_ms(&a->node->clock) >= a->next_ms)
         begin(a, l);
 }

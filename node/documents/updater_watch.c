@@ -16,6 +16,7 @@ static void add_file(struct directory_snapshot *v, const char *name, const struc
     memcpy(text, name, len);
     memcpy(text + len, facts, sizeof(facts));
     sha256(BYTES(text, len + sizeof(facts)), one);
+
     for (size_t i = 0; i < HASH_LEN; i++)
         v->hash[i] ^= one[i];
 }
@@ -27,6 +28,7 @@ void updater_watch_snapshot(const char *path, struct directory_snapshot *ret)
     *ret = (struct directory_snapshot){{0}};
     if (dir == NULL)
         return;
+
     for (struct dirent *e = readdir(dir); e != NULL; e = readdir(dir))
         if ((folder_is_document_name(e->d_name) || strcmp(e->d_name, PARTS_DIR) == 0) &&
             fstatat(dirfd(dir), e->d_name, &st, 0) == 0)
@@ -43,6 +45,7 @@ bool updater_watch_is_due(struct updater_watch *w, const struct directory_snapsh
 {
     bool is_stable = same(&w->seen, now);
     w->seen = *now;
+
     if (w->is_loaded && same(&w->loaded, now)) {
         w->changed_ms = 0;
         if (!w->was_refused || now_ms - w->loaded_ms < UPDATER_WATCH_RETRY_MS)
@@ -52,6 +55,7 @@ bool updater_watch_is_due(struct updater_watch *w, const struct directory_snapsh
         if (!is_stable && now_ms - w->changed_ms < UPDATER_WATCH_UNSTABLE_MS)
             return false;
     }
+
     w->is_loaded = true;
     w->was_refused = false;
     w->loaded = *now;
