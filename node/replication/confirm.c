@@ -1,5 +1,7 @@
 /* confirm: the own log's rounds: cosignatures collected, the confirmed checkpoint, and those who wait for it. */
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "common/documents/audit_levels.h"
 #include "common/ledger/entry.h"
 #include "node/ledger/own_checkpoints.h"
@@ -165,11 +167,13 @@ static void on_kept(struct mesh_job *j)
 
 void confirm_save(struct mesh *m)
 {
-    struct mesh_job *j = m->is_confirmed_unsaved ? mesh_job_new(m, MESH_ME, keep_run, on_kept) : NULL;
+    if (!m->is_confirmed_unsaved)
+        return;
+    struct mesh_job *j = mesh_job_new(m, MESH_ME, keep_run, on_kept);
     if (j == NULL)
         return;
     m->is_confirmed_unsaved = false;
-    m->keep_ms = (m->keep_ms > mesh_now(m) ? m->keep_ms : mesh_now(m)) + MESH_KEEP_MS;
+    m->keep_ms = max_u64(m->keep_ms, mesh_now(m)) + MESH_KEEP_MS;
     buf_put(&j->confirmed, buf_view(&m->confirmed_note));
     j->to = m->confirmed_signed_len;
     mesh_job_submit(j, m->node->store_thread);
@@ -220,19 +224,18 @@ static void give_receipt(struct mesh *m, struct mesh_wait *w, struct bytes note)
  * commits. False: not this one, or something is wrong, which the log will put into words. */
 static bool give_fresh_receipt(struct mesh *m, struct mesh_wait *w, const struct tree_head *head, struct bytes note)
 {
-    struct buf entry, receipt;
     if (head->size - w->index > MESH_FRESH_MAX || node_log_broken(m->node->log) != NULL)
         return false;
+    CLEANUP(buf_done) struct buf entry;
+    CLEANUP(buf_done) struct buf receipt;
     buf_init(&entry, ENTRY_MAX);
     buf_init(&receipt, RECEIPT_MAX);
-    bool is_made = own_checkpoints_receipt(m->node->store, w->index, head, note, &entry, &receipt) == 0;
-    if (is_made) {
-        w->append = (struct log_append){.entry_bytes = buf_view(&entry), .entry_index = w->index};
-        w->done(w, buf_view(&receipt), NULL);
-    }
-    buf_done(&entry);
-    buf_done(&receipt);
-    return is_made;
+    if (own_checkpoints_receipt(m->node->store, w->index, head, note, &entry, &receipt) != 0)
+        return false;
+
+    w->append = (struct log_append){.entry_bytes = buf_view(&entry), .entry_index = w->index};
+    w->done(w, buf_view(&receipt), NULL);
+    return true;
 }
 
 static struct mesh_wait *take_all(struct mesh *m)
@@ -274,7 +277,7 @@ void confirm_reached(struct mesh *m, const struct gossip_action *a)
     m->confirmed_note = note;
     m->confirmed_signed_len = r->note.len;
     m->confirmed = r->head;
-    m->confirmed_ms = m->node->clock.monotonic_ms(m->node->clock.arg);
+    m->confirmed_ms = mesh_now(m);
     m->figures.rounds++;
     figures_confirmed(&m->figures, r->head.size, mesh_now(m));
     m->is_confirmed_unsaved = true;
@@ -409,7 +412,8 @@ void confirm_tick(struct mesh *m)
     for (struct mesh_wait *w = take_all(m), *next; w != NULL; w = next) {
         next = w->next;
         bool is_in_progress = gossip_expects_quorum(m->gossip, level_of(w)) || now < m->redial_until_ms;
-        if (w->code == 0 && now - w->since_ms < (is_in_progress ? MESH_CONFIRM_MAX_MS : MESH_CONFIRM_MS))
+        const uint64_t limit_ms = is_in_progress ? MESH_CONFIRM_MAX_MS : MESH_CONFIRM_MS;
+        if (w->code == 0 && now - w->since_ms < limit_ms)
             push(m, w, 0);
         else
             give_up(m, w);

@@ -1,5 +1,6 @@
 /* copies: this node's copies of logs: segments in, cosignatures, segments out. */
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "common/documents/restore_floor.h"
 #include "common/ledger/entry.h"
 #include "node/replication/inside.h"
@@ -14,13 +15,13 @@
  * word: they count for no more than this node has missed, and the future only when it is there. */
 static uint64_t caught_up_ms(const struct mesh *m, const struct member *o, uint64_t *time_ms)
 {
-    uint64_t now = m->node->clock.now_ms(m->node->clock.arg);
-    *time_ms = *time_ms < now ? *time_ms : now;
-    uint64_t written = *time_ms > o->grown_ms ? *time_ms - o->grown_ms : 0, waited = mesh_now(m) - o->grown_at_ms;
-    uint64_t claimed = written > waited ? written - waited : 0,
-             needed = (o->grown + MESH_GROWTH_PER_MS - 1) / MESH_GROWTH_PER_MS;
-    claimed = claimed < needed ? claimed : needed;
-    return claimed < o->missed_ms ? claimed : o->missed_ms;
+    *time_ms = min_u64(*time_ms, clock_now_ms(&m->node->clock));
+    const uint64_t written = *time_ms > o->grown_ms ? *time_ms - o->grown_ms : 0;
+    const uint64_t waited = mesh_now(m) - o->grown_at_ms;
+
+    const uint64_t claimed = written > waited ? written - waited : 0;
+    const uint64_t needed = (o->grown + MESH_GROWTH_PER_MS - 1) / MESH_GROWTH_PER_MS;
+    return min_u64(min_u64(claimed, needed), o->missed_ms);
 }
 
 /* What is left of `grown`. Waiting counts: the next segment is the same as long as it is refused. */
@@ -66,7 +67,7 @@ static void count_growth(const struct mesh *m, const struct mesh_job *j)
     uint64_t caught_up = caught_up_ms(m, o, &time_ms);
     o->grown = grown_after(m, o, caught_up);
     o->missed_ms -= caught_up;
-    o->grown_ms = time_ms > o->grown_ms ? time_ms : o->grown_ms;
+    o->grown_ms = max_u64(o->grown_ms, time_ms);
     o->grown_at_ms = mesh_now(m);
     for (uint64_t i = before.held.size > s->from ? before.held.size - s->from : 0; i < s->entries.count; i++)
         o->grown += s->entries.at[i].entry.len + MESH_GROWTH_ENTRY;
@@ -79,8 +80,10 @@ uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_seg
 {
     struct gossip_author a;
     bool follows_restore = s->from == restore_floor_log_index(restore_floor_of(m->roster->version));
-    if (s->range.count == 0 || !(follows_restore || retention_allows_snapshot(m->roster->roster.retention_days, s,
-                                                                              clock_now_ms(&m->node->clock))))
+    if (s->range.count == 0)
+        return s->from;
+    if (!follows_restore &&
+        !retention_allows_snapshot(m->roster->roster.retention_days, s, clock_now_ms(&m->node->clock)))
         return s->from;
     gossip_author(m->gossip, author, &a);
     return a.held.size == 0 ? 0 : s->from;
@@ -152,7 +155,7 @@ void copies_damaged(struct mesh *m, uint32_t author, const struct err *err)
 /* Stored and cosigned all the same: what a log has signed it cannot take back. */
 static void warn_if_ahead(const struct mesh *m, struct member *o, uint64_t last_ms)
 {
-    uint64_t now = m->node->clock.now_ms(m->node->clock.arg);
+    uint64_t now = clock_now_ms(&m->node->clock);
     bool is_ahead = last_ms > now + CLOCK_SKEW_MS;
     if (is_ahead && !o->is_ahead_logged)
         log_warn("%s's log is %" PRIu64 " s ahead of this node's clock: one of the two clocks is or was wrong. "
@@ -215,11 +218,15 @@ void copies_drop_offers(struct mesh *m)
 /* Where the segment of a STORE is until a job has it; NULL: nowhere. */
 static struct message **offered(struct mesh *m, const struct gossip_action *a)
 {
-    struct incoming *in = a->call == 0 ? incoming_find(m, a->request) : NULL;
-    struct got *g = m->got;
-    while (g != NULL && (a->call == 0 || g->call != a->call))
-        g = g->next;
-    return in != NULL ? &in->message : g != NULL ? &g->message : NULL;
+    if (a->call == 0) {
+        struct incoming *in = incoming_find(m, a->request);
+        return in != NULL ? &in->message : NULL;
+    }
+
+    for (struct got *g = m->got; g != NULL; g = g->next)
+        if (g->call == a->call)
+            return &g->message;
+    return NULL;
 }
 
 void copies_store(struct mesh *m, const struct gossip_action *a)
@@ -276,8 +283,10 @@ static void on_signature(void *arg, const struct message *reply, const struct er
         memcpy(o->cosignature + COSIGN_LEN - ED25519_SIGNATURE_LEN, reply->token_signature.signature.p,
                ED25519_SIGNATURE_LEN);
     }
-    if (!m->stopping)
-        gossip_cosigned(m->gossip, q->job, ok && give_cosignature(m, o, q->request), mesh_now(m));
+    if (!m->stopping) {
+        const bool is_given = ok && give_cosignature(m, o, q->request);
+        gossip_cosigned(m->gossip, q->job, is_given, mesh_now(m));
+    }
     free(q);
     mesh_leave(m);
 }
@@ -371,8 +380,11 @@ static int read_own(struct mesh_job *j)
 {
     struct checkpoint c;
     struct store *s = j->mesh->node->store;
-    int rc = j->note.len > 0 ? segment_read_under(s, j->from, buf_view(&j->note), &j->segment, &j->err)
-                             : segment_read_at(s, j->from, &j->head, &j->segment, &j->err);
+    int rc;
+    if (j->note.len > 0)
+        rc = segment_read_under(s, j->from, buf_view(&j->note), &j->segment, &j->err);
+    else
+        rc = segment_read_at(s, j->from, &j->head, &j->segment, &j->err);
     j->pruned = rc == ERR_NOT_FOUND;
     TRY(rc);
     return checkpoint_open(j->segment.message.segment.note, &j->log, &c, &j->err);
@@ -380,9 +392,12 @@ static int read_own(struct mesh_job *j)
 
 void copies_read_run(struct mesh_job *j)
 {
-    int rc = j->own && j->head.size > 0 ? read_own(j)
-                                        : segment_read(j->mesh->node->store, j->own ? BYTES_NONE : bytes_str(j->name),
-                                                       j->from, j->head.size, &j->segment, &j->err);
+    const struct bytes author = j->own ? BYTES_NONE : bytes_str(j->name);
+    int rc;
+    if (j->own && j->head.size > 0)
+        rc = read_own(j);
+    else
+        rc = segment_read(j->mesh->node->store, author, j->from, j->head.size, &j->segment, &j->err);
     if (rc != 0 && j->err.code == 0)
         (void)err_set(&j->err, rc, "%s", err_advice_text(rc));
 }

@@ -1,4 +1,5 @@
 /* incoming: tracks the peers' unanswered requests and sends the answers. */
+#include "common/base/cleanup.h"
 #include "node/replication/inside.h"
 #include <stdlib.h>
 
@@ -27,18 +28,17 @@ static void end_incoming(struct mesh *m, uint64_t request)
 /* Returns the length of the record that was sent. */
 static size_t send_answer(struct mesh *m, uint64_t request, const struct message *answer)
 {
-    struct buf record;
-    struct err err = {.code = 0};
+    if (m->carrier == NULL)
+        return 0;
+
+    struct message tailored = *answer;
+    tailored.level = carrier_request_level(m->carrier, request);
+
+    CLEANUP(buf_done) struct buf record;
     buf_init(&record, RECORD_PEER_MAX);
-    if (m->carrier != NULL) {
-        struct message tailored = *answer;
-        tailored.level = carrier_request_level(m->carrier, request);
-        int rc = record_pack(&tailored, &record, &err);
-        carrier_answer(m->carrier, request, rc == 0 ? buf_view(&record) : BYTES_NONE);
-    }
-    size_t len = record.len;
-    buf_done(&record);
-    return len;
+    int rc = record_pack(&tailored, &record, &(struct err){0});
+    carrier_answer(m->carrier, request, rc == 0 ? buf_view(&record) : BYTES_NONE);
+    return record.len;
 }
 
 /* Answers count against the peer's rate limit, because a request of 100 bytes can ask for 256 KiB. */

@@ -43,6 +43,23 @@ static int make_room(struct mesh *m, const struct gossip_member *at, size_t coun
     return 0;
 }
 
+static void update_member(struct member *o, const struct document *roster)
+{
+    const struct roster_node *n = roster_find(roster, bytes_str(o->name));
+    o->active = n != NULL && (n->roles & NODE_HSM) != 0;
+    o->is_mirror = o->active && (n->roles & NODE_MIRROR) != 0;
+    o->address[0] = '\0';
+    if (!o->active)
+        return;
+
+    if (o->has_log && memcmp(o->log.public, n->log.public, sizeof(o->log.public)) != 0)
+        o->checked_ok = false; /* the cached checkpoint was verified with the old key */
+    o->has_log = true;         /* never reset, so that a former member's log can still be verified */
+    o->log = n->log;
+    o->mirror = n->mirror;
+    memcpy(o->address, n->gossip, sizeof(n->gossip));
+}
+
 /* Passes the roster to the core, then updates each member's name, roles, keys and address. */
 static int take_roster(struct mesh *m, const struct document *roster)
 {
@@ -64,18 +81,7 @@ static int take_roster(struct mesh *m, const struct document *roster)
         struct member *o = m->members[i];
         if (o->name[0] == '\0' && i < gossip_count(m->gossip))
             memcpy(o->name, gossip_name(m->gossip, i), strlen(gossip_name(m->gossip, i)) + 1);
-        const struct roster_node *n = roster_find(roster, bytes_str(o->name));
-        o->active = n != NULL && (n->roles & NODE_HSM) != 0;
-        o->is_mirror = o->active && (n->roles & NODE_MIRROR) != 0;
-        o->address[0] = '\0';
-        if (!o->active)
-            continue;
-        if (o->has_log && memcmp(o->log.public, n->log.public, sizeof(o->log.public)) != 0)
-            o->checked_ok = false; /* the cached checkpoint was verified with the old key */
-        o->has_log = true;         /* never reset, so that a former member's log can still be verified */
-        o->log = n->log;
-        o->mirror = n->mirror;
-        memcpy(o->address, n->gossip, sizeof(n->gossip));
+        update_member(o, roster);
     }
     return 0;
 }

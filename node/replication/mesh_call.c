@@ -1,4 +1,5 @@
 /* mesh_call: sends one request to a peer within its session and delivers the answer. */
+#include "common/base/cleanup.h"
 #include "node/replication/inside.h"
 #include <stdlib.h>
 
@@ -71,26 +72,33 @@ static void on_answer(void *arg, struct bytes record, const struct err *err)
     mesh_leave(m);
 }
 
-void mesh_call_send(struct mesh_call *c, struct message *request)
+static bool try_send(struct mesh_call *c, struct message *request)
 {
     struct mesh *m = c->mesh;
     struct member *o = m->members[c->peer];
     struct bytes *session = mesh_call_session(request);
-    struct buf record;
-    struct err err = {.code = 0};
-    bool sent = false;
-    buf_init(&record, RECORD_PEER_MAX);
     if (session != NULL)
         *session = BYTES_OF(o->session);
     request->level = m->carrier != NULL ? carrier_peer_level(m->carrier, c->peer) : 0;
-    if (m->carrier != NULL && c->peer < CARRIER_PEERS_MAX && (session == NULL || o->session_state == SESSION_OPEN) &&
-        record_pack(request, &record, &err) == 0)
-        sent = carrier_call(m->carrier, c->peer, buf_view(&record), c->deadline_ms, on_answer, c) == 0;
-    buf_done(&record);
-    if (!sent)
+
+    const bool lacks_session = session != NULL && o->session_state != SESSION_OPEN;
+    if (m->carrier == NULL || c->peer >= CARRIER_PEERS_MAX || lacks_session)
+        return false;
+
+    CLEANUP(buf_done) struct buf record;
+    buf_init(&record, RECORD_PEER_MAX);
+    if (record_pack(request, &record, &(struct err){0}) != 0)
+        return false;
+    return carrier_call(m->carrier, c->peer, buf_view(&record), c->deadline_ms, on_answer, c) == 0;
+}
+
+void mesh_call_send(struct mesh_call *c, struct message *request)
+{
+    struct member *o = c->mesh->members[c->peer];
+    if (!try_send(c, request))
         mesh_call_fail_later(c);
     else if (o->call_count++ == 0)
-        o->silent_since_ms = mesh_now(m);
+        o->silent_since_ms = mesh_now(c->mesh);
 }
 
 void mesh_call_finish_failed(struct mesh *m)

@@ -1,4 +1,5 @@
 /* mesh_report: reports the state of replication to the operator. */
+#include "common/base/minmax.h"
 #include "node/replication/inside.h"
 #include <stdio.h>
 
@@ -61,7 +62,7 @@ static const char *peer_state(const struct member *o, const struct gossip_author
 /* Converts a monotonic time to wall-clock time. */
 static uint64_t seen_at(const struct mesh *m, uint64_t seen_ms)
 {
-    uint64_t now = m->node->clock.now_ms(m->node->clock.arg), ago = mesh_now(m) - seen_ms;
+    uint64_t now = clock_now_ms(&m->node->clock), ago = mesh_now(m) - seen_ms;
     return seen_ms == 0 || ago > now ? 0 : now - ago;
 }
 
@@ -89,7 +90,7 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret)
         const char *obstacle = o->session_state == SESSION_OPEN ? peer_state_obstacle(m, o) : NULL;
         view.at[count++] = (struct msg_audit_peer){.node = bytes_str(o->name),
                                                    .state = bytes_str(peer_state(o, &a, &p)),
-                                                   .size = a.claimed > a.held.size ? a.claimed : a.held.size,
+                                                   .size = max_u64(a.claimed, a.held.size),
                                                    .held = a.held.size,
                                                    .cosigned = a.cosigned.size,
                                                    .seen_ms = seen_at(m, p.seen_ms),
@@ -117,9 +118,8 @@ void mesh_each_lag(const struct mesh *m, mesh_lag lag, void *arg)
 
 uint64_t mesh_confirmation_age_ms(const struct mesh *m)
 {
-    const struct node *n = m->node;
-    uint64_t since_ms = m->confirmed_ms != 0 ? m->confirmed_ms : n->started_ms;
-    return n->clock.monotonic_ms(n->clock.arg) - since_ms;
+    uint64_t since_ms = m->confirmed_ms != 0 ? m->confirmed_ms : m->node->started_ms;
+    return mesh_now(m) - since_ms;
 }
 
 size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max)

@@ -1,5 +1,7 @@
 /* peers: keeps a connection with a session to each member that the core calls. */
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "common/net/address.h"
 #include "node/replication/inside.h"
 #include <stdio.h>
@@ -42,7 +44,9 @@ static int set_peer(struct mesh *m, uint32_t peer, struct err *err)
     if (n == NULL || o->address[0] == '\0' || !is_called(m, peer)) {
         bool was = !bytes_is_zero(BYTES_OF(o->identity));
         memset(o->identity, 0, HASH_LEN);
-        return was ? carrier_peer(m->carrier, peer, NULL, BYTES_NONE, err) : 0;
+        if (!was)
+            return 0;
+        return carrier_peer(m->carrier, peer, NULL, BYTES_NONE, err);
     }
     struct bytes identity = BYTES(n->identity.der, n->identity.len);
     TRY(carrier_peer(m->carrier, peer, o->address, identity, err));
@@ -90,9 +94,9 @@ static int start_carrier(struct mesh *m, const struct carrier_identity *me, stru
     const struct node_config *c = m->node->config;
     const char *address = m->members[MESH_ME]->address;
     char at[ADDRESS_TEXT_MAX];
-    const char *listen = c->gossip_listen != NULL                                               ? c->gossip_listen
-                         : address[0] != '\0' && address_listen(address, c->listen[0], at) == 0 ? at
-                                                                                                : NULL;
+    const char *listen = c->gossip_listen;
+    if (listen == NULL && address[0] != '\0' && address_listen(address, c->listen[0], at) == 0)
+        listen = at;
     struct carrier_handlers h = {.request = serve_request, .connected = on_connected, .arg = m};
     int rc = carrier_start(m->loop, listen, me, anchors, &h, &m->carrier, err);
     if (rc == ERR_UNAVAILABLE)
@@ -233,9 +237,7 @@ static void hello_failed(struct mesh *m, struct member *o)
     uint8_t random = 0;
     o->session_state = SESSION_NONE;
     (void)m->node->rng.fill(m->node->rng.arg, &random, 1);
-    uint64_t wait = o->hello_wait_ms * 2;
-    wait = wait < HELLO_WAIT_MIN_MS ? HELLO_WAIT_MIN_MS : wait;
-    o->hello_wait_ms = wait < HELLO_WAIT_MAX_MS ? wait : HELLO_WAIT_MAX_MS;
+    o->hello_wait_ms = min_u64(max_u64(o->hello_wait_ms * 2, HELLO_WAIT_MIN_MS), HELLO_WAIT_MAX_MS);
     o->hello_at_ms = mesh_now(m) + o->hello_wait_ms / 2 + o->hello_wait_ms * random / 255;
 }
 
@@ -243,8 +245,9 @@ static void on_session(struct mesh_call *c, struct message *answer)
 {
     struct mesh *m = c->mesh;
     struct member *o = m->members[c->peer];
-    if (answer == NULL || answer->type != MESSAGE_GOSSIP_SESSION ||
-        answer->gossip_session.session.len != HELLO_SESSION_LEN || !o->up) {
+    const bool is_session = answer != NULL && answer->type == MESSAGE_GOSSIP_SESSION &&
+                            answer->gossip_session.session.len == HELLO_SESSION_LEN;
+    if (!is_session || !o->up) {
         hello_failed(m, o);
         return;
     }
@@ -260,27 +263,31 @@ static void on_session(struct mesh_call *c, struct message *answer)
     gossip_connected(m->gossip, c->peer, mesh_now(m));
 }
 
+static bool send_proof(struct mesh *m, uint32_t peer, struct bytes nonce)
+{
+    const struct node_config *config = m->node->config;
+    CLEANUP(buf_done) struct buf signature;
+    buf_init(&signature, 128);
+    if (hello_prove(config->network, config->name, m->members[peer]->name, nonce, leaf_der(m->leaf), leaf_key(m->leaf),
+                    &signature, &(struct err){0}) != 0)
+        return false;
+
+    struct mesh_call *c = mesh_call_new(m, peer, on_session);
+    if (c == NULL)
+        return false;
+
+    struct message proof = {
+        .type = MESSAGE_GOSSIP_PROOF,
+        .gossip_proof = {.nonce = nonce, .leaf = leaf_der(m->leaf), .signature = buf_view(&signature)}};
+    mesh_call_send(c, &proof);
+    return true;
+}
+
 static void on_nonce(struct mesh_call *c, struct message *answer)
 {
-    struct mesh *m = c->mesh;
-    struct member *o = m->members[c->peer];
-    struct mesh_call *next = NULL;
-    struct buf signature;
-    struct err err = {.code = 0};
-    buf_init(&signature, 128);
-    bool is_good = answer != NULL && answer->type == MESSAGE_GOSSIP_NONCE;
-    if (is_good && hello_prove(m->node->config->network, m->node->config->name, o->name, answer->gossip_nonce.nonce,
-                               leaf_der(m->leaf), leaf_key(m->leaf), &signature, &err) == 0)
-        next = mesh_call_new(m, c->peer, on_session);
-    if (next != NULL) {
-        struct message proof = {.type = MESSAGE_GOSSIP_PROOF,
-                                .gossip_proof = {.nonce = answer->gossip_nonce.nonce,
-                                                 .leaf = leaf_der(m->leaf),
-                                                 .signature = buf_view(&signature)}};
-        mesh_call_send(next, &proof);
-    } else
-        hello_failed(m, o);
-    buf_done(&signature);
+    const bool is_nonce = answer != NULL && answer->type == MESSAGE_GOSSIP_NONCE;
+    if (!is_nonce || !send_proof(c->mesh, c->peer, answer->gossip_nonce.nonce))
+        hello_failed(c->mesh, c->mesh->members[c->peer]);
 }
 
 static void say_hello(struct mesh *m, uint32_t peer)

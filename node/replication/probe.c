@@ -15,8 +15,8 @@ static void on_probe_answer(struct mesh_call *c, struct message *answer)
 void probe_if_silent(struct mesh *m, uint32_t peer)
 {
     struct member *o = m->members[peer];
-    if (o->session_state != SESSION_OPEN || o->call_count == 0 || o->is_probed ||
-        mesh_now(m) - o->silent_since_ms < MESH_SILENCE_MS)
+    const bool owes_answer = o->session_state == SESSION_OPEN && o->call_count > 0;
+    if (!owes_answer || o->is_probed || mesh_now(m) - o->silent_since_ms < MESH_SILENCE_MS)
         return;
     struct mesh_call *c = mesh_call_new(m, peer, on_probe_answer);
     if (c == NULL)

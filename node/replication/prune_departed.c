@@ -45,8 +45,9 @@ void prune_departed_tick(struct mesh *m)
         return;
     /* As in prune.c, delete only with a current roster and a trusted clock. */
     struct document *roster = shelf_find(m->node->shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    if (roster == NULL || roster->roster.retention_days == 0 || node_now(m->node, &f->now_ms, NULL) != 0 ||
-        shelf_fresh(m->node->shelf, f->now_ms, NULL) != 0)
+    if (roster == NULL || roster->roster.retention_days == 0)
+        return;
+    if (node_now(m->node, &f->now_ms, NULL) != 0 || shelf_fresh(m->node->shelf, f->now_ms, NULL) != 0)
         return;
     f->round.only_marks = !node_may_delete(m->node, roster->roster.retention_days * RETENTION_DAY_MS);
     struct mesh_job *j = mesh_job_new(m, GOSSIP_NONE, step_run, step_done);

@@ -2,6 +2,7 @@
  *
  * Each has a limit of its own, because one peer could use up a shared limit. A member above its limit is answered with
  * BUSY and retries later. */
+#include "common/base/minmax.h"
 #include "node/replication/inside.h"
 
 #define REFILL_MS_MAX 60000u /* prevents overflow */
@@ -32,7 +33,7 @@ bool rate_limit_unauthenticated(struct mesh *m, uint64_t guest)
 /* A token bucket that holds one second's allowance. *left is in thousandths, so each millisecond adds per_s. */
 static void refill(int64_t *left, uint64_t ms, int64_t per_s)
 {
-    *left += (int64_t)(ms < REFILL_MS_MAX ? ms : REFILL_MS_MAX) * per_s;
+    *left += (int64_t)min_u64(ms, REFILL_MS_MAX) * per_s;
     if (*left > 1000 * per_s)
         *left = 1000 * per_s;
 }

@@ -17,7 +17,9 @@ void reply_segment(struct mesh *m, const struct gossip_action *a)
 /* After BUSY, the peer retries here. If the entries are missing or damaged, it should ask another node at once. */
 static enum gossip_result why_no_segment(int code)
 {
-    return code == ERR_NOT_FOUND ? GOSSIP_UNKNOWN : code == ERR_INTEGRITY ? GOSSIP_FROZEN : GOSSIP_BUSY;
+    if (code == ERR_NOT_FOUND)
+        return GOSSIP_UNKNOWN;
+    return code == ERR_INTEGRITY ? GOSSIP_FROZEN : GOSSIP_BUSY;
 }
 
 static void on_get_read(struct mesh_job *j)

@@ -99,8 +99,11 @@ static void slice_run(struct mesh_job *j)
 {
     struct store *store = j->mesh->node->store;
     struct scrub_progress *at = &j->mesh->scrub->slice;
-    int rc = j->own ? tree_scrub(store, &j->log, SCRUB_SLICE, at, &j->err)
-                    : mirror_scrub(store, author_of(j), SCRUB_SLICE, at, &j->err);
+    int rc;
+    if (j->own)
+        rc = tree_scrub(store, &j->log, SCRUB_SLICE, at, &j->err);
+    else
+        rc = mirror_scrub(store, author_of(j), SCRUB_SLICE, at, &j->err);
     if (rc != 0 && j->err.code == 0)
         (void)err_set(&j->err, rc, "%s", err_advice_text(rc));
     if (rc == ERR_STORAGE)
@@ -133,7 +136,8 @@ static void on_slice(struct mesh_job *j)
 
 static void begin(struct mesh *m)
 {
-    struct scrub *s = m->scrub = calloc(1, sizeof(*s));
+    struct scrub *s = calloc(1, sizeof(*s));
+    m->scrub = s;
     if (s == NULL)
         return;
     s->began_ms = s->reported_ms = mesh_now(m);

@@ -109,10 +109,11 @@ static void check_shown(struct mesh *m, uint32_t author)
 
 void mesh_shown(struct mesh *m, struct bytes author, struct bytes note)
 {
-    struct tree_head head;
     uint32_t number = gossip_number(m->gossip, author);
-    if (m->stopping || m->phase == MESH_LOADING || number == GOSSIP_NONE ||
-        seen_checkpoints_verify(m, number, note, &head) != 0)
+    if (m->stopping || m->phase == MESH_LOADING || number == GOSSIP_NONE)
+        return;
+    struct tree_head head;
+    if (seen_checkpoints_verify(m, number, note, &head) != 0)
         return;
     gossip_shown(m->gossip, number, &head, mesh_now(m));
     if (!gossip_doubts(m->gossip, number, &head))

@@ -112,7 +112,9 @@ static void on_proof_get(struct mesh *m, struct incoming *in)
 {
     const struct msg_proof_get *g = &in->message->proof_get;
     uint32_t author = gossip_number(m->gossip, g->author);
-    struct mesh_job *j = author != GOSSIP_NONE ? mesh_job_new(m, author, prove_run, on_proven) : NULL;
+    struct mesh_job *j = NULL;
+    if (author != GOSSIP_NONE)
+        j = mesh_job_new(m, author, prove_run, on_proven);
     if (j == NULL) {
         incoming_answer_error(m, in->request, author == GOSSIP_NONE ? ERR_NOT_FOUND : ERR_BUSY);
         return;
@@ -157,25 +159,22 @@ static void refuse(struct mesh *m, uint64_t request, enum message_type type)
         incoming_answer_error(m, request, ERR_BUSY);
 }
 
-/* A leaf is valid for a time of the clock. */
-static uint64_t clock_ms(const struct mesh *m)
-{
-    return m->node->clock.now_ms(m->node->clock.arg);
-}
-
 static void greet(struct mesh *m, uint64_t guest, uint64_t request, const struct message *message)
 {
     struct message answer;
     struct err err = {.code = 0};
-    int rc = hello_answer(m->hello, m->roster, message, clock_ms(m), &answer, &err);
-    if (rc == 0 && answer.type == MESSAGE_GOSSIP_SESSION)
-        answer.gossip_session.release = bytes_str(ENFILADE_VERSION);
-    if (rc == 0)
-        incoming_answer(m, request, &answer);
-    else
+    int rc = hello_answer(m->hello, m->roster, message, clock_now_ms(&m->node->clock), &answer, &err);
+    if (rc != 0) {
         incoming_answer_error(m, request, rc);
-    const char *who =
-        rc == 0 && answer.type == MESSAGE_GOSSIP_SESSION ? hello_who(m->hello, answer.gossip_session.session) : NULL;
+        return;
+    }
+
+    const bool opens_session = answer.type == MESSAGE_GOSSIP_SESSION;
+    if (opens_session)
+        answer.gossip_session.release = bytes_str(ENFILADE_VERSION);
+    incoming_answer(m, request, &answer);
+
+    const char *who = opens_session ? hello_who(m->hello, answer.gossip_session.session) : NULL;
     uint32_t peer = who != NULL ? gossip_number(m->gossip, bytes_str(who)) : GOSSIP_NONE;
     if (peer != GOSSIP_NONE && peer != MESH_ME) {
         carrier_guest_is(m->carrier, guest, peer);
@@ -212,10 +211,13 @@ static void serve_known(struct mesh *m, uint64_t request, uint32_t peer, struct 
 void serve_request(void *mesh, uint64_t guest, uint64_t request, struct bytes record)
 {
     struct mesh *m = mesh;
+    if (m->carrier == NULL)
+        return;
+
     struct message *message = NULL;
-    if (m->carrier == NULL || record_unpack(record, &message, NULL) != 0) {
-        if (m->carrier != NULL)
-            incoming_answer_error(m, request, rate_limit_unauthenticated(m, guest) ? ERR_FORMAT : ERR_RATE);
+    if (record_unpack(record, &message, NULL) != 0) {
+        const bool is_within_limit = rate_limit_unauthenticated(m, guest);
+        incoming_answer_error(m, request, is_within_limit ? ERR_FORMAT : ERR_RATE);
         return;
     }
     struct bytes *session = mesh_call_session(message);

@@ -22,7 +22,10 @@ int carrier_address(const char *address, struct address *ret, struct err *err)
     if (strlen(address) >= ADDRESS_MAX)
         return err_set(err, ERR_CONFIG, "%.*s: longer than an address in a roster", (int)ADDRESS_MAX, address);
     int rc = address_read(address, ret, err);
-    if (rc != 0 && err != NULL)
+    if (rc == 0)
+        return 0;
+
+    if (err != NULL)
         err->code = ERR_CONFIG;
-    return rc != 0 ? ERR_CONFIG : 0;
+    return ERR_CONFIG;
 }
