@@ -1,4 +1,4 @@
-/* confirm: the own log's rounds: cosignatures collected, the confirmed checkpoint, and those who wait for it. */
+/* confirm: collects the cosignatures of each round of the node's own log, and gives receipts to those who wait. */
 #include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/base/minmax.h"
@@ -24,6 +24,7 @@ void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes no
 {
     if (find_round(m, head) != NULL)
         return;
+
     struct cosigning *r = &m->rounds[m->rounds_next++ % MESH_ROUNDS];
     buf_done(&r->note);
     *r = (struct cosigning){.head = *head};
@@ -31,7 +32,7 @@ void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes no
     buf_put(&r->note, note);
 }
 
-/* The round under way keeps the note that is replaced here: a mirror may still have to be sent it. */
+/* If the current round is for the note that is replaced here, it keeps a copy, because a mirror may still need it. */
 bool confirm_signed(struct mesh *m, const struct tree_head *head, struct bytes note)
 {
     const struct tree_head *round = gossip_round(m->gossip);
@@ -42,8 +43,10 @@ bool confirm_signed(struct mesh *m, const struct tree_head *head, struct bytes n
         buf_done(&copy);
         return false;
     }
+
     if (round != NULL && head_equal(round, &m->newest))
         confirm_round(m, round, buf_view(&m->newest_note));
+
     buf_done(&m->newest_note);
     m->newest_note = copy;
     m->newest = *head;
@@ -74,15 +77,19 @@ bool confirm_take(struct mesh *m, const struct mesh_call *c, struct bytes cosign
     struct checkpoint head = {.size = c->head.size};
     if (r == NULL || cosignature.len != COSIGN_LEN)
         return false;
+
     memcpy(head.origin, m->members[MESH_ME]->log.name, sizeof(head.origin));
     memcpy(head.root, c->head.root, HASH_LEN);
     if (cosign_verify(&head, &m->members[c->peer]->mirror, cosignature.p, NULL) != 0)
         return false;
+
+    /* A mirror counts only once, so it cannot make up a quorum alone. */
     for (size_t i = 0; i < r->count; i++)
         if (r->from[i] == c->peer)
             return true;
     if (!is_own_mirror(m, c->peer) || r->count == COSIGN_MIRRORS_MAX)
         return true; /* it has left the mirrors: the core knows whether it counts */
+
     r->from[r->count] = c->peer;
     memcpy(r->cosignature[r->count++], cosignature.p, COSIGN_LEN);
     m->figures.cosignatures++;
@@ -107,11 +114,12 @@ void confirm_held(struct mesh *m)
         if (p.connected && p.acked < least)
             least = p.acked;
     }
+
     if (least != UINT64_MAX)
         figures_held(&m->figures, least, mesh_now(m));
 }
 
-/* Who has not answered in time for once is still connected here: a busy machine is when it matters. */
+/* A mirror that has answered late still counts as connected here, because this check matters most on a busy machine. */
 bool mesh_is_held(const struct mesh *m)
 {
     uint32_t mirrors[COSIGN_MIRRORS_MAX];
@@ -120,6 +128,7 @@ bool mesh_is_held(const struct mesh *m)
     uint8_t root[HASH_LEN];
     if (m->phase != MESH_OPEN)
         return true;
+
     node_log_head(m->node->log, &size, root);
     for (size_t i = 0; i < count; i++) {
         struct gossip_peer p;
@@ -139,16 +148,19 @@ static int make_note(const struct mesh *m, const struct cosigning *r, enum audit
     struct checkpoint c = {.size = r->head.size};
     buf_init(ret, CHECKPOINT_MAX);
     buf_put(ret, buf_view(&r->note));
+
     size_t count = r->enough > 0 ? r->enough : r->count;
     memcpy(c.origin, m->members[MESH_ME]->log.name, sizeof(c.origin));
     memcpy(c.root, r->head.root, HASH_LEN);
-    for (size_t i = 0; i < count; i++) { /* each held when it came, but its mirror may have another key since */
+    for (size_t i = 0; i < count; i++) { /* each was valid when it came, but the mirror's key may have changed */
         const struct note_key *key = &m->members[r->from[i]]->mirror;
         if (cosign_verify(&c, key, r->cosignature[i], NULL) == 0)
             cosign_line(key, r->cosignature[i], ret);
     }
+
     if (!buf_ok(ret))
         return err_set(err, ERR_TOO_LONG, "checkpoint: too long with its cosignatures");
+
     members_mirrors(m, MESH_ME, &mirrors);
     return checkpoint_has_quorum(buf_view(ret), &m->members[MESH_ME]->log, &mirrors, level, &c, err);
 }
@@ -172,6 +184,7 @@ void confirm_save(struct mesh *m)
     struct mesh_job *j = mesh_job_new(m, MESH_ME, keep_run, on_kept);
     if (j == NULL)
         return;
+
     m->is_confirmed_unsaved = false;
     m->keep_ms = max_u64(m->keep_ms, mesh_now(m)) + MESH_KEEP_MS;
     buf_put(&j->confirmed, buf_view(&m->confirmed_note));
@@ -179,8 +192,8 @@ void confirm_save(struct mesh *m)
     mesh_job_submit(j, m->node->store_thread);
 }
 
-/* A quiet node keeps each at once, a busy one the newest now and then. No receipt waits for this commit, and what a
- * crash loses of it the mirrors confirm again at the start. */
+/* A quiet node stores each confirmed note at once, and a busy one stores only the newest from time to time. No receipt
+ * waits for this commit. If a crash loses it, the mirrors confirm the log again at the start. */
 static void keep_when_due(struct mesh *m)
 {
     if (mesh_now(m) + MESH_KEEP_BURST * MESH_KEEP_MS > m->keep_ms)
@@ -220,12 +233,13 @@ static void give_receipt(struct mesh *m, struct mesh_wait *w, struct bytes note)
         push(m, w, rc);
 }
 
-/* The newest entries are in memory, so the loop reads them itself; on the store thread a receipt would wait behind
- * commits. False: not this one, or something is wrong, which the log will put into words. */
+/* The newest entries are in memory, so the loop reads them itself. On the store thread, a receipt would wait behind
+ * commits. Returns false for an older entry or after an error, which give_receipt then reports. */
 static bool give_fresh_receipt(struct mesh *m, struct mesh_wait *w, const struct tree_head *head, struct bytes note)
 {
     if (head->size - w->index > MESH_FRESH_MAX || node_log_broken(m->node->log) != NULL)
         return false;
+
     CLEANUP(buf_done) struct buf entry;
     CLEANUP(buf_done) struct buf receipt;
     buf_init(&entry, ENTRY_MAX);
@@ -265,6 +279,7 @@ void confirm_reached(struct mesh *m, const struct gossip_action *a)
     struct err err = {.code = 0};
     if (r == NULL || r->head.size < m->confirmed.size)
         return;
+
     int rc = make_note(m, r, AUDIT_CONFIRMED, &note, &err);
     r->enough = 0; /* under another roster the others may be needed */
     if (rc != 0) {
@@ -273,14 +288,17 @@ void confirm_reached(struct mesh *m, const struct gossip_action *a)
         buf_done(&note);
         return;
     }
+
     buf_done(&m->confirmed_note);
     m->confirmed_note = note;
     m->confirmed_signed_len = r->note.len;
     m->confirmed = r->head;
     m->confirmed_ms = mesh_now(m);
+
     m->figures.rounds++;
     figures_confirmed(&m->figures, r->head.size, mesh_now(m));
     m->is_confirmed_unsaved = true;
+
     give_all(m, &m->confirmed, buf_view(&m->confirmed_note), AUDIT_CONFIRMED);
     keep_when_due(m);
 }
@@ -292,10 +310,12 @@ void confirm_majority_reached(struct mesh *m, const struct gossip_action *a)
     struct buf note;
     if (r == NULL || r->head.size < m->majority.size)
         return;
+
     if (make_note(m, r, AUDIT_MAJORITY, &note, NULL) != 0) { /* the roster has changed, and the core counts again */
         buf_done(&note);
         return;
     }
+
     buf_done(&m->majority_note);
     m->majority_note = note;
     m->majority = r->head;
@@ -308,8 +328,8 @@ void confirm_follow_policies(struct mesh *m)
     gossip_use_majority(m->gossip, is_used, mesh_now(m));
 }
 
-/* Also by the mirrors of now? The roster may have given one another key, and the next door judges by that. If not, a
- * new checkpoint is on its way: every roster gets an entry, and so does every workload that returns. */
+/* Checks the note against the current roster, as the next stage will, because a mirror's key may have changed. If that
+ * fails, a new checkpoint follows soon: every roster gets an entry, and so does every workload that returns. */
 static bool has_quorum_still(const struct mesh *m, const struct buf *note, const struct mirrors *mirrors,
                              enum audit_level level)
 {
@@ -322,6 +342,7 @@ void mesh_confirm(struct mesh *m, struct mesh_wait *w, uint64_t entry_index)
     struct mirrors mirrors;
     w->index = entry_index;
     w->since_ms = mesh_now(m);
+
     members_mirrors(m, MESH_ME, &mirrors);
     if (m->stopping)
         push(m, w, ERR_CLOSED);
@@ -354,6 +375,7 @@ int mesh_may_confirm(const struct mesh *m, enum audit_level level, struct err *e
         return err_set(err, ERR_QUORUM, "this node does not take part in gossip: nothing can be confirmed");
     if (m->phase == MESH_HALTED)
         return err_set(err, m->halted.code, "%s", m->halted.text);
+
     size_t count = mesh_mirrors(m, &connected);
     if (count == 0)
         return err_set(err, ERR_QUORUM, NO_MIRRORS);
@@ -365,7 +387,7 @@ int mesh_may_confirm(const struct mesh *m, enum audit_level level, struct err *e
     return 0;
 }
 
-/* How far did the round get that has this entry in it? */
+/* Returns the largest number of cosignatures of a round that includes this entry. */
 static size_t cosigners(const struct mesh *m, uint64_t index)
 {
     size_t most = 0;
@@ -380,6 +402,7 @@ static void give_up(struct mesh *m, struct mesh_wait *w)
     struct err err = {.code = 0};
     struct mirrors mirrors;
     members_mirrors(m, MESH_ME, &mirrors);
+
     if (w->code == ERR_EQUIVOCATION)
         err = m->halted;
     else if (w->code != 0 && w->code != ERR_QUORUM)
@@ -404,11 +427,12 @@ void mesh_token_load(struct mesh *m, unsigned waiting_count, unsigned served_cou
         m->batch_until_ms = mesh_now(m) + MESH_BATCH_MS;
 }
 
-/* done may lead to another wait: the list is taken out first. */
+/* The list is taken out first, because `done` may start another wait. */
 void confirm_tick(struct mesh *m)
 {
     uint64_t now = mesh_now(m);
     keep_when_due(m);
+
     for (struct mesh_wait *w = take_all(m), *next; w != NULL; w = next) {
         next = w->next;
         bool is_in_progress = gossip_expects_quorum(m->gossip, level_of(w)) || now < m->redial_until_ms;
@@ -446,6 +470,7 @@ void confirm_figures(const struct mesh *m, struct msg_audit *ret)
     struct carrier_counts c = {0};
     if (m->carrier != NULL)
         carrier_counts(m->carrier, &c);
+
     const struct msg_counter now[] = {{bytes_str("heads"), m->figures.heads},
                                       {bytes_str("confirmed_heads"), m->figures.rounds},
                                       {bytes_str("cosignatures"), m->figures.cosignatures},
@@ -455,6 +480,7 @@ void confirm_figures(const struct mesh *m, struct msg_audit *ret)
                                       {bytes_str("received_bytes"), c.received_bytes},
                                       {bytes_str("dialled"), c.dialled}};
     memcpy(counters, now, sizeof(counters));
+
     ret->figures.at = counters;
     ret->figures.count = sizeof(now) / sizeof(now[0]);
     ret->confirm_ms.at = confirm;

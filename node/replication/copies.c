@@ -1,4 +1,4 @@
-/* copies: this node's copies of logs: segments in, cosignatures, segments out. */
+/* copies: stores the segments of other nodes' logs, cosigns them, and reads segments to send. */
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "common/documents/restore_floor.h"
@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- how fast a log may grow here: else one member fills everybody's store */
+/* ---- limiting how fast a log may grow, so that one member cannot fill everybody's store */
 
-/* How much more time the log's entries claim, up to the one of time_ms, than has passed here. Dates are the author's
- * word: they count for no more than this node has missed, and the future only when it is there. */
+/* Returns how much more time the entries up to *time_ms claim than has passed here. The author chooses the dates, so
+ * they count for no more than this node has missed, and *time_ms is lowered to the present. */
 static uint64_t caught_up_ms(const struct mesh *m, const struct member *o, uint64_t *time_ms)
 {
     *time_ms = min_u64(*time_ms, clock_now_ms(&m->node->clock));
@@ -24,7 +24,8 @@ static uint64_t caught_up_ms(const struct mesh *m, const struct member *o, uint6
     return min_u64(min_u64(claimed, needed), o->missed_ms);
 }
 
-/* What is left of `grown`. Waiting counts: the next segment is the same as long as it is refused. */
+/* Returns what is left of `grown`. The time of waiting counts too, because a refused segment is sent again
+ * unchanged. */
 static uint64_t grown_after(const struct mesh *m, const struct member *o, uint64_t caught_up)
 {
     uint64_t earned = (mesh_now(m) - o->grown_at_ms + caught_up) * MESH_GROWTH_PER_MS;
@@ -42,12 +43,14 @@ static bool may_grow(const struct mesh *m, struct member *o, const struct msg_se
         return true; /* whatever its date */
     if (s->entries.count == 0 || entry_parse(s->entries.at[s->entries.count - 1].entry, &last, NULL) != 0)
         return true; /* nothing comes; or the store will refuse it */
+
     uint64_t time_ms = last->entry.time_ms, grown = grown_after(m, o, caught_up_ms(m, o, &time_ms));
     message_free(last);
     if (grown < MESH_GROWTH_MAX) {
         o->grown_said = o->grown_said && grown > 0;
         return true;
     }
+
     if (!o->grown_said)
         log_warn("%s's log grows by more than %u KiB a second and is being throttled. If that node is trying to fill "
                  "the stores, remove it from the roster",
@@ -56,7 +59,7 @@ static bool may_grow(const struct mesh *m, struct member *o, const struct msg_se
     return false;
 }
 
-/* Before the core hears of it: what it holds until then is not new. */
+/* Call this before the core learns of the segment, because only the entries beyond the core's size are new. */
 static void count_growth(const struct mesh *m, const struct mesh_job *j)
 {
     const struct msg_segment *s = &j->message->segment;
@@ -64,18 +67,21 @@ static void count_growth(const struct mesh *m, const struct mesh_job *j)
     struct gossip_author before;
     uint64_t time_ms = j->storing.state.last_ms;
     gossip_author(m->gossip, j->author, &before);
+
     uint64_t caught_up = caught_up_ms(m, o, &time_ms);
     o->grown = grown_after(m, o, caught_up);
     o->missed_ms -= caught_up;
     o->grown_ms = max_u64(o->grown_ms, time_ms);
     o->grown_at_ms = mesh_now(m);
+
     for (uint64_t i = before.held.size > s->from ? before.held.size - s->from : 0; i < s->entries.count; i++)
         o->grown += s->entries.at[i].entry.len + MESH_GROWTH_ENTRY;
 }
 
 /* ---- a peer's segment */
 
-/* Only where logs may be pruned or were restored, and nothing is held: then it is as good as one from 0 on. */
+/* A snapshot counts as a segment from index 0 if this node holds nothing of the log, and if the log was restored or may
+ * have been pruned. */
 uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_segment *s)
 {
     struct gossip_author a;
@@ -85,6 +91,7 @@ uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_seg
     if (!follows_restore &&
         !retention_allows_snapshot(m->roster->roster.retention_days, s, clock_now_ms(&m->node->clock)))
         return s->from;
+
     gossip_author(m->gossip, author, &a);
     return a.held.size == 0 ? 0 : s->from;
 }
@@ -112,6 +119,7 @@ static void prepare_storing(struct mesh_job *j, bool cosign)
                                 .proof_count = s->proof.count};
     const struct document *status = shelf_last_status(m->node->shelf);
     in.clock_resets = status != NULL ? status->status.clock_resets : 0;
+
     if (copies_from(m, j->author, s) < s->from) {
         in.range = s->range.at;
         in.range_count = s->range.count;
@@ -120,39 +128,40 @@ static void prepare_storing(struct mesh_job *j, bool cosign)
         in.confirmed = s->confirmed;
         members_mirrors(m, j->author, &j->mirrors);
     }
+
     j->storing = (struct mirror_storing){
         .segment = in, .log_key = &j->log, .mirrors = &j->mirrors, .cosign = cosign, .floor = &j->floor};
 }
 
-/* A mirror that cannot store falls behind without anybody asking: the operator is told, once for each reason. What goes
- * well in between may have needed no room. */
+/* A mirror that cannot store would fall behind unnoticed, so each reason is logged once. A success in between does not
+ * reset that at once, because it may have needed no room. */
 static void say_storage(struct mesh *m, const struct err *err)
 {
     if (err->code == 0 && mesh_now(m) - m->storage_said_ms >= MESH_SAID_MS)
         m->storage_said[0] = '\0';
     if (err->code != ERR_STORAGE || strcmp(err->text, m->storage_said) == 0)
         return;
+
     memcpy(m->storage_said, err->text, sizeof(m->storage_said));
     m->storage_said_ms = mesh_now(m);
     log_error("other nodes' logs cannot be stored: %s", err->text);
 }
 
-/* What is held was altered: the core leaves it alone from now on, as after a start.
- *
- * It accuses nobody, and it is not fetched anew, which would hide what happened: `audit verify`
- * names the entry by comparison with the other copies. */
+/* The stored copy was altered, so the core stops using it. The node accuses nobody and does not fetch the log again,
+ * which would hide what happened. `audit verify` finds the entry by comparing the copies. */
 void copies_damaged(struct mesh *m, uint32_t author, const struct err *err)
 {
     struct member *o = m->members[author];
     if (err->code != ERR_INTEGRITY || o->damaged)
         return;
+
     o->damaged = true;
     (void)snprintf(o->words, sizeof(o->words), "%.256s", err->text);
     log_error("the copy of %s's log on this node is damaged: %s", o->name, err->text);
     gossip_damaged(m->gossip, author);
 }
 
-/* Stored and cosigned all the same: what a log has signed it cannot take back. */
+/* Such entries are still stored and cosigned, because a log cannot take back what it has signed. */
 static void warn_if_ahead(const struct mesh *m, struct member *o, uint64_t last_ms)
 {
     uint64_t now = clock_now_ms(&m->node->clock);
@@ -177,17 +186,20 @@ static void on_stored(struct mesh_job *j)
     const struct mirror_storing *s = &j->storing;
     if (m->stopping)
         return;
+
     say_storage(m, &j->err);
     copies_damaged(m, j->author, &j->err);
     if (j->err.code != 0) { /* nothing changed: the peer may come again */
         not_stored(m, j->number);
         return;
     }
+
     if (s->recorded)
         o->recorded = s->state.cosigned;
     if (s->segment.confirmed.len > 0 && s->state.confirmed > o->quorum_size)
         o->quorum_at_ms = mesh_now(m) + MESH_QUORUM_MS;
     o->quorum_size = s->state.confirmed;
+
     if (s->result == GOSSIP_STORED) {
         count_growth(m, j);
         warn_if_ahead(m, o, s->state.last_ms);
@@ -215,7 +227,7 @@ void copies_drop_offers(struct mesh *m)
     }
 }
 
-/* Where the segment of a STORE is until a job has it; NULL: nowhere. */
+/* Returns the place that holds the segment of a STORE action until a job takes it, or NULL. */
 static struct message **offered(struct mesh *m, const struct gossip_action *a)
 {
     if (a->call == 0) {
@@ -239,6 +251,7 @@ void copies_store(struct mesh *m, const struct gossip_action *a)
         not_stored(m, a->job);
         return;
     }
+
     j->number = a->job;
     j->floor = a->floor;
     j->message = segment;
@@ -267,7 +280,7 @@ static bool give_cosignature(struct mesh *m, const struct member *o, uint64_t re
     return true;
 }
 
-/* Not verified here: the author does that before it counts. */
+/* The signature is not verified here. The author verifies it before it counts. */
 static void on_signature(void *arg, const struct message *reply, const struct err *err)
 {
     struct asking *q = arg;
@@ -276,6 +289,7 @@ static void on_signature(void *arg, const struct message *reply, const struct er
     (void)err;
     bool ok = reply != NULL && reply->type == MESSAGE_TOKEN_SIGNATURE &&
               reply->token_signature.signature.len == ED25519_SIGNATURE_LEN;
+
     if (ok) {
         node_log_measure(m->node->log, mesh_now(m) - q->asked_ms);
         o->cosigned = q->head;
@@ -283,6 +297,7 @@ static void on_signature(void *arg, const struct message *reply, const struct er
         memcpy(o->cosignature + COSIGN_LEN - ED25519_SIGNATURE_LEN, reply->token_signature.signature.p,
                ED25519_SIGNATURE_LEN);
     }
+
     if (!m->stopping) {
         const bool is_given = ok && give_cosignature(m, o, q->request);
         gossip_cosigned(m->gossip, q->job, is_given, mesh_now(m));
@@ -302,8 +317,8 @@ static int ask_for_signature(struct asking *q)
     return token->ask(token, &ask, MESH_TOKEN_MS, on_signature, q);
 }
 
-/* The token is not asked for the same bytes twice. Ed25519 is deterministic: a signature that a fault has spoiled,
- * beside a good one of the same bytes, gives away the key. */
+/* The token is never asked to sign the same bytes twice. Ed25519 is deterministic, so a faulty signature together with
+ * a correct one of the same bytes would reveal the key. */
 static bool is_signed_already(const struct member *o, const struct tree_head *head, uint64_t time_s)
 {
     uint8_t time[COSIGN_LEN - ED25519_SIGNATURE_LEN];
@@ -311,7 +326,7 @@ static bool is_signed_already(const struct member *o, const struct tree_head *he
     return head_equal(&o->cosigned, head) && memcmp(o->cosignature, time, sizeof(time)) == 0;
 }
 
-/* job, request and head are of a GOSSIP_COSIGN whose head stands in the record. */
+/* `job`, `request` and `head` belong to a GOSSIP_COSIGN whose head has been recorded in the store. */
 static void ask_mirror_key(struct mesh *m, uint32_t author, uint64_t job, uint64_t request,
                            const struct tree_head *head)
 {
@@ -321,6 +336,7 @@ static void ask_mirror_key(struct mesh *m, uint32_t author, uint64_t job, uint64
         gossip_cosigned(m->gossip, job, give_cosignature(m, m->members[author], request), mesh_now(m));
         return;
     }
+
     struct asking *q = has_time ? calloc(1, sizeof(*q)) : NULL;
     if (q != NULL) {
         *q = (struct asking){m, author, job, request, now_ms / 1000, mesh_now(m), *head};
@@ -329,6 +345,7 @@ static void ask_mirror_key(struct mesh *m, uint32_t author, uint64_t job, uint64
             return;
         }
     }
+
     free(q);
     gossip_cosigned(m->gossip, job, false, mesh_now(m));
 }
@@ -347,10 +364,12 @@ static void on_recorded(struct mesh_job *j)
         return;
     say_storage(m, &j->err);
     copies_damaged(m, j->author, &j->err);
+
     if (j->err.code != 0 || !j->flag || !head_equal(&j->state.cosigned, &j->head)) {
         gossip_cosigned(m->gossip, j->number, false, mesh_now(m));
         return;
     }
+
     m->members[j->author]->recorded = j->head;
     ask_mirror_key(m, j->author, j->number, j->request, &j->head);
 }
@@ -361,11 +380,13 @@ void copies_cosign(struct mesh *m, const struct gossip_action *a)
         ask_mirror_key(m, a->author, a->job, a->request, &a->head);
         return;
     }
+
     struct mesh_job *j = mesh_job_new(m, a->author, record_run, on_recorded);
     if (j == NULL) {
         gossip_cosigned(m->gossip, a->job, false, mesh_now(m));
         return;
     }
+
     j->number = a->job;
     j->request = a->request;
     j->head = a->head;
@@ -375,7 +396,7 @@ void copies_cosign(struct mesh *m, const struct gossip_action *a)
 
 /* ---- out of the store */
 
-/* The own log towards one very head: all mirrors are to cosign the same. */
+/* Reads the node's own log up to exactly one head, because all mirrors must cosign the same one. */
 static int read_own(struct mesh_job *j)
 {
     struct checkpoint c;
@@ -387,6 +408,7 @@ static int read_own(struct mesh_job *j)
         rc = segment_read_at(s, j->from, &j->head, &j->segment, &j->err);
     j->pruned = rc == ERR_NOT_FOUND;
     TRY(rc);
+
     return checkpoint_open(j->segment.message.segment.note, &j->log, &c, &j->err);
 }
 

@@ -17,6 +17,7 @@ static void end_incoming(struct mesh *m, uint64_t request)
         struct incoming *in = *at;
         if (in->request != request)
             continue;
+
         *at = in->next;
         m->members[in->peer]->serving--;
         message_free(in->message);

@@ -8,12 +8,14 @@ static int add_member(struct mesh *m, const char *name)
     struct member *o = calloc(1, sizeof(*o));
     if (o == NULL)
         return ERR_NOMEM;
+
     memcpy(o->name, name, strlen(name) + 1);
     for (size_t i = 0; i < MESH_NOTES_SEEN; i++)
         buf_init(&o->seen[i].note, CHECKPOINT_MAX);
     for (size_t i = 0; i < MESH_NOTES_SHOWN; i++)
         buf_init(&o->shown[i].note, CHECKPOINT_MAX);
     buf_init(&o->fork, FORK_MAX);
+
     m->members[m->member_count++] = o;
     return 0;
 }
@@ -38,6 +40,7 @@ static int make_room(struct mesh *m, const struct gossip_member *at, size_t coun
     size_t needed = gossip_count(m->gossip);
     for (size_t i = 0; i < count; i++)
         needed += gossip_number(m->gossip, bytes_str(at[i].name)) == GOSSIP_NONE;
+
     while (m->member_count < needed && m->member_count < GOSSIP_NODES_MAX)
         TRY(add_member(m, ""));
     return 0;
@@ -67,16 +70,19 @@ static int take_roster(struct mesh *m, const struct document *roster)
     size_t count = 0;
     if (at == NULL)
         return ERR_NOMEM;
+
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct roster_node *n = &roster->roster.nodes[i];
         if ((n->roles & NODE_HSM) != 0)
             at[count++] = (struct gossip_member){n->name, n->operator_, true, (n->roles & NODE_MIRROR) != 0};
     }
+
     int rc = make_room(m, at, count);
     if (rc == 0)
         rc = gossip_roster(m->gossip, at, count, mesh_now(m));
     free(at);
     TRY(rc);
+
     for (uint32_t i = 0; i < m->member_count; i++) {
         struct member *o = m->members[i];
         if (o->name[0] == '\0' && i < gossip_count(m->gossip))
@@ -98,9 +104,11 @@ int members_roster(struct mesh *m, struct err *err)
         return err_set(err, ERR_DOCUMENTS, "no roster: put the network's roster into the documents directory");
     if (roster == NULL)
         return 0; /* gossip keeps the previous roster until a new one arrives */
+
     int rc = take_roster(m, roster);
     if (rc != 0)
         return err_set(err, rc, "cannot apply the roster: %s", err_advice_text(rc));
+
     document_ref(roster);
     document_unref(m->roster);
     m->roster = roster;

@@ -15,6 +15,7 @@ struct mesh_call *mesh_call_new(struct mesh *m, uint32_t peer,
     struct mesh_call *c = calloc(1, sizeof(*c));
     if (c == NULL)
         return NULL;
+
     *c = (struct mesh_call){.mesh = m, .peer = peer, .deadline_ms = GOSSIP_CALL_MS, .done = done};
     m->busy++;
     return c;
@@ -57,14 +58,17 @@ static void on_answer(void *arg, struct bytes record, const struct err *err)
     struct mesh_call *c = arg;
     struct mesh *m = c->mesh;
     struct message *answer = NULL;
+
     m->members[c->peer]->call_count--;
     if (err == NULL)
         m->members[c->peer]->silent_since_ms = mesh_now(m);
+
     if (err == NULL && record_unpack(record, &answer, NULL) != 0)
         answer = NULL;
     if (answer != NULL && answer->type == MESSAGE_GOSSIP_OK &&
         answer->gossip_ok.result == (uint64_t)err_wire(ERR_IDENTITY))
         session_lost(m, c->peer);
+
     c->done(c, m->stopping ? NULL : answer);
     if (!c->taken)
         message_free(answer);

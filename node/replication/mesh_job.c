@@ -7,6 +7,7 @@ static void end_job(struct mesh_job *j)
 {
     struct mesh *m = j->mesh;
     j->done(j);
+
     message_free(j->message);
     segment_done(&j->segment);
     proof_done(&j->proof);
@@ -37,6 +38,7 @@ struct mesh_job *mesh_job_new(struct mesh *m, uint32_t author, void (*run)(struc
     struct mesh_job *j = calloc(1, sizeof(*j));
     if (j == NULL)
         return NULL;
+
     *j = (struct mesh_job){.worker = {.run = on_job_run, .done = on_job_done},
                            .mesh = m,
                            .run = run,
@@ -50,6 +52,7 @@ struct mesh_job *mesh_job_new(struct mesh *m, uint32_t author, void (*run)(struc
         memcpy(j->name, m->members[author]->name, sizeof(j->name));
         j->log = m->members[author]->log;
     }
+
     m->busy++;
     return j;
 }
@@ -117,6 +120,7 @@ void mesh_job_submit_group(struct mesh *m)
     struct store_group *g = &m->group;
     if (g->writing != NULL || g->waiting == NULL)
         return;
+
     struct mesh_job *last = g->waiting;
     for (unsigned count = 1; count < MESH_GROUP_MAX && last->next != NULL; count++, last = last->next)
         last->storing.next = &last->next->storing;
@@ -125,6 +129,7 @@ void mesh_job_submit_group(struct mesh *m)
                               .waiting = last->next,
                               .writing = g->waiting};
     last->next = NULL;
+
     int rc = worker_submit(m->node->store_thread, &g->worker);
     for (struct mesh_job *j; rc != 0 && (j = g->writing) != NULL;) {
         g->writing = j->next;

@@ -18,6 +18,7 @@ void mesh_words(const struct mesh *m, char ret[ERR_TEXT_MAX])
     struct buf b;
     unsigned needed = 0, have = gossip_ready_count(m->gossip, &needed);
     uint32_t mirrors[COSIGN_MIRRORS_MAX];
+
     ret[0] = '\0';
     if (m->phase == MESH_HALTED)
         (void)snprintf(ret, ERR_TEXT_MAX, "%s", m->halted.text);
@@ -25,6 +26,7 @@ void mesh_words(const struct mesh *m, char ret[ERR_TEXT_MAX])
         (void)snprintf(ret, ERR_TEXT_MAX, "%s", m->connect_said);
     if (m->phase != MESH_STARTING || ret[0] != '\0')
         return;
+
     buf_init(&b, ERR_TEXT_MAX - 8);
     size_t count = gossip_mirrors(m->gossip, MESH_ME, mirrors);
     buf_printf(&b, "waiting for %u of %u mirrors", needed > have ? needed - have : 0, needed);
@@ -35,9 +37,11 @@ void mesh_words(const struct mesh *m, char ret[ERR_TEXT_MAX])
         if (p.seen_ms == 0)
             buf_printf(&b, "%s %s", b.len == unnamed ? ":" : "", m->members[mirrors[i]]->name);
     }
+
     /* The carrier does not report why TLS failed, so a wrong local clock looks like unreachable mirrors. */
     if (b.len > unnamed)
         buf_printf(&b, "; are they running, and do their clocks agree with this one?");
+
     (void)snprintf(ret, ERR_TEXT_MAX, "%.*s", (int)b.len, b.len > 0 ? (const char *)b.p : "");
     buf_done(&b);
 }
@@ -72,6 +76,7 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret)
     struct mirrors mirrors;
     uint8_t root[HASH_LEN];
     size_t count = 0;
+
     members_mirrors(m, MESH_ME, &mirrors);
     *ret = (struct msg_audit){.confirmed_size = m->confirmed.size,
                               .mirrors = mirrors.count,
@@ -79,6 +84,7 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret)
                               .state = bytes_str(mesh_state(m))};
     node_log_head(m->node->log, &ret->signed_size, root);
     ret->size = ret->signed_size;
+
     for (uint32_t i = 1; i < m->member_count && count < 1000; i++) {
         const struct member *o = m->members[i];
         struct gossip_author a;
@@ -87,6 +93,7 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret)
         gossip_peer(m->gossip, i, &p);
         if (!o->active && a.held.size == 0)
             continue;
+
         const char *obstacle = o->session_state == SESSION_OPEN ? peer_state_obstacle(m, o) : NULL;
         view.at[count++] = (struct msg_audit_peer){.node = bytes_str(o->name),
                                                    .state = bytes_str(peer_state(o, &a, &p)),
@@ -98,6 +105,7 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret)
                                                    .acked = p.acked,
                                                    .no_cosign = bytes_str(obstacle != NULL ? obstacle : "")};
     }
+
     ret->peers.at = view.at;
     ret->peers.count = count;
     confirm_figures(m, ret);
@@ -109,6 +117,7 @@ void mesh_each_lag(const struct mesh *m, mesh_lag lag, void *arg)
     uint8_t root[HASH_LEN];
     uint64_t size = 0;
     node_log_head(m->node->log, &size, root);
+
     for (size_t i = 0, count = gossip_mirrors(m->gossip, MESH_ME, mirrors); i < count; i++) {
         struct gossip_peer p;
         gossip_peer(m->gossip, mirrors[i], &p);

@@ -17,17 +17,19 @@
 
 /* ---- the carrier */
 
-/* Above GOSSIP_DIRECT_MAX nodes only with those that the core calls. */
+/* In a network of more than GOSSIP_DIRECT_MAX nodes, this node connects only to those that the core calls. */
 static bool is_called(const struct mesh *m, uint32_t peer)
 {
     uint32_t list[COSIGN_MIRRORS_MAX + GOSSIP_DEGREE], theirs[COSIGN_MIRRORS_MAX];
     if (m->member_count <= GOSSIP_DIRECT_MAX)
         return true;
+
     size_t count = gossip_mirrors(m->gossip, MESH_ME, list);
     count += gossip_neighbours(m->gossip, MESH_ME, list + count);
     for (size_t i = 0; i < count; i++)
         if (list[i] == peer)
             return true;
+
     count = gossip_mirrors(m->gossip, peer, theirs);
     for (size_t i = 0; i < count; i++)
         if (theirs[i] == MESH_ME)
@@ -41,6 +43,7 @@ static int set_peer(struct mesh *m, uint32_t peer, struct err *err)
     const struct roster_node *n = roster_find(m->roster, bytes_str(o->name));
     if (peer >= CARRIER_PEERS_MAX)
         return 0; /* it calls us */
+
     if (n == NULL || o->address[0] == '\0' || !is_called(m, peer)) {
         bool was = !bytes_is_zero(BYTES_OF(o->identity));
         memset(o->identity, 0, HASH_LEN);
@@ -48,13 +51,14 @@ static int set_peer(struct mesh *m, uint32_t peer, struct err *err)
             return 0;
         return carrier_peer(m->carrier, peer, NULL, BYTES_NONE, err);
     }
+
     struct bytes identity = BYTES(n->identity.der, n->identity.len);
     TRY(carrier_peer(m->carrier, peer, o->address, identity, err));
     sha256(identity, o->identity);
     return 0;
 }
 
-/* Whom the carrier does not take now is not called until it does. */
+/* If the carrier refuses the peer, it is tried again after CONNECT_AGAIN_MS. */
 static void try_peer(struct mesh *m, uint32_t peer)
 {
     struct member *o = m->members[peer];
@@ -80,6 +84,7 @@ static void on_connected(void *mesh, uint32_t peer, bool up)
     struct mesh *m = mesh;
     if (m->stopping || peer >= m->member_count)
         return;
+
     struct member *o = m->members[peer];
     o->up = up;
     o->fork_told = o->is_unresponsive = false;
@@ -97,6 +102,7 @@ static int start_carrier(struct mesh *m, const struct carrier_identity *me, stru
     const char *listen = c->gossip_listen;
     if (listen == NULL && address[0] != '\0' && address_listen(address, c->listen[0], at) == 0)
         listen = at;
+
     struct carrier_handlers h = {.request = serve_request, .connected = on_connected, .arg = m};
     int rc = carrier_start(m->loop, listen, me, anchors, &h, &m->carrier, err);
     if (rc == ERR_UNAVAILABLE)
@@ -107,12 +113,13 @@ static int start_carrier(struct mesh *m, const struct carrier_identity *me, stru
     if (rc == ERR_CONFIG)
         return err_wrap(err, rc, "field gossip_listen (when it is absent: the roster's gossip address)");
     TRY(rc);
+
     if (listen != NULL)
         log_info("gossip on %s", listen);
     return 0;
 }
 
-/* Only when something of it is new: connections are made anew. */
+/* Renews the carrier only if the certificate or the anchors have changed, because that replaces all connections. */
 static int use_identity(struct mesh *m, const struct carrier_identity *me, struct carrier_anchors anchors,
                         struct err *err)
 {
@@ -122,6 +129,7 @@ static int use_identity(struct mesh *m, const struct carrier_identity *me, struc
         sha256(anchors.der[i], hash[1]);
         sha256(BYTES(hash, sizeof(hash)), hash[0]);
     }
+
     if (m->carrier == NULL)
         TRY(start_carrier(m, me, anchors, err));
     else if (memcmp(hash[0], m->carrier_has, HASH_LEN) != 0)
@@ -136,11 +144,13 @@ static int set_identity(struct mesh *m, struct err *err)
     const struct carrier_identity me = {leaf_der(m->leaf), leaf_key(m->leaf)};
     if (me.key == NULL)
         return err_set(err, ERR_TLS, "there is no TLS certificate yet");
+
     struct bytes *der = calloc(r->count, sizeof(*der));
     if (der == NULL)
         return ERR_NOMEM;
     for (size_t i = 0; i < r->count; i++)
         der[i] = BYTES(r->nodes[i].identity.der, r->nodes[i].identity.len);
+
     int rc = use_identity(m, &me, (struct carrier_anchors){der, r->count}, err);
     free(der);
     return rc;
@@ -151,11 +161,13 @@ int peers_connect(struct mesh *m, struct err *err)
     m->connect_ms = 0;
     if (m->stopping || (m->carrier == NULL && !has_mirrors(m)))
         return 0;
+
     int rc = set_identity(m, err);
     for (uint32_t i = 1; i < m->member_count && m->carrier != NULL; i++)
         try_peer(m, i);
     if (rc == 0)
         return 0;
+
     m->connect_ms = mesh_now(m) + CONNECT_AGAIN_MS;
     return err->code == 0 ? err_set(err, rc, "gossip: %s", err_advice_text(rc)) : rc;
 }
@@ -169,7 +181,7 @@ void peers_connect_failed(struct mesh *m, const struct err *err)
         memcpy(m->said, err->text, sizeof(m->said)); /* mesh_words */
 }
 
-/* What does not go now goes soon: who has left may have calls open for as long as calls last. */
+/* A failure is retried soon. A node that has left the roster may still have open calls until they time out. */
 static void change_roster(struct mesh *m)
 {
     struct err err = {.code = 0};
@@ -214,13 +226,14 @@ static void replace_connection(struct mesh *m, uint32_t peer)
     o->is_unresponsive = false;
     if (!o->up || now < o->redial_at_ms)
         return;
+
     o->redial_at_ms = now + REDIAL_AGAIN_MS;
     m->redial_until_ms = now + MESH_REDIAL_MS;
     log_info("the gossip connection to %s does not respond: connecting again", o->name);
     redial(m, peer);
 }
 
-/* It lives, as it has just greeted us: the carrier, whose pauses between attempts have grown, calls it at once. */
+/* The peer has just greeted us, so it is up. The carrier calls it at once, although its pauses have grown. */
 static void call_again(struct mesh *m, uint32_t peer)
 {
     struct member *o = m->members[peer];
@@ -228,6 +241,7 @@ static void call_again(struct mesh *m, uint32_t peer)
     o->greeted = false;
     if (o->up || bytes_is_zero(BYTES_OF(o->identity)) || now - o->called_ms < CALL_AGAIN_MS)
         return;
+
     o->called_ms = now;
     redial(m, peer);
 }
@@ -251,10 +265,12 @@ static void on_session(struct mesh_call *c, struct message *answer)
         hello_failed(m, o);
         return;
     }
+
     memcpy(o->session, answer->gossip_session.session.p, HELLO_SESSION_LEN);
     const struct bytes release = answer->gossip_session.release;
     (void)snprintf(o->release, sizeof(o->release), "%.*s", (int)release.len,
                    release.len > 0 ? (const char *)release.p : "");
+
     o->session_state = SESSION_OPEN;
     o->told = 0;
     o->hello_wait_ms = 0;
@@ -296,6 +312,7 @@ static void say_hello(struct mesh *m, uint32_t peer)
     struct mesh_call *c = mesh_call_new(m, peer, on_nonce);
     if (c == NULL)
         return;
+
     struct message hello = {.type = MESSAGE_GOSSIP_HELLO,
                             .gossip_hello = {.network = bytes_str(m->node->config->network),
                                              .node = bytes_str(m->node->config->name),
@@ -324,12 +341,14 @@ void peers_tick(struct mesh *m)
 {
     uint64_t now = mesh_now(m);
     struct err err = {.code = 0};
+
     if (m->roster_ms != 0 && now >= m->roster_ms)
         change_roster(m);
     if (m->connect_ms != 0 && now >= m->connect_ms) {
         (void)!peers_connect(m, &err);
         peers_connect_failed(m, &err);
     }
+
     for (uint32_t i = 1; i < m->member_count && m->carrier != NULL; i++) {
         const struct member *o = m->members[i];
         if (o->greeted)

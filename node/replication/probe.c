@@ -18,9 +18,11 @@ void probe_if_silent(struct mesh *m, uint32_t peer)
     const bool owes_answer = o->session_state == SESSION_OPEN && o->call_count > 0;
     if (!owes_answer || o->is_probed || mesh_now(m) - o->silent_since_ms < MESH_SILENCE_MS)
         return;
+
     struct mesh_call *c = mesh_call_new(m, peer, on_probe_answer);
     if (c == NULL)
         return;
+
     /* No log has an entry at this index, so the answer is only the size of the peer's log. */
     struct message get = {.type = MESSAGE_SEGMENT_GET,
                           .segment_get = {.author = bytes_str(o->name), .from = UINT64_MAX}};

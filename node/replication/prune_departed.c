@@ -16,6 +16,7 @@ static void forget(struct mesh *m, const char *name)
     log_info("%s left the roster and the retention period has passed: deleted the copy of its log", name);
     if (author == GOSSIP_NONE)
         return;
+
     struct member *o = m->members[author];
     gossip_forget(m->gossip, author);
     o->recorded = (struct tree_head){.size = 0};
@@ -30,6 +31,7 @@ static void step_done(struct mesh_job *j)
     f->roster = NULL;
     if (m->stopping)
         return;
+
     if (j->err.code != 0)
         log_warn("cannot prune the logs of former members: %s", j->err.text);
     else if (f->round.is_removed)
@@ -43,12 +45,14 @@ void prune_departed_tick(struct mesh *m)
     struct departed_pruning *f = &m->departed_pruning;
     if (m->phase != MESH_OPEN || f->roster != NULL || mesh_now(m) < f->at_ms)
         return;
+
     /* As in prune.c, delete only with a current roster and a trusted clock. */
     struct document *roster = shelf_find(m->node->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (roster == NULL || roster->roster.retention_days == 0)
         return;
     if (node_now(m->node, &f->now_ms, NULL) != 0 || shelf_fresh(m->node->shelf, f->now_ms, NULL) != 0)
         return;
+
     f->round.only_marks = !node_may_delete(m->node, roster->roster.retention_days * RETENTION_DAY_MS);
     struct mesh_job *j = mesh_job_new(m, GOSSIP_NONE, step_run, step_done);
     if (j == NULL)

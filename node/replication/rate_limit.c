@@ -17,6 +17,7 @@ static struct stranger *stranger_of(struct mesh *m, uint64_t guest)
             return s;
         oldest = s->since_ms < oldest->since_ms ? s : oldest;
     }
+
     *oldest = (struct stranger){.guest = guest};
     return oldest;
 }
@@ -44,9 +45,11 @@ bool rate_limit_member(struct mesh *m, struct member *o, size_t len, unsigned co
     refill(&o->bytes_left, ms, MESH_BYTES_PER_S);
     refill(&o->requests_left, ms, MESH_REQUESTS_PER_S);
     o->earned_ms = now;
+
     if (o->serving >= MESH_SERVING_MAX || o->bytes_left < (int64_t)len * 1000 ||
         o->requests_left < (int64_t)cost * 1000)
         return false;
+
     o->bytes_left -= (int64_t)len * 1000;
     o->requests_left -= (int64_t)cost * 1000;
     return true;

@@ -31,6 +31,7 @@ static void on_get_read(struct mesh_job *j)
         incoming_answer_segment(m, j->request, why_no_segment(j->err.code));
         return;
     }
+
     j->segment.message.segment.author = bytes_str(j->name);
     incoming_answer(m, j->request, &j->segment.message);
 }
@@ -42,6 +43,7 @@ void reply_get(struct mesh *m, const struct gossip_action *a)
         incoming_answer_segment(m, a->request, GOSSIP_BUSY);
         return;
     }
+
     j->request = a->request;
     j->from = a->from;
     if (j->own && a->from < m->newest.size) { /* the peer may know the newest checkpoint before it is stored */
@@ -80,6 +82,7 @@ static int note_of(struct noting *n, struct shown_item *o, bool own)
     struct buf confirmed, cosigned;
     struct checkpoint c;
     struct err err = {.code = 0};
+
     buf_init(&confirmed, CHECKPOINT_MAX);
     buf_init(&cosigned, CHECKPOINT_MAX);
     int rc = mirror_notes(n->mesh->node->store, own ? BYTES_NONE : bytes_str(o->name), &o->note, &confirmed, &cosigned,
@@ -88,6 +91,7 @@ static int note_of(struct noting *n, struct shown_item *o, bool own)
     buf_done(&cosigned);
     if (rc != 0 || o->note.len == 0)
         return rc;
+
     TRY(checkpoint_open(buf_view(&o->note), &o->log, &c, &err));
     o->head.size = c.size;
     memcpy(o->head.root, c.root, HASH_LEN);
@@ -102,6 +106,7 @@ static bool end_noting(struct noting *n, size_t at)
         n->at[--at].item.size = 0;
     if (at == 0)
         return false;
+
     memcpy(n->next, n->at[at - 1].name, sizeof(n->next));
     n->count = at;
     return true;
@@ -117,6 +122,7 @@ static void noting_run(struct worker_job *worker)
         n->unsure = n->unsure || (rc != 0 && o->is_askers);
         if (rc != 0 || o->head.size == 0)
             continue;
+
         size_t len = o->note.len + 256;
         if (bytes + len > MESH_ANSWER_BYTES) { /* the rest goes on the next page */
             if (end_noting(n, i))
@@ -124,6 +130,7 @@ static void noting_run(struct worker_job *worker)
             bytes = 0;
         }
         bytes += len;
+
         o->item = (struct msg_frontier_item){.node = bytes_str(o->name),
                                              .size = o->head.size,
                                              .root = BYTES(o->head.root, HASH_LEN),
@@ -146,15 +153,18 @@ static void noting_done(struct worker_job *worker, bool cancelled)
     struct msg_frontier_item *at = calloc(n->count + 1, sizeof(*at));
     struct message answer = {.type = MESSAGE_FRONTIER_ANSWER, .frontier_answer = {.next = bytes_str(n->next)}};
     size_t count = 0;
+
     for (size_t i = 0; at != NULL && i < n->count; i++)
         if (n->at[i].item.size > 0)
             at[count++] = n->at[i].item;
     answer.frontier_answer.items.at = at;
     answer.frontier_answer.items.count = count;
+
     if (!cancelled && at != NULL && !n->unsure && !m->stopping)
         incoming_answer(m, n->request, &answer);
     else if (!m->stopping)
         incoming_answer_error(m, n->request, ERR_BUSY);
+
     free(at);
     free_noting(n, n->used);
     mesh_leave(m);
@@ -169,8 +179,10 @@ static bool start_noting(struct mesh *m, const struct gossip_action *a)
         free(at);
         return false;
     }
+
     *n =
         (struct noting){.worker = {.run = noting_run, .done = noting_done}, .mesh = m, .request = a->request, .at = at};
+
     for (size_t i = 0; i < a->item_count; i++) {
         const struct member *o = m->members[a->items[i].node];
         if (!o->has_log)
@@ -184,6 +196,7 @@ static bool start_noting(struct mesh *m, const struct gossip_action *a)
     n->used = n->count;
     if (a->next != GOSSIP_NONE)
         memcpy(n->next, m->members[a->next]->name, sizeof(n->next));
+
     if (worker_submit(m->node->store_thread, &n->worker) != 0) {
         free_noting(n, n->used);
         return false;
@@ -200,6 +213,7 @@ static void plain_frontier(struct mesh *m, const struct gossip_action *a)
         incoming_answer_error(m, a->request, ERR_BUSY);
         return;
     }
+
     for (size_t i = 0; i < a->item_count; i++)
         at[i] = (struct msg_frontier_item){.node = bytes_str(m->members[a->items[i].node]->name),
                                            .size = a->items[i].head.size,
@@ -208,6 +222,7 @@ static void plain_frontier(struct mesh *m, const struct gossip_action *a)
     answer.frontier_answer.items.count = a->item_count;
     if (a->next != GOSSIP_NONE)
         answer.frontier_answer.next = bytes_str(m->members[a->next]->name);
+
     incoming_answer(m, a->request, &answer);
     free(at);
 }

@@ -38,6 +38,7 @@ static uint64_t unverified_entries(const struct mesh *m, uint32_t author)
     struct gossip_author a;
     if (!o->has_log || o->damaged)
         return 0;
+
     gossip_author(m->gossip, author, &a);
     struct bytes name = author == MESH_ME ? OWN_LOG : bytes_str(o->name);
     return lazy_verify_tail_start(name, 0, a.held.size) > 0 ? a.held.size : 0;
@@ -48,12 +49,15 @@ static void go_to_log(struct mesh *m, uint32_t author)
     struct scrub *s = m->scrub;
     while (author < m->member_count && unverified_entries(m, author) == 0)
         author++;
+
     s->author = author;
     s->is_over = author == m->member_count;
     s->at = (struct scrub_progress){.left = s->is_over ? 0 : unverified_entries(m, author)};
+
     s->later = 0;
     for (uint32_t i = author + 1; i < m->member_count; i++)
         s->later += unverified_entries(m, i);
+
     if (s->is_over && s->total > 0)
         log_info("verified the stored entries in %" PRIu64 " s", (mesh_now(m) - s->began_ms) / 1000);
 }
@@ -87,6 +91,7 @@ static void found_damage(struct mesh *m, const struct mesh_job *found)
     } else {
         copies_damaged(m, found->author, &s->damage);
     }
+
     struct mesh_job *j = mesh_job_new(m, found->author, mark_run, on_marked);
     s->is_busy = j != NULL; /* without a job, the next slice finds the damage again */
     if (j != NULL)
@@ -104,6 +109,7 @@ static void slice_run(struct mesh_job *j)
         rc = tree_scrub(store, &j->log, SCRUB_SLICE, at, &j->err);
     else
         rc = mirror_scrub(store, author_of(j), SCRUB_SLICE, at, &j->err);
+
     if (rc != 0 && j->err.code == 0)
         (void)err_set(&j->err, rc, "%s", err_advice_text(rc));
     if (rc == ERR_STORAGE)
@@ -119,6 +125,7 @@ static void on_slice(struct mesh_job *j)
     s->next_ms = now_ms + SCRUB_PAUSE_FACTOR * (now_ms - s->slice_ms);
     if (m->stopping)
         return;
+
     if (j->err.code == 0)
         s->at = s->slice;
     if (j->err.code == ERR_INTEGRITY)
@@ -127,6 +134,7 @@ static void on_slice(struct mesh_job *j)
         go_to_log(m, j->author + 1);
     else if (j->err.code != 0)
         s->next_ms = now_ms + SCRUB_RETRY_MS;
+
     if (s->is_over || now_ms - s->reported_ms < SCRUB_REPORT_MS)
         return;
     s->reported_ms = now_ms;
@@ -140,6 +148,7 @@ static void begin(struct mesh *m)
     m->scrub = s;
     if (s == NULL)
         return;
+
     s->began_ms = s->reported_ms = mesh_now(m);
     go_to_log(m, MESH_ME);
     s->total = scrub_left(m);
@@ -151,9 +160,11 @@ void scrub_tick(struct mesh *m)
 {
     if (m->scrub == NULL)
         begin(m);
+
     struct scrub *s = m->scrub;
     if (s == NULL || s->is_over || s->is_busy || mesh_now(m) < s->next_ms)
         return;
+
     struct mesh_job *j = mesh_job_new(m, s->author, slice_run, on_slice);
     if (j == NULL)
         return;

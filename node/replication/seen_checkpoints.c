@@ -15,6 +15,8 @@ int seen_checkpoints_verify(struct mesh *m, uint32_t author, struct bytes note, 
     uint8_t hash[HASH_LEN];
     if (!o->has_log)
         return ERR_NOT_FOUND;
+
+    /* The last verified note is remembered, which saves a signature check when it arrives again. */
     sha256(note, hash);
     if (!o->checked_ok || memcmp(hash, o->checked_hash, HASH_LEN) != 0) {
         TRY(checkpoint_open(note, &o->log, &c, NULL));
@@ -74,6 +76,7 @@ static void keep_shown(struct member *o, const struct tree_head *head, struct by
         if (at->note.len > 0 && (s->note.len == 0 || s->head.size > at->head.size))
             at = s;
     }
+
     if (at->note.len == 0 || at->head.size > head->size)
         set_note(at, head, note);
 }
@@ -101,6 +104,7 @@ static void check_shown(struct mesh *m, uint32_t author)
         struct note_seen *s = &o->shown[i];
         if (s->note.len == 0 || now < s->again_ms || gossip_doubts(m->gossip, author, &s->head))
             continue;
+
         gossip_shown(m->gossip, author, &s->head, now);
         if (!gossip_doubts(m->gossip, author, &s->head))
             forget_note(s);
@@ -115,9 +119,11 @@ void mesh_shown(struct mesh *m, struct bytes author, struct bytes note)
     struct tree_head head;
     if (seen_checkpoints_verify(m, number, note, &head) != 0)
         return;
+
     gossip_shown(m->gossip, number, &head, mesh_now(m));
     if (!gossip_doubts(m->gossip, number, &head))
         return;
+
     check_shown(m, number);
     keep_shown(m->members[number], &head, note);
 }
@@ -127,6 +133,7 @@ void seen_checkpoints_tick(struct mesh *m)
     uint64_t now = mesh_now(m);
     if (now - m->looked_ms < LOOK_MS)
         return;
+
     m->looked_ms = now;
     for (uint32_t i = 0; i < m->member_count; i++)
         check_shown(m, i);

@@ -1,4 +1,4 @@
-/* serve: a peer's request becomes an event for the core, if its session and its rate allow. */
+/* serve: turns a peer's request into an event for the core, if its session and its rate limit allow that. */
 #include "node/replication/inside.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -6,14 +6,15 @@
 
 /* ---- requests, by type. The message is in `in`. */
 
-/* A node whose log has forked, and that was not told since it came, hears it for an answer. Perhaps nobody calls it:
- * who mirrors nobody needs no address. */
+/* A node whose log has forked gets the proof as its answer, once for each connection. It may not learn of it otherwise,
+ * because a node that mirrors nobody needs no address. */
 static bool hears_of_its_fork(struct mesh *m, struct incoming *in)
 {
     struct member *o = m->members[in->peer];
     const struct message answer = {.type = MESSAGE_FORK_PUSH, .fork_push = {.fork = buf_view(&o->fork)}};
     if (o->fork.len == 0 || o->fork_told)
         return false;
+
     o->fork_told = true;
     incoming_answer(m, in->request, &answer);
     return true;
@@ -29,13 +30,18 @@ static void on_segment(struct mesh *m, struct incoming *in)
         incoming_answer_segment(m, in->request, GOSSIP_UNKNOWN);
         return;
     }
+
+    /* The author must have signed a checkpoint that covers the entries. They are later verified against it, so a peer
+     * cannot add entries of its own. */
     if (to < s->from || seen_checkpoints_verify(m, author, s->note, &head) != 0 || to > head.size) {
         incoming_answer_segment(m, in->request, GOSSIP_BAD);
         return;
     }
+
     seen_checkpoints_add(m, author, &head, s->note);
     if (author == in->peer && hears_of_its_fork(m, in))
         return;
+
     /* A fast token cosigns even as a spare, so that it can replace a slower mirror in the quorum. */
     uint64_t from = copies_from(m, author, s);
     if (s->is_spare != 0 && node_log_is_slow(m->node->log))
@@ -66,11 +72,13 @@ static void on_frontier(struct mesh *m, struct incoming *in)
         items[count] = (struct gossip_item){.node = number, .head = {.size = f->items.at[i].size}};
         memcpy(items[count++].head.root, f->items.at[i].root.p, HASH_LEN);
     }
+
     in->with_notes = f->with_notes != 0;
     if (in->with_notes && hears_of_its_fork(m, in)) { /* it asks whether it may go on */
         free(items);
         return;
     }
+
     uint32_t after = f->after.len > 0 ? gossip_number(m->gossip, f->after) : GOSSIP_NONE;
     if (items == NULL)
         incoming_answer_error(m, in->request, all > GOSSIP_PAGE_MAX ? ERR_TOO_LONG : ERR_BUSY);
@@ -97,6 +105,7 @@ static void on_proven(struct mesh_job *j)
         incoming_answer_error(m, j->request, j->err.code);
         return;
     }
+
     for (unsigned i = 0; i < j->proof.count; i++)
         path[i].hash = BYTES(j->proof.path[i], HASH_LEN);
     struct message answer = {.type = MESSAGE_PROOF,
@@ -119,6 +128,7 @@ static void on_proof_get(struct mesh *m, struct incoming *in)
         incoming_answer_error(m, in->request, author == GOSSIP_NONE ? ERR_NOT_FOUND : ERR_BUSY);
         return;
     }
+
     j->request = in->request;
     j->index = g->index;
     j->to = g->size;
@@ -150,7 +160,7 @@ static const struct {
 
 /* ---- who asks */
 
-/* In SegmentAnswer there is a word for it; the rest is told with an error that means the same. */
+/* A SegmentAnswer has a result for "busy". Other requests get the error with the same meaning. */
 static void refuse(struct mesh *m, uint64_t request, enum message_type type)
 {
     if (type == MESSAGE_SEGMENT || type == MESSAGE_SEGMENT_GET)
@@ -194,6 +204,7 @@ static void serve_known(struct mesh *m, uint64_t request, uint32_t peer, struct 
         message_free(message);
         return;
     }
+
     bool with_notes = message->type == MESSAGE_FRONTIER && message->frontier.with_notes != 0;
     bool may = rate_limit_member(m, o, len, with_notes ? NOTES_COST : handlers[kind].cost);
     struct incoming *in = may ? calloc(1, sizeof(*in)) : NULL;
@@ -202,6 +213,7 @@ static void serve_known(struct mesh *m, uint64_t request, uint32_t peer, struct 
         message_free(message);
         return;
     }
+
     *in = (struct incoming){.request = request, .peer = peer, .message = message, .next = m->incoming};
     m->incoming = in;
     o->serving++;
@@ -220,6 +232,7 @@ void serve_request(void *mesh, uint64_t guest, uint64_t request, struct bytes re
         incoming_answer_error(m, request, is_within_limit ? ERR_FORMAT : ERR_RATE);
         return;
     }
+
     struct bytes *session = mesh_call_session(message);
     bool greets = message->type == MESSAGE_GOSSIP_HELLO || message->type == MESSAGE_GOSSIP_PROOF;
     const char *who = session != NULL ? hello_who(m->hello, *session) : NULL;
@@ -228,6 +241,8 @@ void serve_request(void *mesh, uint64_t guest, uint64_t request, struct bytes re
         serve_known(m, request, peer, message, record.len);
         return;
     }
+
+    /* Without a session, a peer may only try to open one, and at a low rate. */
     if (!rate_limit_unauthenticated(m, guest))
         incoming_answer_error(m, request, ERR_RATE);
     else if (greets)

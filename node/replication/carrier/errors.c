@@ -10,6 +10,7 @@ int carrier_failed(struct err *err, int nng, const char *what)
         {NNG_ENOMEM, ERR_NOMEM},  {NNG_EADDRINVAL, ERR_CONFIG}, {NNG_EADDRINUSE, ERR_CONFIG},
         {NNG_EINVAL, ERR_CONFIG}, {NNG_EPERM, ERR_CONFIG},
     };
+
     int code = ERR_UNAVAILABLE;
     for (size_t i = 0; i < sizeof(table) / sizeof(*table); i++)
         if (table[i].nng == nng)
@@ -21,6 +22,7 @@ int carrier_address(const char *address, struct address *ret, struct err *err)
 {
     if (strlen(address) >= ADDRESS_MAX)
         return err_set(err, ERR_CONFIG, "%.*s: longer than an address in a roster", (int)ADDRESS_MAX, address);
+
     int rc = address_read(address, ret, err);
     if (rc == 0)
         return 0;

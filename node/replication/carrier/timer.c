@@ -26,6 +26,7 @@ void carrier_plan_by(struct carrier *c, uint64_t due_ms)
     uint64_t now = carrier_now(c), due = min_u64(due_ms, c->box.due_ms);
     if (c->over || due >= c->planned_ms)
         return;
+
     c->planned_ms = due;
     (void)uv_timer_start(&c->timer, c->timer.timer_cb, due > now ? due - now : 0, 0);
 }
@@ -35,6 +36,7 @@ void carrier_plan(struct carrier *c)
     uint64_t due = c->accept_ms != 0 ? c->accept_ms : UINT64_MAX;
     if (c->over)
         return;
+
     if (c->stopping)
         due = min_u64(due, c->stop_ms);
     for (size_t i = 0; i < c->peer_top; i++)
@@ -42,6 +44,7 @@ void carrier_plan(struct carrier *c)
             due = min_u64(due, peer_due(c->peers[i]));
     for (const struct guest *g = c->guests; g != NULL; g = g->next)
         due = min_u64(due, guest_due(g));
+
     (void)uv_timer_stop(&c->timer);
     c->planned_ms = c->box.due_ms = UINT64_MAX;
     carrier_plan_by(c, due);
