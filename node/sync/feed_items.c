@@ -57,6 +57,16 @@ static int add_secrets(enum document_type type, const struct msg_secret_version 
     return 0;
 }
 
+static int add_all(const struct msg_feed *feed, struct feed_items *items)
+{
+    TRY(add_documents(feed, false, items));
+    items->current_count = items->count;
+
+    TRY(add_documents(feed, true, items));
+    TRY(add_secrets(DOCUMENT_RECORD, feed->records.at, feed->records.count, items));
+    return add_secrets(DOCUMENT_ENVELOPE, feed->envelopes.at, feed->envelopes.count, items);
+}
+
 int feed_items_read(const struct msg_feed *feed, const struct shelf *shelf, struct feed_items *ret)
 {
     const struct document *root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE);
@@ -64,14 +74,8 @@ int feed_items_read(const struct msg_feed *feed, const struct shelf *shelf, stru
     struct feed_items items = {.at = calloc(count + 1, sizeof(*items.at))};
     if (items.at == NULL)
         return ERR_NOMEM;
-    int rc = add_documents(feed, false, &items);
-    items.current_count = items.count;
-    if (rc == 0)
-        rc = add_documents(feed, true, &items);
-    if (rc == 0)
-        rc = add_secrets(DOCUMENT_RECORD, feed->records.at, feed->records.count, &items);
-    if (rc == 0)
-        rc = add_secrets(DOCUMENT_ENVELOPE, feed->envelopes.at, feed->envelopes.count, &items);
+
+    int rc = add_all(feed, &items);
     if (rc != 0) {
         feed_items_done(&items);
         return rc;
@@ -109,8 +113,9 @@ static enum feed_presence repairs_presence(const struct feed_item *item, const s
         return FEED_UNWRITTEN;
     if (!item->was_delivered || item->may_be_refused)
         return FEED_MISSING;
-    return held == NULL || papers_has_repairs(p, row->hash, held->envelope.repairs.digest) ? FEED_PRESENT
-                                                                                           : FEED_UNWRITTEN;
+    if (held == NULL || papers_has_repairs(p, row->hash, held->envelope.repairs.digest))
+        return FEED_PRESENT;
+    return FEED_UNWRITTEN;
 }
 
 /* A root from before the first one cannot be verified here, and a newer one comes with the current documents. */
@@ -125,11 +130,13 @@ static bool is_pruned_root(const struct shelf *shelf, const struct feed_row *row
 static bool is_unwanted(const struct feed_item *item, const struct node *n)
 {
     const struct feed_row *row = &item->row;
+    if (row->type != DOCUMENT_ENVELOPE && row->type != DOCUMENT_RECORD)
+        return false;
+    struct store_txn *t = NULL;
+    if (store_begin(n->store, false, &t, NULL) != 0)
+        return false;
     const struct secret_version v = {row->version, row->origin != 0 ? row->origin : row->version};
     struct stored_state stored = {.deleted_below = 0};
-    struct store_txn *t = NULL;
-    if ((row->type != DOCUMENT_ENVELOPE && row->type != DOCUMENT_RECORD) || store_begin(n->store, false, &t, NULL) != 0)
-        return false;
     bool was_deleted = row->type == DOCUMENT_ENVELOPE && record_store_was_deleted(t, row->owner, row->id, v);
     bool has_state = row->type == DOCUMENT_RECORD && record_store_state(t, row->owner, row->id, &stored) == 0;
     store_abort(t);

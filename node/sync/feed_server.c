@@ -1,5 +1,6 @@
 /* feed_server: builds the pages of this node's feed, and keeps the requests that wait for a change. */
 #include "node/sync/feed_server.h"
+#include "common/base/minmax.h"
 #include "node/sync/feed_items.h"
 #include "node/sync/reservation_copy.h"
 #include <stdlib.h>
@@ -200,8 +201,11 @@ static size_t answer(struct feed_server *f, const struct waiter *w)
 static bool is_due(const struct feed_server *f, const struct waiter *w)
 {
     const struct feed_position *at = &w->cursor.position, *head = &f->newest.position;
-    return f->is_stopped || clock_monotonic_ms(&f->papers->node->clock) >= w->until_ms || at->number != head->number ||
-           memcmp(at->chain, head->chain, HASH_LEN) != 0 || memcmp(w->cursor.digest, f->newest.digest, HASH_LEN) != 0;
+    if (f->is_stopped || clock_monotonic_ms(&f->papers->node->clock) >= w->until_ms)
+        return true;
+
+    const bool is_at_head = at->number == head->number && memcmp(at->chain, head->chain, HASH_LEN) == 0;
+    return !is_at_head || memcmp(w->cursor.digest, f->newest.digest, HASH_LEN) != 0;
 }
 
 static struct feed_cursor parse_cursor(struct bytes text)
@@ -221,14 +225,15 @@ void feed_server_answer(struct feed_server *f, const struct msg_feed_get *reques
         reservation_copy_answer(f->papers->node, request->reservations_after, reply, arg);
         return;
     }
-    uint64_t wait_ms = request->wait_ms < FEED_WAIT_MAX_MS ? request->wait_ms : FEED_WAIT_MAX_MS;
+    uint64_t wait_ms = min_u64(request->wait_ms, FEED_WAIT_MAX_MS);
     const struct waiter w = {.cursor = parse_cursor(request->cursor),
                              .wants_current = wait_ms == 0,
                              .until_ms = clock_monotonic_ms(&f->papers->node->clock) + wait_ms,
                              .reply = reply,
                              .arg = arg};
     refresh(f);
-    struct waiter *kept = is_due(f, &w) || f->waiter_count == FEED_WAITERS_MAX ? NULL : malloc(sizeof(*kept));
+    const bool must_answer_now = is_due(f, &w) || f->waiter_count == FEED_WAITERS_MAX;
+    struct waiter *kept = must_answer_now ? NULL : malloc(sizeof(*kept));
     if (kept == NULL) {
         (void)answer(f, &w);
         return;

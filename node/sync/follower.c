@@ -10,6 +10,7 @@
  * A document that cannot be accepted does not stop the feed. The follower goes on, and returns to it later. */
 #include "node/sync/follower.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "common/dial/fetch.h"
 #include "common/documents/revoked.h"
 #include "node/documents/intake.h"
@@ -42,8 +43,7 @@ static bool is_online(const struct follower *f)
 
 static uint64_t doubled(uint64_t ms, uint64_t first_ms, uint64_t max_ms)
 {
-    uint64_t next_ms = ms == 0 ? first_ms : 2 * ms;
-    return next_ms < max_ms ? next_ms : max_ms;
+    return min_u64(ms == 0 ? first_ms : 2 * ms, max_ms);
 }
 
 void follower_init(struct follower *f, struct follower_host *host, const char *name)
@@ -178,13 +178,17 @@ static void ask_for_reservations(struct follower *f)
 /* The other node leaves out the numbers that its documents show, so its feed is read once more afterwards. */
 static void on_reservations(struct follower *f, const struct msg_feed *page)
 {
-    int rc = page->cursor.len <= SYNC_CURSOR_MAX ? reservation_copy_take(f->host->papers->node, page) : ERR_FORMAT;
+    int rc = ERR_FORMAT;
+    if (page->cursor.len <= SYNC_CURSOR_MAX)
+        rc = reservation_copy_take(f->host->papers->node, page);
     if (rc != 0) {
         fail_with(f, rc, rc == ERR_FORMAT ? "its reservations are malformed" : err_advice_text(rc));
         return;
     }
     f->reservations.row_count += page->reservations.count;
-    f->reservations.is_due = page->cursor.len > 0 && ++f->reservations.page_count < RESERVATION_COPY_PAGES_MAX &&
+    if (page->cursor.len > 0)
+        f->reservations.page_count++;
+    f->reservations.is_due = page->cursor.len > 0 && f->reservations.page_count < RESERVATION_COPY_PAGES_MAX &&
                              f->reservations.row_count < RESERVATION_COPY_ROWS_MAX;
     if (!f->reservations.is_due) {
         f->wants_current = true;
@@ -391,8 +395,9 @@ static bool is_allowed(void *arg, enum message_type type)
 {
     const struct follower *f = arg;
     bool is_refusal = type == MESSAGE_DENY || type == MESSAGE_BUSY;
-    return ((f->state == FOLLOWER_ASKING || f->state == FOLLOWER_LEARNING) && (is_refusal || type == MESSAGE_FEED)) ||
-           (f->state == FOLLOWER_FETCHING && (is_refusal || type == MESSAGE_DOCUMENTS));
+    if (f->state == FOLLOWER_ASKING || f->state == FOLLOWER_LEARNING)
+        return is_refusal || type == MESSAGE_FEED;
+    return f->state == FOLLOWER_FETCHING && (is_refusal || type == MESSAGE_DOCUMENTS);
 }
 
 static void on_message(void *arg, struct message *m)

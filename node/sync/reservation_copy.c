@@ -33,18 +33,25 @@ static void send_page(struct answer *a, caller_reply reply, void *arg)
     reply(arg, &m, NULL);
 }
 
+static int read_page(const struct node *n, struct bytes after, struct reservation_page *ret)
+{
+    struct store_txn *t = NULL;
+    TRY(store_begin(n->store, false, &t, NULL));
+    int rc = reservation_list(t, after, ret);
+    store_abort(t);
+    return rc;
+}
+
 void reservation_copy_answer(const struct node *n, struct bytes after, caller_reply reply, void *arg)
 {
     struct answer *a = malloc(sizeof(*a));
-    struct store_txn *t = NULL;
-    struct err err = {.code = 0};
-    int rc = a != NULL ? store_begin(n->store, false, &t, NULL) : ERR_NOMEM;
-    if (rc == 0)
-        rc = reservation_list(t, after, &a->page);
-    store_abort(t);
+    int rc = ERR_NOMEM;
+    if (a != NULL)
+        rc = read_page(n, after, &a->page);
     if (rc == 0) {
         send_page(a, reply, arg);
     } else {
+        struct err err = {.code = 0};
         (void)err_set(&err, rc, "the reservations cannot be read");
         reply(arg, NULL, &err);
     }
@@ -117,7 +124,8 @@ int reservation_copy_take(const struct node *n, const struct msg_feed *page)
     int rc = 0;
     for (size_t i = 0; i < page->reservations.count && rc == 0; i++) {
         rc = read_entry(&page->reservations.at[i], &w->rows[w->count]);
-        w->count += rc == 0 && is_plausible(n, &w->rows[w->count]);
+        if (rc == 0 && is_plausible(n, &w->rows[w->count]))
+            w->count++;
     }
     if (rc == 0 && worker_submit(n->store_thread, &w->job) != 0)
         rc = ERR_BUSY;

@@ -188,7 +188,8 @@ static bool has_tried_all(const struct sync *s)
 {
     for (size_t i = 0; i < s->peer_count; i++) {
         const struct follower *f = &s->peers[i]->follower;
-        if (s->peers[i]->is_followed && !f->has_caught_up && !(s->is_listening && (f->has_failed || f->has_nothing)))
+        const bool has_given_up = s->is_listening && (f->has_failed || f->has_nothing);
+        if (s->peers[i]->is_followed && !f->has_caught_up && !has_given_up)
             return false;
     }
     return true;
@@ -206,8 +207,9 @@ static void begin_listening(struct sync *s)
 /* A store that was rolled back with its whole disk looks intact, so the node then tries all the others first. */
 static bool has_enough(const struct sync *s)
 {
-    return s->is_member && !s->is_restoring && is_online(s) && caught_up_count(s) >= needed_count(s) &&
-           (s->origin != SYNC_STORE_INTACT || s->has_started);
+    if (!s->is_member || s->is_restoring || !is_online(s))
+        return false;
+    return caught_up_count(s) >= needed_count(s) && (s->origin != SYNC_STORE_INTACT || s->has_started);
 }
 
 static void update_state(struct sync *s, bool knows_peers)
@@ -218,7 +220,8 @@ static void update_state(struct sync *s, bool knows_peers)
     s->accepted_count = s->host.accepted_count;
     s->is_restoring = s->is_restoring && state_file_number(s->node->config, DATA_EXPORT_RESTORE_FILE) != 0;
     s->was_below_level = s->was_below_level || is_below_level(s);
-    if (s->was_below_level || now_ms >= s->progress_ms + STALLED_MS || (knows_peers && has_tried_all(s)))
+    const bool has_stalled = now_ms >= s->progress_ms + STALLED_MS;
+    if (s->was_below_level || has_stalled || (knows_peers && has_tried_all(s)))
         s->has_started = true;
     if (!s->has_caught_up && knows_peers && has_enough(s)) {
         s->has_caught_up = s->has_started = true;
@@ -296,7 +299,9 @@ static void start_saving(struct sync *s)
     bool marks_intact = s->has_caught_up && s->origin != SYNC_STORE_INTACT && p->unwritten_count + p->writing == 0;
     for (size_t i = 0; i < s->peer_count; i++)
         count += s->peers[i]->follower.is_unsaved;
-    struct save *save = count > 0 || marks_intact ? calloc(1, sizeof(*save) + count * sizeof(save->at[0])) : NULL;
+    if (count == 0 && !marks_intact)
+        return;
+    struct save *save = calloc(1, sizeof(*save) + count * sizeof(save->at[0]));
     if (save == NULL)
         return;
     save->job = (struct worker_job){.run = save_run, .done = save_done};
@@ -343,9 +348,14 @@ static void tick_followers(struct sync *s)
     size_t visits = 0;
     for (size_t i = 0; i < s->peer_count; i++) {
         struct peer *p = s->peers[i];
-        bool is_visited = !s->has_caught_up && !p->is_followed && !p->follower.has_caught_up && is_online(s) &&
-                          (p->follower.has_failed || visits++ < VISITS_MAX);
-        if (is_active ? p->is_followed || is_visited : now_ms < p->follow_back_until_ms)
+        bool is_visited = !s->has_caught_up && !p->is_followed && !p->follower.has_caught_up && is_online(s);
+        if (is_visited && !p->follower.has_failed) {
+            is_visited = visits < VISITS_MAX;
+            visits++;
+        }
+
+        const bool is_wanted = is_active ? p->is_followed || is_visited : now_ms < p->follow_back_until_ms;
+        if (is_wanted)
             follower_tick(&p->follower);
         else
             follower_stop(&p->follower);
@@ -423,18 +433,25 @@ static int reply_in_chunks(const struct secret_page *page, struct bytes known, c
     return rc;
 }
 
+static int read_secrets(const struct node *n, const struct msg_secrets_get *request, struct secret_page *page)
+{
+    struct store_txn *t = NULL;
+    TRY(store_begin(n->store, false, &t, NULL));
+    removals_read_windows(n->shelf, &page->windows);
+    int rc = secret_listing_read(t, request, shelf_last_status(n->shelf), envelope_store_has, page);
+    store_abort(t);
+    return rc;
+}
+
 int sync_answer_secrets(struct node *n, const struct caller *who, const struct message *m, caller_reply reply,
                         void *arg)
 {
-    struct secret_page *page = malloc(sizeof(*page));
-    struct store_txn *t = NULL;
     (void)who;
-    int rc = page != NULL ? store_begin(n->store, false, &t, NULL) : ERR_NOMEM;
-    if (rc == 0)
-        removals_read_windows(n->shelf, &page->windows);
-    if (rc == 0)
-        rc = secret_listing_read(t, &m->secrets_get, shelf_last_status(n->shelf), envelope_store_has, page);
-    store_abort(t);
+    struct secret_page *page = malloc(sizeof(*page));
+    if (page == NULL)
+        return ERR_NOMEM;
+
+    int rc = read_secrets(n, &m->secrets_get, page);
     if (rc == 0 && m->secrets_get.in_chunks != 0)
         rc = reply_in_chunks(page, m->secrets_get.known, reply, arg);
     else if (rc == 0)

@@ -61,8 +61,10 @@ void sync_state_get_cursor(const struct node *n, const char *peer, struct sync_c
     struct bytes value = BYTES_NONE;
     char key[PEER_KEY_MAX];
     ret->len = 0;
-    if (store_begin(n->store, false, &t, NULL) == 0 && store_get(t, STORE_FEED, peer_key(peer, key), &value) == 0 &&
-        value.len > 0 && value.len <= sizeof(ret->at)) {
+
+    const bool is_stored =
+        store_begin(n->store, false, &t, NULL) == 0 && store_get(t, STORE_FEED, peer_key(peer, key), &value) == 0;
+    if (is_stored && value.len > 0 && value.len <= sizeof(ret->at)) {
         memcpy(ret->at, value.p, value.len);
         ret->len = value.len;
     }
