@@ -12,6 +12,7 @@ static bool classify(const struct msg_document_version *entry, struct feed_item 
     bool has_baselines = type == DOCUMENT_INVENTORY || type == DOCUMENT_STATUS;
     bool is_stored = type == DOCUMENT_ROOT || type == DOCUMENT_ROSTER || type == DOCUMENT_POLICY;
     *ret = (struct feed_item){.row = {.type = type, .version = entry->version}};
+
     if (bytes_is(entry->name, SHELF_BASELINE)) {
         ret->kind = FEED_KIND_BASELINE;
         return has_baselines;
@@ -31,6 +32,7 @@ static int add_documents(const struct msg_feed *feed, bool stored, struct feed_i
             return ERR_FORMAT;
         if (!classify(&feed->current.at[i], &item) || (item.kind == FEED_KIND_STORED) != stored)
             continue;
+
         memcpy(item.row.hash, feed->current.at[i].hash.p, HASH_LEN);
         items->at[items->count++] = item;
     }
@@ -47,6 +49,7 @@ static int add_secrets(enum document_type type, const struct msg_secret_version 
         if (v->hash.len != HASH_LEN || v->owner.len != ED25519_PUBLIC_LEN || v->id.len != ENVELOPE_ID_LEN ||
             (v->repairs.len != 0 && v->repairs.len != HASH_LEN))
             return ERR_FORMAT;
+
         if (v->repairs.len > 0 && type == DOCUMENT_ENVELOPE)
             memcpy(item.row.repairs, v->repairs.p, HASH_LEN);
         memcpy(item.row.hash, v->hash.p, HASH_LEN);
@@ -80,6 +83,7 @@ int feed_items_read(const struct msg_feed *feed, const struct shelf *shelf, stru
         feed_items_done(&items);
         return rc;
     }
+
     size_t root_count = 0, newer_count = 0;
     for (size_t i = 0; i < items.current_count; i++) {
         if (items.at[i].row.type != DOCUMENT_ROOT)
@@ -89,6 +93,7 @@ int feed_items_read(const struct msg_feed *feed, const struct shelf *shelf, stru
     }
     items.has_newer_root = newer_count > 0;
     items.lacks_root_pages = newer_count == root_count && root_count >= SHELF_ROOTS_RECENT;
+
     *ret = items;
     return 0;
 }
@@ -108,6 +113,7 @@ static enum feed_presence repairs_presence(const struct feed_item *item, const s
     const struct feed_row *row = &item->row;
     if (papers_has_repairs(p, row->hash, row->repairs))
         return FEED_PRESENT;
+
     const struct document *held = shelf_find_hash(p->node->shelf, row->type, row->hash);
     if (held != NULL && memcmp(held->envelope.repairs.digest, row->repairs, HASH_LEN) == 0)
         return FEED_UNWRITTEN;
@@ -135,11 +141,13 @@ static bool is_unwanted(const struct feed_item *item, const struct node *n)
     struct store_txn *t = NULL;
     if (store_begin(n->store, false, &t, NULL) != 0)
         return false;
+
     const struct secret_version v = {row->version, row->origin != 0 ? row->origin : row->version};
     struct stored_state stored = {.deleted_below = 0};
     bool was_deleted = row->type == DOCUMENT_ENVELOPE && record_store_was_deleted(t, row->owner, row->id, v);
     bool has_state = row->type == DOCUMENT_RECORD && record_store_state(t, row->owner, row->id, &stored) == 0;
     store_abort(t);
+
     if (!has_state)
         return was_deleted;
     return stored.state.number > row->version || (stored.state.number == row->version && item->was_delivered);
@@ -164,8 +172,10 @@ enum feed_presence feed_item_presence(const struct feed_item *item, const struct
     const struct feed_row *row = &item->row;
     if (item->kind == FEED_KIND_STORED)
         return stored_presence(item, p);
+
     if (row->type == DOCUMENT_POLICY)
         return shelf_find_hash(shelf, row->type, row->hash) != NULL ? FEED_PRESENT : FEED_MISSING;
+
     const struct document *held =
         item->kind == FEED_KIND_BASELINE ? shelf_baseline(shelf, row->type) : shelf_find(shelf, row->type, BYTES_NONE);
     /* A different text with the same version counts as missing, so that the conflict is logged. */
@@ -186,11 +196,13 @@ bool feed_items_wants(const struct feed_items *items, size_t index, const struct
     const struct feed_item *item = &items->at[index];
     if (item->was_delivered)
         return false;
+
     /* A new root can invalidate the signatures of what this node holds, and can restart the versions. */
     if (items->has_newer_root && item->kind != FEED_KIND_STORED && item->row.type != DOCUMENT_ROOT)
         return true;
     if (feed_item_presence(item, p) == FEED_MISSING)
         return true;
+
     const struct document *policy =
         item->row.type == DOCUMENT_POLICY ? shelf_find_hash(p->node->shelf, DOCUMENT_POLICY, item->row.hash) : NULL;
     /* A policy gets a new row when an owner objects to repairs. */
@@ -205,6 +217,7 @@ bool feed_items_deliver(struct feed_items *items, size_t from, size_t to, struct
     bool was_asked = false;
     if (note_text(note, &text, NULL) != 0)
         return false;
+
     sha256(text, hash);
     for (size_t i = from; i < to; i++) {
         struct feed_item *item = &items->at[i];

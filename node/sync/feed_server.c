@@ -52,6 +52,7 @@ int feed_server_new(const struct papers *p, struct feed_server **ret)
     struct feed_server *f = calloc(1, sizeof(*f));
     if (f == NULL)
         return ERR_NOMEM;
+
     f->papers = p;
     f->last = &f->waiters;
     *ret = f;
@@ -101,6 +102,7 @@ static void list_current(struct feed_server *f)
 {
     const struct shelf *shelf = f->papers->node->shelf;
     const struct document *status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE);
+
     f->document_count = 0;
     shelf_roots_each_of_tail(shelf, add_root, f);
     add_with_baseline(f, DOCUMENT_ROSTER);
@@ -109,6 +111,7 @@ static void list_current(struct feed_server *f)
         if (status->status.documents[i].type == DOCUMENT_POLICY)
             add_current(f, shelf_find_hash(shelf, DOCUMENT_POLICY, status->status.documents[i].hash), "");
     add_with_baseline(f, DOCUMENT_STATUS);
+
     f->current_count = f->document_count;
     sha256(BYTES(f->hashes, f->current_count * HASH_LEN), f->newest.digest);
 }
@@ -129,6 +132,7 @@ static void refresh(struct feed_server *f)
     uint64_t changes = n->counters.documents + f->papers->written_count + 1;
     if (changes == f->changes || (f->changes != 0 && is_changing_keys(f)))
         return;
+
     list_current(f);
     if (store_begin(n->store, false, &t, NULL) == 0 && feed_store_head(t, &f->newest.position) == 0)
         f->changes = changes;
@@ -144,10 +148,12 @@ static bool on_row(void *arg, const struct feed_row *found)
     f->has_more = row_count == FEED_PAGE_ENVELOPES || f->document_count == f->current_count + FEED_PAGE_DOCUMENTS;
     if (f->has_more)
         return false;
+
     if (found->type != DOCUMENT_ENVELOPE && found->type != DOCUMENT_RECORD) {
         add_document(f, found->type, FEED_STORED, found->version, found->hash);
         return true;
     }
+
     struct feed_row *row = &f->rows[row_count];
     *row = *found;
     struct msg_secret_version *entry =
@@ -167,6 +173,7 @@ static int read_page(struct feed_server *f, struct feed_position *at, struct err
     f->document_count = f->current_count;
     f->envelope_count = f->record_count = 0;
     f->has_more = false;
+
     TRY(store_begin(f->papers->node->store, false, &t, err));
     int rc = feed_store_each(t, at, on_row, f);
     store_abort(t);
@@ -183,9 +190,11 @@ static size_t answer(struct feed_server *f, const struct waiter *w)
         w->reply(w->arg, NULL, &err);
         return 0;
     }
+
     u64be_put(at.number, cursor);
     memcpy(cursor + 8, at.chain, HASH_LEN);
     memcpy(cursor + 8 + HASH_LEN, f->newest.digest, HASH_LEN);
+
     bool knows_current = !w->wants_current && memcmp(w->cursor.digest, f->newest.digest, HASH_LEN) == 0;
     size_t first = knows_current ? f->current_count : 0;
     const struct message m = {.type = MESSAGE_FEED,
@@ -225,12 +234,14 @@ void feed_server_answer(struct feed_server *f, const struct msg_feed_get *reques
         reservation_copy_answer(f->papers->node, request->reservations_after, reply, arg);
         return;
     }
+
     uint64_t wait_ms = min_u64(request->wait_ms, FEED_WAIT_MAX_MS);
     const struct waiter w = {.cursor = parse_cursor(request->cursor),
                              .wants_current = wait_ms == 0,
                              .until_ms = clock_monotonic_ms(&f->papers->node->clock) + wait_ms,
                              .reply = reply,
                              .arg = arg};
+
     refresh(f);
     const bool must_answer_now = is_due(f, &w) || f->waiter_count == FEED_WAITERS_MAX;
     struct waiter *kept = must_answer_now ? NULL : malloc(sizeof(*kept));
@@ -238,6 +249,7 @@ void feed_server_answer(struct feed_server *f, const struct msg_feed_get *reques
         (void)answer(f, &w);
         return;
     }
+
     *kept = w;
     *f->last = kept;
     f->last = &kept->next;
@@ -255,10 +267,12 @@ void feed_server_tick(struct feed_server *f)
             place = &w->next;
             continue;
         }
+
         *place = w->next;
         if (w->next == NULL)
             f->last = place;
         f->waiter_count--;
+
         entries += ENTRIES_PER_ANSWER + answer(f, w);
         free(w);
     }

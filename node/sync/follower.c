@@ -72,6 +72,7 @@ void follower_stop(struct follower *f)
     f->intake = NULL;
     f->dial = NULL;
     f->tls = NULL;
+
     feed_items_done(&f->page.items);
     root_pages_done(&f->page.roots);
     f->state = FOLLOWER_PAUSED;
@@ -91,6 +92,7 @@ static void fail(struct follower *f, const struct err *why)
                           (why->code == ERR_CLOSED && !f->was_connected);
     report(f, is_unreachable || why->code == ERR_CLOSED ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "cannot copy documents from",
            why);
+
     f->has_failed = true;
     f->pause_ms = doubled(f->pause_ms, PAUSE_FIRST_MS, is_unreachable ? PAUSE_MAX_MS : REFUSED_MAX_MS);
     follower_stop(f);
@@ -119,17 +121,20 @@ static void send_request(struct follower *f, const struct message *m, unsigned d
 
 static void ask_for_page(struct follower *f)
 {
+    /* When a retry is due, go back to the last cursor before which everything is stored. */
     if (f->retry.at_ms != 0 && now_ms(f) >= f->retry.at_ms && !f->page.has_more) {
         f->cursor = f->done;
         f->retry.has_gap = false;
         f->retry.at_ms = 0;
         f->retry.is_running = f->wants_current = true;
     }
+
     uint64_t wait_ms = WAIT_MS;
     if (f->wants_current || !is_online(f))
         wait_ms = 0;
     else if (f->page.has_more)
         wait_ms = 1; /* 0 would ask for the current documents again */
+
     const struct message m = {.type = MESSAGE_FEED_GET,
                               .feed_get = {.cursor = BYTES(f->cursor.at, f->cursor.len), .wait_ms = wait_ms}};
     f->state = FOLLOWER_ASKING;
@@ -142,6 +147,7 @@ static void plan_retry(struct follower *f)
 {
     if (f->retry.is_running && f->retry.at_ms != 0)
         return;
+
     f->retry.pause_ms = doubled(f->retry.is_running ? f->retry.pause_ms : 0, RETRY_FIRST_MS, RETRY_MAX_MS);
     uint64_t at_ms = now_ms(f) + f->retry.pause_ms;
     if (f->retry.at_ms == 0 || at_ms < f->retry.at_ms)
@@ -185,6 +191,7 @@ static void on_reservations(struct follower *f, const struct msg_feed *page)
         fail_with(f, rc, rc == ERR_FORMAT ? "its reservations are malformed" : err_advice_text(rc));
         return;
     }
+
     f->reservations.row_count += page->reservations.count;
     if (page->cursor.len > 0)
         f->reservations.page_count++;
@@ -195,6 +202,7 @@ static void on_reservations(struct follower *f, const struct msg_feed *page)
         ask_for_page(f);
         return;
     }
+
     memcpy(f->reservations.next.at, page->cursor.p, page->cursor.len);
     f->reservations.next.len = page->cursor.len;
     ask_for_reservations(f);
@@ -210,11 +218,14 @@ static void finish_page(struct follower *f)
         }
     if (!is_complete)
         plan_retry(f);
+
+    /* The saved cursor stays before a missing document, so that a restart does not skip it. */
     f->cursor = f->page.end;
     if (!f->retry.has_gap && !bytes_equal(BYTES(f->done.at, f->done.len), BYTES(f->cursor.at, f->cursor.len))) {
         f->done = f->cursor;
         f->is_unsaved = true;
     }
+
     bool learns =
         !f->page.has_more && f->reservations.is_due && tls_level(conn_tls(dial_conn(f->dial))) >= LEVEL_OWNER_RECORDS;
     if (!f->page.has_more && !learns) {
@@ -222,9 +233,11 @@ static void finish_page(struct follower *f)
         f->retry.is_running = false;
         f->was_reported = f->was_reported && f->retry.at_ms != 0;
     }
+
     f->has_failed = f->wants_current = false;
     f->pause_ms = 0;
     pause_for(f, 0);
+
     if (learns)
         ask_for_reservations(f);
     else if (f->page.has_more && f->pages_this_tick < PAGES_PER_TICK)
@@ -244,6 +257,7 @@ static bool ask_for_batch(struct follower *f, size_t end)
         struct feed_item *item = &f->page.items.at[i];
         if (!feed_items_wants(&f->page.items, i, f->host->papers))
             continue;
+
         item->was_asked = true;
         wants[count++] = (struct msg_document_want){.type = bytes_str(document_type_name(item->row.type)),
                                                     .hash = BYTES_OF(item->row.hash)};
@@ -253,6 +267,7 @@ static bool ask_for_batch(struct follower *f, size_t end)
         f->page.next = end;
         return false;
     }
+
     m.get_documents.wants.count = count;
     f->state = FOLLOWER_FETCHING;
     send_request(f, &m, ANSWER_MS);
@@ -283,11 +298,13 @@ static void step(struct follower *f)
     const struct papers *p = f->host->papers;
     if (f->page.next < f->page.items.current_count && ask_for_batch(f, f->page.items.current_count))
         return;
+
     f->has_nothing = !is_online(f);
     if (f->has_nothing) {
         pause_for(f, BELOW_LEVEL_MS);
         return;
     }
+
     bool has_backlog = f->page.next < f->page.items.count && p->unwritten_count + p->writing > BACKLOG_MAX;
     if (!has_backlog && ask_for_batch(f, f->page.items.count))
         return;
@@ -304,6 +321,7 @@ static void on_refused(void *arg, const struct err *why)
         f->page.local_error = *why;
     else
         report(f, LOG_LEVEL_WARN, "cannot accept a document from", why);
+
     for (size_t i = f->page.next; i < f->page.batch_end && i < f->page.items.count; i++)
         f->page.items.at[i].may_be_refused = true;
     f->page.was_refused_for_space = f->page.was_refused_for_space || why->code == ERR_FULL;
@@ -316,6 +334,7 @@ static void on_offered(void *arg, unsigned accepted, const struct err *err)
     f->intake = NULL;
     f->host->accepted_count += accepted;
     f->host->changed(f->host->arg); /* also for past rosters, which do not count as accepted */
+
     if (f->state != FOLLOWER_OFFERING)
         return; /* the node has stopped in that call */
     if (f->page.local_error.code != 0)
@@ -332,11 +351,13 @@ static void on_documents(struct follower *f, const struct msg_documents *documen
     for (size_t i = 0; i < documents->notes.count && rc == 0; i++)
         if (feed_items_deliver(&f->page.items, f->page.next, f->page.batch_end, documents->notes.at[i].text))
             rc = notes_add(&notes, documents->notes.at[i].text, f->name);
+
     bool has_notes = notes.count > 0;
     f->state = FOLLOWER_OFFERING;
     if (rc == 0 && has_notes)
         rc = intake_notes(f->host->papers, &notes, on_refused, on_offered, f, &f->intake);
     notes_done(&notes);
+
     if (rc != 0) {
         fail_with(f, rc, rc == ERR_TOO_LONG ? "it sent more documents than were requested" : err_advice_text(rc));
     } else if (!has_notes) {
@@ -361,6 +382,7 @@ static void on_root_page(struct follower *f, const struct msg_documents *documen
         ask_for_roots(f);
         return;
     }
+
     f->page.items.lacks_root_pages = false;
     f->state = FOLLOWER_OFFERING;
     int rc = intake_offer(f->host->papers, all->notes.at, all->notes.count, f->name, on_offered, f, &f->intake);
@@ -379,9 +401,11 @@ static void on_feed(struct follower *f, const struct msg_feed *feed)
         fail_with(f, rc, rc == ERR_FORMAT ? "its feed is malformed" : err_advice_text(rc));
         return;
     }
+
     memcpy(f->page.end.at, feed->cursor.p, feed->cursor.len);
     f->page.end.len = feed->cursor.len;
     f->page.has_more = feed->has_more != 0;
+
     root_pages_name(f->host->papers->node->shelf, f->page.roots.name);
     if (f->page.items.lacks_root_pages)
         ask_for_roots(f);
@@ -405,6 +429,7 @@ static void on_message(void *arg, struct message *m)
     struct follower *f = arg;
     int code = m->type == MESSAGE_DENY ? err_from_wire((unsigned)m->deny.code) : ERR_BUSY;
     conn_deadline(dial_conn(f->dial), 0, "");
+
     if (!is_allowed(f, m->type))
         fail_with(f, ERR_ORDER, "it sent a message that was not requested");
     else if (m->type == MESSAGE_FEED && f->state == FOLLOWER_LEARNING)
@@ -419,6 +444,7 @@ static void on_message(void *arg, struct message *m)
         fail_with(f, code, "it does not accept this node as a member, so one of the two has an older roster or status");
     else
         fail_with(f, code, err_advice_text(code));
+
     message_free(m);
 }
 
@@ -448,9 +474,11 @@ static void start_dialing(struct follower *f)
     struct err why = {.code = 0};
     if (to.node == NULL || leaf == NULL || leaf_key(leaf) == NULL)
         return;
+
     struct bytes identity = BYTES(to.node->identity.der, to.node->identity.len);
     struct tls_settings settings = {
         .leaf_der = leaf_der(leaf), .leaf_key = leaf_key(leaf), .anchors = &identity, .anchor_count = 1};
+
     f->state = FOLLOWER_DIALING;
     f->was_connected = false;
     if (tls_context_new(&settings, &f->tls, &why) != 0 ||

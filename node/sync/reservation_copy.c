@@ -27,6 +27,7 @@ static void send_page(struct answer *a, caller_reply reply, void *arg)
                                                     .generation = row->version,
                                                     .hash = BYTES_OF(a->fences[i])};
     }
+
     const struct message m = {
         .type = MESSAGE_FEED,
         .feed = {.cursor = BYTES(a->page.next, a->page.next_len), .reservations = {a->entries, a->page.count}}};
@@ -48,6 +49,7 @@ void reservation_copy_answer(const struct node *n, struct bytes after, caller_re
     int rc = ERR_NOMEM;
     if (a != NULL)
         rc = read_page(n, after, &a->page);
+
     if (rc == 0) {
         send_page(a, reply, arg);
     } else {
@@ -76,6 +78,7 @@ static void run_write(struct worker_job *job)
     w->rc = store_begin(w->store, true, &t, &w->err);
     for (size_t i = 0; i < w->count && w->rc == 0; i++)
         w->rc = reservation_learn(t, &w->rows[i], &w->err);
+
     if (w->rc == 0)
         w->rc = store_commit(t, &w->err);
     else
@@ -96,14 +99,17 @@ static int read_entry(const struct msg_secret_version *v, struct reservation_row
     *ret = (struct reservation_row){.is_secret = v->id.len > 0, .version = v->generation};
     if (v->owner.len != sizeof(ret->key) || (ret->is_secret && v->id.len != sizeof(ret->id)))
         return ERR_FORMAT;
+
     memcpy(ret->key, v->owner.p, sizeof(ret->key));
     if (ret->is_secret)
         memcpy(ret->id, v->id.p, sizeof(ret->id));
+
     if (cursor_u64be(&fence, &ret->fence.records_below) != 0 || cursor_u64be(&fence, &ret->fence.values_below) != 0)
         return ERR_FORMAT;
     return ret->fence.records_below <= ret->version && ret->fence.values_below <= ret->version ? 0 : ERR_FORMAT;
 }
 
+/* Nobody signs the pages. These limits keep a lying node from using up all the remaining numbers. */
 static bool is_plausible(const struct node *n, const struct reservation_row *row)
 {
     if (row->is_secret)
@@ -116,17 +122,20 @@ int reservation_copy_take(const struct node *n, const struct msg_feed *page)
 {
     if (page->reservations.count == 0)
         return 0;
+
     struct write *w = calloc(1, sizeof(*w) + page->reservations.count * sizeof(w->rows[0]));
     if (w == NULL)
         return ERR_NOMEM;
     w->job = (struct worker_job){.run = run_write, .done = on_written};
     w->store = n->store;
+
     int rc = 0;
     for (size_t i = 0; i < page->reservations.count && rc == 0; i++) {
         rc = read_entry(&page->reservations.at[i], &w->rows[w->count]);
         if (rc == 0 && is_plausible(n, &w->rows[w->count]))
             w->count++;
     }
+
     if (rc == 0 && worker_submit(n->store_thread, &w->job) != 0)
         rc = ERR_BUSY;
     if (rc != 0)

@@ -86,6 +86,7 @@ static struct peer *take_peer(struct sync *s, const struct roster_node *node)
             return p;
         }
     }
+
     struct peer *p = calloc(1, sizeof(*p));
     if (p != NULL) {
         follower_init(&p->follower, &s->host, node->name);
@@ -114,6 +115,7 @@ static int list_peers(struct sync *s, const struct document *roster, const struc
     size_t count = 0;
     int rc = peers != NULL ? 0 : ERR_NOMEM;
     s->is_member = me != NULL && !is_revoked(status, me->name);
+
     for (size_t i = 1; me != NULL && i < r->count && rc == 0; i++) {
         const struct roster_node *node = &r->nodes[((size_t)(me - r->nodes) + i) % r->count];
         if (is_revoked(status, node->name))
@@ -126,6 +128,7 @@ static int list_peers(struct sync *s, const struct document *roster, const struc
         peers[count++] = p;
         p->is_followed = s->is_member && is_followed(r, node, count);
     }
+
     free_peers(s);
     s->peers = peers;
     s->peer_count = count;
@@ -140,11 +143,13 @@ static bool update_peers(struct sync *s)
     uint8_t from[2][HASH_LEN] = {{0}};
     if (roster == NULL) /* A new root has invalidated it. The open connections can still bring the next one. */
         return false;
+
     memcpy(from[0], roster->hash, HASH_LEN);
     if (status != NULL)
         memcpy(from[1], status->hash, HASH_LEN);
     if (memcmp(from, s->peers_from, sizeof(from)) == 0)
         return true;
+
     memset(s->peers_from, 0, sizeof(s->peers_from));
     if (list_peers(s, roster, status) != 0)
         return false;
@@ -218,11 +223,13 @@ static void update_state(struct sync *s, bool knows_peers)
     if (!s->is_listening || s->accepted_count != s->host.accepted_count)
         s->progress_ms = now_ms;
     s->accepted_count = s->host.accepted_count;
+
     s->is_restoring = s->is_restoring && state_file_number(s->node->config, DATA_EXPORT_RESTORE_FILE) != 0;
     s->was_below_level = s->was_below_level || is_below_level(s);
     const bool has_stalled = now_ms >= s->progress_ms + STALLED_MS;
     if (s->was_below_level || has_stalled || (knows_peers && has_tried_all(s)))
         s->has_started = true;
+
     if (!s->has_caught_up && knows_peers && has_enough(s)) {
         s->has_caught_up = s->has_started = true;
         s->save_ms = 0;
@@ -230,6 +237,7 @@ static void update_state(struct sync *s, bool knows_peers)
             log_info("caught up with %zu of the %zu other nodes; %llu documents were new", caught_up_count(s),
                      s->peer_count, (unsigned long long)s->accepted_count);
     }
+
     s->node->is_catching_up = !s->has_caught_up && !is_below_level(s);
 }
 
@@ -244,6 +252,7 @@ bool sync_holds_back_workloads(const struct sync *s)
         return true;
     if (s == NULL || s->has_caught_up || s->was_below_level || !s->is_member)
         return false;
+
     bool needs_majority = s->origin == SYNC_STORE_RESTORED || (s->origin == SYNC_STORE_NEW && !s->node->config->hsm);
     bool waits_alone = !s->node->config->hsm && caught_up_count(s) == 0 &&
                        clock_monotonic_ms(&s->node->clock) < s->node->started_ms + ALONE_MS;
@@ -259,6 +268,7 @@ void sync_describe(const struct sync *s, char ret[ERR_TEXT_MAX])
         (void)snprintf(ret, ERR_TEXT_MAX, "this node waits until `enfilade network restore` has imported the backups");
         return;
     }
+
     (void)snprintf(ret, ERR_TEXT_MAX,
                    "this node is catching up%s: it has copied the documents of %zu of the %zu other nodes, and needs "
                    "%zu. Start the others, or revoke those that are lost",
@@ -276,6 +286,7 @@ static void save_run(struct worker_job *job)
         rc = sync_state_put_cursor(t, save->at[i].peer, &save->at[i].cursor);
     if (rc == 0 && save->marks_intact)
         rc = sync_state_put_intact(t, save->node->config);
+
     if (rc == 0)
         save->is_written = store_commit(t, NULL) == 0;
     else
@@ -299,11 +310,13 @@ static void start_saving(struct sync *s)
     bool marks_intact = s->has_caught_up && s->origin != SYNC_STORE_INTACT && p->unwritten_count + p->writing == 0;
     for (size_t i = 0; i < s->peer_count; i++)
         count += s->peers[i]->follower.is_unsaved;
+
     if (count == 0 && !marks_intact)
         return;
     struct save *save = calloc(1, sizeof(*save) + count * sizeof(save->at[0]));
     if (save == NULL)
         return;
+
     save->job = (struct worker_job){.run = save_run, .done = save_done};
     save->sync = s;
     save->node = s->node;
@@ -316,6 +329,7 @@ static void start_saving(struct sync *s)
         memcpy(save->at[save->count].peer, f->name, sizeof(f->name));
         save->at[save->count++].cursor = f->done;
     }
+
     s->save_ms = clock_monotonic_ms(&s->node->clock) + SAVE_MS;
     s->is_saving = worker_submit(s->node->store_thread, &save->job) == 0;
     if (!s->is_saving)
@@ -331,10 +345,12 @@ int sync_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), void
         free(s);
         return ERR_NOMEM;
     }
+
     s->node = p->node;
     s->host = (struct follower_host){.papers = p, .loop = loop, .changed = changed, .arg = arg};
     s->origin = sync_state_origin(s->node);
     s->is_restoring = true; /* until update_state has looked */
+
     update_state(s, update_peers(s));
     *ret = s;
     return 0;
@@ -366,13 +382,16 @@ void sync_tick(struct sync *s, const struct leaf *l, bool is_listening)
 {
     if (s->is_stopped)
         return;
+
     s->host.leaf = l;
     bool knows_peers = update_peers(s);
     if (is_listening && !s->is_listening)
         begin_listening(s);
+
     feed_server_tick(s->server);
     tick_followers(s);
     update_state(s, knows_peers);
+
     if (!s->is_saving && clock_monotonic_ms(&s->node->clock) >= s->save_ms)
         start_saving(s);
 }
@@ -383,6 +402,7 @@ void sync_stop(struct sync *s)
     feed_server_stop(s->server);
     for (size_t i = 0; i < s->peer_count; i++)
         follower_stop(&s->peers[i]->follower);
+
     if (!s->is_saving)
         start_saving(s);
 }

@@ -19,6 +19,7 @@ static int identify_file(const struct node_config *config, uint8_t ret[IDENTITY_
     if (snprintf(path, sizeof(path), "%s/store/data.mdb", config->state) >= PATH_MAX ||
         statx(AT_FDCWD, path, 0, STATX_INO | STATX_BTIME, &st) != 0)
         return ERR_IO;
+
     bool has_time = (st.stx_mask & STATX_BTIME) != 0;
     u64be_put(st.stx_ino, ret);
     u64be_put(has_time ? (uint64_t)st.stx_btime.tv_sec : 0, ret + 8);
@@ -31,11 +32,13 @@ enum sync_origin sync_state_origin(const struct node *n)
     struct store_txn *t = NULL;
     struct bytes recorded = BYTES_NONE;
     uint8_t actual[IDENTITY_LEN];
+
     int rc = store_begin(n->store, false, &t, NULL);
     if (rc == 0)
         rc = store_get(t, STORE_FEED, bytes_str(FILE_KEY), &recorded);
     bool is_same = rc == 0 && identify_file(n->config, actual) == 0 && bytes_equal(recorded, BYTES_OF(actual));
     store_abort(t);
+
     if (rc == ERR_NOT_FOUND)
         return SYNC_STORE_NEW;
     return is_same ? SYNC_STORE_INTACT : SYNC_STORE_RESTORED;
