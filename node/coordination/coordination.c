@@ -182,7 +182,9 @@ static void answer_lease(const struct job *j)
     struct node *n = j->node;
     struct lease *l = &n->coordination->lease;
     uint64_t now_ms = clock_monotonic_ms(&n->clock);
-    int rc = n->is_catching_up ? ERR_UNAVAILABLE : lease_request(l, root_of(n), j->who, &j->request->lease, now_ms);
+    int rc = ERR_UNAVAILABLE;
+    if (!n->is_catching_up)
+        rc = lease_request(l, root_of(n), j->who, &j->request->lease, now_ms);
     struct message m = {.type = MESSAGE_LEASED, .leased.code = err_wire(rc)};
     if (rc != ERR_IDENTITY && lease_is_held(l, root_of(n), now_ms)) {
         m.leased.name = bytes_str(l->name);
@@ -246,14 +248,22 @@ const char *coordination_signer(const struct node *n)
     return c != NULL && lease_is_held(&c->lease, root_of(n), clock_monotonic_ms(&n->clock)) ? c->lease.name : "";
 }
 
+static int read_items(const struct node *n, struct item_summary *ret, struct err *err)
+{
+    struct store_txn *t = NULL;
+    TRY(store_begin(n->store, false, &t, err));
+    int rc = item_store_summarize(t, 0, ret);
+    store_abort(t);
+    return rc == 0 ? 0 : err_set(err, rc, "cannot read the pending items: %s", err_advice_text(rc));
+}
+
 int coordination_open(struct node *n, struct err *err)
 {
     struct coordination *c = calloc(1, sizeof(*c));
-    struct store_txn *t = NULL;
-    int rc = c != NULL ? store_begin(n->store, false, &t, err) : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0 && (rc = item_store_summarize(t, 0, &c->items)) != 0)
-        (void)err_set(err, rc, "cannot read the pending items: %s", err_advice_text(rc));
-    store_abort(t);
+    if (c == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    int rc = read_items(n, &c->items, err);
     if (rc == 0)
         n->coordination = c;
     else

@@ -1,5 +1,6 @@
 /* item_rights: the rules for the topics change/, record/, withdraw/ and request/. */
 #include "node/coordination/item_rights.h"
+#include "common/base/prefix.h"
 #include "common/documents/withdrawal_request.h"
 #include "common/net/limits.h"
 #include <string.h>
@@ -28,11 +29,6 @@ const struct item_quota *item_rights_quota(enum item_pool pool)
 static bool has_right(const struct caller *who, unsigned rights)
 {
     return who->has_key && (who->rights & rights) != 0;
-}
-
-static bool starts_with(struct bytes text, struct bytes prefix)
-{
-    return text.len >= prefix.len && bytes_equal(BYTES(text.p, prefix.len), prefix);
 }
 
 static bool ends_with(struct bytes text, struct bytes suffix)
@@ -89,15 +85,15 @@ int item_rights_check_put(const struct caller *who, enum item_pool pool, struct 
 {
     if (!is_topic(topic))
         return ERR_FORMAT;
-    if (starts_with(topic, bytes_str(REQUEST_PREFIX)))
+    if (bytes_start_with(topic, REQUEST_PREFIX))
         return 0;
-    if (starts_with(topic, bytes_str("change/")) && ends_with(topic, bytes_str(RESULT_SUFFIX)))
+    if (bytes_start_with(topic, "change/") && ends_with(topic, bytes_str(RESULT_SUFFIX)))
         return pool >= ITEM_POOL_ROLES ? 0 : ERR_IDENTITY;
-    if (starts_with(topic, bytes_str("change/")))
+    if (bytes_start_with(topic, "change/"))
         return has_right(who, LOGIN_PUBLISH | LOGIN_INVITED) ? 0 : ERR_IDENTITY;
-    if (starts_with(topic, bytes_str("record/")))
+    if (bytes_start_with(topic, "record/"))
         return has_right(who, LOGIN_PUBLISH) ? 0 : ERR_IDENTITY;
-    if (starts_with(topic, bytes_str(WITHDRAWAL_TOPIC_PREFIX)))
+    if (bytes_start_with(topic, WITHDRAWAL_TOPIC_PREFIX))
         return has_right(who, LOGIN_STATUS) || is_own_withdrawal(who, topic) ? 0 : ERR_IDENTITY;
     return ERR_FORMAT;
 }
@@ -109,14 +105,15 @@ static bool reads_everything(const struct caller *who)
 
 int item_rights_check_list(const struct caller *who, struct bytes prefix)
 {
-    bool names_request = starts_with(prefix, bytes_str(REQUEST_PREFIX)) && prefix.len > strlen(REQUEST_PREFIX);
+    bool names_request = bytes_start_with(prefix, REQUEST_PREFIX) && prefix.len > strlen(REQUEST_PREFIX);
     return reads_everything(who) || names_request ? 0 : ERR_IDENTITY;
 }
 
 bool item_rights_shows(const struct caller *who, struct bytes prefix, struct bytes topic)
 {
     const size_t skip = strlen(REQUEST_PREFIX);
-    if (!starts_with(topic, prefix) || item_rights_check_list(who, prefix) != 0)
+    const bool has_prefix = topic.len >= prefix.len && bytes_equal(BYTES(topic.p, prefix.len), prefix);
+    if (!has_prefix || item_rights_check_list(who, prefix) != 0)
         return false;
     if (reads_everything(who))
         return true;

@@ -1,5 +1,7 @@
 /* item_store: reads and writes the rows of pending items. */
 #include "node/coordination/item_store.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -170,12 +172,14 @@ static int check_quota(struct store_txn *t, const struct row *r, struct err *err
         return err_set(err, ERR_QUOTA, "this sender has too many pending items; wait until some are done or expire");
     if (exceeds(y.pool, q->pool))
         return err_set(err, ERR_FULL, "the node has too many pending items; wait until some are done or expire");
-    return r->account.pool == ITEM_POOL_STATUS ? 0 : store_check_reserve(t, err);
+    if (r->account.pool == ITEM_POOL_STATUS)
+        return 0;
+    return store_check_reserve(t, err);
 }
 
 static int write_row(struct store_txn *t, const struct row *r, struct err *err)
 {
-    struct buf value;
+    CLEANUP(buf_done) struct buf value;
     buf_init(&value, ROW_MAX);
     buf_u8(&value, (uint8_t)r->account.pool);
     buf_put(&value, BYTES_OF(r->account.id));
@@ -184,9 +188,10 @@ static int write_row(struct store_txn *t, const struct row *r, struct err *err)
     buf_u16be(&value, (uint16_t)(r->readers.len / KEY_LEN));
     buf_put(&value, r->readers);
     buf_put(&value, r->body);
-    int rc = buf_ok(&value) ? store_put(t, STORE_ITEMS, r->key, buf_view(&value), false, err) : ERR_NOMEM;
-    buf_done(&value);
-    return rc;
+    if (!buf_ok(&value))
+        return ERR_NOMEM;
+
+    return store_put(t, STORE_ITEMS, r->key, buf_view(&value), false, err);
 }
 
 /* Whoever replaces an item decides its readers and its expiry, and can then delete it. So an owner may replace only its
@@ -268,15 +273,15 @@ int item_store_put(struct store_txn *t, const struct caller *who, const struct m
     if (find_row(t, r.key, &old) == 0 && old.expires_ms <= now_ms)
         TRY(store_delete(t, STORE_ITEMS, r.key));
 
-    struct buf readers;
+    CLEANUP(buf_done) struct buf readers;
     buf_init(&readers, ROW_MAX);
     if (who->has_key && (who->rights & LOGIN_PUBLISH) != 0) /* guests cannot invite others */
-        rc = pack_readers(item, &readers, err);
+        TRY(pack_readers(item, &readers, err));
     r.readers = buf_view(&readers);
-    if (rc == 0)
-        rc = item_rights_is_guest(who) ? put_guest_row(t, who, &r, err) : put_row(t, &r, err);
-    buf_done(&readers);
-    return rc;
+
+    if (item_rights_is_guest(who))
+        return put_guest_row(t, who, &r, err);
+    return put_row(t, &r, err);
 }
 
 int item_store_delete(struct store_txn *t, const struct caller *who, const struct msg_item_delete *m, struct err *err)
@@ -370,13 +375,10 @@ static bool add_to_page(void *arg, const struct row *r)
 static int copy_page(struct page *p, struct message **ret, struct err *err)
 {
     struct message m = {.type = MESSAGE_ITEMS, .items = {.items = {p->items, p->count}, .next = p->next}};
-    struct buf wire;
+    CLEANUP(buf_done) struct buf wire;
     buf_init(&wire, ROW_MAX);
-    int rc = message_pack(&m, &wire, err);
-    if (rc == 0)
-        rc = message_unpack(MESSAGE_ITEMS, buf_view(&wire), ret, err);
-    buf_done(&wire);
-    return rc;
+    TRY(message_pack(&m, &wire, err));
+    return message_unpack(MESSAGE_ITEMS, buf_view(&wire), ret, err);
 }
 
 int item_store_list(struct store_txn *t, const struct caller *who, const struct msg_items_get *m, uint64_t now_ms,
@@ -415,8 +417,7 @@ static bool add_to_summary(void *arg, const struct row *r)
     if (r->expires_ms <= s->now_ms)
         return true;
     buf_put(&s->keys, r->key);
-    if (r->expires_ms < s->summary.first_expiry_ms)
-        s->summary.first_expiry_ms = r->expires_ms;
+    s->summary.first_expiry_ms = min_u64(s->summary.first_expiry_ms, r->expires_ms);
     for (size_t at = 0; at < r->readers.len; at += KEY_LEN) {
         buf_put(&s->summary.readers, BYTES(r->readers.p + at, KEY_LEN));
         buf_put(&s->summary.readers, BYTES_OF(r->account.id));
@@ -469,8 +470,8 @@ bool item_store_has_reader(const struct item_summary *s, const uint8_t key[KEY_L
     for (size_t i = low; i < count && memcmp(rows[i].key, key, KEY_LEN) == 0; i++) {
         const struct reader_row *r = &rows[i];
         bool expires_last = i + 1 == count || memcmp(r, r + 1, offsetof(struct reader_row, expires)) != 0;
-        if (expires_last && memcmp(r->expires, now, sizeof(now)) > 0 && may_invite(arg, r->sender) &&
-            may_invite(arg, r->author))
+        const bool is_valid = expires_last && memcmp(r->expires, now, sizeof(now)) > 0;
+        if (is_valid && may_invite(arg, r->sender) && may_invite(arg, r->author))
             return true;
     }
     return false;

@@ -1,5 +1,6 @@
 /* lease: gives the lease to the first status key that asks, until it expires or is given up. */
 #include "node/coordination/lease.h"
+#include "common/base/minmax.h"
 #include <string.h>
 
 bool lease_is_held(const struct lease *l, const struct document *root, uint64_t now_ms)
@@ -24,7 +25,7 @@ static bool is_name(struct bytes name, size_t size)
 int lease_request(struct lease *l, const struct document *root, const struct caller *who, const struct msg_lease *m,
                   uint64_t now_ms)
 {
-    struct lease next = {.until_ms = now_ms + (m->duration_ms < LEASE_MS_MAX ? m->duration_ms : LEASE_MS_MAX)};
+    struct lease next = {.until_ms = now_ms + min_u64(m->duration_ms, LEASE_MS_MAX)};
     if (!who->has_key || (who->rights & LOGIN_STATUS) == 0)
         return ERR_IDENTITY;
     if (m->holder.len < LEASE_HOLDER_MIN || !is_name(m->name, sizeof(next.name)))

@@ -1,5 +1,6 @@
 /* reservation: compares a requested number with the stored reservations and documents. */
 #include "node/coordination/reservation.h"
+#include "common/base/minmax.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/revoked.h"
 #include "node/documents/record_store.h"
@@ -36,12 +37,11 @@ static int add_secret(const struct shelf *s, const uint8_t id[ENVELOPE_ID_LEN], 
     const struct document *newest = shelf_find_envelope(s, r->key, id);
     const struct document *record = shelf_find_record(s, r->key, id);
     secret->held = least > 0 ? least - 1 : 0;
-    if (record != NULL && record->version > secret->held)
-        secret->held = record->version;
-    if (newest != NULL && newest->version > secret->held)
-        secret->held = newest->version;
-    if (restore_floor(s) > secret->held)
-        secret->held = restore_floor(s);
+    if (record != NULL)
+        secret->held = max_u64(secret->held, record->version);
+    if (newest != NULL)
+        secret->held = max_u64(secret->held, newest->version);
+    secret->held = max_u64(secret->held, restore_floor(s));
     return 0;
 }
 
@@ -77,7 +77,11 @@ int reservation_prepare(const struct shelf *s, const struct caller *who, const s
         return ERR_DOCUMENTS;
     sha256(m->attempt, r.attempt);
     const bool is_of_status = m->owner.len == 0 && m->id.len == 0 && m->more_ids.len == 0;
-    TRY(is_of_status ? prepare_status(s, root, who, m, &r) : prepare_secrets(s, who, m, &r));
+    if (is_of_status)
+        TRY(prepare_status(s, root, who, m, &r));
+    else
+        TRY(prepare_secrets(s, who, m, &r));
+
     *ret = r;
     return 0;
 }
@@ -115,8 +119,7 @@ static int read_row(struct store_txn *t, struct bytes key, struct row *ret)
 
 static void raise_to(uint64_t *highest, uint64_t version)
 {
-    if (version > *highest)
-        *highest = version;
+    *highest = max_u64(*highest, version);
 }
 
 /* Raises *highest to the numbers in the rows of all keys other than r's. */
@@ -190,11 +193,14 @@ static int grant(struct store_txn *t, const struct reservation *r, const struct 
     uint64_t others = is_secret ? secret->held : r->held;
     struct row own;
     TRY(read_row(t, key, &own));
-    TRY(is_secret ? stored_numbers(t, r->key, secret->id, &others) : status_numbers(t, r, &others));
+    if (is_secret)
+        TRY(stored_numbers(t, r->key, secret->id, &others));
+    else
+        TRY(status_numbers(t, r, &others));
     if (r->kind == RESERVATION_NEXT_ROOT && own.version > r->held + RESERVATION_NEXT_ROOT_WINDOW)
         own.version = 0; /* it dates from before a new root reset the numbers */
 
-    *ret_highest = own.version > others ? own.version : others;
+    *ret_highest = max_u64(own.version, others);
     bool is_repeated = own.version == r->version && memcmp(own.attempt, r->attempt, HASH_LEN) == 0;
     if (r->version <= (is_repeated ? others : *ret_highest))
         return ERR_STALE;
