@@ -48,6 +48,7 @@ static int check_next_root(const struct job *j, struct store_txn *t)
     struct item_account account;
     if (r->kind != RESERVATION_NEXT_ROOT || r->version <= r->held + RESERVATION_NEXT_ROOT_WINDOW / 2)
         return 0;
+
     TRY(item_store_find_account(t, j->who, &account));
     return account.pool >= ITEM_POOL_ROLES ? 0 : ERR_FULL;
 }
@@ -72,6 +73,7 @@ static int execute(struct job *j, struct store_txn *t)
         TRY(check_next_root(j, t));
         return reservation_grant(t, &j->reservation, &j->highest, &j->err);
     }
+
     if (j->has_expired_items && j->may_delete)
         TRY(item_store_delete_expired(t, j->now_ms));
     if (m->type == MESSAGE_ITEMS_GET)
@@ -80,6 +82,7 @@ static int execute(struct job *j, struct store_txn *t)
         TRY(put_item(j, t));
     else
         TRY(item_store_delete(t, j->who, &m->item_delete, &j->err));
+
     if (m->type == MESSAGE_ITEMS_GET && !j->has_expired_items)
         return 0;
     TRY(item_store_summarize(t, j->now_ms, &j->summary));
@@ -92,6 +95,7 @@ static void run(struct worker_job *job)
     struct job *j = (struct job *)job;
     struct store_txn *t = NULL;
     bool writes = j->request->type != MESSAGE_ITEMS_GET || j->has_expired_items;
+
     j->rc = store_begin(j->node->store, writes, &t, &j->err);
     if (j->rc == 0)
         j->rc = execute(j, t);
@@ -114,6 +118,7 @@ static void answer(struct job *j)
         log_warn("cannot store a reservation or pending item: %s", j->err.text);
     if (j->rc != 0 && (j->err.code != j->rc || j->rc == ERR_STORAGE)) /* the store's texts name local paths */
         (void)err_set(&j->err, j->rc, "%s", err_advice_text(j->rc));
+
     struct message posted = {.type = MESSAGE_POSTED, .posted = {err_wire(j->rc), bytes_str(j->err.text)}};
     if (j->request->type == MESSAGE_RESERVE)
         reply_reserved(j->reply, j->arg, j->rc, j->highest);
@@ -132,12 +137,14 @@ static void on_done(struct worker_job *job, bool cancelled)
     c->job_count--;
     if (cancelled)
         j->rc = ERR_UNAVAILABLE;
+
     if (j->rc == 0 && j->has_summary) {
         buf_done(&c->items.readers);
         c->items = j->summary;
     } else if (j->has_summary) {
         buf_done(&j->summary.readers);
     }
+
     answer(j);
     message_free(j->page);
     free(j);
@@ -156,14 +163,17 @@ static int submit(const struct job *prepared)
     struct coordination *c = prepared->node->coordination;
     if (c->job_count >= places_for(prepared->who))
         return ERR_BUSY;
+
     struct job *j = malloc(sizeof(*j));
     if (j == NULL)
         return ERR_NOMEM;
+
     *j = *prepared;
     j->job = (struct worker_job){.run = run, .done = on_done};
     j->now_ms = node_believed_ms(j->node);
     j->may_delete = node_may_delete(j->node, NODE_STEADY_MS_MAX);
     j->has_expired_items = c->items.first_expiry_ms <= j->now_ms;
+
     if (worker_submit(j->node->store_thread, &j->job) != 0) {
         free(j);
         return ERR_BUSY;
@@ -185,6 +195,7 @@ static void answer_lease(const struct job *j)
     int rc = ERR_UNAVAILABLE;
     if (!n->is_catching_up)
         rc = lease_request(l, root_of(n), j->who, &j->request->lease, now_ms);
+
     struct message m = {.type = MESSAGE_LEASED, .leased.code = err_wire(rc)};
     if (rc != ERR_IDENTITY && lease_is_held(l, root_of(n), now_ms)) {
         m.leased.name = bytes_str(l->name);
@@ -201,6 +212,7 @@ static int start_reservation(struct job *j)
         rc = reservation_prepare(n->shelf, j->who, &j->request->reserve, &j->reservation);
     if (rc == 0 && j->reservation.kind == RESERVATION_SECRET && shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS)
         rc = secret_state_check_number(j->reservation.version, node_believed_ms(n), NULL);
+
     if (rc == 0)
         return submit(j);
     reply_reserved(j->reply, j->arg, rc, 0);
@@ -213,6 +225,7 @@ int coordination_handle(struct node *n, const struct caller *who, const struct m
     struct job j = {.node = n, .who = who, .request = m, .reply = reply, .arg = arg};
     if (n->coordination == NULL)
         return ERR_UNAVAILABLE;
+
     switch (m->type) {
     case MESSAGE_LEASE:
         answer_lease(&j);

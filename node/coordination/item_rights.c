@@ -62,6 +62,7 @@ struct item_account item_rights_account(const struct caller *who)
         limits_source(who->address, a.id);
         return a;
     }
+
     a.pool = has_right(who, LOGIN_ROLE) ? ITEM_POOL_ROLES : ITEM_POOL_OWNERS;
     if (has_right(who, LOGIN_STATUS))
         a.pool = ITEM_POOL_STATUS;
@@ -76,6 +77,7 @@ static bool is_own_withdrawal(const struct caller *who, struct bytes topic)
     const size_t id_len = 2 * sizeof(w.envelope);
     if (topic.len < id_len || hex_decode(BYTES(topic.p + topic.len - id_len, id_len), w.envelope, id_len / 2) != 0)
         return false;
+
     memcpy(w.owner, who->key, sizeof(w.owner));
     withdrawal_request_topic(&w, own);
     return has_right(who, LOGIN_OWNER) && bytes_is(topic, own);
@@ -85,6 +87,7 @@ int item_rights_check_put(const struct caller *who, enum item_pool pool, struct 
 {
     if (!is_topic(topic))
         return ERR_FORMAT;
+
     if (bytes_start_with(topic, REQUEST_PREFIX))
         return 0;
     if (bytes_start_with(topic, "change/") && ends_with(topic, bytes_str(RESULT_SUFFIX)))
@@ -117,6 +120,9 @@ bool item_rights_shows(const struct caller *who, struct bytes prefix, struct byt
         return false;
     if (reads_everything(who))
         return true;
+
+    /* The prefix must contain the whole fingerprint, so that a caller without a key cannot list other people's
+     * requests. */
     const uint8_t *slash = memchr(topic.p + skip, '/', topic.len - skip);
     size_t fingerprint_end = slash != NULL ? (size_t)(slash - topic.p) : topic.len;
     return prefix.len >= fingerprint_end;

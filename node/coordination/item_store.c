@@ -44,6 +44,7 @@ static int parse_row(struct bytes key, struct bytes value, struct row *ret)
     TRY(cursor_take(&c, (size_t)reader_count * KEY_LEN, &ret->readers));
     if (pool >= ITEM_POOL_COUNT || key.len <= 1 + HASH_LEN || key.len > ROW_KEY_MAX)
         return ERR_FORMAT;
+
     ret->account.pool = pool;
     memcpy(ret->account.id, account.p, KEY_LEN);
     ret->key = key;
@@ -100,6 +101,7 @@ static bool find_host(void *arg, const struct row *r)
         host.pool = ITEM_POOL_OWNERS;
         memcpy(host.id, r->author.p, KEY_LEN);
     }
+
     if (s->after != NULL && (host.pool != s->after->pool || !precedes(s->after, &host)))
         return true;
     for (size_t at = 0; at < r->readers.len; at += KEY_LEN)
@@ -147,6 +149,7 @@ static bool tally_row(void *arg, const struct row *r)
     struct tally *y = arg;
     if (r != y->added && bytes_equal(r->key, y->added->key))
         return true; /* it is about to be replaced */
+
     if (r->account.pool == y->added->account.pool)
         add_usage(&y->pool, r);
     if (shares_quota(r, y->added))
@@ -166,6 +169,7 @@ static int check_quota(struct store_txn *t, const struct row *r, struct err *err
     if (r->body.len > q->body_len)
         return err_set(err, ERR_TOO_LONG, "an item of this sender may have %llu bytes",
                        (unsigned long long)q->body_len);
+
     (void)tally_row(&y, r);
     TRY(each_row(t, BYTES_NONE, tally_row, &y));
     if (exceeds(y.account, q->account))
@@ -212,6 +216,7 @@ static int put_row(struct store_txn *t, const struct row *r, struct err *err)
         return rc;
     if (rc == 0 && !may_replace(&old, r))
         return 0;
+
     TRY(check_quota(t, r, err));
     return write_row(t, r, err);
 }
@@ -259,13 +264,16 @@ int item_store_put(struct store_txn *t, const struct caller *who, const struct m
     int rc = item_rights_check_put(who, r.account.pool, item->topic);
     if (rc != 0)
         return err_set(err, rc, rc == ERR_FORMAT ? "the topic is not valid" : "this sender may not write that topic");
+
     if (r.expires_ms != 0 && r.expires_ms <= now_ms)
         return err_set(err, ERR_EXPIRED, "the item has already expired; check the clocks");
+
     if (who->has_key && !bytes_equal(r.author, BYTES_OF(who->key)))
         r.account.pool = ITEM_POOL_COPIES;
     uint64_t latest_ms = now_ms + item_rights_quota(r.account.pool)->lifetime_ms;
     if (r.expires_ms == 0 || r.expires_ms > latest_ms)
         r.expires_ms = latest_ms;
+
     sha256(item->body, hash);
     r.key = row_key(item->topic, hash, key);
 
@@ -292,10 +300,12 @@ int item_store_delete(struct store_txn *t, const struct caller *who, const struc
         return err_set(err, ERR_IDENTITY, "deleting an item needs a key");
     if (m->topic.len == 0 || m->topic.len > ITEM_TOPIC_MAX || m->hash.len != HASH_LEN)
         return err_set(err, ERR_FORMAT, "an item is identified by its topic and the hash of its body");
+
     struct bytes key = row_key(m->topic, m->hash.p, key_bytes);
     int rc = find_row(t, key, &r);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
+
     if ((who->rights & LOGIN_STATUS) == 0 && !bytes_equal(r.author, BYTES_OF(who->key)))
         return err_set(err, ERR_IDENTITY, "only its author or the status role may delete an item");
     return store_delete(t, STORE_ITEMS, key);
@@ -351,6 +361,7 @@ static bool add_to_page(void *arg, const struct row *r)
     if (bytes_equal(r->key, p->request->after) || r->expires_ms <= p->now_ms ||
         !item_rights_shows(p->who, prefix, r->topic))
         return true;
+
     struct bytes body = p->request->with_bodies != 0 ? r->body : BYTES_NONE;
     size_t reader_count = r->readers.len / KEY_LEN;
     p->len += ITEM_OVERHEAD + body.len + 2 * r->readers.len;
@@ -359,6 +370,7 @@ static bool add_to_page(void *arg, const struct row *r)
         p->next = p->last_key;
         return false;
     }
+
     p->items[p->count++] = (struct msg_item){.topic = r->topic,
                                              .body = body,
                                              .readers = {p->readers + p->reader_count, reader_count},
@@ -389,9 +401,11 @@ int item_store_list(struct store_txn *t, const struct caller *who, const struct 
     struct page *p = calloc(1, sizeof(*p));
     if (p == NULL)
         return ERR_NOMEM;
+
     p->who = who;
     p->request = m;
     p->now_ms = now_ms;
+
     int rc = each_row(t, bytes_compare(m->after, m->prefix) > 0 ? m->after : m->prefix, add_to_page, p);
     if (rc == 0)
         rc = copy_page(p, ret, err);
@@ -416,8 +430,10 @@ static bool add_to_summary(void *arg, const struct row *r)
     struct summing *s = arg;
     if (r->expires_ms <= s->now_ms)
         return true;
+
     buf_put(&s->keys, r->key);
     s->summary.first_expiry_ms = min_u64(s->summary.first_expiry_ms, r->expires_ms);
+
     for (size_t at = 0; at < r->readers.len; at += KEY_LEN) {
         buf_put(&s->summary.readers, BYTES(r->readers.p + at, KEY_LEN));
         buf_put(&s->summary.readers, BYTES_OF(r->account.id));
@@ -438,6 +454,7 @@ int item_store_summarize(struct store_txn *t, uint64_t now_ms, struct item_summa
     struct buf *readers = &s.summary.readers;
     buf_init(&s.keys, SUMMARY_MAX);
     buf_init(readers, SUMMARY_MAX);
+
     int rc = each_row(t, BYTES_NONE, add_to_summary, &s);
     if (rc == 0 && !(buf_ok(&s.keys) && buf_ok(readers)))
         rc = ERR_NOMEM;
@@ -447,6 +464,7 @@ int item_store_summarize(struct store_txn *t, uint64_t now_ms, struct item_summa
         buf_done(readers);
         return rc;
     }
+
     if (readers->len > 0)
         qsort(readers->p, readers->len / sizeof(struct reader_row), sizeof(struct reader_row), compare_readers);
     *ret = s.summary;
@@ -460,6 +478,7 @@ bool item_store_has_reader(const struct item_summary *s, const uint8_t key[KEY_L
     size_t count = s->readers.len / sizeof(*rows), low = 0, high = count;
     uint8_t now[8];
     u64be_put(now_ms, now);
+
     while (low < high) { /* finds this key's first row */
         size_t middle = low + (high - low) / 2;
         if (memcmp(rows[middle].key, key, KEY_LEN) < 0)
@@ -467,6 +486,7 @@ bool item_store_has_reader(const struct item_summary *s, const uint8_t key[KEY_L
         else
             high = middle;
     }
+
     for (size_t i = low; i < count && memcmp(rows[i].key, key, KEY_LEN) == 0; i++) {
         const struct reader_row *r = &rows[i];
         bool expires_last = i + 1 == count || memcmp(r, r + 1, offsetof(struct reader_row, expires)) != 0;

@@ -7,6 +7,7 @@ bool lease_is_held(const struct lease *l, const struct document *root, uint64_t 
 {
     if (root == NULL || now_ms >= l->until_ms)
         return false;
+
     const struct role_keys *role = &root->root.role[ROLE_STATUS];
     for (size_t i = 0; i < role->count; i++)
         if (memcmp(role->keys[i].public, l->key, sizeof(l->key)) == 0)
@@ -30,9 +31,11 @@ int lease_request(struct lease *l, const struct document *root, const struct cal
         return ERR_IDENTITY;
     if (m->holder.len < LEASE_HOLDER_MIN || !is_name(m->name, sizeof(next.name)))
         return ERR_FORMAT;
+
     memcpy(next.key, who->key, sizeof(next.key));
     memcpy(next.name, m->name.p, m->name.len);
     sha256(m->holder, next.holder);
+
     bool is_holder = memcmp(l->key, next.key, sizeof(l->key)) == 0 && memcmp(l->holder, next.holder, HASH_LEN) == 0;
     if (!is_holder && lease_is_held(l, root, now_ms))
         return ERR_BUSY;

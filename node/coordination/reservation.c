@@ -22,6 +22,7 @@ static int prepare_status(const struct shelf *s, const struct document *root, co
         r->kind = RESERVATION_NEXT_ROOT;
     else
         return ERR_IDENTITY;
+
     r->held = status != NULL ? status->version : 0;
     for (size_t i = 0; i < role->count && i < RESERVATION_STATUS_KEYS_MAX; i++)
         memcpy(r->status_keys[r->status_key_count++], role->keys[i].public, ED25519_PUBLIC_LEN);
@@ -34,6 +35,7 @@ static int add_secret(const struct shelf *s, const uint8_t id[ENVELOPE_ID_LEN], 
     uint64_t least = 0;
     memcpy(secret->id, id, sizeof(secret->id));
     TRY(revoked_least_generation(shelf_last_status(s), r->key, id, &least, NULL));
+
     const struct document *newest = shelf_find_envelope(s, r->key, id);
     const struct document *record = shelf_find_record(s, r->key, id);
     secret->held = least > 0 ? least - 1 : 0;
@@ -53,10 +55,12 @@ static int prepare_secrets(const struct shelf *s, const struct caller *who, cons
         return ERR_FORMAT;
     if ((who->rights & LOGIN_OWNER) == 0 || !bytes_equal(m->owner, BYTES_OF(who->key)))
         return ERR_IDENTITY;
+
     r->kind = RESERVATION_SECRET;
     memcpy(r->key, m->owner.p, sizeof(r->key));
     r->fence.records_below = m->fence >= RESERVE_FENCE_RECORDS ? m->version : 0;
     r->fence.values_below = m->fence >= RESERVE_FENCE_VALUES ? m->version : 0;
+
     TRY(add_secret(s, m->id.p, r));
     for (size_t at = 0; at < m->more_ids.len; at += ENVELOPE_ID_LEN)
         TRY(add_secret(s, m->more_ids.p + at, r));
@@ -75,6 +79,7 @@ int reservation_prepare(const struct shelf *s, const struct caller *who, const s
         return ERR_FORMAT;
     if (root == NULL || m->root_version < root->version || (roster != NULL && m->roster_version < roster->version))
         return ERR_DOCUMENTS;
+
     sha256(m->attempt, r.attempt);
     const bool is_of_status = m->owner.len == 0 && m->id.len == 0 && m->more_ids.len == 0;
     if (is_of_status)
@@ -110,6 +115,7 @@ static int read_row(struct store_txn *t, struct bytes key, struct row *ret)
     int rc = store_get(t, STORE_RESERVATIONS, key, &c.left);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
+
     if (cursor_u64be(&c, &ret->version) != 0)
         return ERR_STORAGE;
     if (c.left.len == HASH_LEN)
@@ -133,6 +139,7 @@ static int status_numbers(struct store_txn *t, const struct reservation *r, uint
         if (memcmp(r->status_keys[i], r->key, sizeof(r->key)) != 0)
             raise_to(highest, row.version);
     }
+
     TRY(read_row(t, row_key('s', next_root, NULL, key), &row));
     if (r->kind == RESERVATION_STATUS && row.version <= r->held + RESERVATION_NEXT_ROOT_WINDOW)
         raise_to(highest, row.version);
@@ -146,6 +153,7 @@ static int stored_numbers(struct store_txn *t, const uint8_t *owner, const uint8
     TRY(record_store_state(t, owner, id, &stored));
     raise_to(highest, stored.state.number);
     raise_to(highest, stored.deleted_below > 0 ? stored.deleted_below - 1 : 0);
+
     memcpy(from.owner, owner, sizeof(from.owner));
     memcpy(from.id, id, sizeof(from.id));
     int rc = envelope_store_seek(t, &from, &found);
@@ -161,6 +169,7 @@ static int count_new_secret(struct store_txn *t, const struct reservation *r, st
     TRY(read_row(t, row_key('n', r->key, NULL, key), &count));
     if (count.version >= RESERVATION_SECRETS_MAX)
         return ERR_FULL;
+
     TRY(store_check_reserve(t, err));
     u64be_put(count.version + 1, value);
     return store_put(t, STORE_RESERVATIONS, row_key('n', r->key, NULL, key), BYTES_OF(value), false, err);
@@ -192,6 +201,7 @@ static int grant(struct store_txn *t, const struct reservation *r, const struct 
     struct bytes key = is_secret ? row_key('e', r->key, secret->id, key_bytes) : row_key('s', r->key, NULL, key_bytes);
     uint64_t others = is_secret ? secret->held : r->held;
     struct row own;
+
     TRY(read_row(t, key, &own));
     if (is_secret)
         TRY(stored_numbers(t, r->key, secret->id, &others));
@@ -201,15 +211,19 @@ static int grant(struct store_txn *t, const struct reservation *r, const struct 
         own.version = 0; /* it dates from before a new root reset the numbers */
 
     *ret_highest = max_u64(own.version, others);
+
+    /* Only the attempt that got a number may get it again, so two writers never have the same one. */
     bool is_repeated = own.version == r->version && memcmp(own.attempt, r->attempt, HASH_LEN) == 0;
     if (r->version <= (is_repeated ? others : *ret_highest))
         return ERR_STALE;
     if (is_repeated)
         return is_secret ? fence_raise(t, r->key, secret->id, r->fence, err) : 0;
+
     if (r->kind == RESERVATION_NEXT_ROOT && r->version > r->held + RESERVATION_NEXT_ROOT_WINDOW)
         return ERR_FULL;
     if (is_secret && own.version == 0)
         TRY(count_new_secret(t, r, err));
+
     u64be_put(r->version, value);
     memcpy(value + 8, r->attempt, HASH_LEN);
     TRY(store_put(t, STORE_RESERVATIONS, key, BYTES_OF(value), false, err));
@@ -243,6 +257,7 @@ static int list_row(struct listing *l, struct bytes key, struct bytes value)
     *row = (struct reservation_row){.is_secret = key.p[0] == 'e'};
     if (key.len != (row->is_secret ? ROW_KEY_MAX : 1 + ED25519_PUBLIC_LEN) || cursor_u64be(&c, &row->version) != 0)
         return 0;
+
     memcpy(row->key, key.p + 1, sizeof(row->key));
     if (row->is_secret) {
         memcpy(row->id, key.p + 1 + sizeof(row->key), sizeof(row->id));
@@ -261,6 +276,7 @@ static bool on_row(void *arg, struct bytes key, struct bytes value)
         l->page->next_len = key.len;
         return false;
     }
+
     if ((key.p[0] == 'e' || key.p[0] == 's') && l->page->count < RESERVATION_PAGE_ROWS)
         l->rc = list_row(l, key, value);
     return l->rc == 0;
@@ -282,6 +298,7 @@ int reservation_learn(struct store_txn *t, const struct reservation_row *row, st
         row->is_secret ? row_key('e', row->key, row->id, key_bytes) : row_key('s', row->key, NULL, key_bytes);
     struct row own;
     TRY(read_row(t, key, &own));
+
     u64be_put(row->version, value);
     if (row->version > own.version)
         TRY(store_put(t, STORE_RESERVATIONS, key, BYTES_OF(value), false, err));
