@@ -119,7 +119,10 @@ static void verify_done(struct worker_job *job, bool cancelled)
     struct collateral_batch *d = (struct collateral_batch *)job;
     const struct node *n = d->queue->node;
     bool any = false;
-    int rc = cancelled ? ERR_CLOSED : collateral_set_copy(n->stock, &d->stock);
+
+    int rc = ERR_CLOSED;
+    if (!cancelled)
+        rc = collateral_set_copy(n->stock, &d->stock);
     if (rc == 0 && d->has_quota)
         rc = collateral_quota_load(n->store, &d->quota, &d->err);
     for (struct batch_item *p = d->entries; rc == 0 && p < d->entries + d->count; p++) {

@@ -59,8 +59,11 @@ static void ask(struct collateral_poll *r, const struct message *m, enum message
 {
     struct call *c = &r->call;
     const uint64_t spent_ms = clock_monotonic_ms(&r->node->clock) - c->began_ms;
-    int rc = spent_ms < SERVER_MS ? dial_ask(&c->ask, m, expected, SERVER_MS - (unsigned)spent_ms, &c->why)
-                                  : err_set(&c->why, ERR_DEADLINE, "the transfer did not finish within a minute");
+    int rc;
+    if (spent_ms < SERVER_MS)
+        rc = dial_ask(&c->ask, m, expected, SERVER_MS - (unsigned)spent_ms, &c->why);
+    else
+        rc = err_set(&c->why, ERR_DEADLINE, "the transfer did not finish within a minute");
     if (rc != 0)
         end_call(r);
 }
@@ -214,8 +217,9 @@ static void end_round(struct collateral_poll *r)
 void collateral_poll_tick(struct collateral_poll *r, const struct leaf *l)
 {
     const struct node *n = r->node;
-    if (r->is_calling || l == NULL || leaf_context(l) == NULL || clock_monotonic_ms(&r->node->clock) < r->next_ms ||
-        !collateral_is_needed(n->shelf))
+    if (r->is_calling || l == NULL || leaf_context(l) == NULL)
+        return;
+    if (clock_monotonic_ms(&n->clock) < r->next_ms || !collateral_is_needed(n->shelf))
         return;
     const struct roster_node *server =
         updater_plan_server(n->shelf, n->config->name, UPDATER_STATUS_VALID, 0, r->tried);

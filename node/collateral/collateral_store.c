@@ -1,5 +1,7 @@
 /* collateral_store: converts between items and their records. */
 #include "node/collateral/collateral_store.h"
+#include "common/base/cleanup.h"
+#include "common/base/prefix.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -17,25 +19,24 @@ static void checksum(struct bytes key, struct bytes rest, uint8_t ret[HASH_LEN])
 static int write_item(struct store_txn *t, const struct collateral_item *item, struct err *err)
 {
     static const uint8_t blank[HASH_LEN];
-    char key[PREFIX_LEN + sizeof(name_text)];
-    struct msg_piece piece = item->piece;
-    const struct message m = {.type = MESSAGE_PIECES, .pieces = {{&piece, 1}}};
-    struct buf b;
-    (void)snprintf(key, sizeof(key), PREFIX "%s", item->label.name);
+    CLEANUP(buf_done) struct buf b;
     buf_init(&b, 2 * COLLATERAL_ITEM_MAX);
-    buf_put(&b, BYTES_OF(blank));
+    buf_put(&b, BYTES_OF(blank)); /* room for the checksum */
     buf_u64be(&b, item->label.serial);
     buf_u64be(&b, item->label.issued_ms);
     buf_u64be(&b, item->label.expires_ms);
-    int rc = buf_ok(&b) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0 && item->size > 0)
-        rc = message_pack(&m, &b, err);
-    if (rc == 0) {
-        checksum(bytes_str(key), BYTES(b.p + HASH_LEN, b.len - HASH_LEN), b.p);
-        rc = store_put(t, STORE_DOCUMENTS, bytes_str(key), buf_view(&b), false, err);
-    }
-    buf_done(&b);
-    return rc;
+    if (!buf_ok(&b))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    struct msg_piece piece = item->piece;
+    const struct message m = {.type = MESSAGE_PIECES, .pieces = {{&piece, 1}}};
+    if (item->size > 0)
+        TRY(message_pack(&m, &b, err));
+
+    char key[PREFIX_LEN + sizeof(name_text)];
+    (void)snprintf(key, sizeof(key), PREFIX "%s", item->label.name);
+    checksum(bytes_str(key), BYTES(b.p + HASH_LEN, b.len - HASH_LEN), b.p);
+    return store_put(t, STORE_DOCUMENTS, bytes_str(key), buf_view(&b), false, err);
 }
 
 /* Only old build statements are ever removed. */
@@ -115,7 +116,7 @@ static bool on_record(void *arg, struct bytes key, struct bytes record)
     struct loading *l = arg;
     struct collateral_item *item = NULL;
     bool is_new = false;
-    if (key.len < PREFIX_LEN || memcmp(key.p, PREFIX, PREFIX_LEN) != 0)
+    if (!bytes_start_with(key, PREFIX))
         return false;
     int rc = read_item(key, record, &item);
     if (rc == 0)
