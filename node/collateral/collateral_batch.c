@@ -50,14 +50,17 @@ static void finish(struct collateral_batch *d, int rc)
     struct msg_collateral_outcome outcomes[COLLATERAL_BATCH_MAX];
     if (rc != 0)
         (void)err_wrap(&d->err, rc, "cannot store it");
+
     for (size_t i = 0; i < d->count; i++) {
         const struct batch_item *p = &d->entries[i];
         const struct err *why = p->err.code != 0 ? &p->err : &d->err;
         outcomes[i] = (struct msg_collateral_outcome){p->is_new && rc == 0, err_wire(why->code), bytes_str(why->text)};
     }
     d->done(d->arg, &(struct msg_collateral_taken){{outcomes, d->count}});
+
     queue->first = d->next;
     collateral_batch_free(d);
+
     if (queue->first != NULL && begin(queue->first) != 0)
         finish(queue->first, ERR_BUSY);
 }
@@ -77,6 +80,7 @@ static void save_done(struct worker_job *job, bool cancelled)
     struct collateral_batch *d = (struct collateral_batch *)job;
     struct node *n = d->queue->node;
     int rc = cancelled ? ERR_CLOSED : d->err.code;
+
     if (rc == 0) {
         collateral_set_unref(n->stock);
         n->stock = collateral_set_ref(d->stock);
@@ -106,6 +110,7 @@ static int add_item(struct collateral_batch *d, struct batch_item *p)
 {
     const struct shelf *shelf = d->queue->node->shelf;
     struct collateral_quota quota = d->quota;
+
     TRY(collateral_issuers_check(shelf, p->item->label.name, &p->err));
     if (d->has_quota)
         TRY(collateral_quota_take(&quota, d->stock, p->item, &p->err));
@@ -125,11 +130,13 @@ static void verify_done(struct worker_job *job, bool cancelled)
         rc = collateral_set_copy(n->stock, &d->stock);
     if (rc == 0 && d->has_quota)
         rc = collateral_quota_load(n->store, &d->quota, &d->err);
+
     for (struct batch_item *p = d->entries; rc == 0 && p < d->entries + d->count; p++) {
         if (p->err.code == 0)
             p->err.code = add_item(d, p);
         any = any || p->is_new;
     }
+
     d->job = (struct worker_job){.run = save_run, .done = save_done};
     if (!any)
         finish(d, rc);
@@ -154,9 +161,11 @@ int collateral_batch_start(struct collateral_batch_queue *queue, const struct ms
     for (size_t count = 1; *last != NULL; last = &(*last)->next)
         if (++count > COLLATERAL_BATCHES_MAX)
             return ERR_BUSY;
+
     struct collateral_batch *d = malloc(sizeof(*d));
     if (d == NULL)
         return ERR_NOMEM;
+
     *d = (struct collateral_batch){.queue = queue, .count = batch->items.count, .done = done, .arg = arg};
     d->has_quota = owner != NULL;
     if (d->has_quota)
@@ -165,6 +174,7 @@ int collateral_batch_start(struct collateral_batch_queue *queue, const struct ms
         struct batch_item *p = &d->entries[i];
         p->err.code = collateral_item_new(&blank, &batch->items.at[i], &p->item, &p->err);
     }
+
     if (queue->first == NULL && begin(d) != 0) {
         collateral_batch_free(d);
         return ERR_BUSY;

@@ -46,6 +46,7 @@ static void end_call(struct collateral_poll *r)
         log_once_forget(&r->logged, c->server);
     else if (log_once_is_new(&r->logged, c->server))
         log_warn("cannot fetch collateral from %s: %s; retrying periodically", c->server, c->why.text);
+
     dial_ask_close(&c->ask);
     message_free(c->page);
     *c = (struct call){.page = NULL};
@@ -64,6 +65,7 @@ static void ask(struct collateral_poll *r, const struct message *m, enum message
         rc = dial_ask(&c->ask, m, expected, SERVER_MS - (unsigned)spent_ms, &c->why);
     else
         rc = err_set(&c->why, ERR_DEADLINE, "the transfer did not finish within a minute");
+
     if (rc != 0)
         end_call(r);
 }
@@ -82,10 +84,12 @@ static bool is_wanted(const struct node *n, const struct msg_collateral_label *m
     uint64_t passed_ms = 0;
     if (m->name.len == 0 || m->name.len > NAME_MAX_LEN || m->size == 0 || m->size > COLLATERAL_ITEM_MAX)
         return false;
+
     memcpy(label.name, m->name.p, m->name.len);
     (void)!node_stamp(n, &passed_ms, NULL);
     if (m->expires_ms <= passed_ms || !collateral_set_lacks(n->stock, &label))
         return false;
+
     int rc = collateral_builds_check(n->shelf, n->stock, label.name, NULL);
     if (rc == 0)
         rc = collateral_issuers_check(n->shelf, label.name, NULL);
@@ -107,6 +111,7 @@ static void ask_next(struct collateral_poll *r)
         names[c->asked++].name = label->name;
         bytes += label->size;
     }
+
     if (c->asked > 0)
         ask(r, &(struct message){.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names, c->asked}}},
             MESSAGE_COLLATERAL);
@@ -127,6 +132,7 @@ static void on_stored(void *arg, const struct msg_collateral_taken *taken)
             (void)err_set(&c->why, err_from_wire((unsigned)o->code), "an item was not accepted: %.*s", (int)o->text.len,
                           (const char *)o->text.p);
     }
+
     if (c->ask.dial != NULL)
         ask_next(r);
     else
@@ -139,6 +145,7 @@ static void on_items(struct collateral_poll *r, struct message *m)
         (void)err_set(&r->call.why, ERR_NOT_FOUND, "it sent fewer items than it had listed");
     int rc = collateral_batch_start(r->to, &m->collateral, NULL, on_stored, r);
     message_free(m);
+
     if (rc == 0)
         return;
     (void)err_set(&r->call.why, rc, "this node is too busy to verify it");
@@ -150,6 +157,7 @@ static void on_page(struct collateral_poll *r, struct message *m)
     struct call *c = &r->call;
     if (c->page == NULL && m->collateral_list.digest.len == HASH_LEN)
         memcpy(c->digest, m->collateral_list.digest.p, HASH_LEN);
+
     message_free(c->page);
     c->page = m;
     c->next_label = 0;
@@ -157,6 +165,7 @@ static void on_page(struct collateral_poll *r, struct message *m)
         ask_next(r);
         return;
     }
+
     if (c->why.code == 0 && !c->lacks_policy)
         memcpy(r->known_digests[r->tried], c->digest, HASH_LEN);
     end_call(r);
@@ -179,6 +188,7 @@ static int call(struct collateral_poll *r, const struct leaf *l, const struct ro
 {
     struct call *c = &r->call;
     struct tls_context *tls = NULL;
+
     memcpy(c->server, server->name, sizeof(c->server));
     c->began_ms = clock_monotonic_ms(&r->node->clock);
     c->ask = (struct dial_ask){.on_answer = on_answer,
@@ -186,6 +196,7 @@ static int call(struct collateral_poll *r, const struct leaf *l, const struct ro
                                .level = LEVEL_COLLATERAL,
                                .too_old = "that server's release does not serve collateral: upgrade it"};
     r->is_calling = true;
+
     TRY(tls_context_toward(leaf_context(l), BYTES(server->identity.der, server->identity.len), &tls, &c->why));
     int rc = dial_ask_open(&c->ask, r->loop, tls, &(struct dial_target){.node = server}, &c->why);
     tls_context_unref(tls);
@@ -210,6 +221,7 @@ static void end_round(struct collateral_poll *r)
     uint16_t jitter = 0;
     (void)!n->rng.fill(n->rng.arg, (uint8_t *)&jitter, sizeof(jitter));
     collateral_expiry_each(n->shelf, n->stock, clock_now_ms(&n->clock), note_missing, &urgency);
+
     r->tried = 0;
     r->next_ms = clock_monotonic_ms(&r->node->clock) + updater_plan_pause_ms(urgency, jitter);
 }
@@ -221,6 +233,7 @@ void collateral_poll_tick(struct collateral_poll *r, const struct leaf *l)
         return;
     if (clock_monotonic_ms(&n->clock) < r->next_ms || !collateral_is_needed(n->shelf))
         return;
+
     const struct roster_node *server =
         updater_plan_server(n->shelf, n->config->name, UPDATER_STATUS_VALID, 0, r->tried);
     if (server == NULL)

@@ -19,6 +19,7 @@ static int read_usage(struct store_txn *t, struct bytes key, struct collateral_u
 {
     struct cursor c = {BYTES_NONE};
     *ret = (struct collateral_usage){.len = 0};
+
     int rc = store_get(t, STORE_DOCUMENTS, key, &c.left);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -30,6 +31,7 @@ int collateral_quota_load(struct store *store, struct collateral_quota *q, struc
     struct store_txn *t = NULL;
     uint8_t key[KEY_LEN];
     make_key(q, key);
+
     TRY(store_begin(store, false, &t, err));
     int rc = read_usage(t, BYTES_OF(key), &q->own);
     if (rc == 0)
@@ -55,15 +57,18 @@ int collateral_quota_take(struct collateral_quota *q, const struct collateral_se
     if (bytes_is(item->piece.format, BUILD_ITEM_FORMAT) || bytes_is(item->piece.format, ISSUER_KEYS_FORMAT) ||
         !collateral_set_lacks(set, &item->label))
         return 0;
+
     const struct collateral_item *held = collateral_set_find(set, bytes_str(item->label.name));
     const size_t held_len = held != NULL ? held->size : 0;
     const struct collateral_usage more = {held == NULL, item->size > held_len ? item->size - held_len : 0};
     const struct collateral_usage own = sum(q->own, more), all = sum(q->all, more);
+
     const bool is_own = exceeds(own, COLLATERAL_DIVISOR_PER_OWNER);
     if (is_own || exceeds(all, COLLATERAL_DIVISOR_ALL_OWNERS))
         return err_set(err, ERR_QUOTA,
                        "no space for %s: %s quota for collateral is used up; have a role holder import it",
                        item->label.name, is_own ? "this owner's" : "the owners'");
+
     q->own = own;
     q->all = all;
     return 0;
@@ -82,10 +87,12 @@ int collateral_quota_save(struct store *store, const struct collateral_quota *q,
     struct store_txn *t = NULL;
     uint8_t key[KEY_LEN];
     make_key(q, key);
+
     TRY(store_begin(store, true, &t, err));
     int rc = write_usage(t, BYTES_OF(key), q->own, err);
     if (rc == 0)
         rc = write_usage(t, BYTES(key, PREFIX_LEN), q->all, err);
+
     if (rc == 0)
         return store_commit(t, err);
     store_abort(t);

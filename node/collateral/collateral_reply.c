@@ -8,12 +8,14 @@ static void list_labels(const struct collateral_set *s, const struct msg_collate
     size_t count = 0;
     collateral_set_digest(s, a->digest);
     size_t end = bytes_equal(q->unless, BYTES_OF(a->digest)) ? 0 : collateral_set_count(s);
+
     for (size_t i = collateral_set_after(s, q->after); i < end && count < COLLATERAL_REPLY_LABELS_MAX; i++) {
         const struct collateral_item *item = collateral_set_at(s, i);
         const struct collateral_label *l = &item->label;
         a->labels[count++] =
             (struct msg_collateral_label){bytes_str(l->name), l->serial, l->issued_ms, l->expires_ms, item->size};
     }
+
     a->message =
         (struct message){.type = MESSAGE_COLLATERAL_LIST, .collateral_list = {BYTES_OF(a->digest), {a->labels, count}}};
 }
@@ -31,6 +33,7 @@ static void list_items(const struct collateral_set *s, const struct collateral_m
         a->items[count++] = item->piece;
         bytes += item->size;
     }
+
     a->message = (struct message){.type = MESSAGE_COLLATERAL, .collateral = {{a->items, count}}};
 }
 
@@ -48,6 +51,7 @@ void collateral_reply_with_missing(struct node *n, const struct message *questio
         collateral_reply(n->stock, question, ret);
         return;
     }
+
     collateral_missing_prune(&n->missing, n->stock, clock_now_ms(&n->clock));
     list_items(n->stock, &n->missing, &question->collateral_get, ret);
 }
@@ -57,6 +61,7 @@ void collateral_reply_note(struct node *n, struct collateral_notes *notes, const
     uint8_t source[16];
     if (notes->count == 0)
         return;
+
     limits_source(address, source);
     collateral_missing_prune(&n->missing, n->stock, clock_now_ms(&n->clock));
     collateral_missing_add(&n->missing, notes, source, is_guest);

@@ -47,6 +47,7 @@ static int delete_removed(struct store_txn *t, const struct collateral_set *befo
         char key[PREFIX_LEN + sizeof(name_text)];
         if (collateral_set_find(next, bytes_str(name)) != NULL)
             continue;
+
         (void)snprintf(key, sizeof(key), PREFIX "%s", name);
         int rc = store_delete(t, STORE_DOCUMENTS, bytes_str(key));
         if (rc != 0 && rc != ERR_NOT_FOUND)
@@ -65,6 +66,7 @@ static int write_changes(struct store_txn *t, const struct collateral_set *befor
             old++;
             continue;
         }
+
         TRY(write_item(t, item, err));
         old = collateral_set_after(before, bytes_str(item->label.name));
     }
@@ -77,6 +79,7 @@ int collateral_store_write(struct store *store, const struct collateral_set *bef
     struct store_txn *t = NULL;
     TRY(store_begin(store, true, &t, err));
     int rc = write_changes(t, before, next, err);
+
     if (rc == 0)
         return store_commit(t, err);
     store_abort(t);
@@ -91,14 +94,17 @@ static int read_item(struct bytes key, struct bytes record, struct collateral_it
     struct bytes stored;
     struct message *m = NULL;
     uint8_t sum[HASH_LEN];
+
     TRY(cursor_take(&c, HASH_LEN, &stored));
     checksum(key, c.left, sum);
     if (!bytes_equal(stored, BYTES_OF(sum)) || key.len - PREFIX_LEN > NAME_MAX_LEN)
         return ERR_INTEGRITY;
+
     memcpy(label.name, key.p + PREFIX_LEN, key.len - PREFIX_LEN);
     TRY(cursor_u64be(&c, &label.serial));
     TRY(cursor_u64be(&c, &label.issued_ms));
     TRY(cursor_u64be(&c, &label.expires_ms));
+
     TRY(message_unpack(MESSAGE_PIECES, c.left, &m, NULL));
     int rc = collateral_item_new(&label, m->pieces.pieces.count > 0 ? m->pieces.pieces.at : &nothing, ret, NULL);
     message_free(m);
@@ -118,10 +124,12 @@ static bool on_record(void *arg, struct bytes key, struct bytes record)
     bool is_new = false;
     if (!bytes_start_with(key, PREFIX))
         return false;
+
     int rc = read_item(key, record, &item);
     if (rc == 0)
         rc = collateral_set_put(l->stock, item, 0, &is_new, NULL);
     collateral_item_unref(item);
+
     l->damaged += rc != 0;
     l->is_out_of_memory = rc == ERR_NOMEM;
     return !l->is_out_of_memory;
@@ -131,16 +139,19 @@ int collateral_store_load(struct store *store, struct collateral_set **ret, size
 {
     struct loading l = {.stock = NULL};
     struct store_txn *t = NULL;
+
     TRY(store_begin(store, false, &t, err));
     int rc = collateral_set_copy(NULL, &l.stock);
     if (rc == 0)
         rc = store_scan(t, STORE_DOCUMENTS, bytes_str(PREFIX), on_record, &l);
     store_abort(t);
+
     rc = l.is_out_of_memory ? ERR_NOMEM : rc;
     if (rc != 0) {
         collateral_set_unref(l.stock);
         return err_set(err, rc, "cannot read the stored collateral: %s", err_advice_text(rc));
     }
+
     *ret = l.stock;
     *ret_damaged = l.damaged;
     return 0;
@@ -152,6 +163,7 @@ struct bytes collateral_store_pieces(struct bytes key, struct bytes value)
     uint8_t sum[HASH_LEN];
     if (key.len <= PREFIX_LEN || memcmp(key.p, PREFIX, PREFIX_LEN) != 0 || value.len <= head_len)
         return BYTES_NONE;
+
     checksum(key, BYTES(value.p + HASH_LEN, value.len - HASH_LEN), sum);
     return memcmp(sum, value.p, HASH_LEN) == 0 ? BYTES(value.p + head_len, value.len - head_len) : BYTES_NONE;
 }
