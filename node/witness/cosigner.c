@@ -50,7 +50,11 @@ int cosigner_open(const struct node_config *config, struct cosigner **ret, struc
         return err_set(err, ERR_NOMEM, "out of memory");
     c->config = config;
     int len = snprintf(c->directory, sizeof(c->directory), "%s/witness", config->state);
-    int rc = len < DIRECTORY_MAX ? load_key(c, err) : err_set(err, ERR_CONFIG, "field state: the path is too long");
+    int rc;
+    if (len < DIRECTORY_MAX)
+        rc = load_key(c, err);
+    else
+        rc = err_set(err, ERR_CONFIG, "field state: the path is too long");
     if (rc != 0) {
         cosigner_close(c);
         return rc;
@@ -120,8 +124,10 @@ static void save_fork(struct cosigner *c, const struct request *r, struct err *r
     (void)snprintf(path, sizeof(path), "%s.fork", r->path);
     int rc = file_read(r->path, 2 * HTTP_POST_MAX, &both, NULL);
     buf_put(&both, r->submission.note);
+    if (rc == 0 && !buf_ok(&both))
+        rc = ERR_NOMEM;
     if (rc == 0)
-        rc = buf_ok(&both) ? file_write(path, buf_view(&both), 0600, NULL) : ERR_NOMEM;
+        rc = file_write(path, buf_view(&both), 0600, NULL);
     buf_done(&both);
     (void)err_set(ret_alarm, ERR_EQUIVOCATION, "%s has signed two roots of size %" PRIu64 "; both checkpoints %s %s",
                   r->next.origin, r->next.size, rc == 0 ? "are in" : "could not be written to", path);
@@ -154,8 +160,8 @@ static enum http_code identify(const struct cosigner *c, struct bytes body, stru
         r->log_index++;
     if (r->log_index == c->config->witness_log_count)
         return refuse(ret, HTTP_NOT_FOUND, "this witness does not know this log");
-    if (checkpoint_open_any(r->submission.note, &logs[r->log_index].key, logs[r->log_index].origin, &r->next, &why) !=
-        0)
+    const struct witness_log *log = &logs[r->log_index];
+    if (checkpoint_open_any(r->submission.note, &log->key, log->origin, &r->next, &why) != 0)
         return refuse(ret, HTTP_FORBIDDEN, why.text);
     if (r->submission.old_size > r->next.size)
         return refuse(ret, HTTP_BAD_REQUEST, "the old size is larger than the checkpoint's");

@@ -1,6 +1,8 @@
 /* witness_client: runs the rounds. The store is read and written on the store's thread. */
 #include "node/witness/witness_client.h"
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "common/http/http_client.h"
 #include "common/ledger/cosign.h"
 #include "node/ledger/own_checkpoints.h"
@@ -96,20 +98,21 @@ static void leave_round(struct witness_client *s)
 
 static int handle_cosignature(struct witness *w, struct bytes lines)
 {
-    struct buf note;
+    CLEANUP(buf_done) struct buf note;
     buf_init(&note, CHECKPOINT_ANY_MAX);
     checkpoint_text(&w->client->head, &note);
     buf_str(&note, "\n");
     size_t text_len = note.len - 1;
     buf_put(&note, lines);
-    struct bytes text; /* An empty line in `lines` would change which text the signatures cover. */
-    int rc = note_text(buf_view(&note), &text, NULL) == 0 && text.len == text_len
-                 ? cosign_find(buf_view(&note), &w->peer->key, w->cosignature, &w->err)
-                 : err_set(&w->err, ERR_FORMAT, "its response contains no signature lines");
-    buf_done(&note);
-    if (rc == 0)
-        w->cosigned_size = w->submission.old_size = w->client->head.size;
-    return rc;
+
+    /* An empty line in `lines` would change which text the signatures cover. */
+    struct bytes text;
+    if (note_text(buf_view(&note), &text, NULL) != 0 || text.len != text_len)
+        return err_set(&w->err, ERR_FORMAT, "its response contains no signature lines");
+    TRY(cosign_find(buf_view(&note), &w->peer->key, w->cosignature, &w->err));
+
+    w->cosigned_size = w->submission.old_size = w->client->head.size;
+    return 0;
 }
 
 /* Handles a 409 response. ERR_STALE means that a retry with the new size may succeed. */
@@ -129,28 +132,29 @@ static int handle_conflict(struct witness *w, struct bytes body)
 
 static int handle_refusal(struct witness *w, unsigned status, struct bytes body)
 {
-    struct buf quoted;
-    struct cursor c = {body};
-    struct bytes line = body;
     if (status == 403 || status == 404)
         return err_set(
             &w->err, ERR_NOT_FOUND,
             "HTTP %u: check the url, and give the witness's operator this log's key (enfilade audit policy %s)", status,
             w->client->node->config->name);
-    (void)!cursor_line(&c, &line);
+
+    struct bytes line = body;
+    (void)!cursor_line(&(struct cursor){body}, &line);
+
+    CLEANUP(buf_done) struct buf quoted;
     buf_init(&quoted, (size_t)4 * QUOTED_MAX);
-    buf_printable(&quoted, BYTES(line.p, line.len < QUOTED_MAX ? line.len : QUOTED_MAX));
+    buf_printable(&quoted, BYTES(line.p, min_size(line.len, QUOTED_MAX)));
     const char *text = buf_cstr(&quoted);
-    (void)err_set(&w->err, ERR_UNAVAILABLE, "HTTP %u: %s", status, text != NULL ? text : "");
-    buf_done(&quoted);
-    return ERR_UNAVAILABLE;
+    return err_set(&w->err, ERR_UNAVAILABLE, "HTTP %u: %s", status, text != NULL ? text : "");
 }
 
 static int handle_response(struct witness *w, unsigned status, struct bytes body)
 {
     if (status == 200)
         return handle_cosignature(w, body);
-    return status == 409 ? handle_conflict(w, body) : handle_refusal(w, status, body);
+    if (status == 409)
+        return handle_conflict(w, body);
+    return handle_refusal(w, status, body);
 }
 
 static void post_run(struct worker_job *job)
@@ -167,7 +171,9 @@ static void post_run(struct worker_job *job)
                                    .body = buf_view(&request),
                                    .cancel = &w->client->stop};
     int rc = http_client_post(&post, &status, &answer, &w->err);
-    w->err.code = rc == 0 ? handle_response(w, status, buf_view(&answer)) : rc;
+    if (rc == 0)
+        rc = handle_response(w, status, buf_view(&answer));
+    w->err.code = rc;
     buf_done(&request);
     buf_done(&answer);
 }
@@ -230,8 +236,9 @@ static void read_run(struct worker_job *job)
     checkpoint_set_init(&n);
     int rc = own_checkpoints_read(s->node->store, &n, &s->err);
     buf_done(&s->note);
-    s->note = n.note[s->has_no_mirrors ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED];
-    buf_init(&n.note[s->has_no_mirrors ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED], 0);
+    struct buf *chosen = &n.note[s->has_no_mirrors ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED];
+    s->note = *chosen;
+    buf_init(chosen, 0);
     checkpoint_set_done(&n);
     if (rc != 0 || checkpoint_peek(buf_view(&s->note), &s->head, NULL) != 0)
         s->head.size = 0;

@@ -73,7 +73,9 @@ static int submit(struct witness_server *d, uint64_t request_id, struct bytes bo
     buf_init(&r->text, HTTP_POST_MAX);
     buf_init(&r->answer.body, ANSWER_MAX);
     buf_put(&r->text, body);
-    int rc = buf_ok(&r->text) ? worker_submit(d->thread, &r->job) : ERR_NOMEM;
+    int rc = ERR_NOMEM;
+    if (buf_ok(&r->text))
+        rc = worker_submit(d->thread, &r->job);
     if (rc != 0)
         request_free(r);
     return rc;

@@ -7,7 +7,9 @@ int witnessing_start(struct witnessing *w, const struct node *n, uv_loop_t *loop
 {
     if (n->config->witness_listen != NULL)
         TRY(witness_server_start(n, loop, &w->server, err));
-    return n->config->witness_count > 0 ? witness_client_start(n, loop, &w->client, err) : 0;
+    if (n->config->witness_count > 0)
+        TRY(witness_client_start(n, loop, &w->client, err));
+    return 0;
 }
 
 void witnessing_tick(struct witnessing *w)
