@@ -34,8 +34,10 @@ static int load_key(struct cosigner *c, struct err *err)
     char path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s/key.pem", c->directory);
     TRY(file_make_folder(c->directory, 0700, err));
+
     if (access(path, F_OK) == 0 || errno != ENOENT)
         return ed25519_key_load(path, &c->secret, err);
+
     if (ed25519_key_new(&c->secret) != 0)
         return err_set(err, ERR_NOMEM, "cannot generate the witness's key");
     TRY(ed25519_key_save(c->secret, path, err));
@@ -48,6 +50,7 @@ int cosigner_open(const struct node_config *config, struct cosigner **ret, struc
     struct cosigner *c = calloc(1, sizeof(*c));
     if (c == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     c->config = config;
     int len = snprintf(c->directory, sizeof(c->directory), "%s/witness", config->state);
     int rc;
@@ -59,6 +62,7 @@ int cosigner_open(const struct node_config *config, struct cosigner **ret, struc
         cosigner_close(c);
         return rc;
     }
+
     (void)snprintf(c->key.name, sizeof(c->key.name), "%s/%s/witness", config->network, config->name);
     ed25519_key_public(c->secret, c->key.public);
     *ret = c;
@@ -88,10 +92,12 @@ static int load_last(const struct cosigner *c, struct request *r, struct err *er
     sha256(bytes_str(r->next.origin), hash);
     hex_encode(BYTES_OF(hash), hex);
     (void)snprintf(r->path, sizeof(r->path), "%s/%s", c->directory, hex);
+
     if (access(r->path, F_OK) != 0 && errno == ENOENT) {
         sha256(bytes_str(""), r->last.root);
         return 0;
     }
+
     int rc = file_read(r->path, HTTP_POST_MAX, &note, err);
     if (rc == 0 &&
         (checkpoint_peek(buf_view(&note), &r->last, NULL) != 0 || strcmp(r->last.origin, r->next.origin) != 0))
@@ -121,6 +127,7 @@ static void save_fork(struct cosigner *c, const struct request *r, struct err *r
     if (c->has_forked[r->log_index] || r->last.size == 0)
         return;
     c->has_forked[r->log_index] = true;
+
     (void)snprintf(path, sizeof(path), "%s.fork", r->path);
     int rc = file_read(r->path, 2 * HTTP_POST_MAX, &both, NULL);
     buf_put(&both, r->submission.note);
@@ -129,6 +136,7 @@ static void save_fork(struct cosigner *c, const struct request *r, struct err *r
     if (rc == 0)
         rc = file_write(path, buf_view(&both), 0600, NULL);
     buf_done(&both);
+
     (void)err_set(ret_alarm, ERR_EQUIVOCATION, "%s has signed two roots of size %" PRIu64 "; both checkpoints %s %s",
                   r->next.origin, r->next.size, rc == 0 ? "are in" : "could not be written to", path);
 }
@@ -156,10 +164,13 @@ static enum http_code identify(const struct cosigner *c, struct bytes body, stru
     struct err why = {.code = 0};
     if (submission_parse(body, &r->submission, &why) != 0 || checkpoint_peek(r->submission.note, &r->next, &why) != 0)
         return refuse(ret, HTTP_BAD_REQUEST, why.text);
+
     while (r->log_index < c->config->witness_log_count && strcmp(logs[r->log_index].origin, r->next.origin) != 0)
         r->log_index++;
     if (r->log_index == c->config->witness_log_count)
         return refuse(ret, HTTP_NOT_FOUND, "this witness does not know this log");
+
+    /* Only the log's own key can advance it, so nobody else can make this witness refuse the log's real checkpoints. */
     const struct witness_log *log = &logs[r->log_index];
     if (checkpoint_open_any(r->submission.note, &log->key, log->origin, &r->next, &why) != 0)
         return refuse(ret, HTTP_FORBIDDEN, why.text);
@@ -173,6 +184,9 @@ static enum http_code advance(struct cosigner *c, struct request *r, struct cosi
     const struct submission *s = &r->submission;
     if (load_last(c, r, &ret->alarm) != 0)
         return refuse(ret, HTTP_FAILED, "the witness cannot read the checkpoint that it last cosigned");
+
+    /* A checkpoint must extend the last one that was cosigned, so the witness never cosigns two histories of one
+     * log. */
     bool is_fork = r->next.size == r->last.size && memcmp(r->next.root, r->last.root, HASH_LEN) != 0;
     if (is_fork)
         save_fork(c, r, &ret->alarm);
@@ -180,6 +194,8 @@ static enum http_code advance(struct cosigner *c, struct request *r, struct cosi
         return conflict(r, ret);
     if (merkle_verify_consistency(r->last.size, r->last.root, r->next.size, r->next.root, s->proof, s->count) != 0)
         return refuse(ret, HTTP_UNPROCESSABLE, "the consistency proof is invalid");
+
+    /* The checkpoint is stored first, so that a crash cannot make the witness forget what it has cosigned. */
     if (store_next(c, r, &ret->alarm) != 0)
         return refuse(ret, HTTP_FAILED, "the witness cannot store the checkpoint");
     return HTTP_OK;
@@ -190,11 +206,13 @@ void cosigner_add(struct cosigner *c, struct bytes body, uint64_t now_s, struct 
     struct request r = {.log_index = 0};
     struct bytes text;
     uint8_t cosignature[COSIGN_LEN];
+
     ret->code = identify(c, body, &r, ret);
     if (ret->code == HTTP_OK)
         ret->code = advance(c, &r, ret);
     if (ret->code != HTTP_OK)
         return;
+
     if (note_text(r.submission.note, &text, NULL) == 0 && cosign_make(text, now_s, c->secret, cosignature) == 0)
         cosign_line(&c->key, cosignature, &ret->body);
     else

@@ -78,6 +78,7 @@ static void store_run(struct worker_job *job)
     for (const struct witness *w = s->witness; w < s->witness + s->node->config->witness_count; w++)
         if (w->cosigned_size == s->head.size)
             cosign_line(&w->peer->key, w->cosignature, &note);
+
     bool has_any = note.len > s->note.len;
     if (buf_ok(&note) && has_any && own_checkpoints_put_witnessed(s->node->store, buf_view(&note), &s->err) == 0)
         s->is_confirmed_unsaved = false;
@@ -88,6 +89,7 @@ static void leave_round(struct witness_client *s)
 {
     if (--s->open_count > 0)
         return;
+
     if (s->is_confirmed_unsaved)
         run_on(s, s->node->store_thread, &s->job, store_run, on_round_ended);
     else
@@ -126,6 +128,7 @@ static int handle_conflict(struct witness *w, struct bytes body)
                        "it reports that it has cosigned %" PRIu64
                        " entries, which is more than this node submitted; check whether this node was rolled back",
                        size);
+
     w->submission.old_size = size;
     return err_set(&w->err, ERR_STALE, "it reports a different size each time");
 }
@@ -165,6 +168,7 @@ static void post_run(struct worker_job *job)
     buf_init(&request, (size_t)2 * CHECKPOINT_MAX);
     buf_init(&answer, HTTP_CLIENT_RESPONSE_MAX);
     submission_text(&w->submission, &request);
+
     const struct http_post post = {.url = &w->peer->url,
                                    .ca_file = w->peer->ca,
                                    .path = SUBMISSION_PATH,
@@ -174,6 +178,7 @@ static void post_run(struct worker_job *job)
     if (rc == 0)
         rc = handle_response(w, status, buf_view(&answer));
     w->err.code = rc;
+
     buf_done(&request);
     buf_done(&answer);
 }
@@ -197,6 +202,7 @@ static void on_posted(struct worker_job *job, bool cancelled)
         begin_submission(w);
         return;
     }
+
     if (!cancelled && w->err.code != ERR_CLOSED)
         log_result(w);
     if (w->cosigned_size == w->client->head.size)
@@ -235,11 +241,13 @@ static void read_run(struct worker_job *job)
     struct checkpoint_set n;
     checkpoint_set_init(&n);
     int rc = own_checkpoints_read(s->node->store, &n, &s->err);
+
     buf_done(&s->note);
     struct buf *chosen = &n.note[s->has_no_mirrors ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED];
     s->note = *chosen;
     buf_init(chosen, 0);
     checkpoint_set_done(&n);
+
     if (rc != 0 || checkpoint_peek(buf_view(&s->note), &s->head, NULL) != 0)
         s->head.size = 0;
 }
@@ -253,7 +261,8 @@ static void on_read(struct worker_job *job, bool cancelled)
         on_round_ended(job, cancelled);
         return;
     }
-    s->open_count = 1;
+
+    s->open_count = 1; /* for this function, so that the round cannot end during the loop */
     for (struct witness *w = s->witness; w < s->witness + c->witness_count; w++) {
         if (w->cosigned_size == s->head.size)
             continue;
@@ -272,9 +281,11 @@ void witness_client_tick(struct witness_client *s)
     uint64_t now_ms = clock_monotonic_ms(&n->clock);
     if (s->is_busy || now_ms < s->next_ms)
         return;
+
     const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     s->has_no_mirrors = roster != NULL && roster_mirrors(roster, bytes_str(n->config->name), mirrors) == 0;
     s->next_ms = now_ms + n->config->witness_s * UINT64_C(1000) - 500; /* with the nearest tick */
+
     s->is_busy = true;
     s->err.code = 0;
     run_on(s, n->store_thread, &s->job, read_run, on_read);
@@ -287,6 +298,7 @@ int witness_client_start(const struct node *n, uv_loop_t *loop, struct witness_c
         free(s);
         return err_set(err, ERR_NOMEM, "cannot start submitting to witnesses: out of memory or threads");
     }
+
     s->node = n;
     buf_init(&s->note, 0);
     for (size_t i = 0; i < n->config->witness_count; i++)

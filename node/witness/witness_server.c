@@ -43,6 +43,7 @@ static void log_alarm(struct witness_server *d, const struct err *alarm)
     uint64_t now_ms = clock_monotonic_ms(&d->node->clock);
     if (alarm->code == 0 || (alarm->code != ERR_EQUIVOCATION && now_ms < d->quiet_until_ms))
         return;
+
     log_error("as a witness: %s", alarm->text);
     if (alarm->code != ERR_EQUIVOCATION)
         d->quiet_until_ms = now_ms + QUIET_MS;
@@ -63,9 +64,11 @@ static int submit(struct witness_server *d, uint64_t request_id, struct bytes bo
 {
     if (node_clock_has_jumped(d->node))
         return ERR_CLOCK;
+
     struct request *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return ERR_NOMEM;
+
     *r = (struct request){.job = {.run = request_run, .done = on_request_done},
                           .server = d,
                           .request_id = request_id,
@@ -73,6 +76,7 @@ static int submit(struct witness_server *d, uint64_t request_id, struct bytes bo
     buf_init(&r->text, HTTP_POST_MAX);
     buf_init(&r->answer.body, ANSWER_MAX);
     buf_put(&r->text, body);
+
     int rc = ERR_NOMEM;
     if (buf_ok(&r->text))
         rc = worker_submit(d->thread, &r->job);
@@ -98,6 +102,7 @@ static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
         buf_str(body, "GET / for this witness's key, or POST to " SUBMISSION_PATH "\n");
         return HTTP_NOT_FOUND;
     }
+
     cosign_key_text(cosigner_key(d->cosigner), body);
     buf_str(body, "\n");
     return HTTP_OK;
@@ -127,14 +132,17 @@ int witness_server_start(const struct node *n, uv_loop_t *loop, struct witness_s
         free(d);
         return err_set(err, ERR_NOMEM, "cannot start the witness: out of memory or threads");
     }
+
     const struct http_handlers handlers = {
         .get = on_get, .post = on_post, .content_type = "text/plain; charset=utf-8", .arg = d};
     d->node = n;
     *ret = d;
+
     TRY(cosigner_open(n->config, &d->cosigner, err));
     int rc = http_server_start(loop, n->config->witness_listen, &handlers, &d->http, err);
     if (rc != 0)
         return err_wrap(err, rc, "field witness_listen");
+
     log_key(d);
     return 0;
 }
