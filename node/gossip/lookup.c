@@ -8,12 +8,16 @@
 /* This node has number 0. The others follow in the order of the registry, which several cores may share. */
 static uint32_t to_index(const struct gossip *g, uint32_t node)
 {
-    return node == ME ? g->me : node <= g->me ? node - 1 : node;
+    if (node == ME)
+        return g->me;
+    return node <= g->me ? node - 1 : node;
 }
 
 uint32_t to_node(const struct gossip *g, uint32_t index)
 {
-    return index == g->me ? ME : index < g->me ? index + 1 : index;
+    if (index == g->me)
+        return ME;
+    return index < g->me ? index + 1 : index;
 }
 
 uint32_t gossip_number(const struct gossip *g, struct bytes name)
