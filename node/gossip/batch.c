@@ -11,10 +11,12 @@ static int make_room(struct gossip_batch *b)
         return ERR_FULL;
     if (b->count < b->cap)
         return 0;
+
     size_t cap = b->cap == 0 ? FIRST_CAP : 2 * b->cap;
     struct gossip_action *grown = realloc(b->at, cap * sizeof(*grown));
     if (grown == NULL)
         return ERR_NOMEM;
+
     b->at = grown;
     b->cap = cap;
     return 0;
@@ -30,6 +32,7 @@ static int append(struct gossip_batch *b, const struct gossip_action *a)
             return ERR_NOMEM;
         memcpy(items, a->items, a->item_count * sizeof(*items));
     }
+
     b->at[b->count] = *a;
     b->at[b->count].items = items;
     b->count++;

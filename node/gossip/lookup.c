@@ -50,6 +50,7 @@ size_t gossip_mirrors(const struct gossip *g, uint32_t author, uint32_t ret[COSI
 {
     if (author >= registry_count(g->registry))
         return 0;
+
     struct gossip_committee c;
     sheet_committee(g->sheet, g->registry, to_index(g, author), &c);
     for (size_t i = 0; i < c.count; i++)
@@ -101,6 +102,7 @@ struct author *author_get(struct gossip *g, uint32_t node)
     uint32_t at = author_place(g, node);
     if (at < g->author_count && g->authors[at]->node == node)
         return g->authors[at];
+
     if (g->author_count == g->author_cap) {
         uint32_t cap = g->author_cap == 0 ? 8 : g->author_cap * 2;
         struct author **grown = realloc(g->authors, cap * sizeof(struct author *));
@@ -109,10 +111,12 @@ struct author *author_get(struct gossip *g, uint32_t node)
         g->authors = grown;
         g->author_cap = cap;
     }
+
     struct author *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return NULL;
     *a = (struct author){.node = node, .whole = true, .pull_at = NEVER};
+
     memmove(g->authors + at + 1, g->authors + at, (g->author_count - at) * sizeof(struct author *));
     g->authors[at] = a;
     g->author_count++;
@@ -161,6 +165,7 @@ uint64_t jittered(struct gossip *g, uint64_t ms)
     uint8_t raw[4] = {0};
     if (g->s.rng.fill == NULL || g->s.rng.fill(g->s.rng.arg, raw, sizeof(raw)) != 0)
         return ms;
+
     uint64_t chance = (uint64_t)raw[0] << 24 | (uint64_t)raw[1] << 16 | (uint64_t)raw[2] << 8 | raw[3];
     return ms - ms / 2 * chance / UINT32_MAX;
 }
