@@ -78,7 +78,9 @@ static int update_departure(struct store_txn *t, const struct document *roster, 
     if (cursor_u64be(&stored, &since_ms) != 0)
         return store_put(t, STORE_META, bytes_str(c->mark), BYTES_OF(now), false, err);
     const bool is_due = keep_ms > 0 && now_ms > since_ms && now_ms - since_ms >= keep_ms;
-    return is_due && !c->must_stay ? remove_copy(t, c, err) : 0;
+    if (!is_due || c->must_stay)
+        return 0;
+    return remove_copy(t, c, err);
 }
 
 /* c->author stays empty when there is none. */

@@ -1,5 +1,6 @@
 /* lazy_verify: finds a log's tail, stores its damage mark, and verifies older entries on demand. */
 #include "node/ledger/lazy_verify.h"
+#include "common/base/minmax.h"
 #include <string.h>
 
 #define MARK "doubted/"
@@ -9,7 +10,7 @@ uint64_t lazy_verify_tail_start(struct bytes author, uint64_t low, uint64_t size
 {
     uint64_t tail = author.len == 0 ? LAZY_VERIFY_OWN_TAIL : LAZY_VERIFY_COPY_TAIL;
     uint64_t first = size > tail ? (size - tail) >> MIRROR_NODE_LEVEL << MIRROR_NODE_LEVEL : 0;
-    return first > low ? first : low;
+    return max_u64(first, low);
 }
 
 static struct bytes mark_key(struct bytes author, uint8_t ret[MARK_MAX])

@@ -1,5 +1,6 @@
 /* log_gap: writes the placeholders and the first entry in one transaction. */
 #include "node/ledger/log_gap.h"
+#include "common/base/cleanup.h"
 #include "common/ledger/entry.h"
 #include "node/ledger/held.h"
 #include "node/ledger/tree.h"
@@ -15,14 +16,15 @@ static int put_placeholders(struct store_txn *t, const struct merkle_range *gap,
     if (rc == 0)
         rc = record_put(t, OWN_LOG, &record, err);
     record_done(&record);
-    return rc == 0 ? held_put_range(&(struct held_log){t, OWN_LOG}, gap, err) : rc;
+    TRY(rc);
+
+    return held_put_range(&(struct held_log){t, OWN_LOG}, gap, err);
 }
 
 static int put_gap(struct store *s, struct store_txn *t, uint64_t index, uint64_t time_ms, struct err *err)
 {
     struct tree tree = {.store = s};
     uint8_t root[HASH_LEN];
-    struct buf bytes;
     merkle_range_init(&tree.range);
     tree.range.size = index;
     tree.range.count = (unsigned)__builtin_popcountll(index);
@@ -35,12 +37,10 @@ static int put_gap(struct store *s, struct store_txn *t, uint64_t index, uint64_
                                     .root = BYTES_OF(root),
                                     .size = index,
                                     .minimum = index};
+    CLEANUP(buf_done) struct buf bytes;
     buf_init(&bytes, ENTRY_MAX);
-    int rc = entry_make(&entry, &bytes, err);
-    if (rc == 0)
-        rc = tree_write(&tree, t, buf_view(&bytes), err);
-    buf_done(&bytes);
-    return rc;
+    TRY(entry_make(&entry, &bytes, err));
+    return tree_write(&tree, t, buf_view(&bytes), err);
 }
 
 int log_gap_begin(struct store *s, uint64_t index, uint64_t time_ms, struct err *err)
