@@ -19,6 +19,7 @@ static bool take_key(void *arg, struct bytes key, struct bytes value)
     (void)value;
     if (bytes_equal(key, n->after) || key.len > sizeof(n->key))
         return true;
+
     memcpy(n->key, key.p, key.len);
     n->len = key.len;
     return false;
@@ -54,6 +55,7 @@ static int remove_copy(struct store_txn *t, struct copy *c, struct err *err)
     record_done(&r);
     if (stays || c->prune_to > 0)
         return rc;
+
     TRY(remove_rows(t, STORE_MIRROR_ENTRIES, author));
     TRY(remove_rows(t, STORE_MIRROR_NODES, author));
     TRY(store_delete(t, STORE_MIRRORS, author));
@@ -69,14 +71,19 @@ static int update_departure(struct store_txn *t, const struct document *roster, 
     struct cursor stored = {BYTES_NONE};
     uint64_t since_ms = 0;
     uint8_t now[8];
+
     int rc = store_get(t, STORE_META, bytes_str(c->mark), &stored.left);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
+
     if (member != NULL && (member->roles & NODE_HSM) != 0)
         return rc == 0 ? store_delete(t, STORE_META, bytes_str(c->mark)) : 0;
+
+    /* The first pass that finds the author gone only stores the time. */
     u64be_put(now_ms, now);
     if (cursor_u64be(&stored, &since_ms) != 0)
         return store_put(t, STORE_META, bytes_str(c->mark), BYTES_OF(now), false, err);
+
     const bool is_due = keep_ms > 0 && now_ms > since_ms && now_ms - since_ms >= keep_ms;
     if (!is_due || c->must_stay)
         return 0;
@@ -89,6 +96,7 @@ static int find_next(struct store_txn *t, const char *after, struct copy *c)
     /* A space sorts after the key of this node's own log and before all names. */
     struct next_key n = {.after = bytes_str(after[0] != '\0' ? after : " ")};
     TRY(store_scan(t, STORE_MIRRORS, n.after, take_key, &n));
+
     if (name_ok(BYTES(n.key, n.len)))
         memcpy(c->author, n.key, n.len);
     (void)snprintf(c->mark, sizeof(c->mark), MARK "%s", c->author);
@@ -100,6 +108,7 @@ int departed_logs_step(struct store *s, const struct document *roster, uint64_t 
 {
     struct store_txn *t = NULL;
     struct copy c = {.must_stay = round->only_marks};
+
     int rc = store_begin(s, true, &t, err);
     if (rc == 0)
         rc = find_next(t, round->after, &c);
@@ -110,8 +119,10 @@ int departed_logs_step(struct store *s, const struct document *roster, uint64_t 
         rc = store_commit(t, err);
     else
         store_abort(t);
+
     if (rc == 0 && c.prune_to > 0)
         rc = mirror_prune(s, bytes_str(c.author), c.prune_to, err);
+
     if (rc != 0 || c.prune_to == 0)
         memcpy(round->after, c.author, sizeof(c.author));
     round->is_removed = rc == 0 && c.is_removed;

@@ -49,6 +49,7 @@ int lazy_verify_entries(const struct held_log *l, uint64_t from, uint64_t end, c
     unsigned count = 0;
     if (from == end || from >= lazy_verify_tail_start(l->author, 0, head->size))
         return 0;
+
     TRY(held_range(l, from, &range));
     while (range.size < end) {
         struct bytes entry;
@@ -56,6 +57,8 @@ int lazy_verify_entries(const struct held_log *l, uint64_t from, uint64_t end, c
         merkle_leaf(entry, hash);
         merkle_range_append(&range, hash, NULL, NULL);
     }
+
+    /* The signed head must extend the recomputed root, so that altered entries are not sent to others. */
     TRY(merkle_consistency(end, head->size, held_node, &log, proof, &count));
     merkle_range_root(&range, hash);
     int rc = merkle_verify_consistency(end, hash, head->size, head->root, (const uint8_t(*)[HASH_LEN])proof, count);

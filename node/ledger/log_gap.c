@@ -25,12 +25,14 @@ static int put_gap(struct store *s, struct store_txn *t, uint64_t index, uint64_
 {
     struct tree tree = {.store = s};
     uint8_t root[HASH_LEN];
+
     merkle_range_init(&tree.range);
     tree.range.size = index;
     tree.range.count = (unsigned)__builtin_popcountll(index);
     memset(tree.range.hash, PLACEHOLDER, tree.range.count * sizeof(tree.range.hash[0]));
     merkle_range_root(&tree.range, root);
     TRY(put_placeholders(t, &tree.range, err));
+
     const struct msg_entry entry = {.type = ENTRY_PRUNE,
                                     .index = index,
                                     .time_ms = time_ms,
@@ -49,6 +51,7 @@ int log_gap_begin(struct store *s, uint64_t index, uint64_t time_ms, struct err 
     struct cursor key;
     struct bytes value;
     uint64_t last = 0;
+
     TRY(store_begin(s, true, &t, err));
     int rc = store_last(t, STORE_ENTRIES, &key.left, &value);
     if (rc == ERR_NOT_FOUND)
@@ -57,6 +60,7 @@ int log_gap_begin(struct store *s, uint64_t index, uint64_t time_ms, struct err 
         rc = err_set(err, ERR_STORAGE, "the last entry of the log cannot be read");
     else if (last < index)
         rc = err_set(err, ERR_CONFIG, "the store is older than the restore: run `enfilade network restore` again");
+
     if (rc == 0)
         return store_commit(t, err);
     store_abort(t);

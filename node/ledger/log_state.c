@@ -46,6 +46,7 @@ void log_drop_restore(struct node_log *l, const struct err *err)
 {
     if (l->restore.done == NULL || l->restore.running)
         return; /* a running restore belongs to the store thread */
+
     struct restore r = l->restore;
     l->restore = (struct restore){.done = NULL};
     r.done(r.arg, err);

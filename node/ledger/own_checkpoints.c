@@ -22,10 +22,12 @@ static int read_notes(struct store_txn *t, struct checkpoint_set *ret, struct er
         return 0;
     buf_put(&ret->note[CHECKPOINT_SET_SIGNED], note);
     TRY(checkpoint_peek(note, &head, err));
+
     int rc = record_get(t, OWN_LOG, &record, err);
     if (rc == 0)
         put_if_held(record.confirmed.note, head.size, &ret->note[CHECKPOINT_SET_CONFIRMED]);
     record_done(&record);
+
     if (rc == 0 && store_get(t, STORE_META, WITNESSED, &note) == 0)
         put_if_held(note, head.size, &ret->note[CHECKPOINT_SET_WITNESSED]);
     return rc;
@@ -57,6 +59,7 @@ int own_checkpoints_prove(struct store *s, uint64_t size, struct submission *ret
     TRY(store_begin(s, false, &log.txn, err));
     int rc = merkle_consistency(ret->old_size, size, held_node, &log, ret->proof, &ret->count);
     store_abort(log.txn);
+
     if (rc == ERR_INTEGRITY)
         return err_set(err, ERR_NOT_FOUND,
                        "it has size %" PRIu64 ", and the hashes for a proof from that size are pruned", ret->old_size);
@@ -73,6 +76,7 @@ static int make_receipt(struct held_log *log, uint64_t index, const struct tree_
     TRY(merkle_inclusion(index, head->size, held_node, log, path, &count));
     merkle_leaf(entry, leaf);
     TRY(merkle_verify_inclusion(leaf, index, head->size, (const uint8_t(*)[HASH_LEN])path, count, head->root));
+
     buf_put(ret_entry, entry);
     receipt_make(index, (const uint8_t(*)[HASH_LEN])path, count, note, ret_receipt);
     return buf_ok(ret_entry) && buf_ok(ret_receipt) ? 0 : ERR_NOMEM;

@@ -31,6 +31,7 @@ int tree_node(struct store_txn *txn, unsigned level, uint64_t index, uint8_t ret
     int rc = store_get(txn, STORE_NODES, BYTES_OF(key), &value);
     if (rc != 0 || value.len != HASH_LEN)
         return rc == ERR_STORAGE ? rc : ERR_INTEGRITY;
+
     memcpy(ret, value.p, HASH_LEN);
     return 0;
 }
@@ -50,10 +51,12 @@ int tree_size(struct store_txn *txn, uint64_t *ret, struct err *err)
     int rc = store_last(txn, STORE_ENTRIES, &key, &value);
     if (rc == ERR_NOT_FOUND)
         return 0;
+
     if (rc == 0 && tree_index(key) == UINT64_MAX)
         rc = ERR_INTEGRITY;
     if (rc != 0)
         return err_set(err, rc, OWN_LOG_NAME ": its last entry cannot be read");
+
     *ret = tree_index(key) + 1;
     return 0;
 }
@@ -65,6 +68,7 @@ int tree_newest(struct store_txn *txn, struct noted *ret, struct err *err)
     int rc = store_last(txn, STORE_CHECKPOINTS, &key, &note);
     if (rc == ERR_NOT_FOUND)
         return 0;
+
     if (rc == 0 && noted_make(note, ret, err) != 0)
         rc = ERR_INTEGRITY;
     return rc == 0 ? 0 : err_set(err, rc, OWN_LOG_NAME ": its newest checkpoint cannot be read");
