@@ -1,5 +1,6 @@
 /* salts: rows of STORE_SALTS. */
 #include "node/store/salts.h"
+#include "common/base/cleanup.h"
 #include "node/store/store_erase.h"
 #include <inttypes.h>
 #include <string.h>
@@ -30,12 +31,9 @@ int salts_make_row(const uint8_t *salt, const struct msg_entry_details *details,
 int salts_put_details(struct store_txn *t, uint64_t index, const uint8_t *salt, const struct msg_entry_details *details,
                       struct err *err)
 {
-    struct buf row;
-    int rc = salts_make_row(salt, details, &row, err);
-    if (rc == 0)
-        rc = salts_put_row(t, index, buf_view(&row), err);
-    buf_done(&row);
-    return rc;
+    CLEANUP(buf_done) struct buf row;
+    TRY(salts_make_row(salt, details, &row, err));
+    return salts_put_row(t, index, buf_view(&row), err);
 }
 
 void salts_split(struct bytes row, struct bytes *ret_salt, struct bytes *ret_details)
@@ -51,16 +49,16 @@ void salts_split(struct bytes row, struct bytes *ret_salt, struct bytes *ret_det
 int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approval *notes, size_t count,
                         struct err *err)
 {
-    uint8_t key[KEY_LEN];
-    struct buf all;
-    u64be_put(index, key);
+    CLEANUP(buf_done) struct buf all;
     buf_init(&all, count * APPROVAL_MAX);
     for (size_t i = 0; i < count; i++)
         approval_note(&notes[i], &all);
-    int rc = buf_ok(&all) ? store_put(t, STORE_APPROVED, BYTES_OF(key), buf_view(&all), true, err)
-                          : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&all);
-    return rc;
+    if (!buf_ok(&all))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    uint8_t key[KEY_LEN];
+    u64be_put(index, key);
+    return store_put(t, STORE_APPROVED, BYTES_OF(key), buf_view(&all), true, err);
 }
 
 int salts_put_input(struct store_txn *t, uint64_t index, struct bytes input, struct err *err)

@@ -28,7 +28,8 @@ static void on_crash(int number, siginfo_t *info, void *context)
     bool is_fault = info->si_code > 0;
     bool is_own = is_fault || info->si_pid == getpid(); /* a watchdog sends SIGABRT too */
     (void)context;
-    if (is_own && (is_inside || (number == SIGBUS && info->si_code == BUS_ADRERR))) {
+    const bool is_past_end_of_file = number == SIGBUS && info->si_code == BUS_ADRERR;
+    if (is_own && (is_inside || is_past_end_of_file)) {
         (void)!write(STDERR_FILENO, message, strlen(message));
         _exit(EXIT_INTEGRITY);
     }

@@ -75,9 +75,12 @@ static int check(const char *path, int fd, bool read_only, bool is_new, struct e
 
 int store_dir_open(const char *path, bool read_only, int *ret_fd, struct err *err)
 {
-    bool is_new = !read_only && mkdir(path, 0700) == 0;
-    if (!read_only && !is_new && errno != EEXIST)
-        return err_set(err, ERR_STORAGE, "%s: cannot create the directory: %s", path, strerror(errno));
+    bool is_new = false;
+    if (!read_only) {
+        is_new = mkdir(path, 0700) == 0;
+        if (!is_new && errno != EEXIST)
+            return err_set(err, ERR_STORAGE, "%s: cannot create the directory: %s", path, strerror(errno));
+    }
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return err_set(err, ERR_STORAGE, "%s: %s", path, strerror(errno));

@@ -1,5 +1,6 @@
 /* store_fence: causes a page split by writing three rows that do not fit in one page, then deletes the first two. */
 #include "node/store/store_fence.h"
+#include "common/base/minmax.h"
 #include <assert.h>
 #include <string.h>
 #include <unistd.h>
@@ -22,7 +23,7 @@ int store_fence(struct store_txn *t, enum store_table table, struct bytes prefix
     const struct bytes key = BYTES(key_bytes, prefix.len + 9);
     const size_t page = (size_t)sysconf(_SC_PAGESIZE);
     /* Slightly less than half a page, because LMDB moves longer values to overflow pages. */
-    const struct bytes value = BYTES(padding, (page < PAGE_MAX ? page : PAGE_MAX) * 15 / 32);
+    const struct bytes value = BYTES(padding, min_size(page, PAGE_MAX) * 15 / 32);
     bool is_followed = false;
     assert(prefix.len > 0 && prefix.len <= FENCE_PREFIX_MAX);
     memset(key_bytes, 0xff, sizeof(key_bytes));

@@ -1,5 +1,6 @@
 /* store_migrate: runs each migration in batches and stores its progress with each batch. */
 #include "node/store/store_migrate.h"
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include <inttypes.h>
 
@@ -20,23 +21,23 @@ static int finish(struct store_txn *t, uint64_t version, struct err *err)
 
 static int convert(struct store_txn *t, store_batch batch, uint64_t to, bool *ret_done, struct err *err)
 {
-    struct buf from, next;
     struct bytes stored = BYTES_NONE;
     int rc = store_get(t, STORE_META, BOOKMARK_KEY, &stored);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return err_set(err, rc, "cannot read the saved progress");
+    CLEANUP(buf_done) struct buf from;
+    CLEANUP(buf_done) struct buf next;
     buf_init(&from, BOOKMARK_MAX);
     buf_init(&next, BOOKMARK_MAX);
     buf_put(&from, stored); /* the first write invalidates the view */
-    rc = batch(t, buf_view(&from), &next, err);
-    if (rc == 0 && !(buf_ok(&from) && buf_ok(&next)))
-        rc = err_set(err, ERR_NOMEM, "out of memory");
+    TRY(batch(t, buf_view(&from), &next, err));
+    if (!buf_ok(&from) || !buf_ok(&next))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
     *ret_done = next.len == 0;
-    if (rc == 0)
-        rc = *ret_done ? finish(t, to, err) : store_put(t, STORE_META, BOOKMARK_KEY, buf_view(&next), false, err);
-    buf_done(&from);
-    buf_done(&next);
-    return rc;
+    if (*ret_done)
+        return finish(t, to, err);
+    return store_put(t, STORE_META, BOOKMARK_KEY, buf_view(&next), false, err);
 }
 
 static int migrate(struct store *s, store_batch batch, uint64_t to, struct err *err)

@@ -32,9 +32,11 @@ static int count_pages(MDB_txn *txn, const struct readers *r, size_t page, uint6
     int rc = mdb_cursor_open(txn, FREE_PAGES, &cursor);
     if (rc != 0)
         return rc;
-    while (ret->free < enough && (rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == 0) {
+
+    while (ret->free < enough) {
         size_t freed_by = 0, count = 0;
-        if (key.mv_size != sizeof(freed_by) || value.mv_size < sizeof(count))
+        rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
+        if (rc == 0 && (key.mv_size != sizeof(freed_by) || value.mv_size < sizeof(count)))
             rc = MDB_CORRUPTED;
         if (rc != 0)
             break;
