@@ -42,6 +42,7 @@ void salts_split(struct bytes row, struct bytes *ret_salt, struct bytes *ret_det
     *ret_details = BYTES_NONE;
     if (row.len <= SALT_LEN)
         return;
+
     *ret_salt = bytes_is_zero(BYTES(row.p, SALT_LEN)) ? BYTES_NONE : BYTES(row.p, SALT_LEN);
     *ret_details = BYTES(row.p + SALT_LEN, row.len - SALT_LEN);
 }
@@ -80,6 +81,7 @@ int salts_erase(struct store *s, uint64_t from, uint64_t to, uint64_t *ret_count
     uint8_t first[KEY_LEN], end[KEY_LEN];
     u64be_put(from, first);
     u64be_put(to, end);
+
     TRY(store_erase(s, STORE_INPUTS, BYTES_OF(first), BYTES_OF(end), ret_count, err));
     TRY(store_erase(s, STORE_APPROVED, BYTES_OF(first), BYTES_OF(end), ret_count, err));
     return store_erase(s, STORE_SALTS, BYTES_OF(first), BYTES_OF(end), ret_count, err);

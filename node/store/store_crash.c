@@ -33,6 +33,7 @@ static void on_crash(int number, siginfo_t *info, void *context)
         (void)!write(STDERR_FILENO, message, strlen(message));
         _exit(EXIT_INTEGRITY);
     }
+
     (void)sigaction(number, &previous_actions[number], NULL);
     if (!is_fault) /* a fault repeats when the handler returns */
         (void)raise(number);
@@ -44,6 +45,7 @@ void store_crash_install(const char *dir)
     const struct sigaction action = {.sa_sigaction = on_crash, .sa_flags = SA_SIGINFO};
     (void)snprintf(message, sizeof(message), "%s" STORE_DAMAGED "\n", log_priority(LOG_LEVEL_ERROR), dir,
                    "reading it crashed");
+
     for (size_t i = 0; i < sizeof(crashes) / sizeof(crashes[0]); i++)
         (void)sigaction(crashes[i], &action, &previous_actions[crashes[i]]);
 }

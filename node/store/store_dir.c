@@ -39,6 +39,7 @@ static int check_disk(const char *path, int fd, bool is_new, struct err *err)
     struct statfs fs;
     if (fstatfs(fd, &fs) != 0)
         return err_set(err, ERR_STORAGE, "%s: %s", path, strerror(errno));
+
     for (size_t i = 0; i < sizeof(remote) / sizeof(remote[0]); i++) {
         if ((uint32_t)fs.f_type != remote[i].magic)
             continue;
@@ -66,6 +67,7 @@ static int check(const char *path, int fd, bool read_only, bool is_new, struct e
     if ((st.st_mode & 0077) != 0)
         return err_set(err, ERR_STORAGE, "%s: mode %04o gives other users access: chmod 0700 it", path,
                        (unsigned)st.st_mode & 07777u);
+
     if (read_only)
         return 0;
     if (flock(fd, LOCK_EX | LOCK_NB) != 0)
@@ -81,14 +83,17 @@ int store_dir_open(const char *path, bool read_only, int *ret_fd, struct err *er
         if (!is_new && errno != EEXIST)
             return err_set(err, ERR_STORAGE, "%s: cannot create the directory: %s", path, strerror(errno));
     }
+
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return err_set(err, ERR_STORAGE, "%s: %s", path, strerror(errno));
+
     int rc = check(path, fd, read_only, is_new, err);
     if (rc == 0) {
         *ret_fd = fd;
         return 0;
     }
+
     close(fd);
     if (is_new)
         (void)rmdir(path);

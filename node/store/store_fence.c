@@ -25,9 +25,11 @@ int store_fence(struct store_txn *t, enum store_table table, struct bytes prefix
     /* Slightly less than half a page, because LMDB moves longer values to overflow pages. */
     const struct bytes value = BYTES(padding, min_size(page, PAGE_MAX) * 15 / 32);
     bool is_followed = false;
+
     assert(prefix.len > 0 && prefix.len <= FENCE_PREFIX_MAX);
     memset(key_bytes, 0xff, sizeof(key_bytes));
     memcpy(key_bytes, prefix.p, prefix.len);
+
     int rc = store_scan(t, table, key, on_row, &is_followed);
     for (*last = 0; rc == 0 && is_followed && *last < PADDING_ROWS; ++*last)
         TRY(store_put(t, table, key, value, false, err));

@@ -15,6 +15,7 @@ static int finish(struct store_txn *t, uint64_t version, struct err *err)
     u64be_put(version, value);
     if (version == 2 && store_count(t, STORE_ENTRIES, &entry_count) == 0 && entry_count == 0)
         TRY(store_put(t, STORE_META, NEW_KEY, BYTES_OF(value), false, err));
+
     (void)!store_delete(t, STORE_META, BOOKMARK_KEY); /* it may not exist; after a real failure the put fails too */
     return store_put(t, STORE_META, bytes_str(STORE_VERSION_KEY), BYTES_OF(value), false, err);
 }
@@ -25,6 +26,7 @@ static int convert(struct store_txn *t, store_batch batch, uint64_t to, bool *re
     int rc = store_get(t, STORE_META, BOOKMARK_KEY, &stored);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return err_set(err, rc, "cannot read the saved progress");
+
     CLEANUP(buf_done) struct buf from;
     CLEANUP(buf_done) struct buf next;
     buf_init(&from, BOOKMARK_MAX);
@@ -47,6 +49,7 @@ static int migrate(struct store *s, store_batch batch, uint64_t to, struct err *
         struct store_txn *t = NULL;
         if (count % 64 == 1)
             log_info("migrating the store to version %" PRIu64 ": batch %" PRIu64, to, count + 1);
+
         TRY(store_begin(s, true, &t, err));
         int rc = convert(t, batch, to, &is_done, err);
         if (rc != 0) {

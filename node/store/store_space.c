@@ -40,6 +40,7 @@ static int count_pages(MDB_txn *txn, const struct readers *r, size_t page, uint6
             rc = MDB_CORRUPTED;
         if (rc != 0)
             break;
+
         memcpy(&freed_by, key.mv_data, sizeof(freed_by));
         memcpy(&count, value.mv_data, sizeof(count));
         if (r->oldest == r->newest || freed_by < r->oldest)
@@ -47,6 +48,7 @@ static int count_pages(MDB_txn *txn, const struct readers *r, size_t page, uint6
         else
             ret->kept += (uint64_t)count * page;
     }
+
     mdb_cursor_close(cursor);
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
@@ -62,11 +64,13 @@ int store_space_measure(struct MDB_env *env, uint64_t enough, struct store_space
         rc = mdb_env_stat(env, &st);
     if (rc != 0)
         return rc;
+
     ret->map = info.me_mapsize;
     ret->file = (uint64_t)(info.me_last_pgno + 1) * st.ms_psize;
     ret->free = ret->map > ret->file ? ret->map - ret->file : 0;
     if (ret->free >= enough)
         return 0;
+
     struct readers r = {info.me_last_txnid, info.me_last_txnid, 0};
     (void)mdb_reader_list(env, on_reader, &r);
     rc = mdb_txn_begin(env, NULL, MDB_RDONLY, &txn);
@@ -81,6 +85,7 @@ void store_space_explain(const struct store_space *r, struct err *err)
 {
     if (err == NULL || r->kept == 0 || r->reader == 0)
         return;
+
     size_t len = strlen(err->text);
     (void)snprintf(err->text + len, sizeof(err->text) - len,
                    "; or stop process %d, whose open read transaction keeps %llu MiB from being reused", r->reader,
