@@ -1,10 +1,6 @@
 /* speed: keeps a slowly falling maximum of the times of each kind of request. */
 #include "node/token/speed.h"
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
+#include "common/base/minmax.h"
 
 static enum speed_kind kind_of(enum message_type reply)
 {
@@ -17,9 +13,9 @@ static enum speed_kind kind_of(enum message_type reply)
 void speed_add(struct speed *s, enum message_type reply, uint64_t took_ms)
 {
     struct speed_estimate *e = &s->of[kind_of(reply)];
-    uint64_t sample_ms = took_ms < SPEED_SAMPLE_MAX_MS ? larger(took_ms, 1) : SPEED_SAMPLE_MAX_MS;
-    uint64_t confirmed_ms = e->last_ms != 0 && e->last_ms < sample_ms ? e->last_ms : sample_ms;
-    e->usual_ms = larger(confirmed_ms, e->usual_ms * 7 / 8);
+    uint64_t sample_ms = min_u64(max_u64(took_ms, 1), SPEED_SAMPLE_MAX_MS);
+    uint64_t confirmed_ms = e->last_ms != 0 ? min_u64(e->last_ms, sample_ms) : sample_ms;
+    e->usual_ms = max_u64(confirmed_ms, e->usual_ms * 7 / 8);
     e->last_ms = sample_ms;
 }
 
@@ -28,10 +24,10 @@ void speed_add(struct speed *s, enum message_type reply, uint64_t took_ms)
 uint64_t speed_request_ms(const struct speed *s)
 {
     enum speed_kind longest = s->of[SPEED_RELEASE].usual_ms != 0 ? SPEED_RELEASE : SPEED_OTHER;
-    return larger(s->of[longest].usual_ms, s->of[SPEED_SIGNATURE].usual_ms);
+    return max_u64(s->of[longest].usual_ms, s->of[SPEED_SIGNATURE].usual_ms);
 }
 
 uint64_t speed_timeout_ms(const struct speed *s, uint64_t least_ms)
 {
-    return larger(least_ms, SPEED_MARGIN * speed_request_ms(s));
+    return max_u64(least_ms, SPEED_MARGIN * speed_request_ms(s));
 }
