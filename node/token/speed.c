@@ -15,6 +15,7 @@ void speed_add(struct speed *s, enum message_type reply, uint64_t took_ms)
     struct speed_estimate *e = &s->of[kind_of(reply)];
     uint64_t sample_ms = min_u64(max_u64(took_ms, 1), SPEED_SAMPLE_MAX_MS);
     uint64_t confirmed_ms = e->last_ms != 0 ? min_u64(e->last_ms, sample_ms) : sample_ms;
+
     e->usual_ms = max_u64(confirmed_ms, e->usual_ms * 7 / 8);
     e->last_ms = sample_ms;
 }
