@@ -6,8 +6,9 @@ bool attestation_reply_find(const struct node *n, const struct msg_get_documents
 {
     const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     *ret_text = (struct buf){0};
-    if (g->wants.count != 1 || !bytes_is(g->wants.at[0].type, ROSTER_ATTESTATION_WANT) || roster == NULL ||
-        n->config->documents == NULL)
+    if (g->wants.count != 1 || !bytes_is(g->wants.at[0].type, ROSTER_ATTESTATION_WANT))
+        return false;
+    if (roster == NULL || n->config->documents == NULL)
         return false;
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct roster_node *e = &roster->roster.nodes[i];

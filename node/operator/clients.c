@@ -124,10 +124,13 @@ static struct account *find_account(const struct clients *all, const struct pool
 static void close_longest_idle(const struct clients *all, const struct pool *pool, const struct account *account)
 {
     struct client *found = NULL;
-    for (struct client *c = all->first; c != NULL; c = c->next)
-        if (c->has_place && c->state == IDLE && c->account->pool == pool &&
-            (account == NULL || c->account == account) && (found == NULL || c->since_ms <= found->since_ms))
+    for (struct client *c = all->first; c != NULL; c = c->next) {
+        const bool is_idle_in_pool = c->has_place && c->state == IDLE && c->account->pool == pool;
+        if (!is_idle_in_pool || (account != NULL && c->account != account))
+            continue;
+        if (found == NULL || c->since_ms <= found->since_ms)
             found = c;
+    }
     if (found == NULL)
         return;
     leave_place(found);
@@ -154,7 +157,10 @@ static int take_place(struct client *c, const struct access *a, unsigned rights)
         close_longest_idle(all, pool, NULL);
     if (!limits_connect(pool->limits, id, now_ms))
         return ERR_BUSY;
-    if (account == NULL && (account = calloc(1, sizeof(*account))) == NULL) {
+
+    if (account == NULL)
+        account = calloc(1, sizeof(*account));
+    if (account == NULL) {
         limits_disconnect(pool->limits, id);
         return ERR_NOMEM;
     }
@@ -334,7 +340,9 @@ static int admit(struct client *c, const struct message *m)
 static void on_message(struct conn *conn, void *arg, struct message *m)
 {
     struct client *c = arg;
-    int rc = c->account != NULL && is_proof(m->type) ? admit(c, m) : 0;
+    int rc = 0;
+    if (c->account != NULL && is_proof(m->type))
+        rc = admit(c, m);
     if (rc == 0) {
         begin_request(c, m);
         return;
@@ -376,8 +384,10 @@ static const struct conn_events events = {on_local_ready, on_message, on_close, 
 int clients_accept_local(struct clients *all, uv_stream_t *listener)
 {
     struct client *c = calloc(1, sizeof(*c));
-    int rc =
-        c != NULL ? conn_accept(all->context.host->loop, listener, NULL, IDLE_MS, &events, c, &c->conn) : ERR_NOMEM;
+    if (c == NULL)
+        return ERR_NOMEM;
+
+    int rc = conn_accept(all->context.host->loop, listener, NULL, IDLE_MS, &events, c, &c->conn);
     if (rc != 0) {
         free(c);
         return rc;

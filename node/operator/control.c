@@ -32,19 +32,27 @@ void control_accept_again(struct control *o)
         on_connection((uv_stream_t *)&o->listener, 0);
 }
 
+static int prepare(struct control *o, const struct request_context *context, struct err *err)
+{
+    const char *state = context->node->config->state;
+    int len = snprintf(o->path, sizeof(o->path), "%s/control", state);
+    if (len <= 0 || (size_t)len >= sizeof(o->path))
+        return err_set(err, ERR_CONFIG, "field state: %s is too long to hold the control socket; choose a shorter path",
+                       state);
+    TRY(socket_path_clear(o->path, "another node is using this state directory; stop it first", err));
+
+    if (clients_start(context, &o->clients) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
+}
+
 int control_start(uv_loop_t *loop, const struct request_context *context, struct control **ret, struct err *err)
 {
     struct control *o = calloc(1, sizeof(*o));
     if (o == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    const char *state = context->node->config->state;
-    int len = snprintf(o->path, sizeof(o->path), "%s/control", state);
-    int rc = len > 0 && (size_t)len < sizeof(o->path)
-                 ? socket_path_clear(o->path, "another node is using this state directory; stop it first", err)
-                 : err_set(err, ERR_CONFIG,
-                           "field state: %s is too long to hold the control socket; choose a shorter path", state);
-    if (rc == 0 && clients_start(context, &o->clients) != 0)
-        rc = err_set(err, ERR_NOMEM, "out of memory");
+
+    int rc = prepare(o, context, err);
     if (rc != 0) {
         free(o);
         return rc;

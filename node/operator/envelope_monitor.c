@@ -37,8 +37,10 @@ static void run_free(struct run *r)
 static bool receives_renewals(const struct node_config *c)
 {
     char path[PATH_MAX];
-    return !c->hsm || (c->documents != NULL && snprintf(path, sizeof(path), "%s/envelopes", c->documents) < PATH_MAX &&
-                       access(path, F_OK) == 0);
+    if (!c->hsm)
+        return true;
+    return c->documents != NULL && snprintf(path, sizeof(path), "%s/envelopes", c->documents) < PATH_MAX &&
+           access(path, F_OK) == 0;
 }
 
 static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const struct envelope_record *record,

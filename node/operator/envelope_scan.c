@@ -14,7 +14,8 @@ static bool on_record(void *arg, const struct envelope_record *record, enum enve
     else if (action == ENVELOPE_SCAN_FAIL)
         (void)err_set(&s->err, ERR_STORAGE, "a stored envelope cannot be read");
     s->visited_count++;
-    return ++s->portion_count < s->portion && s->to_delete_count < ENVELOPE_SCAN_DELETES_MAX && s->err.code == 0;
+    s->portion_count++;
+    return s->portion_count < s->portion && s->to_delete_count < ENVELOPE_SCAN_DELETES_MAX && s->err.code == 0;
 }
 
 static void read_portion(struct worker_job *job)
@@ -53,8 +54,10 @@ static void on_job_done(struct worker_job *job, bool cancelled)
     struct envelope_scan *s = (struct envelope_scan *)job;
     bool has_more_to_read = !s->cursor.is_at_end && !s->has_enough;
     bool has_more = s->err.code == 0 && (has_more_to_read || s->to_delete_count > 0);
-    if (has_more && !cancelled && !s->node->draining && submit_next_job(s) == 0)
-        return;
+    if (has_more && !cancelled && !s->node->draining) {
+        if (submit_next_job(s) == 0)
+            return;
+    }
     if (has_more || cancelled)
         (void)err_set(&s->err, ERR_BUSY, "the node is too busy or is stopping");
     s->is_cut = !s->cursor.is_at_end;

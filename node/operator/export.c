@@ -1,5 +1,6 @@
 /* export: a node's ledger, read piece by piece. */
 #include "node/operator/export.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/policy_file.h"
@@ -103,13 +104,13 @@ static int check_upper(struct store_txn *t, uint64_t minimum, struct err *err)
 
 static int open_store(const struct node_config *config, struct store **ret, struct err *err)
 {
-    struct buf path;
+    CLEANUP(buf_done) struct buf path;
     buf_init(&path, 4096);
     buf_printf(&path, "%s/store", config->state);
     const char *text = buf_cstr(&path);
-    int rc = text != NULL ? store_open(text, (size_t)config->store_gib << 30, true, ret, err) : ERR_NOMEM;
-    buf_done(&path);
-    return rc;
+    if (text == NULL)
+        return ERR_NOMEM;
+    return store_open(text, (size_t)config->store_gib << 30, true, ret, err);
 }
 
 /* What there is to export: the rest is read as it was then, for the log only grows. */
@@ -164,13 +165,14 @@ static int look_again(struct reading *r, const char *folder, bool is_older, int 
 static int write_tiles(struct reading *r, const char *folder, struct err *err)
 {
     bool is_older = has_file(folder, "checkpoint"), again = true;
-    int rc = read_head(r, err);
-    while (rc == 0 && again) {
+    TRY(read_head(r, err));
+
+    while (again) {
         const struct tiles_source source = {read_node, read_entry, r, r->minimum};
-        rc = tiles_write(folder, &source, r->head.size, r->note, err);
-        rc = look_again(r, folder, is_older, rc, &again, err);
+        int rc = tiles_write(folder, &source, r->head.size, r->note, err);
+        TRY(look_again(r, folder, is_older, rc, &again, err));
     }
-    return rc == 0 ? checkpoint_set_write(&r->newest, folder, r->head.size, err) : rc;
+    return checkpoint_set_write(&r->newest, folder, r->head.size, err);
 }
 
 int export_run(const struct node_config *config, const char *folder, struct err *err)
@@ -249,17 +251,25 @@ static int print_salts(const struct salts *s, struct err *err)
     return fflush(stdout) == 0 ? 0 : err_set(err, ERR_IO, "cannot write: %s", strerror(errno));
 }
 
+static int print_all_salts(struct store *store, struct salts *s, struct err *err)
+{
+    do {
+        TRY(read_salts(store, s, err));
+        TRY(print_salts(s, err));
+    } while (s->count == SALTS_AT_ONCE);
+    return 0;
+}
+
 int export_salts(const struct node_config *config, struct err *err)
 {
-    struct store *store = NULL;
     struct salts *s = calloc(1, sizeof(*s));
-    int rc = s != NULL ? open_store(config, &store, err) : err_set(err, ERR_NOMEM, "out of memory");
-    do {
-        if (rc == 0)
-            rc = read_salts(store, s, err);
-        if (rc == 0)
-            rc = print_salts(s, err);
-    } while (rc == 0 && s->count == SALTS_AT_ONCE);
+    if (s == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    struct store *store = NULL;
+    int rc = open_store(config, &store, err);
+    if (rc == 0)
+        rc = print_all_salts(store, s, err);
     store_close(store);
     free(s);
     return rc;

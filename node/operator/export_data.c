@@ -3,6 +3,7 @@
 #include "node/operator/export_data.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/prefix.h"
 #include "common/documents/data_export.h"
 #include "node/collateral/collateral_store.h"
 #include "node/sync/sync_state.h"
@@ -32,8 +33,7 @@ static void put_row(struct buf *out, enum data_export_kind kind, struct bytes va
 /* The other rows are indexes, which a node builds again. */
 static bool is_text(struct bytes value)
 {
-    static const char head[] = "enfilade: ";
-    return value.len >= strlen(head) && memcmp(value.p, head, strlen(head)) == 0;
+    return bytes_start_with(value, "enfilade: ");
 }
 
 static bool on_row(void *arg, struct bytes key, struct bytes value)

@@ -202,7 +202,8 @@ static void on_scanned(void *arg, const struct err *err)
 static void hold_policy(void *arg, struct document *d)
 {
     struct search *s = arg;
-    if (d->type == DOCUMENT_POLICY && d->policy.templates[0].name[0] != '\0' && s->policy_count < SHELF_POLICIES_MAX &&
+    const bool has_templates = d->type == DOCUMENT_POLICY && d->policy.templates[0].name[0] != '\0';
+    if (has_templates && s->policy_count < SHELF_POLICIES_MAX &&
         d == shelf_policy_in_force(s->node->shelf, bytes_str(d->name)))
         s->policies[s->policy_count++] = document_ref(d);
 }

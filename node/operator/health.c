@@ -28,7 +28,9 @@ int health_refusal(const struct node *n, const struct mesh *mesh, const struct e
     if (broken->code != 0)
         return err_set(err, broken->code, "%s", broken->text);
     enum audit_level weakest = audit_levels_weakest(audit_levels_in_force(n->shelf));
-    return mesh != NULL && weakest != AUDIT_LOCAL ? mesh_would_confirm(mesh, weakest, err) : 0;
+    if (mesh == NULL || weakest == AUDIT_LOCAL)
+        return 0;
+    return mesh_would_confirm(mesh, weakest, err);
 }
 
 static void fill_losses(const struct node *n, const struct mesh *mesh, struct health *h)

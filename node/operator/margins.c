@@ -52,8 +52,12 @@ int margins_context_new(const struct node *n, const struct mesh *mesh, const str
     if (roster == NULL || status == NULL)
         return ERR_DOCUMENTS;
     struct margins_context *context = calloc(1, sizeof(*context) + roster->roster.count * sizeof(bool));
+    if (context == NULL)
+        return ERR_NOMEM;
     bool is_partial = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
-    if (context == NULL || (is_partial && (context->cache = calloc(1, sizeof(*context->cache))) == NULL)) {
+    if (is_partial)
+        context->cache = calloc(1, sizeof(*context->cache));
+    if (is_partial && context->cache == NULL) {
         free(context);
         return ERR_NOMEM;
     }
@@ -144,8 +148,10 @@ static size_t name_lost(const struct margins_context *context, name_text ret[MAR
 /* When the answer is full, this replaces the entry with the largest margin. */
 static void add_margin(struct margins_context *context, const struct envelope_record *c, int bears)
 {
-    size_t *count = &context->all->message.margins.margins.count,
-           index = *count < MARGINS_MAX ? (*count)++ : context->best;
+    size_t *count = &context->all->message.margins.margins.count;
+    size_t index = context->best;
+    if (*count < MARGINS_MAX)
+        index = (*count)++;
     struct margin_storage *w = &context->all->storage[index];
     struct msg_margin *m = &context->all->at[index];
     w->record = *c;
@@ -227,7 +233,8 @@ void margins_limit(const struct node *n, const struct mesh *mesh, struct toleran
 {
     const struct tolerance *cache = n->envelope_summary != NULL ? &n->envelope_summary->least : NULL;
     struct margins_context *context = NULL;
-    if (cache != NULL && cache->why[0] != '\0' && (l->why[0] == '\0' || cache->bears < l->bears))
+    const bool has_result = cache != NULL && cache->why[0] != '\0';
+    if (has_result && (l->why[0] == '\0' || cache->bears < l->bears))
         *l = *cache;
     /* The shelf has the envelopes that arrived after the last scan. */
     if (margins_context_new(n, mesh, NULL, NULL, l, &context) == 0)

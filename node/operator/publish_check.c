@@ -23,27 +23,45 @@ static int check_record(struct store_txn *t, const struct document *record, stru
     TRY(record_store_state(t, record->record.owner, record->record.id, &stored));
     if (record->version < stored.state.number)
         return err_set(err, ERR_STALE, "the node has record %" PRIu64 " of this secret", stored.state.number);
-    return stored.state.number == 0 ? check_owned(t, record->record.owner, UINT64_C(2) * PUBLISH_OWNED_MAX, err) : 0;
+    if (stored.state.number != 0)
+        return 0;
+    return check_owned(t, record->record.owner, UINT64_C(2) * PUBLISH_OWNED_MAX, err);
 }
 
 /* Programs of release 0.3 do not know that such a secret must never change. */
 static int check_bridge_key(struct store_txn *t, const struct document *d, struct err *err)
 {
     const struct envelope *e = &d->envelope;
-    struct envelope_record from = envelope_record_of(d), newest;
-    struct document *held = NULL;
-    struct bytes note;
     if (secret_kind_id_in(e->secret_name) == NULL || secret_kind_of(e) == SECRET_KIND_DECRYPTING)
         return 0;
+
+    struct envelope_record from = envelope_record_of(d), newest;
     from.generation = from.issued_ms = UINT64_MAX;
-    bool is_key = envelope_store_seek(t, &from, &newest) == 0 && envelope_record_is_same_secret(&from, &newest) &&
-                  newest.generation < d->version && envelope_store_note(t, newest.hash, &note) == 0 &&
-                  document_parse_note(note, "store", &held, NULL) == 0 &&
-                  secret_kind_of(&held->envelope) == SECRET_KIND_DECRYPTING;
+    const bool replaces = envelope_store_seek(t, &from, &newest) == 0 &&
+                          envelope_record_is_same_secret(&from, &newest) && newest.generation < d->version;
+    struct bytes note;
+    if (!replaces || envelope_store_note(t, newest.hash, &note) != 0)
+        return 0;
+
+    struct document *held = NULL;
+    const bool is_key = document_parse_note(note, "store", &held, NULL) == 0 &&
+                        secret_kind_of(&held->envelope) == SECRET_KIND_DECRYPTING;
     document_unref(held);
     if (is_key)
         return err_set(err, ERR_POLICY, "%s is a key of the bridge, and cannot be overwritten", e->secret_name);
     return 0;
+}
+
+static int check_before(struct store_txn *t, const struct document *d, struct err *err)
+{
+    if (d->type == DOCUMENT_RECORD)
+        TRY(check_record(t, d, err));
+    else
+        TRY(check_bridge_key(t, d, err));
+
+    if (d->type == DOCUMENT_ENVELOPE && !envelope_store_has(t, d->hash))
+        TRY(check_owned(t, d->envelope.owner, PUBLISH_OWNED_MAX, err));
+    return fence_check(t, d, err);
 }
 
 int publish_check_before(const struct node *n, const struct document *d, struct err *err)
@@ -51,11 +69,7 @@ int publish_check_before(const struct node *n, const struct document *d, struct 
     struct store_txn *t = NULL;
     int rc = store_begin(n->store, false, &t, NULL);
     if (rc == 0)
-        rc = d->type == DOCUMENT_RECORD ? check_record(t, d, err) : check_bridge_key(t, d, err);
-    if (rc == 0 && d->type == DOCUMENT_ENVELOPE && !envelope_store_has(t, d->hash))
-        rc = check_owned(t, d->envelope.owner, PUBLISH_OWNED_MAX, err);
-    if (rc == 0)
-        rc = fence_check(t, d, err);
+        rc = check_before(t, d, err);
     store_abort(t);
     return rc != 0 && err->code == 0 ? err_set(err, rc, "%s", err_advice_text(rc)) : rc;
 }

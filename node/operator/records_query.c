@@ -1,5 +1,6 @@
 /* records_query: copies rows out of the store and builds a message from them. */
 #include "node/operator/records_query.h"
+#include "common/base/minmax.h"
 #include "common/ledger/policy_file.h"
 #include "node/ledger/own_checkpoints.h"
 #include "node/ledger/tree_rows.h"
@@ -94,7 +95,7 @@ static int read_salts(struct query *r, struct store_txn *t)
         struct row salt = {.index = UINT64_MAX}, approvals = salt;
         TRY(store_scan(t, STORE_SALTS, BYTES(r->from, r->from_len), take_first, &salt));
         TRY(store_scan(t, STORE_APPROVED, BYTES(r->from, r->from_len), take_first, &approvals));
-        uint64_t index = salt.index < approvals.index ? salt.index : approvals.index;
+        uint64_t index = min_u64(salt.index, approvals.index);
         struct msg_salt row = {.index = index, .approvals = approvals.index == index ? approvals.value : BYTES_NONE};
         int rc = r->with_inputs ? salts_get_input(t, index, &row.input) : 0;
         if (rc != 0 && rc != ERR_NOT_FOUND)
@@ -114,11 +115,20 @@ static int read_salts(struct query *r, struct store_txn *t)
 static int read_explanation(struct query *r, struct store_txn *t)
 {
     struct bytes record;
-    if (denial_find(t, BYTES(r->from, DENIAL_ID_LEN), &record) != 0 ||
-        (r->is_filtered && !owner_filter_admits_denial(&r->filter, t, record)) ||
-        message_unpack(MESSAGE_EXPLAIN, record, &r->explanation, NULL) != 0)
+    if (denial_find(t, BYTES(r->from, DENIAL_ID_LEN), &record) != 0)
         return ERR_NOT_FOUND;
-    return 0;
+    if (r->is_filtered && !owner_filter_admits_denial(&r->filter, t, record))
+        return ERR_NOT_FOUND;
+    return message_unpack(MESSAGE_EXPLAIN, record, &r->explanation, NULL) == 0 ? 0 : ERR_NOT_FOUND;
+}
+
+static int read_rows(struct query *r, struct store_txn *t)
+{
+    if (r->type == MESSAGE_EXPLAIN)
+        return read_explanation(r, t);
+    if (r->type == MESSAGE_SALTS)
+        return read_salts(r, t);
+    return store_scan(t, STORE_DENIALS, BYTES(r->from, r->from_len), take_denial, r);
 }
 
 static void read_run(struct worker_job *job)
@@ -131,11 +141,8 @@ static void read_run(struct worker_job *job)
     struct store_txn *t = NULL;
     int rc = store_begin(r->node->store, false, &t, &r->err);
     r->txn = t;
-    if (rc == 0 && r->type == MESSAGE_EXPLAIN)
-        rc = read_explanation(r, t);
-    else if (rc == 0)
-        rc = r->type == MESSAGE_SALTS ? read_salts(r, t)
-                                      : store_scan(t, STORE_DENIALS, BYTES(r->from, r->from_len), take_denial, r);
+    if (rc == 0)
+        rc = read_rows(r, t);
     store_abort(t);
     r->err.code = rc == 0 && !buf_ok(&r->values) ? ERR_NOMEM : rc;
 }
@@ -182,13 +189,11 @@ static void on_read(struct worker_job *job, bool cancelled)
 
 static void take_question(struct query *r, const struct message *question)
 {
-    r->type = question->type == MESSAGE_SALTS_GET     ? MESSAGE_SALTS
-              : question->type == MESSAGE_DENIALS_GET ? MESSAGE_DENIALS
-                                                      : MESSAGE_HEADS;
     if (question->type == MESSAGE_EXPLAIN_GET) {
         r->type = MESSAGE_EXPLAIN;
         memcpy(r->from, question->explain_get.denial_id.p, DENIAL_ID_LEN);
-    } else if (r->type == MESSAGE_SALTS) {
+    } else if (question->type == MESSAGE_SALTS_GET) {
+        r->type = MESSAGE_SALTS;
         tree_key(question->salts_get.from, r->from);
         r->from_len = sizeof(uint64_t);
         r->with_inputs = question->salts_get.with_inputs != 0;
@@ -196,9 +201,14 @@ static void take_question(struct query *r, const struct message *question)
         r->filter.has_id = question->salts_get.secret_id.len == ENVELOPE_ID_LEN;
         if (r->filter.has_id)
             memcpy(r->filter.id, question->salts_get.secret_id.p, ENVELOPE_ID_LEN);
-    } else if (r->type == MESSAGE_DENIALS && question->denials_get.after.len == DENIAL_ID_LEN) {
-        memcpy(r->from, question->denials_get.after.p, DENIAL_ID_LEN);
-        r->from_len = DENIAL_ID_LEN + 1; /* with a zero appended, it is the next possible key */
+    } else if (question->type == MESSAGE_DENIALS_GET) {
+        r->type = MESSAGE_DENIALS;
+        if (question->denials_get.after.len == DENIAL_ID_LEN) {
+            memcpy(r->from, question->denials_get.after.p, DENIAL_ID_LEN);
+            r->from_len = DENIAL_ID_LEN + 1; /* with a zero appended, it is the next possible key */
+        }
+    } else {
+        r->type = MESSAGE_HEADS;
     }
 }
 
