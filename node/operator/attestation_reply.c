@@ -10,6 +10,7 @@ bool attestation_reply_find(const struct node *n, const struct msg_get_documents
         return false;
     if (roster == NULL || n->config->documents == NULL)
         return false;
+
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct roster_node *e = &roster->roster.nodes[i];
         if (roster_attestation_exists(e) && bytes_equal(g->wants.at[0].hash, BYTES_OF(e->attestation.hash)))

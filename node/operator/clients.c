@@ -133,6 +133,7 @@ static void close_longest_idle(const struct clients *all, const struct pool *poo
     }
     if (found == NULL)
         return;
+
     leave_place(found);
     conn_abort(found->conn, ERR_BUSY, "too many connections: closed to admit a newer one");
 }
@@ -147,10 +148,12 @@ static int take_place(struct client *c, const struct access *a, unsigned rights)
     while (i + 1 < POOL_COUNT && (pool_limits[i].rights & rights) == 0)
         i++;
     struct pool *pool = &all->pools[i];
+
     account_id(a, &pool_limits[i], id);
     struct account *account = find_account(all, pool, id);
     if (account != NULL && account == c->account)
         return 0;
+
     if (limits_lack_own_room(pool->limits, id, now_ms))
         close_longest_idle(all, pool, account);
     if (limits_lack_room(pool->limits, id, now_ms))
@@ -164,6 +167,7 @@ static int take_place(struct client *c, const struct access *a, unsigned rights)
         limits_disconnect(pool->limits, id);
         return ERR_NOMEM;
     }
+
     account->pool = pool;
     account->client_count++;
     memcpy(account->id, id, ACCOUNT_ID_LEN);
@@ -190,6 +194,7 @@ static void finish_stop(struct clients *all)
     void *arg = all->arg;
     if (stopped == NULL || all->first != NULL)
         return;
+
     for (size_t i = 0; i < POOL_COUNT; i++)
         limits_free(all->pools[i].limits);
     free(all);
@@ -205,6 +210,7 @@ static void client_free(struct client *c)
         all->first = c->next;
     if (c->next != NULL)
         c->next->previous = c->previous;
+
     leave_account(c);
     message_free(c->request);
     free(c);
@@ -220,10 +226,12 @@ static void send_answer(struct client *c, const struct message *m)
     message_free(c->request); /* m may point into it */
     c->request = NULL;
     c->state = IDLE;
+
     if (rc != 0) {
         conn_abort(c->conn, rc, err.code != 0 ? err.text : "the answer could not be sent");
         return;
     }
+
     conn_pause(c->conn, false);
     conn_deadline(c->conn, IDLE_MS, "idle");
 }
@@ -253,12 +261,14 @@ static void on_answer(void *arg, const struct message *answer, const struct err 
     struct client *c = arg, *next = longest_waiting(c->all, c->account);
     if (c->account != NULL)
         c->account->working_count--;
+
     if (c->conn == NULL)
         client_free(c);
     else if (err != NULL)
         send_error(c, err->code);
     else
         send_answer(c, answer);
+
     if (next != NULL)
         work(next);
 }
@@ -270,8 +280,10 @@ static int identify(struct client *c)
         c->caller = (struct caller){.rights = LOGIN_READ | LOGIN_AUDIT | CALLER_LOCAL, .address_text = "this host"};
         return 0;
     }
+
     if (access_has_expired(c->all->context.node, a))
         return ERR_EXPIRED;
+
     c->caller = (struct caller){.rights = rights_of(c->all, a), .has_key = a->proof == ACCESS_KEY};
     if (c->caller.has_key)
         memcpy(c->caller.key, a->id, sizeof(c->caller.key));
@@ -288,6 +300,7 @@ static void work(struct client *c)
     c->state = WORKING;
     if (c->account != NULL)
         c->account->working_count++;
+
     if (err.code == 0)
         err.code = requests_start(&c->all->context, &c->caller, c->request, on_answer, c);
     if (err.code != 0)
@@ -313,6 +326,7 @@ static void begin_request(struct client *c, struct message *m)
     c->request = m;
     c->state = WAITING;
     c->since_ms = monotonic_ms(c->all);
+
     if (account != NULL && !limits_begin(account->pool->limits, account->id, c->since_ms, &retry_after_ms))
         refuse_for_rate(c, retry_after_ms);
     else if (account == NULL || account->working_count < WORKING_MAX)
@@ -347,6 +361,7 @@ static void on_message(struct conn *conn, void *arg, struct message *m)
         begin_request(c, m);
         return;
     }
+
     c->request = m;
     send_error(c, rc);
     conn_close(conn);
@@ -392,6 +407,7 @@ int clients_accept_local(struct clients *all, uv_stream_t *listener)
         free(c);
         return rc;
     }
+
     c->all = all;
     link_client(c);
     return 0;
@@ -416,6 +432,7 @@ static int take_session(void *arg, struct conn *conn, const struct visit_peer *p
         free(c);
         return rc;
     }
+
     link_client(c);
     conn_hand_over(conn, &events, c);
     begin_request(c, m);
@@ -439,6 +456,7 @@ int clients_start(const struct request_context *context, struct clients **ret)
         free(all);
         return ERR_NOMEM;
     }
+
     all->context = *context;
     context->host->successor = (struct session_successor){wants_session, take_session, all};
     *ret = all;
@@ -450,6 +468,7 @@ void clients_stop(struct clients *all, void (*stopped)(void *arg), void *arg)
     all->stopped = stopped;
     all->arg = arg;
     all->context.host->successor = (struct session_successor){.arg = NULL};
+
     for (struct client *c = all->first; c != NULL; c = c->next)
         if (c->conn != NULL)
             conn_close(c->conn);

@@ -57,13 +57,17 @@ int control_start(uv_loop_t *loop, const struct request_context *context, struct
         free(o);
         return rc;
     }
+
     (void)uv_pipe_init(loop, &o->listener, 0);
     o->listener.data = o;
+
+    /* The socket has mode 0600 from the start, so no other user can connect to it in between. */
     mode_t before = umask(0177);
     rc = uv_pipe_bind(&o->listener, o->path);
     (void)umask(before);
     if (rc == 0)
         rc = uv_listen((uv_stream_t *)&o->listener, 16, on_connection);
+
     *ret = o; /* the handle is on the loop now: control_stop closes it also after a failure */
     return rc == 0 ? 0 : err_set(err, ERR_CONFIG, "%s: %s", o->path, uv_strerror(rc));
 }

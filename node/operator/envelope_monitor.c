@@ -49,10 +49,12 @@ static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const
     struct run *r = arg;
     if (r->scan.visited_count == 0) /* here, because it reads the disk */
         r->summary.receives_renewals = receives_renewals(r->scan.node->config);
+
     const bool has_expired = record->expires_ms <= r->summary.now_ms &&
                              r->steady_ms >= node_steady_needed_ms(record->expires_ms - record->issued_ms);
     if (rank == ENVELOPE_RANK_RENEWED && has_expired)
         return ENVELOPE_SCAN_DELETE;
+
     if (rank != ENVELOPE_RANK_RENEWED && record_store_is_current(t, r->status, record)) {
         envelope_summary_add(&r->summary, record);
         margins_add_record(r->margins, t, record);
@@ -67,6 +69,7 @@ static void on_scanned(void *arg, const struct err *err)
     m->is_scanning = false;
     if (r->scan.deleted_count > 0)
         log_info("deleted %zu renewed envelopes from the store", r->scan.deleted_count);
+
     if (err == NULL) {
         m->pause_ticks = (unsigned)(r->scan.visited_count / RECORDS_PER_PAUSE_TICK);
         m->size_ticks = (unsigned)(r->scan.visited_count / RECORDS_PER_TICK);
@@ -88,6 +91,7 @@ static int start_scan(struct envelope_monitor *m, const struct mesh *mesh, struc
     struct run *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return ERR_NOMEM;
+
     r->scan = (struct envelope_scan){
         .node = n, .portion = ENVELOPE_SCAN_PORTION, .visit = on_record, .done = on_scanned, .arg = r};
     r->monitor = m;
@@ -95,6 +99,7 @@ static int start_scan(struct envelope_monitor *m, const struct mesh *mesh, struc
     r->steady_ms = node_steady_ms(n);
     r->status = document_ref(status);
     r->summary.now_ms = node_believed_ms(n);
+
     int rc = margins_context_new(n, mesh, NULL, NULL, &r->summary.least, &r->margins);
     if (rc == 0)
         rc = envelope_scan_start(&r->scan);
@@ -137,6 +142,7 @@ static void hash_inputs(const struct node *n, uint64_t bytes, const struct mesh 
     }
     for (size_t i = 0; is_partial && mesh != NULL && i < roster->roster.count; i++)
         buf_u8(&all, mesh_is_peer_down(mesh, roster->roster.nodes[i].name));
+
     sha256(buf_view(&all), ret);
     buf_done(&all);
 }
@@ -146,6 +152,7 @@ void envelope_monitor_tick(struct envelope_monitor *m, struct node *n, const str
     const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     uint8_t inputs_hash[HASH_LEN];
+
     removal_sweep_tick(&m->sweep, n);
     if (m->is_scanning || roster == NULL || status == NULL)
         return;
@@ -153,10 +160,12 @@ void envelope_monitor_tick(struct envelope_monitor *m, struct node *n, const str
         m->pause_ticks--;
         return;
     }
+
     follow_size(m, n);
     hash_inputs(n, m->stored_bytes, mesh, roster, status, inputs_hash);
     if (memcmp(inputs_hash, m->inputs_hash, HASH_LEN) == 0)
         return;
+
     m->node = n;
     m->is_scanning = start_scan(m, mesh, status) == 0; /* after a failure, the next tick retries */
     if (m->is_scanning)

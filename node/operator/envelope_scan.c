@@ -13,6 +13,7 @@ static bool on_record(void *arg, const struct envelope_record *record, enum enve
         s->has_enough = true;
     else if (action == ENVELOPE_SCAN_FAIL)
         (void)err_set(&s->err, ERR_STORAGE, "a stored envelope cannot be read");
+
     s->visited_count++;
     s->portion_count++;
     return s->portion_count < s->portion && s->to_delete_count < ENVELOPE_SCAN_DELETES_MAX && s->err.code == 0;
@@ -24,6 +25,7 @@ static void read_portion(struct worker_job *job)
     s->portion_count = 0;
     if (s->cursor.is_at_end || store_begin(s->node->store, false, &s->txn, &s->err) != 0)
         return;
+
     int rc = envelope_store_each(s->txn, &s->cursor, on_record, s);
     if (rc != 0)
         (void)err_set(&s->err, rc, "%s", err_advice_text(rc));
@@ -58,6 +60,7 @@ static void on_job_done(struct worker_job *job, bool cancelled)
         if (submit_next_job(s) == 0)
             return;
     }
+
     if (has_more || cancelled)
         (void)err_set(&s->err, ERR_BUSY, "the node is too busy or is stopping");
     s->is_cut = !s->cursor.is_at_end;

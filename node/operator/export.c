@@ -31,7 +31,7 @@ struct reading {
     uint8_t entry[ENTRY_MAX];    /* the last one */
 };
 
-/* A long log is neither kept in memory nor exported in silence. */
+/* Ends the transaction, and reports the progress of a long export from time to time. */
 static void end_read(struct reading *r, struct store_txn *t, const char *what, uint64_t index)
 {
     const struct clock clock = clock_system();
@@ -39,13 +39,14 @@ static void end_read(struct reading *r, struct store_txn *t, const char *what, u
     store_abort(t);
     if (!is_step || clock.monotonic_ms(clock.arg) < r->say_ms)
         return;
+
     if (r->say_ms > 0)
         (void)fprintf(stderr, "exporting %s: %s %llu of %llu\n", r->config->name, what, (unsigned long long)index,
                       (unsigned long long)r->head.size);
     r->say_ms = clock.monotonic_ms(clock.arg) + PROGRESS_MS;
 }
 
-/* As stored, right or wrong: the verifier is the one to judge. */
+/* Returns the hash as it is stored, because it is the verifier's job to check it. */
 static int read_node(void *arg, unsigned level, uint64_t index, uint8_t ret[HASH_LEN])
 {
     struct reading *r = arg;
@@ -61,6 +62,7 @@ static int read_entry(void *arg, uint64_t index, struct bytes *ret_view)
     struct reading *r = arg;
     struct store_txn *t = NULL;
     struct bytes entry = BYTES_NONE;
+
     TRY(store_begin(r->store, false, &t, NULL));
     int rc = tree_entry(t, index, &entry);
     if (rc == 0 && entry.len > sizeof(r->entry))
@@ -69,6 +71,7 @@ static int read_entry(void *arg, uint64_t index, struct bytes *ret_view)
         memcpy(r->entry, entry.p, entry.len);
         *ret_view = BYTES(r->entry, entry.len);
     }
+
     end_read(r, t, "entry", index);
     return rc;
 }
@@ -88,8 +91,8 @@ static bool has_file(const char *folder, const char *name)
     return access(path, F_OK) == 0;
 }
 
-/* Of entries that were pruned before the log was lost a snapshot brings only the hashes that later roots need: where
- * these are of two tiles and more, the tiles above cannot be made. That is no damage. */
+/* If a pruned log was restored from a snapshot, it has only those old hashes that later roots need. If the pruned part
+ * has two or more tiles, the tiles above them cannot be built. That is not damage. */
 static int check_upper(struct store_txn *t, uint64_t minimum, struct err *err)
 {
     uint8_t hash[HASH_LEN];
@@ -113,17 +116,19 @@ static int open_store(const struct node_config *config, struct store **ret, stru
     return store_open(text, (size_t)config->store_gib << 30, true, ret, err);
 }
 
-/* What there is to export: the rest is read as it was then, for the log only grows. */
+/* Chooses what to export. The log only grows, so later transactions still read the same entries. */
 static int read_head(struct reading *r, struct err *err)
 {
     const struct checkpoint_source source = {read_newest, r, has_file(r->config->state, "control")};
     struct store_txn *t = NULL;
     TRY(checkpoint_set_choose(&source, r->until, &r->newest, &r->note, &r->head, err));
+
     TRY(store_begin(r->store, false, &t, err));
     int rc = tree_minimum(t, &r->minimum, err);
     if (rc == 0)
         rc = check_upper(t, r->minimum, err);
     store_abort(t);
+
     if (rc == 0 && r->minimum > 0 && r->head.size <= r->minimum)
         return err_set(err, ERR_UNAVAILABLE, "that checkpoint has %llu entries, and all of them are pruned",
                        (unsigned long long)r->head.size);
@@ -132,8 +137,7 @@ static int read_head(struct reading *r, struct err *err)
 
 /* ---- entries that are pruned while they are exported */
 
-/* The tiles of entries [from, to) that were written before the entries went: without those after them they are no log.
- */
+/* Deletes the tiles of the pruned entries [from, to), which are no valid log without the tiles that follow them. */
 static void drop_tiles(const char *folder, uint64_t from, uint64_t to)
 {
     char path[PATH_MAX], name[TILES_PATH_MAX];
@@ -145,7 +149,8 @@ static void drop_tiles(const char *folder, uint64_t from, uint64_t to)
         }
 }
 
-/* *ret_again: the log begins later now, and the folder is ready for another try. rc: why the first one ended. */
+/* `rc` is the result of the last attempt. Sets *ret_again if the log was pruned meanwhile, and the directory is ready
+ * for another attempt. */
 static int look_again(struct reading *r, const char *folder, bool is_older, int rc, bool *ret_again, struct err *err)
 {
     struct err ignored;
@@ -153,10 +158,12 @@ static int look_again(struct reading *r, const char *folder, bool is_older, int 
     *ret_again = false;
     if (rc != ERR_INTEGRITY || read_head(r, &ignored) != 0 || r->minimum == before)
         return rc;
+
     if (is_older)
         return err_set(err, ERR_BUSY,
                        "entries below %llu were pruned while they were exported: export again into an empty directory",
                        (unsigned long long)r->minimum);
+
     drop_tiles(folder, before, r->minimum);
     *ret_again = true;
     return 0;
@@ -185,14 +192,17 @@ int export_until(const struct node_config *config, const char *folder, enum chec
     struct reading *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     r->config = config;
     r->until = until;
     checkpoint_set_init(&r->newest);
+
     int rc = open_store(config, &r->store, err);
     if (rc == 0)
         rc = write_tiles(r, folder, err);
     if (rc == 0)
         (void)printf("%s: %llu entries of %s\n", folder, (unsigned long long)r->head.size, r->head.origin);
+
     store_close(r->store);
     checkpoint_set_done(&r->newest);
     free(r);
@@ -220,9 +230,11 @@ static bool take_salt(void *arg, struct bytes key, struct bytes value)
     s->is_damaged = cursor_u64be(&c, &index) != 0 || c.left.len != 0 || value.len < SALT_LEN;
     if (s->is_damaged)
         return false;
+
     salts_split(value, &salt, &details);
     if (salt.len == 0)
         return true;
+
     s->at[s->count].index = index;
     memcpy(s->at[s->count].salt, salt.p, SALT_LEN);
     s->next = index + 1;
@@ -235,6 +247,7 @@ static int read_salts(struct store *store, struct salts *s, struct err *err)
     struct store_txn *t = NULL;
     tree_key(s->next, from);
     s->count = 0;
+
     TRY(store_begin(store, false, &t, err));
     int rc = store_scan(t, STORE_SALTS, BYTES_OF(from), take_salt, s);
     store_abort(t);

@@ -44,6 +44,7 @@ static bool on_row(void *arg, struct bytes key, struct bytes value)
         p->next_key_len = key.len;
         return false;
     }
+
     const struct bytes pieces = collateral_store_pieces(key, value);
     if (pieces.len > 0)
         put_row(&p->out, DATA_EXPORT_COLLATERAL, pieces);
@@ -59,6 +60,7 @@ static int export_portion(struct store *store, struct portion *p, struct err *er
     struct store_txn *t = NULL;
     memcpy(from, p->next_key, from_len);
     p->next_key_len = p->row_count = 0;
+
     TRY(store_begin(store, false, &t, err));
     int rc = store_scan(t, STORE_DOCUMENTS, BYTES(from, from_len), on_row, p);
     store_abort(t);
@@ -66,6 +68,7 @@ static int export_portion(struct store *store, struct portion *p, struct err *er
         return err_set(err, rc, "the stored documents cannot be read: %s", err_advice_text(rc));
     if (!buf_ok(&p->out))
         return err_set(err, ERR_NOMEM, "out of memory");
+
     if (io_write_all(STDOUT_FILENO, buf_view(&p->out)) != 0)
         return err_set(err, ERR_IO, "the data cannot be written to standard output");
     p->out.len = 0;
@@ -77,14 +80,17 @@ int export_data(const struct node_config *config, struct err *err)
     char path[PATH_MAX];
     struct node node = {.config = config};
     struct portion portion = {.row_count = 0};
+
     TRY(file_join(config->state, "store", path, sizeof(path), err));
     TRY(store_open(path, (size_t)config->store_gib << 30, true, &node.store, err));
+
     buf_init(&portion.out, PORTION_LEN + DATA_EXPORT_ROW_MAX);
     if (sync_state_origin(&node) != SYNC_STORE_INTACT)
         put_row(&portion.out, DATA_EXPORT_CATCHING_UP, BYTES_NONE);
     int rc = export_portion(node.store, &portion, err);
     while (rc == 0 && portion.next_key_len > 0)
         rc = export_portion(node.store, &portion, err);
+
     buf_done(&portion.out);
     store_close(node.store);
     return rc;

@@ -55,10 +55,12 @@ static bool is_plainly_safe(const struct search *s, struct bytes note)
     static const char policy_key[] = "\npolicy: ";
     char weakest[sizeof(name_text) + 32];
     struct bytes name;
+
     if (find_text(note, "\nkey:\n") != NULL)
         return false;
     if (find_text(note, "\n" ENVELOPE_BOUND_LINE "\n") != NULL)
         return true;
+
     const uint8_t *line = find_text(note, policy_key);
     if (line == NULL)
         return false;
@@ -66,6 +68,7 @@ static bool is_plainly_safe(const struct search *s, struct bytes note)
     struct cursor c = {BYTES(line, note.len - (size_t)(line - note.p))};
     if (cursor_line(&c, &name) != 0 || !name_ok(name))
         return false;
+
     const struct policy *p = find_policy(s, name);
     if (p == NULL)
         return true;
@@ -89,6 +92,7 @@ static void add(struct search *s, struct list *l, const struct envelope_record *
         s->answer.exposures.is_cut = true;
         return;
     }
+
     struct item_storage *w = &l->storage[l->count];
     struct msg_exposure *m = &l->at[l->count++];
     w->record = *c;
@@ -100,6 +104,7 @@ static void add(struct search *s, struct list *l, const struct envelope_record *
                                .newest = s->newest,
                                .operation = bytes_str(w->record.operation),
                                .policy = bytes_str(w->policy)};
+
     if (e->key.use == KEY_USE_NONE)
         return;
     struct share_fields f = {.network = bytes_str(d->network), .policy_name = m->policy};
@@ -118,8 +123,10 @@ static int check_envelope(struct search *s, struct store_txn *t, const struct en
     TRY(envelope_store_note(t, c->hash, &note));
     if (is_plainly_safe(s, note))
         return 0;
+
     TRY(note_text(note, &text, NULL));
     TRY(document_parse(text, "store", &d, NULL));
+
     const struct policy *p = d->type == DOCUMENT_ENVELOPE ? find_policy(s, bytes_str(d->envelope.policy_name)) : NULL;
     if (d->type == DOCUMENT_ENVELOPE && d->envelope.key.use != KEY_USE_NONE) {
         add(s, &s->keys, c, d);
@@ -127,6 +134,7 @@ static int check_envelope(struct search *s, struct store_txn *t, const struct en
         add(s, &s->envelopes, c, d);
         s->is_listed = true;
     }
+
     document_unref(d);
     return 0;
 }
@@ -139,6 +147,7 @@ static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const
         s->newest = c->generation;
         s->is_listed = false;
     }
+
     bool counts = rank != ENVELOPE_RANK_RENEWED && !s->is_listed && record_store_is_readable(t, s->status, c);
     if (counts && check_envelope(s, t, c) != 0)
         return ENVELOPE_SCAN_FAIL;
@@ -162,6 +171,7 @@ static void finish(struct search *s, const struct err *err)
     m->envelopes.count = s->envelopes.count;
     m->keys.at = s->keys.at;
     m->keys.count = s->keys.count;
+
     s->done(s->arg, err == NULL ? &s->answer : NULL, err);
     search_free(s);
 }
@@ -193,6 +203,7 @@ static void on_scanned(void *arg, const struct err *err)
         (void)err_set(&stopping, ERR_BUSY, "the node is stopping");
         err = &stopping;
     }
+
     if (err == NULL && s->policy_count > 0 && s->node->config->hsm)
         list_keys(s);
     else
@@ -214,6 +225,7 @@ int exposures_find(const struct node *n, exposures_done done, void *arg)
     struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     if (s == NULL)
         return ERR_NOMEM;
+
     s->node = n;
     s->answer.type = MESSAGE_EXPOSURES;
     s->done = done;
@@ -222,6 +234,7 @@ int exposures_find(const struct node *n, exposures_done done, void *arg)
         s->status = document_ref(status);
         shelf_each(n->shelf, hold_policy, s);
     }
+
     s->scan = (struct envelope_scan){
         .node = n, .portion = PORTION, .visit = s->policy_count > 0 ? on_record : NULL, .done = on_scanned, .arg = s};
     if (envelope_scan_start(&s->scan) == 0)

@@ -14,6 +14,7 @@ int health_refusal(const struct node *n, const struct mesh *mesh, const struct e
         sync_describe(n->sync, text);
         return err_set(err, ERR_BUSY, "%s", text);
     }
+
     TRY(shelf_fresh(n->shelf, now_ms, err));
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     if (status_halts(status, BYTES_NONE, BYTES_NONE))
@@ -22,11 +23,13 @@ int health_refusal(const struct node *n, const struct mesh *mesh, const struct e
         return err_set(err, ERR_HALTED, "this node is halted by the status document");
     if (status_revokes(status, REVOKED_NODE, bytes_str(n->config->name)))
         return err_set(err, ERR_REVOKED, "this node is revoked by the status document");
+
     TRY(store_damage(n->store, err));
     const struct err *broken = n->log != NULL ? node_log_broken(n->log) : NULL;
     broken = broken != NULL ? broken : disk;
     if (broken->code != 0)
         return err_set(err, broken->code, "%s", broken->text);
+
     enum audit_level weakest = audit_levels_weakest(audit_levels_in_force(n->shelf));
     if (mesh == NULL || weakest == AUDIT_LOCAL)
         return 0;
@@ -42,6 +45,7 @@ static void fill_losses(const struct node *n, const struct mesh *mesh, struct he
         (void)!mesh_would_confirm(mesh, strongest, &h->unconfirmed);
     }
     margins_limit(n, mesh, &h->losses);
+
     h->message.health.bears = h->losses.bears > 0 ? (uint64_t)h->losses.bears : 0;
     h->message.health.lacks = h->losses.bears < 0 ? (uint64_t)-h->losses.bears : 0;
     h->message.health.bears_why = bytes_str(h->losses.why);
@@ -73,6 +77,7 @@ void health_fill(const struct papers *p, const struct mesh *mesh, const struct c
                              .peers.at = ret->peers,
                              .left_out.at = ret->left_out,
                              .in_host.at = ret->in_host};
+
     add_in_host(shelf_find(p->node->shelf, DOCUMENT_ROSTER, BYTES_NONE), m);
     add_skipped(&p->of_store, m);
     add_skipped(&p->of_folder, m);
@@ -88,6 +93,7 @@ void health_fill(const struct papers *p, const struct mesh *mesh, const struct c
 
     if (mesh == NULL)
         return;
+
     m->no_cosign = bytes_str(mesh_fault(mesh)->text);
     m->peers.count = mesh_levels(mesh, ret->peers, HEALTH_PEERS_MAX);
     fill_losses(p->node, mesh, ret);

@@ -30,6 +30,7 @@ static bool add_log(void *arg, struct bytes author, struct bytes record)
     struct query *r = arg;
     struct mirror_state state = {.minimum = 0};
     (void)record;
+
     if (!name_ok(author))
         return true; /* this node's own log */
     if (r->log_count == LOGS_MAX) {
@@ -38,6 +39,7 @@ static bool add_log(void *arg, struct bytes author, struct bytes record)
     }
     if (mirror_state(r->txn, author, &state, NULL) == 0 && state.held.size == 0)
         return true;
+
     memcpy(r->names[r->log_count], author.p, author.len);
     r->logs[r->log_count] = (struct msg_held_log){bytes_str(r->names[r->log_count]), state.held.size};
     r->log_count++;
@@ -53,6 +55,7 @@ static bool add_roster(void *arg, struct bytes note)
     }
     if (note.len > PAGE_BYTES_MAX - r->notes.len)
         return false;
+
     buf_put(&r->notes, note);
     r->rosters[r->roster_count].text.len = note.len;
     return ++r->roster_count < PAGE_COUNT_MAX;
@@ -67,6 +70,7 @@ static void read_run(struct worker_job *job)
     if (rc == 0)
         rc = roster_history_each(r->txn, add_roster, r);
     store_abort(r->txn);
+
     if (r->err.code == 0)
         r->err.code = rc == 0 && !buf_ok(&r->notes) ? ERR_NOMEM : rc;
 }
@@ -76,10 +80,12 @@ static void on_read(struct worker_job *job, bool cancelled)
     struct query *r = (struct query *)job;
     const struct message answer = {.type = MESSAGE_HISTORY,
                                    .history = {{r->logs, r->log_count}, {r->rosters, r->roster_count}}};
+
     if (cancelled)
         (void)err_set(&r->err, ERR_CLOSED, "the node is stopping");
     for (size_t i = 0, at = 0; r->err.code == 0 && i < r->roster_count; at += r->rosters[i++].text.len)
         r->rosters[i].text.p = r->notes.p + at;
+
     r->done(r->arg, r->err.code == 0 ? &answer : NULL, r->err.code == 0 ? NULL : &r->err);
     buf_done(&r->notes);
     free(r);
@@ -91,12 +97,14 @@ int history_query_start(const struct node *n, const struct msg_history_get *ques
     struct query *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return ERR_NOMEM;
+
     r->job = (struct worker_job){.run = read_run, .done = on_read};
     r->store = n->store;
     r->skip = question->skip;
     r->done = done;
     r->arg = arg;
     buf_init(&r->notes, PAGE_BYTES_MAX);
+
     if (worker_submit(n->store_thread, &r->job) == 0)
         return 0;
     free(r);

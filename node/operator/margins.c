@@ -51,6 +51,7 @@ int margins_context_new(const struct node *n, const struct mesh *mesh, const str
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     if (roster == NULL || status == NULL)
         return ERR_DOCUMENTS;
+
     struct margins_context *context = calloc(1, sizeof(*context) + roster->roster.count * sizeof(bool));
     if (context == NULL)
         return ERR_NOMEM;
@@ -61,12 +62,14 @@ int margins_context_new(const struct node *n, const struct mesh *mesh, const str
         free(context);
         return ERR_NOMEM;
     }
+
     context->least = least;
     context->all = all;
     if (question != NULL && question->seal.len == EC_POINT_LEN)
         memcpy(context->without_seal, question->seal.p, EC_POINT_LEN);
     context->now_ms = clock_now_ms(&n->clock);
     context->roster = document_ref(roster);
+
     for (size_t i = 0; i < roster->roster.count; i++)
         context->is_lost[i] = is_lost(status, mesh, question, roster->roster.nodes[i].name);
     if (all != NULL)
@@ -154,6 +157,7 @@ static void add_margin(struct margins_context *context, const struct envelope_re
         index = (*count)++;
     struct margin_storage *w = &context->all->storage[index];
     struct msg_margin *m = &context->all->at[index];
+
     w->record = *c;
     memcpy(w->record.operation, context->envelope->operation, sizeof(name_text));
     *m = (struct msg_margin){.owner = BYTES_OF(w->record.owner),
@@ -165,6 +169,7 @@ static void add_margin(struct margins_context *context, const struct envelope_re
                              .lost = {w->lost, name_lost(context, w->names)}};
     for (size_t i = 0; i < m->lost.count; i++)
         w->lost[i].text = bytes_str(w->names[i]);
+
     for (size_t i = 0; *count == MARGINS_MAX && i < MARGINS_MAX; i++)
         if (score_of(&context->all->at[i]) > score_of(&context->all->at[context->best]))
             context->best = i;
@@ -176,6 +181,7 @@ static void evaluate(struct margins_context *context, const struct document *d, 
     context->envelope = &d->envelope;
     if (!is_asked_for(context))
         return;
+
     tolerance_add_envelope(context->all != NULL ? &own : context->least, d, is_available, context);
     if (context->all != NULL)
         add_margin(context, c, own.bears);
@@ -204,6 +210,7 @@ static bool read_layout(struct margins_context *context, struct store_txn *t, co
     struct bytes text;
     if (envelope_store_layout(t, c, &text) != 0 || envelope_layout_read(text, layout) != 0)
         return false;
+
     memcpy(layout->document.envelope.operation, c->operation, sizeof(name_text));
     context->envelope = &layout->document.envelope;
     return true;
@@ -213,6 +220,7 @@ void margins_add_record(struct margins_context *context, struct store_txn *t, co
 {
     if (context->cache == NULL || newest->expires_ms <= context->now_ms)
         return;
+
     const struct document *sealed = &context->cache->layout.document;
     struct cached_score *v =
         &context->cache->scores[((unsigned)newest->layout[0] << 8 | newest->layout[1]) % CACHE_SLOTS];
@@ -225,6 +233,7 @@ void margins_add_record(struct margins_context *context, struct store_txn *t, co
         *v = (struct cached_score){.is_set = true, .score = score(own.bears, name_lost(context, lost) > 0)};
         memcpy(v->layout, newest->layout, HASH_LEN);
     }
+
     if (is_wanted(context, v->score) && read_layout(context, t, newest))
         evaluate(context, sealed, newest);
 }
@@ -236,6 +245,7 @@ void margins_limit(const struct node *n, const struct mesh *mesh, struct toleran
     const bool has_result = cache != NULL && cache->why[0] != '\0';
     if (has_result && (l->why[0] == '\0' || cache->bears < l->bears))
         *l = *cache;
+
     /* The shelf has the envelopes that arrived after the last scan. */
     if (margins_context_new(n, mesh, NULL, NULL, l, &context) == 0)
         add_shelf(context, n->shelf);
@@ -282,10 +292,12 @@ int margins_query(const struct node *n, const struct mesh *mesh, const struct ms
     struct query *q = calloc(1, sizeof(*q));
     if (q == NULL)
         return ERR_NOMEM;
+
     q->scan = (struct envelope_scan){.node = n, .portion = ENVELOPE_SCAN_PORTION, .done = on_scanned, .arg = q};
     q->result.message.type = MESSAGE_MARGINS;
     q->done = done;
     q->arg = arg;
+
     int rc = margins_context_new(n, mesh, question, &q->result, NULL, &q->context);
     if (rc == 0 && shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE)) {
         q->status = document_ref(shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE));
@@ -293,6 +305,7 @@ int margins_query(const struct node *n, const struct mesh *mesh, const struct ms
     } else if (rc == 0) {
         add_shelf(q->context, n->shelf);
     }
+
     /* Without a roster or a status the list is empty, which must not be taken to mean that a key is unused. */
     if (rc == 0 || (rc == ERR_DOCUMENTS && question->seal.len == 0))
         rc = envelope_scan_start(&q->scan);

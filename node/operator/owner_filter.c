@@ -20,6 +20,7 @@ static bool commits_to_secret(const struct owner_filter *f, struct bytes salt, s
     th_add(hash, BYTES_OF(f->owner));
     th_add(hash, BYTES_OF(f->id));
     th_finish(hash, commitment);
+
     bool commits =
         message_unpack(MESSAGE_ENTRY, entry, &m, NULL) == 0 && bytes_equal(m->entry.secret, BYTES_OF(commitment));
     message_free(m);
@@ -33,6 +34,7 @@ bool owner_filter_admits_entry(const struct owner_filter *f, struct store_txn *t
     tree_key(index, key);
     if (store_get(t, STORE_SALTS, BYTES_OF(key), &row) != 0)
         return false;
+
     salts_split(row, &salt, &details);
     if (details.len > 0)
         return has_owner(f, details);

@@ -79,6 +79,7 @@ int publish_check_after(const struct node *n, const struct document *d, struct e
     struct store_txn *t = NULL;
     if (d->type == DOCUMENT_ENVELOPE && d->envelope.repairs.count > 0)
         return 0;
+
     bool is_late = store_begin(n->store, false, &t, NULL) != 0 || late_arrivals_has(t, d->hash);
     store_abort(t);
     if (is_late)

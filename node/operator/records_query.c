@@ -47,6 +47,7 @@ static bool add_row(struct query *r, struct msg_salt row)
 {
     if (row.salt.len + row.approvals.len + row.input.len + row.details.len > BYTES_MAX - r->values.len)
         return false;
+
     buf_put(&r->values, row.salt);
     buf_put(&r->values, row.approvals);
     buf_put(&r->values, row.input);
@@ -71,6 +72,7 @@ static bool take_denial(void *arg, struct bytes key, struct bytes value)
     struct query *r = arg;
     if (!r->is_filtered || owner_filter_admits_denial(&r->filter, r->txn, value))
         return add_row(r, (struct msg_salt){.salt = value});
+
     if (++r->skipped_count < ROWS_MAX)
         return true;
     add_position(r, key);
@@ -96,6 +98,7 @@ static int read_salts(struct query *r, struct store_txn *t)
         TRY(store_scan(t, STORE_SALTS, BYTES(r->from, r->from_len), take_first, &salt));
         TRY(store_scan(t, STORE_APPROVED, BYTES(r->from, r->from_len), take_first, &approvals));
         uint64_t index = min_u64(salt.index, approvals.index);
+
         struct msg_salt row = {.index = index, .approvals = approvals.index == index ? approvals.value : BYTES_NONE};
         int rc = r->with_inputs ? salts_get_input(t, index, &row.input) : 0;
         if (rc != 0 && rc != ERR_NOT_FOUND)
@@ -104,8 +107,11 @@ static int read_salts(struct query *r, struct store_txn *t)
             salts_split(salt.value, &row.salt, &row.details);
         if (!r->with_details)
             row.details = BYTES_NONE;
+
+        /* An owner learns only the index of an entry that is about somebody else's secret. */
         if (r->is_filtered && !owner_filter_admits_entry(&r->filter, t, index))
             row = (struct msg_salt){.index = index};
+
         if (index == UINT64_MAX || !add_row(r, row))
             return 0;
         tree_key(index + 1, r->from);
@@ -138,6 +144,7 @@ static void read_run(struct worker_job *job)
         r->err.code = own_checkpoints_read(r->node->store, &r->newest, &r->err);
         return;
     }
+
     struct store_txn *t = NULL;
     int rc = store_begin(r->node->store, false, &t, &r->err);
     r->txn = t;
@@ -160,12 +167,14 @@ static struct message answer_of(struct query *r)
         next = row->details.p + row->details.len;
         r->notes[i].text = row->salt;
     }
+
     if (r->type == MESSAGE_EXPLAIN)
         return *r->explanation;
     if (r->type == MESSAGE_SALTS)
         return (struct message){.type = r->type, .salts = {.salts = {r->salts, r->count}}};
     if (r->type == MESSAGE_DENIALS)
         return (struct message){.type = r->type, .denials = {.records = {r->notes, r->count}}};
+
     for (size_t i = 0; i < r->node->config->witness_count; i++)
         policy_file_witness(&r->node->config->witnesses[i].key, &r->newest.witnesses);
     return (struct message){.type = r->type,
@@ -184,6 +193,7 @@ static void on_read(struct worker_job *job, bool cancelled)
         const struct message answer = answer_of(r);
         r->done(r->arg, &answer, NULL);
     }
+
     query_free(r);
 }
 
@@ -219,19 +229,23 @@ int records_query_start(const struct node *n, const struct message *question, co
         return ERR_FORMAT;
     if (!n->config->hsm)
         return ERR_NOT_FOUND;
+
     struct query *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return ERR_NOMEM;
+
     r->job = (struct worker_job){.run = read_run, .done = on_read};
     r->node = n;
     r->done = done;
     r->arg = arg;
     checkpoint_set_init(&r->newest);
     buf_init(&r->values, BYTES_MAX);
+
     take_question(r, question);
     r->is_filtered = owner != NULL;
     if (owner != NULL)
         memcpy(r->filter.owner, owner, ED25519_PUBLIC_LEN);
+
     if (worker_submit(n->store_thread, &r->job) == 0)
         return 0;
     query_free(r);
