@@ -28,8 +28,10 @@ static int on_request(struct token *t, struct message *m, unsigned deadline_ms, 
 {
     struct spare_workers *s = t->self;
     bool has_priority = t == &s->priority_token || m->type == MESSAGE_TOKEN_SIGN || m->type == MESSAGE_TOKEN_COSIGN;
-    if (has_priority && is_in_use(s) && send_request(s->spare, m, deadline_ms, done, arg) == 0)
-        return 0;
+    if (has_priority && is_in_use(s)) {
+        if (send_request(s->spare, m, deadline_ms, done, arg) == 0)
+            return 0;
+    }
     return send_request(s->main, m, deadline_ms, done, arg);
 }
 
@@ -99,7 +101,8 @@ static bool has_long_release(struct spare_workers *s, uint64_t now_ms)
 
 bool spare_workers_tick(struct spare_workers *s, bool is_needed, uint64_t now_ms)
 {
-    is_needed = has_long_release(s, now_ms) || is_needed;
+    if (has_long_release(s, now_ms))
+        is_needed = true;
     s->is_needed = is_needed;
     if (is_needed)
         s->needed_ms = now_ms;

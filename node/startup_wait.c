@@ -1,5 +1,6 @@
 /* startup_wait: checks that paths exist, and reads unverified documents only to detect a clock that is behind. */
 #include "node/startup_wait.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/crypto/note.h"
 #include "node/documents/notes.h"
@@ -48,25 +49,31 @@ static bool is_from_the_future(struct bytes note, uint64_t now_ms)
     struct bytes text;
     if (note_text(note, &text, NULL) != 0 || document_parse(text, "", &d, NULL) != 0)
         return false; /* the start reports malformed documents */
-    bool is = d->issued_ms > now_ms + CLOCK_SKEW_MS;
+    bool is_future = d->issued_ms > now_ms + CLOCK_SKEW_MS;
     document_unref(d);
-    return is;
+    return is_future;
 }
 
 static bool is_clock_behind(const struct node_config *c, bool is_first_start, uint64_t now_ms)
 {
-    struct notes notes = {.count = 0};
-    struct err ignored = {.code = 0};
     struct buf root;
-    bool is = file_read(c->root, NOTE_MAX, &root, NULL) == 0 && is_from_the_future(buf_view(&root), now_ms);
+    bool is_root_newer = file_read(c->root, NOTE_MAX, &root, NULL) == 0 && is_from_the_future(buf_view(&root), now_ms);
     buf_done(&root);
-    if (!is && is_first_start && c->documents != NULL && notes_read_folder(&notes, c->documents, &ignored) == 0) {
-        notes_sort(&notes, &ignored);
-        for (size_t i = 0; i < notes.count; i++)
-            is = is || (notes.at[i].claim.type == DOCUMENT_ROSTER && is_from_the_future(notes.at[i].text, now_ms));
-    }
-    notes_done(&notes);
-    return is;
+    if (is_root_newer)
+        return true;
+    if (!is_first_start || c->documents == NULL)
+        return false;
+
+    CLEANUP(notes_done) struct notes notes = {.count = 0};
+    struct err ignored = {.code = 0};
+    if (notes_read_folder(&notes, c->documents, &ignored) != 0)
+        return false;
+
+    notes_sort(&notes, &ignored);
+    for (size_t i = 0; i < notes.count; i++)
+        if (notes.at[i].claim.type == DOCUMENT_ROSTER && is_from_the_future(notes.at[i].text, now_ms))
+            return true;
+    return false;
 }
 
 bool startup_wait_is_needed(const struct node_config *c, uint64_t now_ms, struct err *ret_what)

@@ -103,7 +103,8 @@ static void on_drain(uv_timer_t *timer)
     if (s->host.sessions != NULL || s->visits.first != NULL || s->papers.intakes != NULL)
         return;
     bool is_held = s->visits.mesh == NULL || mesh_is_held(s->visits.mesh);
-    if (((s->papers.writing > 0 || !is_held) && waited < DRAIN_MS) || s->log_restarting)
+    bool is_unfinished = s->papers.writing > 0 || !is_held;
+    if ((is_unfinished && waited < DRAIN_MS) || s->log_restarting)
         return;
     (void)uv_timer_stop(timer);
     metrics_stop(&s->metrics);
