@@ -76,6 +76,7 @@ static void start_connecting(struct spare_workers *s, uint64_t now_ms)
         log_warn("the token is overloaded, and the node cannot connect to its spare workers: %s", err.text);
         return;
     }
+
     /* This fails if tokend has no second socket. The next tick then closes the connection. */
     (void)!send_request(s->spare, &m, CONNECT_DEADLINE_MS, on_first_reply, s);
 }
@@ -106,6 +107,7 @@ bool spare_workers_tick(struct spare_workers *s, bool is_needed, uint64_t now_ms
     s->is_needed = is_needed;
     if (is_needed)
         s->needed_ms = now_ms;
+
     if (s->spare == NULL) {
         if (is_needed && now_ms >= s->retry_ms)
             start_connecting(s, now_ms);
@@ -113,6 +115,7 @@ bool spare_workers_tick(struct spare_workers *s, bool is_needed, uint64_t now_ms
         if (ask_figures(s->spare).queue == 0) /* pending requests first finish or time out */
             spare_workers_stop(s, NULL, NULL);
     }
+
     if (s->is_newly_open && s->is_open) /* The caller sends visits to the spare workers only from this tick on. */
         log_info("the token is overloaded: its spare workers serve signatures and the other owners");
     s->is_newly_open = false;

@@ -22,6 +22,7 @@ static bool is_empty(const char *folder)
     unsigned count = 0;
     if (stream == NULL)
         return false;
+
     while (count < 3 && readdir(stream) != NULL)
         count++;
     (void)closedir(stream);
@@ -49,6 +50,7 @@ static bool is_from_the_future(struct bytes note, uint64_t now_ms)
     struct bytes text;
     if (note_text(note, &text, NULL) != 0 || document_parse(text, "", &d, NULL) != 0)
         return false; /* the start reports malformed documents */
+
     bool is_future = d->issued_ms > now_ms + CLOCK_SKEW_MS;
     document_unref(d);
     return is_future;
@@ -82,17 +84,21 @@ bool startup_wait_is_needed(const struct node_config *c, uint64_t now_ms, struct
         const char *field, *path;
     } files[] = {{"root", c->root}, {"identity", c->identity}, {"identity_key", c->identity_key}};
     char store[PATH_MAX], when[CLOCK_TEXT_LEN + 1];
+
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
         if (files[i].path != NULL && is_unmounted(files[i].path, true))
             return wait_for(files[i].field, files[i].path, ret_what);
     if (is_unmounted(c->state, false))
         return wait_for("state", c->state, ret_what);
+
     (void)snprintf(store, sizeof(store), "%s/store", c->state);
     bool is_first_start = is_missing(store);
     if (c->documents != NULL && (is_unmounted(c->documents, true) || (is_first_start && is_empty(c->documents))))
         return wait_for("documents", c->documents, ret_what);
+
     if (!is_clock_behind(c, is_first_start, now_ms))
         return false;
+
     clock_text(now_ms, when);
     (void)err_set(ret_what, ERR_CLOCK,
                   "waiting for the system clock, which reads %s: the network's documents were issued later", when);

@@ -18,6 +18,7 @@ void state_report_warning(struct server *s, const char *text)
 {
     if (strcmp(s->last_wait, text) == 0)
         return;
+
     (void)snprintf(s->last_wait, sizeof(s->last_wait), "%s", text);
     log_warn("%s", text);
     state_report_notify(s, text);
@@ -61,19 +62,23 @@ void state_report_refusal(struct server *s)
     char text[ERR_TEXT_MAX];
     if (!s->opened && node_log_broken(s->node.log) == NULL)
         return; /* during the start, other code reports what the node waits for */
+
     /* A tokend that answered with an error still works: the request may have been invalid. */
     bool is_token_silent = strcmp(token, "ok") != 0 && strcmp(token, err_name(ERR_TOKEN)) != 0;
     if (health_refusal(&s->node, s->visits.mesh, &s->sweep.disk, &why) == 0 && is_token_silent)
         (void)err_set(&why, ERR_TOKEN, "tokend does not answer (%s)", token);
+
     if (is_same_reason(why.text, s->refusal.text))
         return;
     s->refusal = why;
+
     if (why.code == 0) {
         log_info("serves workloads again");
         return;
     }
     if (why.code == ERR_CLOCK && s->is_clock_reported)
         return;
+
     (void)snprintf(text, sizeof(text), "refuses every workload: %.700s", why.text);
     bool is_intended = why.code == ERR_HALTED || why.code == ERR_REVOKED;
     log_line(is_intended ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, "%s", text);

@@ -102,10 +102,12 @@ static void on_drain(uv_timer_t *timer)
     session_drain(&s->host, waited > DRAIN_MS);
     if (s->host.sessions != NULL || s->visits.first != NULL || s->papers.intakes != NULL)
         return;
+
     bool is_held = s->visits.mesh == NULL || mesh_is_held(s->visits.mesh);
     bool is_unfinished = s->papers.writing > 0 || !is_held;
     if ((is_unfinished && waited < DRAIN_MS) || s->log_restarting)
         return;
+
     (void)uv_timer_stop(timer);
     metrics_stop(&s->metrics);
     witnessing_stop(&s->witnessing);
@@ -120,6 +122,7 @@ void stopping_begin(struct server *s)
     s->node.draining = true;
     log_info("stopping: %s", s->err.code != 0 ? s->err.text : "received a signal");
     notify_stopping();
+
     papers_flush(&s->papers);
     for (size_t i = 0; i < s->listener_count; i++)
         uv_close((uv_handle_t *)&s->listener[i], NULL);
@@ -127,6 +130,7 @@ void stopping_begin(struct server *s)
     updater_stop(s->updater);
     sync_stop(s->node.sync);
     collateral_poll_stop(s->collateral_poll);
+
     s->drain_from_ms = uv_now(&s->loop);
     (void)uv_timer_start(&s->drain, on_drain, 0, 10);
 }
