@@ -1,12 +1,15 @@
 /* chain_selection: takes a chain from a file, from the configuration server or from the generator, and checks it. */
 #include "orchestrator/documents/chain_selection.h"
 #include "common/admission/preference.h"
+#include "common/base/cleanup.h"
 #include "common/documents/user_text.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/latency_probe.h"
 #include <string.h>
 
 #define CHAIN_LIFETIME_MS 3600000 /* of generated chains, when the policy allows that much */
+
+DEFINE_CLEANUP_POINTER(struct document, document_unref)
 
 static struct chain_world world_of(const struct gather_request *s, const struct document *policy,
                                    const struct document *envelope)
@@ -63,14 +66,11 @@ static bool is_for(const struct document *chain, const char *operation)
 static int try_chain(const struct gather_request *s, const char *operation, struct bytes text, const char *source,
                      struct document *envelope, struct gather_result *ret, struct err *err)
 {
-    struct document *chain = NULL;
-    int rc = document_parse(text, source, &chain, err);
-    if (rc == 0 && !is_for(chain, operation))
-        rc = err_set(err, ERR_CHAIN, "%s is not a chain for '%s'", source, operation);
-    if (rc == 0)
-        rc = check_chain(s, chain, envelope, ret, err);
-    document_unref(chain);
-    return rc;
+    CLEANUP_POINTER(document_unref) struct document *chain = NULL;
+    TRY(document_parse(text, source, &chain, err));
+    if (!is_for(chain, operation))
+        return err_set(err, ERR_CHAIN, "%s is not a chain for '%s'", source, operation);
+    return check_chain(s, chain, envelope, ret, err);
 }
 
 static int generate_chain(const struct gather_request *s, const struct chain_request *wish, struct document *envelope,
@@ -78,10 +78,10 @@ static int generate_chain(const struct gather_request *s, const struct chain_req
 {
     const char *policy = envelope->envelope.policy_name;
     const struct chain_world w = world_of(s, shelf_policy_in_force(depot_shelf(s->depot), bytes_str(policy)), envelope);
-    struct buf text;
     if (w.policy == NULL)
         return err_set(err, ERR_DOCUMENTS, "policy '%s' is not active, or the version that the status names is missing",
                        policy);
+    struct buf text;
     int rc = chain_choose(&w, wish, &text, err);
     if (rc == 0)
         rc = try_chain(s, wish->operation, buf_view(&text), "generated chain", envelope, ret, err);
@@ -125,44 +125,51 @@ static int generate_spread(const struct gather_request *s, const char *operation
     return generate_chain(s, &wish, envelope, ret, err);
 }
 
+static int try_file(const struct gather_request *s, const char *operation, const char *path, struct document *envelope,
+                    struct gather_result *ret, struct err *err)
+{
+    CLEANUP(buf_done) struct buf file = {0};
+    TRY(file_read(path, NOTE_MAX, &file, err));
+
+    CLEANUP(buf_done) struct buf text = {0};
+    CLEANUP_POINTER(document_unref) struct document *chain = NULL;
+    char said[USER_TEXT_NOTICE_MAX];
+    TRY(user_text_parse(buf_view(&file), path, &text, said, &chain, err));
+    if (!is_for(chain, operation))
+        return err_set(err, ERR_USAGE, "%s is not a chain for '%s'", path, operation);
+    return check_chain(s, chain, envelope, ret, err);
+}
+
 static int chain_from_file(const struct gather_request *s, const char *operation, const char *path,
                            struct document *envelope, struct gather_result *ret, struct err *err)
 {
-    struct buf file, text = {0};
-    struct document *chain = NULL;
-    char said[USER_TEXT_NOTICE_MAX];
-    int rc = file_read(path, NOTE_MAX, &file, err);
-    if (rc == 0)
-        rc = user_text_parse(buf_view(&file), path, &text, said, &chain, err);
-    if (rc == 0 && !is_for(chain, operation))
-        rc = err_set(err, ERR_USAGE, "%s is not a chain for '%s'", path, operation);
-    if (rc == 0)
-        rc = check_chain(s, chain, envelope, ret, err);
+    int rc = try_file(s, operation, path, envelope, ret, err);
     if (rc == ERR_STALE) { /* ERR_STALE suggests a retry, but the file would not change */
         rc = ERR_POLICY;
         if (err != NULL)
             err->code = rc;
     }
+
     if (rc == 0)
         explain(s, "chosen: the chain in ", path);
-    document_unref(chain);
-    buf_done(&file);
-    buf_done(&text);
     return rc;
 }
 
 static int refresh_hints(const struct gather_request *s, const struct document *envelope, struct err *err)
 {
+    if (s->health == NULL)
+        return 0;
+    node_hints_expire(s->health, loop_now_ms(s->loop));
+
+    if (s->needs == NULL || s->needs->latency_ms == 0)
+        return 0;
     const struct latency_probe_request order = {.loop = s->loop,
                                                 .depot = s->depot,
                                                 .source = s->config->source,
                                                 .envelope = &envelope->envelope,
                                                 .needs = s->needs,
                                                 .until_ms = s->until_ms};
-    if (s->health == NULL)
-        return 0;
-    node_hints_expire(s->health, loop_now_ms(s->loop));
-    return s->needs != NULL && s->needs->latency_ms > 0 ? latency_probe_run(&order, s->health, err) : 0;
+    return latency_probe_run(&order, s->health, err);
 }
 
 static void on_unknown_region(void *notices, const char *region, const char *text)
@@ -194,7 +201,9 @@ int chain_selection_make(const struct gather_request *s, const char *operation, 
     int rc = generate_spread(s, operation, envelope, ret, err);
     if (rc == ERR_HALTED && given.code == rc) /* both errors have the same message */
         return rc;
-    return rc != 0 && given.code != 0 ? err_wrap(err, rc, "%s; no other chain is possible", given.text) : rc;
+    if (rc != 0 && given.code != 0)
+        return err_wrap(err, rc, "%s; no other chain is possible", given.text);
+    return rc;
 }
 
 static bool lists(const struct chain_stage *s, unsigned slot)
@@ -207,34 +216,42 @@ static bool lists(const struct chain_stage *s, unsigned slot)
 
 static bool uses_other_members(const struct chain *old, const struct chain *c)
 {
-    bool is_new = strcmp(old->template, c->template) != 0 || old->stage_count != c->stage_count;
-    for (size_t s = 0; !is_new && s < c->stage_count; s++)
+    if (strcmp(old->template, c->template) != 0 || old->stage_count != c->stage_count)
+        return true;
+
+    for (size_t s = 0; s < c->stage_count; s++)
         for (unsigned m = 0; m < c->stages[s].need; m++)
-            is_new = is_new || !lists(&old->stages[s], c->stages[s].members[m].slot);
-    return is_new;
+            if (!lists(&old->stages[s], c->stages[s].members[m].slot))
+                return true;
+    return false;
 }
 
 bool chain_selection_retry(const struct gather_request *s, struct gather_result *p)
 {
     struct chain_request wish = wish_of(s, p->chain->chain.operation);
-    struct gather_result other = {.chain = NULL};
-    struct buf lines;
     if (!p->is_generated || loop_now_ms(s->loop) >= s->until_ms)
         return false;
+    CLEANUP(buf_done) struct buf lines;
     buf_init(&lines, CHAIN_MAX);
     wish.only_up = true;
     wish.spread = s->spread;
     wish.explanation = &lines;
-    bool found = generate_chain(s, &wish, p->envelope, &other, NULL) == 0 && other.policy == p->policy &&
-                 uses_other_members(&p->chain->chain, &other.chain->chain);
-    if (found && s->explanation != NULL)
-        buf_printf(s->explanation, "too few members answered, so the chain was generated again:\n%.*s", (int)lines.len,
-                   (const char *)lines.p);
-    buf_done(&lines);
-    document_unref(found ? p->chain : other.chain);
+
+    struct gather_result other = {.chain = NULL};
+    int rc = generate_chain(s, &wish, p->envelope, &other, NULL);
+    bool found = rc == 0 && other.policy == p->policy && uses_other_members(&p->chain->chain, &other.chain->chain);
     document_unref(other.policy);
     document_unref(other.envelope);
-    p->is_spread = p->is_spread && !found;
-    p->chain = found ? other.chain : p->chain;
-    return found;
+    if (!found) {
+        document_unref(other.chain);
+        return false;
+    }
+
+    if (s->explanation != NULL)
+        buf_printf(s->explanation, "too few members answered, so the chain was generated again:\n%.*s", (int)lines.len,
+                   (const char *)lines.p);
+    document_unref(p->chain);
+    p->chain = other.chain;
+    p->is_spread = false;
+    return true;
 }

@@ -10,8 +10,9 @@ void deferred_policies_take(struct deferred_policies *a, bool is_state, struct f
     for (size_t i = 0; i < from->count; i++)
         policies += from->at[i]->claim.type == DOCUMENT_POLICY;
     folder_done(to);
-    *to = (struct folder){.at = policies > DEFERRED_POLICIES_THRESHOLD ? calloc(policies, sizeof(struct folder_file *))
-                                                                       : NULL};
+    *to = (struct folder){.at = NULL};
+    if (policies > DEFERRED_POLICIES_THRESHOLD)
+        to->at = calloc(policies, sizeof(struct folder_file *));
     if (to->at == NULL) /* also when out of memory: then all are verified now */
         return;
     for (size_t i = 0; i < from->count; i++) {
@@ -40,9 +41,11 @@ static int load_from(struct folder *list, bool is_state, const char *name, defer
 int deferred_policies_load(struct deferred_policies *a, struct bytes note, deferred_policies_loader load, void *arg,
                            struct err *err)
 {
+    if (a->is_loading || a->of_state.count + a->of_documents.count == 0)
+        return 0;
+
     struct document_claim claim;
-    if (a->is_loading || a->of_state.count + a->of_documents.count == 0 || document_peek(note, &claim, NULL) != 0 ||
-        (claim.type != DOCUMENT_POLICY && claim.type != DOCUMENT_ENVELOPE))
+    if (document_peek(note, &claim, NULL) != 0 || (claim.type != DOCUMENT_POLICY && claim.type != DOCUMENT_ENVELOPE))
         return 0;
     const char *name = claim.type == DOCUMENT_POLICY ? claim.name : claim.policy;
     a->is_loading = true;

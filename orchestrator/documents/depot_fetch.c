@@ -76,11 +76,15 @@ static int keep(struct buf *place, struct bytes note, struct err *err)
     return buf_ok(place) ? 0 : err_set(err, ERR_TOO_LONG, "longer than its limit");
 }
 
+static bool is_secret(const struct client_operation *op, const uint8_t *owner, const uint8_t *id)
+{
+    return memcmp(op->envelope, id, ENVELOPE_ID_LEN) == 0 && memcmp(op->owner.public, owner, ED25519_PUBLIC_LEN) == 0;
+}
+
 void depot_expect(struct depot *d, const struct client_operation *secret)
 {
     const struct client_operation *last = &d->expected;
-    if (memcmp(last->envelope, secret->envelope, ENVELOPE_ID_LEN) != 0 || last->generation != secret->generation ||
-        memcmp(last->owner.public, secret->owner.public, ED25519_PUBLIC_LEN) != 0) {
+    if (!is_secret(last, secret->owner.public, secret->envelope) || last->generation != secret->generation) {
         d->envelope.len = 0;
         d->fetched = (struct secret_version){0};
     }
@@ -98,15 +102,13 @@ void depot_expect_others(struct depot *d, struct depot_other *others, size_t cou
     d->other_count = count;
 }
 
-static bool is_secret(const struct client_operation *op, const uint8_t *owner, const uint8_t *id)
-{
-    return memcmp(op->envelope, id, ENVELOPE_ID_LEN) == 0 && memcmp(op->owner.public, owner, ED25519_PUBLIC_LEN) == 0;
-}
-
 struct secret_version depot_fetched_version_of(const struct depot *d, const uint8_t owner[ED25519_PUBLIC_LEN],
                                                const uint8_t id[ENVELOPE_ID_LEN])
 {
-    for (size_t i = 0; i < d->other_count && !is_secret(&d->expected, owner, id); i++)
+    if (is_secret(&d->expected, owner, id))
+        return d->fetched;
+
+    for (size_t i = 0; i < d->other_count; i++)
         if (d->others[i].is_wanted && is_secret(d->others[i].secret, owner, id))
             return d->others[i].fetched;
     return d->fetched;
@@ -177,7 +179,10 @@ static int take_expected(struct depot *d, struct bytes note, const struct docume
 /* Returns NULL unless the note claims to be the envelope of one of the other secrets. */
 static struct depot_other *find_other(const struct depot *d, const struct document_claim *claim)
 {
-    for (size_t i = 0; i < d->other_count && claim->type == DOCUMENT_ENVELOPE && !claims_id(claim, &d->expected); i++)
+    if (claim->type != DOCUMENT_ENVELOPE || claims_id(claim, &d->expected))
+        return NULL;
+
+    for (size_t i = 0; i < d->other_count; i++)
         if (d->others[i].is_wanted && claims_id(claim, d->others[i].secret))
             return &d->others[i];
     return NULL;
@@ -190,8 +195,11 @@ static void take_others(struct depot *d, const struct msg_documents *docs, const
     for (size_t i = 0; i < docs->notes.count && d->other_count > 0; i++) {
         const struct bytes note = docs->notes.at[i].text;
         struct document_claim claim;
+        if (document_peek(note, &claim, NULL) != 0)
+            continue;
+
+        struct depot_other *other = find_other(d, &claim);
         struct secret_version version = {0};
-        struct depot_other *other = document_peek(note, &claim, NULL) == 0 ? find_other(d, &claim) : NULL;
         if (other == NULL || read_signed_version(other->secret, note, &claim, &version, NULL) != 0 ||
             !replaces_fetched(d, other->secret, other->fetched, version))
             continue;
@@ -234,9 +242,12 @@ static void take_type(struct depot *d, enum document_type type, const struct msg
     struct document_claim claim, refused = {0};
     struct err why = {0};
     for (size_t i = 0; i < docs->notes.count; i++) {
+        const struct bytes note = docs->notes.at[i].text;
+        if (!is_of_type(note, type) || document_peek(note, &claim, NULL) != 0)
+            continue;
+
         struct err err = {0};
-        if (!is_of_type(docs->notes.at[i].text, type) || document_peek(docs->notes.at[i].text, &claim, NULL) != 0 ||
-            take(d, docs->notes.at[i].text, source, &err) == 0)
+        if (take(d, note, source, &err) == 0)
             continue;
         err_set(&why, err.code, "%s sent a document that was refused: %s", source, err.text);
         refused = claim;
@@ -287,7 +298,10 @@ static struct dial_target find_target(const struct depot_request *r, struct rost
         to.node = scratch;
         to.peer = DIAL_ANY_MEMBER;
     }
-    for (size_t i = 0; to.node == NULL && roster != NULL && is_configured(d, at->node) && i < roster->roster.count; i++)
+    if (to.node != NULL || roster == NULL || !is_configured(d, at->node))
+        return to;
+
+    for (size_t i = 0; to.node == NULL && i < roster->roster.count; i++)
         if ((roster->roster.nodes[i].roles & NODE_CONFIG) != 0)
             to.node = &roster->roster.nodes[i];
     return to;
@@ -304,8 +318,11 @@ static int ask(struct depot_request *r, struct fetch_want *wants, size_t count, 
     for (size_t i = 0; i < count; i++)
         if (wants[i].type == DOCUMENT_ROOT && wants[i].hint == NULL && !wants[i].by_hash)
             root_pages_name(d->shelf, wants[i].name);
-    int rc = to.node != NULL ? fetch_start(d->loop, tls, &to, wants, count, on_fetched, r, &r->fetch, err)
-                             : err_set(err, ERR_NOT_FOUND, "it is not in the roster");
+    int rc;
+    if (to.node == NULL)
+        rc = err_set(err, ERR_NOT_FOUND, "it is not in the roster");
+    else
+        rc = fetch_start(d->loop, tls, &to, wants, count, on_fetched, r, &r->fetch, err);
     return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", r->asked.node);
 }
 
@@ -333,9 +350,10 @@ static bool is_wanted(const struct depot_request *r, const struct document *doc)
 static void add_held(void *arg, struct document *doc)
 {
     struct hinted *h = arg;
+    if (doc == NULL || h->count >= FETCH_WANTS_MAX - BASELINE_WANTS || !is_wanted(h->request, doc))
+        return;
     uint64_t now = now_ms();
-    if (doc == NULL || h->count >= FETCH_WANTS_MAX - BASELINE_WANTS || !is_wanted(h->request, doc) ||
-        (doc->type != DOCUMENT_ROOT && (now < doc->issued_ms || now >= doc->expires_ms)))
+    if (doc->type != DOCUMENT_ROOT && (now < doc->issued_ms || now >= doc->expires_ms))
         return;
     h->wants[h->count] = (struct fetch_want){.hint = WANT_HELD, .by_hash = true};
     want_hints_digest(doc, h->wants[h->count++].hash);
@@ -426,8 +444,11 @@ static int ask_for_roster(struct depot_request *r, struct err *err)
     to.peer = DIAL_ANYBODY;
     r->has_asked_for_roster = true;
     root_pages_name(d->shelf, wants[0].name);
-    int rc = to.node != NULL ? tls_context_new(&settings, &tls, err)
-                             : err_set(err, ERR_NOT_FOUND, "it is not in the roster");
+    int rc;
+    if (to.node == NULL)
+        rc = err_set(err, ERR_NOT_FOUND, "it is not in the roster");
+    else
+        rc = tls_context_new(&settings, &tls, err);
     if (rc == 0)
         rc = fetch_start(d->loop, tls, &to, wants, sizeof(wants) / sizeof(wants[0]), on_roster, r, &r->fetch, err);
     tls_context_unref(tls);
@@ -448,35 +469,55 @@ static bool may_be_outdated(const struct depot_request *r)
 
 /* ---- requests and responses */
 
+static void take_response(struct depot_request *r, const struct msg_documents *docs)
+{
+    struct depot *d = r->depot;
+    uint64_t accepted_count = d->accepted_count;
+
+    take_type(d, DOCUMENT_RECORD, docs, r->asked.node); /* first, because it decides which envelope is current */
+    for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_CHAIN; type++)
+        take_type(d, type, docs, r->asked.node);
+    take_others(d, docs, r->asked.node);
+
+    r->has_news = r->has_news || d->accepted_count > accepted_count;
+}
+
+/* Takes the parts of a response, and lists those to ask for next. */
+static size_t take_parts(struct depot_request *r, const struct msg_documents *docs, struct fetch_want *ret)
+{
+    struct depot *d = r->depot;
+    if (r->asks_for_parts) {
+        if (!depot_parts_take(d->shelf, docs))
+            return 0;
+        if (d->keeps)
+            (void)!depot_parts_save(d->shelf, d->config->state, now_ms(), NULL); /* on failure they are fetched again */
+    }
+    return depot_parts_wants(&d->parts, d->shelf, ret);
+}
+
 /* The server that sent a document also has its parts. It is asked again as long as its responses bring new ones. */
 static void on_fetched(void *arg, const struct msg_documents *docs, const struct err *err)
 {
     struct depot_request *r = arg;
-    struct depot *d = r->depot;
     struct err failed = {0};
-    struct fetch_want wants[FETCH_WANTS_MAX];
     if (docs == NULL && may_be_outdated(r)) {
         end_fetch(r);
         if (ask_for_roster(r, &failed) != 0)
             r->done(r->arg, &failed);
         return;
     }
-    uint64_t accepted_count = d->accepted_count;
-    if (docs != NULL) /* first, because it decides which envelope is current */
-        take_type(d, DOCUMENT_RECORD, docs, r->asked.node);
-    for (enum document_type type = DOCUMENT_ROOT; docs != NULL && type <= DOCUMENT_CHAIN; type++)
-        take_type(d, type, docs, r->asked.node);
-    if (docs != NULL)
-        take_others(d, docs, r->asked.node);
-    r->has_news = r->has_news || d->accepted_count > accepted_count;
-    r->level = fetch_level(r->fetch);
-    if (docs == NULL)
+
+    struct fetch_want wants[FETCH_WANTS_MAX];
+    size_t count = 0;
+    if (docs != NULL) {
+        take_response(r, docs);
+        count = take_parts(r, docs, wants);
+    } else {
         err_set(&failed, err->code, "documents from %s: %s", r->asked.node, err->text);
-    bool continues = docs != NULL && (!r->asks_for_parts || depot_parts_take(d->shelf, docs));
-    if (continues && r->asks_for_parts && d->keeps)
-        (void)!depot_parts_save(d->shelf, d->config->state, now_ms(), NULL); /* on failure they are fetched again */
-    size_t count = continues ? depot_parts_wants(&d->parts, d->shelf, wants) : 0;
+    }
+    r->level = fetch_level(r->fetch);
     end_fetch(r);
+
     r->asks_for_parts = count > 0 && ask(r, wants, count, &failed) == 0;
     if (!r->asks_for_parts)
         r->done(r->arg, failed.code != 0 ? &failed : NULL);
@@ -501,7 +542,9 @@ static int start(struct depot *d, struct depot_request *r, const struct fetch_wa
     r->done = done;
     r->arg = arg;
     bool has_roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE) != NULL;
-    return has_roster || at->address[0] == '\0' ? ask_with_hints(r, err) : ask_for_roster(r, err);
+    if (!has_roster && at->address[0] != '\0')
+        return ask_for_roster(r, err);
+    return ask_with_hints(r, err);
 }
 
 static void cancel(struct depot_request *r)

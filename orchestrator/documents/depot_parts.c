@@ -1,5 +1,6 @@
 /* depot_parts: requests a part by its position, so that it arrives in the same response as the index. */
 #include "orchestrator/documents/depot_parts.h"
+#include "common/base/minmax.h"
 #include "common/documents/devices.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/revoked.h"
@@ -24,7 +25,7 @@ static struct parts *current_parts(const struct shelf *s, enum document_type typ
 
 static size_t count_places(const struct depot_parts *n)
 {
-    return n->place_count < DEPOT_PARTS_ENVELOPES ? n->place_count : DEPOT_PARTS_ENVELOPES;
+    return min_size(n->place_count, DEPOT_PARTS_ENVELOPES);
 }
 
 void depot_parts_add_envelope(struct depot_parts *n, const uint8_t id[ENVELOPE_ID_LEN])
@@ -54,7 +55,10 @@ static void want_all(struct wanting *w, enum document_type type)
     if (p == NULL)
         return;
     shelf_share_parts(w->shelf, p);
-    size_t count = parts_load_all(p, NULL) != 0 ? parts_missing(p, missing, FETCH_WANTS_MAX - w->count) : 0;
+    if (parts_load_all(p, NULL) == 0)
+        return;
+
+    size_t count = parts_missing(p, missing, FETCH_WANTS_MAX - w->count);
     for (size_t i = 0; i < count; i++, w->count++) {
         w->at[w->count] = (struct fetch_want){.type = type, .name = PARTS_WANT, .by_hash = true};
         memcpy(w->at[w->count].hash, missing[i], HASH_LEN);
@@ -70,14 +74,18 @@ size_t depot_parts_wants(const struct depot_parts *n, const struct shelf *s, str
 {
     _Static_assert(DEPOT_PARTS_ENVELOPES < FETCH_WANTS_MAX, "one request holds all of a workload's wants");
     struct wanting w = {.shelf = s, .at = ret};
-    struct device own;
     if (n->needs_all) {
         want_all(&w, DOCUMENT_INVENTORY);
         return w.count;
     }
     for (size_t i = 0; i < count_places(n); i++)
         want_place(&w, DOCUMENT_STATUS, n->places[i]);
-    int rc = n->needs_device ? find_device(n, s, &own, NULL) : ERR_NOT_FOUND;
+    if (!n->needs_device)
+        return w.count;
+
+    /* The part that would revoke the device depends on its id, which only its part of the inventory tells. */
+    struct device own;
+    int rc = find_device(n, s, &own, NULL);
     if (rc == ERR_DOCUMENTS)
         want_place(&w, DOCUMENT_INVENTORY, part_shard_key(PART_DEVICES, BYTES_OF(n->device_key)));
     if (rc == 0)
@@ -110,10 +118,13 @@ int depot_parts_check(const struct depot_parts *n, const struct shelf *s, const 
                       struct err *err)
 {
     struct parts *revoked = current_parts(s, DOCUMENT_STATUS);
-    struct device own;
     if (revoked != NULL)
         TRY(parts_load_shard(revoked, revoked_envelope_shard_key(id), err));
-    int rc = n->needs_device ? find_device(n, s, &own, err) : ERR_NOT_FOUND;
+    if (!n->needs_device)
+        return 0;
+
+    struct device own;
+    int rc = find_device(n, s, &own, err);
     if (rc == 0 && revoked != NULL)
         return parts_load_shard(revoked, part_shard_key(PART_REVOKED, bytes_str(own.id)), err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
