@@ -43,15 +43,19 @@ static int check_chain(const struct gather_request *s, struct document *chain, s
 {
     struct shelf *shelf = depot_shelf(s->depot);
     struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
-    if (chain->chain.input.use != KEY_USE_NONE) /* else a server could choose what is signed */
+
+    /* A chain must not bring an input for the key, because a server could then choose what is signed. */
+    if (chain->chain.input.use != KEY_USE_NONE)
         return err_set(err, ERR_CHAIN, "the chain specifies what to %s, which only the caller may do",
                        context_use_name(chain->chain.input.use));
     if (policy == NULL)
         return err_set(err, ERR_DOCUMENTS, "the policy that the chain names is missing");
+
     const struct chain_world w = world_of(s, policy, envelope);
     const struct chain_request wish = wish_of(s, chain->chain.operation);
     TRY(chain_check(&w, chain, wish.now_ms, err));
     TRY(chain_meets(&w, chain, &wish, err));
+
     ret->chain = document_ref(chain);
     ret->policy = document_ref(policy);
     ret->envelope = document_ref(envelope);
@@ -81,6 +85,7 @@ static int generate_chain(const struct gather_request *s, const struct chain_req
     if (w.policy == NULL)
         return err_set(err, ERR_DOCUMENTS, "policy '%s' is not active, or the version that the status names is missing",
                        policy);
+
     struct buf text;
     int rc = chain_choose(&w, wish, &text, err);
     if (rc == 0)
@@ -107,6 +112,7 @@ static int generate_spread(const struct gather_request *s, const char *operation
 {
     struct chain_request wish = wish_of(s, operation);
     size_t explained_len = s->explanation != NULL ? s->explanation->len : 0;
+
     if (s->spread != 0 && !preference_spans_stages(s->needs)) {
         TRY(generate_chain(s, &wish, envelope, ret, err));
         ret->is_spread = leaves_free_choice(ret);
@@ -114,6 +120,8 @@ static int generate_spread(const struct gather_request *s, const char *operation
             explain(s, "equal members take turns: ", "another member may be asked instead of one named here");
             return 0;
         }
+
+        /* The choice is not free, so this chain and its explanation are discarded. */
         document_unref(ret->chain);
         document_unref(ret->policy);
         document_unref(ret->envelope);
@@ -121,6 +129,7 @@ static int generate_spread(const struct gather_request *s, const char *operation
         if (s->explanation != NULL)
             s->explanation->len = explained_len;
     }
+
     wish.spread = s->spread;
     return generate_chain(s, &wish, envelope, ret, err);
 }
@@ -188,6 +197,7 @@ int chain_selection_make(const struct gather_request *s, const char *operation, 
     TRY(refresh_hints(s, envelope, err));
     if (path != NULL)
         return chain_from_file(s, operation, path, envelope, ret, err);
+
     struct bytes text = depot_chain(s->depot, operation);
     struct err given = {0};
     if (text.len > 0 && try_chain(s, operation, text, "the configured chain", envelope, ret, &given) == 0) {
@@ -197,6 +207,7 @@ int chain_selection_make(const struct gather_request *s, const char *operation, 
     }
     if (given.code != 0)
         explain(s, "the chain that the operators have written: no: ", given.text);
+
     /* If the configured chain is not admissible, the policy may still allow others. */
     int rc = generate_spread(s, operation, envelope, ret, err);
     if (rc == ERR_HALTED && given.code == rc) /* both errors have the same message */
@@ -231,6 +242,7 @@ bool chain_selection_retry(const struct gather_request *s, struct gather_result 
     struct chain_request wish = wish_of(s, p->chain->chain.operation);
     if (!p->is_generated || loop_now_ms(s->loop) >= s->until_ms)
         return false;
+
     CLEANUP(buf_done) struct buf lines;
     buf_init(&lines, CHAIN_MAX);
     wish.only_up = true;

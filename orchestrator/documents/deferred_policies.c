@@ -9,12 +9,14 @@ void deferred_policies_take(struct deferred_policies *a, bool is_state, struct f
     size_t policies = 0, kept = 0;
     for (size_t i = 0; i < from->count; i++)
         policies += from->at[i]->claim.type == DOCUMENT_POLICY;
+
     folder_done(to);
     *to = (struct folder){.at = NULL};
     if (policies > DEFERRED_POLICIES_THRESHOLD)
         to->at = calloc(policies, sizeof(struct folder_file *));
     if (to->at == NULL) /* also when out of memory: then all are verified now */
         return;
+
     for (size_t i = 0; i < from->count; i++) {
         struct folder_file *f = from->at[i];
         if (f->claim.type == DOCUMENT_POLICY && shelf_find(s, DOCUMENT_POLICY, bytes_str(f->claim.name)) == NULL)
@@ -47,7 +49,10 @@ int deferred_policies_load(struct deferred_policies *a, struct bytes note, defer
     struct document_claim claim;
     if (document_peek(note, &claim, NULL) != 0 || (claim.type != DOCUMENT_POLICY && claim.type != DOCUMENT_ENVELOPE))
         return 0;
+
     const char *name = claim.type == DOCUMENT_POLICY ? claim.name : claim.policy;
+
+    /* The state directory comes first, so that its version prevents a rollback. */
     a->is_loading = true;
     int rc = load_from(&a->of_state, true, name, load, arg, err);
     if (rc == 0)

@@ -21,6 +21,7 @@ static int make_tls(struct depot *d, const struct document *roster, struct err *
         return err_set(err, ERR_NOMEM, "out of memory");
     for (size_t i = 0; i < r->count; i++)
         anchors[i] = BYTES(r->nodes[i].identity.der, r->nodes[i].identity.len);
+
     struct tls_settings s = {.server = false,
                              .leaf_der = buf_view(&d->leaf),
                              .leaf_key = d->leaf_key,
@@ -31,6 +32,7 @@ static int make_tls(struct depot *d, const struct document *roster, struct err *
     free(anchors);
     if (rc != 0)
         return rc;
+
     tls_context_unref(d->tls);
     d->tls = tls;
     memcpy(d->tls_roster, roster->hash, HASH_LEN);
@@ -44,6 +46,7 @@ int depot_tls(struct depot *d, struct tls_context **ret, struct err *err)
         return err_set(err, ERR_DOCUMENTS,
                        "no valid roster yet: give a server of `config_servers` an address, or put the current roster "
                        "into the documents directory");
+
     if (d->tls == NULL || memcmp(d->tls_roster, roster->hash, HASH_LEN) != 0)
         TRY(make_tls(d, roster, err));
     *ret = d->tls;
@@ -88,6 +91,7 @@ void depot_expect(struct depot *d, const struct client_operation *secret)
         d->envelope.len = 0;
         d->fetched = (struct secret_version){0};
     }
+
     d->expected = *secret;
 }
 
@@ -126,9 +130,11 @@ static int check_signature(void *arg, struct bytes text, struct bytes name, stru
     struct note_key key;
     uint8_t id[4];
     (void)err;
+
     (void)snprintf(key.name, sizeof(key.name), "%.*s", (int)name.len, (const char *)name.p);
     memcpy(key.public, s->public, sizeof(key.public));
     note_key_id(&key, id);
+
     if (!s->has_signed && blob.len == sizeof(id) + ED25519_SIGNATURE_LEN && memcmp(id, blob.p, sizeof(id)) == 0)
         s->has_signed = ed25519_verify(key.public, text, BYTES(blob.p + sizeof(id), ED25519_SIGNATURE_LEN)) == 0;
     return 0;
@@ -141,6 +147,7 @@ static bool replaces_fetched(const struct depot *d, const struct client_operatio
     struct secret_state state;
     if (op->generation > 0)
         return v.generation == op->generation;
+
     (void)!secret_state_read(NULL, shelf_find_record(d->shelf, op->owner.public, op->envelope), op->owner.public,
                              op->envelope, &state, NULL);
     return secret_state_prefers(&state, v, none) && !secret_state_prefers(&state, fetched, v);
@@ -162,16 +169,19 @@ static int read_signed_version(const struct client_operation *wanted, struct byt
         TRY(note_each(note, check_signature, &signer, &text, err));
     if (!signer.has_signed)
         return err_set(err, ERR_SIGNATURE, "envelope %s is another secret, or has another owner", claim->name);
+
     ret->generation = claim->version;
     return secret_version_read_origin(text, claim->version, &ret->origin, err);
 }
 
 static int take_expected(struct depot *d, struct bytes note, const struct document_claim *claim, struct err *err)
 {
+    /* Only a version that the owner has signed counts, so that no server can displace the current envelope. */
     struct secret_version version = {0};
     TRY(read_signed_version(&d->expected, note, claim, &version, err));
     if (!replaces_fetched(d, &d->expected, d->fetched, version))
         return 0;
+
     d->fetched = version;
     return keep(&d->envelope, note, err);
 }
@@ -188,8 +198,8 @@ static struct depot_other *find_other(const struct depot *d, const struct docume
     return NULL;
 }
 
-/* Call it after their policies have been taken. If the shelf refuses one, `fetched` keeps an older one from being used.
- */
+/* Call this after their policies have been taken. If the shelf refuses an envelope, `fetched` keeps an older one from
+ * being used. */
 static void take_others(struct depot *d, const struct msg_documents *docs, const char *source)
 {
     for (size_t i = 0; i < docs->notes.count && d->other_count > 0; i++) {
@@ -203,6 +213,7 @@ static void take_others(struct depot *d, const struct msg_documents *docs, const
         if (other == NULL || read_signed_version(other->secret, note, &claim, &version, NULL) != 0 ||
             !replaces_fetched(d, other->secret, other->fetched, version))
             continue;
+
         other->fetched = version;
         (void)!depot_offer(d, note, source, NULL);
     }
@@ -213,14 +224,18 @@ static int take(struct depot *d, struct bytes note, const char *source, struct e
 {
     struct document_claim claim;
     TRY(document_peek(note, &claim, err));
+
     if (claim.type == DOCUMENT_CHAIN)
         return keep(&d->chain, note, err);
     if (claim.type != DOCUMENT_ENVELOPE)
         return depot_offer(d, note, source, err);
+
     if (find_other(d, &claim) != NULL)
         return 0;
     if (d->expected.is_derived || d->expected.generation > 0)
         return take_expected(d, note, &claim, err);
+
+    /* Ids are public, so another owner's envelope with this id must not replace the one that was fetched. */
     if (d->envelope.len > 0 && !is_expected(d, note, claim.name))
         return err_set(err, ERR_SIGNATURE, "envelope %s is not signed by the owner that client.yaml expects",
                        claim.name);
@@ -252,6 +267,8 @@ static void take_type(struct depot *d, enum document_type type, const struct msg
         err_set(&why, err.code, "%s sent a document that was refused: %s", source, err.text);
         refused = claim;
     }
+
+    /* A refusal is not reported if the shelf now has that version or a newer one. */
     const struct document *held = shelf_find(d->shelf, type, bytes_str(refused.name));
     if (why.code != 0 && (held == NULL || held->version < refused.version))
         d->why = why;
@@ -289,15 +306,18 @@ static struct dial_target find_target(const struct depot_request *r, struct rost
     const struct document *roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     struct dial_target to = {
         .address = at->address, .source = d->config->source, .pool = d->pool, .proxy = d->config->proxy};
+
     to.node = roster != NULL ? roster_find(roster, bytes_str(at->node)) : NULL;
     if (to.node != NULL && has_moved(d, roster, at->address))
         to.address = "";
+
     if (to.node == NULL && at->address[0] != '\0') {
         *scratch = (struct roster_node){.address_count = 0};
         memcpy(scratch->name, at->node, sizeof(scratch->name));
         to.node = scratch;
         to.peer = DIAL_ANY_MEMBER;
     }
+
     if (to.node != NULL || roster == NULL || !is_configured(d, at->node))
         return to;
 
@@ -313,11 +333,14 @@ static int ask(struct depot_request *r, struct fetch_want *wants, size_t count, 
     struct roster_node scratch;
     struct tls_context *tls;
     TRY(depot_tls(d, &tls, err));
+
     struct dial_target to = find_target(r, &scratch);
     dial_pool_verify(d->loop, tls, &to);
+
     for (size_t i = 0; i < count; i++)
         if (wants[i].type == DOCUMENT_ROOT && wants[i].hint == NULL && !wants[i].by_hash)
             root_pages_name(d->shelf, wants[i].name);
+
     int rc;
     if (to.node == NULL)
         rc = err_set(err, ERR_NOT_FOUND, "it is not in the roster");
@@ -340,6 +363,7 @@ static bool is_wanted(const struct depot_request *r, const struct document *doc)
         return bytes_equal(doc->note, depot_envelope(r->depot));
     if (doc->type == DOCUMENT_ROOT && shelf_roots_are_pruned(r->depot->shelf) && !state_is_newest(r->depot->shelf, doc))
         return false; /* a server with so many roots sends no older ones */
+
     for (size_t i = 0; i < r->want_count; i++)
         if (r->wants[i].type == doc->type && (doc->type != DOCUMENT_POLICY || strcmp(r->wants[i].name, doc->name) == 0))
             return true;
@@ -355,6 +379,7 @@ static void add_held(void *arg, struct document *doc)
     uint64_t now = now_ms();
     if (doc->type != DOCUMENT_ROOT && (now < doc->issued_ms || now >= doc->expires_ms))
         return;
+
     h->wants[h->count] = (struct fetch_want){.hint = WANT_HELD, .by_hash = true};
     want_hints_digest(doc, h->wants[h->count++].hash);
 }
@@ -378,9 +403,11 @@ static int ask_with_hints(struct depot_request *r, struct err *err)
     struct hinted h = {.request = r, .count = r->want_count};
     const char *envelope_name = NULL;
     memcpy(h.wants, r->wants, r->want_count * sizeof(*h.wants));
+
     for (size_t i = 0; i < r->want_count; i++)
         if (r->wants[i].type == DOCUMENT_ENVELOPE)
             envelope_name = r->wants[i].name;
+
     if (envelope_name != NULL && h.count + 1 < FETCH_WANTS_MAX - BASELINE_WANTS) {
         const struct client_operation *op = &d->expected;
         const struct document *held =
@@ -388,14 +415,19 @@ static int ask_with_hints(struct depot_request *r, struct err *err)
                                : shelf_find_current(d->shelf, op->owner.public, op->envelope);
         if (d->envelope.len == 0 && held != NULL && held->expires_ms > now_ms())
             TRY(keep(&d->envelope, held->note, err));
+
+        /* Ask also for the secret's record, its policies and the other secrets. */
         h.wants[h.count] = (struct fetch_want){.type = DOCUMENT_RECORD};
         (void)snprintf(h.wants[h.count++].name, 2 * ENVELOPE_ID_LEN + 1, "%.*s", 2 * ENVELOPE_ID_LEN, envelope_name);
         h.wants[h.count++] = (struct fetch_want){.hint = WANT_POLICIES};
         add_others(d, &h);
+
+        /* Name the documents that are here already, so that the server can leave them out. */
         shelf_each(d->shelf, add_held, &h);
         add_held(&h, shelf_baseline(d->shelf, DOCUMENT_STATUS));
         add_held(&h, shelf_baseline(d->shelf, DOCUMENT_INVENTORY));
     }
+
     return ask(r, h.wants, h.count, err);
 }
 
@@ -421,14 +453,17 @@ static void on_roster(void *arg, const struct msg_documents *docs, const struct 
         take_type(d, DOCUMENT_ROOT, docs, r->asked.node);
         take_type(d, DOCUMENT_ROSTER, docs, r->asked.node);
     }
+
     if (docs == NULL)
         err_set(&failed, err->code, "documents from %s: %s", r->asked.node, err->text);
     else if (shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE) == NULL)
         err_set(&failed, ERR_DOCUMENTS, "no valid roster yet: %.400s",
                 d->why.code != 0 ? d->why.text : "the configuration server sent none");
+
     end_fetch(r);
     if (failed.code == 0 && ask_with_hints(r, &failed) == 0)
         return;
+
     dial_pool_verify(d->loop, NULL, &(struct dial_target){.pool = d->pool}); /* closes the connection */
     r->done(r->arg, &failed);
 }
@@ -441,9 +476,11 @@ static int ask_for_roster(struct depot_request *r, struct err *err)
     struct tls_context *tls = NULL;
     struct roster_node scratch;
     struct dial_target to = find_target(r, &scratch);
+
     to.peer = DIAL_ANYBODY;
     r->has_asked_for_roster = true;
     root_pages_name(d->shelf, wants[0].name);
+
     int rc;
     if (to.node == NULL)
         rc = err_set(err, ERR_NOT_FOUND, "it is not in the roster");
@@ -463,6 +500,7 @@ static bool may_be_outdated(const struct depot_request *r)
     const struct document *roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (r->has_asked_for_roster || r->asks_for_parts || !fetch_met_stranger(r->fetch))
         return false;
+
     const bool is_source = d->config->server_count == 0 || is_configured(d, r->asked.node);
     return is_source || (roster != NULL && roster->expires_ms <= now_ms());
 }
@@ -531,9 +569,11 @@ static int start(struct depot *d, struct depot_request *r, const struct fetch_wa
         return err_set(err, ERR_BUSY, "another fetch is running");
     if (count == 0 || count > FETCH_WANTS_MAX)
         return err_set(err, ERR_TOO_LONG, "%zu documents wanted at once", count);
+
     for (size_t i = 0; i < count; i++) /* a generation may follow the id */
         if (wants[i].type == DOCUMENT_ENVELOPE && hex_decode(BYTES(wants[i].name, 2 * sizeof(id)), id, sizeof(id)) == 0)
             depot_parts_add_envelope(&d->parts, id);
+
     r->depot = d;
     r->asked = *at;
     memcpy(r->wants, wants, count * sizeof(*wants));
@@ -541,6 +581,7 @@ static int start(struct depot *d, struct depot_request *r, const struct fetch_wa
     r->asks_for_parts = r->has_asked_for_roster = r->has_news = false;
     r->done = done;
     r->arg = arg;
+
     bool has_roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE) != NULL;
     if (!has_roster && at->address[0] != '\0')
         return ask_for_roster(r, err);
@@ -609,12 +650,14 @@ int depot_fetch_now(struct depot *d, const struct fetch_want *wants, size_t coun
     struct wait w = {.busy = true};
     if (loop_is_cancelled(d->loop))
         return err_set(err, ERR_CANCELLED, "documents from %s: the request was cancelled", at->node);
+
     TRY(depot_fetch(d, wants, count, at, on_waited, &w, err));
     if (!loop_run_while(d->loop, &w.busy, until_ms)) {
         depot_cancel(d);
         return err_set(err, loop_is_cancelled(d->loop) ? ERR_CANCELLED : ERR_DEADLINE,
                        "documents from %s: no answer in time", at->node);
     }
+
     if (w.err.code != 0 && err != NULL)
         *err = w.err;
     return w.err.code;

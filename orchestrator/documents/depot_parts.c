@@ -43,6 +43,7 @@ static void want_place(struct wanting *w, enum document_type type, uint16_t plac
     shelf_share_parts(w->shelf, p);
     if (p == NULL || parts_load_shard(p, place, NULL) == 0)
         return;
+
     struct fetch_want *want = &w->at[w->count++];
     *want = (struct fetch_want){.type = type};
     (void)snprintf(want->name, sizeof(want->name), PARTS_WANT "-%04x", (unsigned)place);
@@ -54,6 +55,7 @@ static void want_all(struct wanting *w, enum document_type type)
     const uint8_t *missing[FETCH_WANTS_MAX];
     if (p == NULL)
         return;
+
     shelf_share_parts(w->shelf, p);
     if (parts_load_all(p, NULL) == 0)
         return;
@@ -78,6 +80,7 @@ size_t depot_parts_wants(const struct depot_parts *n, const struct shelf *s, str
         want_all(&w, DOCUMENT_INVENTORY);
         return w.count;
     }
+
     for (size_t i = 0; i < count_places(n); i++)
         want_place(&w, DOCUMENT_STATUS, n->places[i]);
     if (!n->needs_device)
