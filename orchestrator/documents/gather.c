@@ -1,6 +1,7 @@
 /* gather: asks the configuration servers, and then some nodes, until a walk has all its documents. */
 #include "orchestrator/documents/gather.h"
 #include "common/admission/holders.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/rng.h"
 #include "common/documents/payload_holders.h"
@@ -19,6 +20,8 @@
 #define ASK_PART 4          /* each server may use at most 1/ASK_PART of the remaining time */
 #define NO_NETWORK_MS 250   /* pause before checking again whether the network is up */
 #define FETCH_ERROR_MAX 400 /* characters */
+
+DEFINE_CLEANUP_POINTER(struct document, document_unref)
 
 /* ---- documents */
 
@@ -65,15 +68,14 @@ static void want_policies(const struct gather_request *s, const char *operation,
                           struct wants *w)
 {
     const struct status_entry *named = named_policy(depot_shelf(s->depot), e->policy_name);
-    struct bytes chain_text = depot_chain(s->depot, operation);
-    struct document *chain = NULL;
     want(w, DOCUMENT_POLICY, e->policy_name, NULL);
     want(w, DOCUMENT_POLICY, e->policy_name, e->policy_hash);
     if (named != NULL) /* the newest may not be active yet */
         want(w, DOCUMENT_POLICY, named->name, named->hash);
+    struct bytes chain_text = depot_chain(s->depot, operation);
+    CLEANUP_POINTER(document_unref) struct document *chain = NULL;
     if (chain_text.len > 0 && document_parse(chain_text, "chain", &chain, NULL) == 0 && chain->type == DOCUMENT_CHAIN)
         want(w, DOCUMENT_POLICY, e->policy_name, chain->chain.policy_hash);
-    document_unref(chain);
 }
 
 /* Returns the fetched envelope, or NULL. It is unverified unless the shelf already has it. */
@@ -207,6 +209,19 @@ static void ask(const struct gather_request *s, const struct client_operation *o
     count_answer(a, at->node, rc, &why);
 }
 
+static void ask_node(const struct gather_request *s, const struct client_operation *op, const char *envelope_hex,
+                     const struct roster_node *node, struct answers *a)
+{
+    struct client_server at = {.address = ""};
+    memcpy(at.node, node->name, sizeof(at.node));
+    ask(s, op, envelope_hex, &at, a);
+}
+
+static bool has_answer(const struct answers *a)
+{
+    return a->asked > a->failed;
+}
+
 /* A configuration server that answers may be outdated or lack a document. Then the next one is asked, and finally
  * some nodes. The documents are signed, so their source does not matter. */
 static struct answers ask_round(const struct gather_request *s, const struct client_operation *op,
@@ -214,29 +229,30 @@ static struct answers ask_round(const struct gather_request *s, const struct cli
 {
     const struct client_config *c = s->config;
     struct answers a = {0};
-    for (size_t i = 0; i < c->server_count && (a.asked == a.failed || !has_enough(s, op)); i++)
+    for (size_t i = 0; i < c->server_count && !(has_answer(&a) && has_enough(s, op)); i++)
         ask(s, op, envelope_hex, &c->servers[i], &a);
-    a.is_confirmed = a.asked > a.failed;
+    a.is_confirmed = has_answer(&a);
+
     struct document *roster = shelf_find(depot_shelf(s->depot), DOCUMENT_ROSTER, BYTES_NONE);
-    roster = roster != NULL ? document_ref(roster) : NULL;
+    if (roster == NULL)
+        return a;
+    const struct roster *r = &document_ref(roster)->roster; /* an answer may replace it on the shelf */
+
     unsigned nodes = 0;
-    for (size_t i = 0; roster != NULL && i < roster->roster.count && nodes < NODES_ASKED_MAX; i++) {
-        struct client_server node = {.address = ""};
-        if (has_enough(s, op) && (!s->needs_answer || a.asked > a.failed))
+    for (size_t i = 0; i < r->count && nodes < NODES_ASKED_MAX; i++) {
+        if (has_enough(s, op) && (!s->needs_answer || has_answer(&a)))
             break;
-        if ((roster->roster.nodes[i].roles & NODE_HSM) == 0)
+        if ((r->nodes[i].roles & NODE_HSM) == 0)
             continue;
         nodes++;
-        memcpy(node.node, roster->roster.nodes[i].name, sizeof(node.node));
-        ask(s, op, envelope_hex, &node, &a);
+        ask_node(s, op, envelope_hex, &r->nodes[i], &a);
     }
+
     /* If those have all moved, the roster's own configuration servers may know where to. */
-    for (size_t i = 0; roster != NULL && i < roster->roster.count && c->server_count == 0; i++) {
-        struct client_server node = {.address = ""};
-        memcpy(node.node, roster->roster.nodes[i].name, sizeof(node.node));
-        if (a.asked > 0 && a.asked == a.failed && (roster->roster.nodes[i].roles & NODE_HSM) == 0)
-            ask(s, op, envelope_hex, &node, &a);
-    }
+    for (size_t i = 0; i < r->count && c->server_count == 0; i++)
+        if (a.asked > 0 && !has_answer(&a) && (r->nodes[i].roles & NODE_HSM) == 0)
+            ask_node(s, op, envelope_hex, &r->nodes[i], &a);
+
     document_unref(roster);
     return a;
 }
@@ -270,7 +286,8 @@ static struct answers fetch(const struct gather_request *s, const struct client_
             a = ask_round(s, op, envelope_hex); /* the new roster may name other nodes to ask */
         if (a.busy > 0 && !has_enough(s, op) && back_off(s, began_ms))
             continue;
-        if (a.asked == 0 || a.unreachable < a.asked || has_enough(s, op) || loop_now_ms(s->loop) >= s->until_ms)
+        bool has_no_network = a.asked > 0 && a.unreachable == a.asked;
+        if (!has_no_network || has_enough(s, op) || loop_now_ms(s->loop) >= s->until_ms)
             return a;
         char text[ERR_TEXT_MAX];
         snprintf(text, sizeof(text), "no network yet: waiting for it until the deadline (%.*s)", FETCH_ERROR_MAX,
@@ -333,12 +350,13 @@ static bool is_missing_document(int rc)
 static int explain(const struct gather_request *s, const struct answers *a, int rc, struct err *err)
 {
     const struct err *refused = depot_refusal(s->depot);
-    if (is_missing_document(rc))
+    if (is_missing_document(rc)) {
         TRY(depot_clock(s->depot, now_ms(), err));
-    if (is_missing_document(rc) && a->fetch_error.code == ERR_CLOCK)
-        return err_set(err, ERR_CLOCK, "%s", a->fetch_error.text);
-    if (is_missing_document(rc) && a->asked > 0 && a->failed == a->asked)
-        rc = a->fetch_error.code;
+        if (a->fetch_error.code == ERR_CLOCK)
+            return err_set(err, ERR_CLOCK, "%s", a->fetch_error.text);
+        if (a->asked > 0 && !has_answer(a))
+            rc = a->fetch_error.code;
+    }
     const struct err *why = a->fetch_error.code != 0 ? &a->fetch_error : refused;
     if (why->code == 0)
         return rc;
@@ -351,13 +369,11 @@ static int check_policy_expiry(const struct gather_request *s, const struct clie
     const struct shelf *shelf = depot_shelf(s->depot);
     if (depot_refusal(s->depot)->code != ERR_EXPIRED || shelf_fresh(shelf, now_ms(), NULL) != 0)
         return 0;
-    struct document *envelope = fetched_envelope(s, op);
-    int rc = 0;
+    CLEANUP_POINTER(document_unref) struct document *envelope = fetched_envelope(s, op);
     if (envelope != NULL && !has_policy(shelf, envelope))
-        rc = err_set(err, ERR_DOCUMENTS, "policy %s has expired; ask its owner to extend it",
-                     envelope->envelope.policy_name);
-    document_unref(envelope);
-    return rc;
+        return err_set(err, ERR_DOCUMENTS, "policy %s has expired; ask its owner to extend it",
+                       envelope->envelope.policy_name);
+    return 0;
 }
 
 /* A script may act on the answer that a secret does not exist, so most of the servers must have given it. */
@@ -369,6 +385,14 @@ static int confirm_absence(const struct answers *a, struct gather_result *ret, s
     return err_set(err, a->fetch_error.code, "cannot find out whether the secret exists: %s", a->fetch_error.text);
 }
 
+/* Tells the depot which secret the next fetches are for, and returns the name under which servers know it. */
+static void begin_secret(const struct gather_request *s, const struct client_operation *op, name_text ret_hex)
+{
+    secret_name_want(op->envelope, op->generation, ret_hex);
+    depot_expect(s->depot, op);
+    depot_refusal_forget(s->depot);
+}
+
 int gather_documents(const struct gather_request *s, const char *operation, const char *chain_path,
                      struct gather_result *ret, struct err *err)
 {
@@ -376,9 +400,7 @@ int gather_documents(const struct gather_request *s, const char *operation, cons
     if (op == NULL)
         return err_set(err, ERR_NOT_FOUND, "the configuration has no operation '%s'", operation);
     name_text hex;
-    secret_name_want(op->envelope, op->generation, hex);
-    depot_expect(s->depot, op);
-    depot_refusal_forget(s->depot);
+    begin_secret(s, op, hex);
     struct answers answers = fetch(s, op, hex); /* the local documents may be enough */
     if (needs_approvals(s, op) && depot_need_inventory(s->depot) && !has_enough(s, op))
         answers = fetch(s, op, hex);
@@ -410,7 +432,9 @@ struct document *gather_other(const struct gather_request *s, const struct clien
     struct err ignored = {0};
     name_text hex;
     secret_name_want(op->envelope, op->generation, hex);
-    return has_enough(s, op) && find_envelope(s, op, hex, &envelope, &ignored) == 0 ? envelope : NULL;
+    if (!has_enough(s, op) || find_envelope(s, op, hex, &envelope, &ignored) != 0)
+        return NULL;
+    return envelope;
 }
 
 /* ---- only the version */
@@ -422,11 +446,8 @@ static void ask_some_nodes(const struct gather_request *s, const char *envelope_
     if (roster == NULL)
         return;
     const struct roster *r = &document_ref(roster)->roster;
-    for (size_t i = 0; i < r->count && i < NODES_ASKED_MAX; i++) {
-        struct client_server node = {.address = ""};
-        memcpy(node.node, r->nodes[(s->spread % r->count + i) % r->count].name, sizeof(node.node));
-        ask(s, s->wanted, envelope_hex, &node, a);
-    }
+    for (size_t i = 0; i < r->count && i < NODES_ASKED_MAX; i++)
+        ask_node(s, s->wanted, envelope_hex, &r->nodes[(s->spread % r->count + i) % r->count], a);
     document_unref(roster);
 }
 
@@ -434,9 +455,7 @@ int gather_version(const struct gather_request *s, struct document **ret, struct
 {
     const struct client_operation *op = s->wanted;
     name_text hex;
-    secret_name_want(op->envelope, op->generation, hex);
-    depot_expect(s->depot, op);
-    depot_refusal_forget(s->depot);
+    begin_secret(s, op, hex);
     struct answers answers = ask_round(s, op, hex);
     if (shelf_level(depot_shelf(s->depot)) >= LEVEL_ONLINE)
         ask_some_nodes(s, hex, &answers);
@@ -460,28 +479,23 @@ static bool may_start_at_once(const struct gather_request *s)
 /* The server has probably replaced a chain that has expired. */
 static bool recall_chain(const struct gather_request *s, const char *operation)
 {
-    struct document *chain = NULL;
     if (!depot_recall_chain(s->depot, operation))
         return false;
     struct bytes text = depot_chain(s->depot, operation);
-    bool is_current =
-        text.len == 0 || (document_parse(text, "chain", &chain, NULL) == 0 && chain->expires_ms > now_ms());
-    document_unref(chain);
-    return is_current;
+    CLEANUP_POINTER(document_unref) struct document *chain = NULL;
+    return text.len == 0 || (document_parse(text, "chain", &chain, NULL) == 0 && chain->expires_ms > now_ms());
 }
 
 bool gather_stored(const struct gather_request *s, const char *chain_path, struct gather_result *ret)
 {
     const struct client_operation *op = s->wanted;
     size_t explained_len = s->explanation != NULL ? s->explanation->len : 0;
-    struct document *envelope = NULL;
-    struct err ignored = {0};
     name_text hex;
-    secret_name_want(op->envelope, op->generation, hex);
-    depot_expect(s->depot, op);
-    depot_refusal_forget(s->depot);
+    begin_secret(s, op, hex);
     if (!may_start_at_once(s))
         return false;
+    struct document *envelope = NULL;
+    struct err ignored = {0};
     if ((op->is_derived || recall_chain(s, op->name)) && find_envelope(s, op, hex, &envelope, &ignored) == 0 &&
         chain_selection_make(s, envelope->envelope.operation, chain_path, envelope, ret, &ignored) == 0)
         return true;

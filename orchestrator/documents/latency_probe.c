@@ -1,5 +1,6 @@
 /* latency_probe: dials each node once, and closes the connection as soon as it is ready. */
 #include "orchestrator/documents/latency_probe.h"
+#include "common/base/minmax.h"
 #include "common/dial/dial.h"
 #include "orchestrator/base/loop.h"
 #include <stdlib.h>
@@ -95,7 +96,7 @@ int latency_probe_run(const struct latency_probe_request *o, struct node_hints *
                 probe_start(s, tls, node);
         }
     uint64_t until_ms = loop_now_ms(o->loop) + o->needs->latency_ms;
-    (void)!loop_run_while(o->loop, &s->busy, until_ms < o->until_ms ? until_ms : o->until_ms);
+    (void)!loop_run_while(o->loop, &s->busy, min_u64(until_ms, o->until_ms));
     for (size_t i = 0; i < s->count; i++)
         if (s->probes[i].dial != NULL)
             probe_end(&s->probes[i], true);

@@ -1,5 +1,6 @@
 /* recheck: asks one server after the other, until one answers. */
 #include "orchestrator/documents/recheck.h"
+#include "common/base/minmax.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/secret_version.h"
 
@@ -58,8 +59,7 @@ static void wait_for_responsive(struct recheck *r)
         uint64_t now = loop_now_ms(s->loop), patience_ms = depot_patience_beside_ms(s->depot);
         if (patience_ms == 0 || now >= r->until_ms)
             return;
-        (void)!loop_run_while(s->loop, &r->is_running,
-                              now + patience_ms < r->until_ms ? now + patience_ms : r->until_ms);
+        (void)!loop_run_while(s->loop, &r->is_running, min_u64(now + patience_ms, r->until_ms));
     }
 }
 

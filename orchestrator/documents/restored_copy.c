@@ -1,5 +1,6 @@
 /* restored_copy: recognises such documents by the floor of their versions (restore_floor.h). */
 #include "orchestrator/documents/restored_copy.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/folder.h"
 #include "common/documents/restore_floor.h"
@@ -19,7 +20,7 @@ static bool read_hash(const struct folder_file *f, uint8_t ret[HASH_LEN])
 
 bool restored_copy_find_earlier_root(const char *documents, const uint8_t pinned[HASH_LEN], uint8_t ret_hash[HASH_LEN])
 {
-    struct folder saved = {.count = 0};
+    CLEANUP(folder_done) struct folder saved = {.count = 0};
     uint64_t floor = 0;
     bool is_found = false;
     (void)!folder_read(documents, &saved, NULL);
@@ -32,7 +33,6 @@ bool restored_copy_find_earlier_root(const char *documents, const uint8_t pinned
             floor = restore_floor_of(f->claim.version);
         is_found = f->claim.version < floor;
     }
-    folder_done(&saved);
     return is_found;
 }
 
@@ -66,7 +66,7 @@ static int delete_from(const struct folder *saved, uint64_t floor, struct err *e
 int restored_copy_forget(const char *documents, const char *state, const struct shelf *network, bool *ret_had_any,
                          struct err *err)
 {
-    struct folder saved = {.count = 0};
+    CLEANUP(folder_done) struct folder saved = {.count = 0};
     (void)!folder_read(documents, &saved, NULL);
     if (state != NULL)
         (void)!folder_read(state, &saved, NULL);
@@ -75,10 +75,8 @@ int restored_copy_forget(const char *documents, const char *state, const struct 
     while (first < saved.count && !is_of_other_restore(saved.at[first], network))
         first++;
 
-    int rc = 0;
     *ret_had_any = first < saved.count;
-    if (*ret_had_any)
-        rc = delete_from(&saved, restore_floor_of(saved.at[first]->claim.version), err);
-    folder_done(&saved);
-    return rc;
+    if (!*ret_had_any)
+        return 0;
+    return delete_from(&saved, restore_floor_of(saved.at[first]->claim.version), err);
 }

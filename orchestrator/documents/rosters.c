@@ -1,5 +1,6 @@
 /* rosters: keeps the rosters that were superseded. */
 #include "orchestrator/documents/rosters.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/yaml.h"
 #include "common/documents/folder.h"
@@ -23,36 +24,41 @@ static int write_kept(const char *folder, struct bytes note, struct err *err)
     hex_encode(BYTES_OF(hash), hex);
     (void)snprintf(name, sizeof(name), "%llu-%.*s.note", (unsigned long long)claim.version, HASH_DIGITS, hex);
     TRY(file_join(folder, name, path, sizeof(path), err));
-    return access(path, F_OK) == 0 ? 0 : file_write(path, note, 0644, err);
+    if (access(path, F_OK) == 0)
+        return 0;
+    return file_write(path, note, 0644, err);
 }
 
 static int drop_oldest(const char *path, struct err *err)
 {
-    struct folder folder = {0};
-    int rc = folder_read(path, &folder, err);
-    for (size_t i = 0; rc == 0 && i + ROSTERS_KEPT_MAX < folder.count; i++)
+    CLEANUP(folder_done) struct folder folder = {0};
+    TRY(folder_read(path, &folder, err));
+
+    for (size_t i = 0; i + ROSTERS_KEPT_MAX < folder.count; i++)
         if (unlink(folder.at[i]->path) != 0 && errno != ENOENT)
-            rc = err_set(err, ERR_IO, "%s: %s", folder.at[i]->path, strerror(errno));
-    folder_done(&folder);
-    return rc;
+            return err_set(err, ERR_IO, "%s: %s", folder.at[i]->path, strerror(errno));
+    return 0;
+}
+
+static int archive(const char *folder, struct bytes note, struct err *err)
+{
+    if (mkdir(folder, 0700) != 0 && errno != EEXIST)
+        return err_set(err, ERR_IO, "%s: %s", folder, strerror(errno));
+    TRY(write_kept(folder, note, err));
+    return drop_oldest(folder, err);
 }
 
 int rosters_keep(const char *state, struct err *err)
 {
     char path[PATH_MAX], folder[PATH_MAX];
-    struct buf note;
-    struct err why = {0};
     TRY(file_join(state, "roster.note", path, sizeof(path), err));
     TRY(file_join(state, ROSTERS_DIRECTORY, folder, sizeof(folder), err));
+    CLEANUP(buf_done) struct buf note = {0};
+    struct err why = {0};
     int rc = file_read(path, NOTE_MAX, &note, &why);
     if (rc == ERR_NOT_FOUND)
-        return 0; /* the first one comes */
-    if (rc == 0 && mkdir(folder, 0700) != 0 && errno != EEXIST)
-        rc = err_set(&why, ERR_IO, "%s: %s", folder, strerror(errno));
+        return 0; /* no roster has been saved yet */
     if (rc == 0)
-        rc = write_kept(folder, buf_view(&note), &why);
-    if (rc == 0)
-        rc = drop_oldest(folder, &why);
-    buf_done(&note);
+        rc = archive(folder, buf_view(&note), &why);
     return rc == 0 ? 0 : err_set(err, rc, "state: %s", why.text);
 }

@@ -24,10 +24,10 @@ bool secret_version_is_replaced(struct depot *d, const struct document *envelope
     const struct secret_version own = secret_version_of(envelope);
     struct shelf_secret secret;
     (void)!shelf_secret_read(depot_shelf(d), envelope->envelope.owner, envelope->envelope.id, &secret, NULL);
+
+    const struct secret_version fetched = depot_fetched_version_of(d, envelope->envelope.owner, envelope->envelope.id);
     return !secret_state_prefers(&secret.state, own, (struct secret_version){0}) ||
-           secret_state_prefers(&secret.state, secret.best, own) ||
-           secret_state_prefers(&secret.state,
-                                depot_fetched_version_of(d, envelope->envelope.owner, envelope->envelope.id), own);
+           secret_state_prefers(&secret.state, secret.best, own) || secret_state_prefers(&secret.state, fetched, own);
 }
 
 /* ---- why there is none */

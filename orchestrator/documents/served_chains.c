@@ -1,5 +1,6 @@
 /* served_chains: keeps one file for each operation. */
 #include "orchestrator/documents/served_chains.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/yaml.h"
 #include "orchestrator/base/words.h"
@@ -19,8 +20,12 @@ static struct served_chain *keep(struct served_chains *c, const char *operation,
 {
     struct served_chain *s = find(c, operation);
     if (s == NULL) {
-        if (c->count == CONFIG_OPERATIONS_MAX || (s = calloc(1, sizeof(*s))) == NULL)
+        if (c->count == CONFIG_OPERATIONS_MAX)
             return NULL;
+        s = calloc(1, sizeof(*s));
+        if (s == NULL)
+            return NULL;
+
         words_copy(s->operation, sizeof(s->operation), operation);
         s->next = c->first;
         c->first = s;
@@ -43,10 +48,9 @@ bool served_chains_get(struct served_chains *c, const char *state, const char *o
     char directory[PATH_MAX], path[PATH_MAX];
     const struct served_chain *s = find(c, operation);
     if (s == NULL && find_paths(state, operation, directory, path)) {
-        struct buf text = {0};
+        CLEANUP(buf_done) struct buf text = {0};
         if (file_read(path, CHAIN_MAX, &text, NULL) == 0)
             s = keep(c, operation, buf_view(&text));
-        buf_done(&text);
     }
     if (s == NULL || !buf_ok(&s->text))
         return false;

@@ -171,20 +171,17 @@ static bool is_wanted(const struct shared_notes_reader *reader, const struct ent
 static struct entry *copy_wanted(struct shared_notes_reader *reader, const uint8_t *owner, const uint8_t *id)
 {
     struct entry *first = NULL, **end = &first;
-    bool is_complete = true;
-    for (const struct entry *e = reader->notes->first; e != NULL && is_complete; e = e->next) {
+    for (const struct entry *e = reader->notes->first; e != NULL; e = e->next) {
         if (!is_wanted(reader, e, owner, id))
             continue;
         *end = malloc(sizeof(*e) + e->len);
-        is_complete = *end != NULL;
-        if (*end != NULL) {
-            memcpy(*end, e, sizeof(*e) + e->len);
-            end = &(*end)->next;
-            *end = NULL;
-        }
+        if (*end == NULL)
+            return first;
+        memcpy(*end, e, sizeof(*e) + e->len);
+        end = &(*end)->next;
+        *end = NULL;
     }
-    if (is_complete)
-        reader->seen = reader->notes->last_number;
+    reader->seen = reader->notes->last_number;
     return first;
 }
 

@@ -1,5 +1,6 @@
 /* state: writes one file for each document. */
 #include "orchestrator/documents/state.h"
+#include "common/base/cleanup.h"
 #include "common/base/yaml.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/documents/rosters.h"
@@ -35,10 +36,8 @@ static int path_of(const char *directory, const struct document *doc, char ret[P
 
 static bool is_saved(const char *path, struct bytes note)
 {
-    struct buf there;
-    bool same = file_read(path, NOTE_MAX, &there, NULL) == 0 && bytes_equal(buf_view(&there), note);
-    buf_done(&there);
-    return same;
+    CLEANUP(buf_done) struct buf there = {0};
+    return file_read(path, NOTE_MAX, &there, NULL) == 0 && bytes_equal(buf_view(&there), note);
 }
 
 static bool is_on_shelf(const struct shelf *shelf, uint64_t version)
@@ -52,8 +51,14 @@ static void delete_dropped_roots(const char *directory, const struct shelf *shel
     const uint64_t first = shelf_roots_at(shelf, 0)->version;
     const uint64_t newest = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE)->version;
     const bool has_whole_chain = shelf_roots_count(shelf) < SHELF_ROOTS_MAX - 1;
-    DIR *dir = has_whole_chain ? opendir(directory) : NULL;
-    for (const struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
+    if (!has_whole_chain)
+        return;
+
+    DIR *dir = opendir(directory);
+    if (dir == NULL)
+        return;
+
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
         char *suffix = NULL;
         if (strncmp(e->d_name, "root-", strlen("root-")) != 0)
             continue;
@@ -61,8 +66,7 @@ static void delete_dropped_roots(const char *directory, const struct shelf *shel
         if (strcmp(suffix, ".note") == 0 && version > first && version < newest && !is_on_shelf(shelf, version))
             (void)unlinkat(dirfd(dir), e->d_name, 0);
     }
-    if (dir != NULL)
-        (void)closedir(dir);
+    (void)closedir(dir);
 }
 
 int state_save(const char *directory, const struct shelf *shelf, const struct document *doc, struct err *err)
