@@ -37,10 +37,12 @@ static void want(struct wants *all, enum document_type type, const char *name, c
     snprintf(w.name, sizeof(w.name), "%s", name);
     if (hash != NULL)
         memcpy(w.hash, hash, HASH_LEN);
+
     for (const struct fetch_want *o = all->at; o < all->at + all->count; o++)
         if (o->type == type && o->by_hash == w.by_hash && strcmp(o->name, w.name) == 0 &&
             memcmp(o->hash, w.hash, HASH_LEN) == 0)
             return;
+
     assert(all->count < GATHER_WANTS_MAX);
     all->at[all->count++] = w;
 }
@@ -72,6 +74,7 @@ static void want_policies(const struct gather_request *s, const char *operation,
     want(w, DOCUMENT_POLICY, e->policy_name, e->policy_hash);
     if (named != NULL) /* the newest may not be active yet */
         want(w, DOCUMENT_POLICY, named->name, named->hash);
+
     struct bytes chain_text = depot_chain(s->depot, operation);
     CLEANUP_POINTER(document_unref) struct document *chain = NULL;
     if (chain_text.len > 0 && document_parse(chain_text, "chain", &chain, NULL) == 0 && chain->type == DOCUMENT_CHAIN)
@@ -85,6 +88,7 @@ static struct document *fetched_envelope(const struct gather_request *s, const s
     struct bytes text;
     if (d != NULL && bytes_equal(d->note, depot_envelope(s->depot)))
         return document_ref(d);
+
     if (note_text(depot_envelope(s->depot), &text, NULL) != 0 || document_parse(text, "envelope", &d, NULL) != 0)
         return NULL;
     if (d->type == DOCUMENT_ENVELOPE)
@@ -102,6 +106,7 @@ static void want_all(const struct gather_request *s, const struct client_operati
     w->at[w->count++] = depot_inventory_want(s->depot);
     want(w, DOCUMENT_STATUS, "", NULL);
     want(w, DOCUMENT_ENVELOPE, envelope_hex, NULL);
+
     if (!op->is_derived)
         want(w, DOCUMENT_CHAIN, op->name, NULL);
     if (held != NULL)
@@ -142,6 +147,7 @@ static int fetch_all(const struct gather_request *s, const struct client_operati
     uint64_t until_ms = gather_server_until_ms(s);
     want_all(s, op, envelope_hex, &w);
     TRY(depot_fetch_now(s->depot, w.at, w.count, at, until_ms, err));
+
     struct document *envelope = fetched_envelope(s, op);
     if (envelope != NULL && !has_policy(depot_shelf(s->depot), envelope))
         w.count = 0; /* the policy may have arrived before the status that admits it: request all again */
@@ -149,8 +155,10 @@ static int fetch_all(const struct gather_request *s, const struct client_operati
     if (envelope != NULL)
         want_policies(s, op->name, &envelope->envelope, &w);
     document_unref(envelope);
+
     if (w.count > asked && !has_received(s, w.at + asked, w.count - asked))
         TRY(depot_fetch_now(s->depot, w.at + asked, w.count - asked, at, until_ms, err));
+
     if (depot_envelope(s->depot).len == 0)
         return 0;
     return depot_offer(s->depot, depot_envelope(s->depot), "the fetched envelope", err);
@@ -174,6 +182,7 @@ static bool has_enough(const struct gather_request *s, const struct client_opera
         revoked_is_withdrawn(shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE), op->owner.public, op->envelope,
                              envelope->version))
         return false; /* another server may have its successor */
+
     return shelf_fresh(shelf, now_ms(), NULL) == 0 && envelope != NULL && has_policy(shelf, envelope) &&
            depot_has_parts(s->depot, op->envelope, NULL) == 0 && !may_lack_repairs(shelf, envelope);
 }
@@ -190,9 +199,11 @@ static void count_answer(struct answers *a, const char *who, int rc, const struc
     a->asked++;
     if (rc == 0)
         return;
+
     a->failed++;
     a->busy += rc == ERR_BUSY;
     a->unreachable += rc == ERR_UNAVAILABLE;
+
     size_t used = strlen(a->fetch_error.text);
     bool explains = rc == ERR_CLOCK || rc == ERR_REVOKED;
     if (a->fetch_error.code != 0 && !explains && used < FETCH_ERROR_MAX)
@@ -264,6 +275,7 @@ static bool back_off(const struct gather_request *s, uint64_t began_ms)
     uint64_t now = loop_now_ms(s->loop), chance = 0;
     (void)rng.fill(rng.arg, (uint8_t *)&chance, sizeof(chance));
     uint64_t pause_ms = retry_pause_ms(now - began_ms, depot_retry_after_ms(s->depot), chance);
+
     if (now + pause_ms >= s->until_ms)
         return false;
     loop_pause(s->loop, (unsigned)pause_ms);
@@ -284,11 +296,14 @@ static struct answers fetch(const struct gather_request *s, const struct client_
         struct answers a = ask_round(s, op, envelope_hex);
         if (had_expired && !has_expired_roster(s) && !has_enough(s, op))
             a = ask_round(s, op, envelope_hex); /* the new roster may name other nodes to ask */
+
         if (a.busy > 0 && !has_enough(s, op) && back_off(s, began_ms))
             continue;
+
         bool has_no_network = a.asked > 0 && a.unreachable == a.asked;
         if (!has_no_network || has_enough(s, op) || loop_now_ms(s->loop) >= s->until_ms)
             return a;
+
         char text[ERR_TEXT_MAX];
         snprintf(text, sizeof(text), "no network yet: waiting for it until the deadline (%.*s)", FETCH_ERROR_MAX,
                  a.fetch_error.text);
@@ -298,7 +313,7 @@ static struct answers fetch(const struct gather_request *s, const struct client_
     }
 }
 
-/* An envelope is only ever the expected one: this id, this owner, this operation. */
+/* Accepts only the expected id, owner and operation, so that a server cannot substitute another secret. */
 static int find_envelope(const struct gather_request *s, const struct client_operation *op, const char *hex,
                          struct document **ret, struct err *err)
 {
@@ -310,6 +325,7 @@ static int find_envelope(const struct gather_request *s, const struct client_ope
         TRY(depot_has_parts(s->depot, op->envelope, err));
         TRY(secret_version_select(s->depot, op, &d, err));
     }
+
     if (d == NULL && shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(hex)) != NULL)
         return err_set(err, ERR_SIGNATURE, "envelope %s is not signed by the owner that is expected for '%s' (%s)", hex,
                        op->name, op->owner.name);
@@ -321,9 +337,11 @@ static int find_envelope(const struct gather_request *s, const struct client_ope
     if (d == NULL)
         return err_set(err, ERR_DOCUMENTS, "envelope %s is missing%s%s", hex,
                        skipped->code != 0 ? "; a local file was skipped: " : "", skipped->text);
+
     if (!op->is_derived && strcmp(d->envelope.operation, op->name) != 0)
         return err_set(err, ERR_CHAIN, "envelope %s is for operation '%s', not '%s'", hex, d->envelope.operation,
                        op->name);
+
     shelf_drop_superseded(depot_shelf(s->depot), d);
     *ret = d;
     return 0;
@@ -357,6 +375,7 @@ static int explain(const struct gather_request *s, const struct answers *a, int 
         if (a->asked > 0 && !has_answer(a))
             rc = a->fetch_error.code;
     }
+
     const struct err *why = a->fetch_error.code != 0 ? &a->fetch_error : refused;
     if (why->code == 0)
         return rc;
@@ -369,6 +388,7 @@ static int check_policy_expiry(const struct gather_request *s, const struct clie
     const struct shelf *shelf = depot_shelf(s->depot);
     if (depot_refusal(s->depot)->code != ERR_EXPIRED || shelf_fresh(shelf, now_ms(), NULL) != 0)
         return 0;
+
     CLEANUP_POINTER(document_unref) struct document *envelope = fetched_envelope(s, op);
     if (envelope != NULL && !has_policy(shelf, envelope))
         return err_set(err, ERR_DOCUMENTS, "policy %s has expired; ask its owner to extend it",
@@ -399,28 +419,34 @@ int gather_documents(const struct gather_request *s, const char *operation, cons
     const struct client_operation *op = s->wanted != NULL ? s->wanted : config_operation(s->config, operation);
     if (op == NULL)
         return err_set(err, ERR_NOT_FOUND, "the configuration has no operation '%s'", operation);
+
     name_text hex;
     begin_secret(s, op, hex);
+
     struct answers answers = fetch(s, op, hex); /* the local documents may be enough */
     if (needs_approvals(s, op) && depot_need_inventory(s->depot) && !has_enough(s, op))
         answers = fetch(s, op, hex);
     if (answers.is_confirmed && !op->is_derived && shelf_level(depot_shelf(s->depot)) >= LEVEL_ONLINE)
         (void)depot_remember_chain(s->depot, op->name);
+
     struct document *envelope = NULL;
     int rc = shelf_fresh(depot_shelf(s->depot), now_ms(), err);
     if (rc == 0)
         rc = find_envelope(s, op, hex, &envelope, err);
     if (rc == ERR_NOT_FOUND)
         return confirm_absence(&answers, ret, err);
+
     if (rc == 0)
         rc = depot_has_parts(s->depot, op->envelope, err);
     if (rc == 0)
         rc = chain_selection_make(s, op->is_derived ? envelope->envelope.operation : operation, chain_path, envelope,
                                   ret, err);
+
     if (is_missing_document(rc) && answers.fetch_error.code == ERR_DOCUMENTS)
         TRY(check_policy_expiry(s, op, err));
     if (rc != 0)
         return explain(s, &answers, rc, err);
+
     ret->fetch_error = answers.fetch_error;
     ret->is_confirmed = answers.is_confirmed;
     return 0;
@@ -445,6 +471,7 @@ static void ask_some_nodes(const struct gather_request *s, const char *envelope_
     struct document *roster = shelf_find(depot_shelf(s->depot), DOCUMENT_ROSTER, BYTES_NONE);
     if (roster == NULL)
         return;
+
     const struct roster *r = &document_ref(roster)->roster;
     for (size_t i = 0; i < r->count && i < NODES_ASKED_MAX; i++)
         ask_node(s, s->wanted, envelope_hex, &r->nodes[(s->spread % r->count + i) % r->count], a);
@@ -456,11 +483,13 @@ int gather_version(const struct gather_request *s, struct document **ret, struct
     const struct client_operation *op = s->wanted;
     name_text hex;
     begin_secret(s, op, hex);
+
     struct answers answers = ask_round(s, op, hex);
     if (shelf_level(depot_shelf(s->depot)) >= LEVEL_ONLINE)
         ask_some_nodes(s, hex, &answers);
     if (answers.failed > 0 && answers.failed == answers.asked)
         return err_set(err, ERR_UNAVAILABLE, "%s", answers.fetch_error.text);
+
     TRY(shelf_fresh(depot_shelf(s->depot), now_ms(), err));
     return find_envelope(s, op, hex, ret, err);
 }
@@ -481,6 +510,7 @@ static bool recall_chain(const struct gather_request *s, const char *operation)
 {
     if (!depot_recall_chain(s->depot, operation))
         return false;
+
     struct bytes text = depot_chain(s->depot, operation);
     CLEANUP_POINTER(document_unref) struct document *chain = NULL;
     return text.len == 0 || (document_parse(text, "chain", &chain, NULL) == 0 && chain->expires_ms > now_ms());
@@ -491,14 +521,19 @@ bool gather_stored(const struct gather_request *s, const char *chain_path, struc
     const struct client_operation *op = s->wanted;
     size_t explained_len = s->explanation != NULL ? s->explanation->len : 0;
     name_text hex;
+
     begin_secret(s, op, hex);
+
     if (!may_start_at_once(s))
         return false;
+
     struct document *envelope = NULL;
     struct err ignored = {0};
     if ((op->is_derived || recall_chain(s, op->name)) && find_envelope(s, op, hex, &envelope, &ignored) == 0 &&
         chain_selection_make(s, envelope->envelope.operation, chain_path, envelope, ret, &ignored) == 0)
         return true;
+
+    /* The stored documents give no chain. Undo the attempt, so that the caller can ask a server. */
     depot_forget_chain(s->depot);
     gather_result_done(ret);
     if (s->explanation != NULL)
@@ -539,6 +574,7 @@ bool gather_has_newer(const struct gather_request *s, const struct gather_result
 {
     name_text hex;
     secret_name_want(s->wanted->envelope, s->wanted->generation, hex);
+
     for (size_t i = 0; i < count && i < NODES_ASKED_MAX && !is_outdated(s, p); i++) {
         struct client_server node = {.address = ""};
         (void)snprintf(node.node, sizeof(node.node), "%s", nodes[i]);

@@ -25,6 +25,7 @@ static void probe_end(struct probe *p, bool down)
     struct probe_round *s = p->probing;
     uint64_t now = loop_now_ms(s->order->loop);
     node_hints_record(s->health, p->node->name, down, down ? 0 : now - p->started_ms + 1, now);
+
     dial_close(p->dial);
     p->dial = NULL;
     s->busy = --s->open > 0;
@@ -62,6 +63,7 @@ static bool is_due(const struct probe_round *s, const struct roster_node *node)
     for (size_t i = 0; i < s->count; i++)
         if (s->probes[i].node == node)
             return false;
+
     return s->count < NODE_HINTS_MAX && needs_allow(s->order->needs, node) &&
            (known == NULL || known->down || known->latency_ms == 0);
 }
@@ -73,6 +75,7 @@ static void probe_start(struct probe_round *s, struct tls_context *tls, const st
     struct probe *p = &s->probes[s->count++];
     struct err why = {0};
     *p = (struct probe){.probing = s, .node = node, .started_ms = loop_now_ms(s->order->loop)};
+
     s->open++;
     s->busy = true;
     if (dial_start(s->order->loop, tls, &to, &events, p, &p->dial, &why) != 0)
@@ -84,22 +87,28 @@ int latency_probe_run(const struct latency_probe_request *o, struct node_hints *
     const struct document *roster = shelf_find(depot_shelf(o->depot), DOCUMENT_ROSTER, BYTES_NONE);
     struct tls_context *tls = NULL;
     TRY(depot_tls(o->depot, &tls, err));
+
     struct probe_round *s = calloc(1, sizeof(*s));
     if (s == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     s->order = o;
     s->health = h;
+
     for (size_t i = 0; i < o->envelope->stage_count; i++)
         for (size_t m = 0; m < o->envelope->stages[i].count; m++) {
             const struct roster_node *node = roster_find(roster, bytes_str(o->envelope->stages[i].members[m].node));
             if (node != NULL && is_due(s, node))
                 probe_start(s, tls, node);
         }
+
     uint64_t until_ms = loop_now_ms(o->loop) + o->needs->latency_ms;
     (void)!loop_run_while(o->loop, &s->busy, min_u64(until_ms, o->until_ms));
+
+    /* A node that has not answered by now counts as down. */
     for (size_t i = 0; i < s->count; i++)
         if (s->probes[i].dial != NULL)
             probe_end(&s->probes[i], true);
+
     free(s);
     return loop_is_cancelled(o->loop) ? err_set(err, ERR_CANCELLED, "the caller cancelled the call") : 0;
 }

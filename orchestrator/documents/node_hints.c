@@ -16,11 +16,13 @@ static size_t slot_for(struct node_hints *h, const char *node)
     size_t at = 0;
     if (known != NULL)
         return (size_t)(known - h->hints);
+
     if (h->count < NODE_HINTS_MAX)
         at = h->count++;
     else
         for (size_t i = 1; i < h->count; i++)
             at = h->seen_ms[i] < h->seen_ms[at] ? i : at;
+
     h->hints[at] = (struct chain_hint){.down = false};
     words_copy(h->hints[at].node, sizeof(h->hints[at].node), node);
     return at;
@@ -30,6 +32,7 @@ void node_hints_record(struct node_hints *h, const char *node, bool down, uint64
 {
     if (h == NULL)
         return;
+
     size_t at = slot_for(h, node);
     if (down || latency_ms > 0 || h->hints[at].latency_ms == 0)
         h->seen_ms[at] = now_ms;

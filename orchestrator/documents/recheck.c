@@ -27,10 +27,12 @@ static void on_fetched(void *arg, const struct err *err)
         ask_next(r);
         return;
     }
+
     r->is_running = false;
     r->stored->is_confirmed = true;
     if (depot_envelope(s->depot).len > 0)
         (void)!depot_offer(s->depot, depot_envelope(s->depot), "the fetched envelope", &r->stored->fetch_error);
+
     bool has_other_chain = !s->wanted->is_derived && depot_remember_chain(s->depot, s->wanted->name);
     r->has_news = has_other_chain || depot_has_news_beside(s->depot);
     r->on_answer(r->arg);
@@ -39,7 +41,7 @@ static void on_fetched(void *arg, const struct err *err)
 void recheck_start(struct recheck *r)
 {
     r->until_ms = gather_server_until_ms(&r->request);
-    depot_forget_chain(r->request.depot); /* so that an answer without one can be told */
+    depot_forget_chain(r->request.depot); /* so that an answer without a chain can be recognised */
     ask_next(r);
 }
 
@@ -70,10 +72,12 @@ bool recheck_finish(struct recheck *r, bool has_failed)
         (void)!loop_run_while(s->loop, &r->is_running, r->until_ms);
     else if (!has_failed)
         wait_for_responsive(r);
+
     if (r->is_running)
         (void)err_set(&r->stored->fetch_error, ERR_DEADLINE, "documents from %s: no answer in time",
                       s->config->servers[r->next_server - 1].node);
     depot_cancel_beside(s->depot);
     r->is_running = false;
+
     return recheck_is_outdated(r) || (has_failed && r->has_news);
 }

@@ -20,9 +20,11 @@ static int write_kept(const char *folder, struct bytes note, struct err *err)
     uint8_t hash[HASH_LEN];
     TRY(document_peek(note, &claim, err));
     TRY(note_text(note, &text, err));
+
     sha256(text, hash);
     hex_encode(BYTES_OF(hash), hex);
     (void)snprintf(name, sizeof(name), "%llu-%.*s.note", (unsigned long long)claim.version, HASH_DIGITS, hex);
+
     TRY(file_join(folder, name, path, sizeof(path), err));
     if (access(path, F_OK) == 0)
         return 0;
@@ -53,6 +55,7 @@ int rosters_keep(const char *state, struct err *err)
     char path[PATH_MAX], folder[PATH_MAX];
     TRY(file_join(state, "roster.note", path, sizeof(path), err));
     TRY(file_join(state, ROSTERS_DIRECTORY, folder, sizeof(folder), err));
+
     CLEANUP(buf_done) struct buf note = {0};
     struct err why = {0};
     int rc = file_read(path, NOTE_MAX, &note, &why);

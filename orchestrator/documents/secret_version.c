@@ -12,10 +12,14 @@ struct document *secret_version_find(struct depot *d, const struct client_operat
     const struct secret_version fetched = depot_fetched_version_of(d, wanted->owner.public, wanted->envelope);
     struct document *found = NULL;
     (void)!shelf_secret_read(shelf, wanted->owner.public, wanted->envelope, &secret, NULL);
+
+    /* If a server has sent a more current version, the shelf's is not used, so that an old value never stands in for a
+     * new one. */
     if (wanted->generation > 0)
         found = shelf_find_generation(shelf, wanted->owner.public, wanted->envelope, wanted->generation);
     else if (secret.best.generation > 0 && !secret_state_prefers(&secret.state, fetched, secret.best))
         found = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, secret.hash);
+
     return found != NULL && !secret_state_is_closed(&secret.state, secret_version_of(found)) ? found : NULL;
 }
 
@@ -45,6 +49,7 @@ static int explain_closed(struct depot *d, const struct client_operation *wanted
     else if (record != NULL && !record->record.destroys)
         (void)snprintf(advice, sizeof(advice),
                        ". Until its recovery window ends, `enfilade document record` undoes that");
+
     const char *verb = wanted->generation < state->bounds.withdrawn_below ? "withdrawn" : "removed";
     if (wanted->generation > 0)
         return err_set(err, ERR_REVOKED, "the owner has %s version %" PRIu64 " of the secret '%s'%s", verb,
@@ -63,6 +68,7 @@ static bool is_closed(struct depot *d, const struct client_operation *wanted, co
         const struct secret_version assumed = {wanted->generation, wanted->generation};
         return secret_state_is_closed(state, held != NULL ? secret_version_of(held) : assumed);
     }
+
     if (secret->best.generation > 0)
         return secret_state_is_closed(state, secret->best);
     return state->bounds.removed_below > state->current || state->bounds.withdrawn_below > state->as_of;
@@ -75,6 +81,7 @@ static int explain_absence(struct depot *d, const struct client_operation *wante
     const char *guest = depot_is_guest(d) ? ". This client.yaml has no `device`, so it sees only secrets whose policy "
                                             "admits guests"
                                           : "";
+
     if (is_closed(d, wanted, secret))
         return explain_closed(d, wanted, &secret->state, err);
     if (wanted->generation > 0)
@@ -96,11 +103,14 @@ int secret_version_select(struct depot *d, const struct client_operation *wanted
     const struct secret_version fetched = depot_fetched_version_of(d, wanted->owner.public, wanted->envelope);
     struct shelf_secret secret;
     TRY(shelf_secret_read(depot_shelf(d), wanted->owner.public, wanted->envelope, &secret, err));
+
     if (wanted->generation > 0 && wanted->generation < secret.state.blocked_below)
         return err_set(err, ERR_REVOKED,
                        "the status has withdrawn version %" PRIu64
                        " of the secret '%s'. The root role can lift that with `enfilade plan --lift-withdrawal`",
                        wanted->generation, config_secret_name(wanted));
+
+    /* The shelf lacks the version that a server sent. Offering it again gives the reason. */
     if (secret_version_find(d, wanted) == NULL && fetched.generation > 0 &&
         secret_state_access(&secret.state, fetched) == SECRET_READABLE) {
         int rc = depot_offer(d, depot_envelope(d), "its envelope", err);
@@ -108,6 +118,7 @@ int secret_version_select(struct depot *d, const struct client_operation *wanted
             return err_wrap(err, rc, "version %" PRIu64 " of the secret '%s'", fetched.generation,
                             config_secret_name(wanted));
     }
+
     struct document *found = secret_version_find(d, wanted);
     if (found == NULL || found->version < secret.state.blocked_below)
         return explain_absence(d, wanted, &secret, err);

@@ -31,6 +31,7 @@ static struct served_chain *keep(struct served_chains *c, const char *operation,
         c->first = s;
         c->count++;
     }
+
     buf_done(&s->text);
     buf_init(&s->text, CHAIN_MAX);
     buf_put(&s->text, text);
@@ -52,6 +53,7 @@ bool served_chains_get(struct served_chains *c, const char *state, const char *o
         if (file_read(path, CHAIN_MAX, &text, NULL) == 0)
             s = keep(c, operation, buf_view(&text));
     }
+
     if (s == NULL || !buf_ok(&s->text))
         return false;
     *ret_text = buf_view(&s->text);

@@ -52,6 +52,7 @@ void shared_notes_free(struct shared_notes *all)
 {
     if (all == NULL)
         return;
+
     while (all->first != NULL)
         drop(all, &all->first);
     pthread_mutex_destroy(&all->lock);
@@ -76,6 +77,7 @@ static struct entry *entry_new(const struct document *doc)
     struct entry *e = calloc(1, sizeof(*e) + len);
     if (e == NULL)
         return NULL;
+
     e->subject.type = doc->type;
     e->subject.root_version = doc->type == DOCUMENT_ROOT ? doc->version : 0;
     e->version = doc->version;
@@ -87,6 +89,7 @@ static struct entry *entry_new(const struct document *doc)
     } else {
         memcpy(e->subject.name, doc->name, strnlen(doc->name, sizeof(e->subject.name)));
     }
+
     memcpy(e->hash, doc->hash, HASH_LEN);
     e->len = len;
     memcpy(e->note, doc->note.p, e->len);
@@ -114,12 +117,16 @@ static bool store(struct shared_notes *all, struct entry *e)
     struct entry **at = &all->first;
     while (*at != NULL && !is_same(&(*at)->subject, &e->subject))
         at = &(*at)->next;
+
     bool is_outdated = *at != NULL && is_older(e, *at);
     bool is_known = *at != NULL && e->len > 0 && bytes_equal(BYTES(e->note, e->len), BYTES((*at)->note, (*at)->len));
     if (is_outdated || is_known) {
         free(e);
         return !is_outdated;
     }
+
+    /* Drop the entry that this one replaces. Then go to the end of the list, and drop envelopes on the way while it is
+     * full. */
     if (*at != NULL)
         drop(all, at);
     at = &all->first;
@@ -130,6 +137,7 @@ static bool store(struct shared_notes *all, struct entry *e)
         else
             at = &(*at)->next;
     }
+
     e->number = ++all->last_number;
     all->count++;
     all->bytes += e->len;
@@ -144,6 +152,7 @@ static bool put(const struct shared_notes_reader *reader, const struct shelf *sh
     struct entry *e = entry_new(doc);
     if (e == NULL)
         return true;
+
     e->subject.is_baseline = is_baseline;
     e->newest_root = root != NULL ? root->version : 0;
     return store(reader->notes, e);
@@ -181,6 +190,7 @@ static struct entry *copy_wanted(struct shared_notes_reader *reader, const uint8
         end = &(*end)->next;
         *end = NULL;
     }
+
     reader->seen = reader->notes->last_number;
     return first;
 }
@@ -191,11 +201,13 @@ void shared_notes_read(struct shared_notes_reader *reader, const uint8_t *owner,
 {
     static const enum document_type order[] = {DOCUMENT_ROOT,   DOCUMENT_ROSTER,   DOCUMENT_INVENTORY,
                                                DOCUMENT_POLICY, DOCUMENT_ENVELOPE, DOCUMENT_STATUS};
+
     struct entry *copies = copy_wanted(reader, owner, id);
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
         for (const struct entry *e = copies; e != NULL; e = e->next)
             if (e->subject.type == order[i])
                 take(arg, e->subject.type, e->hash, BYTES(e->note, e->len));
+
     for (struct entry *next; copies != NULL; copies = next) {
         next = copies->next;
         free(copies);

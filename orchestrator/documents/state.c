@@ -29,6 +29,7 @@ static int path_of(const char *directory, const struct document *doc, char ret[P
         more[0] = '-';
         hex_encode(BYTES_OF(doc->envelope.owner), more + 1);
     }
+
     int n = snprintf(ret, PATH_MAX, "%s/%s%s%s%s.note", directory, document_type_name(doc->type),
                      doc->name[0] != '\0' ? "-" : "", doc->name, more);
     return n > 0 && n < PATH_MAX ? 0 : err_set(err, ERR_TOO_LONG, "state: path too long");
@@ -74,12 +75,15 @@ int state_save(const char *directory, const struct shelf *shelf, const struct do
     char path[PATH_MAX];
     if (doc->type == DOCUMENT_CHAIN || !state_is_newest(shelf, doc))
         return 0;
+
     TRY(path_of(directory, doc, path, err));
     if (is_saved(path, doc->note))
         return 0;
+
     if (doc->type == DOCUMENT_ROSTER)
         TRY(rosters_keep(directory, err));
     TRY(file_write(path, doc->note, 0644, err));
+
     if (doc->type == DOCUMENT_ROOT && shelf_roots_are_pruned(shelf))
         delete_dropped_roots(directory, shelf);
     return 0;
