@@ -1,5 +1,7 @@
 /* jwe: parses the five parts and the JSON header, runs the Concat KDF, and decrypts with AES-GCM. */
 #include "orchestrator/seal/jwe.h"
+#include "common/base/cleanup.h"
+#include "common/base/prefix.h"
 #include "common/crypto/keywrap.h"
 #include <ctype.h>
 #include <jansson.h>
@@ -17,7 +19,19 @@
 
 enum { HEADER, WRAPPED, IV, CIPHERTEXT, TAG, PART_COUNT };
 
+DEFINE_CLEANUP_POINTER(json_t, json_decref)
+
 #define REFUSE_JWE(err, ...) err_set(err, ERR_USAGE, "not a JWE that can be decrypted: " __VA_ARGS__)
+
+/* Returns the base64 character for a base64url one, and an invalid one for those that only base64 has. */
+static uint8_t to_base64(uint8_t c)
+{
+    if (c == '+' || c == '/' || c == '=')
+        return '?';
+    if (c == '-')
+        return '+';
+    return c == '_' ? '/' : c;
+}
 
 /* Decodes canonical base64url without padding into at most `max` bytes. The caller calls buf_done(ret) in every
  * case. */
@@ -27,10 +41,8 @@ static bool decode(struct bytes text, size_t max, struct buf *ret)
     for (size_t at = 0; at < text.len; at += 4) {
         uint8_t group[4] = {'=', '=', '=', '='}, data[3];
         size_t len = 0;
-        for (size_t i = 0; i < 4 && at + i < text.len; i++) {
-            uint8_t c = text.p[at + i];
-            group[i] = c == '-' ? '+' : c == '_' ? '/' : c == '+' || c == '/' || c == '=' ? '?' : c;
-        }
+        for (size_t i = 0; i < 4 && at + i < text.len; i++)
+            group[i] = to_base64(text.p[at + i]);
         if (base64_decode(BYTES_OF(group), data, sizeof(data), &len) != 0)
             return false;
         buf_put(ret, BYTES(data, len));
@@ -40,8 +52,7 @@ static bool decode(struct bytes text, size_t max, struct buf *ret)
 
 static int split(struct bytes text, struct bytes ret[PART_COUNT], struct err *err)
 {
-    size_t count = 0, from = 0;
-    if (text.len >= 3 && memcmp(text.p, "\xef\xbb\xbf", 3) == 0)
+    if (bytes_start_with(text, "\xef\xbb\xbf")) /* a byte-order mark */
         text = BYTES(text.p + 3, text.len - 3);
     while (text.len > 0 && isspace(text.p[text.len - 1]))
         text.len--;
@@ -51,6 +62,7 @@ static int split(struct bytes text, struct bytes ret[PART_COUNT], struct err *er
         return REFUSE_JWE(err, "it is empty");
     if (text.p[0] == '{')
         return REFUSE_JWE(err, "it is JSON; give the compact form (jose jwe enc --compact)");
+    size_t count = 0, from = 0;
     for (size_t i = 0; i <= text.len; i++) {
         if (i < text.len && text.p[i] != '.')
             continue;
@@ -64,6 +76,11 @@ static int split(struct bytes text, struct bytes ret[PART_COUNT], struct err *er
 
 /* ---- the header */
 
+static bool decode_exactly(struct bytes text, size_t len, struct buf *ret)
+{
+    return decode(text, len, ret) && ret->len == len;
+}
+
 static struct bytes text_at(const json_t *object, const char *key)
 {
     return bytes_str(json_string_value(json_object_get(object, key)));
@@ -75,7 +92,7 @@ static int read_sender(const json_t *epk, uint8_t ret[EC_POINT_LEN], struct err 
     ret[0] = 0x04;
     for (size_t i = 0; i < 2 && is_good; i++) {
         struct buf value;
-        is_good = decode(text_at(epk, i == 0 ? "x" : "y"), COORDINATE_LEN, &value) && value.len == COORDINATE_LEN;
+        is_good = decode_exactly(text_at(epk, i == 0 ? "x" : "y"), COORDINATE_LEN, &value);
         if (is_good)
             memcpy(ret + 1 + i * COORDINATE_LEN, value.p, COORDINATE_LEN);
         buf_done(&value);
@@ -105,7 +122,11 @@ static int read_fields(const json_t *header, struct jwe *j, struct err *err)
 {
     struct bytes alg = text_at(header, "alg"), enc = text_at(header, "enc");
     bool is_direct = bytes_is(alg, DIRECT);
-    j->key_len = bytes_is(enc, "A256GCM") ? 32 : bytes_is(enc, "A128GCM") ? 16 : 0;
+    j->key_len = 0;
+    if (bytes_is(enc, "A256GCM"))
+        j->key_len = 32;
+    else if (bytes_is(enc, "A128GCM"))
+        j->key_len = 16;
     if (!is_direct && !bytes_is(alg, WRAPPING))
         return REFUSE_JWE(err, "alg in its header must be " DIRECT " or " WRAPPING);
     if (j->key_len == 0)
@@ -124,15 +145,14 @@ static int read_fields(const json_t *header, struct jwe *j, struct err *err)
 
 static int read_header(struct jwe *j, struct err *err)
 {
-    struct buf text;
-    json_t *header = NULL;
+    CLEANUP(buf_done) struct buf text = {0};
+    CLEANUP_POINTER(json_decref) json_t *header = NULL;
     if (decode(j->header, HEADER_MAX, &text) && text.len > 0)
         header = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, NULL);
-    int rc = json_is_object(header) ? read_fields(header, j, err)
-                                    : REFUSE_JWE(err, "its header is not a JSON object in base64url");
-    json_decref(header);
-    buf_done(&text);
-    return rc;
+
+    if (!json_is_object(header))
+        return REFUSE_JWE(err, "its header is not a JSON object in base64url");
+    return read_fields(header, j, err);
 }
 
 static int read_parts(const struct bytes part[PART_COUNT], struct jwe *j, struct err *err)
@@ -143,8 +163,7 @@ static int read_parts(const struct bytes part[PART_COUNT], struct jwe *j, struct
         !decode(part[CIPHERTEXT], SECRET_MAX, &j->ciphertext))
         return REFUSE_JWE(err, "its encrypted key or its ciphertext is not base64url on one line");
     TRY(read_header(j, err));
-    if (!decode(part[IV], IV_LEN, &j->iv) || j->iv.len != IV_LEN || !decode(part[TAG], TAG_LEN, &j->tag) ||
-        j->tag.len != TAG_LEN)
+    if (!decode_exactly(part[IV], IV_LEN, &j->iv) || !decode_exactly(part[TAG], TAG_LEN, &j->tag))
         return REFUSE_JWE(err, "it needs an IV of %d bytes and a tag of %d", IV_LEN, TAG_LEN);
     return 0;
 }

@@ -1,5 +1,7 @@
 /* key_operation: puts the input into the chain, and converts the walk's result into what the caller asked for. */
 #include "orchestrator/seal/key_operation.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/crypto/payload.h"
 #include "common/documents/write.h"
 #include "orchestrator/seal/jwe.h"
@@ -53,7 +55,6 @@ int key_operation_check(const struct key_operation *u, const struct document *en
                         struct err *err)
 {
     const struct envelope *e = &envelope->envelope;
-    struct chain_input input;
     uint8_t spki[KEY_TYPE_SPKI_MAX];
     if (e->key.use == KEY_USE_NONE)
         return err_set(err, ERR_USAGE, "envelope %s of '%s' holds a secret to open, not a key to %s with",
@@ -61,24 +62,27 @@ int key_operation_check(const struct key_operation *u, const struct document *en
     if (e->key.use != u->use)
         return err_set(err, ERR_USAGE, "the key of '%s' may only %s", e->operation, context_use_name(e->key.use));
     *ret_len = key_type_to_spki(e->key.type, e->key.public, spki);
-    return u->is_public_only ? 0 : read_input(u, e->key.type, &input, ret_len, err);
+    if (u->is_public_only)
+        return 0;
+
+    struct chain_input input;
+    return read_input(u, e->key.type, &input, ret_len, err);
 }
 
 int key_operation_chain(const struct key_operation *u, const struct document *envelope, struct document *chain,
                         struct document **ret, struct err *err)
 {
-    struct document filled = *chain;
-    struct buf text;
-    uint64_t len;
     if (u->use == KEY_USE_NONE) {
         *ret = document_ref(chain);
         return 0;
     }
+    struct document filled = *chain;
+    uint64_t len;
     TRY(read_input(u, envelope->envelope.key.type, &filled.chain.input, &len, err));
+
+    CLEANUP(buf_done) struct buf text = {0};
     TRY(document_write(&filled, &text, err));
-    int rc = document_parse(buf_view(&text), "chain", ret, err);
-    buf_done(&text);
-    return rc;
+    return document_parse(buf_view(&text), "chain", ret, err);
 }
 
 static int deliver_plain(struct bytes text, const struct secret *z, int (*sink)(void *arg, struct bytes piece),
@@ -89,7 +93,7 @@ static int deliver_plain(struct bytes text, const struct secret *z, int (*sink)(
     TRY(jwe_read(text, &jwe, err));
     int rc = jwe_open(&jwe, z, &plain, err);
     for (size_t at = 0, len = jwe.ciphertext.len; rc == 0 && at < len; at += PAYLOAD_CHUNK)
-        rc = sink(arg, BYTES(secret_borrow(plain).p + at, len - at < PAYLOAD_CHUNK ? len - at : PAYLOAD_CHUNK));
+        rc = sink(arg, BYTES(secret_borrow(plain).p + at, min_size(len - at, PAYLOAD_CHUNK)));
     secret_free(plain);
     jwe_done(&jwe);
     return rc;
@@ -107,5 +111,7 @@ int key_operation_deliver(const struct key_operation *u, const struct document *
     if (!u->wants_der || (key->type != KEY_TYPE_P256 && key->type != KEY_TYPE_P384))
         return sink(arg, secret_borrow(result));
     size_t len = sign_scheme_ecdsa_der(secret_borrow(result), der);
-    return len > 0 ? sink(arg, BYTES(der, len)) : err_set(err, ERR_NOMEM, "out of memory");
+    if (len == 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return sink(arg, BYTES(der, len));
 }

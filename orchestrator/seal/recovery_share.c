@@ -166,8 +166,9 @@ int recovery_share_open(const struct document *d, size_t index, const struct rec
     TRY(recovery_share_recipient_key(own, s->point, s->mlkem_ciphertext, ctx, &key, err));
     int rc = recovery_share_unwrap(d, index, key, s->sealed, ret_share);
     secret_free(key);
-    return rc == 0 ? 0
-                   : err_set(err, rc, "the share was not sealed to this key for the secret that the envelope names");
+    if (rc != 0)
+        return err_set(err, rc, "the share was not sealed to this key for the secret that the envelope names");
+    return 0;
 }
 
 int recovery_share_combine(const struct envelope *e, struct secret *const shares[RECOVERY_KEYS_MAX],
@@ -186,9 +187,10 @@ int recovery_share_combine(const struct envelope *e, struct secret *const shares
     int rc = shamir_combine(x, y, count, &dek);
     if (rc == 0)
         rc = share_dek_commitment(dek, made);
+    if (rc == 0 && !bytes_equal(BYTES_OF(made), BYTES_OF(e->dek_commitment)))
+        rc = ERR_SHARES;
     if (rc == 0)
-        rc = bytes_equal(BYTES_OF(made), BYTES_OF(e->dek_commitment)) ? share_payload_key(dek, ret_payload_key)
-                                                                      : ERR_SHARES;
+        rc = share_payload_key(dek, ret_payload_key);
     secret_free(dek);
     return rc == 0 ? 0 : err_set(err, rc, "its recovery shares do not give its data key");
 }

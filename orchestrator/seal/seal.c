@@ -2,6 +2,7 @@
 #include "orchestrator/seal/seal.h"
 #include "common/admission/post_quantum.h"
 #include "common/admission/rules.h"
+#include "common/base/cleanup.h"
 #include "common/crypto/keywrap.h"
 #include "common/crypto/payload.h"
 #include "common/documents/roster_attestation.h"
@@ -14,6 +15,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+DEFINE_CLEANUP_POINTER(struct document, document_unref)
 
 struct sealing {
     const struct seal_order *o;
@@ -37,9 +40,9 @@ static int find_owner(struct sealing *s, struct err *err)
         if (memcmp(p->owners[i].public, s->o->owner.public, ED25519_PUBLIC_LEN) == 0)
             s->owner = &p->owners[i];
     }
-    return s->owner != NULL
-               ? 0
-               : err_set(err, ERR_POLICY, "policy %s does not name this owner key: its owners must be listed", p->name);
+    if (s->owner == NULL)
+        return err_set(err, ERR_POLICY, "policy %s does not name this owner key: its owners must be listed", p->name);
+    return 0;
 }
 
 /* How many stages from `first` on are of one template. */
@@ -297,7 +300,9 @@ static int seal_stage(struct sealing *s, size_t stage, struct err *err)
     if (s->o->pins != NULL)
         s->stages[stage].pin = s->o->pins[stage];
     s->stages[stage].members = calloc(g->count, sizeof(struct envelope_member));
-    int rc = s->stages[stage].members != NULL ? split_stage(g, &s->secrets[stage], shares, salts) : ERR_NOMEM;
+    int rc = ERR_NOMEM;
+    if (s->stages[stage].members != NULL)
+        rc = split_stage(g, &s->secrets[stage], shares, salts);
     if (rc != 0)
         err_set(err, rc, "stage %s: cannot split its secret", g->name);
     for (size_t i = 0; rc == 0 && i < g->count; i++)
@@ -355,9 +360,12 @@ static int put_chunk(struct sealing *s, struct bytes chunk, struct err *err)
 static int seal_pieces(struct sealing *s, struct payload *p, struct secret *room[2], struct err *err)
 {
     uint8_t *chunk = malloc(PAYLOAD_CHUNK + PAYLOAD_TAG);
+    if (chunk == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
     size_t len[2] = {0, 0};
     unsigned now = 0;
-    int rc = chunk != NULL ? s->o->read(s->o->arg, room[0], &len[0], err) : err_set(err, ERR_NOMEM, "out of memory");
+    int rc = s->o->read(s->o->arg, room[0], &len[0], err);
     for (bool last = false; rc == 0 && !last; now ^= 1) {
         len[now ^ 1] = 0;
         if (len[now] == PAYLOAD_CHUNK)
@@ -402,7 +410,7 @@ static int seal_payload(struct sealing *s, struct err *err)
 
 /* ---- the document */
 
-static int fill(struct sealing *s, struct err *err)
+static int fill_header(struct sealing *s, struct err *err)
 {
     const struct seal_order *o = s->o;
     struct envelope *e = &s->doc.envelope;
@@ -426,6 +434,13 @@ static int fill(struct sealing *s, struct err *err)
     snprintf(e->bridge_key, sizeof(e->bridge_key), "%s", o->bridge_key != NULL ? o->bridge_key : "");
     memcpy(e->policy_name, o->policy->policy.name, sizeof(e->policy_name));
     memcpy(e->policy_hash, o->policy->hash, HASH_LEN);
+    return 0;
+}
+
+static int seal_stages(struct sealing *s, struct err *err)
+{
+    const struct seal_order *o = s->o;
+    struct envelope *e = &s->doc.envelope;
     s->stages = calloc(o->stage_count, sizeof(*s->stages));
     if (s->stages == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -460,19 +475,16 @@ static int check_openable(const struct seal_order *o, const struct document *env
 
 static int sign(struct sealing *s, struct buf *ret_note, struct err *err)
 {
-    struct buf text;
-    struct document *made = NULL;
-    struct document_trust trust = {.policy = s->o->policy};
+    CLEANUP(buf_done) struct buf text = {0};
     s->doc.expires_ms = secret_kind_expiry_ms(&s->doc.envelope, s->doc.expires_ms);
     TRY(document_write(&s->doc, &text, err));
-    int rc = note_sign_by(buf_view(&text), s->owner->name, &s->o->owner, ret_note, err);
-    buf_done(&text);
-    if (rc == 0)
-        rc = document_open(buf_view(ret_note), trust, "envelope", &made, err);
-    if (rc == 0)
-        rc = check_openable(s->o, made, err);
-    document_unref(made);
-    return rc;
+    TRY(note_sign_by(buf_view(&text), s->owner->name, &s->o->owner, ret_note, err));
+
+    /* Read the result as a node would, so that a mistake shows now and not when the secret is needed. */
+    CLEANUP_POINTER(document_unref) struct document *made = NULL;
+    struct document_trust trust = {.policy = s->o->policy};
+    TRY(document_open(buf_view(ret_note), trust, "envelope", &made, err));
+    return check_openable(s->o, made, err);
 }
 
 static void sealing_done(struct sealing *s)
@@ -490,22 +502,24 @@ static void sealing_done(struct sealing *s)
     EVP_MD_CTX_free(s->hash);
 }
 
+static int make_envelope(struct sealing *s, struct buf *ret_note, struct err *err)
+{
+    TRY(find_owner(s, err));
+    TRY(fill_header(s, err));
+    TRY(seal_stages(s, err));
+    TRY(make_keys(s, err));
+    TRY(recovery_share_seal_all(s->o->policy, s->dek, &s->doc, err));
+    TRY(seal_payload(s, err));
+    return sign(s, ret_note, err);
+}
+
 int seal(const struct seal_order *o, struct buf *ret_note, struct err *err)
 {
-    struct sealing s = {.o = o};
     TRY(seal_check(o, err));
+
+    struct sealing s = {.o = o};
     buf_init(&s.payload, SEAL_INLINE_MAX);
-    int rc = find_owner(&s, err);
-    if (rc == 0)
-        rc = fill(&s, err);
-    if (rc == 0)
-        rc = make_keys(&s, err);
-    if (rc == 0)
-        rc = recovery_share_seal_all(o->policy, s.dek, &s.doc, err);
-    if (rc == 0)
-        rc = seal_payload(&s, err);
-    if (rc == 0)
-        rc = sign(&s, ret_note, err);
+    int rc = make_envelope(&s, ret_note, err);
     sealing_done(&s);
     return rc;
 }
