@@ -43,6 +43,7 @@ static bool decode(struct bytes text, size_t max, struct buf *ret)
         size_t len = 0;
         for (size_t i = 0; i < 4 && at + i < text.len; i++)
             group[i] = to_base64(text.p[at + i]);
+
         if (base64_decode(BYTES_OF(group), data, sizeof(data), &len) != 0)
             return false;
         buf_put(ret, BYTES(data, len));
@@ -58,10 +59,12 @@ static int split(struct bytes text, struct bytes ret[PART_COUNT], struct err *er
         text.len--;
     while (text.len > 0 && isspace(text.p[0]))
         text = BYTES(text.p + 1, text.len - 1);
+
     if (text.len == 0)
         return REFUSE_JWE(err, "it is empty");
     if (text.p[0] == '{')
         return REFUSE_JWE(err, "it is JSON; give the compact form (jose jwe enc --compact)");
+
     size_t count = 0, from = 0;
     for (size_t i = 0; i <= text.len; i++) {
         if (i < text.len && text.p[i] != '.')
@@ -71,6 +74,7 @@ static int split(struct bytes text, struct bytes ret[PART_COUNT], struct err *er
         count++;
         from = i + 1;
     }
+
     return count == PART_COUNT ? 0 : REFUSE_JWE(err, "it needs five parts with dots between them, and has %zu", count);
 }
 
@@ -97,6 +101,7 @@ static int read_sender(const json_t *epk, uint8_t ret[EC_POINT_LEN], struct err 
             memcpy(ret + 1 + i * COORDINATE_LEN, value.p, COORDINATE_LEN);
         buf_done(&value);
     }
+
     if (!is_good || ec_point_check(BYTES(ret, EC_POINT_LEN)) != 0)
         return REFUSE_JWE(err, "epk in its header is not a point on P-256");
     return 0;
@@ -127,6 +132,7 @@ static int read_fields(const json_t *header, struct jwe *j, struct err *err)
         j->key_len = 32;
     else if (bytes_is(enc, "A128GCM"))
         j->key_len = 16;
+
     if (!is_direct && !bytes_is(alg, WRAPPING))
         return REFUSE_JWE(err, "alg in its header must be " DIRECT " or " WRAPPING);
     if (j->key_len == 0)
@@ -135,7 +141,10 @@ static int read_fields(const json_t *header, struct jwe *j, struct err *err)
         return REFUSE_JWE(err, "zip and crit in its header are not supported");
     if (j->wrapped.len != (is_direct ? 0 : j->key_len + KEYWRAP_OVERHEAD))
         return REFUSE_JWE(err, "its encrypted key has the wrong length for its alg");
+
     TRY(read_sender(json_object_get(header, "epk"), j->sender, err));
+
+    /* OtherInfo of the KDF has the algorithm, both parties, and the length of the key in bits. */
     put_counted(&j->info, is_direct ? enc : alg);
     TRY(put_party(header, "apu", &j->info, err));
     TRY(put_party(header, "apv", &j->info, err));
@@ -159,9 +168,11 @@ static int read_parts(const struct bytes part[PART_COUNT], struct jwe *j, struct
 {
     if (part[CIPHERTEXT].len > (SECRET_MAX * 4u + 2) / 3)
         return REFUSE_JWE(err, "it holds more than %u KiB; encrypt larger data with a separate key", SECRET_MAX / 1024);
+
     if (!decode(part[WRAPPED], KEY_MAX + KEYWRAP_OVERHEAD, &j->wrapped) ||
         !decode(part[CIPHERTEXT], SECRET_MAX, &j->ciphertext))
         return REFUSE_JWE(err, "its encrypted key or its ciphertext is not base64url on one line");
+
     TRY(read_header(j, err));
     if (!decode_exactly(part[IV], IV_LEN, &j->iv) || !decode_exactly(part[TAG], TAG_LEN, &j->tag))
         return REFUSE_JWE(err, "it needs an IV of %d bytes and a tag of %d", IV_LEN, TAG_LEN);
@@ -172,6 +183,7 @@ int jwe_read(struct bytes text, struct jwe *ret, struct err *err)
 {
     struct bytes part[PART_COUNT] = {{NULL, 0}};
     TRY(split(text, part, err));
+
     struct jwe j = {.header = part[HEADER]};
     buf_init(&j.info, HEADER_MAX);
     int rc = read_parts(part, &j, err);
@@ -223,6 +235,7 @@ static int decrypt(const struct jwe *j, const struct secret *key, uint8_t *ret)
 int jwe_open(const struct jwe *j, const struct secret *z, struct secret **ret, struct err *err)
 {
     struct secret *agreed = NULL, *unwrapped = NULL, *plain = NULL;
+
     int rc = secret_new(KEY_MAX, &agreed);
     if (rc == 0)
         rc = concat_kdf(z, buf_view(&j->info), agreed);
@@ -232,12 +245,14 @@ int jwe_open(const struct jwe *j, const struct secret *z, struct secret **ret, s
         rc = secret_new(j->ciphertext.len > 0 ? j->ciphertext.len : 1, &plain);
     if (rc == 0)
         rc = decrypt(j, unwrapped != NULL ? unwrapped : agreed, secret_write(plain));
+
     secret_free(agreed);
     secret_free(unwrapped);
     if (rc == 0) {
         *ret = plain;
         return 0;
     }
+
     secret_free(plain);
     if (rc != ERR_SIGNATURE)
         return err_set(err, rc, "the JWE: %s", err_advice_text(rc));

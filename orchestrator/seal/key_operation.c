@@ -15,6 +15,7 @@ static int read_message(const struct key_operation *u, struct chain_input *ret, 
                        "an Ed25519 key signs the data itself, which must have 1 to %d bytes; for a longer file, sign a "
                        "list of checksums",
                        SIGN_MESSAGE_MAX);
+
     sha256(ret->message, ret->digest);
     ret->digest_len = HASH_LEN;
     return 0;
@@ -25,11 +26,13 @@ static int read_to_sign(const struct key_operation *u, enum key_type type, struc
     ret->scheme = u->uses_pss ? SIGN_SCHEME_PSS : sign_scheme_default(type);
     if (!sign_scheme_fits(ret->scheme, type))
         return err_set(err, ERR_USAGE, "PSS needs an RSA key, and this key has the type %s", key_type_name(type));
+
     if (ret->scheme == SIGN_SCHEME_EDDSA)
         return read_message(u, ret, err);
     if (!sign_scheme_takes(ret->scheme, u->input.len))
         return err_set(err, ERR_USAGE, "a digest to sign must have %s bytes, not %zu",
                        type == KEY_TYPE_P256 ? "32" : "32, 48 or 64", u->input.len);
+
     memcpy(ret->digest, u->input.p, u->input.len);
     ret->digest_len = u->input.len;
     return 0;
@@ -44,6 +47,7 @@ static int read_input(const struct key_operation *u, enum key_type type, struct 
         *ret_len = key_type_signature_len(type);
         return read_to_sign(u, type, ret, err);
     }
+
     TRY(jwe_read(u->input, &jwe, err));
     memcpy(ret->point, jwe.sender, EC_POINT_LEN);
     *ret_len = jwe.ciphertext.len;
@@ -56,11 +60,13 @@ int key_operation_check(const struct key_operation *u, const struct document *en
 {
     const struct envelope *e = &envelope->envelope;
     uint8_t spki[KEY_TYPE_SPKI_MAX];
+
     if (e->key.use == KEY_USE_NONE)
         return err_set(err, ERR_USAGE, "envelope %s of '%s' holds a secret to open, not a key to %s with",
                        envelope->name, e->operation, context_use_name(u->use));
     if (e->key.use != u->use)
         return err_set(err, ERR_USAGE, "the key of '%s' may only %s", e->operation, context_use_name(e->key.use));
+
     *ret_len = key_type_to_spki(e->key.type, e->key.public, spki);
     if (u->is_public_only)
         return 0;
@@ -76,6 +82,7 @@ int key_operation_chain(const struct key_operation *u, const struct document *en
         *ret = document_ref(chain);
         return 0;
     }
+
     struct document filled = *chain;
     uint64_t len;
     TRY(read_input(u, envelope->envelope.key.type, &filled.chain.input, &len, err));
@@ -91,9 +98,11 @@ static int deliver_plain(struct bytes text, const struct secret *z, int (*sink)(
     struct jwe jwe;
     struct secret *plain = NULL;
     TRY(jwe_read(text, &jwe, err));
+
     int rc = jwe_open(&jwe, z, &plain, err);
     for (size_t at = 0, len = jwe.ciphertext.len; rc == 0 && at < len; at += PAYLOAD_CHUNK)
         rc = sink(arg, BYTES(secret_borrow(plain).p + at, min_size(len - at, PAYLOAD_CHUNK)));
+
     secret_free(plain);
     jwe_done(&jwe);
     return rc;
@@ -108,8 +117,10 @@ int key_operation_deliver(const struct key_operation *u, const struct document *
         return sink(arg, BYTES(spki, key_type_to_spki(key->type, key->public, spki)));
     if (u->use == KEY_USE_DECRYPT)
         return deliver_plain(u->input, result, sink, arg, err);
+
     if (!u->wants_der || (key->type != KEY_TYPE_P256 && key->type != KEY_TYPE_P384))
         return sink(arg, secret_borrow(result));
+
     size_t len = sign_scheme_ecdsa_der(secret_borrow(result), der);
     if (len == 0)
         return err_set(err, ERR_NOMEM, "out of memory");

@@ -45,6 +45,7 @@ int recovery_share_sender_key(const struct ec_key *r, const uint8_t to[EC_POINT_
     ec_key_point(r, from);
     memcpy(mixed, ctx, HASH_LEN);
     TRY(hybrid_encapsulate(mlkem, from, to, mixed, ret_ciphertext, err));
+
     int rc = derive(HKDF_PROFILE, r, BYTES(to, EC_POINT_LEN), mixed, ret_key);
     wipe(mixed, sizeof(mixed));
     return rc == 0 ? 0 : err_set(err, rc, "cannot derive a key: %s", err_advice_text(rc));
@@ -56,14 +57,18 @@ int recovery_share_recipient_key(const struct recovery_private *own, const uint8
 {
     uint8_t mixed[HASH_LEN];
     struct secret *z = NULL;
-    if (ec_point_check(BYTES(from, EC_POINT_LEN)) != 0) /* a token may not check that */
+
+    /* A point off the curve could reveal bits of the private key, and a token may not check that. */
+    if (ec_point_check(BYTES(from, EC_POINT_LEN)) != 0)
         return err_set(err, ERR_FORMAT, "the sender's point is not on the curve");
+
     memcpy(mixed, ctx, HASH_LEN);
     int rc = hybrid_decapsulate(own->mlkem_seed, ciphertext, from, own->point, mixed, err);
     if (rc == 0)
         rc = own->ecdh(own->holder, from, &z, err);
     if (rc == 0 && derive_expand(HKDF_PROFILE, z, mixed, ret_key) != 0)
         rc = err_set(err, ERR_INTERNAL, "cannot derive a key");
+
     wipe(mixed, sizeof(mixed));
     secret_free(z);
     return rc;
@@ -79,32 +84,38 @@ static int seal_one(const struct recovery_key *to, const struct secret *share, s
     struct ec_key *r = NULL;
     struct secret *key = NULL;
     uint8_t ctx[HASH_LEN];
+
     if (d->envelope.is_hybrid && to->mlkem.len == 0)
         return err_set(err, ERR_POLICY, "the envelope is post-quantum, but recovery key %s has no `mlkem`", to->name);
     if (ciphertext == NULL || ec_key_new(&r) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     memcpy(s->name, to->name, sizeof(s->name));
     memcpy(s->key, to->point, sizeof(s->key));
     ec_key_point(r, s->point);
     share_context(d, index, ctx);
     commit(ctx, secret_borrow(share), s->commitment);
+
     int rc = recovery_share_sender_key(r, to->point, d->envelope.is_hybrid ? to->mlkem : BYTES_NONE, ctx, ciphertext,
                                        &key, err);
     if (rc == 0 && keywrap_wrap(key, share, s->sealed) != 0)
         rc = err_set(err, ERR_INTERNAL, "cannot seal to recovery key %s", to->name);
     s->mlkem_ciphertext = BYTES(ciphertext->at, ciphertext->len);
+
     secret_free(key);
     ec_key_free(r);
     return rc;
 }
 
-/* Otherwise the policy's signers alone could add their own keys, and read whatever is sealed afterwards. */
+/* The owner must have signed the policy. Otherwise the policy's signers alone could add their own recovery keys, and
+ * read whatever is sealed afterwards. */
 static int check_consent(const struct document *policy, const uint8_t owner[ED25519_PUBLIC_LEN], struct err *err)
 {
     const struct policy *p = &policy->policy;
     for (size_t i = 0; i < p->owner_count; i++)
         if (p->owner_signed[i] && memcmp(p->owners[i].public, owner, ED25519_PUBLIC_LEN) == 0)
             return 0;
+
     return err_set(err, ERR_POLICY,
                    "version %llu of policy %s names recovery keys, and you have not signed it. Compare the keys with "
                    "their holders, and sign it with `enfilade document sign` if you agree",
@@ -121,12 +132,14 @@ int recovery_share_seal_all(const struct document *policy, const struct secret *
     if (wanted->count == 0 || d->envelope.key.use != KEY_USE_NONE)
         return 0;
     TRY(check_consent(policy, d->envelope.owner, err));
+
     for (size_t i = 0; i < RECOVERY_KEYS_MAX; i++)
         x[i] = (uint8_t)(i + 1);
     *all = (struct envelope_recovery){.need = wanted->need, .count = wanted->count};
     all->shares = arena_alloc(&d->memory, wanted->count, sizeof(*all->shares));
     if (all->shares == NULL || shamir_split(dek, wanted->need, x, (unsigned)wanted->count, rng_system(), shares) != 0)
         return err_set(err, ERR_NOMEM, "cannot split the data key among the recovery keys");
+
     int rc = 0;
     for (size_t i = 0; i < wanted->count; i++) {
         if (rc == 0)
@@ -146,12 +159,15 @@ int recovery_share_unwrap(const struct document *d, size_t index, const struct s
     int rc = keywrap_unwrap(key, BYTES(wrapped, RECOVERY_SEALED_LEN), &share);
     if (rc != 0)
         return rc == ERR_SIGNATURE ? ERR_COMMITMENT : rc;
+
+    /* The owner's commitment shows whether this is the share that was sealed. */
     share_context(d, index, ctx);
     commit(ctx, secret_borrow(share), made);
     if (!bytes_equal(BYTES_OF(made), BYTES_OF(d->envelope.recovery.shares[index].commitment))) {
         secret_free(share);
         return ERR_COMMITMENT;
     }
+
     *ret_share = share;
     return 0;
 }
@@ -162,8 +178,10 @@ int recovery_share_open(const struct document *d, size_t index, const struct rec
     const struct recovery_share *s = &d->envelope.recovery.shares[index];
     struct secret *key = NULL;
     uint8_t ctx[HASH_LEN];
+
     share_context(d, index, ctx);
     TRY(recovery_share_recipient_key(own, s->point, s->mlkem_ciphertext, ctx, &key, err));
+
     int rc = recovery_share_unwrap(d, index, key, s->sealed, ret_share);
     secret_free(key);
     if (rc != 0)
@@ -182,8 +200,10 @@ int recovery_share_combine(const struct envelope *e, struct secret *const shares
         y[count] = shares[i];
         count += shares[i] != NULL;
     }
+
     if (count == 0 || count < e->recovery.need)
         return err_set(err, ERR_QUORUM, "it has %u of the %u contributions that it needs", count, e->recovery.need);
+
     int rc = shamir_combine(x, y, count, &dek);
     if (rc == 0)
         rc = share_dek_commitment(dek, made);
@@ -191,6 +211,7 @@ int recovery_share_combine(const struct envelope *e, struct secret *const shares
         rc = ERR_SHARES;
     if (rc == 0)
         rc = share_payload_key(dek, ret_payload_key);
+
     secret_free(dek);
     return rc == 0 ? 0 : err_set(err, rc, "its recovery shares do not give its data key");
 }

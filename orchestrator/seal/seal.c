@@ -31,7 +31,7 @@ struct sealing {
     EVP_MD_CTX *hash;
 };
 
-/* ---- checks that give better words than chain_check could */
+/* ---- checks that give clearer messages than chain_check could */
 
 static int find_owner(struct sealing *s, struct err *err)
 {
@@ -40,6 +40,7 @@ static int find_owner(struct sealing *s, struct err *err)
         if (memcmp(p->owners[i].public, s->o->owner.public, ED25519_PUBLIC_LEN) == 0)
             s->owner = &p->owners[i];
     }
+
     if (s->owner == NULL)
         return err_set(err, ERR_POLICY, "policy %s does not name this owner key: its owners must be listed", p->name);
     return 0;
@@ -59,6 +60,7 @@ static int check_stages(const struct policy *p, const struct policy_template *t,
 {
     if (count != t->stage_count)
         return err_set(err, ERR_POLICY, "policy %s has %zu stages, %zu were given", p->name, t->stage_count, count);
+
     for (size_t i = 0; i < count; i++) {
         const struct seal_stage *g = &given[i];
         if (strcmp(g->name, t->stages[i].name) != 0)
@@ -80,6 +82,7 @@ static int check_order(const struct seal_order *o, struct err *err)
         listed = listed || strcmp(p->operations[i], o->operation) == 0;
     if (!listed)
         return err_set(err, ERR_POLICY, "policy %s has no operation '%s'", p->name, o->operation);
+
     if (o->stage_count == 0)
         return check_stages(p, p->templates, o->stages, 0, err);
     for (size_t i = 0; i < o->stage_count; i += run_of(o, i)) {
@@ -87,8 +90,10 @@ static int check_order(const struct seal_order *o, struct err *err)
         const struct policy_template *t = policy_template(p, name);
         if (t == NULL || (before != NULL && t <= before))
             return err_set(err, ERR_POLICY, "policy %s has no template '%s' at this position", p->name, name);
+
         if (check_stages(p, t, o->stages + i, run_of(o, i), err) != 0)
             return name[0] != '\0' ? err_wrap(err, ERR_POLICY, "template %s", name) : ERR_POLICY;
+
         const struct seal_stage *last = &o->stages[i + t->stage_count - 1];
         if (o->key.use != KEY_USE_NONE && last->need != 1)
             return err_set(err, ERR_POLICY, "one token uses the key, so the last stage, %s, must have need 1",
@@ -111,10 +116,12 @@ static int add_member(const struct policy_stage *rules, const struct roster_node
     size_t at = 0;
     if (rules->hsm_keys == HSM_KEYS_ATTESTED) /* even a member that no chain would list could open its share */
         TRY(rules_filters(rules, node, err));
+
     for (; at < *count && all[at].node != node; at++)
         if (roster_attestation_shares_device(all[at].node, node))
             return err_set(err, ERR_POLICY, "nodes %s and %s use the same device, %s %s: seal to only one of them",
                            all[at].node->name, node->name, node->vendor, node->attestation.device);
+
     if (at == *count)
         all[(*count)++] = (struct member){node, false};
     all[at].must_be_attested |= rules->hsm_keys == HSM_KEYS_ATTESTED;
@@ -134,6 +141,7 @@ static int check_attestations(const struct seal_order *o, struct err *err)
                 TRY(add_member(&policy_template(p, s->template)->stages[place], node, all, &count, err));
         }
     }
+
     for (const struct member *m = all; m < all + count; m++) {
         if (m->must_be_attested && o->verifier.verify == NULL)
             return err_set(err, ERR_POLICY, "this program cannot verify the key attestation of %s", m->node->name);
@@ -152,6 +160,7 @@ static int check_hybrid(const struct seal_order *o, struct err *err)
 {
     if (!is_hybrid(o))
         return 0;
+
     TRY(mlkem_require(err));
     for (size_t s = 0; s < o->stage_count; s++)
         for (size_t i = 0; i < o->stages[s].count; i++) {
@@ -166,6 +175,7 @@ int seal_check(const struct seal_order *o, struct err *err)
 {
     if (o->stage_count > STAGES_ALL_MAX || run_of(o, 0) > STAGE_MAX)
         return err_set(err, ERR_TOO_LONG, "more than %d stages, or %d in all templates", STAGE_MAX, STAGES_ALL_MAX);
+
     TRY(check_order(o, err));
     TRY(check_hybrid(o, err));
     return check_attestations(o, err);
@@ -198,12 +208,14 @@ const char *seal_warning(const struct seal_order *o)
     if (excludes_older_workloads(o))
         return "workloads of releases 0.1 and 0.2 cannot open this envelope until its members have retired their old "
                "keys";
+
     struct envelope_sharing weakest = {.stage_count = 0};
     const struct envelope e = {
         .sharings = &weakest, .sharing_count = 1, .key = o->key, .is_bound = seal_binds(o->status)};
     memcpy(weakest.template, o->stages[0].template, sizeof(weakest.template));
     if (!envelope_is_exposed(&e, &o->policy->policy))
         return NULL;
+
     return o->status == NULL ? "this envelope is exposed: the owner key alone can move it to a weaker template. Give "
                                "the status of a network of level 3 among the documents, and seal again"
                              : "this envelope is exposed: the owner key alone can move it to a weaker template. Raise "
@@ -228,6 +240,7 @@ static int keep_ciphertext(struct sealing *s, const struct hybrid_ciphertext *c,
     uint8_t *copy = arena_alloc(&s->ciphertexts, c->len, 1);
     if (copy == NULL)
         return ERR_NOMEM;
+
     memcpy(copy, c->at, c->len);
     m->mlkem_ciphertext = BYTES(copy, c->len);
     return 0;
@@ -243,10 +256,12 @@ static int seal_member(struct sealing *s, size_t stage, size_t i, const struct s
     const struct envelope_sharing *sharing = envelope_sharing(&s->doc.envelope, o->stages[stage].template);
     size_t place = (size_t)(&s->stages[stage] - sharing->stages); /* in its template */
     struct sealed_share sealed;
+
     if (node == NULL || (node->roles & NODE_HSM) == 0)
         return err_set(err, ERR_NOT_FOUND, "stage %s: the roster has no HSM node '%s'", o->stages[stage].name, name);
     if (!roster_shares_in_token(node)) /* no chain would list it, but it could open its share */
         TRY(rules_filters(&policy_template(&o->policy->policy, sharing->template)->stages[place], node, err));
+
     struct share_fields f = {.profile = node->profile,
                              .network = bytes_str(o->policy->network),
                              .policy_name = bytes_str(o->policy->policy.name),
@@ -259,11 +274,13 @@ static int seal_member(struct sealing *s, size_t stage, size_t i, const struct s
                              .template = bytes_str(sharing->template)};
     memcpy(f.owner, s->owner->public, sizeof(f.owner));
     memcpy(f.envelope_id, o->id, sizeof(f.envelope_id));
+
     int rc = seal_share(&f, node, is_hybrid(o), share, salt, &sealed);
     if (rc == 0)
         rc = keep_ciphertext(s, &sealed.mlkem, m);
     if (rc != 0)
         return err_set(err, rc, "stage %s: cannot seal to %s", o->stages[stage].name, name);
+
     m->slot = (unsigned)i + 1;
     memcpy(m->node, node->name, sizeof(m->node));
     m->profile = node->profile;
@@ -283,8 +300,10 @@ static int split_stage(const struct seal_stage *g, struct secret **ret_secret, s
     struct secret *salt = NULL;
     for (size_t i = 0; i < SLOT_MAX; i++)
         x[i] = (uint8_t)(i + 1);
+
     TRY(secret_random(SHARE_LEN, ret_secret));
     TRY(shamir_split(*ret_secret, g->need, x, (unsigned)g->count, rng_system(), ret_shares));
+
     TRY(secret_random(SALT_LEN, &salt));
     int rc = shamir_split(salt, g->need, x, (unsigned)g->count, rng_system(), ret_salts);
     secret_free(salt);
@@ -299,14 +318,17 @@ static int seal_stage(struct sealing *s, size_t stage, struct err *err)
     s->stages[stage].need = g->need;
     if (s->o->pins != NULL)
         s->stages[stage].pin = s->o->pins[stage];
+
     s->stages[stage].members = calloc(g->count, sizeof(struct envelope_member));
     int rc = ERR_NOMEM;
     if (s->stages[stage].members != NULL)
         rc = split_stage(g, &s->secrets[stage], shares, salts);
     if (rc != 0)
         err_set(err, rc, "stage %s: cannot split its secret", g->name);
+
     for (size_t i = 0; rc == 0 && i < g->count; i++)
         rc = seal_member(s, stage, i, shares[i], salts[i], err);
+
     for (size_t i = 0; i < SLOT_MAX; i++) {
         secret_free(shares[i]);
         secret_free(salts[i]);
@@ -319,6 +341,8 @@ static int make_dek(struct sealing *s)
     struct envelope *e = &s->doc.envelope;
     if (e->sharings[0].template[0] == '\0')
         return share_dek(e->id, e->generation, s->secrets, e->stage_count, &s->dek);
+
+    /* With templates the data key is random, and each template's stages give a key that wraps it. */
     TRY(secret_random(WRAPPED_DEK_LEN - KEYWRAP_OVERHEAD, &s->dek));
     for (struct envelope_sharing *one = e->sharings; one < e->sharings + e->sharing_count; one++) {
         struct secret *made = NULL;
@@ -347,16 +371,18 @@ static int put_chunk(struct sealing *s, struct bytes chunk, struct err *err)
 {
     if (EVP_DigestUpdate(s->hash, chunk.p, chunk.len) != 1)
         return err_set(err, ERR_INTERNAL, "cannot hash the payload");
+
     s->doc.envelope.payload_len += chunk.len;
     if (s->o->write != NULL)
         return s->o->write(s->o->arg, chunk, err);
+
     buf_put(&s->payload, chunk);
     if (!buf_ok(&s->payload))
         return err_set(err, ERR_USAGE, "the secret is too long to be stored in the envelope: detach it with --payload");
     return 0;
 }
 
-/* One piece is read ahead: whether a full one is the last is known only then. */
+/* One piece is read ahead, because only that shows whether a full piece is the last. */
 static int seal_pieces(struct sealing *s, struct payload *p, struct secret *room[2], struct err *err)
 {
     uint8_t *chunk = malloc(PAYLOAD_CHUNK + PAYLOAD_TAG);
@@ -371,11 +397,13 @@ static int seal_pieces(struct sealing *s, struct payload *p, struct secret *room
         if (len[now] == PAYLOAD_CHUNK)
             rc = s->o->read(s->o->arg, room[now ^ 1], &len[now ^ 1], err);
         last = len[now ^ 1] == 0;
+
         if (rc == 0)
             rc = payload_chunk(p, BYTES(secret_borrow(room[now]).p, len[now]), last, chunk);
         if (rc == 0)
             rc = put_chunk(s, BYTES(chunk, len[now] + PAYLOAD_TAG), err);
     }
+
     free(chunk);
     return rc;
 }
@@ -386,6 +414,7 @@ static int seal_payload(struct sealing *s, struct err *err)
     unsigned hash_len = HASH_LEN;
     struct payload *p = NULL;
     struct secret *room[2] = {NULL, NULL};
+
     context_payload(s->owner->public, s->o->id, s->o->generation, aad);
     s->hash = EVP_MD_CTX_new();
     int rc = s->hash != NULL && EVP_DigestInit_ex(s->hash, EVP_sha256(), NULL) == 1 ? 0 : ERR_NOMEM;
@@ -400,6 +429,7 @@ static int seal_payload(struct sealing *s, struct err *err)
     if (rc == 0 && EVP_DigestFinal_ex(s->hash, s->doc.envelope.payload_hash, &hash_len) != 1)
         rc = ERR_INTERNAL;
     s->doc.envelope.payload = buf_view(&s->payload);
+
     payload_free(p);
     secret_free(room[0]);
     secret_free(room[1]);
@@ -418,6 +448,7 @@ static int fill_header(struct sealing *s, struct err *err)
     memcpy(s->doc.network, o->policy->network, sizeof(s->doc.network));
     s->doc.issued_ms = o->issued_ms;
     s->doc.expires_ms = o->expires_ms;
+
     memcpy(e->id, o->id, sizeof(e->id));
     memcpy(e->owner, s->owner->public, sizeof(e->owner));
     e->generation = o->generation;
@@ -427,6 +458,7 @@ static int fill_header(struct sealing *s, struct err *err)
     e->has_shared_salts = true;
     e->is_hybrid = is_hybrid(o);
     e->was_classical = e->is_hybrid && o->earlier != NULL && (!o->earlier->is_hybrid || o->earlier->was_classical);
+
     if (strlen(o->operation) > NAME_MAX_LEN)
         return err_set(err, ERR_FORMAT, "operation: name too long");
     snprintf(e->operation, sizeof(e->operation), "%s", o->operation);
@@ -434,6 +466,7 @@ static int fill_header(struct sealing *s, struct err *err)
     snprintf(e->bridge_key, sizeof(e->bridge_key), "%s", o->bridge_key != NULL ? o->bridge_key : "");
     memcpy(e->policy_name, o->policy->policy.name, sizeof(e->policy_name));
     memcpy(e->policy_hash, o->policy->hash, HASH_LEN);
+
     return 0;
 }
 
@@ -444,6 +477,7 @@ static int seal_stages(struct sealing *s, struct err *err)
     s->stages = calloc(o->stage_count, sizeof(*s->stages));
     if (s->stages == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     e->stages = s->stages;
     e->stage_count = o->stage_count;
     e->sharings = s->sharings;
@@ -452,6 +486,7 @@ static int seal_stages(struct sealing *s, struct err *err)
         *one = (struct envelope_sharing){.stages = e->stages + i, .stage_count = run_of(o, i)};
         memcpy(one->template, o->stages[i].template, sizeof(one->template));
     }
+
     for (size_t i = 0; i < o->stage_count; i++)
         TRY(seal_stage(s, i, err));
     return 0;
