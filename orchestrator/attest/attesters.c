@@ -1,5 +1,6 @@
 /* attesters: passes each wanted format to the attesters that can produce it. */
 #include "orchestrator/attest/attesters.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include <pthread.h>
 #include <stdlib.h>
@@ -7,6 +8,8 @@
 
 #define LIST_MAX 512
 #define QUOTE_ASSUMED_MS 2000u /* until the first quote: that of a throttled SEV-SNP host */
+
+DEFINE_CLEANUP_POINTER(struct message, message_free)
 
 struct member {
     const struct attester_kind *kind;
@@ -82,16 +85,14 @@ static bool is_meant(const struct attester_kind *kind, const char *const *settin
 static int check_kind(const char *const *settings, struct err *err)
 {
     const char *name = settings_text(settings, "kind", "");
-    struct buf known;
     if (is_auto(settings) || attester_find(name) != NULL)
         return 0;
+    CLEANUP(buf_done) struct buf known;
     buf_init(&known, LIST_MAX);
     for (const struct attester_kind *const *k = attester_kinds; *k != NULL; k++)
         buf_printf(&known, ", %s", (*k)->name);
-    int rc = err_set(err, ERR_CONFIG, "attester: kind: '%s' is not supported by this build, which has auto%.*s", name,
-                     (int)known.len, (const char *)known.p);
-    buf_done(&known);
-    return rc;
+    return err_set(err, ERR_CONFIG, "attester: kind: '%s' is not supported by this build, which has auto%.*s", name,
+                   (int)known.len, (const char *)known.p);
 }
 
 static int check_setting(const char *const *settings, const char *key, const char *value, struct err *err)
@@ -139,9 +140,9 @@ int attesters_add(struct attesters *all, const char *const *settings, struct err
 
 static bool may_make(const struct member *m, const char *format)
 {
-    size_t i = 0;
     if (m->kind->formats != NULL && !is_listed(m->kind->formats, format))
         return false;
+    size_t i = 0;
     for (const char *only; (only = settings_at(m->settings, "formats", i)) != NULL; i++)
         if (strcmp(only, format) == 0)
             return true;
@@ -174,51 +175,55 @@ static int add_piece(const char *format, const struct msg_piece *m, struct buf *
                      struct err *err)
 {
     struct piece piece;
-    struct buf one;
     TRY(piece_view(m, &piece, err));
+    CLEANUP(buf_done) struct buf one;
     buf_init(&one, EVIDENCE_MAX);
-    int rc = piece_pack(&piece, &one, err);
-    if (rc == 0 && batch->len + one.len > EVIDENCE_MAX) {
-        rc = keep(format, batch, out, err);
+    TRY(piece_pack(&piece, &one, err));
+
+    if (batch->len + one.len > EVIDENCE_MAX) {
+        TRY(keep(format, batch, out, err));
         buf_done(batch);
         buf_init(batch, EVIDENCE_MAX);
     }
+
     buf_put(batch, buf_view(&one));
-    buf_done(&one);
-    return rc == 0 && !buf_ok(batch) ? ERR_NOMEM : rc;
+    return buf_ok(batch) ? 0 : ERR_NOMEM;
 }
 
 /* Eight GPUs do not fit into one Evidence, so their pieces are sent in several. */
 static int keep_split(const char *format, struct bytes data, struct attest_result *out, struct err *err)
 {
-    struct message *m = NULL;
-    struct buf batch;
-    int rc = message_unpack(MESSAGE_PIECES, data, &m, err);
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
+    TRY(message_unpack(MESSAGE_PIECES, data, &m, err));
+
+    CLEANUP(buf_done) struct buf batch;
     buf_init(&batch, EVIDENCE_MAX);
-    for (size_t i = 0; rc == 0 && i < m->pieces.pieces.count; i++)
-        rc = add_piece(format, &m->pieces.pieces.at[i], &batch, out, err);
-    if (rc == 0)
-        rc = keep(format, &batch, out, err);
-    buf_done(&batch);
-    message_free(m);
-    return rc;
+    for (size_t i = 0; i < m->pieces.pieces.count; i++)
+        TRY(add_piece(format, &m->pieces.pieces.at[i], &batch, out, err));
+    return keep(format, &batch, out, err);
 }
 
 static int ask(struct member *m, const struct attest_job *job, struct attest_result *out, struct err *err)
 {
-    struct buf data;
-    int rc = m->attester != NULL ? 0 : m->kind->open(m->settings, &m->attester, err);
-    if (is_auto(m->settings) && (rc == ERR_UNAVAILABLE || rc == ERR_NOT_FOUND))
+    if (m->attester == NULL) {
+        int rc = m->kind->open(m->settings, &m->attester, err);
+        if (is_auto(m->settings) && (rc == ERR_UNAVAILABLE || rc == ERR_NOT_FOUND))
+            return 0; /* `auto` skips the kinds that this machine lacks */
+        if (rc != 0)
+            return rc == ERR_NOT_FOUND ? ERR_CONFIG : rc;
+    }
+    if (job->bind == NULL)
         return 0;
-    if (rc != 0 || job->bind == NULL)
-        return rc == ERR_NOT_FOUND ? ERR_CONFIG : rc;
+
+    CLEANUP(buf_done) struct buf data;
     buf_init(&data, ATTEST_BYTES_MAX);
-    rc = m->kind->make(m->attester, job, &data, err);
-    if (rc == 0 && data.len > 0)
-        rc = data.len > EVIDENCE_MAX ? keep_split(job->format, buf_view(&data), out, err)
-                                     : keep(job->format, &data, out, err);
-    buf_done(&data);
-    return rc;
+    TRY(m->kind->make(m->attester, job, &data, err));
+
+    if (data.len == 0)
+        return 0;
+    if (data.len > EVIDENCE_MAX)
+        return keep_split(job->format, buf_view(&data), out, err);
+    return keep(job->format, &data, out, err);
 }
 
 static int ask_all(struct attesters *all, const struct attest_order *order, struct attest_result *out, struct err *err)

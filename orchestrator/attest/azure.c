@@ -3,6 +3,8 @@
  * The hardware's report is stored in the vTPM's NV memory and certifies a persistent key. That key's quote carries
  * the value that binds the evidence to a visit. The report, and what the metadata service adds to it, can therefore
  * be cached across visits. Source: kinvolk/azure-cvm-tooling. */
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "orchestrator/attest/attest.h"
 #include "orchestrator/attest/cert_bundle.h"
 #include "orchestrator/attest/metadata.h"
@@ -22,6 +24,8 @@
 #define SIGNATURE_HEAD 6 /* of a TPMT_SIGNATURE by RSA: scheme, hash, length */
 #define CACHE_MS 60000   /* the host's firmware may be updated while the VM runs */
 #define OPTIONAL_MS 2000 /* timeout for certificates, which a node may already have */
+
+DEFINE_CLEANUP_POINTER(json_t, json_decref)
 
 enum { REPORT, TD_QUOTE, VCEK, ASK, ARK, CACHED_COUNT };
 static const char *const cached_names[CACHED_COUNT] = {"hcl_report.bin", "td_quote.bin", "vcek.der", "intermediate.pem",
@@ -58,7 +62,8 @@ static int read_report(struct azure *a, struct err *err)
     int rc = tpm_nv_read(a->tpm, REPORT_INDEX, r, err);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
-    if (r->len <= TYPE_AT || memcmp(r->p, "HCLA", 4) != 0 || (r->p[TYPE_AT] != TYPE_SNP && r->p[TYPE_AT] != TYPE_TDX))
+    bool has_header = r->len > TYPE_AT && memcmp(r->p, "HCLA", 4) == 0;
+    if (!has_header || (r->p[TYPE_AT] != TYPE_SNP && r->p[TYPE_AT] != TYPE_TDX))
         return err_set(err, ERR_NOT_FOUND,
                        "the TPM holds no report of SEV-SNP or TDX: is this a confidential VM on Azure?");
     return 0;
@@ -95,15 +100,13 @@ static int azure_open(const char *const *settings, void **ret, struct err *err)
 static int ask(const struct azure *a, const char *path, const char *question, struct time_limit limit, json_t **ret,
                struct err *err)
 {
-    struct buf body;
     if (a->service.name == NULL)
         return err_set(err, ERR_CONFIG, "service: TDX needs the metadata service to sign its report");
+    CLEANUP(buf_done) struct buf body;
     buf_init(&body, METADATA_ANSWER_MAX);
-    int rc = metadata_request(&a->service, path, question, &limit, &body, err);
-    if (rc == 0)
-        *ret = json_loadb((const char *)body.p, body.len, 0, NULL);
-    buf_done(&body);
-    return rc;
+    TRY(metadata_request(&a->service, path, question, &limit, &body, err));
+    *ret = json_loadb((const char *)body.p, body.len, 0, NULL);
+    return 0;
 }
 
 static struct bytes text_of(const json_t *object, const char *key)
@@ -122,23 +125,21 @@ static void replace_letters(struct buf *text, const char from[2], const char to[
 
 static bool decode(struct bytes base64url, struct buf *out)
 {
-    uint8_t data[EVIDENCE_MAX / 2];
-    struct buf text;
-    size_t len = 0;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, METADATA_ANSWER_MAX);
     buf_put(&text, base64url);
     buf_put(&text, BYTES("===", (4 - text.len % 4) % 4));
     replace_letters(&text, "-_", "+/");
+    uint8_t data[EVIDENCE_MAX / 2];
+    size_t len = 0;
     if (base64_decode(buf_view(&text), data, sizeof(data), &len) == 0)
         buf_put(out, BYTES(data, len));
-    buf_done(&text);
     return out->len > 0;
 }
 
 static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *err)
 {
-    json_t *answer = NULL;
-    struct buf question;
+    CLEANUP(buf_done) struct buf question;
     buf_init(&question, (size_t)2 * TD_REPORT_LEN);
     buf_str(&question, "{\"report\":\"");
     buf_base64(&question, BYTES(a->cached[REPORT].p + HARDWARE_AT, TD_REPORT_LEN));
@@ -147,30 +148,32 @@ static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *
     replace_letters(&question, "+/", "-_");
     buf_str(&question, "\"}");
     const char *text = buf_cstr(&question);
-    int rc =
-        text != NULL ? ask(a, "/acc/tdquote", text, time_limit_start(a->timeout_ms, stop), &answer, err) : ERR_NOMEM;
-    if (rc == 0 && !decode(text_of(answer, "quote"), &a->cached[TD_QUOTE]))
-        rc = err_set(err, ERR_UNAVAILABLE, "service %s: its answer holds no quote", a->service.name);
-    json_decref(answer);
-    buf_done(&question);
-    return rc;
+    if (text == NULL)
+        return ERR_NOMEM;
+
+    CLEANUP_POINTER(json_decref) json_t *answer = NULL;
+    TRY(ask(a, "/acc/tdquote", text, time_limit_start(a->timeout_ms, stop), &answer, err));
+    if (!decode(text_of(answer, "quote"), &a->cached[TD_QUOTE]))
+        return err_set(err, ERR_UNAVAILABLE, "service %s: its answer holds no quote", a->service.name);
+    return 0;
 }
 
 /* A failure is ignored, because the node can take these certificates from its collateral. */
 static void fetch_certificates(struct azure *a, const atomic_bool *stop)
 {
-    struct time_limit limit = time_limit_start(a->timeout_ms < OPTIONAL_MS ? a->timeout_ms : OPTIONAL_MS, stop);
-    struct cert_bundle b = {0};
-    json_t *answer = NULL;
-    if (ask(a, "/metadata/THIM/amd/certification", NULL, limit, &answer, NULL) == 0 &&
-        cert_bundle_add(&b, text_of(answer, "vcekCert"), NULL) == 0 &&
-        cert_bundle_add(&b, text_of(answer, "certificateChain"), NULL) == 0) {
-        cert_bundle_put_der(cert_bundle_at(&b, 0), &a->cached[VCEK]);
-        cert_bundle_put_pem(cert_bundle_at(&b, 1), &a->cached[ASK]);
-        cert_bundle_put_pem(cert_bundle_at(&b, 2), &a->cached[ARK]);
-    }
-    cert_bundle_done(&b);
-    json_decref(answer);
+    struct time_limit limit = time_limit_start(min_u64(a->timeout_ms, OPTIONAL_MS), stop);
+    CLEANUP_POINTER(json_decref) json_t *answer = NULL;
+    if (ask(a, "/metadata/THIM/amd/certification", NULL, limit, &answer, NULL) != 0)
+        return;
+
+    CLEANUP(cert_bundle_done) struct cert_bundle b = {0};
+    if (cert_bundle_add(&b, text_of(answer, "vcekCert"), NULL) != 0 ||
+        cert_bundle_add(&b, text_of(answer, "certificateChain"), NULL) != 0)
+        return;
+
+    cert_bundle_put_der(cert_bundle_at(&b, 0), &a->cached[VCEK]);
+    cert_bundle_put_pem(cert_bundle_at(&b, 1), &a->cached[ASK]);
+    cert_bundle_put_pem(cert_bundle_at(&b, 2), &a->cached[ARK]);
 }
 
 static int refresh(struct azure *a, const atomic_bool *stop, struct err *err)
@@ -203,14 +206,11 @@ static int pack(const struct azure *a, const struct tpm_quote *q, struct buf *ou
 static int azure_make(void *attester, const struct attest_job *job, struct buf *out, struct err *err)
 {
     struct azure *a = attester;
-    struct tpm_quote q;
     if (time_limit_check(&a->fresh, NULL) != 0)
         TRY(refresh(a, job->stop, err));
-    int rc = tpm_quote(a->tpm, job->bind, job->registers, &q, err);
-    if (rc == 0)
-        rc = pack(a, &q, out, err);
-    tpm_quote_done(&q);
-    return rc;
+    CLEANUP(tpm_quote_done) struct tpm_quote q;
+    TRY(tpm_quote(a->tpm, job->bind, job->registers, &q, err));
+    return pack(a, &q, out, err);
 }
 
 const struct attester_kind azure_attester = {

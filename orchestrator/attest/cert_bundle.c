@@ -1,5 +1,6 @@
 /* cert_bundle: tries to parse the input as DER, and then as PEM. */
 #include "orchestrator/attest/cert_bundle.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/normalize.h"
 #include "common/base/yaml.h"
@@ -65,16 +66,17 @@ static int add_block(struct cert_bundle *b, struct bytes text)
 static int add_pem(struct cert_bundle *b, struct bytes typed)
 {
     static const char begin[] = "-----BEGIN ";
-    struct buf plain;
-    int rc = 0;
-    const char *text = normalize_text(typed, &plain, NULL, NULL) == 0 ? buf_cstr(&plain) : NULL;
-    for (const char *at = text != NULL ? strstr(text, begin) : NULL; rc == 0 && at != NULL;) {
+    CLEANUP(buf_done) struct buf plain = {0};
+    if (normalize_text(typed, &plain, NULL, NULL) != 0)
+        return 0;
+
+    const char *text = buf_cstr(&plain);
+    for (const char *at = text != NULL ? strstr(text, begin) : NULL; at != NULL;) {
         const char *next = strstr(at + 1, begin);
-        rc = add_block(b, BYTES(at, next != NULL ? (size_t)(next - at) : strlen(at)));
+        TRY(add_block(b, BYTES(at, next != NULL ? (size_t)(next - at) : strlen(at))));
         at = next;
     }
-    buf_done(&plain);
-    return rc;
+    return 0;
 }
 
 int cert_bundle_add(struct cert_bundle *b, struct bytes data, struct err *err)
@@ -95,28 +97,30 @@ int cert_bundle_add(struct cert_bundle *b, struct bytes data, struct err *err)
 
 static int load_file(struct cert_bundle *b, const char *path, struct err *err)
 {
+    CLEANUP(buf_done) struct buf data;
+    TRY(file_read(path, CERT_BUNDLE_FILE_MAX, &data, err));
+
     struct err why = {0};
-    struct buf data;
-    int rc = file_read(path, CERT_BUNDLE_FILE_MAX, &data, err);
-    if (rc == 0 && cert_bundle_add(b, buf_view(&data), &why) != 0 && why.code != ERR_NOT_FOUND)
-        rc = err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
-    buf_done(&data);
-    return rc;
+    if (cert_bundle_add(b, buf_view(&data), &why) != 0 && why.code != ERR_NOT_FOUND)
+        return err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
+    return 0;
 }
 
 static int load(struct cert_bundle *b, const char *path, unsigned depth, struct err *err)
 {
-    struct stat st;
-    int rc = 0;
     if (depth > DEPTH_MAX || ++b->file_count > CERT_BUNDLE_ITEMS_MAX)
         return err_set(err, ERR_CONFIG, "%s: too deep, or too many files: name a smaller directory", path);
+    struct stat st;
     if (stat(path, &st) != 0)
         return file_fault(path, errno, "read", err);
-    if (!S_ISDIR(st.st_mode))
-        return S_ISREG(st.st_mode) || depth == 0 ? load_file(b, path, err) : 0;
+    if (!S_ISDIR(st.st_mode)) {
+        bool is_skipped = depth > 0 && !S_ISREG(st.st_mode);
+        return is_skipped ? 0 : load_file(b, path, err);
+    }
     DIR *folder = opendir(path);
     if (folder == NULL)
         return file_fault(path, errno, "read", err);
+    int rc = 0;
     for (const struct dirent *entry; rc == 0 && (entry = readdir(folder)) != NULL;) {
         char inner[PATH_MAX];
         rc = file_join(path, entry->d_name, inner, sizeof(inner), err);

@@ -1,5 +1,6 @@
 /* child: keeps the end of the program's output, and kills its process group. */
 #include "orchestrator/attest/child.h"
+#include "common/base/minmax.h"
 #include "common/base/subprocess.h"
 #include <errno.h>
 #include <poll.h>
@@ -40,7 +41,7 @@ static bool read_output(struct child *c, int wait_ms)
         if (text[len] < ' ' || text[len] > '~')
             text[len] = ' ';
     text[len] = '\0';
-    size_t kept = len < CHILD_MESSAGE_MAX ? len : CHILD_MESSAGE_MAX;
+    size_t kept = min_size(len, CHILD_MESSAGE_MAX);
     memcpy(c->message, text + len - kept, kept + 1);
     return true;
 }

@@ -4,6 +4,7 @@
  * Every hash is the EK's name algorithm. Source: TPM 2.0 Library Part 1 §24 (credential
  * protection), §11.4.10 (KDFa, KDFe), annexes B and C (secret sharing by RSA and ECC). */
 #include "orchestrator/attest/credential.h"
+#include "common/base/cleanup.h"
 #include "common/evidence/tpm2/tpm2_wire.h"
 #include "orchestrator/attest/tpm_key.h"
 #include <openssl/core_names.h>
@@ -87,15 +88,13 @@ static bool share_by_ecc(struct making *m)
 /* KDFa, one block, into scratch: HMAC(seed, u32be 1 ‖ use NUL ‖ context ‖ u32be bits). */
 static bool kdfa(struct making *m, const char *use, struct bytes context, size_t bits)
 {
-    struct buf in;
+    CLEANUP(buf_done) struct buf in;
     buf_init(&in, 128);
     buf_u32be(&in, 1);
     buf_put(&in, BYTES(use, strlen(use) + 1));
     buf_put(&in, context);
     buf_u32be(&in, (uint32_t)bits);
-    bool ok = buf_ok(&in) && HMAC(m->md, m->seed, (int)m->md_len, in.p, in.len, m->scratch, NULL) != NULL;
-    buf_done(&in);
-    return ok;
+    return buf_ok(&in) && HMAC(m->md, m->seed, (int)m->md_len, in.p, in.len, m->scratch, NULL) != NULL;
 }
 
 static bool encrypt_identity(struct making *m, const struct secret *secret, uint8_t ret[IDENTITY_LEN])
@@ -116,10 +115,15 @@ static bool encrypt_identity(struct making *m, const struct secret *secret, uint
 
 static bool wrap(struct making *m, const struct secret *secret, struct buf *out)
 {
-    uint8_t covered[IDENTITY_LEN + NAME_LEN_MAX], mac[EVP_MAX_MD_SIZE];
+    bool is_shared = m->ek.type == TPM2_ALG_RSA ? share_by_rsa(m) : share_by_ecc(m);
+    uint8_t covered[IDENTITY_LEN + NAME_LEN_MAX];
+    if (!is_shared || !encrypt_identity(m, secret, covered))
+        return false;
+
+    /* The HMAC covers the AK's name, so the TPM releases the secret only if it holds that key too. */
+    uint8_t mac[EVP_MAX_MD_SIZE];
     memcpy(covered + IDENTITY_LEN, m->name, m->name_len);
-    bool shared = m->ek.type == TPM2_ALG_RSA ? share_by_rsa(m) : share_by_ecc(m);
-    if (!shared || !encrypt_identity(m, secret, covered) || !kdfa(m, "INTEGRITY", BYTES_NONE, 8 * m->md_len) ||
+    if (!kdfa(m, "INTEGRITY", BYTES_NONE, 8 * m->md_len) ||
         HMAC(m->md, m->scratch, (int)m->md_len, covered, IDENTITY_LEN + m->name_len, mac, NULL) == NULL)
         return false;
     buf_u16be(out, (uint16_t)(2 + m->md_len + IDENTITY_LEN));

@@ -1,10 +1,13 @@
 /* ek_certificate: checks the key, the purpose and the chain of an EK certificate. */
 #include "orchestrator/attest/ek_certificate.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/attest/tpm_key.h"
 #include <openssl/x509v3.h>
 
 #define OID_EK_CERTIFICATE "\x67\x81\x05\x08\x01" /* 2.23.133.8.1 */
 #define SECURITY_LEVEL 2                          /* no SHA-1, no RSA below 2048 bits */
+
+DEFINE_CLEANUP_POINTER(X509_STORE_CTX, X509_STORE_CTX_free)
 
 /* A vendor's root may certify other things too. Not every vendor states the usages. */
 static bool is_for_an_ek(X509 *leaf)
@@ -63,23 +66,19 @@ static int check_leaf(const struct cert_bundle *trusted, const TPMT_PUBLIC *ek, 
         return err_set(err, ERR_EVIDENCE, "the EK's certificate is for a different key than the EK");
     if (!is_for_an_ek(leaf))
         return err_set(err, ERR_EVIDENCE, "the EK's certificate was issued for another purpose");
-    X509_STORE_CTX *ctx = X509_STORE_CTX_new();
-    int rc = ctx != NULL && X509_STORE_CTX_init(ctx, NULL, leaf, presented->certificates) == 1
-                 ? verify(ctx, trusted, now_ms, ret_root, err)
-                 : err_set(err, ERR_NOMEM, "out of memory");
-    X509_STORE_CTX_free(ctx);
-    return rc;
+    CLEANUP_POINTER(X509_STORE_CTX_free) X509_STORE_CTX *ctx = X509_STORE_CTX_new();
+    if (ctx == NULL || X509_STORE_CTX_init(ctx, NULL, leaf, presented->certificates) != 1)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return verify(ctx, trusted, now_ms, ret_root, err);
 }
 
 int ek_certificate_verify(const struct cert_bundle *trusted, struct bytes ek, struct bytes certificates,
                           uint64_t now_ms, char ret_root[EK_CERTIFICATE_NAME_MAX], struct err *err)
 {
-    struct cert_bundle presented = {0};
     TPMT_PUBLIC key;
     TRY(tpm_key_read(ek, &key, err));
-    int rc = cert_bundle_add(&presented, certificates, NULL) == 0 && cert_bundle_at(&presented, 0) != NULL
-                 ? check_leaf(trusted, &key, &presented, now_ms, ret_root, err)
-                 : err_set(err, ERR_FORMAT, "the EK's certificate cannot be read");
-    cert_bundle_done(&presented);
-    return rc;
+    CLEANUP(cert_bundle_done) struct cert_bundle presented = {0};
+    if (cert_bundle_add(&presented, certificates, NULL) != 0 || cert_bundle_at(&presented, 0) == NULL)
+        return err_set(err, ERR_FORMAT, "the EK's certificate cannot be read");
+    return check_leaf(trusted, &key, &presented, now_ms, ret_root, err);
 }

@@ -100,7 +100,9 @@ static int read_entries(struct reading *r, int folder, bool is_top, struct listi
         return too_much(err);
     size_t len_before = r->out->len;
     int rc = piece_pack(&l->piece, r->out, err);
-    return rc == ERR_TOO_LONG || r->out->len - len_before > EVIDENCE_MAX ? too_much(err) : rc;
+    if (rc == ERR_TOO_LONG || r->out->len - len_before > EVIDENCE_MAX)
+        return too_much(err);
+    return rc;
 }
 
 static int read_folder(struct reading *r, int parent, const char *name, struct err *err)
@@ -131,14 +133,16 @@ int evidence_dir_read(const char *folder, const char *format, struct buf *out, s
 
 int evidence_dir_write(const struct msg_piece *piece, const char *folder, struct err *err)
 {
-    if (mkdir(folder, 0755) != 0)
-        return errno == EEXIST ? err_set(err, ERR_CONFIG, "%s already exists: remove it", folder)
-                               : file_fault(folder, errno, "made", err);
+    if (mkdir(folder, 0755) != 0) {
+        if (errno == EEXIST)
+            return err_set(err, ERR_CONFIG, "%s already exists: remove it", folder);
+        return file_fault(folder, errno, "made", err);
+    }
     for (size_t i = 0; i < piece->parts.count; i++) {
         const struct msg_part *part = &piece->parts.at[i];
         char path[PATH_MAX];
-        if (snprintf(path, sizeof(path), "%s/%.*s", folder, (int)part->name.len, (const char *)part->name.p) >=
-            PATH_MAX)
+        int len = snprintf(path, sizeof(path), "%s/%.*s", folder, (int)part->name.len, (const char *)part->name.p);
+        if (len >= PATH_MAX)
             return err_set(err, ERR_CONFIG, "%s: the path is too long", folder);
         TRY(file_write(path, part->data, 0644, err));
     }

@@ -1,5 +1,6 @@
 /* google_chain: follows the extension Authority Information Access from one certificate to the next. */
 #include "orchestrator/attest/google_chain.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/attest/cert_bundle.h"
 #include <netdb.h>
 #include <openssl/err.h>
@@ -35,7 +36,12 @@ const char *google_chain_split_url(const char *url, char ret_host[GOOGLE_URL_MAX
 {
     if (strlen(url) > GOOGLE_URL_MAX)
         return NULL;
-    size_t scheme_len = strncmp(url, "http://", 7) == 0 ? 7 : strncmp(url, "https://", 8) == 0 ? 8 : 0;
+    size_t scheme_len = 0;
+    if (strncmp(url, "http://", 7) == 0)
+        scheme_len = 7;
+    else if (strncmp(url, "https://", 8) == 0)
+        scheme_len = 8;
+
     size_t len = strspn(url + scheme_len, HOST_LETTERS);
     const char *path = url + scheme_len + len;
     memcpy(ret_host, url + scheme_len, len);
@@ -63,20 +69,19 @@ static int fetch_one(const char *url, const struct metadata *mirror, const struc
 {
     char host[GOOGLE_URL_MAX + 1];
     const char *path = google_chain_split_url(url, host);
-    struct metadata server = {.name = host};
-    struct buf body;
     if (path == NULL)
         return err_set(err, ERR_UNAVAILABLE, "a certificate names an issuer that is not at one of Google's URLs");
+    struct metadata server = {.name = host};
     if (mirror != NULL)
         server.address = mirror->address;
     else
         TRY(resolve(&server, err));
+    CLEANUP(buf_done) struct buf body;
     buf_init(&body, METADATA_ANSWER_MAX);
-    int rc = metadata_request(&server, path, NULL, limit, &body, err);
-    if (rc == 0 && cert_bundle_add(chain, buf_view(&body), NULL) != 0)
-        rc = err_set(err, ERR_UNAVAILABLE, "%s%s holds no certificate", host, path);
-    buf_done(&body);
-    return rc;
+    TRY(metadata_request(&server, path, NULL, limit, &body, err));
+    if (cert_bundle_add(chain, buf_view(&body), NULL) != 0)
+        return err_set(err, ERR_UNAVAILABLE, "%s%s holds no certificate", host, path);
+    return 0;
 }
 
 static bool is_issued_by(X509 *certificate, X509 *issuer)

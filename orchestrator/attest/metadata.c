@@ -125,7 +125,11 @@ int metadata_request(const struct metadata *m, const char *path, const char *jso
     if (x.fd < 0)
         return err_set(err, ERR_UNAVAILABLE, "cannot create a socket: %s", strerror(errno));
     ERR_clear_error();
-    int rc = compose(&x, m->name, path, json) ? call(&x, m, json, err) : err_set(err, ERR_NOMEM, "out of memory");
+    int rc;
+    if (compose(&x, m->name, path, json))
+        rc = call(&x, m, json, err);
+    else
+        rc = err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
         rc = receive_body(&x, out, err);
     ERR_clear_error();
