@@ -34,6 +34,7 @@ int attesters_new(struct attesters **ret, struct err *err)
     *ret = calloc(1, sizeof(**ret));
     if (*ret == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     **ret = (struct attesters){.references = 1,
                                .quote_ms = QUOTE_ASSUMED_MS,
                                .lock = PTHREAD_MUTEX_INITIALIZER,
@@ -52,6 +53,7 @@ void attesters_free(struct attesters *all)
 {
     if (all == NULL || --all->references > 0)
         return;
+
     for (size_t i = 0; i < all->count; i++) {
         if (all->at[i].attester != NULL)
             all->at[i].kind->close(all->at[i].attester);
@@ -87,6 +89,7 @@ static int check_kind(const char *const *settings, struct err *err)
     const char *name = settings_text(settings, "kind", "");
     if (is_auto(settings) || attester_find(name) != NULL)
         return 0;
+
     CLEANUP(buf_done) struct buf known;
     buf_init(&known, LIST_MAX);
     for (const struct attester_kind *const *k = attester_kinds; *k != NULL; k++)
@@ -103,11 +106,13 @@ static int check_setting(const char *const *settings, const char *key, const cha
         return 0;
     if (is_format && evidence_find(bytes_str(value)) == NULL)
         return err_set(err, ERR_CONFIG, "attester: formats: there is no format '%s'", value);
+
     for (const struct attester_kind *const *k = attester_kinds; *k != NULL; k++) {
         const char *list = is_format ? (*k)->formats : (*k)->keys;
         if (is_meant(*k, settings) && (list == NULL || is_listed(list, is_format ? value : key)))
             return 0;
     }
+
     if (is_format)
         return err_set(err, ERR_CONFIG, "attester: formats: kind %s cannot produce %s", name, value);
     return err_set(err, ERR_CONFIG, "attester: %s: not a key of kind %s: remove it", key, name);
@@ -118,6 +123,7 @@ int attesters_add_kind(struct attesters *all, const struct attester_kind *kind, 
 {
     if (all->count == ATTESTERS_MAX)
         return err_set(err, ERR_CONFIG, "attesters: too many: one of kind auto is enough");
+
     const char **copy = settings_copy(settings);
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -130,6 +136,7 @@ int attesters_add(struct attesters *all, const char *const *settings, struct err
     TRY(check_kind(settings, err));
     for (const char *const *s = settings; s[0] != NULL; s += 2)
         TRY(check_setting(settings, s[0], s[1], err));
+
     for (const struct attester_kind *const *k = attester_kinds; *k != NULL; k++)
         if (is_meant(*k, settings))
             TRY(attesters_add_kind(all, *k, settings, err));
@@ -142,6 +149,7 @@ static bool may_make(const struct member *m, const char *format)
 {
     if (m->kind->formats != NULL && !is_listed(m->kind->formats, format))
         return false;
+
     size_t i = 0;
     for (const char *only; (only = settings_at(m->settings, "formats", i)) != NULL; i++)
         if (strcmp(only, format) == 0)
@@ -166,6 +174,7 @@ static int keep(const char *format, struct buf *data, struct attest_result *out,
         len += out->at[i].data.len;
     if (out->count == ATTEST_EVIDENCE_MAX || len > ATTEST_BYTES_MAX)
         return err_set(err, ERR_CONFIG, "more evidence than one visit allows: restrict attesters with `formats`");
+
     out->at[out->count++] = (struct attest_made){format, *data};
     buf_init(data, 0);
     return 0;
@@ -176,6 +185,7 @@ static int add_piece(const char *format, const struct msg_piece *m, struct buf *
 {
     struct piece piece;
     TRY(piece_view(m, &piece, err));
+
     CLEANUP(buf_done) struct buf one;
     buf_init(&one, EVIDENCE_MAX);
     TRY(piece_pack(&piece, &one, err));
@@ -235,6 +245,7 @@ static int ask_all(struct attesters *all, const struct attest_order *order, stru
             struct err why = {0};
             if (!may_make(&all->at[i], job.format))
                 continue;
+
             all->latest = i;
             int rc = ask(&all->at[i], &job, out, &why);
             if (rc != 0)
@@ -261,12 +272,15 @@ int attesters_make(struct attesters *all, const struct attest_order *order, stru
 {
     if (!await_turn(all))
         return err_set(err, ERR_CANCELLED, "the attesters are being closed");
+
     uint64_t began_ms = clock_system_monotonic_ms();
     int rc = ask_all(all, order, out, err);
     uint64_t spent_ms = clock_system_monotonic_ms() - began_ms + 1;
+
     /* A throttled host answers the first request at once, so one fast quote only halves the estimate. */
     if (rc == 0 && order->bound)
         all->quote_ms = spent_ms > all->quote_ms ? spent_ms : (spent_ms + all->quote_ms) / 2;
+
     pthread_mutex_lock(&all->lock);
     all->is_in_use = false;
     pthread_cond_signal(&all->changed);

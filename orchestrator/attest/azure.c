@@ -62,6 +62,7 @@ static int read_report(struct azure *a, struct err *err)
     int rc = tpm_nv_read(a->tpm, REPORT_INDEX, r, err);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
+
     bool has_header = r->len > TYPE_AT && memcmp(r->p, "HCLA", 4) == 0;
     if (!has_header || (r->p[TYPE_AT] != TYPE_SNP && r->p[TYPE_AT] != TYPE_TDX))
         return err_set(err, ERR_NOT_FOUND,
@@ -76,6 +77,7 @@ static int prepare(struct azure *a, const char *const *settings, struct err *err
     TRY(settings_number(settings, "timeout_ms", 1, TIME_LIMIT_MS_MAX, &a->timeout_ms, err));
     if (strcmp(service, "none") != 0)
         TRY(metadata_init(&a->service, service, err));
+
     TRY(tpm_open(settings_text(settings, "device", TPM_DEVICE_DEFAULT), AK_HANDLE, &a->tpm, err));
     TRY(read_report(a, err));
     return tpm_ak(a->tpm, NULL, err);
@@ -86,6 +88,7 @@ static int azure_open(const char *const *settings, void **ret, struct err *err)
     struct azure *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     int rc = prepare(a, settings, err);
     if (rc == 0)
         *ret = a;
@@ -102,6 +105,7 @@ static int ask(const struct azure *a, const char *path, const char *question, st
 {
     if (a->service.name == NULL)
         return err_set(err, ERR_CONFIG, "service: TDX needs the metadata service to sign its report");
+
     CLEANUP(buf_done) struct buf body;
     buf_init(&body, METADATA_ANSWER_MAX);
     TRY(metadata_request(&a->service, path, question, &limit, &body, err));
@@ -130,6 +134,7 @@ static bool decode(struct bytes base64url, struct buf *out)
     buf_put(&text, base64url);
     buf_put(&text, BYTES("===", (4 - text.len % 4) % 4));
     replace_letters(&text, "-_", "+/");
+
     uint8_t data[EVIDENCE_MAX / 2];
     size_t len = 0;
     if (base64_decode(buf_view(&text), data, sizeof(data), &len) == 0)
@@ -139,6 +144,7 @@ static bool decode(struct bytes base64url, struct buf *out)
 
 static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *err)
 {
+    /* The service takes the report in base64url, without padding. */
     CLEANUP(buf_done) struct buf question;
     buf_init(&question, (size_t)2 * TD_REPORT_LEN);
     buf_str(&question, "{\"report\":\"");
@@ -183,6 +189,7 @@ static int refresh(struct azure *a, const atomic_bool *stop, struct err *err)
         TRY(fetch_td_quote(a, stop, err));
     else
         fetch_certificates(a, stop);
+
     a->fresh = time_limit_start(CACHE_MS, NULL);
     return 0;
 }
@@ -195,6 +202,7 @@ static int pack(const struct azure *a, const struct tpm_quote *q, struct buf *ou
     struct cursor signature = {buf_view(&q->signature)};
     struct bytes head;
     TRY(cursor_take(&signature, SIGNATURE_HEAD, &head));
+
     for (size_t i = 0; i < CACHED_COUNT; i++)
         piece_add(&p, cached_names[i], buf_view(&a->cached[i]));
     piece_add(&p, "tpm_quote.msg", buf_view(&q->attest));
@@ -208,6 +216,7 @@ static int azure_make(void *attester, const struct attest_job *job, struct buf *
     struct azure *a = attester;
     if (time_limit_check(&a->fresh, NULL) != 0)
         TRY(refresh(a, job->stop, err));
+
     CLEANUP(tpm_quote_done) struct tpm_quote q;
     TRY(tpm_quote(a->tpm, job->bind, job->registers, &q, err));
     return pack(a, &q, out, err);

@@ -27,10 +27,12 @@ static int take_der(struct cert_bundle *b, struct bytes *data)
     const uint8_t *p = data->p;
     if (b->count == CERT_BUNDLE_ITEMS_MAX)
         return ERR_TOO_LONG;
+
     X509 *certificate = d2i_X509(NULL, &p, (long)data->len);
     X509_CRL *crl = certificate == NULL ? d2i_X509_CRL(NULL, &p, (long)data->len) : NULL;
     if (certificate == NULL && crl == NULL)
         return ERR_NOT_FOUND;
+
     if (b->certificates == NULL)
         b->certificates = sk_X509_new_null();
     if (b->crls == NULL)
@@ -41,6 +43,7 @@ static int take_der(struct cert_bundle *b, struct bytes *data)
         X509_CRL_free(crl);
         return ERR_NOMEM;
     }
+
     b->count++;
     *data = BYTES(p, data->len - (size_t)(p - data->p));
     return 0;
@@ -55,6 +58,7 @@ static int add_block(struct cert_bundle *b, struct bytes text)
     int rc = in != NULL && PEM_read_bio(in, &name, &header, &der, &len) == 1 ? 0 : ERR_FORMAT;
     if (rc == 0 && (strcmp(name, PEM_STRING_X509) == 0 || strcmp(name, PEM_STRING_X509_CRL) == 0))
         rc = take_der(b, &BYTES(der, (size_t)len));
+
     OPENSSL_free(name);
     OPENSSL_free(header);
     OPENSSL_clear_free(der, (size_t)len);
@@ -83,12 +87,14 @@ int cert_bundle_add(struct cert_bundle *b, struct bytes data, struct err *err)
 {
     size_t before = b->count;
     int rc = 0;
+
     (void)ERR_set_mark();
     while (rc == 0 && data.len > 0)
         rc = take_der(b, &data);
     if (rc == ERR_NOT_FOUND)
         rc = b->count == before ? add_pem(b, data) : 0;
     (void)ERR_pop_to_mark();
+
     if (rc != 0)
         return err_set(err, rc, "%s",
                        rc == ERR_FORMAT ? "a PEM block is damaged or truncated" : "too many certificates");
@@ -110,6 +116,7 @@ static int load(struct cert_bundle *b, const char *path, unsigned depth, struct 
 {
     if (depth > DEPTH_MAX || ++b->file_count > CERT_BUNDLE_ITEMS_MAX)
         return err_set(err, ERR_CONFIG, "%s: too deep, or too many files: name a smaller directory", path);
+
     struct stat st;
     if (stat(path, &st) != 0)
         return file_fault(path, errno, "read", err);
@@ -117,9 +124,11 @@ static int load(struct cert_bundle *b, const char *path, unsigned depth, struct 
         bool is_skipped = depth > 0 && !S_ISREG(st.st_mode);
         return is_skipped ? 0 : load_file(b, path, err);
     }
+
     DIR *folder = opendir(path);
     if (folder == NULL)
         return file_fault(path, errno, "read", err);
+
     int rc = 0;
     for (const struct dirent *entry; rc == 0 && (entry = readdir(folder)) != NULL;) {
         char inner[PATH_MAX];
@@ -153,6 +162,7 @@ static void put(const X509 *certificate, int (*encode)(BIO *, const X509 *), str
     BUF_MEM *made = NULL;
     if (certificate == NULL)
         return;
+
     BIO *bio = BIO_new(BIO_s_mem());
     if (bio != NULL && encode(bio, certificate) == 1 && BIO_get_mem_ptr(bio, &made) == 1)
         buf_put(out, BYTES(made->data, made->length));

@@ -18,6 +18,7 @@ int child_start(struct child *c, const char *const *argv, struct bytes input, st
         .words = argv, .has_input_pipe = true, .input = input, .output = SUBPROCESS_OUTPUT_PIPE, .is_isolated = true};
     struct subprocess started;
     TRY(subprocess_start(&options, &started, err));
+
     subprocess_close_pipe(&started.input);
     *c = (struct child){.pid = started.pid, .output = started.output};
     return 0;
@@ -31,16 +32,20 @@ static bool read_output(struct child *c, int wait_ms)
     size_t len = strlen(c->message);
     if (poll(&p, 1, wait_ms) <= 0)
         return false;
+
     memcpy(text, c->message, len + 1);
     ssize_t n = read(c->output, text + len, BLOCK_LEN);
     if (n <= 0) {
         subprocess_close_pipe(&c->output);
         return false;
     }
+
+    /* Replace control characters, so that the program's output cannot add lines or escape sequences to our message. */
     for (; n > 0; n--, len++)
         if (text[len] < ' ' || text[len] > '~')
             text[len] = ' ';
     text[len] = '\0';
+
     size_t kept = min_size(len, CHILD_MESSAGE_MAX);
     memcpy(c->message, text + len - kept, kept + 1);
     return true;
@@ -63,15 +68,18 @@ int child_stop(struct child *c)
 {
     siginfo_t info;
     int status = 0;
+
     if (peek(c, &info) == 0) {
         (void)kill(-c->pid, SIGKILL);
         (void)kill(c->pid, SIGKILL); /* it may have left its group */
         while (waitpid(c->pid, &status, 0) < 0 && errno == EINTR)
             continue;
     }
+
     for (int i = 0; i < PIPE_BLOCKS && read_output(c, 0); i++)
         continue;
     subprocess_close_pipe(&c->output);
+
     for (size_t len = strlen(c->message); len > 0 && c->message[len - 1] == ' '; len--)
         c->message[len - 1] = '\0';
     return status;

@@ -23,12 +23,14 @@ static int command_open(const char *const *settings, void **ret, struct err *err
 {
     struct command c = {.timeout_ms = TIME_LIMIT_MS_DEFAULT};
     TRY(settings_number(settings, "timeout_ms", 1, TIME_LIMIT_MS_MAX, &c.timeout_ms, err));
+
     while (c.count <= ARGUMENTS_MAX && settings_at(settings, "command", c.count) != NULL) {
         c.argv[c.count] = settings_at(settings, "command", c.count);
         c.count++;
     }
     if (c.count == 0 || c.count > ARGUMENTS_MAX)
         return err_set(err, ERR_CONFIG, "needs `command: [PROGRAM, ARG...]`, with at most %d items", ARGUMENTS_MAX);
+
     struct command *copy = malloc(sizeof(*copy));
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -73,11 +75,13 @@ static int run(struct command c, const struct attest_job *job, const char *folde
 {
     struct time_limit limit = time_limit_start(c.timeout_ms, job->stop);
     struct child child;
+
     c.argv[c.count] = job->format;
     c.argv[c.count + 1] = folder;
     TRY(child_start(&child, c.argv, BYTES(job->bind, ATTEST_BIND_LEN), err));
     int rc = await(&child, &limit, folder, job->format, err);
     int status = child_stop(&child);
+
     if (rc != 0 || status == 0)
         return rc;
     return err_set(err, ERR_UNAVAILABLE, "%s %d%s%s", WIFEXITED(status) ? "exit code" : "signal",
@@ -99,9 +103,11 @@ static int command_make(void *attester, const struct attest_job *job, struct buf
     char folder[PATH_MAX];
     if (tmp == NULL || tmp[0] != '/')
         tmp = "/tmp";
+
     (void)snprintf(folder, sizeof(folder), "%s/enfilade-evidence-XXXXXX", tmp);
     if (mkdtemp(folder) == NULL)
         return err_set(err, ERR_CONFIG, "cannot create a directory in %s: %s: set TMPDIR", tmp, strerror(errno));
+
     int rc = run(*c, job, folder, err);
     if (rc == 0)
         rc = collect(folder, job->format, out, err);

@@ -37,15 +37,17 @@ static bool share_by_rsa(struct making *m)
         OSSL_PARAM_construct_octet_string(OSSL_ASYM_CIPHER_PARAM_OAEP_LABEL, (void *)label, sizeof(label)),
         OSSL_PARAM_construct_end()};
     m->shared_len = sizeof(m->shared);
+
     bool ok = ctx != NULL && RAND_priv_bytes(m->seed, (int)m->md_len) == 1 && EVP_PKEY_encrypt_init(ctx) == 1 &&
               EVP_PKEY_CTX_set_rsa_padding(ctx, RSA_PKCS1_OAEP_PADDING) == 1 &&
               EVP_PKEY_CTX_set_rsa_oaep_md(ctx, m->md) == 1 && EVP_PKEY_CTX_set_params(ctx, params) == 1 &&
               EVP_PKEY_encrypt(ctx, m->shared, &m->shared_len, m->seed, m->md_len) == 1;
+
     EVP_PKEY_CTX_free(ctx);
     return ok;
 }
 
-/* ECDH of a new key with the EK; Z, as long as a coordinate, goes to scratch. */
+/* Performs ECDH between a new key and the EK. Z, which is as long as a coordinate, goes to scratch. */
 static bool agree(struct making *m, TPMS_ECC_POINT *ret)
 {
     bool p256 = m->ek.parameters.eccDetail.curveID == TPM2_ECC_NIST_P256;
@@ -53,6 +55,7 @@ static bool agree(struct making *m, TPMS_ECC_POINT *ret)
     EVP_PKEY_CTX *ctx = own != NULL ? EVP_PKEY_CTX_new(own, NULL) : NULL;
     uint8_t *point = NULL;
     size_t len = EVP_MAX_MD_SIZE;
+
     bool ok = ctx != NULL && EVP_PKEY_derive_init(ctx) == 1 && EVP_PKEY_derive_set_peer(ctx, m->key) == 1 &&
               EVP_PKEY_derive(ctx, m->scratch, &len) == 1 &&
               EVP_PKEY_get1_encoded_public_key(own, &point) == 1 + 2 * len;
@@ -61,6 +64,7 @@ static bool agree(struct making *m, TPMS_ECC_POINT *ret)
         memcpy(ret->x.buffer, point + 1, len);
         memcpy(ret->y.buffer, point + 1 + len, len);
     }
+
     OPENSSL_free(point);
     EVP_PKEY_CTX_free(ctx);
     EVP_PKEY_free(own);
@@ -74,6 +78,7 @@ static bool share_by_ecc(struct making *m)
     TPMS_ECC_POINT own = {0};
     if (!agree(m, &own))
         return false;
+
     const struct bytes in[] = {BYTES("\0\0\0\1", 4), BYTES(m->scratch, own.x.size), BYTES_OF(label),
                                BYTES(own.x.buffer, own.x.size), BYTES(x->buffer, x->size)};
     EVP_MD_CTX *ctx = EVP_MD_CTX_new();
@@ -82,6 +87,7 @@ static bool share_by_ecc(struct making *m)
         ok = EVP_DigestUpdate(ctx, in[i].p, in[i].len) == 1;
     ok = ok && EVP_DigestFinal_ex(ctx, m->seed, NULL) == 1;
     EVP_MD_CTX_free(ctx);
+
     return ok && Tss2_MU_TPMS_ECC_POINT_Marshal(&own, m->shared, sizeof(m->shared), &m->shared_len) == 0;
 }
 
@@ -94,6 +100,7 @@ static bool kdfa(struct making *m, const char *use, struct bytes context, size_t
     buf_put(&in, BYTES(use, strlen(use) + 1));
     buf_put(&in, context);
     buf_u32be(&in, (uint32_t)bits);
+
     return buf_ok(&in) && HMAC(m->md, m->seed, (int)m->md_len, in.p, in.len, m->scratch, NULL) != NULL;
 }
 
@@ -105,6 +112,7 @@ static bool encrypt_identity(struct making *m, const struct secret *secret, uint
     const EVP_CIPHER *aes = bits == 128 ? EVP_aes_128_cfb128() : EVP_aes_256_cfb128();
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     int n = 0;
+
     bool ok = ctx != NULL && kdfa(m, "STORAGE", BYTES(m->name, m->name_len), bits) &&
               EVP_EncryptInit_ex(ctx, aes, NULL, m->scratch, iv) == 1 &&
               EVP_EncryptUpdate(ctx, ret, &n, length, 2) == 1 &&
@@ -126,6 +134,7 @@ static bool wrap(struct making *m, const struct secret *secret, struct buf *out)
     if (!kdfa(m, "INTEGRITY", BYTES_NONE, 8 * m->md_len) ||
         HMAC(m->md, m->scratch, (int)m->md_len, covered, IDENTITY_LEN + m->name_len, mac, NULL) == NULL)
         return false;
+
     buf_u16be(out, (uint16_t)(2 + m->md_len + IDENTITY_LEN));
     buf_u16be(out, (uint16_t)m->md_len);
     buf_put(out, BYTES(mac, m->md_len));
@@ -144,9 +153,11 @@ static int take_ak(struct making *m, struct bytes area, struct err *err)
     TRY(tpm2_public_parse(area, &checked, err));
     TRY(tpm2_public_check_ak(&checked, err));
     TRY(tpm_key_read(area, &ak, err));
+
     const EVP_MD *md = tpm_key_digest(ak.nameAlg);
     if (md == NULL || EVP_Digest(area.p, area.len, m->name + 2, &len, md, NULL) != 1)
         return err_set(err, ERR_EVIDENCE, "its name algorithm is not SHA-2");
+
     m->name[0] = (uint8_t)(ak.nameAlg >> 8);
     m->name[1] = (uint8_t)ak.nameAlg;
     m->name_len = 2 + (size_t)len;
@@ -158,6 +169,7 @@ static int take_ek(struct making *m, struct bytes area, struct err *err)
     TRY(tpm_key_read(area, &m->ek, err));
     if (tpm_key_ek_kind(&m->ek) == NULL)
         return err_set(err, ERR_EVIDENCE, "it does not match any TCG template");
+
     m->md = tpm_key_digest(m->ek.nameAlg);
     m->md_len = (size_t)EVP_MD_get_size(m->md);
     m->key = tpm_key_import(&m->ek);
@@ -171,11 +183,13 @@ int credential_make(struct bytes ek, struct bytes ak, struct secret **ret_secret
     int rc = take_ek(&m, ek, err);
     if (rc != 0)
         return err_wrap(err, rc, "endorsement key");
+
     rc = take_ak(&m, ak, err);
     if (rc != 0) {
         EVP_PKEY_free(m.key);
         return err_wrap(err, rc, "attestation key");
     }
+
     rc = secret_random(CREDENTIAL_SECRET_LEN, &secret);
     if (rc == 0)
         rc = secret_new((size_t)2 * EVP_MAX_MD_SIZE, &keys);
@@ -184,8 +198,10 @@ int credential_make(struct bytes ek, struct bytes ak, struct secret **ret_secret
         m.scratch = m.seed + EVP_MAX_MD_SIZE;
         rc = wrap(&m, secret, out) ? 0 : ERR_INTERNAL;
     }
+
     secret_free(keys);
     EVP_PKEY_free(m.key);
+
     if (rc != 0) {
         secret_free(secret);
         return err_set(err, rc, "cannot create the credential");

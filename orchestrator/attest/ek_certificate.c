@@ -20,6 +20,7 @@ static bool is_for_an_ek(X509 *leaf)
         ok = bytes_is(BYTES(OBJ_get0_data(usage), OBJ_length(usage)), OID_EK_CERTIFICATE);
     }
     EXTENDED_KEY_USAGE_free(usages);
+
     return ok && X509_check_ca(leaf) == 0 && (X509_get_key_usage(leaf) & (KU_KEY_ENCIPHERMENT | KU_KEY_AGREEMENT)) != 0;
 }
 
@@ -45,10 +46,12 @@ static int verify(X509_STORE_CTX *ctx, const struct cert_bundle *trusted, uint64
     X509_STORE_CTX_set0_trusted_stack(ctx, trusted->certificates);
     X509_STORE_CTX_set_time(ctx, 0, (time_t)(now_ms / 1000));
     X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(ctx), SECURITY_LEVEL);
+
     if (X509_verify_cert(ctx) != 1)
         return err_set(err, ERR_EVIDENCE, "the EK's certificate has no valid chain to a trusted root: %s (issuer: %s)",
                        X509_verify_cert_error_string(X509_STORE_CTX_get_error(ctx)),
                        issuer_of(X509_STORE_CTX_get_current_cert(ctx), name));
+
     const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(ctx);
     for (int i = 0; i < sk_X509_num(chain); i++) {
         (void)issuer_of(sk_X509_value(chain, i), name);
@@ -62,10 +65,13 @@ static int check_leaf(const struct cert_bundle *trusted, const TPMT_PUBLIC *ek, 
                       uint64_t now_ms, char ret_root[EK_CERTIFICATE_NAME_MAX], struct err *err)
 {
     X509 *leaf = cert_bundle_at(presented, 0);
+
+    /* A certificate is public, so without this check a device could present that of another TPM. */
     if (!tpm_key_is_certified(ek, leaf))
         return err_set(err, ERR_EVIDENCE, "the EK's certificate is for a different key than the EK");
     if (!is_for_an_ek(leaf))
         return err_set(err, ERR_EVIDENCE, "the EK's certificate was issued for another purpose");
+
     CLEANUP_POINTER(X509_STORE_CTX_free) X509_STORE_CTX *ctx = X509_STORE_CTX_new();
     if (ctx == NULL || X509_STORE_CTX_init(ctx, NULL, leaf, presented->certificates) != 1)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -77,6 +83,7 @@ int ek_certificate_verify(const struct cert_bundle *trusted, struct bytes ek, st
 {
     TPMT_PUBLIC key;
     TRY(tpm_key_read(ek, &key, err));
+
     CLEANUP(cert_bundle_done) struct cert_bundle presented = {0};
     if (cert_bundle_add(&presented, certificates, NULL) != 0 || cert_bundle_at(&presented, 0) == NULL)
         return err_set(err, ERR_FORMAT, "the EK's certificate cannot be read");

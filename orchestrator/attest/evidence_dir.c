@@ -33,6 +33,7 @@ int evidence_dir_read_file(int folder, const char *name, struct buf *out)
     int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
         return errno;
+
     int error = io_read_all(fd, out) == ERR_IO ? errno : 0;
     (void)close(fd);
     return buf_ok(out) ? error : EFBIG;
@@ -59,6 +60,7 @@ static int list(DIR *folder, struct listing *l, struct err *err)
             return too_much(err);
         (void)snprintf(l->names[l->count++], sizeof(l->names[0]), "%s", entry->d_name);
     }
+
     qsort(l->names, l->count, sizeof(l->names[0]), by_name);
     return 0;
 }
@@ -67,6 +69,7 @@ static int read_part(int folder, const char *name, struct listing *l, struct err
 {
     if (l->piece.count == PIECE_PARTS_MAX)
         return too_much(err);
+
     struct buf *data = &l->data[l->piece.count];
     buf_init(data, EVIDENCE_MAX);
     int error = evidence_dir_read_file(folder, name, data);
@@ -74,6 +77,7 @@ static int read_part(int folder, const char *name, struct listing *l, struct err
         return too_much(err);
     if (error != 0)
         return err_set(err, ERR_IO, "%s: %s", name, strerror(error));
+
     piece_add(&l->piece, name, buf_view(data));
     return 0;
 }
@@ -94,10 +98,12 @@ static int read_entries(struct reading *r, int folder, bool is_top, struct listi
         else
             return err_set(err, ERR_FORMAT, "%s is not a regular file", name);
     }
+
     if (l->piece.count == 0)
         return 0;
     if (++r->piece_count > ATTEST_PIECES_MAX)
         return too_much(err);
+
     size_t len_before = r->out->len;
     int rc = piece_pack(&l->piece, r->out, err);
     if (rc == ERR_TOO_LONG || r->out->len - len_before > EVIDENCE_MAX)
@@ -116,9 +122,11 @@ static int read_folder(struct reading *r, int parent, const char *name, struct e
         (void)close(fd);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     int rc = list(folder, &l, err);
     if (rc == 0)
         rc = read_entries(r, fd, parent == AT_FDCWD, &l, err);
+
     for (size_t i = 0; i < PIECE_PARTS_MAX; i++)
         buf_done(&l.data[i]);
     (void)closedir(folder);
@@ -138,6 +146,7 @@ int evidence_dir_write(const struct msg_piece *piece, const char *folder, struct
             return err_set(err, ERR_CONFIG, "%s already exists: remove it", folder);
         return file_fault(folder, errno, "made", err);
     }
+
     for (size_t i = 0; i < piece->parts.count; i++) {
         const struct msg_part *part = &piece->parts.at[i];
         char path[PATH_MAX];

@@ -18,16 +18,19 @@ static bool find_url(const X509 *certificate, char ret[GOOGLE_URL_MAX + 1])
     AUTHORITY_INFO_ACCESS *all = X509_get_ext_d2i(certificate, NID_info_access, NULL, NULL);
     bool is_found = false;
     memset(ret, 0, GOOGLE_URL_MAX + 1);
+
     for (int i = 0; !is_found && i < sk_ACCESS_DESCRIPTION_num(all); i++) {
         const ACCESS_DESCRIPTION *one = sk_ACCESS_DESCRIPTION_value(all, i);
         if (OBJ_obj2nid(one->method) != NID_ad_ca_issuers || one->location->type != GEN_URI)
             continue;
+
         const uint8_t *text = ASN1_STRING_get0_data(one->location->d.uniformResourceIdentifier);
         size_t len = (size_t)ASN1_STRING_length(one->location->d.uniformResourceIdentifier);
         if (len > 0 && len <= GOOGLE_URL_MAX && memchr(text, '\0', len) == NULL)
             memcpy(ret, text, len);
         is_found = true;
     }
+
     AUTHORITY_INFO_ACCESS_free(all);
     return is_found;
 }
@@ -36,6 +39,7 @@ const char *google_chain_split_url(const char *url, char ret_host[GOOGLE_URL_MAX
 {
     if (strlen(url) > GOOGLE_URL_MAX)
         return NULL;
+
     size_t scheme_len = 0;
     if (strncmp(url, "http://", 7) == 0)
         scheme_len = 7;
@@ -46,6 +50,8 @@ const char *google_chain_split_url(const char *url, char ret_host[GOOGLE_URL_MAX
     const char *path = url + scheme_len + len;
     memcpy(ret_host, url + scheme_len, len);
     ret_host[len] = '\0';
+
+    /* The URL comes from a certificate that nobody has verified, so it must not lead a request to any other host. */
     bool is_bucket = len > strlen(BUCKETS) && strcmp(ret_host + len - strlen(BUCKETS), BUCKETS) == 0;
     bool is_plain = scheme_len > 0 && path[0] == '/' && path[strspn(path, PATH_LETTERS)] == '\0';
     return is_plain && (is_bucket || strcmp(ret_host, "pki.goog") == 0) ? path : NULL;
@@ -58,6 +64,7 @@ static int resolve(struct metadata *server, struct err *err)
     int error = getaddrinfo(server->name, "80", &hints, &found);
     if (error != 0)
         return err_set(err, ERR_UNAVAILABLE, "%s: %s", server->name, gai_strerror(error));
+
     memcpy(&server->address, found->ai_addr, sizeof(server->address));
     freeaddrinfo(found);
     return 0;
@@ -71,11 +78,13 @@ static int fetch_one(const char *url, const struct metadata *mirror, const struc
     const char *path = google_chain_split_url(url, host);
     if (path == NULL)
         return err_set(err, ERR_UNAVAILABLE, "a certificate names an issuer that is not at one of Google's URLs");
+
     struct metadata server = {.name = host};
     if (mirror != NULL)
         server.address = mirror->address;
     else
         TRY(resolve(&server, err));
+
     CLEANUP(buf_done) struct buf body;
     buf_init(&body, METADATA_ANSWER_MAX);
     TRY(metadata_request(&server, path, NULL, limit, &body, err));
@@ -101,6 +110,7 @@ static int complete(struct cert_bundle *chain, const struct metadata *mirror, co
             *ret_last = i;
             return 0;
         }
+
         if (!has_next)
             TRY(fetch_one(url, mirror, limit, chain, err));
         if (!is_issued_by(last, cert_bundle_at(chain, i + 1)))
@@ -115,13 +125,16 @@ int google_chain_fetch(struct bytes leaf, const struct metadata *mirror, const s
     struct cert_bundle chain = {0};
     int last = 0;
     int rc = cert_bundle_add(&chain, leaf, err);
+
     (void)ERR_set_mark();
     if (rc == 0)
         rc = complete(&chain, mirror, limit, &last, err);
     (void)ERR_pop_to_mark();
+
     for (int i = 1; i <= last; i++)
         cert_bundle_put_pem(cert_bundle_at(&chain, i), out);
     cert_bundle_done(&chain);
+
     if (rc == 0 && !buf_ok(out)) {
         out->len = 0;
         out->failed = false;

@@ -31,6 +31,7 @@ static int check_type(int folder, const char *path, struct err *err)
     int error = evidence_dir_read_file(folder, "attestation_type", &type);
     bool is_dcap = bytes_is(buf_view(&type), "dcap");
     buf_done(&type);
+
     if (error != 0)
         return err_set(err, ERR_NOT_FOUND, "%s/attestation_type: %s: start the program with gramine-sgx", path,
                        strerror(error));
@@ -43,6 +44,7 @@ static int gramine_open(const char *const *settings, void **ret, struct err *err
     int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0)
         return err_set(err, ERR_NOT_FOUND, "%s: %s: start the program with gramine-sgx", path, strerror(errno));
+
     struct gramine *g = malloc(sizeof(*g));
     int rc = g != NULL ? check_type(folder, path, err) : ERR_NOMEM;
     if (rc != 0) {
@@ -50,6 +52,7 @@ static int gramine_open(const char *const *settings, void **ret, struct err *err
         free(g);
         return rc;
     }
+
     g->folder = folder;
     *ret = g;
     return 0;
@@ -77,6 +80,7 @@ static int ask(const struct gramine *g, const uint8_t *bind, struct buf *quote, 
         (void)close(fd);
     if (error != 0)
         return err_set(err, ERR_IO, "user_report_data: %s", strerror(error));
+
     error = evidence_dir_read_file(g->folder, "quote", quote);
     if (error != 0)
         return err_set(err, error == EFBIG ? ERR_IO : ERR_UNAVAILABLE,
@@ -90,9 +94,11 @@ static int gramine_make(void *attester, const struct attest_job *job, struct buf
         struct piece p = {.format = bytes_str("sgx")};
         struct buf quote;
         buf_init(&quote, EVIDENCE_MAX / 2);
+
         pthread_mutex_lock(&lock);
         int rc = ask(attester, job->bind, &quote, err);
         pthread_mutex_unlock(&lock);
+
         piece_add(&p, "quote.bin", buf_view(&quote));
         if (rc == 0)
             rc = piece_pack(&p, out, err);

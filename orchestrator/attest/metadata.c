@@ -26,6 +26,7 @@ int metadata_init(struct metadata *m, const char *address, struct err *err)
     *m = (struct metadata){address, {.sin_family = AF_INET}};
     if (len < sizeof(host))
         memcpy(host, address, len);
+
     if (inet_pton(AF_INET, host, &m->address.sin_addr) != 1 ||
         (address[len] == ':' && text_u64(address + len + 1, "", 1, UINT16_MAX, &port, NULL) != 0))
         return err_set(err, ERR_CONFIG, "service: '%s' must be IPV4 or IPV4:PORT", address);
@@ -53,6 +54,7 @@ static bool compose(struct exchange *x, const char *host, const char *path, cons
 {
     char length[24];
     (void)snprintf(length, sizeof(length), "%zu", bytes_str(json).len);
+
     x->request = BIO_new(BIO_s_mem());
     x->socket = BIO_new_socket(x->fd, BIO_NOCLOSE);
     x->http = OSSL_HTTP_REQ_CTX_new(x->request, x->socket, 0);
@@ -60,6 +62,7 @@ static bool compose(struct exchange *x, const char *host, const char *path, cons
         OSSL_HTTP_REQ_CTX_add1_header(x->http, "Host", host) != 1 ||
         OSSL_HTTP_REQ_CTX_add1_header(x->http, "Metadata", "true") != 1)
         return false;
+
     OSSL_HTTP_REQ_CTX_set_max_response_length(x->http, METADATA_ANSWER_MAX);
     return json == NULL || (OSSL_HTTP_REQ_CTX_add1_header(x->http, "Content-Type", "application/json") == 1 &&
                             OSSL_HTTP_REQ_CTX_add1_header(x->http, "Content-Length", length) == 1);
@@ -91,10 +94,12 @@ static int call(const struct exchange *x, const struct metadata *m, const char *
     TRY(check(connect(x->fd, (const struct sockaddr *)&m->address, sizeof(m->address)), err));
     TRY(await(x, POLLOUT, err));
     TRY(check(send(x->fd, "", 0, MSG_NOSIGNAL), err)); /* reports why connect failed */
+
     int step = OSSL_HTTP_REQ_CTX_nbio(x->http);
     long head_len = BIO_get_mem_data(x->request, &head);
     TRY(send_all(x, BYTES(head, (size_t)head_len), err));
     TRY(send_all(x, bytes_str(json), err));
+
     for (; step < 0; step = OSSL_HTTP_REQ_CTX_nbio(x->http))
         TRY(await(x, POLLIN, err));
     return step == 1 ? 0 : refuse_answer(err);
@@ -109,6 +114,7 @@ static int receive_body(const struct exchange *x, struct buf *out, struct err *e
         TRY(await(x, POLLIN, err));
         ssize_t n = recv(x->fd, block, sizeof(block), 0);
         TRY(check(n, err));
+
         if (n == 0)
             return len == 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "its answer is truncated");
         buf_put(out, BYTES(block, n > 0 ? (size_t)n : 0));
@@ -124,6 +130,7 @@ int metadata_request(const struct metadata *m, const char *path, const char *jso
     struct exchange x = {.fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), .limit = limit};
     if (x.fd < 0)
         return err_set(err, ERR_UNAVAILABLE, "cannot create a socket: %s", strerror(errno));
+
     ERR_clear_error();
     int rc;
     if (compose(&x, m->name, path, json))
@@ -132,6 +139,7 @@ int metadata_request(const struct metadata *m, const char *path, const char *jso
         rc = err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
         rc = receive_body(&x, out, err);
+
     ERR_clear_error();
     OSSL_HTTP_REQ_CTX_free(x.http);
     BIO_free(x.request);
