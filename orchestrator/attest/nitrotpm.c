@@ -120,10 +120,14 @@ static int op_exchange(struct tpm *t, void *arg, struct err *err)
 static int probe(const char *device)
 {
     const char *path = strncmp(device, "device:", strlen("device:")) == 0 ? device + strlen("device:") : device;
-    int fd = path[0] == '/' ? open(path, O_RDWR | O_CLOEXEC | O_NOCTTY) : -1;
-    if (fd >= 0)
-        (void)close(fd);
-    return fd < 0 && path[0] == '/' ? errno : 0;
+    if (path[0] != '/')
+        return 0;
+
+    int fd = open(path, O_RDWR | O_CLOEXEC | O_NOCTTY);
+    if (fd < 0)
+        return errno;
+    (void)close(fd);
+    return 0;
 }
 
 static int connect_in_turn(const struct nitrotpm *n, const atomic_bool *stop, struct tpm **ret, struct err *err)
@@ -134,11 +138,13 @@ static int connect_in_turn(const struct nitrotpm *n, const atomic_bool *stop, st
         int error = probe(n->device);
         if (error == EACCES)
             return err_set(err, ERR_CONFIG, "only root or the user tss may open this TPM device");
-        int rc = error != EBUSY ? tpm_open(n->device, NULL, ret, &why) : ERR_UNAVAILABLE;
-        if (rc == 0)
-            return 0;
-        if (rc != ERR_UNAVAILABLE || (error != EBUSY && probe(n->device) != EBUSY))
-            return err_set(err, rc, "%s", why.text);
+        if (error != EBUSY) {
+            int rc = tpm_open(n->device, NULL, ret, &why);
+            if (rc == 0)
+                return 0;
+            if (rc != ERR_UNAVAILABLE || probe(n->device) != EBUSY)
+                return err_set(err, rc, "%s", why.text);
+        }
         (void)usleep(TIME_LIMIT_TICK_MS * 1000);
     } while (time_limit_check(&limit, NULL) == 0);
     return err_set(err, ERR_UNAVAILABLE, "another program, such as tpm2-abrmd, keeps the TPM open");

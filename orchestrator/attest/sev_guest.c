@@ -44,7 +44,8 @@ static int explain(const char *path, int error, const struct exchange *x, struct
                        path);
     if (x->host_error == HOST_NEEDS_MORE_ROOM)
         return err_set(err, ERR_IO, "%s: the host's certificates are larger than %u bytes", path, CERTIFICATES_MAX);
-    if (x->host_error == HOST_IS_BUSY || error == EAGAIN || error == EBUSY || error == EINTR || error == ETIMEDOUT)
+    bool is_temporary = error == EAGAIN || error == EBUSY || error == EINTR || error == ETIMEDOUT;
+    if (x->host_error == HOST_IS_BUSY || is_temporary)
         return err_set(err, ERR_BUSY, "%s: the host limits the rate of reports", path);
     return err_set(err, ERR_IO, "%s: %s (firmware error 0x%x)", path, strerror(error), x->firmware_error);
 }

@@ -102,8 +102,8 @@ int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct
                                         &handle, &out, NULL, NULL, NULL, NULL, NULL));
     if (tpm_has_refused(rc))
         return err_set(err, ERR_CONFIG,
-                       "TPM: creating a key: %s: it lacks this type of key, or its endorsement "
-                       "hierarchy is disabled or has a password",
+                       "TPM: creating a key: %s: it lacks this type of key, or its endorsement hierarchy is disabled "
+                       "or has a password",
                        Tss2_RC_Decode(rc));
     TRY(tpm_check(rc, "creating a key", err));
     *o = (struct tpm_object){handle, false, out.publicArea};
@@ -145,7 +145,8 @@ static int check_device_exists(const char *device, struct err *err)
     char path[TPM_DEVICE_MAX];
     struct stat st;
     find_path(device, path);
-    if (path[0] != '\0' && stat(path, &st) == 0 && (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
+    bool is_plain_file = path[0] != '\0' && stat(path, &st) == 0 && (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode));
+    if (is_plain_file)
         return err_set(
             err, ERR_CONFIG,
             "%s: a regular file or directory is not a TPM: name another device (client.yaml, attester: device)", path);

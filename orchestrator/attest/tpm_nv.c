@@ -1,4 +1,6 @@
 /* tpm_nv: reads what a vendor or cloud provider stored in a TPM's non-volatile memory. */
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "orchestrator/attest/tpm_inside.h"
 #include <tss2/tss2_rc.h>
 
@@ -18,10 +20,10 @@ static int read_block(struct tpm *t, uint32_t index, const TPMS_NV_PUBLIC *nv, U
         return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is locked or has a password: %s", nv->nvIndex,
                        Tss2_RC_Decode(rc));
     TRY(tpm_check(rc, "reading an NV index", err));
-    bool whole = block.size == len;
-    if (whole)
+    bool is_whole = block.size == len;
+    if (is_whole)
         buf_put(out, BYTES(block.buffer, len));
-    if (!whole || !buf_ok(out))
+    if (!is_whole || !buf_ok(out))
         return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is truncated or too long", nv->nvIndex);
     return 0;
 }
@@ -40,7 +42,7 @@ static int read_index(struct tpm *t, uint32_t index, struct buf *out, struct err
     if (step == 0 || step > TPM2_MAX_NV_BUFFER_SIZE)
         step = BLOCK_LEAST;
     for (uint32_t at = 0; at < nv.dataSize; at += step) {
-        uint32_t len = nv.dataSize - at < step ? nv.dataSize - at : step;
+        size_t len = min_size(nv.dataSize - at, step);
         TRY(read_block(t, index, &nv, (UINT16)at, (UINT16)len, out, err));
     }
     return 0;
@@ -58,13 +60,13 @@ int tpm_nv_get(struct tpm *t, uint32_t index, struct buf *out, struct err *err)
 
 int tpm_nv_template(struct tpm *t, uint32_t index, TPMT_PUBLIC *ret, struct err *err)
 {
-    struct buf data; /* padding may follow the template */
+    CLEANUP(buf_done) struct buf data; /* padding may follow the template */
     buf_init(&data, TPM_NV_MAX);
-    int rc = tpm_nv_get(t, index, &data, err);
-    if (rc == 0 && Tss2_MU_TPMT_PUBLIC_Unmarshal(data.p, data.len, NULL, ret) != TSS2_RC_SUCCESS)
-        rc = err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x does not hold a key template", index);
-    buf_done(&data);
-    return rc;
+    TRY(tpm_nv_get(t, index, &data, err));
+
+    if (Tss2_MU_TPMT_PUBLIC_Unmarshal(data.p, data.len, NULL, ret) != TSS2_RC_SUCCESS)
+        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x does not hold a key template", index);
+    return 0;
 }
 
 struct reading {

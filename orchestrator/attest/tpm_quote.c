@@ -31,8 +31,6 @@ static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out,
 {
     TPML_PCR_SELECTION asked = {0}, given = {0};
     TPML_DIGEST values = {0};
-    size_t before = out->len;
-    uint32_t got = 0;
     select_in(&asked, bank, mask);
     TSS2_RC rc;
     TPM_SEND(rc, Tss2_Sys_PCR_Read(t->sys, NULL, &asked, NULL, &given, &values, NULL));
@@ -40,6 +38,8 @@ static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out,
     if (tpm_has_refused(rc)) /* it does not know the hash */
         return 0;
     TRY(tpm_check(rc, "reading PCRs", err));
+    size_t before = out->len;
+    uint32_t got = 0;
     for (unsigned i = 0; given.count == 1 && i < 3; i++)
         got |= (uint32_t)given.pcrSelections[0].pcrSelect[i] << (8 * i);
     for (UINT32 i = 0; i < values.count; i++)

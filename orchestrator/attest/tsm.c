@@ -3,6 +3,7 @@
  * mkdir creates an entry. Each write to it increments `generation`, and reading `outblob` asks the firmware for a
  * report. We remove the entry after each report, so a workload that is killed later leaves none behind. Source:
  * Linux, drivers/virt/coco/tsm.c. Kernels before 6.7 have no configfs-tsm, and there SEV-SNP uses sev_guest.h. */
+#include "common/base/cleanup.h"
 #include "common/base/rng.h"
 #include "orchestrator/attest/evidence_dir.h"
 #include "orchestrator/attest/sev_guest.h"
@@ -101,10 +102,12 @@ static int check(int error, const char *name, struct err *err)
 {
     if (error == 0)
         return 0;
-    bool passes = error == EBUSY || error == EAGAIN || error == EINTR;
     if (error == ENOENT)
         return err_set(err, ERR_CONFIG, "an entry has no %s: `tsm` must name configfs-tsm", name);
-    return err_set(err, passes ? ERR_BUSY : ERR_IO, "%s: %s; the kernel's log may say more", name, strerror(error));
+
+    bool is_temporary = error == EBUSY || error == EAGAIN || error == EINTR;
+    return err_set(err, is_temporary ? ERR_BUSY : ERR_IO, "%s: %s; the kernel's log may say more", name,
+                   strerror(error));
 }
 
 /* The kernel processes a binary attribute on close and reports no error there. A failure shows in `generation`. */
@@ -180,7 +183,9 @@ static int tsm_open(const char *const *settings, void **ret, struct err *err)
     struct err why = {0};
     TRY(settings_number(settings, "privlevel", 0, PRIVLEVEL_MAX, &t.privlevel, err));
     int rc = open_folder(&t, &why);
-    if (rc == ERR_UNAVAILABLE && (t.sev_guest = find_sev_guest(settings)) != NULL) {
+    if (rc == ERR_UNAVAILABLE)
+        t.sev_guest = find_sev_guest(settings);
+    if (t.sev_guest != NULL) {
         t.provider = &providers[0];
         t.may_rise = t.privlevel == PRIVLEVEL_FLOOR;
         t.privlevel = t.may_rise ? 0 : t.privlevel;
@@ -253,6 +258,7 @@ static int make_by_folder(const struct tsm *t, const uint8_t *bind, struct buf *
 {
     struct entry e;
     TRY(entry_open(t->folder, &e, err));
+
     int rc = ask(t, &e, bind, err);
     if (rc == 0)
         rc = pack(t->provider, buf_view(&e.outblob), buf_view(&e.auxblob), out, err);
@@ -262,15 +268,13 @@ static int make_by_folder(const struct tsm *t, const uint8_t *bind, struct buf *
 
 static int make_by_device(struct tsm *t, const uint8_t *bind, struct buf *out, struct err *err)
 {
-    struct buf report, table;
+    CLEANUP(buf_done) struct buf report;
+    CLEANUP(buf_done) struct buf table;
     buf_init(&report, EVIDENCE_MAX);
     buf_init(&table, EVIDENCE_MAX);
-    int rc = sev_guest_report(t->sev_guest, bind, t->may_rise, &t->privlevel, &report, &table, err);
-    if (rc == 0)
-        rc = pack(t->provider, buf_view(&report), buf_view(&table), out, err);
-    buf_done(&report);
-    buf_done(&table);
-    return rc;
+
+    TRY(sev_guest_report(t->sev_guest, bind, t->may_rise, &t->privlevel, &report, &table, err));
+    return pack(t->provider, buf_view(&report), buf_view(&table), out, err);
 }
 
 static int tsm_make(void *attester, const struct attest_job *job, struct buf *out, struct err *err)
@@ -280,8 +284,12 @@ static int tsm_make(void *attester, const struct attest_job *job, struct buf *ou
         return 0;
     for (unsigned tries = 1;; tries++) {
         struct err why = {0};
-        int rc =
-            t->sev_guest != NULL ? make_by_device(t, job->bind, out, &why) : make_by_folder(t, job->bind, out, &why);
+        int rc;
+        if (t->sev_guest != NULL)
+            rc = make_by_device(t, job->bind, out, &why);
+        else
+            rc = make_by_folder(t, job->bind, out, &why);
+
         if (rc == 0)
             return 0;
         if (rc != ERR_BUSY || tries == TRIES)
