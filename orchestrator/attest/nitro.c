@@ -30,11 +30,13 @@ static int nitro_open(const char *const *settings, void **ret, struct err *err)
         return err_set(err, ERR_UNAVAILABLE, "%s does not exist yet: is this a Nitro enclave?", path);
     if (fd < 0)
         return err_set(err, ERR_CONFIG, "%s: %s", path, strerror(errno));
+
     struct nitro *n = malloc(sizeof(*n));
     if (n == NULL) {
         (void)close(fd);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     *n = (struct nitro){path, fd};
     *ret = n;
     return 0;
@@ -53,6 +55,7 @@ static int nitro_make(void *attester, const struct attest_job *job, struct buf *
     uint8_t request[NSM_REQUEST_MAX], response[RESPONSE_MAX] = {0};
     struct exchange x = {(uintptr_t)request, nsm_message_request(job->bind, request), (uintptr_t)response,
                          sizeof(response)};
+
     if (ioctl(n->fd, IOCTL_RAW, &x) != 0) {
         if (errno == EPERM)
             return err_set(err, ERR_CONFIG, "%s answers only with CAP_SYS_ADMIN", n->path);
@@ -60,6 +63,7 @@ static int nitro_make(void *attester, const struct attest_job *job, struct buf *
             return err_set(err, ERR_CONFIG, "%s is not a Nitro Secure Module", n->path);
         return err_set(err, ERR_IO, "%s: %s", n->path, strerror(errno));
     }
+
     return nsm_message_pack(BYTES(response, x.response_len <= sizeof(response) ? (size_t)x.response_len : 0), "nitro",
                             out, err);
 }

@@ -41,6 +41,7 @@ static int check_index_is_ours(struct tpm *t, struct err *err)
     TSS2_RC rc;
     TPM_SEND(rc, Tss2_Sys_NV_ReadPublic(t->sys, INDEX, NULL, &found, NULL, NULL));
     TRY(tpm_check(rc, "reading the attributes of an NV index", err));
+
     if (found.nvPublic.dataSize != INDEX_LEN || (found.nvPublic.attributes & ~TPMA_NV_WRITTEN) != INDEX_ATTRIBUTES)
         return err_set(err, ERR_CONFIG, "TPM: another program uses NV index 0x%08x: move its data", INDEX);
     return 0;
@@ -54,6 +55,7 @@ static int define_index(struct tpm *t, struct err *err)
     const TPM2B_AUTH no_password = {0};
     TSS2_RC rc;
     TPM_SEND(rc, Tss2_Sys_NV_DefineSpace(t->sys, TPM2_RH_OWNER, EMPTY_PASSWORD, &no_password, &index, NULL));
+
     if (rc == TPM2_RC_NV_DEFINED)
         return check_index_is_ours(t, err);
     if (tpm_has_refused(rc) || rc == TPM2_RC_NV_SPACE)
@@ -79,8 +81,10 @@ static TSS2_RC send_nsm_request(struct tpm *t)
     buf_u32be(&command, PASSWORD_SESSION_LEN);
     buf_u32be(&command, TPM2_RS_PW);
     buf_put(&command, BYTES("\0\0\0\0\0", 5)); /* no nonce, no attributes, an empty password */
+
     TSS2_RC rc = buf_ok(&command) ? Tss2_Tcti_Transmit(t->tcti, command.len, command.p) : TSS2_TCTI_RC_MEMORY;
     buf_done(&command);
+
     if (rc == TSS2_RC_SUCCESS)
         rc = Tss2_Tcti_Receive(t->tcti, &len, response, TSS2_TCTI_TIMEOUT_BLOCK);
     if (rc == TSS2_RC_SUCCESS && Tss2_MU_UINT32_Unmarshal(response, len, &(size_t){HEADER_LEN - 4}, &rc) != 0)
@@ -93,6 +97,7 @@ static int use_index(struct tpm *t, struct exchange *x, struct err *err)
     TSS2_RC rc;
     TPM_SEND(rc, Tss2_Sys_NV_Write(t->sys, INDEX, INDEX, EMPTY_PASSWORD, &x->request, 0, NULL));
     TRY(tpm_check(rc, "writing the request", err));
+
     TPM_SEND(rc, send_nsm_request(t));
     if ((rc & ~TSS2_RC_LAYER_MASK) == TPM2_RC_COMMAND_CODE)
         return err_set(err, ERR_CONFIG, "TPM: the command for a document is unknown: use %s, not a resource manager",
@@ -108,6 +113,7 @@ static int op_exchange(struct tpm *t, void *arg, struct err *err)
     TRY(tpm_property(t, TPM2_PT_MANUFACTURER, &manufacturer, err));
     if (manufacturer != MANUFACTURER_AMAZON) /* another vendor's command may have the same number */
         return err_set(err, ERR_CONFIG, "the TPM is not a NitroTPM: use kind tpm2");
+
     TRY(define_index(t, err));
     int rc = use_index(t, arg, err);
     TPM_SEND(ignored, Tss2_Sys_NV_UndefineSpace(t->sys, TPM2_RH_OWNER, INDEX, EMPTY_PASSWORD, NULL));
@@ -138,6 +144,7 @@ static int connect_in_turn(const struct nitrotpm *n, const atomic_bool *stop, st
         int error = probe(n->device);
         if (error == EACCES)
             return err_set(err, ERR_CONFIG, "only root or the user tss may open this TPM device");
+
         if (error != EBUSY) {
             int rc = tpm_open(n->device, NULL, ret, &why);
             if (rc == 0)
@@ -145,6 +152,7 @@ static int connect_in_turn(const struct nitrotpm *n, const atomic_bool *stop, st
             if (rc != ERR_UNAVAILABLE || probe(n->device) != EBUSY)
                 return err_set(err, rc, "%s", why.text);
         }
+
         (void)usleep(TIME_LIMIT_TICK_MS * 1000);
     } while (time_limit_check(&limit, NULL) == 0);
     return err_set(err, ERR_UNAVAILABLE, "another program, such as tpm2-abrmd, keeps the TPM open");
@@ -156,10 +164,12 @@ static int nitrotpm_make(void *attester, const struct attest_job *job, struct bu
     struct exchange x = {.request.size = 0};
     struct tpm *t = NULL;
     TRY(connect_in_turn(n, job->stop, &t, err));
+
     x.request.size = (UINT16)nsm_message_request(job->bind, x.request.buffer);
     buf_init(&x.answer, INDEX_LEN);
     int rc = tpm_run(t, op_exchange, &x, err);
     tpm_close(t);
+
     if (rc == 0)
         rc = nsm_message_pack(buf_view(&x.answer), "nitrotpm", out, err);
     buf_done(&x.answer);
@@ -173,6 +183,7 @@ static int nitrotpm_open(const char *const *settings, void **ret, struct err *er
     if (probe(n.device) == ENOENT)
         return err_set(err, ERR_UNAVAILABLE, "%s does not exist yet: was the image registered with TPM support?",
                        n.device);
+
     struct nitrotpm *copy = malloc(sizeof(*copy));
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");

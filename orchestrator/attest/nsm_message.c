@@ -39,8 +39,10 @@ static int pack(const cbor_item_t *answer, const char *format, struct buf *out, 
     const cbor_item_t *document = member(member(answer, "Attestation"), "document");
     struct bytes refusal = text_of(member(answer, "Error"));
     struct piece p = {.format = bytes_str(format)};
+
     if (refusal.len > 0)
         return err_set(err, ERR_IO, "the module refuses: %.*s", (int)refusal.len, (const char *)refusal.p);
+
     if (document != NULL && cbor_isa_bytestring(document) && cbor_bytestring_is_definite(document))
         piece_add(&p, "attestation.cbor", BYTES(cbor_bytestring_handle(document), cbor_bytestring_length(document)));
     if (p.count == 0)

@@ -125,11 +125,13 @@ static void *thread_main(void *arg)
         hand_back(q, quote);
     }
     attesters_free(q->attesters);
+
     pthread_mutex_lock(&q->lock);
     q->ended = true;
     bool is_abandoned = q->is_abandoned;
     pthread_cond_broadcast(&q->changed);
     pthread_mutex_unlock(&q->lock);
+
     if (is_abandoned) {
         release(q);
         atomic_fetch_sub(&abandoned_count, 1);
@@ -167,16 +169,19 @@ static int start(struct attesters *attesters, void (*wake)(void *arg), void *arg
     if (atomic_load(&abandoned_count) >= QUOTERS_LEFT_MAX)
         return err_set(err, ERR_UNAVAILABLE, "attester %s: %d earlier calls have not returned yet",
                        attesters_latest(attesters).label, QUOTERS_LEFT_MAX);
+
     struct quoter *q = calloc(1, sizeof(*q));
     if (q == NULL || !init_sync(q)) {
         free(q);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     list_init(&q->waiting);
     list_init(&q->made);
     q->attesters = attesters;
     q->wake = wake;
     q->arg = arg;
+
     if (!start_thread(q)) {
         release(q);
         return err_set(err, ERR_NOMEM, "cannot start a thread for the attester");
@@ -203,14 +208,17 @@ int quoter_ask(struct quoter *q, const struct attest_order *order, quote_done do
 {
     if (q->count == QUOTES_MAX)
         return err_set(err, ERR_FULL, "too many requests for evidence are pending");
+
     struct quote *quote = calloc(1, sizeof(*quote));
     if (quote == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     quote->quoter = q;
     quote->done = done;
     quote->arg = arg;
     quote->order = *order;
     q->count++;
+
     pthread_mutex_lock(&q->lock);
     push(&q->waiting, quote);
     pthread_cond_broadcast(&q->changed);
@@ -224,6 +232,7 @@ void quote_cancel(struct quote *quote)
 {
     if (quote == NULL)
         return;
+
     struct quoter *q = quote->quoter;
     pthread_mutex_lock(&q->lock);
     struct quote **at = &q->waiting.first;
@@ -237,6 +246,7 @@ void quote_cancel(struct quote *quote)
     }
     quote->done = NULL;
     pthread_mutex_unlock(&q->lock);
+
     if (waits) {
         quote_free(quote);
         q->count--;
@@ -251,6 +261,7 @@ void quoter_collect(struct quoter *q)
         pthread_mutex_unlock(&q->lock);
         if (quote == NULL)
             return;
+
         q->count--;
         if (quote->done != NULL)
             quote->done(quote->arg, &quote->result, quote->rc != 0 ? &quote->err : NULL);
@@ -262,6 +273,7 @@ void quoter_stop(struct quoter *q)
 {
     if (q == NULL)
         return;
+
     pthread_mutex_lock(&q->lock);
     if (!q->stopping)
         attesters_stop(q->attesters);
@@ -275,15 +287,18 @@ void quoter_free(struct quoter *q, unsigned timeout_ms)
     struct timespec until;
     if (q == NULL)
         return;
+
     clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec += timeout_ms / 1000;
     until.tv_nsec += (long)(timeout_ms % 1000) * 1000000;
     until.tv_sec += until.tv_nsec / 1000000000;
     until.tv_nsec %= 1000000000;
+
     pthread_mutex_lock(&q->lock);
     int rc = 0;
     while (!q->ended && rc == 0)
         rc = pthread_cond_timedwait(&q->changed, &q->lock, &until);
+
     q->is_abandoned = !q->ended;
     if (q->is_abandoned) {
         atomic_fetch_add(&abandoned_count, 1);
@@ -291,6 +306,7 @@ void quoter_free(struct quoter *q, unsigned timeout_ms)
         pthread_mutex_unlock(&q->lock);
         return;
     }
+
     pthread_mutex_unlock(&q->lock);
     (void)pthread_join(q->thread, NULL);
     release(q);

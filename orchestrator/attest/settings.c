@@ -32,9 +32,11 @@ const char **settings_copy(const char *const *s)
     size_t count = 0, len = 0;
     for (; s[count] != NULL; count++)
         len += strlen(s[count]) + 1;
+
     const char **copy = calloc(1, (count + 1) * sizeof(*copy) + len);
     if (copy == NULL)
         return NULL;
+
     char *text = (char *)(copy + count + 1);
     for (size_t i = 0; i < count; i++) {
         copy[i] = text;

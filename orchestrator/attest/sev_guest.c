@@ -56,6 +56,7 @@ static int exchange(const char *path, struct request *request, struct response *
     int fd = open(path, O_RDWR | O_CLOEXEC | O_NOCTTY);
     if (fd < 0)
         return err_set(err, ERR_CONFIG, "%s: %s: reports require root", path, strerror(errno));
+
     int rc = ioctl(fd, IOCTL_EXT_REPORT, &x) == 0 ? 0 : explain(path, errno, &x, err);
     (void)close(fd);
     return rc;
@@ -68,6 +69,7 @@ int sev_guest_report(const char *path, const uint8_t bind[64], bool may_rise, ui
     struct request request = {.certificates = (uintptr_t)table, .certificates_len = sizeof(table)};
     struct response response = {.status = 0};
     memcpy(request.report_data, bind, sizeof(request.report_data));
+
     for (request.vmpl = (uint32_t)*vmpl;; request.vmpl++) {
         TRY(exchange(path, &request, &response, err));
         if (response.status != STATUS_INVALID_PARAMETER)
@@ -75,8 +77,10 @@ int sev_guest_report(const char *path, const uint8_t bind[64], bool may_rise, ui
         if (!may_rise || request.vmpl >= SEV_GUEST_VMPL_LAST)
             return err_set(err, ERR_CONFIG, "privlevel: the firmware refuses level %u in this VM", request.vmpl);
     }
+
     if (response.status != 0 || response.report_len == 0 || response.report_len > sizeof(response.report))
         return err_set(err, ERR_IO, "%s: the firmware sent no report (status 0x%x)", path, response.status);
+
     *vmpl = request.vmpl;
     buf_put(report, BYTES(response.report, response.report_len));
     buf_put(certificates, BYTES_OF(table));

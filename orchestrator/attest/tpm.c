@@ -96,16 +96,19 @@ int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct
     TPML_PCR_SELECTION no_pcrs = {0};
     TPM2_HANDLE handle = NO_HANDLE;
     TSS2_RC rc;
+
     flush(t, o);
     o->public = template;
     TPM_SEND(rc, Tss2_Sys_CreatePrimary(t->sys, TPM2_RH_ENDORSEMENT, EMPTY_PASSWORD, &no_auth, &in, &no_data, &no_pcrs,
                                         &handle, &out, NULL, NULL, NULL, NULL, NULL));
+
     if (tpm_has_refused(rc))
         return err_set(err, ERR_CONFIG,
                        "TPM: creating a key: %s: it lacks this type of key, or its endorsement hierarchy is disabled "
                        "or has a password",
                        Tss2_RC_Decode(rc));
     TRY(tpm_check(rc, "creating a key", err));
+
     *o = (struct tpm_object){handle, false, out.publicArea};
     return 0;
 }
@@ -116,11 +119,13 @@ static void disconnect(struct tpm *t)
 {
     flush(t, &t->ek);
     flush(t, &t->ak);
+
     if (t->sys != NULL) {
         Tss2_Sys_Finalize(t->sys);
         wipe(t->sys, Tss2_Sys_GetContextSize(0)); /* it holds the last response */
         free(t->sys);
     }
+
     if (t->tcti != NULL)
         Tss2_TctiLdr_Finalize(&t->tcti);
     t->sys = NULL;
@@ -145,11 +150,13 @@ static int check_device_exists(const char *device, struct err *err)
     char path[TPM_DEVICE_MAX];
     struct stat st;
     find_path(device, path);
+
     bool is_plain_file = path[0] != '\0' && stat(path, &st) == 0 && (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode));
     if (is_plain_file)
         return err_set(
             err, ERR_CONFIG,
             "%s: a regular file or directory is not a TPM: name another device (client.yaml, attester: device)", path);
+
     if (path[0] == '\0' || access(path, R_OK | W_OK) == 0)
         return 0;
     if (errno == EACCES)
@@ -170,6 +177,7 @@ static TSS2_RC load_tcti(struct tpm *t)
 {
     static const char *const common_names[] = {"device", "swtpm"};
     char full_name[TPM_DEVICE_MAX + 32];
+
     for (size_t i = 0; i < sizeof(common_names) / sizeof(common_names[0]); i++) {
         size_t len = strlen(common_names[i]);
         if (strncmp(t->device, common_names[i], len) != 0 || t->device[len] != ':')
@@ -184,6 +192,7 @@ static int connect_tpm(struct tpm *t, struct err *err)
 {
     if (t->sys != NULL)
         return 0;
+
     TRY(check_device_exists(t->device, err));
     TSS2_RC rc = load_tcti(t);
     if (rc != TSS2_RC_SUCCESS) {
@@ -196,6 +205,7 @@ static int connect_tpm(struct tpm *t, struct err *err)
                        "TPM: cannot open \"%s\": %s: is it a TPM, and is no other program using it?", t->device,
                        Tss2_RC_Decode(rc));
     }
+
     size_t size = Tss2_Sys_GetContextSize(0);
     t->sys = calloc(1, size);
     rc = t->sys != NULL ? Tss2_Sys_Initialize(t->sys, size, t->tcti, NULL) : TSS2_SYS_RC_LAYER | TSS2_BASE_RC_MEMORY;
@@ -217,6 +227,7 @@ static void flush_left_behind(struct tpm *t)
     TPMS_CAPABILITY_DATA found = {0};
     if (list(t, TPM2_CAP_HANDLES, (UINT32)TPM2_HT_TRANSIENT << 24, TPM2_MAX_CAP_HANDLES, &found) != TSS2_RC_SUCCESS)
         return;
+
     for (UINT32 i = 0; i < found.data.handles.count; i++) {
         TPM2_HANDLE key = found.data.handles.handle[i];
         TPMT_PUBLIC public;
@@ -229,6 +240,7 @@ int tpm_run(struct tpm *t, tpm_operation operation, void *arg, struct err *err)
 {
     int rc = ERR_INTERNAL;
     pthread_mutex_lock(&t->lock);
+
     for (unsigned attempt = 0; attempt < 2; attempt++) {
         rc = connect_tpm(t, err);
         if (rc == 0 && attempt > 0)
@@ -239,6 +251,7 @@ int tpm_run(struct tpm *t, tpm_operation operation, void *arg, struct err *err)
             break;
         disconnect(t);
     }
+
     pthread_mutex_unlock(&t->lock);
     return rc;
 }
@@ -264,6 +277,7 @@ static int choose_key(struct tpm *t, const char *key, struct err *err)
     t->ak_type = tpm_key_type(key);
     if (t->ak_type != NULL)
         return 0;
+
     unsigned long place = strtoul(key, &end, 16);
     if (*end != '\0' || (place >> 24 != TPM2_HT_PERSISTENT && place >> 24 != TPM2_HT_NV_INDEX))
         return err_set(err, ERR_CONFIG, "key '%s': must be one of %s, or a handle like 0x81010002", key, TPM_KEY_TYPES);
@@ -276,11 +290,13 @@ int tpm_open(const char *device, const char *key, struct tpm **ret, struct err *
     const char *kind = device != NULL && device[0] == '/' ? "device:" : ""; /* a path alone */
     if (device == NULL || device[0] == '\0' || strlen(kind) + strlen(device) >= TPM_DEVICE_MAX)
         return err_set(err, ERR_CONFIG, "TPM: the device must be a TCTI string like \"%s\"", TPM_DEVICE_DEFAULT);
+
     struct tpm *t = calloc(1, sizeof(*t));
     if (t == NULL)
         return err_set(err, ERR_NOMEM, "TPM: out of memory");
     memcpy(stpcpy(t->device, kind), device, strlen(device) + 1);
     pthread_mutex_init(&t->lock, NULL);
+
     int rc = key != NULL ? choose_key(t, key, err) : 0;
     if (rc == 0)
         rc = tpm_run(t, op_nothing, NULL, err);
@@ -288,6 +304,7 @@ int tpm_open(const char *device, const char *key, struct tpm **ret, struct err *
         tpm_close(t);
         return rc;
     }
+
     *ret = t;
     return 0;
 }

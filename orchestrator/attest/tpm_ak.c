@@ -16,6 +16,7 @@ static int derive_default(struct tpm *t, struct err *err)
     const struct tpm_key_type *usual = tpm_key_type("p256");
     struct err why = {0};
     int rc = tpm_derive(t, tpm_key_ak_template(usual), &t->ak, &why);
+
     const struct tpm_key_type *type = rc == ERR_CONFIG ? tpm_default_type(t) : usual;
     if (type != usual)
         return tpm_derive(t, tpm_key_ak_template(type), &t->ak, err);
@@ -31,6 +32,7 @@ int tpm_ak_load(struct tpm *t, struct err *err)
         return find_persistent(t, err);
     if (t->ak_place == 0 && t->ak_type == NULL)
         return derive_default(t, err);
+
     if (t->ak_place != 0)
         TRY(tpm_nv_template(t, t->ak_place, &template, err));
     else

@@ -62,6 +62,7 @@ TPMT_PUBLIC tpm_key_ak_template(const struct tpm_key_type *type)
 {
     TPMT_PUBLIC t = bare(type, TPMA_OBJECT_USERWITHAUTH | TPMA_OBJECT_NODA | TPMA_OBJECT_SIGN_ENCRYPT);
     TPMS_ASYM_PARMS *p = &t.parameters.asymDetail;
+
     t.nameAlg = TPM2_ALG_SHA256;
     p->symmetric.algorithm = TPM2_ALG_NULL;
     p->scheme.scheme = type->curve != 0 ? TPM2_ALG_ECDSA : TPM2_ALG_RSASSA;
@@ -82,16 +83,19 @@ TPMT_PUBLIC tpm_key_ek_template(const struct tpm_ek_kind *kind)
     assert(type != NULL);
     TPMT_PUBLIC t = bare(type, TPMA_OBJECT_ADMINWITHPOLICY | TPMA_OBJECT_DECRYPT);
     TPMS_ASYM_PARMS *p = &t.parameters.asymDetail;
+
     t.nameAlg = type->hash;
     p->symmetric.algorithm = TPM2_ALG_AES;
     p->symmetric.keyBits.aes = type->hash == TPM2_ALG_SHA256 ? 128 : 256;
     p->symmetric.mode.aes = TPM2_ALG_CFB;
     p->scheme.scheme = TPM2_ALG_NULL;
-    if (kind->nonce == 0) {
+
+    if (kind->nonce == 0) { /* a template of the high range */
         t.objectAttributes |= TPMA_OBJECT_USERWITHAUTH;
         set_policy(&t, type->hash == TPM2_ALG_SHA256 ? POLICY_B_SHA256 : POLICY_B_SHA384);
         return t;
     }
+
     set_policy(&t, POLICY_A_SHA256);
     if (type->curve != 0)
         t.unique.ecc.x.size = t.unique.ecc.y.size = type->bits / 8;
@@ -174,8 +178,10 @@ static EVP_PKEY *import_rsa(const TPMS_RSA_PARMS *p, const TPM2B_PUBLIC_KEY_RSA 
     bool ok = b != NULL && n != NULL && BN_num_bytes(n) * 8 == p->keyBits &&
               OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_N, n) == 1 &&
               OSSL_PARAM_BLD_push_uint32(b, OSSL_PKEY_PARAM_RSA_E, e) == 1;
+
     OSSL_PARAM *params = ok ? OSSL_PARAM_BLD_to_param(b) : NULL;
     EVP_PKEY *key = import("RSA", params);
+
     OSSL_PARAM_free(params);
     OSSL_PARAM_BLD_free(b);
     BN_free(n);
@@ -188,8 +194,10 @@ static EVP_PKEY *import_ecc(TPM2_ECC_CURVE curve, const TPMS_ECC_POINT *p)
     size_t len = curve == TPM2_ECC_NIST_P256 ? 32 : 48;
     if ((len == 48 && curve != TPM2_ECC_NIST_P384) || p->x.size > len || p->y.size > len)
         return NULL;
+
     memcpy(point + 1 + len - p->x.size, p->x.buffer, p->x.size);
     memcpy(point + 1 + 2 * len - p->y.size, p->y.buffer, p->y.size);
+
     OSSL_PARAM params[] = {
         OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, len == 32 ? "P-256" : "P-384", 0),
         OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, point, 1 + 2 * len), OSSL_PARAM_construct_end()};

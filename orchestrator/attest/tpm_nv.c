@@ -16,10 +16,12 @@ static int read_block(struct tpm *t, uint32_t index, const TPMS_NV_PUBLIC *nv, U
         TPM_SEND(rc, Tss2_Sys_NV_Read(t->sys, TPM2_RH_OWNER, index, EMPTY_PASSWORD, len, at, &block, NULL));
     if (tpm_has_refused(rc) && (nv->attributes & TPMA_NV_AUTHREAD) != 0)
         TPM_SEND(rc, Tss2_Sys_NV_Read(t->sys, index, index, EMPTY_PASSWORD, len, at, &block, NULL));
+
     if (tpm_has_refused(rc) || rc == TPM2_RC_NV_LOCKED)
         return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is locked or has a password: %s", nv->nvIndex,
                        Tss2_RC_Decode(rc));
     TRY(tpm_check(rc, "reading an NV index", err));
+
     bool is_whole = block.size == len;
     if (is_whole)
         buf_put(out, BYTES(block.buffer, len));
@@ -35,12 +37,15 @@ static int read_index(struct tpm *t, uint32_t index, struct buf *out, struct err
     TSS2_RC rc;
     TPM_SEND(rc, Tss2_Sys_NV_ReadPublic(t->sys, index, NULL, &public, NULL, NULL));
     TRY(tpm_check(rc, "reading the attributes of an NV index", err));
+
     TPMS_NV_PUBLIC nv = public.nvPublic;
     if ((nv.attributes & TPMA_NV_WRITTEN) == 0 || nv.dataSize == 0)
         return err_set(err, ERR_NOT_FOUND, "the TPM's NV index 0x%08x is empty", nv.nvIndex);
+
     TRY(tpm_property(t, TPM2_PT_NV_BUFFER_MAX, &step, err));
     if (step == 0 || step > TPM2_MAX_NV_BUFFER_SIZE)
         step = BLOCK_LEAST;
+
     for (uint32_t at = 0; at < nv.dataSize; at += step) {
         size_t len = min_size(nv.dataSize - at, step);
         TRY(read_block(t, index, &nv, (UINT16)at, (UINT16)len, out, err));

@@ -32,18 +32,21 @@ static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out,
     TPML_PCR_SELECTION asked = {0}, given = {0};
     TPML_DIGEST values = {0};
     select_in(&asked, bank, mask);
+
     TSS2_RC rc;
     TPM_SEND(rc, Tss2_Sys_PCR_Read(t->sys, NULL, &asked, NULL, &given, &values, NULL));
     *ret_got = 0;
     if (tpm_has_refused(rc)) /* it does not know the hash */
         return 0;
     TRY(tpm_check(rc, "reading PCRs", err));
+
     size_t before = out->len;
     uint32_t got = 0;
     for (unsigned i = 0; given.count == 1 && i < 3; i++)
         got |= (uint32_t)given.pcrSelections[0].pcrSelect[i] << (8 * i);
     for (UINT32 i = 0; i < values.count; i++)
         buf_put(out, BYTES(values.digests[i].buffer, values.digests[i].size));
+
     if ((got & ~mask) != 0 || out->len - before != (size_t)__builtin_popcount(got) * banks[bank].len)
         return err_set(err, ERR_EVIDENCE, "TPM: it returned other PCRs than the requested ones");
     *ret_got = got;
@@ -59,6 +62,7 @@ static int read_pcrs(struct tpm *t, const struct quoting *q, struct err *err)
             TRY(read_some(t, bank, left, &q->out->pcrs, &got, err));
         q->out->registers.bank[bank] = q->wanted.bank[bank] & ~left;
     }
+
     if (bytes_is_zero(BYTES_OF(q->out->registers.bank)))
         return err_set(err, ERR_EVIDENCE,
                        "TPM: none of the requested PCR banks is active: `tpm2_getcap pcrs` shows which are");
@@ -73,11 +77,13 @@ static int compare(const struct quoting *quoting, bool *ret_same, struct err *er
     TPMS_ATTEST attest = {0};
     uint8_t digest[EVP_MAX_MD_SIZE];
     unsigned len = 0;
+
     if (md == NULL)
         return err_set(err, ERR_CONFIG, "TPM: the attestation key must sign with SHA-2");
     if (Tss2_MU_TPMS_ATTEST_Unmarshal(q->attest.p, q->attest.len, NULL, &attest) != 0 ||
         attest.type != TPM2_ST_ATTEST_QUOTE || EVP_Digest(q->pcrs.p, q->pcrs.len, digest, &len, md, NULL) != 1)
         return err_set(err, ERR_EVIDENCE, "TPM: its own quote cannot be read");
+
     const TPM2B_DIGEST *quoted = &attest.attested.quote.pcrDigest;
     *ret_same = bytes_equal(BYTES(digest, len), BYTES(quoted->buffer, quoted->size));
     return 0;
@@ -92,13 +98,16 @@ static int quote_once(struct tpm *t, struct quoting *q, bool *ret_same, struct e
     TPMT_SIGNATURE signature = {0};
     uint8_t encoded[sizeof(TPMT_SIGNATURE)];
     size_t len = 0;
+
     q->out->attest.len = q->out->signature.len = 0;
     for (size_t bank = 0; bank < BANK_COUNT; bank++)
         select_in(&selection, bank, q->out->registers.bank[bank]);
+
     TSS2_RC got;
     TPM_SEND(got, Tss2_Sys_Quote(t->sys, t->ak.handle, EMPTY_PASSWORD, &q->extra, &scheme, &selection, &attest,
                                  &signature, NULL));
     TRY(tpm_check(got, "quoting", err));
+
     int rc = tpm_check(Tss2_MU_TPMT_SIGNATURE_Marshal(&signature, encoded, sizeof(encoded), &len),
                        "encoding the signature", err);
     buf_put(&q->out->attest, BYTES(attest.attestationData, attest.size));
@@ -117,12 +126,14 @@ static int quote_as_last(struct tpm *t, struct quoting *q, bool *ret_same, struc
     t->last.len = 0; /* after a failure, the cache is not used again */
     if (len == 0 || !bytes_equal(BYTES_OF(t->last.wanted.bank), BYTES_OF(q->wanted.bank)))
         return 0;
+
     q->out->registers = t->last.quoted;
     q->out->pcrs.len = 0;
     buf_put(&q->out->pcrs, BYTES(t->last.bytes, len));
     TRY(quote_once(t, q, ret_same, err));
     if (*ret_same)
         return 0;
+
     TRY(read_pcrs(t, q, err));
     return compare(q, ret_same, err);
 }
@@ -143,6 +154,7 @@ static int sign_time(struct tpm *t, const struct quoting *q, struct err *err)
     TPMT_SIGNATURE signature = {0};
     uint8_t encoded[sizeof(TPMT_SIGNATURE)];
     size_t len = 0;
+
     q->out->time.len = q->out->time_signature.len = 0;
     TSS2_RC got;
     TPM_SEND(got, Tss2_Sys_GetTime(t->sys, TPM2_RH_ENDORSEMENT, t->ak.handle, EMPTY_PASSWORDS, &q->extra, &scheme,
@@ -150,6 +162,7 @@ static int sign_time(struct tpm *t, const struct quoting *q, struct err *err)
     if (tpm_has_refused(got))
         return 0;
     TRY(tpm_check(got, "signing the time", err));
+
     int rc = tpm_check(Tss2_MU_TPMT_SIGNATURE_Marshal(&signature, encoded, sizeof(encoded), &len),
                        "encoding the signature", err);
     buf_put(&q->out->time, BYTES(attest.attestationData, attest.size));
@@ -164,6 +177,7 @@ static int op_quote(struct tpm *t, void *arg, struct err *err)
     TRY(tpm_ak_load(t, err));
     if (q->wanted.boot_age)
         TRY(sign_time(t, q, err));
+
     TRY(quote_as_last(t, q, &same, err));
     for (unsigned i = 0; i < TRIES && !same; i++) {
         TRY(read_pcrs(t, q, err));
@@ -171,6 +185,7 @@ static int op_quote(struct tpm *t, void *arg, struct err *err)
     }
     if (!same)
         return err_set(err, ERR_EVIDENCE, "TPM: PCRs changed during each of %d quotes", TRIES);
+
     remember(&t->last, q);
     return tpm_key_write(&t->ak.public, &q->out->ak, err);
 }
@@ -181,12 +196,14 @@ int tpm_quote(struct tpm *t, const uint8_t bind[64], struct registers wanted, st
     if (bytes_is_zero(BYTES_OF(wanted.bank)))
         q.wanted.bank[BANK_SHA256] = 1;
     sha256(BYTES(bind, 64), q.extra.buffer);
+
     buf_init(&ret->attest, TPM_AREA_MAX);
     buf_init(&ret->signature, TPM_AREA_MAX);
     buf_init(&ret->ak, TPM_AREA_MAX);
     buf_init(&ret->pcrs, TPM_VALUES_MAX);
     buf_init(&ret->time, TPM_AREA_MAX);
     buf_init(&ret->time_signature, TPM_AREA_MAX);
+
     return tpm_run(t, op_quote, &q, err);
 }
 

@@ -76,6 +76,7 @@ static int entry_open(const char *folder, struct entry *e, struct err *err)
     hex_encode(BYTES_OF(id), name);
     if (snprintf(e->path, sizeof(e->path), "%s/enfilade-%s", folder, name) >= PATH_MAX)
         return err_set(err, ERR_CONFIG, "tsm: the path is too long");
+
     if (mkdir(e->path, 0700) != 0)
         return refuse_folder(folder, errno, err);
     e->fd = open(e->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -84,6 +85,7 @@ static int entry_open(const char *folder, struct entry *e, struct err *err)
         (void)rmdir(e->path);
         return rc;
     }
+
     buf_init(&e->outblob, EVIDENCE_MAX);
     buf_init(&e->auxblob, EVIDENCE_MAX);
     return 0;
@@ -102,6 +104,7 @@ static int check(int error, const char *name, struct err *err)
 {
     if (error == 0)
         return 0;
+
     if (error == ENOENT)
         return err_set(err, ERR_CONFIG, "an entry has no %s: `tsm` must name configfs-tsm", name);
 
@@ -125,6 +128,7 @@ static int get_word(const struct entry *e, const char *name, char ret[WORD_MAX],
     struct buf text;
     buf_init(&text, WORD_MAX - 1);
     int error = evidence_dir_read_file(e->fd, name, &text);
+
     memset(ret, 0, WORD_MAX);
     for (size_t i = 0; i < text.len && text.p[i] > ' '; i++)
         ret[i] = (char)text.p[i];
@@ -140,6 +144,7 @@ static int choose_privlevel(const struct entry *e, struct tsm *t, struct err *er
     char word[WORD_MAX];
     TRY(get_word(e, "privlevel_floor", word, err));
     uint64_t floor = strtoul(word, NULL, 10);
+
     if (t->privlevel == PRIVLEVEL_FLOOR)
         t->privlevel = floor;
     if (t->privlevel < floor)
@@ -151,11 +156,13 @@ static int identify(const struct entry *e, struct tsm *t, struct err *err)
 {
     char word[WORD_MAX];
     TRY(get_word(e, "provider", word, err));
+
     for (size_t i = 0; i < sizeof(providers) / sizeof(providers[0]); i++)
         if (strcmp(providers[i].name, word) == 0)
             t->provider = &providers[i];
     if (t->provider == NULL)
         return err_set(err, ERR_NOT_FOUND, "the provider '%s' is unknown: use kind command", word);
+
     return t->provider->is_snp ? choose_privlevel(e, t, err) : 0;
 }
 
@@ -168,8 +175,8 @@ static int open_folder(struct tsm *t, struct err *err)
     return rc;
 }
 
-/* Returns NULL if there is none. Who names only a folder has chosen configfs-tsm. `auto` skips a device that this user
- * may not open, so that its other attesters go on working. */
+/* Returns NULL if there is none. Settings that name only a folder have chosen configfs-tsm. `auto` skips a device that
+ * this user may not open, so that its other attesters go on working. */
 static const char *find_sev_guest(const char *const *settings)
 {
     const char *path = settings_text(settings, "sev_guest", settings_at(settings, "tsm", 0) ? NULL : SEV_GUEST_DEFAULT);
@@ -182,6 +189,7 @@ static int tsm_open(const char *const *settings, void **ret, struct err *err)
     struct tsm t = {.folder = settings_text(settings, "tsm", FOLDER_DEFAULT), .privlevel = PRIVLEVEL_FLOOR};
     struct err why = {0};
     TRY(settings_number(settings, "privlevel", 0, PRIVLEVEL_MAX, &t.privlevel, err));
+
     int rc = open_folder(&t, &why);
     if (rc == ERR_UNAVAILABLE)
         t.sev_guest = find_sev_guest(settings);
@@ -192,6 +200,7 @@ static int tsm_open(const char *const *settings, void **ret, struct err *err)
     } else if (rc != 0) {
         return err_set(err, rc, "%s", why.text);
     }
+
     struct tsm *copy = malloc(sizeof(*copy));
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -242,9 +251,12 @@ static int ask(const struct tsm *t, struct entry *e, const uint8_t *bind, struct
     if (t->provider->is_snp)
         TRY(put(e, "privlevel", BYTES(&level, 1), err));
     TRY(put(e, "inblob", BYTES(bind, ATTEST_BIND_LEN), err));
+
     TRY(check(evidence_dir_read_file(e->fd, "outblob", &e->outblob), "outblob", err));
     if (t->provider->is_snp)
         TRY(check(evidence_dir_read_file(e->fd, "auxblob", &e->auxblob), "auxblob", err));
+
+    /* The generation counts the writes. Any but ours could have changed the value that the report binds. */
     TRY(get_word(e, "generation", generation, err));
     if (strcmp(generation, t->provider->is_snp ? "2" : "1") != 0)
         return err_set(err, ERR_BUSY, "generation %s: another process writes to our entries in %s", generation,
@@ -282,6 +294,7 @@ static int tsm_make(void *attester, const struct attest_job *job, struct buf *ou
     struct tsm *t = attester;
     if (strcmp(job->format, t->provider->format) != 0)
         return 0;
+
     for (unsigned tries = 1;; tries++) {
         struct err why = {0};
         int rc;
