@@ -129,14 +129,17 @@ static void resolve_item(struct enf *e, struct enf_request *r, struct request_it
 int call_new_many(struct enf *e, enum request_kind kind, const char *const *names, size_t count,
                   struct enf_request **ret, struct err *err)
 {
-    struct enf_request *r = NULL;
     if (count == 0 || count > ENF_NAMES_MAX)
         return err_set(err, ERR_USAGE, "cannot create a request: give 1 to %d names", ENF_NAMES_MAX);
     for (size_t i = 0; i < count; i++)
         if (names[i] == NULL)
             return err_set(err, ERR_USAGE, "cannot create a request: a name is NULL");
     struct request_item *items = calloc(count, sizeof(*items));
-    int rc = items != NULL ? call_new(e, kind, names[0], &r, err) : err_set(err, ERR_NOMEM, "out of memory");
+    if (items == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    struct enf_request *r = NULL;
+    int rc = call_new(e, kind, names[0], &r, err);
     if (rc != 0) {
         free(items);
         return rc;
@@ -266,8 +269,10 @@ static void observe(struct enf_request *r, const struct event_list_item *item)
 static bool is_other_observed(const struct enf_request *r)
 {
     const struct queue *q = r->queue;
-    if (!r->is_blocking || r->events.undelivered == NULL || r->is_cancelled || request_now_ms() >= r->end_ms ||
-        (r->order.observer == NULL && q->notice_observer == NULL))
+    bool has_observer = r->order.observer != NULL || q->notice_observer != NULL;
+    if (!r->is_blocking || r->events.undelivered == NULL || !has_observer)
+        return false;
+    if (r->is_cancelled || request_now_ms() >= r->end_ms)
         return false;
     for (const struct enf_request *other = q->first; other != NULL; other = other->next)
         if (other->is_blocking && other->is_observed)
@@ -286,9 +291,13 @@ int call_step(struct enf_request *r)
         return ERR_USAGE;
     }
     end_if_due(r);
-    for (const struct event_list_item *item; !is_other_observed(r) && (item = event_list_take(&r->events)) != NULL;
-         end_if_due(r))
+    while (!is_other_observed(r)) {
+        const struct event_list_item *item = event_list_take(&r->events);
+        if (item == NULL)
+            break;
         observe(r, item);
+        end_if_due(r);
+    }
     r->awaits_observer = r->events.undelivered != NULL;
     if (r->state == REQUEST_ENDED && !r->awaits_observer)
         rc = publish(r);

@@ -1,6 +1,7 @@
 /* engine: executes the requests that the schedule gives it. A thread that hangs when the handle is closed is abandoned.
  */
 #include "orchestrator/api/engine.h"
+#include "common/base/minmax.h"
 #include "orchestrator/api/execute.h"
 #include "orchestrator/api/process.h"
 #include "orchestrator/api/schedule.h"
@@ -46,7 +47,7 @@ static void run_attempt(struct engine *g, struct enf_request *r, uint64_t now)
     if (r->waits_in_queue)
         request_begin(r, now);
     r->waits_in_queue = false;
-    uint64_t ms = r->end_ms - now < r->order.deadline_ms ? r->end_ms - now : r->order.deadline_ms;
+    uint64_t ms = min_u64(r->end_ms - now, r->order.deadline_ms);
     g->current = r;
     r->engine = g;
     r->state = REQUEST_RUNNING;
@@ -57,7 +58,11 @@ static void run_attempt(struct engine *g, struct enf_request *r, uint64_t now)
     queue_unlock(q);
     process_work_begin();
     bool is_loaded = open_load_sibling(g->e, &(struct err){0}) == 0;
-    uint64_t due_ms = is_loaded ? execute_request(r, ms, &outcome) : r->due_ms;
+    uint64_t due_ms;
+    if (is_loaded)
+        due_ms = execute_request(r, ms, &outcome);
+    else
+        due_ms = r->due_ms;
     process_work_end();
     queue_lock(q);
     g->current = NULL;
@@ -130,8 +135,8 @@ static bool start_engine(struct queue *q, struct enf *e)
 static void add_engine_if_needed(struct queue *q)
 {
     struct enf *e = NULL;
-    if (!q->is_closing && schedule_needs_engine(q, request_now_ms()) && open_sibling(q->e, &e) == 0 &&
-        !start_engine(q, e))
+    bool is_needed = !q->is_closing && schedule_needs_engine(q, request_now_ms());
+    if (is_needed && open_sibling(q->e, &e) == 0 && !start_engine(q, e))
         open_free(e);
     queue_wake(q);
 }

@@ -10,12 +10,17 @@ static size_t size_of(const char *text)
 
 static struct event_list_item *add(struct event_list *n, enum event_list_kind kind, size_t storage)
 {
-    struct event_list_item *item = n->counts[kind] < EVENT_LIST_MAX ? calloc(1, sizeof(*item) + storage) : NULL;
+    if (n->counts[kind] >= EVENT_LIST_MAX)
+        return NULL;
+    struct event_list_item *item = calloc(1, sizeof(*item) + storage);
     if (item == NULL)
         return NULL;
     item->kind = kind;
     n->counts[kind]++;
-    *(n->last != NULL ? &n->last->next : &n->first) = item;
+    if (n->last != NULL)
+        n->last->next = item;
+    else
+        n->first = item;
     n->last = item;
     if (n->undelivered == NULL)
         n->undelivered = item;

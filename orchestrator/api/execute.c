@@ -1,5 +1,6 @@
 /* execute: turns a request into a call of walk/open.h, and stores the result as an outcome. */
 #include "orchestrator/api/execute.h"
+#include "common/base/minmax.h"
 #include "common/dial/keepalive.h"
 #include "orchestrator/api/missing_secrets.h"
 #include "orchestrator/api/output.h"
@@ -131,8 +132,7 @@ static struct open_order order_for(const struct open_order *common, const struct
 static void prefetch(const struct execution *t, struct open_order order, struct err *first)
 {
     struct err why = {0};
-    if (order.deadline_ms > t->e->config->deadline_ms)
-        order.deadline_ms = t->e->config->deadline_ms;
+    order.deadline_ms = min_u64(order.deadline_ms, t->e->config->deadline_ms);
     order.needs_answer = order.wanted.is_derived; /* such a secret is in no file that could change */
     (void)!open_prefetch(t->e, &order, t->r->is_warm, &why);
     if (first->code == 0)
@@ -165,8 +165,11 @@ static uint64_t watch(const struct execution *t, const struct open_order *order)
     if (!r->hashes.is_known)
         r->hashes = last_seen(t);
     open_refresh(t->e);
-    if (request_now_ms() >= r->fetch_ms && !fetch_documents(t, order) && !r->hashes.is_known)
-        return request_now_ms();
+    if (request_now_ms() >= r->fetch_ms) {
+        bool is_fetched = fetch_documents(t, order);
+        if (!is_fetched && !r->hashes.is_known)
+            return request_now_ms();
+    }
     struct secret_hashes now = current_hashes(t, held_envelope(t, &order->wanted));
     if (now.generation == 0 && r->hashes.is_known) { /* a removal is no change, because there is nothing to open */
         const struct secret_hashes without = now;
@@ -509,7 +512,9 @@ static uint64_t execute_items(struct execution *t, const struct open_order *comm
     if (o->parts == NULL)
         return fail_for_memory(o);
     o->part_count = t->r->item_count;
-    return t->r->kind == REQUEST_WATCH ? watch_items(t, common) : unseal_items(t, common);
+    if (t->r->kind == REQUEST_WATCH)
+        return watch_items(t, common);
+    return unseal_items(t, common);
 }
 
 /* ---- the current version */
@@ -540,5 +545,7 @@ uint64_t execute_request(struct enf_request *r, uint64_t ms, struct outcome *ret
     depot_catch_up(t.e->depot, &order.wanted);
     if (r->kind == REQUEST_VERSION)
         return find_version(&t, &order);
-    return r->kind == REQUEST_WATCH ? watch(&t, &order) : unseal(&t, &order);
+    if (r->kind == REQUEST_WATCH)
+        return watch(&t, &order);
+    return unseal(&t, &order);
 }

@@ -1,5 +1,6 @@
 /* output: writes only as much at once as poll guarantees will not block. */
 #include "orchestrator/api/output.h"
+#include "common/base/minmax.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -25,7 +26,8 @@ int output_copy(int fd, int *ret_fd, struct err *err)
 int output_write(int fd, struct bytes piece, uv_loop_t *loop, uint64_t until_ms, struct err *err)
 {
     struct stat st;
-    size_t most = fstat(fd, &st) == 0 && (S_ISREG(st.st_mode) || S_ISBLK(st.st_mode)) ? piece.len : PIPE_BUF;
+    bool is_storage = fstat(fd, &st) == 0 && (S_ISREG(st.st_mode) || S_ISBLK(st.st_mode));
+    size_t most = is_storage ? piece.len : PIPE_BUF;
     while (piece.len > 0) {
         if (loop_is_cancelled(loop))
             return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
@@ -34,7 +36,7 @@ int output_write(int fd, struct bytes piece, uv_loop_t *loop, uint64_t until_ms,
                            "the secret could not be written completely in time: is the output being read?");
         if (poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, POLL_MS) <= 0)
             continue;
-        ssize_t n = write(fd, piece.p, piece.len < most ? piece.len : most);
+        ssize_t n = write(fd, piece.p, min_size(piece.len, most));
         if (n < 0 && errno != EAGAIN && errno != EINTR)
             return err_set(err, ERR_IO, "the secret cannot be written to the output: %s", strerror(errno));
         if (n > 0)

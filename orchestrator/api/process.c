@@ -1,5 +1,6 @@
 /* process: applies the host program's choices, detects unsafe forks, and sets the environment for tpm2-tss. */
 #include "orchestrator/api/process.h"
+#include "common/base/minmax.h"
 #include "orchestrator/enfilade.h"
 #include <pthread.h>
 #include <stdatomic.h>
@@ -57,7 +58,7 @@ int process_prepare(struct err *err)
 size_t process_walks_max(void)
 {
     size_t count = secret_heap_size() / LOCKED_MIN;
-    return count == 0 ? 1 : count < WALKS_MAX ? count : WALKS_MAX;
+    return count == 0 ? 1 : min_size(count, WALKS_MAX);
 }
 
 /* This variable is the only way to silence tpm2-tss. setenv may free the environment while another thread reads it,
@@ -86,7 +87,9 @@ int process_commit(const struct client_config *config, struct err *err)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     if (config->attester_count > 0)
         (void)pthread_once(&once, silence_tss);
-    return (allowed & ENF_ALLOW_CORE_DUMPS) != 0 ? 0 : secret_forbid((allowed & ENF_ALLOW_DEBUGGERS) != 0, err);
+    if ((allowed & ENF_ALLOW_CORE_DUMPS) != 0)
+        return 0;
+    return secret_forbid((allowed & ENF_ALLOW_DEBUGGERS) != 0, err);
 }
 
 void process_work_begin(void)

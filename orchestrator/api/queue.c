@@ -122,13 +122,18 @@ void queue_drop(struct enf_request *r)
 
 /* ---- events from the running attempt */
 
+static bool is_awaiting_observer(const struct enf_request *r)
+{
+    bool is_unfinished = r->events.undelivered != NULL || r->is_observed;
+    return r->is_blocking && is_unfinished && !loop_is_cancelled(r->engine->e->loop);
+}
+
 static void await_observer(struct queue *q, struct enf_request *r)
 {
     request_arm(r);
     uint64_t until_ms =
         r->limit_ms == REQUEST_NEVER ? request_now_ms() + REQUEST_GRACE_MS : r->limit_ms - REQUEST_GRACE_MS;
-    while (r->is_blocking && (r->events.undelivered != NULL || r->is_observed) &&
-           !loop_is_cancelled(r->engine->e->loop) && queue_await(q, until_ms))
+    while (is_awaiting_observer(r) && queue_await(q, until_ms))
         continue;
 }
 

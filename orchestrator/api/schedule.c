@@ -1,5 +1,6 @@
 /* schedule: derives every decision from the current state of the queue. */
 #include "orchestrator/api/schedule.h"
+#include "common/base/minmax.h"
 #include "orchestrator/walk/client.h"
 #include <string.h>
 
@@ -18,7 +19,7 @@ static bool is_queued(const struct enf_request *r, uint64_t now)
 static size_t walks_max(const struct queue *q)
 {
     uint64_t count = q->attesters != NULL ? CLIENT_EVIDENCE_MS / 2 / attesters_quote_ms(q->attesters) : q->walks_max;
-    return count == 0 ? 1 : count < q->walks_max ? (size_t)count : q->walks_max;
+    return count == 0 ? 1 : (size_t)min_u64(count, q->walks_max);
 }
 
 static bool shares_output(const struct enf_request *a, const struct enf_request *b)
@@ -49,7 +50,8 @@ struct engine *schedule_free_engine(struct queue *q, uint64_t now)
             continue;
         if (g->current == NULL)
             return g;
-        watching = watching != NULL ? watching : g;
+        if (watching == NULL)
+            watching = g;
     }
     return watching;
 }
@@ -62,6 +64,13 @@ static const struct engine *watching_engine(const struct queue *q, uint64_t now)
     return NULL;
 }
 
+static bool goes_before(const struct enf_request *r, const struct enf_request *other)
+{
+    if (r->kind != other->kind)
+        return other->kind == REQUEST_WATCH;
+    return r->due_ms < other->due_ms;
+}
+
 /* Picks the request that has been due longest, with watches last. */
 struct enf_request *schedule_choose(const struct engine *g, uint64_t now, uint64_t *ret_due_ms)
 {
@@ -70,11 +79,15 @@ struct enf_request *schedule_choose(const struct engine *g, uint64_t now, uint64
     bool takes_walks = schedule_free_engine(q, now) == g, takes_watches = watching_engine(q, now) == g;
     *ret_due_ms = g->reload_ms > now ? g->reload_ms : REQUEST_NEVER;
     for (struct enf_request *r = q->first; r != NULL; r = r->next) {
-        if (!is_queued(r, now) || !(r->kind == REQUEST_WATCH ? takes_watches : takes_walks && has_room_for(q, r)))
+        if (!is_queued(r, now))
             continue;
+        bool is_taken = r->kind == REQUEST_WATCH ? takes_watches : takes_walks && has_room_for(q, r);
+        if (!is_taken)
+            continue;
+
         if (r->due_ms > now)
-            *ret_due_ms = r->due_ms < *ret_due_ms ? r->due_ms : *ret_due_ms;
-        else if (best == NULL || (r->kind != best->kind ? best->kind == REQUEST_WATCH : r->due_ms < best->due_ms))
+            *ret_due_ms = min_u64(r->due_ms, *ret_due_ms);
+        else if (best == NULL || goes_before(r, best))
             best = r;
     }
     return best;

@@ -1,4 +1,5 @@
 /* setters: the enf_set_* functions, which configure a request before it starts. */
+#include "common/base/minmax.h"
 #include "orchestrator/api/call.h"
 #include "orchestrator/api/output.h"
 #include <stdlib.h>
@@ -21,7 +22,9 @@ static int set_text(struct enf_request *r, char **place, const char *text)
 {
     free(*place);
     *place = text != NULL ? strdup(text) : NULL;
-    return text != NULL && *place == NULL ? refuse(r, ERR_NOMEM, "out of memory") : 0;
+    if (text != NULL && *place == NULL)
+        return refuse(r, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 int enf_set_need(struct enf_request *r, const char *key, const char *value)
@@ -49,7 +52,7 @@ int enf_set_deadline(struct enf_request *r, uint64_t ms)
     TRY(check(r));
     if (ms == 0)
         return refuse(r, ERR_USAGE, "enf_set_deadline: the deadline must be at least 1 ms");
-    r->order.deadline_ms = ms < REQUEST_DEADLINE_MAX_MS ? ms : REQUEST_DEADLINE_MAX_MS;
+    r->order.deadline_ms = min_u64(ms, REQUEST_DEADLINE_MAX_MS);
     r->has_deadline = true;
     return 0;
 }
@@ -63,11 +66,11 @@ int enf_set_wait(struct enf_request *r, uint64_t ms)
 
 int enf_set_output(struct enf_request *r, int fd)
 {
-    struct err why = {0};
-    int copy = -1;
     TRY(check(r));
     if (r->items != NULL)
         return refuse(r, ERR_USAGE, "enf_set_output: an output is for one secret, and this request is for several");
+    struct err why = {0};
+    int copy = -1;
     if (output_copy(fd, &copy, &why) != 0)
         return call_fail_before_start(r, &why);
     if (r->output >= 0)
@@ -94,7 +97,9 @@ int enf_set_warm(struct enf_request *r)
 {
     TRY(check(r));
     r->is_warm = true;
-    return r->kind == REQUEST_WATCH ? 0 : refuse(r, ERR_USAGE, "enf_set_warm: only a watch can keep connections warm");
+    if (r->kind != REQUEST_WATCH)
+        return refuse(r, ERR_USAGE, "enf_set_warm: only a watch can keep connections warm");
+    return 0;
 }
 
 int enf_set_all_needed(struct enf_request *r)

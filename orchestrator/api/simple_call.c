@@ -62,8 +62,11 @@ int simple_call_unseal(struct enf *e, const char *name, const char *chain_path, 
     TRY(call_new(e, REQUEST_UNSEAL, name, &made, err));
     struct enf_request *r __attribute__((cleanup(finish))) = made;
     begin(r);
-    if (chain_path != NULL && (r->chain_path = strdup(chain_path)) == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
+    if (chain_path != NULL) {
+        r->chain_path = strdup(chain_path);
+        if (r->chain_path == NULL)
+            return err_set(err, ERR_NOMEM, "out of memory");
+    }
     TRY(call_perform(r));
     *ret = r->outcome.secret;
     r->outcome.secret = NULL;
