@@ -26,6 +26,7 @@ static void end_late(struct enf_request *r)
     const struct engine *g = r->engine != NULL ? r->engine : busy_engine(r->queue);
     const char *doing = g != NULL ? g->e->doing : "";
     double seconds = (double)(request_now_ms() - r->began_ms) / 1000;
+
     struct err why = {0};
     if (r->is_stopping)
         err_set(&why, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
@@ -38,6 +39,7 @@ static void end_late(struct enf_request *r)
                 g->current->name, doing);
     else
         err_set(&why, ERR_DEADLINE, "not started within %.1f s", seconds);
+
     /* The error of its last attempt says more. */
     bool has_reason = r->state == REQUEST_QUEUED && r->outcome.err.code != 0;
     queue_end(r, has_reason ? NULL : &why);
@@ -77,6 +79,7 @@ static int publish(struct enf_request *r)
     struct outcome *o = &r->outcome;
     const char *failed = o->name != NULL ? o->name : "";
     r->is_stopping = true; /* nothing changes it any more */
+
     r->result = result_of(o, r->items != NULL ? failed : r->name);
     for (size_t i = 0; r->items != NULL && i < r->item_count; i++)
         r->items[i].result = result_of(o->parts != NULL ? &o->parts[i] : o, r->items[i].name);
@@ -91,11 +94,13 @@ int call_new(struct enf *e, enum request_kind kind, const char *name, struct enf
     struct enf_request *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     r->fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
     if (r->fd < 0) {
         free(r);
         return err_set(err, ERR_IO, "cannot create a descriptor for the request: %s", strerror(errno));
     }
+
     r->queue = e->queue;
     r->kind = kind;
     r->output = r->given_output = -1;
@@ -103,11 +108,13 @@ int call_new(struct enf *e, enum request_kind kind, const char *name, struct enf
     r->result = (struct enf_result){
         .code = ENF_PENDING, .text = "", .stage = "", .node = "", .denial_id = "", .explanation = "", .name = r->name};
     words_copy(r->name, sizeof(r->name), name);
+
     queue_lock(r->queue);
     int rc = open_order_init(e, name, &r->order, &r->outcome.err); /* reported like a setter's failure */
     r->outcome.is_missing = rc != 0;
     queue_add(r->queue, r);
     queue_unlock(r->queue);
+
     *ret = r;
     return 0;
 }
@@ -118,6 +125,7 @@ static void resolve_item(struct enf *e, struct enf_request *r, struct request_it
     struct err why = {0};
     words_copy(item->name, sizeof(item->name), name);
     item->is_resolved = config_resolve(e->config, name, &item->wanted, &why) == 0;
+
     if (!item->is_resolved && r->outcome.name == NULL) {
         r->outcome.err = why;
         r->outcome.is_missing = true;
@@ -134,6 +142,7 @@ int call_new_many(struct enf *e, enum request_kind kind, const char *const *name
     for (size_t i = 0; i < count; i++)
         if (names[i] == NULL)
             return err_set(err, ERR_USAGE, "cannot create a request: a name is NULL");
+
     struct request_item *items = calloc(count, sizeof(*items));
     if (items == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -144,6 +153,7 @@ int call_new_many(struct enf *e, enum request_kind kind, const char *const *name
         free(items);
         return rc;
     }
+
     queue_lock(r->queue);
     r->items = items;
     r->item_count = count;
@@ -208,6 +218,7 @@ static void enqueue(struct enf_request *r)
     if (r->waits_in_queue)
         r->end_ms = r->limit_ms = REQUEST_NEVER;
     r->state = REQUEST_QUEUED;
+
     if (r->is_cancelled)
         queue_stop(r);
     else if (r->outcome.err.code != 0 || engine_offer(r->queue, r, &r->outcome.err) != 0)
@@ -224,6 +235,7 @@ int call_start(struct enf_request *r)
         enqueue(r);
     else
         rc = ERR_USAGE;
+
     if (rc == ENF_PENDING && r->state == REQUEST_ENDED)
         rc = publish(r);
     queue_unlock(r->queue);
@@ -251,20 +263,23 @@ static void observe(struct enf_request *r, const struct event_list_item *item)
     struct enf_request *left __attribute__((cleanup(on_unwound))) = r;
     enf_notice_observer notice_observer = q->notice_observer;
     void *notice_arg = q->notice_arg;
+
     r->is_observed = true;
     r->thread = pthread_self();
     queue_unlock(q);
+
     if (item->kind == EVENT_LIST_VISIT && r->order.observer != NULL)
         r->order.observer(r->order.observer_arg, &item->visit);
     if (item->kind == EVENT_LIST_NOTICE && notice_observer != NULL)
         notice_observer(notice_arg, &item->notice);
+
     queue_lock(q);
     r->is_observed = false;
     queue_wake(q);
     left = NULL;
 }
 
-/* Programs rely on it that the observers of blocking calls on one handle do not run at the same time. An observer that
+/* Programs rely on the observers of blocking calls on one handle never running at the same time. An observer that
  * never returns holds a call back only until its deadline. */
 static bool is_other_observed(const struct enf_request *r)
 {
@@ -274,6 +289,7 @@ static bool is_other_observed(const struct enf_request *r)
         return false;
     if (r->is_cancelled || request_now_ms() >= r->end_ms)
         return false;
+
     for (const struct enf_request *other = q->first; other != NULL; other = other->next)
         if (other->is_blocking && other->is_observed)
             return true;
@@ -284,12 +300,14 @@ int call_step(struct enf_request *r)
 {
     if (r->result.code != ENF_PENDING)
         return r->result.code;
+
     int rc = ENF_PENDING;
     queue_lock(r->queue);
     if (r->state == REQUEST_NEW || r->is_observed) {
         queue_unlock(r->queue);
         return ERR_USAGE;
     }
+
     end_if_due(r);
     while (!is_other_observed(r)) {
         const struct event_list_item *item = event_list_take(&r->events);
@@ -298,6 +316,7 @@ int call_step(struct enf_request *r)
         observe(r, item);
         end_if_due(r);
     }
+
     r->awaits_observer = r->events.undelivered != NULL;
     if (r->state == REQUEST_ENDED && !r->awaits_observer)
         rc = publish(r);
@@ -314,10 +333,12 @@ int call_perform(struct enf_request *r)
         err_set(&why, ERR_USAGE, "this struct enf is in use: its observer cannot wait for another request");
         (void)call_fail_before_start(r, &why);
     }
+
     if (r->began_ms == 0)
         r->is_blocking = true;
     int rc = call_start(r);
     struct enf_request *left __attribute__((cleanup(on_unwound))) = r;
+
     while (rc == ENF_PENDING) {
         if (r->awaits_observer) /* its descriptor stays readable */
             (void)poll(NULL, 0, OBSERVER_PAUSE_MS);

@@ -1,5 +1,5 @@
-/* engine: executes the requests that the schedule gives it. A thread that hangs when the handle is closed is abandoned.
- */
+/* engine: executes the requests that the schedule gives it. If a thread hangs when the handle is closed, it is
+ * abandoned. */
 #include "orchestrator/api/engine.h"
 #include "common/base/minmax.h"
 #include "orchestrator/api/execute.h"
@@ -19,17 +19,20 @@ static void store_outcome(struct enf_request *r, struct outcome *o, uint64_t due
 {
     struct err cancelled = {0};
     err_set(&cancelled, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
+
     if (r->state == REQUEST_ENDED || r->is_stopping) {
         outcome_done(o);
         queue_end(r, r->state == REQUEST_ENDED ? NULL : &cancelled);
         return;
     }
+
     outcome_done(&r->outcome);
     r->outcome = *o;
     if (due_ms == REQUEST_NEVER) {
         queue_end(r, NULL);
         return;
     }
+
     r->state = REQUEST_QUEUED;
     r->due_ms = due_ms;
     r->limit_ms = r->end_ms;
@@ -44,10 +47,12 @@ static void run_attempt(struct engine *g, struct enf_request *r, uint64_t now)
     struct outcome outcome = {.parts = r->outcome.parts, .part_count = r->outcome.part_count};
     r->outcome.parts = NULL;
     r->outcome.part_count = 0;
+
     if (r->waits_in_queue)
         request_begin(r, now);
     r->waits_in_queue = false;
     uint64_t ms = min_u64(r->end_ms - now, r->order.deadline_ms);
+
     g->current = r;
     r->engine = g;
     r->state = REQUEST_RUNNING;
@@ -55,6 +60,8 @@ static void run_attempt(struct engine *g, struct enf_request *r, uint64_t now)
     request_arm(r);
     loop_resume(g->e->loop);
     add_engine_if_needed(q);
+
+    /* The attempt runs without the lock. */
     queue_unlock(q);
     process_work_begin();
     bool is_loaded = open_load_sibling(g->e, &(struct err){0}) == 0;
@@ -65,10 +72,12 @@ static void run_attempt(struct engine *g, struct enf_request *r, uint64_t now)
         due_ms = r->due_ms;
     process_work_end();
     queue_lock(q);
+
     g->current = NULL;
     g->waits_for_approvers = false;
     g->reload_ms = is_loaded ? 0 : request_now_ms() + RELOAD_MS;
     r->engine = NULL;
+
     store_outcome(r, &outcome, due_ms);
     if (r->is_freed)
         queue_drop(r);
@@ -80,6 +89,7 @@ static void *thread_main(void *arg)
     struct engine *g = arg;
     struct queue *q = g->queue;
     (void)pthread_setname_np(pthread_self(), "enfilade");
+
     queue_lock(q);
     while (!q->is_closing) {
         uint64_t now = request_now_ms(), due_ms;
@@ -90,7 +100,9 @@ static void *thread_main(void *arg)
             (void)queue_await(q, due_ms);
     }
     queue_unlock(q);
+
     open_free(g->e);
+
     queue_lock(q);
     g->has_exited = true;
     q->thread_count--;
@@ -104,6 +116,7 @@ static void on_notice(void *arg, const struct enf_notice *notice)
 {
     struct engine *g = arg;
     struct queue *q = g->queue;
+
     queue_lock(q);
     bool is_new = notices_add(&q->past_notices, notice);
     if (strcmp(notice->what, NOTICES_APPROVALS) == 0) {
@@ -111,6 +124,7 @@ static void on_notice(void *arg, const struct enf_notice *notice)
         add_engine_if_needed(q);
     }
     queue_unlock(q);
+
     if (is_new)
         queue_report_notice(g, notice);
 }
@@ -122,10 +136,12 @@ static bool start_engine(struct queue *q, struct enf *e)
     sigset_t all, before;
     *g = (struct engine){.queue = q, .e = e};
     notices_observe(&e->notices, on_notice, g); /* it has none yet, so the observer is not called under the lock */
+
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     bool is_started = pthread_create(&g->thread, NULL, thread_main, g) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
+
     q->engine_count += is_started;
     q->thread_count += is_started;
     return is_started;
@@ -147,6 +163,7 @@ int engine_offer(struct queue *q, const struct enf_request *r, struct err *err)
         return err_set(err, ERR_CANCELLED, "its handle has been closed");
     if (q->engine_count == 0 && !start_engine(q, q->e))
         return err_set(err, ERR_NOMEM, "cannot start a thread: raise the limit of tasks (TasksMax=, ulimit -u)");
+
     struct engine *g = schedule_free_engine(q, request_now_ms());
     if (g != NULL && g->current != NULL && r->kind != REQUEST_WATCH)
         queue_interrupt(g); /* its watch will be queued again */
@@ -172,8 +189,10 @@ void engine_close(struct queue *q)
     q->is_closing = true;
     stop_all(q);
     queue_wake(q);
+
     while (q->thread_count > 0 && queue_await(q, until_ms))
         continue;
+
     if (q->engine_count == 0)
         open_free(q->e); /* it has no connection to wait for */
     for (size_t i = 0; i < q->engine_count; i++) {
@@ -182,6 +201,7 @@ void engine_close(struct queue *q)
         else
             (void)pthread_detach(q->engines[i].thread);
     }
+
     q->is_closed = true;
     queue_leave(q);
 }

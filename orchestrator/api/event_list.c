@@ -15,6 +15,7 @@ static struct event_list_item *add(struct event_list *n, enum event_list_kind ki
     struct event_list_item *item = calloc(1, sizeof(*item) + storage);
     if (item == NULL)
         return NULL;
+
     item->kind = kind;
     n->counts[kind]++;
     if (n->last != NULL)
@@ -48,6 +49,7 @@ void event_list_add_visit(struct event_list *n, const struct enf_visit *v)
     struct event_list_item *item = add(n, EVENT_LIST_VISIT, storage);
     if (item == NULL)
         return;
+
     char *at = item->storage;
     item->visit = *v;
     item->visit.stage = keep_text(&at, v->stage);
@@ -64,6 +66,7 @@ void event_list_add_notice(struct event_list *n, const struct enf_notice *notice
     struct event_list_item *item = add(n, EVENT_LIST_NOTICE, size_of(notice->name) + size_of(notice->text));
     if (item == NULL)
         return;
+
     char *at = item->storage;
     item->notice = *notice; /* `what` is a literal */
     item->notice.name = keep_text(&at, notice->name);

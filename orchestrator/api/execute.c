@@ -40,11 +40,13 @@ static struct secret_hashes current_hashes(const struct execution *t, const stru
     depot_device_hash(t->e->depot, m.device);
     if (envelope == NULL)
         return m;
+
     const struct envelope *e = &envelope->envelope;
     const struct document *record = shelf_find_record(depot_shelf(t->e->depot), e->owner, e->id);
     m.current_since = record != NULL && record->record.current == e->origin ? record->record.as_of : e->origin;
     m.generation = e->generation;
     memcpy(m.envelope, envelope->hash, HASH_LEN);
+
     const struct document *policy =
         shelf_policy_in_force(depot_shelf(t->e->depot), bytes_str(envelope->envelope.policy_name));
     if (policy != NULL)
@@ -69,6 +71,7 @@ static struct secret_hashes *last_seen_hashes(const struct execution *t)
     for (size_t i = 0; i < q->seen_count && i < q->seen_max; i++)
         if (strcmp(q->seen[i].name, t->name) == 0)
             return &q->seen[i].hashes;
+
     struct seen_secret *oldest = &q->seen[q->seen_count++ % q->seen_max];
     *oldest = (struct seen_secret){.hashes.is_known = false};
     words_copy(oldest->name, sizeof(oldest->name), t->name);
@@ -83,16 +86,18 @@ static struct secret_hashes last_seen(const struct execution *t)
     return seen;
 }
 
-/* Returns what has changed for the handle. A walk that another has overtaken brings an older secret, which is no news.
- */
+/* Returns what has changed for the handle. A walk that another has overtaken brings an older secret, which does not
+ * count as a change. */
 static unsigned remember(const struct execution *t, const struct secret_hashes *now)
 {
     queue_lock(t->r->queue);
     struct secret_hashes *seen = last_seen_hashes(t);
+
     bool is_same_value = now->current_since == seen->current_since;
     bool is_older = is_same_value ? now->generation < seen->generation : now->current_since < seen->current_since;
     bool is_overtaken = now->generation != 0 && is_older;
     unsigned changed = is_overtaken ? 0 : changes_between(seen, now);
+
     if (!is_overtaken)
         *seen = *now;
     queue_unlock(t->r->queue);
@@ -113,6 +118,7 @@ static void notify_waiting(const struct execution *t, const struct err *why)
     char text[ERR_TEXT_MAX + 32];
     if (why->code == t->r->notified_code)
         return;
+
     t->r->notified_code = why->code;
     snprintf(text, sizeof(text), "%s; trying again", why->text);
     if (why->code != 0)
@@ -134,6 +140,7 @@ static void prefetch(const struct execution *t, struct open_order order, struct 
     struct err why = {0};
     order.deadline_ms = min_u64(order.deadline_ms, t->e->config->deadline_ms);
     order.needs_answer = order.wanted.is_derived; /* such a secret is in no file that could change */
+
     (void)!open_prefetch(t->e, &order, t->r->is_warm, &why);
     if (first->code == 0)
         *first = why;
@@ -149,9 +156,11 @@ static bool fetch_documents(const struct execution *t, const struct open_order *
     else
         for (size_t i = 0; i < t->r->item_count && !loop_is_cancelled(t->e->loop); i++)
             prefetch(t, order_for(order, &items[i]), &why);
+
     if (loop_is_cancelled(t->e->loop))
         return false;
     notify_waiting(t, &why);
+
     uint64_t now = request_now_ms(), usual_ms = t->r->is_warm ? KEEPALIVE_ROUND_MS : EXECUTE_FETCH_PERIOD_MS;
     if (t->r->fetch_period_ms > 0)
         usual_ms = t->r->fetch_period_ms;
@@ -164,22 +173,26 @@ static uint64_t watch(const struct execution *t, const struct open_order *order)
     struct enf_request *r = t->r;
     if (!r->hashes.is_known)
         r->hashes = last_seen(t);
+
     open_refresh(t->e);
     if (request_now_ms() >= r->fetch_ms) {
         bool is_fetched = fetch_documents(t, order);
         if (!is_fetched && !r->hashes.is_known)
             return request_now_ms();
     }
+
     struct secret_hashes now = current_hashes(t, held_envelope(t, &order->wanted));
     if (now.generation == 0 && r->hashes.is_known) { /* a removal is no change, because there is nothing to open */
         const struct secret_hashes without = now;
         now = r->hashes;
         memcpy(now.device, without.device, HASH_LEN);
     }
+
     t->outcome->changed = changes_between(&r->hashes, &now);
     r->hashes = now;
     if (t->outcome->changed == 0)
         return request_now_ms() + EXECUTE_STAT_PERIOD_MS;
+
     (void)remember(t, &now);
     describe(t->outcome, held_envelope(t, &order->wanted));
     return REQUEST_NEVER;
@@ -207,16 +220,19 @@ static uint64_t watch_items(const struct execution *t, const struct open_order *
     open_refresh(t->e);
     if (request_now_ms() >= r->fetch_ms && !fetch_documents(t, order))
         return request_now_ms();
+
     for (size_t i = 0; i < r->item_count; i++) {
         struct outcome *part = &t->outcome->parts[i];
         depot_catch_up(t->e->depot, &r->items[i].wanted);
         compare_version(t, &r->items[i], part);
         t->outcome->changed |= part->changed;
     }
+
     if (t->outcome->changed == 0)
         return request_now_ms() + EXECUTE_STAT_PERIOD_MS;
     if (r->has_seen_change || r->item_count == 1)
         return REQUEST_NEVER;
+
     r->has_seen_change = true;
     r->fetch_ms = 0;
     return request_now_ms();
@@ -240,6 +256,7 @@ static void record_failure(struct execution *t, const struct enf_visit *v)
         b = &t->failures[t->failure_count++];
     if (b == NULL || (b->denial_id[0] != '\0' && v->denial_id[0] == '\0'))
         return;
+
     b->code = v->result;
     words_copy(b->stage, sizeof(b->stage), v->stage);
     words_copy(b->node, sizeof(b->node), v->node);
@@ -264,8 +281,10 @@ static int on_begin(void *arg, uint64_t plain_len)
     struct outcome *o = t->outcome;
     outcome_free_secret(o->secret); /* left over from an earlier walk */
     o->secret = NULL;
+
     if (plain_len > SECRET_MAX)
         return ERR_TOO_LONG;
+
     o->secret = calloc(1, sizeof(*o->secret));
     if (o->secret == NULL)
         return ERR_NOMEM;
@@ -286,6 +305,7 @@ static int keep_piece(void *arg, struct bytes piece)
         return ERR_TOO_LONG;
     if (piece.len > 0)
         memcpy(secret_write(s->secret) + s->used, piece.p, piece.len);
+
     t->outcome->len = s->used += piece.len;
     return 0;
 }
@@ -305,6 +325,7 @@ static void succeed(const struct execution *t, const struct document *envelope)
     struct secret_hashes now = current_hashes(t, envelope);
     o->err = (struct err){0};
     o->changed = remember(t, &now);
+
     if (o->secret != NULL) {
         o->secret->generation = o->generation;
         o->secret->expires_s = o->expires_s;
@@ -322,15 +343,18 @@ static void describe_failure(struct execution *t, int code)
     const struct enf_request *r = t->r;
     const struct member_failure *failure = find_failure(t, code);
     bool has_written = r->output >= 0 && o->len > 0;
+
     if (t->refused.code != 0)
         o->err = t->refused;
     else if (failure != NULL)
         o->failure = *failure;
     o->err.code = code;
     o->is_missing = code == ERR_NOT_FOUND && t->e->is_secret_absent;
+
     o->len = 0;
     outcome_free_secret(o->secret);
     o->secret = NULL;
+
     if (retry_is_transient(code) && !has_written)
         o->pause_ms = retry_pause_ms(request_now_ms() - r->began_ms, o->failure.retry_after_ms, request_now_ms());
 }
@@ -342,6 +366,7 @@ static uint64_t plan_retry(const struct execution *t)
     const uint64_t now = request_now_ms();
     if (o->pause_ms == 0 || retry_try_ms(now - r->began_ms + o->pause_ms, r->wait_ms, r->order.deadline_ms) == 0)
         return REQUEST_NEVER;
+
     notify_waiting(t, &o->err);
     return now + o->pause_ms;
 }
@@ -424,6 +449,7 @@ static void add_missing(struct missing *m, const struct execution *whole, const 
 {
     struct request_item *item = &whole->r->items[index];
     struct execution *t = &m->executions[m->count];
+
     t->r = whole->r;
     t->engine = whole->engine;
     t->e = whole->e;
@@ -470,6 +496,7 @@ static int open_missing(struct missing *m, const struct execution *t)
     size_t groups[ENF_NAMES_MAX] = {0};
     if (m->count > 1)
         queue_renew_deadline(t->engine, OPEN_MANY_DEADLINES * m->orders[0].deadline_ms);
+
     int rc = open_many(t->e, m->orders, m->count, choose_lookup(t), on_item_done, m, t->r->may_split ? groups : NULL);
     for (size_t i = 0; rc == OPEN_MANY_SPLIT && i < m->count; i++)
         m->executions[i].outcome->group = groups[i] + 1;
@@ -488,14 +515,17 @@ static uint64_t unseal_items(struct execution *t, const struct open_order *commo
     const size_t count = t->r->item_count;
     struct missing m = {t->outcome, calloc(count, sizeof(*m.executions)), calloc(count, sizeof(*m.orders)), 0};
     int rc = m.executions != NULL && m.orders != NULL ? 0 : ERR_NOMEM;
+
     for (size_t i = 0; rc == 0 && i < count; i++)
         if (t->outcome->parts[i].secret == NULL)
             add_missing(&m, t, common, i);
     if (rc == 0)
         rc = open_missing(&m, t);
+
     drop_unfinished(&m);
     free(m.executions);
     free(m.orders);
+
     if (rc != 0 && t->outcome->name == NULL)
         return fail_for_memory(t->outcome);
     if (t->outcome->is_missing)
@@ -512,6 +542,7 @@ static uint64_t execute_items(struct execution *t, const struct open_order *comm
     if (o->parts == NULL)
         return fail_for_memory(o);
     o->part_count = t->r->item_count;
+
     if (t->r->kind == REQUEST_WATCH)
         return watch_items(t, common);
     return unseal_items(t, common);
@@ -526,6 +557,7 @@ static uint64_t find_version(struct execution *t, const struct open_order *order
     int rc = open_version(t->e, order, &envelope, &t->outcome->err);
     t->outcome->generation = depot_fetched_version(t->e->depot).generation; /* even if that version cannot be used */
     describe(t->outcome, envelope);
+
     if (rc != 0)
         describe_failure(t, rc);
     return plan_retry(t);
@@ -538,10 +570,13 @@ uint64_t execute_request(struct enf_request *r, uint64_t ms, struct outcome *ret
     order.deadline_ms = ms;
     order.chain_path = r->chain_path;
     order.reason = r->reason;
+
     buf_init(&ret->explanation, EXPLANATION_MAX);
     order.explanation = r->kind == REQUEST_UNSEAL && !r->is_simple_call ? &ret->explanation : NULL;
+
     if (r->items != NULL)
         return execute_items(&t, &order);
+
     depot_catch_up(t.e->depot, &order.wanted);
     if (r->kind == REQUEST_VERSION)
         return find_version(&t, &order);

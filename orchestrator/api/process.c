@@ -27,6 +27,7 @@ int process_setup(unsigned allow, size_t locked_bytes, struct err *err)
                        bytes);
     if (has_begun)
         return err_set(err, ERR_USAGE, "enf_setup: too late: call it before the first enf_open");
+
     allowed = allow;
     locked = locked_bytes;
     return 0;
@@ -51,6 +52,7 @@ int process_prepare(struct err *err)
         return err_set(err, ERR_USAGE,
                        "this process was forked during a walk, whose locks it may have inherited: fork while no "
                        "request is running, or exec");
+
     has_begun = true;
     return secret_heap(locked, (allowed & ENF_ALLOW_SWAP) != 0, err);
 }
@@ -70,12 +72,14 @@ static void silence_tss(void)
     size_t count = 0;
     if (getenv("TSS2_LOG") != NULL)
         return;
+
     char **old = environ;
     while (old != NULL && old[count] != NULL)
         count++;
     copy = calloc(count + 2, sizeof(*copy));
     if (copy == NULL)
         return;
+
     for (size_t i = 0; i < count; i++)
         copy[i] = old[i];
     copy[count] = setting;
@@ -87,6 +91,7 @@ int process_commit(const struct client_config *config, struct err *err)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     if (config->attester_count > 0)
         (void)pthread_once(&once, silence_tss);
+
     if ((allowed & ENF_ALLOW_CORE_DUMPS) != 0)
         return 0;
     return secret_forbid((allowed & ENF_ALLOW_DEBUGGERS) != 0, err);

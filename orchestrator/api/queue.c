@@ -28,6 +28,7 @@ void queue_leave(struct queue *q)
     queue_unlock(q);
     if (!is_last)
         return;
+
     notices_done(&q->past_notices);
     pthread_cond_destroy(&q->changed);
     pthread_mutex_destroy(&q->lock);
@@ -43,6 +44,7 @@ bool queue_await(struct queue *q, uint64_t until_ms)
         pthread_cond_wait(&q->changed, &q->lock);
         return true;
     }
+
     struct timespec until = {.tv_sec = (time_t)(until_ms / 1000), .tv_nsec = (long)(until_ms % 1000) * 1000000};
     (void)pthread_cond_clockwait(&q->changed, &q->lock, CLOCK_MONOTONIC, &until);
     return true;
@@ -84,10 +86,12 @@ void queue_end(struct enf_request *r, const struct err *why)
         r->outcome.err = *why;
         r->outcome.pause_ms = retry_is_transient(why->code) ? RETRY_PAUSE_MIN_MS : 0;
     }
+
     if (r->engine != NULL)
         queue_interrupt(r->engine);
     else
         request_close_output(r);
+
     r->state = REQUEST_ENDED;
     request_arm(r);
 }
@@ -97,6 +101,7 @@ void queue_stop(struct enf_request *r)
     struct err why = {0};
     if (r->is_stopping)
         return;
+
     r->is_stopping = true;
     if (r->state == REQUEST_RUNNING) { /* wait for the attempt, so that it writes no output after the end */
         r->limit_ms = request_now_ms() + REQUEST_GRACE_MS;
@@ -104,6 +109,7 @@ void queue_stop(struct enf_request *r)
         request_arm(r);
         return;
     }
+
     err_set(&why, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
     queue_end(r, &why);
 }
@@ -116,6 +122,7 @@ void queue_drop(struct enf_request *r)
         queue_stop(r);
         return;
     }
+
     take_out(r->queue, r);
     request_destroy(r);
 }
@@ -133,6 +140,7 @@ static void await_observer(struct queue *q, struct enf_request *r)
     request_arm(r);
     uint64_t until_ms =
         r->limit_ms == REQUEST_NEVER ? request_now_ms() + REQUEST_GRACE_MS : r->limit_ms - REQUEST_GRACE_MS;
+
     while (is_awaiting_observer(r) && queue_await(q, until_ms))
         continue;
 }
@@ -175,6 +183,7 @@ uint64_t queue_until_ms(struct engine *g)
         r->limit_ms = request_now_ms() + r->order.deadline_ms + REQUEST_GRACE_MS;
         request_arm(r);
     }
+
     uint64_t until_ms = r->limit_ms - REQUEST_GRACE_MS;
     queue_unlock(q);
     return until_ms;
@@ -210,6 +219,7 @@ static bool copy_notice(struct queue *q, size_t index, struct notice *ret)
     if (is_there)
         *ret = *q->past_notices.at[index];
     queue_unlock(q);
+
     ret->view.name = ret->name;
     ret->view.text = ret->text;
     return is_there;
@@ -222,6 +232,7 @@ void queue_observe_notices(struct queue *q, enf_notice_observer observer, void *
     q->notice_observer = observer;
     q->notice_arg = arg;
     queue_unlock(q);
+
     for (size_t i = 0; observer != NULL && copy_notice(q, i, &one); i++)
         observer(arg, &one.view);
 }
@@ -231,6 +242,7 @@ void queue_observe_notices(struct queue *q, enf_notice_observer observer, void *
 int queue_new(struct enf *e, size_t walks_max, struct err *err)
 {
     TRY(open_share(e, err));
+
     struct queue *q = malloc(sizeof(*q));
     size_t seen_max = e->config->operation_count + (e->config->owner_count > 0 ? QUEUE_NAMES_MAX : 1);
     struct seen_secret *seen = calloc(seen_max, sizeof(*seen));
@@ -239,6 +251,7 @@ int queue_new(struct enf *e, size_t walks_max, struct err *err)
         free(seen);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     *q = (struct queue){.owner = getpid(),
                         .walks_max = walks_max,
                         .attesters = e->config->attester_count > 0 ? e->attesters : NULL,

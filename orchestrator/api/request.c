@@ -49,6 +49,7 @@ void request_arm(struct enf_request *r)
         fire_in(r, 0);
     else
         fire_in(r, r->limit_ms == REQUEST_NEVER ? REQUEST_NEVER : r->limit_ms - now);
+
     if (r->is_cancelled && !r->is_stopping) /* request_cancel takes no lock, so we may just have cleared its signal */
         fire_in(r, 0);
 }
@@ -75,6 +76,7 @@ void request_destroy(struct enf_request *r)
     request_close_output(r);
     if (r->fd >= 0)
         (void)close(r->fd);
+
     event_list_done(&r->events);
     outcome_done(&r->outcome);
     free(r->chain_path);

@@ -39,6 +39,7 @@ static bool has_room_for(const struct queue *q, const struct enf_request *r)
             same += strcmp(g->current->name, r->name) == 0;
         }
     }
+
     return all < max && 2 * same < max;
 }
 
@@ -78,6 +79,7 @@ struct enf_request *schedule_choose(const struct engine *g, uint64_t now, uint64
     struct enf_request *best = NULL;
     bool takes_walks = schedule_free_engine(q, now) == g, takes_watches = watching_engine(q, now) == g;
     *ret_due_ms = g->reload_ms > now ? g->reload_ms : REQUEST_NEVER;
+
     for (struct enf_request *r = q->first; r != NULL; r = r->next) {
         if (!is_queued(r, now))
             continue;
@@ -101,6 +103,7 @@ bool schedule_needs_engine(struct queue *q, uint64_t now)
         are_all_walking = are_all_walking && is_walking(&q->engines[i]);
         are_all_waiting = are_all_waiting && q->engines[i].waits_for_approvers;
     }
+
     if (!are_all_walking || q->engine_count == QUEUE_ENGINES_MAX)
         return false;
     for (const struct enf_request *r = q->first; r != NULL; r = r->next)

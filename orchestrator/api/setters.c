@@ -33,6 +33,7 @@ int enf_set_need(struct enf_request *r, const char *key, const char *value)
     TRY(check(r));
     if (key == NULL || value == NULL)
         return refuse(r, ERR_USAGE, "enf_set_need: an argument is NULL");
+
     int rc = needs_set(&r->order.needs, key, value, &why);
     for (size_t i = 0; rc == 0 && i < r->item_count; i++)
         rc = needs_set(&r->items[i].needs, key, value, &why);
@@ -52,6 +53,7 @@ int enf_set_deadline(struct enf_request *r, uint64_t ms)
     TRY(check(r));
     if (ms == 0)
         return refuse(r, ERR_USAGE, "enf_set_deadline: the deadline must be at least 1 ms");
+
     r->order.deadline_ms = min_u64(ms, REQUEST_DEADLINE_MAX_MS);
     r->has_deadline = true;
     return 0;
@@ -69,10 +71,12 @@ int enf_set_output(struct enf_request *r, int fd)
     TRY(check(r));
     if (r->items != NULL)
         return refuse(r, ERR_USAGE, "enf_set_output: an output is for one secret, and this request is for several");
+
     struct err why = {0};
     int copy = -1;
     if (output_copy(fd, &copy, &why) != 0)
         return call_fail_before_start(r, &why);
+
     if (r->output >= 0)
         (void)close(r->output);
     r->output = copy;

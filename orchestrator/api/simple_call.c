@@ -32,6 +32,7 @@ static void drop_old_requests(struct queue *q)
             oldest = r;
         }
     }
+
     if (count >= SIMPLE_CALL_KEPT_MAX) {
         oldest->is_kept = false;
         queue_drop(oldest);
@@ -45,6 +46,7 @@ static void finish(struct enf_request **request)
     struct queue *q = r->queue;
     queue_lock(q);
     drop_old_requests(q);
+
     r->is_kept = !q->is_closing && r->result.code != ENF_PENDING;
     if (r->is_kept) {
         (void)close(r->fd);
@@ -62,11 +64,13 @@ int simple_call_unseal(struct enf *e, const char *name, const char *chain_path, 
     TRY(call_new(e, REQUEST_UNSEAL, name, &made, err));
     struct enf_request *r __attribute__((cleanup(finish))) = made;
     begin(r);
+
     if (chain_path != NULL) {
         r->chain_path = strdup(chain_path);
         if (r->chain_path == NULL)
             return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     TRY(call_perform(r));
     *ret = r->outcome.secret;
     r->outcome.secret = NULL;
@@ -81,6 +85,7 @@ int simple_call_unseal_many(struct enf *e, const char *const *names, size_t coun
     struct enf_request *r __attribute__((cleanup(finish))) = made;
     begin(r);
     TRY(enf_set_all_needed(r));
+
     int rc = call_perform(r);
     for (size_t i = 0; i < r->outcome.part_count; i++) {
         struct outcome *part = &r->outcome.parts[i];
@@ -105,10 +110,12 @@ const char *simple_call_error(struct queue *q)
         if (r->is_kept && is_mine(r))
             own = r;
     }
+
     if (own != NULL && (q->is_shared || (own->result.code != 0 && !own->is_read)))
         last = own;
     if (last != NULL)
         last->is_read = true;
+
     queue_unlock(q);
     return last != NULL ? last->result.text : "";
 }
