@@ -1,5 +1,6 @@
 /* config: client.yaml read, converted and checked. */
 #include "orchestrator/base/config.h"
+#include "common/base/cleanup.h"
 #include "common/documents/secret_name.h"
 #include "common/net/address.h"
 #include <arpa/inet.h>
@@ -200,8 +201,12 @@ static int convert_needs(const struct raw_needs *raw, struct needs *n, struct er
 static int identify_operation(const struct raw_operation *from, const struct client_config *c,
                               struct client_operation *to, struct err *err)
 {
-    if (from->envelope == NULL && from->owner == NULL && from->operation == NULL && c->owner_count > 0)
-        return config_resolve(c, from->name, to, err) == 0 ? 0 : err_wrap(err, ERR_CONFIG, "operations");
+    bool is_only_name = from->envelope == NULL && from->owner == NULL && from->operation == NULL;
+    if (is_only_name && c->owner_count > 0) {
+        if (config_resolve(c, from->name, to, err) != 0)
+            return err_wrap(err, ERR_CONFIG, "operations");
+        return 0;
+    }
     TRY(text_name(from->name, "operations: name", err));
     if (from->envelope == NULL || from->owner == NULL)
         return err_set(err, ERR_CONFIG,
@@ -270,11 +275,21 @@ static int convert_owners(const struct raw *raw, struct client_config *c, struct
     return 0;
 }
 
+static bool is_yes(const char *word)
+{
+    return strcasecmp(word, "yes") == 0 || strcasecmp(word, "true") == 0;
+}
+
+static bool is_no(const char *word)
+{
+    return strcasecmp(word, "no") == 0 || strcasecmp(word, "false") == 0;
+}
+
 static int convert_connected(const char *path, const struct raw *raw, struct client_config *c, struct err *err)
 {
     const char *word = raw->connected != NULL ? raw->connected : "no";
-    c->is_connected = strcasecmp(word, "yes") == 0 || strcasecmp(word, "true") == 0;
-    if (!c->is_connected && strcasecmp(word, "no") != 0 && strcasecmp(word, "false") != 0)
+    c->is_connected = is_yes(word);
+    if (!c->is_connected && !is_no(word))
         return err_set(err, ERR_CONFIG, "connected: write yes or no, not '%s'", word);
     if (c->is_connected && c->documents == NULL)
         return err_set(err, ERR_CONFIG, "connected: add `documents`, the directory for the fetched documents");
@@ -340,8 +355,8 @@ static int convert_spread(const char *given, struct client_config *c, struct err
     const char *word = given != NULL ? given : secure_getenv("ENFILADE_SPREAD");
     if (word == NULL || word[0] == '\0')
         return 0;
-    c->keeps_order = strcasecmp(word, "no") == 0 || strcasecmp(word, "false") == 0;
-    if (!c->keeps_order && strcasecmp(word, "yes") != 0 && strcasecmp(word, "true") != 0)
+    c->keeps_order = is_no(word);
+    if (!c->keeps_order && !is_yes(word))
         return err_set(err, ERR_CONFIG, "%s: write yes or no, not '%s'", given != NULL ? "spread" : "ENFILADE_SPREAD",
                        word);
     return 0;
@@ -355,7 +370,9 @@ static int add_setting(char **settings, const char *key, const char *value, cons
     while (settings[0] != NULL)
         settings += 2;
     settings[0] = strdup(key);
-    return settings[0] != NULL ? path_beside(base, value, &settings[1]) : ERR_NOMEM;
+    if (settings[0] == NULL)
+        return ERR_NOMEM;
+    return path_beside(base, value, &settings[1]);
 }
 
 static int convert_attester(const char *path, const struct raw_attester *raw, struct client_config *c, struct err *err)
@@ -442,20 +459,19 @@ static int convert(const char *path, const struct raw *raw, struct client_config
     return convert_nodes(path, raw, c, err);
 }
 
-int config_load(const char *path, struct client_config **ret, struct err *err)
+static int load(const char *path, struct client_config *c, struct err *err)
 {
-    struct buf text;
-    void *raw = NULL;
-    buf_init(&text, CONFIG_FILE_MAX);
-    struct client_config *c = calloc(1, sizeof(*c));
-    int rc = c != NULL ? file_read(path, CONFIG_FILE_MAX, &text, err) : err_set(err, ERR_NOMEM, "out of memory");
+    CLEANUP(buf_done) struct buf text;
+    int rc = file_read(path, CONFIG_FILE_MAX, &text, err);
     if (rc == ERR_NOT_FOUND)
-        (void)err_set(err, rc,
-                      "%s: no such file; check the path. `enfilade enroll`, `connect` and `dev start` write a "
-                      "client.yaml, and commands find it through --config or $ENFILADE_CONFIG",
-                      path);
-    if (rc == 0)
-        rc = yaml_load(buf_view(&text), path, &schema, &raw, err);
+        return err_set(err, rc,
+                       "%s: no such file; check the path. `enfilade enroll`, `connect` and `dev start` write a "
+                       "client.yaml, and commands find it through --config or $ENFILADE_CONFIG",
+                       path);
+    TRY(rc);
+
+    void *raw = NULL;
+    rc = yaml_load(buf_view(&text), path, &schema, &raw, err);
     if (rc == 0) {
         rc = convert(path, raw, c, err);
         if (rc != 0 && err != NULL && err->code != rc)
@@ -463,16 +479,26 @@ int config_load(const char *path, struct client_config **ret, struct err *err)
         if (rc != 0 && err != NULL)
             (void)yaml_place(buf_view(&text), path, err);
     }
+
     if (raw != NULL)
         yaml_free(&schema, raw);
-    buf_done(&text);
-    if (rc == 0) {
+    return rc;
+}
+
+int config_load(const char *path, struct client_config **ret, struct err *err)
+{
+    struct client_config *c = calloc(1, sizeof(*c));
+    if (c == NULL)
+        return err_set(err, ERR_CONFIG, "out of memory");
+
+    if (load(path, c, err) == 0) {
         *ret = c;
         return 0;
     }
+
     config_free(c);
     if (err != NULL)
-        err->code = ERR_CONFIG; /* whatever the reason: the file is what must be mended */
+        err->code = ERR_CONFIG; /* whatever the reason, it is the file that must be corrected */
     return ERR_CONFIG;
 }
 

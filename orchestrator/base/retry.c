@@ -1,6 +1,7 @@
 /* retry: the rules for retries. */
 #include "orchestrator/base/retry.h"
 #include "common/base/err.h"
+#include "common/base/minmax.h"
 
 #define TRY_MIN_MS 1000 /* a shorter attempt would time out and hide the real error */
 
@@ -15,15 +16,9 @@ bool retry_is_transient(int code)
 
 uint64_t retry_pause_ms(uint64_t spent_ms, uint64_t named_ms, uint64_t chance)
 {
-    uint64_t ms = spent_ms / 10;
-    if (ms < RETRY_PAUSE_MIN_MS)
-        ms = RETRY_PAUSE_MIN_MS;
-    if (ms > RETRY_PAUSE_MAX_MS)
-        ms = RETRY_PAUSE_MAX_MS;
+    uint64_t ms = min_u64(max_u64(spent_ms / 10, RETRY_PAUSE_MIN_MS), RETRY_PAUSE_MAX_MS);
     ms += chance % (ms / 4);
-    if (named_ms > UINT32_MAX) /* 49 days: sums with it must not overflow */
-        named_ms = UINT32_MAX;
-    return ms > named_ms ? ms : named_ms;
+    return max_u64(ms, min_u64(named_ms, UINT32_MAX)); /* at most 49 days, so that sums with it do not overflow */
 }
 
 uint64_t retry_try_ms(uint64_t spent_ms, uint64_t wait_ms, uint64_t deadline_ms)
@@ -31,5 +26,5 @@ uint64_t retry_try_ms(uint64_t spent_ms, uint64_t wait_ms, uint64_t deadline_ms)
     uint64_t left_ms = wait_ms > spent_ms ? wait_ms - spent_ms : 0;
     if (left_ms < TRY_MIN_MS)
         return 0;
-    return left_ms < deadline_ms ? left_ms : deadline_ms;
+    return min_u64(left_ms, deadline_ms);
 }
