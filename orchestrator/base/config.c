@@ -1,4 +1,4 @@
-/* config: client.yaml read, converted and checked. */
+/* config: reads client.yaml, converts its strings and checks them. */
 #include "orchestrator/base/config.h"
 #include "common/base/cleanup.h"
 #include "common/documents/secret_name.h"
@@ -12,7 +12,7 @@
 
 /* ---- the file as libcyaml sees it: strings only */
 
-/* Those that have one value. */
+/* The keys that have one value. */
 #define NEEDS_KEYS(X) X(class) X(near) X(min_regions) X(min_operators) X(min_vendors) X(latency_ms)
 #define NEEDS_MEMBER(key) char *key;
 struct raw_needs {
@@ -36,7 +36,7 @@ struct raw_node {
 struct raw_device {
     char *certificate, *key, *vouchers;
 };
-/* X(key, is it a path?): the keys of all kinds of attester that have one value. Each kind judges its own. */
+/* X(key, is it a path?): the keys of all kinds of attester that have one value. Each kind checks its own. */
 #define ATTESTER_KEYS(X)                                                                                               \
     X(device, false)                                                                                                   \
     X(key, false)                                                                                                      \
@@ -160,18 +160,20 @@ static const cyaml_schema_value_t schema = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINT
 
 /* ---- conversion */
 
-/* NULL stays NULL; relative paths become relative to the folder of the file `base`. */
+/* NULL stays NULL. A relative path is resolved against the directory of the file `base`. */
 static int path_beside(const char *base, const char *path, char **ret)
 {
     *ret = NULL;
     if (path == NULL)
         return 0;
+
     const char *slash = strrchr(base, '/');
     char joined[PATH_MAX];
     int folder_len = path[0] == '/' || slash == NULL ? 0 : (int)(slash - base + 1);
     int n = snprintf(joined, sizeof(joined), "%.*s%s", folder_len, base, path);
     if (n < 0 || (size_t)n >= sizeof(joined))
         return ERR_TOO_LONG;
+
     *ret = strdup(joined);
     return *ret != NULL ? 0 : ERR_NOMEM;
 }
@@ -207,16 +209,19 @@ static int identify_operation(const struct raw_operation *from, const struct cli
             return err_wrap(err, ERR_CONFIG, "operations");
         return 0;
     }
+
     TRY(text_name(from->name, "operations: name", err));
     if (from->envelope == NULL || from->owner == NULL)
         return err_set(err, ERR_CONFIG,
                        "operations: '%s' needs both `envelope` and `owner`, or only a name that `owners` covers",
                        from->name);
+
     const char *operation = from->operation != NULL ? from->operation : from->name;
     TRY(text_name(operation, "operations: operation", err));
     snprintf(to->name, sizeof(to->name), "%s", operation);
     if (strcmp(operation, from->name) != 0)
         snprintf(to->alias, sizeof(to->alias), "%s", from->name);
+
     TRY(text_hex(from->envelope, "operations: envelope", to->envelope, sizeof(to->envelope), err));
     int rc = note_key_parse(from->owner, &to->owner, err);
     return rc == 0 ? 0 : err_wrap(err, rc, "operations: owner of '%s'", from->name);
@@ -227,15 +232,18 @@ static int convert_operations(const char *path, const struct raw *raw, struct cl
     TRY(convert_needs(raw->needs, &c->needs, err));
     if (raw->operations_count == 0)
         return 0;
+
     c->operations = calloc(raw->operations_count, sizeof(*c->operations));
     if (c->operations == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (unsigned i = 0; i < raw->operations_count; i++) {
         const struct raw_operation *from = &raw->operations[i];
         struct client_operation *to = &c->operations[i];
         if (config_secret(c, from->name) != NULL)
             return err_set(err, ERR_CONFIG, "operations: '%s' is listed twice", from->name);
         TRY(identify_operation(from, c, to, err));
+
         to->needs = c->needs;
         if (convert_needs(from->needs, &to->needs, err) != 0)
             return err_wrap(err, ERR_CONFIG, "operations: needs of '%s'", from->name);
@@ -252,12 +260,15 @@ static int convert_owner(const struct raw_owner *from, struct client_config *c, 
     if (!secret_name_is_prefix(prefix))
         return err_set(err, ERR_CONFIG, "owners: prefix: '%s' must be a name followed by a slash, such as shop/: %s",
                        prefix, secret_name_fault(prefix).text);
+
     for (size_t i = 0; i < c->owner_count; i++)
         if (strcmp(c->owners[i].prefix, prefix) == 0)
             return err_set(err, ERR_CONFIG, "owners: the prefix '%s' is listed twice", prefix);
+
     int rc = note_key_parse(from->owner, &to->key, err);
     if (rc != 0)
         return err_wrap(err, rc, "owners: owner of '%s'", prefix);
+
     snprintf(to->prefix, sizeof(to->prefix), "%s", prefix);
     c->owner_count++;
     return 0;
@@ -267,6 +278,7 @@ static int convert_owners(const struct raw *raw, struct client_config *c, struct
 {
     if (raw->owners_count == 0)
         return 0;
+
     c->owners = calloc(raw->owners_count, sizeof(*c->owners));
     if (c->owners == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -291,8 +303,10 @@ static int convert_connected(const char *path, const struct raw *raw, struct cli
     c->is_connected = is_yes(word);
     if (!c->is_connected && !is_no(word))
         return err_set(err, ERR_CONFIG, "connected: write yes or no, not '%s'", word);
+
     if (c->is_connected && c->documents == NULL)
         return err_set(err, ERR_CONFIG, "connected: add `documents`, the directory for the fetched documents");
+
     bool is_uri = raw->key != NULL && strncasecmp(raw->key, "pkcs11:", strlen("pkcs11:")) == 0;
     return path_beside(is_uri ? "" : path, raw->key, &c->key);
 }
@@ -301,20 +315,24 @@ static int convert_servers(const struct raw *raw, struct client_config *c, struc
 {
     if (raw->config_servers_count == 0)
         return 0;
+
     c->servers = calloc(raw->config_servers_count, sizeof(*c->servers));
     if (c->servers == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (unsigned i = 0; i < raw->config_servers_count; i++) {
         const struct raw_server *from = &raw->config_servers[i];
         struct client_server *to = &c->servers[i];
         TRY(text_name(from->node, "config_servers: node", err));
         snprintf(to->node, sizeof(to->node), "%s", from->node);
+
         if (from->address != NULL && strlen(from->address) >= sizeof(to->address))
             return err_set(err, ERR_CONFIG, "config_servers: address of '%s' is too long", to->node);
         struct address checked;
         int rc = from->address != NULL ? address_read(from->address, &checked, err) : 0;
         if (rc != 0)
             return err_wrap(err, rc, "config_servers: address of '%s'", to->node);
+
         snprintf(to->address, sizeof(to->address), "%s", from->address != NULL ? from->address : "");
         c->server_count++;
     }
@@ -325,9 +343,11 @@ static int convert_nodes(const char *path, const struct raw *raw, struct client_
 {
     if (raw->nodes_count == 0)
         return 0;
+
     c->nodes = calloc(raw->nodes_count, sizeof(*c->nodes));
     if (c->nodes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (unsigned i = 0; i < raw->nodes_count; i++) {
         struct client_node *to = &c->nodes[c->node_count++];
         TRY(text_name(raw->nodes[i].node, "nodes: node", err));
@@ -343,18 +363,20 @@ static int convert_source(const char *source, struct client_config *c, struct er
     uint8_t address[16];
     if (source == NULL)
         return 0;
+
     if (inet_pton(AF_INET, source, address) != 1 && inet_pton(AF_INET6, source, address) != 1)
         return err_set(err, ERR_CONFIG, "source: '%s' is not a numeric IP address", source);
     snprintf(c->source, sizeof(c->source), "%s", source);
     return 0;
 }
 
-/* The environment may have a say: the order of members is nothing that trust rests on. */
+/* The environment may set this, because no security decision depends on the order of members. */
 static int convert_spread(const char *given, struct client_config *c, struct err *err)
 {
     const char *word = given != NULL ? given : secure_getenv("ENFILADE_SPREAD");
     if (word == NULL || word[0] == '\0')
         return 0;
+
     c->keeps_order = is_no(word);
     if (!c->keeps_order && !is_yes(word))
         return err_set(err, ERR_CONFIG, "%s: write yes or no, not '%s'", given != NULL ? "spread" : "ENFILADE_SPREAD",
@@ -362,11 +384,12 @@ static int convert_spread(const char *given, struct client_config *c, struct err
     return 0;
 }
 
-/* base is "" for a value that is no path. */
+/* `base` is "" for a value that is not a path. */
 static int add_setting(char **settings, const char *key, const char *value, const char *base)
 {
     if (value == NULL)
         return 0;
+
     while (settings[0] != NULL)
         settings += 2;
     settings[0] = strdup(key);
@@ -379,10 +402,12 @@ static int convert_attester(const char *path, const struct raw_attester *raw, st
 {
     size_t pairs = sizeof(attester_fields) / sizeof(attester_fields[0]) + raw->command_count + raw->formats_count;
     TRY(text_name(raw->kind, "attester: kind", err));
+
     char **s = calloc(2 * pairs, sizeof(*s));
     if (s == NULL)
         return ERR_NOMEM;
     c->attesters[c->attester_count++] = s;
+
     TRY(add_setting(s, "kind", raw->kind, ""));
 #define ATTESTER_SETTING(key, is_path) TRY(add_setting(s, #key, raw->key, (is_path) ? path : ""));
     ATTESTER_KEYS(ATTESTER_SETTING)
@@ -397,6 +422,7 @@ static int convert_attesters(const char *path, const struct raw *raw, struct cli
 {
     if (raw->attester != NULL && raw->attesters_count > 0)
         return err_set(err, ERR_CONFIG, "attesters: the file also has `attester`: move it into this list");
+
     for (unsigned i = 0; i < raw->attesters_count; i++)
         TRY(convert_attester(path, &raw->attesters[i], c, err));
     return raw->attester != NULL ? convert_attester(path, raw->attester, c, err) : 0;
@@ -407,10 +433,12 @@ static int convert_host(const struct raw *raw, struct client_config *c, struct e
     char inside[PATH_MAX];
     if (raw->host == NULL)
         return 0;
+
     if (raw->device != NULL || raw->documents != NULL || raw->connected != NULL)
         return err_set(err, ERR_CONFIG, "host: remove `device`, `documents` and `connected`, or remove `host`");
     if (raw->host[0] != '/' || raw->host[strlen(raw->host) - 1] == '/')
         return err_set(err, ERR_CONFIG, "host: write a full path without a final slash, such as /efi/enfilade");
+
     if (snprintf(inside, sizeof(inside), "%s/", raw->host) >= (int)sizeof(inside))
         return ERR_TOO_LONG;
     TRY(path_beside("", raw->host, &c->host));
@@ -427,10 +455,12 @@ static int convert(const char *path, const struct raw *raw, struct client_config
     TRY(text_name(raw->network, "network", err));
     snprintf(c->network, sizeof(c->network), "%s", raw->network);
     TRY(text_hex(raw->root_hash, "root_hash", c->root_hash, sizeof(c->root_hash), err));
+
     TRY(path_beside(path, raw->root, &c->root));
     TRY(path_beside(path, raw->documents, &c->documents));
     TRY(path_beside(path, raw->state, &c->state));
     TRY(path_beside(path, raw->payload, &c->payload));
+
     uint64_t seconds = CONFIG_DEADLINE_S_DEFAULT;
     if (raw->deadline_s != NULL)
         TRY(text_u64(raw->deadline_s, "deadline_s", 1, CONFIG_DEADLINE_S_MAX, &seconds, err));
@@ -440,10 +470,12 @@ static int convert(const char *path, const struct raw *raw, struct client_config
     if (raw->approval_wait_s != NULL)
         TRY(text_u64(raw->approval_wait_s, "approval_wait_s", 0, CONFIG_APPROVAL_WAIT_S_MAX, &seconds, err));
     c->approval_wait_ms = raw->approval_wait_s != NULL ? seconds * 1000 : UINT64_MAX;
+
     TRY(convert_spread(raw->spread, c, err));
     TRY(convert_source(raw->source, c, err));
     if (http_proxy_new(raw->proxy, &c->proxy, err) != 0)
         return err_wrap(err, ERR_CONFIG, "proxy");
+
     if (raw->device != NULL) {
         TRY(path_beside(path, raw->device->certificate, &c->device_certificate));
         TRY(path_beside(path, raw->device->key, &c->device_key));
@@ -451,6 +483,7 @@ static int convert(const char *path, const struct raw *raw, struct client_config
     }
     TRY(convert_host(raw, c, err));
     TRY(path_beside(path, raw->pcr_signature, &c->pcr_signature));
+
     TRY(convert_attesters(path, raw, c, err));
     TRY(convert_owners(raw, c, err));
     TRY(convert_operations(path, raw, c, err));
@@ -506,12 +539,14 @@ void config_free(struct client_config *c)
 {
     if (c == NULL)
         return;
+
     for (size_t i = 0; i < c->node_count; i++) {
         free(c->nodes[i].control);
         free(c->nodes[i].config);
     }
     for (size_t i = 0; i < c->operation_count; i++)
         free(c->operations[i].certificate);
+
     free(c->operations);
     free(c->owners);
     free(c->key);
@@ -527,6 +562,7 @@ void config_free(struct client_config *c)
     free(c->device_key);
     free(c->device_vouchers);
     free(c->pcr_signature);
+
     for (size_t i = 0; i < c->attester_count; i++) {
         for (char **s = c->attesters[i]; *s != NULL; s++)
             free(*s);
@@ -556,16 +592,19 @@ int config_resolve(const struct client_config *c, const char *name, struct clien
         *ret = *listed;
         return 0;
     }
+
     if (c->owner_count == 0 && strchr(name, '/') == NULL)
         return err_set(err, ERR_NOT_FOUND, "the configuration has no operation '%s'", name);
     if (!secret_name_is_valid(name))
         return err_set(err, ERR_NOT_FOUND, "'%s' is not the name of a secret: %s", name, secret_name_fault(name).text);
+
     const struct root_owner *owner = secret_name_owner(c->owners, c->owner_count, name);
     if (owner == NULL)
         return err_set(err, ERR_NOT_FOUND,
                        "client.yaml names no owner for the secret '%s': check the name. If the owner is new, run "
                        "`enfilade enroll` again, or add its prefix and the owner's key to `owners`",
                        name);
+
     *ret = (struct client_operation){.needs = c->needs, .owner = owner->key, .is_derived = true};
     snprintf(ret->alias, sizeof(ret->alias), "%s", name);
     secret_name_id(c->network, owner->key.public, name, ret->envelope);

@@ -26,11 +26,13 @@ int loop_new(uv_loop_t **ret)
         free(own);
         return ERR_NOMEM;
     }
+
     if (uv_async_init(&own->loop, &own->wake, NULL) != 0) {
         (void)uv_loop_close(&own->loop);
         free(own);
         return ERR_NOMEM;
     }
+
     uv_unref((uv_handle_t *)&own->wake);
     own->loop.data = own;
     *ret = &own->loop;
@@ -95,6 +97,7 @@ static bool run_while(uv_loop_t *loop, const bool *busy, uint64_t until_ms)
 {
     struct wait w = {.timer.data = &w, .before_sleep.data = &w, .busy = busy};
     uint64_t now = loop_now_ms(loop);
+
     uv_timer_init(loop, &w.timer);
     uv_timer_start(&w.timer, on_late, until_ms > now ? until_ms - now : 0, 0);
     uv_prepare_init(loop, &w.before_sleep);
@@ -102,11 +105,13 @@ static bool run_while(uv_loop_t *loop, const bool *busy, uint64_t until_ms)
     uv_unref((uv_handle_t *)&w.before_sleep);
     if (busy == NULL)
         uv_unref((uv_handle_t *)&w.timer);
+
     while (should_wait(&w))
         uv_run(loop, UV_RUN_ONCE);
+
     uv_close((uv_handle_t *)&w.timer, NULL);
     uv_close((uv_handle_t *)&w.before_sleep, NULL);
-    uv_run(loop, UV_RUN_NOWAIT); /* both live on this stack */
+    uv_run(loop, UV_RUN_NOWAIT); /* completes the closing, because both handles live on this stack */
     return !is_busy(&w);
 }
 
@@ -134,13 +139,16 @@ void loop_free(uv_loop_t *loop, unsigned timeout_ms)
 {
     if (loop == NULL)
         return;
+
     struct own_loop *own = loop->data;
     loop_resume(loop);
     uv_close((uv_handle_t *)&own->wake, NULL);
+
     if (!run_while(loop, NULL, loop_now_ms(loop) + timeout_ms)) {
         uv_walk(loop, shut_down, NULL);
         (void)run_while(loop, NULL, loop_now_ms(loop) + SHUTDOWN_MS);
     }
+
     if (uv_loop_close(loop) == 0)
         free(own);
 }
@@ -160,6 +168,7 @@ int loop_wakeup_new(uv_loop_t *loop, void (*on_wakeup)(void *arg), void *arg, st
         free(b);
         return ERR_NOMEM;
     }
+
     b->async.data = b;
     b->on_wakeup = on_wakeup;
     b->arg = arg;

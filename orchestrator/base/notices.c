@@ -15,14 +15,17 @@ static struct notice *find_or_add(struct notices *n, const struct enf_notice *no
     for (size_t i = 0; i < n->count; i++)
         if (strcmp(n->at[i]->view.what, notice->what) == 0 && strcmp(n->at[i]->name, notice->name) == 0)
             return n->at[i];
+
     struct notice *one = calloc(1, sizeof(*one));
     if (one == NULL)
         return NULL;
+
     if (n->count == NOTICES_MAX) {
         free(n->at[0]);
         memmove(n->at, n->at + 1, (NOTICES_MAX - 1) * sizeof(n->at[0]));
         n->count--;
     }
+
     n->at[n->count++] = one;
     return one;
 }
@@ -39,11 +42,13 @@ bool notices_add(struct notices *n, const struct enf_notice *notice)
     struct notice *one = find_or_add(n, notice);
     if (one == NULL || is_repeat(one, notice))
         return false;
+
     words_copy(one->name, sizeof(one->name), notice->name);
     words_copy(one->text, sizeof(one->text), notice->text);
     one->view = *notice;
     one->view.name = one->name;
     one->view.text = one->text;
+
     deliver(n, one);
     return true;
 }

@@ -17,7 +17,9 @@ bool retry_is_transient(int code)
 uint64_t retry_pause_ms(uint64_t spent_ms, uint64_t named_ms, uint64_t chance)
 {
     uint64_t ms = min_u64(max_u64(spent_ms / 10, RETRY_PAUSE_MIN_MS), RETRY_PAUSE_MAX_MS);
+
     ms += chance % (ms / 4);
+
     return max_u64(ms, min_u64(named_ms, UINT32_MAX)); /* at most 49 days, so that sums with it do not overflow */
 }
 
