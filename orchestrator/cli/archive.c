@@ -41,7 +41,10 @@ static int run_tar(struct archive *a, struct subprocess_options options, struct 
 static int check_tree(char *directory, int how, struct err *err)
 {
     FTS *tree = fts_open((char *[]){directory, NULL}, how | FTS_NOCHDIR, NULL);
-    int rc = tree != NULL ? 0 : file_fault(directory, errno, "read", err);
+    if (tree == NULL)
+        return file_fault(directory, errno, "read", err);
+
+    int rc = 0;
     for (const FTSENT *e; rc == 0 && (e = fts_read(tree)) != NULL;) {
         if (e->fts_info == FTS_F || e->fts_info == FTS_D || e->fts_info == FTS_DP)
             continue;
@@ -55,8 +58,7 @@ static int check_tree(char *directory, int how, struct err *err)
             rc = err_set(err, ERR_USAGE, "%s is a special file, or a link that is broken or forms a cycle; remove it",
                          e->fts_path);
     }
-    if (tree != NULL)
-        (void)fts_close(tree);
+    (void)fts_close(tree);
     return rc;
 }
 
@@ -65,8 +67,12 @@ static void remove_tree(char *directory)
     FTS *tree = fts_open((char *[]){directory, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
     if (tree == NULL)
         return;
-    for (const FTSENT *e; (e = fts_read(tree)) != NULL;)
-        (void)(e->fts_info == FTS_D ? chmod(e->fts_path, 0700) : remove(e->fts_path));
+    for (const FTSENT *e; (e = fts_read(tree)) != NULL;) {
+        if (e->fts_info == FTS_D)
+            (void)chmod(e->fts_path, 0700); /* so that its entries can be removed */
+        else
+            (void)remove(e->fts_path);
+    }
     (void)fts_close(tree);
 }
 
@@ -161,9 +167,11 @@ int archive_finish(struct archive *a, struct err *err)
     bool is_packing = a->scratch[0] == '\0';
     if (!is_packing && !a->has_data)
         return not_an_archive(err);
-    if (subprocess_wait(&a->tar) != 0)
-        return is_packing ? err_set(err, ERR_IO, "tar could not read all of %s, or a file changed meanwhile", a->target)
-                          : err_set(err, ERR_IO, "tar could not unpack the secret");
+    if (subprocess_wait(&a->tar) != 0) {
+        if (is_packing)
+            return err_set(err, ERR_IO, "tar could not read all of %s, or a file changed meanwhile", a->target);
+        return err_set(err, ERR_IO, "tar could not unpack the secret");
+    }
     if (is_packing)
         return 0;
     TRY(check_tree(a->content, FTS_PHYSICAL, err));

@@ -27,10 +27,13 @@ void description_add_factor(struct description *p, const char *between, const st
 {
     static const uint8_t no_key[HASH_LEN];
     struct explanation f = {"", ""};
-    const char *before = leaf->type == &network_factor     ? "an address in "
-                         : leaf->type == &time_factor      ? "the time "
-                         : leaf->type == &approvals_factor ? "approval by "
-                                                           : "";
+    const char *before = "";
+    if (leaf->type == &network_factor)
+        before = "an address in ";
+    else if (leaf->type == &time_factor)
+        before = "the time ";
+    else if (leaf->type == &approvals_factor)
+        before = "approval by ";
     (void)leaf->type->evaluate(leaf->terms, &(struct appraise_facts){.device_key = no_key}, &f);
     if (evidence_asked(leaf) != NULL)
         description_add(p, between, "%s evidence", evidence_asked(leaf));

@@ -1,5 +1,6 @@
 /* diagnostics: a list of messages that is grouped by topic when it is printed as text. */
 #include "orchestrator/cli/diagnostics.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include <stdarg.h>
@@ -88,7 +89,7 @@ void diagnostics_write(const struct diagnostics *r, struct buf *out)
 
 int diagnostics_each_warning(const struct diagnostics *r, diagnostics_visit visit, void *arg, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, (size_t)2 * TEXT_MAX);
     for (enum topic t = 0; t < TOPIC_COUNT; t++)
         for (const struct diagnostic *m = r->first; m != NULL; m = m->next) {
@@ -100,7 +101,6 @@ int diagnostics_each_warning(const struct diagnostics *r, diagnostics_visit visi
                 visit(arg, topics[t].heading != NULL ? topics[t].heading : "", buf_view(&text));
         }
     const bool is_complete = buf_ok(&text) && !r->is_out_of_memory;
-    buf_done(&text);
     return is_complete ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 

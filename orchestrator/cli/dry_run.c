@@ -1,5 +1,6 @@
 /* dry_run: evaluates a policy's factors with what the workload knows about itself. */
 #include "orchestrator/cli/dry_run.h"
+#include "common/base/cleanup.h"
 #include "common/base/rng.h"
 #include "common/documents/devices.h"
 #include "common/documents/voucher.h"
@@ -31,10 +32,14 @@ static void find_device(struct enf *e, struct self *s)
     const struct shelf *shelf = depot_shelf(e->depot);
     const struct document *root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE);
     const struct document *inventory = shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE);
-    struct buf der = {.p = NULL};
     s->facts.compares_any_chip = shelf_level(shelf) >= LEVEL_DEVICES;
-    if (!depot_is_guest(e->depot) && identity_cert_load(e->config->device_certificate, &der, NULL) == 0 &&
-        identity_cert_key_hash(buf_view(&der), s->key) == 0 && devices_by_key(inventory, s->key, &s->device, NULL) == 0)
+    if (depot_is_guest(e->depot))
+        return;
+
+    CLEANUP(buf_done) struct buf der = {.p = NULL};
+    bool has_certificate = identity_cert_load(e->config->device_certificate, &der, NULL) == 0;
+    if (has_certificate && identity_cert_key_hash(buf_view(&der), s->key) == 0 &&
+        devices_by_key(inventory, s->key, &s->device, NULL) == 0)
         s->facts.device = &s->device;
     for (size_t i = 0; der.len > 0 && i < root->root.device_ca_count && s->facts.device_ca == NULL; i++) {
         struct bytes ca = BYTES(root->root.device_cas[i].der, root->root.device_cas[i].len);
@@ -45,7 +50,6 @@ static void find_device(struct enf *e, struct self *s)
         certificate_uri(buf_view(&der), s->uri);
         s->facts.spiffe_id = spiffe_id_of(s->uri);
     }
-    buf_done(&der);
 }
 
 /* Returns why nodes would refuse this device before checking any factor, or NULL. */
@@ -90,13 +94,12 @@ static void find_vouchers(struct enf *e, const struct factor *tree, struct self 
     const struct voucher_check check = {e->config->network, s->facts.device, tree,
                                         shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE), s->facts.now_ms};
     struct err why = {.code = 0};
-    struct buf notes;
+    CLEANUP(buf_done) struct buf notes;
     int rc = vouchers_load(e->config->device_vouchers, &notes, &why);
     vouchers_verify(&check, rc == 0 ? buf_view(&notes) : BYTES_NONE, &s->vouchers);
     if (rc != 0)
         words_copy(s->vouchers.why, sizeof(s->vouchers.why), why.text);
     s->facts.vouchers = &s->vouchers;
-    buf_done(&notes);
 }
 
 /* Only nodes have collateral and build statements. Without them, we can check only that the evidence has the expected
@@ -126,8 +129,9 @@ static void evaluate_leaf(const struct self *s, const struct factor *leaf, uint6
     struct explanation f = {"", ""};
     int code = leaf->type->evaluate(leaf->terms, &s->facts, &f);
     bool is_met = code == 0;
-    if (leaf->type == &network_factor || quota_of(leaf) != NULL ||
-        (code == ERR_EVIDENCE && may_meet_unverified(s, leaf))) {
+    bool needs_node = leaf->type == &network_factor || quota_of(leaf) != NULL ||
+                      (code == ERR_EVIDENCE && may_meet_unverified(s, leaf));
+    if (needs_node) {
         to->met |= bit;
         description_add_factor(&to->unchecked, "; ", leaf);
     } else if (is_met && leaf->type == &approvals_factor) {

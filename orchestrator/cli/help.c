@@ -61,8 +61,7 @@ static const char common_options[] =
     "\n"
     "--json prints the result as JSON on stdout, unless the result is a secret or a signature. An error becomes an "
     "object on stderr, with the keys `error`, `text` and `exit_code`. Warnings about options are in its list "
-    "`warnings`. "
-    "After a success they are in an object on stderr too.\n"
+    "`warnings`. After a success they are in an object on stderr too.\n"
     "\n"
     "Exit codes: " USUAL_EXIT_CODES " A command's help names any others that it has.";
 

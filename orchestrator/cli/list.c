@@ -56,7 +56,6 @@ static void list_one(struct listing *l, const struct client_operation *op)
 {
     struct gather_result p = {.chain = NULL};
     struct diagnostics r = {.first = NULL};
-    struct buf out;
     bool shows_progress = isatty(STDERR_FILENO);
     if (shows_progress)
         fprintf(stderr, "checking %s ...", config_secret_name(op));
@@ -76,6 +75,7 @@ static void list_one(struct listing *l, const struct client_operation *op)
         diagnostics_write_json(&r, l->json);
         json_close(l->json, '}');
     } else {
+        struct buf out;
         buf_init(&out, DIAGNOSTICS_OUTPUT_MAX);
         buf_printf(&out, "%-8s  %s", states[state], config_secret_name(op));
         if (p.policy != NULL)

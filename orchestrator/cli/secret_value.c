@@ -17,7 +17,9 @@ static int on_begin(void *arg, uint64_t plain_len)
     c->used = 0;
     if (plain_len > SECRET_MAX)
         return ERR_TOO_LONG;
-    return secret_new_apart((size_t)plain_len, &c->secret) == 0 ? 0 : secret_fault((size_t)plain_len, c->refused);
+    if (secret_new_apart((size_t)plain_len, &c->secret) != 0)
+        return secret_fault((size_t)plain_len, c->refused);
+    return 0;
 }
 
 static int on_piece(void *arg, struct bytes piece)

@@ -1,6 +1,8 @@
 /* sign_decrypt: `enfilade sign` and `enfilade decrypt`, which read an input, make one walk and write the result to
  * stdout. */
+#include "common/base/cleanup.h"
 #include "common/base/io.h"
+#include "common/base/minmax.h"
 #include "orchestrator/cli/walk_call.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -10,6 +12,8 @@
 
 #define PIECE_LEN 65536
 #define PEM_LINE_LEN 48 /* bytes */
+
+DEFINE_CLEANUP_POINTER(EVP_MD_CTX, EVP_MD_CTX_free)
 
 struct work {
     struct walk_call call;
@@ -55,13 +59,14 @@ static int read_in(struct work *w, EVP_MD_CTX *hash, struct err *err)
 
 static int hash_in(struct work *w, const EVP_MD *md, uint8_t ret[SIGN_DIGEST_MAX], struct err *err)
 {
-    EVP_MD_CTX *hash = EVP_MD_CTX_new();
-    bool is_ready = hash != NULL && EVP_DigestInit_ex(hash, md, NULL) == 1;
-    int rc = is_ready ? read_in(w, hash, err) : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0 && EVP_DigestFinal_ex(hash, ret, NULL) != 1)
-        rc = err_set(err, ERR_INTERNAL, "--in: it cannot be hashed");
-    EVP_MD_CTX_free(hash);
-    return rc;
+    CLEANUP_POINTER(EVP_MD_CTX_free) EVP_MD_CTX *hash = EVP_MD_CTX_new();
+    if (hash == NULL || EVP_DigestInit_ex(hash, md, NULL) != 1)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    TRY(read_in(w, hash, err));
+    if (EVP_DigestFinal_ex(hash, ret, NULL) != 1)
+        return err_set(err, ERR_INTERNAL, "--in: it cannot be hashed");
+    return 0;
 }
 
 static const EVP_MD *hash_named(const char *name)
@@ -75,7 +80,6 @@ static const EVP_MD *hash_named(const char *name)
 
 static int take_input(struct work *w, struct err *err)
 {
-    uint8_t digest[SIGN_DIGEST_MAX];
     if (w->call.key_operation.use == KEY_USE_DECRYPT)
         return read_in(w, NULL, err);
     const EVP_MD *md = hash_named(w->hash);
@@ -84,8 +88,12 @@ static int take_input(struct work *w, struct err *err)
     size_t len = (size_t)EVP_MD_get_size(md);
     if (w->digest != NULL && w->hash == NULL && sign_scheme_takes(SIGN_SCHEME_PKCS1, strlen(w->digest) / 2))
         len = strlen(w->digest) / 2;
-    TRY(w->digest != NULL ? cli_value(text_hex(w->digest, "--digest", digest, len, err), err)
-                          : hash_in(w, md, digest, err));
+    uint8_t digest[SIGN_DIGEST_MAX];
+    if (w->digest != NULL)
+        TRY(cli_value(text_hex(w->digest, "--digest", digest, len, err), err));
+    else
+        TRY(hash_in(w, md, digest, err));
+
     buf_put(&w->input, BYTES(digest, len));
     return buf_ok(&w->input) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
@@ -103,7 +111,7 @@ static void put_pem(struct bytes spki, struct buf *out)
 {
     buf_str(out, "-----BEGIN PUBLIC KEY-----\n");
     for (size_t at = 0; at < spki.len; at += PEM_LINE_LEN) {
-        buf_base64(out, BYTES(spki.p + at, spki.len - at < PEM_LINE_LEN ? spki.len - at : PEM_LINE_LEN));
+        buf_base64(out, BYTES(spki.p + at, min_size(spki.len - at, PEM_LINE_LEN)));
         buf_str(out, "\n");
     }
     buf_str(out, "-----END PUBLIC KEY-----\n");
@@ -119,8 +127,12 @@ static void put_member(const char *name, struct bytes value, struct buf *out)
         return;
     while (out->p[out->len - 1] == '=')
         out->len--;
-    for (uint8_t *c = out->p + from; c < out->p + out->len; c++)
-        *c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
+    for (uint8_t *c = out->p + from; c < out->p + out->len; c++) {
+        if (*c == '+')
+            *c = '-';
+        else if (*c == '/')
+            *c = '_';
+    }
     buf_str(out, "\"");
 }
 
@@ -151,24 +163,25 @@ static int put_jwk(struct bytes spki, enum key_use use, struct buf *out)
 
 static int write_public(struct work *w, struct bytes spki)
 {
-    struct buf text;
-    int rc = 0;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, 1024);
     if (w->as_jwk)
-        rc = put_jwk(spki, w->call.key_operation.use, &text);
+        TRY(put_jwk(spki, w->call.key_operation.use, &text));
     else
         put_pem(spki, &text);
-    if (rc == 0)
-        rc = buf_ok(&text) ? write_out(w, buf_view(&text)) : ERR_NOMEM;
-    buf_done(&text);
-    return rc;
+
+    if (!buf_ok(&text))
+        return ERR_NOMEM;
+    return write_out(w, buf_view(&text));
 }
 
 /* A public key always arrives in one piece. */
 static int on_result(void *arg, struct bytes piece)
 {
     struct work *w = arg;
-    return w->call.key_operation.is_public_only ? write_public(w, piece) : write_out(w, piece);
+    if (w->call.key_operation.is_public_only)
+        return write_public(w, piece);
+    return write_out(w, piece);
 }
 
 /* ---- the commands */

@@ -34,7 +34,9 @@ int walk_call_check(const struct walk_call *c, struct open_order *ret_order, uin
     TRY(set_options(c, ret_order, err));
     TRY(walk_report_check(c->report, err));
     *ret_wait_ms = c->wait != NULL ? RETRY_FOREVER : 0;
-    return c->wait == NULL || strcmp(c->wait, "forever") == 0 ? 0 : cli_span(c->wait, "wait", ret_wait_ms, err);
+    if (c->wait == NULL || strcmp(c->wait, "forever") == 0)
+        return 0;
+    return cli_span(c->wait, "wait", ret_wait_ms, err);
 }
 
 static uint64_t named_pause_ms(const struct walk_report *r, int code)
