@@ -42,14 +42,17 @@ static int find_admin(char ret_path[PATH_MAX], struct err *err)
     struct stat own, entry, target;
     if (!find_self(self) || stat(self, &own) != 0)
         return err_set(err, ERR_CONFIG, "cannot find the directory of this program: %s", strerror(errno));
+
     const char *directory = dirname(self);
     if (snprintf(ret_path, PATH_MAX, "%s/enfilade-admin", directory) >= PATH_MAX)
         return err_set(err, ERR_CONFIG, "the path of this program is too long: install it in another directory");
+
     if (lstat(ret_path, &entry) != 0 || stat(ret_path, &target) != 0)
         return err_set(err, ERR_CONFIG,
                        "this command needs the program enfilade-admin, which is not in %s. Install the package "
                        "`enfilade`, or run the command on a machine that has it",
                        directory);
+
     const bool has_other_owner = entry.st_uid != 0 && entry.st_uid != own.st_uid;
     const bool has_more_writers = (target.st_mode & ~own.st_mode & (S_IWGRP | S_IWOTH)) != 0;
     if (has_other_owner || has_more_writers)
@@ -69,6 +72,7 @@ static int run_admin(char **argv)
         (void)execv(path, argv);
         (void)err_set(&err, ERR_CONFIG, "cannot run %s: %s", path, strerror(errno));
     }
+
     bool wants_json = false;
     for (char **argument = argv + 1; *argument != NULL; argument++)
         wants_json = wants_json || strcmp(*argument, "--json") == 0;

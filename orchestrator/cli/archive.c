@@ -31,6 +31,7 @@ static int run_tar(struct archive *a, struct subprocess_options options, struct 
 {
     static const char *const environment[] = {NULL};
     options.environment = environment;
+
     const mode_t before = umask(077);
     int rc = subprocess_start(&options, &a->tar, err);
     (void)umask(before);
@@ -58,6 +59,7 @@ static int check_tree(char *directory, int how, struct err *err)
             rc = err_set(err, ERR_USAGE, "%s is a special file, or a link that is broken or forms a cycle; remove it",
                          e->fts_path);
     }
+
     (void)fts_close(tree);
     return rc;
 }
@@ -67,6 +69,7 @@ static void remove_tree(char *directory)
     FTS *tree = fts_open((char *[]){directory, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
     if (tree == NULL)
         return;
+
     for (const FTSENT *e; (e = fts_read(tree)) != NULL;) {
         if (e->fts_info == FTS_D)
             (void)chmod(e->fts_path, 0700); /* so that its entries can be removed */
@@ -82,6 +85,7 @@ static int start_packing(struct archive *a, struct err *err)
         "tar",         "--create",  "--file=-",  "--format=gnu",    "--dereference", "--hard-dereference",
         "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--no-unquote",  "--directory",
         a->target,     ".",         NULL};
+
     TRY(check_tree(a->target, FTS_LOGICAL, err));
     return run_tar(a, (struct subprocess_options){.words = words, .output = SUBPROCESS_OUTPUT_PIPE}, err);
 }
@@ -91,11 +95,13 @@ static int prepare_unpacking(struct archive *a, struct err *err)
     struct stat st;
     if (lstat(a->target, &st) == 0)
         return err_set(err, ERR_USAGE, "%s exists; name a new directory", a->target);
+
     (void)snprintf(a->scratch, sizeof(a->scratch), "%s.XXXXXX", a->target);
     if (mkdtemp(a->scratch) == NULL) {
         a->scratch[0] = '\0';
         return file_fault(a->target, errno, "created", err);
     }
+
     (void)snprintf(a->content, sizeof(a->content), "%s/content", a->scratch);
     return file_make_folder(a->content, 0700, err);
 }
@@ -108,10 +114,12 @@ static int archive_new(const char *directory, int (*start)(struct archive *a, st
         len--;
     if (len == 0 || len >= PATH_MAX)
         return err_set(err, ERR_USAGE, "the directory's name is empty or too long");
+
     struct archive *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     memcpy(a->target, directory, len);
+
     int rc = start(a, err);
     if (rc != 0)
         archive_free(a);
@@ -153,12 +161,14 @@ int archive_write(struct archive *a, struct bytes piece, struct err *err)
                                  "--directory",
                                  a->content,
                                  NULL};
+
     if (!a->has_data) {
         if (piece.len < 512 || memcmp(piece.p + MAGIC_OFFSET, "ustar", 5) != 0)
             return not_an_archive(err);
         TRY(run_tar(a, (struct subprocess_options){.words = words, .has_input_pipe = true}, err));
         a->has_data = true;
     }
+
     return io_write_all(a->tar.input, piece) == 0 ? 0 : err_set(err, ERR_IO, "tar could not unpack the secret");
 }
 
@@ -167,6 +177,7 @@ int archive_finish(struct archive *a, struct err *err)
     bool is_packing = a->scratch[0] == '\0';
     if (!is_packing && !a->has_data)
         return not_an_archive(err);
+
     if (subprocess_wait(&a->tar) != 0) {
         if (is_packing)
             return err_set(err, ERR_IO, "tar could not read all of %s, or a file changed meanwhile", a->target);
@@ -174,6 +185,8 @@ int archive_finish(struct archive *a, struct err *err)
     }
     if (is_packing)
         return 0;
+
+    /* An archive may hold symbolic links to anywhere, so its files appear only after this check. */
     TRY(check_tree(a->content, FTS_PHYSICAL, err));
     if (chmod(a->content, 0700) != 0 || rename(a->content, a->target) != 0)
         return file_fault(a->target, errno, "created", err);
@@ -184,9 +197,11 @@ void archive_free(struct archive *a)
 {
     if (a == NULL)
         return;
+
     if (a->tar.pid > 0)
         (void)kill(a->tar.pid, SIGKILL);
     (void)subprocess_wait(&a->tar);
+
     if (a->scratch[0] != '\0')
         remove_tree(a->scratch);
     free(a);

@@ -35,6 +35,7 @@ const struct command_row *command_rows_find(int count, char *const *words, int *
             longest = used;
         }
     }
+
     *ret_used = longest;
     return found;
 }

@@ -15,10 +15,12 @@ void description_add(struct description *p, const char *between, const char *for
 {
     char more[sizeof(p->text)];
     size_t used = strlen(p->text), room = sizeof(p->text) - used;
+
     va_list ap;
     va_start(ap, format);
     (void)vsnprintf(more, sizeof(more), format, ap);
     va_end(ap);
+
     if ((size_t)snprintf(p->text + used, room, "%s%s", used > 0 ? between : "", more) >= room)
         memcpy(p->text + sizeof(p->text) - sizeof("..."), "...", sizeof("..."));
 }
@@ -34,6 +36,7 @@ void description_add_factor(struct description *p, const char *between, const st
         before = "the time ";
     else if (leaf->type == &approvals_factor)
         before = "approval by ";
+
     (void)leaf->type->evaluate(leaf->terms, &(struct appraise_facts){.device_key = no_key}, &f);
     if (evidence_asked(leaf) != NULL)
         description_add(p, between, "%s evidence", evidence_asked(leaf));
@@ -57,8 +60,10 @@ static void add_evidence(struct description *p, struct hypothetical *s, const st
     const struct factor *leaves[FACTOR_LEAVES_MAX];
     struct appraise_facts facts = hypothetical_facts(s, other);
     size_t count = factors_leaves(other, leaves);
+
     if (s->evidence_count == 0 && has_type(other, &evidence_factor))
         description_add(p, ", ", "without evidence");
+
     for (size_t e = 0; e < s->evidence_count; e++) {
         const struct evidence_format *format = s->evidence[e].format;
         if (e > 0 && format == s->evidence[e - 1].format)
@@ -94,24 +99,30 @@ void description_add_situation(struct description *p, struct hypothetical *s, co
 {
     char text[2 * HASH_LEN + 1];
     const char *id = s->device.id;
+
     if (id[0] == '\0' || strcmp(id, "*") == 0)
         description_add(p, ", ", "%s", id[0] == '\0' ? "a workload that is not enrolled" : "an enrolled workload");
     else
         description_add(p, ", ", "%s %s", strchr(id, '*') != NULL ? "a workload like" : "workload", id);
     if (s->spiffe_id[0] != '\0')
         description_add(p, ", ", "with a certificate for %s", s->spiffe_id);
+
     hex_encode(BYTES_OF(s->ca), text);
     if (has_type(tree, &device_ca_factor) || has_type(other, &device_ca_factor))
         description_add(p, ", ", "of %s%s", bytes_is_zero(BYTES_OF(s->ca)) ? "another CA" : "the CA ",
                         bytes_is_zero(BYTES_OF(s->ca)) ? "" : text);
+
     network_address_text(s->address, text);
     if (has_type(tree, &network_factor) || has_type(other, &network_factor))
         description_add(p, ", ", "from %s", text);
+
     clock_text(s->at_ms, text);
     if (has_type(tree, &time_factor) || has_type(other, &time_factor))
         description_add(p, ", ", "at %s", text);
+
     add_vouchers(p, &s->vouchers, tree, other);
     add_evidence(p, s, other);
+
     if (s->approver_count == 0 && approvals_in(other) != NULL)
         description_add(p, ", ", "without approval");
     for (size_t i = 0; i < s->approver_count; i++)

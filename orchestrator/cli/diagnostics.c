@@ -29,17 +29,20 @@ __attribute__((format(printf, 4, 0))) static void add(struct diagnostics *r, str
     int len = vsnprintf(text, sizeof(text), format, ap);
     size_t size = len >= 0 && len < TEXT_MAX ? (size_t)len + 1 : TEXT_MAX;
     struct diagnostic *m = arena_alloc(&r->memory, 1, sizeof(*m) + size);
+
     r->count[head.topic]++;
     r->warning_count += head.is_warning;
     r->is_out_of_memory |= m == NULL;
     if (m == NULL)
         return;
+
     *m = head;
     m->text = (char *)(m + 1);
     words_copy(m->template, sizeof(m->template), r->template != NULL ? r->template->name : "");
     words_copy(m->stage, sizeof(m->stage), r->stage != NULL ? r->stage->name : "");
     words_copy(m->subject, sizeof(m->subject), subject);
     words_copy(m->text, size, text);
+
     *(r->last != NULL ? &r->last->next : &r->first) = m;
     r->last = m;
 }
@@ -91,6 +94,7 @@ int diagnostics_each_warning(const struct diagnostics *r, diagnostics_visit visi
 {
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, (size_t)2 * TEXT_MAX);
+
     for (enum topic t = 0; t < TOPIC_COUNT; t++)
         for (const struct diagnostic *m = r->first; m != NULL; m = m->next) {
             if (m->topic != t || !m->is_warning)
@@ -100,6 +104,7 @@ int diagnostics_each_warning(const struct diagnostics *r, diagnostics_visit visi
             if (buf_ok(&text))
                 visit(arg, topics[t].heading != NULL ? topics[t].heading : "", buf_view(&text));
         }
+
     const bool is_complete = buf_ok(&text) && !r->is_out_of_memory;
     return is_complete ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }

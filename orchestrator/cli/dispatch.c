@@ -127,6 +127,7 @@ static int run_command(const struct command_row *row, const struct command *comm
 {
     struct parsed p;
     struct err err = {0};
+
     int result = parse(command, argc, argv, true, &p, &err);
     if (result == ERR_USAGE)
         result = cli_usage("%s", err.text);
@@ -136,8 +137,10 @@ static int run_command(const struct command_row *row, const struct command *comm
         result = check_and_run(row, command, &p, &err);
     if (result < 0)
         result = cli_fail(&err, p.wants_json);
+
     if (result != EXIT_DONE && command->is_evaluated && !p.wants_json && !isatty(STDOUT_FILENO))
         (void)puts("false");
+
     warnings_flush();
     parsed_done(&p);
     return result;
@@ -152,12 +155,14 @@ static bool take_words(const struct command *command, const char *words, int *ar
     struct err ignored = {0};
     size_t count = 0;
     (void)parse(command, *argc, argv, false, &p, &ignored); /* the command itself reports wrong options */
+
     for (; count < p.operand_count && words[0] != '\0'; count++) {
         const size_t len = strcspn(words, " ");
         if (strlen(p.operands[count]) != len || memcmp(p.operands[count], words, len) != 0)
             break;
         words += words[len] == ' ' ? len + 1 : len;
     }
+
     const bool matches = words[0] == '\0';
     if (matches) {
         int kept = 0;
@@ -195,6 +200,7 @@ static int run_row(const struct dispatch_program *program, const struct command_
         help_group(argc == 0 ? stderr : stdout, row);
         return argc == 0 ? EXIT_USAGE : EXIT_DONE;
     }
+
     const bool begins_with_option = argc > 0 && argv[0][0] == '-';
     bool has_commands_elsewhere = false;
     for (size_t i = 0; begins_with_option && i < command_row_count; i++) {
@@ -205,6 +211,7 @@ static int run_row(const struct dispatch_program *program, const struct command_
         if (words != NULL && below == NULL && command_rows[i].kind == COMMAND_ADMIN)
             has_commands_elsewhere = true;
     }
+
     if (command_of(program, row) != NULL)
         return run_command(row, command_of(program, row), argc, argv);
     if (row->kind != COMMAND_GROUP || has_commands_elsewhere)
@@ -224,6 +231,7 @@ static int run(const struct dispatch_program *program, int argc, char **argv)
         (void)printf("%s " ENFILADE_VERSION "\n", program->name);
         return EXIT_DONE;
     }
+
     if (is_help(argv[1])) {
         if (argc == 2 || is_help(argv[2])) {
             help_short(stdout);
@@ -235,6 +243,7 @@ static int run(const struct dispatch_program *program, int argc, char **argv)
         memmove((void *)(argv + 1), (void *)(argv + 2), (size_t)(argc - 2) * sizeof(argv[0]));
         argv[argc - 1] = help_option;
     }
+
     int used;
     const struct command_row *row = command_rows_find(argc - 1, argv + 1, &used);
     if (row == NULL)

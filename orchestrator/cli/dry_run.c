@@ -41,11 +41,13 @@ static void find_device(struct enf *e, struct self *s)
     if (has_certificate && identity_cert_key_hash(buf_view(&der), s->key) == 0 &&
         devices_by_key(inventory, s->key, &s->device, NULL) == 0)
         s->facts.device = &s->device;
+
     for (size_t i = 0; der.len > 0 && i < root->root.device_ca_count && s->facts.device_ca == NULL; i++) {
         struct bytes ca = BYTES(root->root.device_cas[i].der, root->root.device_cas[i].len);
         sha256(ca, s->ca);
         s->facts.device_ca = identity_issued(ca, buf_view(&der)) == 0 ? s->ca : NULL;
     }
+
     if (s->facts.device_ca != NULL) {
         certificate_uri(buf_view(&der), s->uri);
         s->facts.spiffe_id = spiffe_id_of(s->uri);
@@ -74,15 +76,18 @@ static void make_evidence(struct attesters *all, const struct factor *tree, stru
     struct attest_result made = {.count = 0};
     struct msg_evidence pieces[ATTEST_EVIDENCE_MAX];
     struct rng rng = rng_system();
+
     needed_evidence_add(tree, &order);
     s->attester_error = (struct err){.code = 0};
     if (order.count > 0 && rng.fill(rng.arg, order.bind, sizeof(order.bind)) == 0)
         (void)!attesters_make(all, &order, &made, &s->attester_error);
+
     for (size_t i = 0; i < made.count; i++)
         pieces[i] = (struct msg_evidence){.format = bytes_str(made.at[i].format), .data = buf_view(&made.at[i].data)};
     s->shown = (struct evidence_set){.tree = tree, .bind = order.bind, .now_ms = s->facts.now_ms};
     evidence_set_verify(&s->shown, pieces, made.count);
     s->shown.bind = NULL;
+
     s->facts.evidence = s->shown.at;
     s->facts.evidence_count = s->shown.count;
     attest_result_done(&made);
@@ -93,6 +98,7 @@ static void find_vouchers(struct enf *e, const struct factor *tree, struct self 
     const struct shelf *shelf = depot_shelf(e->depot);
     const struct voucher_check check = {e->config->network, s->facts.device, tree,
                                         shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE), s->facts.now_ms};
+
     struct err why = {.code = 0};
     CLEANUP(buf_done) struct buf notes;
     int rc = vouchers_load(e->config->device_vouchers, &notes, &why);
@@ -109,6 +115,7 @@ static bool may_meet_unverified(const struct self *s, const struct factor *leaf)
     const struct evidence_format *format = evidence_of(leaf);
     const struct reference *want = leaf->terms;
     bool needs_node = format != NULL && (format->items != NULL || want->builds != NULL);
+
     for (size_t i = 0; needs_node && i < s->shown.count; i++) {
         const struct appraise_evidence *e = &s->shown.at[i];
         enum check failed =
@@ -129,6 +136,7 @@ static void evaluate_leaf(const struct self *s, const struct factor *leaf, uint6
     struct explanation f = {"", ""};
     int code = leaf->type->evaluate(leaf->terms, &s->facts, &f);
     bool is_met = code == 0;
+
     bool needs_node = leaf->type == &network_factor || quota_of(leaf) != NULL ||
                       (code == ERR_EVIDENCE && may_meet_unverified(s, leaf));
     if (needs_node) {
@@ -155,10 +163,12 @@ static enum dry_run_state evaluate_stage(const struct self *s, const struct fact
     struct evaluation j = {.met = 0};
     for (size_t i = 0; i < count; i++)
         evaluate_leaf(s, leaves[i], UINT64_C(1) << i, &j);
+
     if (!factors_hold(tree, j.met | j.approved)) {
         diagnostics_warn(r, TOPIC_DRY_RUN, "missing", "", "requires %s", j.missing.text);
         return DRY_RUN_MISSING;
     }
+
     if (j.unchecked.text[0] != '\0')
         diagnostics_note(r, TOPIC_DRY_RUN, "unjudged", "", "only the nodes can check: %s", j.unchecked.text);
     if (factors_hold(tree, j.met))
@@ -173,11 +183,13 @@ enum dry_run_state dry_run_template(struct enf *e, struct attesters *all, const 
     struct self s = {.facts = {.device_key = s.key, .now_ms = now_ms(), .all_approve = true}};
     enum dry_run_state worst = DRY_RUN_READY;
     find_device(e, &s);
+
     const char *why = obstacle(e, &s);
     if (why != NULL) {
         diagnostics_warn(r, TOPIC_DRY_RUN, "device", "", "%s", why);
         return DRY_RUN_MISSING;
     }
+
     r->template = t;
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
         make_evidence(all, &r->stage->factors, &s);
@@ -187,6 +199,7 @@ enum dry_run_state dry_run_template(struct enf *e, struct attesters *all, const 
         worst = own > worst ? own : worst;
         evidence_set_done(&s.shown);
     }
+
     r->template = NULL;
     r->stage = NULL;
     return worst;

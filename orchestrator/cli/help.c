@@ -84,6 +84,7 @@ static void print_wrapped(FILE *out, const char *text, size_t column, size_t ind
         (void)fprintf(out, "%.*s\n", (int)len, text);
         if (text[len] == '\0' || text[len + 1] == '\0')
             return;
+
         text += len + 1;
         column = indent;
         (void)fprintf(out, "%*s", (int)indent, "");
@@ -142,16 +143,19 @@ bool help_subject(FILE *out, const char *word)
         print_topics(out, false);
         return true;
     }
+
     if (strcmp(word, "--list") == 0) { /* the man page and the completion are generated from this */
         for (size_t i = 0; i < command_row_count; i++)
             (void)fprintf(out, "%s\n", command_rows[i].path);
         return true;
     }
+
     if (strcmp(word, "options") == 0) {
         (void)fputs("enfilade help options: what all commands have in common\n", out);
         print_paragraphs(out, common_options);
         return true;
     }
+
     for (enum command_topic topic = 0; topic < TOPIC_COUNT; topic++) {
         if (strcmp(word, topics[topic].name) == 0) {
             (void)fprintf(out, "enfilade help %s: `enfilade COMMAND --help` explains each of these\n", word);
@@ -194,6 +198,7 @@ static void print_option(FILE *out, const struct command_option *option)
 {
     if (option->help == NULL)
         return;
+
     int len = fprintf(out, "  --%s", option->name);
     if (option->implied != NULL)
         len += fprintf(out, "[=%s]", option->value);
@@ -201,6 +206,7 @@ static void print_option(FILE *out, const struct command_option *option)
         len += fprintf(out, " %s", option->value);
     if (option->letter != '\0')
         len += fprintf(out, ", -%c", option->letter);
+
     if (len > OPTION_COLUMN - 2) {
         (void)fputc('\n', out);
         len = 0;
@@ -224,15 +230,18 @@ void help_command(FILE *out, const struct command_row *row, const struct command
     static const char exit_heading[] = "Exit codes: ";
     print_usage_line(out, row, command->operands);
     print_paragraphs(out, command->description);
+
     if (command->option_count > 0 || command->locks_memory)
         (void)fputs("\nOptions:\n", out);
     for (size_t i = 0; i < command->option_count; i++)
         print_option(out, &command->options[i]);
     if (command->locks_memory)
         print_option(out, &(struct command_option){.name = "allow-swap", .help = ALLOW_SWAP_HELP});
+
     print_paragraphs(out, command->notes);
     print_commands_below(out, row);
     print_example(out, command->example);
+
     (void)fprintf(out, "\n%s", exit_heading);
     print_wrapped(out, command->exit_codes != NULL ? command->exit_codes : USUAL_EXIT_CODES, strlen(exit_heading), 0);
 }

@@ -25,6 +25,7 @@ static bool has_payload(const struct listing *l, const struct document *envelope
     struct err why = {.code = 0};
     int rc = payload_find(envelope, l->e->config->payload, &source, &why);
     payload_source_done(&source);
+
     if (rc == ERR_NOT_FOUND && payload_is_on_nodes(&envelope->envelope))
         return true; /* `open` downloads it */
     if (rc != 0)
@@ -42,10 +43,12 @@ static enum dry_run_state check_secret(struct listing *l, const struct client_op
         diagnostics_warn(r, TOPIC_DRY_RUN, err_name(why.code), "", "%s", why.text);
         return DRY_RUN_MISSING;
     }
+
     if (p->fetch_error.code == ERR_REVOKED) { /* the stored status may not say so */
         diagnostics_warn(r, TOPIC_DRY_RUN, "device", "", "the workload is revoked");
         return DRY_RUN_MISSING;
     }
+
     bool is_whole = has_payload(l, p->envelope, r);
     enum dry_run_state nodes =
         dry_run_template(l->e, l->attesters, policy_template(&p->policy->policy, p->chain->chain.template), r);
@@ -56,6 +59,7 @@ static void list_one(struct listing *l, const struct client_operation *op)
 {
     struct gather_result p = {.chain = NULL};
     struct diagnostics r = {.first = NULL};
+
     bool shows_progress = isatty(STDERR_FILENO);
     if (shows_progress)
         fprintf(stderr, "checking %s ...", config_secret_name(op));
@@ -63,6 +67,7 @@ static void list_one(struct listing *l, const struct client_operation *op)
     const char *operation = p.envelope != NULL ? p.envelope->envelope.operation : op->name;
     if (shows_progress)
         fputs("\r\033[K", stderr);
+
     l->has_missing |= state == DRY_RUN_MISSING;
     if (l->json != NULL) {
         json_open(l->json, NULL, '{');
@@ -84,6 +89,7 @@ static void list_one(struct listing *l, const struct client_operation *op)
         diagnostics_write(&r, &out);
         (void)cli_print(&out); /* main reports a failure to write */
     }
+
     diagnostics_done(&r);
     gather_result_done(&p);
 }
@@ -92,8 +98,10 @@ static int prepare(struct listing *l, const char *config, struct operands names,
 {
     TRY(open_new(config, &l->e, err));
     notices_observe(&l->e->notices, warnings_on_notice, NULL);
+
     for (size_t i = 0; i < names.count; i++)
         TRY(open_order_init(l->e, names.at[i], &(struct open_order){.chain_path = NULL}, err));
+
     TRY(attesters_new(&l->attesters, err));
     for (size_t i = 0; i < l->e->config->attester_count; i++)
         TRY(attesters_add(l->attesters, (const char *const *)l->e->config->attesters[i], err));
@@ -108,13 +116,16 @@ static int list_all(struct listing *l, struct operands names, bool json)
     l->json = o.json;
     if (json)
         json_open(o.json, "secrets", '[');
+
     for (size_t i = 0; i < (names.count > 0 ? names.count : c->operation_count); i++) {
         struct client_operation op;
         if (config_resolve(c, names.count > 0 ? names.at[i] : config_secret_name(&c->operations[i]), &op, NULL) == 0)
             list_one(l, &op);
     }
+
     if (names.count == 0 && c->owner_count > 0 && !json)
         (void)fputs("enfilade: to check a secret that is found through `owners`, run `enfilade list NAME`\n", stderr);
+
     if (json)
         json_close(o.json, ']');
     l->json = NULL;

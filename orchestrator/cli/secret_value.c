@@ -15,6 +15,7 @@ static int on_begin(void *arg, uint64_t plain_len)
     secret_free(c->secret); /* of a walk that was made in vain */
     c->secret = NULL;
     c->used = 0;
+
     if (plain_len > SECRET_MAX)
         return ERR_TOO_LONG;
     if (secret_new_apart((size_t)plain_len, &c->secret) != 0)
@@ -52,6 +53,7 @@ static int open_field(struct walk_call *call, const char *name, const char *path
     int exit_code = open_whole(call, name, &whole);
     if (exit_code != EXIT_DONE)
         return exit_code;
+
     if (fields_look_up(secret_borrow(whole), path, &f, &err) != 0 || field_copy(&f, ret_value, &err) != 0) {
         (void)err_wrap(&err, err.code, "secret '%s'", name);
         exit_code = cli_fail(&err, call->json);
@@ -66,6 +68,7 @@ int secret_value_open(struct walk_call *call, const char *reference, struct secr
     const char *mark = strchr(reference, '#');
     if (mark == NULL)
         return open_whole(call, reference, ret_value);
+
     if (mark[1] == '\0' || strlen(mark + 1) > FIELD_KEY_MAX)
         return cli_usage("the name of a field, of up to %d characters, must follow '#'", FIELD_KEY_MAX);
     (void)snprintf(name, sizeof(name), "%.*s", (int)(mark - reference), reference);

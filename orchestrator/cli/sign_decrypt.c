@@ -49,6 +49,7 @@ static int read_in(struct work *w, EVP_MD_CTX *hash, struct err *err)
         return err_set(err, ERR_USAGE, "there is no input: give --in FILE, or pipe it in");
     if (w->in == NULL || strcmp(w->in, "-") == 0)
         return consume_input(w, STDIN_FILENO, hash, err);
+
     int fd = open(w->in, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return err_set(err, ERR_NOT_FOUND, "--in %s: %s", w->in, strerror(errno));
@@ -82,12 +83,15 @@ static int take_input(struct work *w, struct err *err)
 {
     if (w->call.key_operation.use == KEY_USE_DECRYPT)
         return read_in(w, NULL, err);
+
     const EVP_MD *md = hash_named(w->hash);
     if (md == NULL)
         return err_set(err, ERR_USAGE, "--hash: must be sha256, sha384 or sha512");
+
     size_t len = (size_t)EVP_MD_get_size(md);
     if (w->digest != NULL && w->hash == NULL && sign_scheme_takes(SIGN_SCHEME_PKCS1, strlen(w->digest) / 2))
         len = strlen(w->digest) / 2;
+
     uint8_t digest[SIGN_DIGEST_MAX];
     if (w->digest != NULL)
         TRY(cli_value(text_hex(w->digest, "--digest", digest, len, err), err));
@@ -123,8 +127,10 @@ static void put_member(const char *name, struct bytes value, struct buf *out)
     buf_printf(out, ",\"%s\":\"", name);
     size_t from = out->len;
     buf_base64(out, value);
+
     if (!buf_ok(out))
         return;
+
     while (out->p[out->len - 1] == '=')
         out->len--;
     for (uint8_t *c = out->p + from; c < out->p + out->len; c++) {
@@ -200,11 +206,13 @@ static int use_key(struct work *w, enum key_use use, const char *name, struct er
     buf_init(&w->input, KEY_OPERATION_INPUT_MAX);
     buf_init(&w->message, SIGN_MESSAGE_MAX);
     int result = operation->is_public_only ? 0 : take_input(w, err);
+
     operation->input = buf_view(&w->input);
     operation->is_digest = true;
     operation->message = buf_ok(&w->message) ? buf_view(&w->message) : BYTES_NONE;
     operation->wants_der = !w->is_raw;
     w->call.needs_report = true;
+
     if (result == 0)
         result = walk_call_run(&w->call, name, NULL, on_result, w);
     buf_done(&w->input);

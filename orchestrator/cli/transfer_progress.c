@@ -15,6 +15,7 @@ void transfer_progress_print(uint64_t done_len, uint64_t len)
         due_ms = now_ms + FIRST_MS;
     if (now_ms < due_ms)
         return;
+
     due_ms = now_ms + PERIOD_MS;
     (void)fprintf(stderr, "enfilade: transferred %" PRIu64 " of %" PRIu64 " MiB\n", done_len >> 20, len >> 20);
 }

@@ -17,12 +17,14 @@ static int set_options(const struct walk_call *c, struct open_order *o, struct e
     o->chain_path = c->chain;
     o->reason = c->reason;
     o->key_operation = c->key_operation;
+
     if (c->version != NULL)
         TRY(text_u64(c->version, "--version", 1, INT64_MAX, &o->wanted.generation, err));
     if (c->approval_wait != NULL && strcmp(c->approval_wait, "0") == 0)
         o->approval_wait_ms = 0;
     else if (c->approval_wait != NULL)
         TRY(cli_span(c->approval_wait, "wait-for-approval", &o->approval_wait_ms, err));
+
     for (size_t i = 0; i < c->needs.count; i++)
         TRY(needs_parse(&o->needs, c->needs.at[i], err));
     return 0;
@@ -33,6 +35,7 @@ int walk_call_check(const struct walk_call *c, struct open_order *ret_order, uin
     *ret_order = (struct open_order){0};
     TRY(set_options(c, ret_order, err));
     TRY(walk_report_check(c->report, err));
+
     *ret_wait_ms = c->wait != NULL ? RETRY_FOREVER : 0;
     if (c->wait == NULL || strcmp(c->wait, "forever") == 0)
         return 0;
@@ -57,6 +60,7 @@ static int unseal(struct enf *e, struct open_order *order, uint64_t wait_ms, str
     int printed_rc = 0;
     if (wait_ms > 0 && wait_ms < deadline_ms)
         order->deadline_ms = wait_ms;
+
     for (;;) {
         int rc = open_unseal(e, order, err);
         uint64_t spent_ms = loop_now_ms(e->loop) - began_ms;
@@ -64,11 +68,13 @@ static int unseal(struct enf *e, struct open_order *order, uint64_t wait_ms, str
         order->deadline_ms = retry_try_ms(spent_ms + pause_ms, wait_ms, deadline_ms);
         if (!retry_is_transient(rc) || order->deadline_ms == 0)
             return rc;
+
         if (prints_progress && (rc != printed_rc || spent_ms - printed_ms >= REMINDER_MS)) {
             fprintf(stderr, "enfilade: waiting (%s): %s\n", err_name(rc), err->text);
             printed_rc = rc;
             printed_ms = spent_ms;
         }
+
         walk_report_again(r);
         loop_pause(e->loop, (unsigned)pause_ms);
     }
@@ -83,8 +89,10 @@ static int write_reports(const struct walk_call *c, const struct walk_report *r,
         (void)fwrite(r->explanation.p, 1, r->explanation.len, stderr);
     if (c->table)
         walk_report_table(r);
+
     if (c->report == NULL || walk_report_write(r, r->e, name, err, c->report, &why) == 0)
         return rc;
+
     if (!c->needs_report)
         fprintf(stderr, "enfilade: %s\n", why.text);
     else if (rc == 0)
@@ -111,35 +119,42 @@ int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_
     struct open_order order;
     if (walk_call_check(c, &order, &wait_ms, &err) != 0) /* before any file is read */
         return cli_usage("%s", err.text);
+
     if (c->allows_swap)
         secret_allow_swap();
     signal(SIGPIPE, SIG_IGN); /* a node may close a connection at any time */
     bool quiet = getenv("TSS2_LOG") == NULL && setenv("TSS2_LOG", "all+NONE", 0) == 0; /* our errors include its text */
+
     report.progress = !c->json;
     buf_init(&report.explanation, EXPLANATION_MAX);
     int rc = open_new(cli_workload_config(c->config), &e, &err);
     if (rc == 0) {
         walk_report_watch(&report, e);
         rc = open_order_init(e, name, &order, &err);
+
         order.explanation = c->explain ? &report.explanation : NULL;
         order.progress = c->json ? transfer_progress_ignore : transfer_progress_print;
         order.begin = begin;
         order.sink = sink;
         order.arg = arg;
+
         if (rc == 0)
             rc = set_options(c, &order, &err);
         if (rc == 0)
             rc = unseal(e, &order, wait_ms, &report, &err);
+
         if (c->refused.code != 0)
             err = c->refused;
         const char *operation = e->envelope != NULL ? e->envelope->envelope.operation : order.wanted.name;
         rc = write_reports(c, &report, operation[0] != '\0' ? operation : name, rc, &err);
     }
+
     int exit_code = rc != 0 ? walk_report_fail(&report, &err, c->json) : EXIT_DONE;
     if (rc == 0) {
         explain_token_key(c, e);
         walk_report_pass(&report, c->json);
     }
+
     open_free(e);
     buf_done(&report.explanation);
     if (quiet)
