@@ -1,5 +1,6 @@
 /* access: reads and checks agent.yaml. */
 #include "orchestrator/cli/agent/access.h"
+#include "common/base/cleanup.h"
 #include "common/base/yaml.h"
 #include "common/documents/secret_name.h"
 #include <fnmatch.h>
@@ -126,22 +127,29 @@ static int convert(const char *path, access_unknown unknown, struct access *a, s
     return 0;
 }
 
+static int load(const char *path, access_unknown unknown, struct access *a, struct err *err)
+{
+    CLEANUP(buf_done) struct buf text;
+    TRY(file_read(path, FILE_MAX, &text, err));
+    TRY(yaml_load(buf_view(&text), path, &schema, &a->text, err));
+
+    int rc = convert(path, unknown, a, err);
+    if (rc != 0)
+        (void)yaml_place(buf_view(&text), path, err);
+    return rc;
+}
+
 int access_load(const char *path, access_unknown unknown, struct access **ret, struct err *err)
 {
-    struct buf text;
     struct access *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    int rc = file_read(path, FILE_MAX, &text, err);
-    if (rc == 0)
-        rc = yaml_load(buf_view(&text), path, &schema, &a->text, err);
-    if (rc == 0 && (rc = convert(path, unknown, a, err)) != 0)
-        (void)yaml_place(buf_view(&text), path, err);
-    buf_done(&text);
-    if (rc == 0) {
+
+    if (load(path, unknown, a, err) == 0) {
         *ret = a;
         return 0;
     }
+
     access_free(a);
     err->code = ERR_CONFIG;
     return ERR_CONFIG;

@@ -1,5 +1,6 @@
 /* agent_io: helpers for the agent's sockets and requests. */
 #include "orchestrator/cli/agent/agent_io.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
 #include <assert.h>
@@ -107,7 +108,7 @@ void agent_io_log_for_unit(const char *unit, const char *text)
     static const struct sockaddr_un journal = {AF_UNIX, "/run/systemd/journal/socket"};
     if (getenv("JOURNAL_STREAM") == NULL || strpbrk(unit, "*?[") != NULL)
         return;
-    struct buf entry;
+    CLEANUP(buf_done) struct buf entry;
     buf_init(&entry, (size_t)4 * LOG_LINE_MAX);
     buf_str(&entry, "PRIORITY=3\nSYSLOG_IDENTIFIER=enfilade\nOBJECT_SYSTEMD_UNIT=");
     for (const char *c = unit; *c >= ' '; c++)
@@ -116,9 +117,9 @@ void agent_io_log_for_unit(const char *unit, const char *text)
     buf_printable(&entry, bytes_str(text));
     buf_u8(&entry, '\n');
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd >= 0 && buf_ok(&entry))
+    if (fd < 0)
+        return;
+    if (buf_ok(&entry))
         (void)!sendto(fd, entry.p, entry.len, MSG_NOSIGNAL, (const struct sockaddr *)&journal, sizeof(journal));
-    if (fd >= 0)
-        (void)close(fd);
-    buf_done(&entry);
+    (void)close(fd);
 }

@@ -1,4 +1,5 @@
 /* files: `enfilade agent files`, which lists what a walk needs in addition to this program and its libraries. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "orchestrator/attest/settings.h"
 #include "orchestrator/cli/agent/access.h"
@@ -29,6 +30,10 @@ static const struct {
              {"tsm", TSM_MODULES, false},
              {"nitro", NITRO_MODULES, false}};
 
+DEFINE_CLEANUP_POINTER(void, dlclose)
+DEFINE_CLEANUP_POINTER(struct client_config, config_free)
+DEFINE_CLEANUP_POINTER(struct access, access_free)
+
 static int put(struct buf *out, const char *kind, const char *path, struct err *err)
 {
     char here[PATH_MAX] = "";
@@ -51,7 +56,8 @@ static int put_folder(struct buf *out, const char *path, struct err *err)
         char file[PATH_MAX];
         struct stat st;
         int n = snprintf(file, sizeof(file), "%s/%s", path, names[i]->d_name);
-        if (rc == 0 && n < PATH_MAX && names[i]->d_name[0] != '.' && stat(file, &st) == 0 && S_ISREG(st.st_mode))
+        bool is_listed = rc == 0 && n < PATH_MAX && names[i]->d_name[0] != '.';
+        if (is_listed && stat(file, &st) == 0 && S_ISREG(st.st_mode))
             rc = put(out, "file", file, err);
         free(names[i]);
     }
@@ -67,25 +73,24 @@ static int put_path(struct buf *out, const char *path, struct err *err)
         return 0;
     if (stat(path, &st) != 0)
         return file_fault(path, errno, "read", err);
-    return S_ISDIR(st.st_mode) ? put_folder(out, path, err) : put(out, "file", path, err);
+    if (S_ISDIR(st.st_mode))
+        return put_folder(out, path, err);
+    return put(out, "file", path, err);
 }
 
 /* tpm2-tss loads the TCTI library that the text before the colon names. */
 static int put_tcti(struct buf *out, const char *device, struct err *err)
 {
     char name[PATH_MAX];
-    Dl_info found;
     if (device[0] == '/')
         device = "device";
     (void)snprintf(name, sizeof(name), "libtss2-tcti-%.*s.so.0", (int)strcspn(device, ":"), device);
-    void *library = dlopen(name, RTLD_LAZY);
+    CLEANUP_POINTER(dlclose) void *library = dlopen(name, RTLD_LAZY);
     const void *entry = library != NULL ? dlsym(library, "Tss2_Tcti_Info") : NULL;
-    int rc = entry != NULL && dladdr(entry, &found) != 0
-                 ? put(out, "program", found.dli_fname, err)
-                 : err_set(err, ERR_CONFIG, "attester: device: there is no %s on this host: install it", name);
-    if (library != NULL)
-        (void)dlclose(library);
-    return rc;
+    Dl_info found;
+    if (entry == NULL || dladdr(entry, &found) == 0)
+        return err_set(err, ERR_CONFIG, "attester: device: there is no %s on this host: install it", name);
+    return put(out, "program", found.dli_fname, err);
 }
 
 static int put_attester(struct buf *out, const char *const *settings, struct err *err)
@@ -146,7 +151,11 @@ static int put_client(struct buf *out, const char *path, const struct client_con
                        "%s has no `state`: an initramfs could not open any secret after its roster expires. Add "
                        "`state: /var/lib/enfilade-agent`",
                        path);
-    TRY(c->host != NULL ? put_host_directory(out, path, c, err) : put_host_files(out, path, c, err));
+    if (c->host != NULL)
+        TRY(put_host_directory(out, path, c, err));
+    else
+        TRY(put_host_files(out, path, c, err));
+
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
         TRY(put_path(out, paths[i], err));
     for (size_t i = 0; i < c->attester_count; i++)
@@ -156,11 +165,9 @@ static int put_client(struct buf *out, const char *path, const struct client_con
 
 static int list(struct buf *out, const char *path, struct err *err)
 {
-    struct client_config *c = NULL;
+    CLEANUP_POINTER(config_free) struct client_config *c = NULL;
     TRY(config_load(path, &c, err));
-    int rc = put_client(out, path, c, err);
-    config_free(c);
-    return rc;
+    return put_client(out, path, c, err);
 }
 
 struct arguments {
@@ -169,13 +176,10 @@ struct arguments {
 
 static int list_for_agent(struct buf *out, const char *path, struct err *err)
 {
-    struct access *access = NULL;
+    CLEANUP_POINTER(access_free) struct access *access = NULL;
     TRY(access_load(path, NULL, &access, err));
-    int rc = put_path(out, path, err);
-    if (rc == 0)
-        rc = list(out, access->client, err);
-    access_free(access);
-    return rc;
+    TRY(put_path(out, path, err));
+    return list(out, access->client, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
@@ -184,14 +188,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     if (a->config != NULL && a->agent != NULL)
         return cli_usage("agent files: give either --config or --agent");
-    struct buf out;
+    CLEANUP(buf_done) struct buf out;
     buf_init(&out, LIST_MAX);
-    int result =
-        a->agent != NULL ? list_for_agent(&out, a->agent, err) : list(&out, cli_workload_config(a->config), err);
-    if (result == 0)
-        result = cli_print(&out);
-    buf_done(&out);
-    return result;
+    if (a->agent != NULL)
+        TRY(list_for_agent(&out, a->agent, err));
+    else
+        TRY(list(&out, cli_workload_config(a->config), err));
+    return cli_print(&out);
 }
 
 static const struct command_option options[] = {

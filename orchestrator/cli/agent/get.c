@@ -14,18 +14,18 @@
 
 static int call(int fd, const char *sockets, const char *name, struct err *err)
 {
-    struct sockaddr_un to;
-    struct ucred peer;
-    socklen_t len = sizeof(peer);
-    char line[AGENT_PROTOCOL_REQUEST_MAX];
     if (!secret_name_is_valid(name))
         return err_set(err, ERR_USAGE, "agent get: '%.70s' is not a name: %s", name, secret_name_fault(name).text);
+    struct sockaddr_un to;
     TRY(agent_io_address(sockets, PROGRAM_SOCKET_NAME, &to, err));
     if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) != 0)
         return err_set(err, ERR_UNAVAILABLE, "%s: %s: is the agent running? (systemctl status enfilade-agent)",
                        to.sun_path, strerror(errno));
+    struct ucred peer;
+    socklen_t len = sizeof(peer);
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 || (peer.uid != 0 && peer.uid != geteuid()))
         return err_set(err, ERR_IDENTITY, "%s is served by neither root nor this user", to.sun_path);
+    char line[AGENT_PROTOCOL_REQUEST_MAX];
     (void)snprintf(line, sizeof(line), "%s\n", name);
     (void)agent_io_send(fd, bytes_str(line)); /* an unauthorised caller is refused before it sends this */
     return 0;

@@ -104,9 +104,7 @@ static int read_request(struct caller *c, struct err *err)
         return ENF_PENDING;
     c->len += n > 0 ? (size_t)n : 0;
     char name[SECRET_NAME_MAX + 1];
-    int rc = agent_protocol_request(BYTES(c->line, c->len), n <= 0, name, err);
-    if (rc != 0)
-        return rc;
+    TRY(agent_protocol_request(BYTES(c->line, c->len), n <= 0, name, err));
     const struct access_secret *s = access_find(c->all->access, name);
     if (s == NULL || !may_have(c, s)) /* one message for both, to hide which secrets exist */
         return err_set(err, ERR_POLICY, "agent.yaml does not give user %u access to secret '%s'", c->peer.uid, name);

@@ -51,6 +51,13 @@ static bool may_quote_value(const struct enf_notice *n)
     return strcmp(n->what, "waiting") == 0 && strchr(n->name, '/') == NULL && strstr(n->text, quoted) != NULL;
 }
 
+static enum log_level level_of(const struct enf_notice *n)
+{
+    if (n->severity == ENF_NOTE)
+        return LOG_LEVEL_INFO;
+    return n->severity == ENF_WARNING ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR;
+}
+
 static void on_notice(void *arg, const struct enf_notice *n)
 {
     const struct agent *a = arg;
@@ -60,10 +67,7 @@ static void on_notice(void *arg, const struct enf_notice *n)
         return;
     }
 
-    log_line(n->severity == ENF_NOTE      ? LOG_LEVEL_INFO
-             : n->severity == ENF_WARNING ? LOG_LEVEL_WARN
-                                          : LOG_LEVEL_ERROR,
-             "%s", n->text);
+    log_line(level_of(n), "%s", n->text);
 }
 
 static void watch_end(struct watch *w, int rc)
@@ -91,8 +95,8 @@ static void watch_step(void *arg)
 
 static void watch_poll(const struct agent *a, struct watch *w, struct agent_io_round *r)
 {
-    if (w->request == NULL && clock_system_monotonic_ms() >= w->again_ms &&
-        enf_request_watch(a->e, w->name, &w->request) == 0) {
+    bool is_due = w->request == NULL && clock_system_monotonic_ms() >= w->again_ms;
+    if (is_due && enf_request_watch(a->e, w->name, &w->request) == 0) {
         if (a->access->is_warm)
             (void)enf_set_warm(w->request);
         int rc = enf_start(w->request);
@@ -260,14 +264,11 @@ const struct command command_agent = {
                    "unit reads a secret with this setting, and does not start without the whole secret:\n"
                    "  LoadCredential=ID:" ACCESS_SOCKETS "/credentials/NAME\n\n"
                    "A SetCredential= with the same ID is used if the agent refuses. A unit with Type=simple counts as "
-                   "started while it still "
-                   "waits. If the agent is killed with SIGKILL in the moment in which it answers, the unit may start "
-                   "with an empty credential.\n\n"
+                   "started while it still waits. If the agent is killed with SIGKILL in the moment in which it "
+                   "answers, the unit may start with an empty credential.\n\n"
                    "A program can connect to `socket` in the agent's directory, and send a secret's name and a "
-                   "newline. The answer is "
-                   "`ok LENGTH`, a newline and the secret, which is valid only if all LENGTH bytes arrive, or `error "
-                   "CODE TEXT` and a newline, "
-                   "where CODE is -ENF_ERR_* from enfilade.h.",
+                   "newline. The answer is `ok LENGTH`, a newline and the secret, which is valid only if all LENGTH "
+                   "bytes arrive, or `error CODE TEXT` and a newline, where CODE is -ENF_ERR_* from enfilade.h.",
     .notes = "With --json, the log consists of JSON lines too.",
     .example = "enfilade agent --config " ACCESS_CONFIG,
     .exit_codes = "0 stopped by SIGTERM or SIGINT, 1 internal, 2 usage or configuration, 5 integrity.",

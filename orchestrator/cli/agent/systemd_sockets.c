@@ -46,10 +46,13 @@ static struct reader_name identify(int fd, const struct kind *kind)
 {
     struct reader_name r = {""};
     struct ucred peer;
+    socklen_t peer_len = sizeof(peer);
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &peer_len) != 0 || (peer.uid != 0 && peer.uid != geteuid()))
+        return r;
+
     struct sockaddr_un from = {0};
-    socklen_t peer_len = sizeof(peer), from_len = sizeof(from) - 1; /* keeps the name NUL-terminated */
-    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &peer_len) != 0 || (peer.uid != 0 && peer.uid != geteuid()) ||
-        getpeername(fd, (struct sockaddr *)&from, &from_len) != 0 || from.sun_path[0] != '\0')
+    socklen_t from_len = sizeof(from) - 1; /* keeps the name NUL-terminated */
+    if (getpeername(fd, (struct sockaddr *)&from, &from_len) != 0 || from.sun_path[0] != '\0')
         return r;
     struct bytes name = agent_protocol_reader(from.sun_path + 1, kind->mark, kind == &credential);
     if (name.len > 0)
@@ -196,18 +199,25 @@ static int add(struct systemd_sockets *all, struct systemd_socket d, const char 
     return 0;
 }
 
+static int add_all(struct systemd_sockets *all, struct enf *e, const struct access *a, struct err *err)
+{
+    for (size_t i = 0; i < a->count; i++) {
+        const struct access_secret *s = &a->secrets[i];
+        TRY(add(all, (struct systemd_socket){.e = e, .secret = s, .kind = &credential, .readers = &s->units},
+                a->sockets, err));
+        TRY(add(all, (struct systemd_socket){.e = e, .secret = s, .kind = &disk, .readers = &s->disks}, a->sockets,
+                err));
+    }
+    return 0;
+}
+
 int systemd_sockets_open(struct enf *e, const struct access *a, struct systemd_sockets **ret, struct err *err)
 {
     struct systemd_sockets *all = calloc(1, sizeof(*all));
-    int rc = all != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    for (size_t i = 0; rc == 0 && i < a->count; i++) {
-        const struct access_secret *s = &a->secrets[i];
-        rc = add(all, (struct systemd_socket){.e = e, .secret = s, .kind = &credential, .readers = &s->units},
-                 a->sockets, err);
-        if (rc == 0)
-            rc = add(all, (struct systemd_socket){.e = e, .secret = s, .kind = &disk, .readers = &s->disks}, a->sockets,
-                     err);
-    }
+    if (all == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    int rc = add_all(all, e, a, err);
     if (rc == 0)
         *ret = all;
     else
