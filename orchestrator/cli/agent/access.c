@@ -54,6 +54,7 @@ static bool find_id(const char *name, bool is_group, unsigned *ret_id)
         *ret_id = (unsigned)number;
         return true;
     }
+
     const struct group *group = is_group ? getgrnam(name) : NULL;
     const struct passwd *user = is_group ? NULL : getpwnam(name);
     if (group == NULL && user == NULL)
@@ -81,6 +82,7 @@ static int convert_secret(const struct raw_secret *s, access_unknown unknown, st
     char name[32], wait[32];
     (void)snprintf(name, sizeof(name), "secrets[%zu].name", a->count);
     (void)snprintf(wait, sizeof(wait), "secrets[%zu].wait_s", a->count);
+
     if (!secret_name_is_valid(s->name))
         return err_set(err, ERR_FORMAT, "%s: that is not the name of a secret: %s", name,
                        secret_name_fault(s->name).text);
@@ -89,12 +91,15 @@ static int convert_secret(const struct raw_secret *s, access_unknown unknown, st
     if (s->units_count + s->disks_count + s->users_count + s->groups_count == 0)
         return err_set(err, ERR_CONFIG, "%s: no one has access to '%s': add units, disks, users or groups", name,
                        s->name);
+
     for (unsigned i = 0; i < s->units_count; i++)
         if (strpbrk(s->units[i], ".*") == NULL)
             return err_set(err, ERR_CONFIG, "secrets[%zu].units[%u]: write the full unit name, as in '%s.service'",
                            a->count, i, s->units[i]);
+
     if (s->wait_s != NULL)
         TRY(text_u64(s->wait_s, wait, 0, WAIT_S_MAX, &wait_s, err));
+
     a->secrets[a->count++] = (struct access_secret){.name = s->name,
                                                     .units = {s->units, s->units_count},
                                                     .disks = {s->disks, s->disks_count},
@@ -117,11 +122,14 @@ static int convert(const char *path, access_unknown unknown, struct access *a, s
     const struct raw *raw = a->text;
     if (strcmp(raw->enfilade, "agent/v1") != 0)
         return err_set(err, ERR_CONFIG, "enfilade: must be agent/v1 here, not '%s'", raw->enfilade);
+
     TRY(resolve_path(path, "client", raw->client != NULL ? raw->client : "client.yaml", a->client, err));
     TRY(resolve_path(path, "sockets", raw->sockets != NULL ? raw->sockets : ACCESS_SOCKETS, a->sockets, err));
+
     a->is_warm = raw->warm == NULL || strcasecmp(raw->warm, "yes") == 0;
     if (!a->is_warm && strcasecmp(raw->warm, "no") != 0)
         return err_set(err, ERR_CONFIG, "warm: must be yes or no, not '%s'", raw->warm);
+
     for (unsigned i = 0; i < raw->secrets_count; i++)
         TRY(convert_secret(&raw->secrets[i], unknown, a, err));
     return 0;

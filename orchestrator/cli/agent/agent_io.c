@@ -46,6 +46,7 @@ int agent_io_listen(const struct sockaddr_un *at, unsigned mode, int *ret_fd, st
         *ret_fd = fd;
         return 0;
     }
+
     int rc = file_fault(at->sun_path, errno, "made", err);
     if (fd >= 0)
         (void)close(fd);
@@ -58,6 +59,7 @@ static int conclude(struct enf_request *request, struct enf_secret **ret, struct
     bool adds_id = r->denial_id[0] != '\0' && strstr(r->text, r->denial_id) == NULL;
     if (r->code != 0)
         return err_set(err, r->code, "%s%s%s", r->text, adds_id ? ", denial " : "", adds_id ? r->denial_id : "");
+
     struct enf_secret *secret = enf_take_secret(request);
     if (enf_secret_len(secret) == 0) {
         enf_secret_free(secret);
@@ -80,8 +82,10 @@ int agent_io_walk(struct enf *e, const struct access_secret *s, struct enf_reque
         (void)enf_set_wait(*request, s->wait_ms);
         rc = enf_start(*request);
     }
+
     if (rc == ENF_PENDING)
         return rc;
+
     rc = conclude(*request, ret, err);
     enf_request_free(*request);
     *request = NULL;
@@ -108,14 +112,18 @@ void agent_io_log_for_unit(const char *unit, const char *text)
     static const struct sockaddr_un journal = {AF_UNIX, "/run/systemd/journal/socket"};
     if (getenv("JOURNAL_STREAM") == NULL || strpbrk(unit, "*?[") != NULL)
         return;
+
     CLEANUP(buf_done) struct buf entry;
     buf_init(&entry, (size_t)4 * LOG_LINE_MAX);
     buf_str(&entry, "PRIORITY=3\nSYSLOG_IDENTIFIER=enfilade\nOBJECT_SYSTEMD_UNIT=");
+
+    /* The name ends at a control character, because a newline in it would begin another field of the entry. */
     for (const char *c = unit; *c >= ' '; c++)
         buf_u8(&entry, (uint8_t)*c);
     buf_str(&entry, "\nMESSAGE=");
     buf_printable(&entry, bytes_str(text));
     buf_u8(&entry, '\n');
+
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return;

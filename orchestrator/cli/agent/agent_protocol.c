@@ -24,6 +24,7 @@ int agent_protocol_request(struct bytes received, bool has_ended, char ret_name[
     bool is_complete = cursor_line(&c, &line) == 0;
     if (!is_complete && !has_ended && received.len < AGENT_PROTOCOL_REQUEST_MAX)
         return ENF_PENDING;
+
     if (!is_complete || !copy_printable(line, ret_name, SECRET_NAME_MAX + 1) ||
         !(secret_name_is_valid(ret_name) || name_ok(line)))
         return err_set(err, ERR_USAGE, "send the name of a secret, and a newline");
@@ -45,12 +46,14 @@ int agent_protocol_answer(struct bytes line, size_t *ret_len, struct err *err)
     if (line.len == 0 || line.p[line.len - 1] != '\n' ||
         !copy_printable(BYTES(line.p, line.len - 1), words, sizeof(words)))
         return err_set(err, ERR_FORMAT, "the agent's answer is malformed");
+
     char *text = strncmp(words, "error ", 6) == 0 ? strchr(words + 6, ' ') : NULL;
     if (text != NULL) {
         *text++ = '\0';
         TRY(text_u64(words + 6, "the agent's error", 1, UINT16_MAX, &number, err));
         return err_set(err, err_from_wire((unsigned)number), "%s", text);
     }
+
     if (strncmp(words, "ok ", 3) != 0)
         return err_set(err, ERR_FORMAT, "the agent's answer is malformed");
     TRY(text_u64(words + 3, "the agent's length", 1, (uint64_t)SECRET_MAX, &number, err));
@@ -63,6 +66,7 @@ struct bytes agent_protocol_reader(const char *address, const char *mark, bool h
     const char *at = strchr(address, '/');
     if (at == NULL || strncmp(at, mark, strlen(mark)) != 0)
         return BYTES_NONE;
+
     const char *name = at + strlen(mark);
     size_t len = strcspn(name, "/");
     return !has_id || name[len] == '/' ? BYTES(name, len) : BYTES_NONE;

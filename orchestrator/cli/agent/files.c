@@ -41,6 +41,7 @@ static int put(struct buf *out, const char *kind, const char *path, struct err *
         return err_set(err, ERR_CONFIG, "a path has a newline: rename it");
     if (path[0] != '/' && getcwd(here, sizeof(here)) == NULL)
         return file_fault(".", errno, "found", err);
+
     buf_printf(out, "%s %s%s%s\n", kind, here, path[0] != '/' ? "/" : "", path);
     return 0;
 }
@@ -51,6 +52,7 @@ static int put_folder(struct buf *out, const char *path, struct err *err)
     int count = scandir(path, &names, NULL, alphasort);
     if (count < 0)
         return file_fault(path, errno, "read", err);
+
     int rc = put(out, "folder", path, err);
     for (int i = 0; i < count; i++) {
         char file[PATH_MAX];
@@ -85,6 +87,7 @@ static int put_tcti(struct buf *out, const char *device, struct err *err)
     if (device[0] == '/')
         device = "device";
     (void)snprintf(name, sizeof(name), "libtss2-tcti-%.*s.so.0", (int)strcspn(device, ":"), device);
+
     CLEANUP_POINTER(dlclose) void *library = dlopen(name, RTLD_LAZY);
     const void *entry = library != NULL ? dlsym(library, "Tss2_Tcti_Info") : NULL;
     Dl_info found;
@@ -103,11 +106,13 @@ static int put_attester(struct buf *out, const char *const *settings, struct err
         if (kinds[i].has_tpm)
             TRY(put_tcti(out, settings_text(settings, "device", "device"), err));
     }
+
     if (command != NULL && strchr(command, '/') == NULL)
         return err_set(err, ERR_CONFIG,
                        "attester: command: an initramfs has a different PATH: give the full path of '%s'", command);
     if (command != NULL)
         TRY(put(out, "program", command, err));
+
     TRY(put_path(out, settings_at(settings, "certificate", 0), err));
     return put_path(out, settings_at(settings, "chain", 0), err);
 }
@@ -121,6 +126,7 @@ static int put_host_files(struct buf *out, const char *path, const struct client
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
     enf_close(e);
+
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
         TRY(put_path(out, paths[i], err));
     return 0;
@@ -133,9 +139,11 @@ static int put_host_directory(struct buf *out, const char *path, const struct cl
     struct depot *d = NULL;
     if (c->server_count == 0 || c->servers[0].address[0] == '\0')
         return err_set(err, ERR_CONFIG, "%s has `host`, so its first configuration server needs an address", path);
+
     image.state = image.documents = NULL;
     TRY(depot_open(&image, NULL, false, &d, err)); /* this checks the root */
     depot_close(d);
+
     buf_str(out, FAT_MODULES);
     TRY(put(out, "folder", c->state, err));
     return put(out, "host", c->host, err);
@@ -151,6 +159,7 @@ static int put_client(struct buf *out, const char *path, const struct client_con
                        "%s has no `state`: an initramfs could not open any secret after its roster expires. Add "
                        "`state: /var/lib/enfilade-agent`",
                        path);
+
     if (c->host != NULL)
         TRY(put_host_directory(out, path, c, err));
     else
@@ -188,6 +197,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     if (a->config != NULL && a->agent != NULL)
         return cli_usage("agent files: give either --config or --agent");
+
     CLEANUP(buf_done) struct buf out;
     buf_init(&out, LIST_MAX);
     if (a->agent != NULL)

@@ -16,15 +16,19 @@ static int call(int fd, const char *sockets, const char *name, struct err *err)
 {
     if (!secret_name_is_valid(name))
         return err_set(err, ERR_USAGE, "agent get: '%.70s' is not a name: %s", name, secret_name_fault(name).text);
+
     struct sockaddr_un to;
     TRY(agent_io_address(sockets, PROGRAM_SOCKET_NAME, &to, err));
     if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) != 0)
         return err_set(err, ERR_UNAVAILABLE, "%s: %s: is the agent running? (systemctl status enfilade-agent)",
                        to.sun_path, strerror(errno));
+
+    /* Another user could listen at this path, and answer with a secret of their own choice. */
     struct ucred peer;
     socklen_t len = sizeof(peer);
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 || (peer.uid != 0 && peer.uid != geteuid()))
         return err_set(err, ERR_IDENTITY, "%s is served by neither root nor this user", to.sun_path);
+
     char line[AGENT_PROTOCOL_REQUEST_MAX];
     (void)snprintf(line, sizeof(line), "%s\n", name);
     (void)agent_io_send(fd, bytes_str(line)); /* an unauthorised caller is refused before it sends this */
@@ -47,6 +51,7 @@ static int receive_secret(int fd, struct secret **ret, struct err *err)
     do
         TRY(receive(fd, &line[len++], 1, err));
     while (line[len - 1] >= ' ' && line[len - 1] <= '~' && len < sizeof(line));
+
     TRY(agent_protocol_answer(BYTES(line, len), &secret_size, err));
     if (secret_new(secret_size, ret) != 0)
         return secret_fault(secret_size, err);
@@ -69,6 +74,7 @@ static int get(const struct arguments *a, int fd, const char *name, struct secre
 {
     TRY(secret_setup_workload(err));
     TRY(call(fd, a->sockets != NULL ? a->sockets : ACCESS_SOCKETS, name, err));
+
     if (!a->json && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, SLOW_MS) == 0)
         (void)fputs("enfilade: the agent is waiting; its log says for what\n", stderr);
     TRY(receive_secret(fd, secret, err));
@@ -82,6 +88,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)signal(SIGPIPE, SIG_IGN);
     if (a->allows_swap)
         secret_allow_swap();
+
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     int rc = get(a, fd, operands.at[0], &secret, err);
     secret_free(secret);

@@ -41,6 +41,7 @@ static bool may_have(const struct caller *c, const struct access_secret *s)
     socklen_t len = sizeof(groups);
     if (access_has_id(&s->users, c->peer.uid) || access_has_id(&s->groups, c->peer.gid))
         return true;
+
     if (s->groups.count == 0 || getsockopt(c->fd, SOL_SOCKET, SO_PEERGROUPS, groups, &len) != 0)
         return false;
     for (size_t i = 0; i < len / sizeof(groups[0]); i++)
@@ -62,6 +63,7 @@ static bool should_log(const struct caller *c)
     uint64_t minute = clock_system_monotonic_ms() / 60000;
     if (c->secret != NULL)
         return true;
+
     if (all->minute != minute)
         all->refusals = 0;
     all->minute = minute;
@@ -75,6 +77,7 @@ static void refuse(struct caller *c, int code, const char *why)
     struct buf line;
     if (should_log(c))
         log_warn("user %u, process %d gets no secret: %s", c->peer.uid, c->peer.pid, why);
+
     agent_protocol_refusal(code, why, &line);
     (void)agent_io_send(c->fd, buf_view(&line));
     buf_done(&line);
@@ -86,10 +89,12 @@ static void deliver(struct caller *c, const struct enf_secret *secret)
     struct bytes data = BYTES(enf_secret_data(secret), enf_secret_len(secret));
     char head[32];
     (void)snprintf(head, sizeof(head), "ok %zu\n", data.len);
+
     if (!agent_io_grow_buffer(c->fd, data.len)) {
         refuse(c, ERR_CONFIG, "the secret cannot be sent at once: raise net.core.wmem_max to 212992");
         return;
     }
+
     if (agent_io_send(c->fd, bytes_str(head)) && agent_io_send(c->fd, data))
         log_info("secret '%s', version %llu, went to user %u, process %d", c->secret->name,
                  (unsigned long long)enf_secret_generation(secret), c->peer.uid, c->peer.pid);
@@ -103,8 +108,10 @@ static int read_request(struct caller *c, struct err *err)
     if (n < 0 && errno == EAGAIN)
         return ENF_PENDING;
     c->len += n > 0 ? (size_t)n : 0;
+
     char name[SECRET_NAME_MAX + 1];
     TRY(agent_protocol_request(BYTES(c->line, c->len), n <= 0, name, err));
+
     const struct access_secret *s = access_find(c->all->access, name);
     if (s == NULL || !may_have(c, s)) /* one message for both, to hide which secrets exist */
         return err_set(err, ERR_POLICY, "agent.yaml does not give user %u access to secret '%s'", c->peer.uid, name);
@@ -119,10 +126,12 @@ static void caller_step(void *arg)
     struct err err = {0};
     if (c->fd < 0)
         return;
+
     if ((agent_io_events(c->fd) & POLLHUP) != 0) {
         hang_up(c);
         return;
     }
+
     int rc = c->secret == NULL ? read_request(c, &err) : 0;
     if (rc == 0)
         rc = agent_io_walk(c->all->e, c->secret, &c->request, &secret, &err);
@@ -141,12 +150,14 @@ static void admit(struct program_socket *all, struct caller *c)
     bool is_named = false;
     for (size_t i = 0; i < all->access->count && !is_named; i++)
         is_named = may_have(c, &all->access->secrets[i]);
+
     for (size_t i = 0; i < AGENT_IO_CALLERS_MAX; i++) {
         if (all->at[i].fd < 0)
             slot = &all->at[i];
         else if (all->at[i].peer.uid == c->peer.uid)
             user_count++;
     }
+
     if (!is_named)
         refuse(c, ERR_POLICY, "agent.yaml names neither this user nor one of its groups");
     else if (slot == NULL || user_count >= ONE_USER_MAX)
@@ -163,6 +174,7 @@ static void on_connection(void *arg)
     c.fd = accept4(all->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (c.fd < 0)
         return;
+
     if (getsockopt(c.fd, SOL_SOCKET, SO_PEERCRED, &c.peer, &len) == 0)
         admit(all, &c);
     else
@@ -174,10 +186,12 @@ int program_socket_open(struct enf *e, const struct access *a, struct program_so
     struct program_socket *all = calloc(1, sizeof(*all));
     if (all == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     all->e = e;
     all->access = a;
     for (size_t i = 0; i < AGENT_IO_CALLERS_MAX; i++)
         all->at[i] = (struct caller){.all = all, .fd = -1};
+
     int rc = agent_io_address(a->sockets, PROGRAM_SOCKET_NAME, &all->address, err);
     if (rc == 0)
         rc = agent_io_listen(&all->address, 0666, &all->fd, err);
@@ -192,6 +206,7 @@ void program_socket_close(struct program_socket *all)
 {
     if (all == NULL)
         return;
+
     (void)unlink(all->address.sun_path);
     (void)close(all->fd);
     for (size_t i = 0; i < AGENT_IO_CALLERS_MAX; i++)
@@ -212,5 +227,6 @@ void program_socket_poll(struct program_socket *all, struct agent_io_round *r)
         if (c->request != NULL)
             agent_io_poll(r, enf_fd(c->request), POLLIN, caller_step, c);
     }
+
     agent_io_poll(r, all->fd, POLLIN, on_connection, all);
 }

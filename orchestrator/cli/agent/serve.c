@@ -79,6 +79,7 @@ static void watch_end(struct watch *w, int rc)
                  (r->changed & ENF_CHANGED_DEVICE) != 0 ? " device certificate" : "");
     else if (rc != w->failure)
         log_warn("secret '%s' could not be opened now: %s", w->name, r->text);
+
     w->failure = rc;
     w->again_ms = clock_system_monotonic_ms() + (rc == 0 ? ROUND_MS : WATCH_AGAIN_MS);
     enf_request_free(w->request);
@@ -103,6 +104,7 @@ static void watch_poll(const struct agent *a, struct watch *w, struct agent_io_r
         if (rc != ENF_PENDING)
             watch_end(w, rc);
     }
+
     if (w->request != NULL)
         agent_io_poll(r, enf_fd(w->request), POLLIN, watch_step, w);
 }
@@ -117,6 +119,7 @@ static int take_signals(struct agent *a, struct err *err)
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
     sigaddset(&set, SIGHUP);
+
     (void)signal(SIGPIPE, SIG_IGN);
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
     a->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -132,6 +135,7 @@ static int take_folder(struct agent *a, struct err *err)
     a->folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (a->folder < 0 || fstat(a->folder, &st) != 0)
         return file_fault(path, errno, "opened", err);
+
     if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
         return err_set(err, ERR_CONFIG, "sockets: %s must be owned by the agent's user, and not writable by others",
                        path);
@@ -145,6 +149,7 @@ static int open_client(struct agent *a, const char *config, struct err *err)
     int rc = enf_open(a->access->client, &a->e);
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
+
     for (size_t i = 0; i < a->access->count; i++) {
         const char *wanted = a->access->secrets[i].name;
         struct client_operation known;
@@ -153,6 +158,7 @@ static int open_client(struct agent *a, const char *config, struct err *err)
                            a->access->client);
         a->watches[i].name = wanted;
     }
+
     enf_observe_notices(a->e, on_notice, a);
     return 0;
 }
@@ -189,6 +195,7 @@ static void on_signal(void *arg)
     struct signalfd_siginfo info;
     if (read(a->signals, &info, sizeof(info)) != (ssize_t)sizeof(info))
         return;
+
     if (info.ssi_signo == SIGHUP)
         log_warn("SIGHUP is ignored: documents and the certificate are reloaded automatically, and a change of "
                  "agent.yaml needs a restart");
@@ -205,6 +212,7 @@ static int serve_round(struct agent *a, struct err *err)
     program_socket_poll(a->programs, &r);
     for (size_t i = 0; i < a->access->count; i++)
         watch_poll(a, &a->watches[i], &r);
+
     if (poll(r.fds, r.count, ROUND_MS) < 0 && errno != EINTR)
         return err_set(err, ERR_IO, "poll: %s", strerror(errno));
     for (size_t i = 0; i < r.count; i++)
@@ -218,6 +226,7 @@ static int serve(struct agent *a, struct err *err)
     uint64_t alive_ms = 0;
     log_info("ready in %s", a->access->sockets);
     notify_ready("serving");
+
     while (!a->is_stopping) {
         TRY(serve_round(a, err));
         if (clock_system_monotonic_ms() >= alive_ms) {
@@ -225,6 +234,7 @@ static int serve(struct agent *a, struct err *err)
             alive_ms = clock_system_monotonic_ms() + ROUND_MS;
         }
     }
+
     notify_stopping();
     return 0;
 }
@@ -238,10 +248,12 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct arguments *given = arguments;
     (void)operands;
+
     if (given->allows_swap)
         secret_allow_swap();
     warnings_flush();
     log_setup("enfilade", given->json, LOG_LEVEL_INFO);
+
     struct agent a = {.folder = -1, .signals = -1};
     int rc = agent_open(&a, given->config != NULL ? given->config : ACCESS_CONFIG, err);
     if (rc == 0)

@@ -40,8 +40,8 @@ struct reader_name {
 
 /* ---- who reads */
 
-/* Returns the unit or volume name from the reader's address, or "" if the reader is not systemd. Only root and the
- * agent's own user are trusted. */
+/* Returns the unit or volume name from the reader's address, or "" if the reader is not systemd. Any process can choose
+ * such an address, so only root and the agent's own user are believed. */
 static struct reader_name identify(int fd, const struct kind *kind)
 {
     struct reader_name r = {""};
@@ -54,6 +54,7 @@ static struct reader_name identify(int fd, const struct kind *kind)
     socklen_t from_len = sizeof(from) - 1; /* keeps the name NUL-terminated */
     if (getpeername(fd, (struct sockaddr *)&from, &from_len) != 0 || from.sun_path[0] != '\0')
         return r;
+
     struct bytes name = agent_protocol_reader(from.sun_path + 1, kind->mark, kind == &credential);
     if (name.len > 0)
         memcpy(r.name, name.p, name.len);
@@ -88,6 +89,7 @@ static void refuse_accepted(const struct systemd_socket *d, int fd, const struct
     bool is_known = r->name[0] != '\0';
     if (d->kind == &credential)
         overflow_credential(fd);
+
     (void)snprintf(text, sizeof(text), "secret '%s' is refused to %s: %s", d->secret->name,
                    is_known ? r->name : "a reader that is not systemd", why);
     log_error("%s", text);
@@ -104,11 +106,14 @@ static void refuse_queued(struct systemd_socket *d, const char *why)
                    d->kind == &disk ? "the disk needs its passphrase" : "the unit that asked for it does not start",
                    why);
     log_error("%s", text);
+
     if (d->kind == &disk) {
         for (int fd; (fd = accept_living(d)) >= 0;)
             (void)close(fd);
         return;
     }
+
+    /* Closing the listener resets the queued connections, which makes their units fail. */
     for (unsigned i = 0; i < d->readers->count; i++)
         agent_io_log_for_unit(d->readers->at[i], text);
     (void)close(d->fd);
@@ -128,6 +133,7 @@ static void deliver(const struct systemd_socket *d, const struct enf_secret *sec
         log_warn("secret '%s': the reader disconnected before the secret was ready", d->secret->name);
         return;
     }
+
     struct reader_name r = identify(fd, d->kind);
     if (r.name[0] == '\0' || !access_is_named(d->readers, r.name)) {
         (void)snprintf(why, sizeof(why), "it is not among the secret's `%s` in agent.yaml", d->kind->key);
@@ -138,6 +144,7 @@ static void deliver(const struct systemd_socket *d, const struct enf_secret *sec
         log_info("secret '%s', version %llu, went to %s", d->secret->name,
                  (unsigned long long)enf_secret_generation(secret), r.name);
     }
+
     (void)close(fd);
 }
 
@@ -190,9 +197,11 @@ static int add(struct systemd_sockets *all, struct systemd_socket d, const char 
     struct sockaddr_un folder;
     if (d.readers->count == 0)
         return 0;
+
     TRY(agent_io_address(sockets, d.kind->folder, &folder, err));
     TRY(agent_io_address(folder.sun_path, d.secret->name, &d.address, err));
     TRY(check_paths(all, &d, err));
+
     TRY(make_parents(&d.address, strlen(folder.sun_path), err));
     TRY(agent_io_listen(&d.address, 0600, &d.fd, err));
     all->at[all->count++] = d;
