@@ -1,5 +1,6 @@
 /* binding_options: no message repeats what follows a '=', because a user may have written a value there. */
 #include "orchestrator/cli/run/binding_options.h"
+#include "common/base/cleanup.h"
 #include "common/base/yaml.h"
 #include <string.h>
 
@@ -56,9 +57,9 @@ static int read_template(const struct context *c, struct binding *b, const char 
             TRY(add_source_from_file(c, b->variable, &piece, path));
         references += piece.name[0] != '\0';
     }
-    return references > 0
-               ? 0
-               : err_set(c->err, ERR_USAGE, "%s names no secret: write {{ NAME }} in it, and save it as UTF-8", path);
+    if (references == 0)
+        return err_set(c->err, ERR_USAGE, "%s names no secret: write {{ NAME }} in it, and save it as UTF-8", path);
+    return 0;
 }
 
 static int read_list(const struct context *c, enum binding_kind kind, const char *option,
@@ -73,8 +74,11 @@ static int read_list(const struct context *c, enum binding_kind kind, const char
                            "%s: write VARIABLE=%s, with letters, digits and _ in the variable's name", option,
                            kind == BINDING_TEMPLATE ? "FILE" : "SECRET");
         TRY(add(c, kind, option, variable, &b));
-        int rc =
-            kind == BINDING_TEMPLATE ? read_template(c, b, equals + 1) : read_reference(c, b, bytes_str(equals + 1));
+        int rc;
+        if (kind == BINDING_TEMPLATE)
+            rc = read_template(c, b, equals + 1);
+        else
+            rc = read_reference(c, b, bytes_str(equals + 1));
         if (rc != 0)
             return err_wrap(c->err, rc, "%s %s", option, variable);
     }
@@ -173,12 +177,12 @@ static int read_lines(const struct context *c, enum binding_kind kind, struct by
 
 static int read_env_file(const struct context *c, enum binding_kind kind, const char *path)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     if (file_read(path, (size_t)SECRET_MAX, &text, c->err) != 0)
         return err_wrap(c->err, ERR_USAGE, "--env-file");
-    int rc = read_lines(c, kind, buf_view(&text), path);
-    buf_done(&text);
-    return rc != 0 ? err_wrap(c->err, ERR_USAGE, "--env-file %s", path) : 0;
+    if (read_lines(c, kind, buf_view(&text), path) != 0)
+        return err_wrap(c->err, ERR_USAGE, "--env-file %s", path);
+    return 0;
 }
 
 bool binding_options_are_empty(const struct binding_options *o)

@@ -114,7 +114,6 @@ static int put_fields(struct writer *w, const struct binding *b, struct bytes se
 
 static int put_value(struct writer *w, const struct binding *b, const struct sources *sources, struct err *err)
 {
-    struct secret_template_piece piece;
     if (b->kind == BINDING_FILE)
         return put_piece(w, &b->reference, sources, err);
     if (b->kind == BINDING_ENV) {
@@ -126,6 +125,7 @@ static int put_value(struct writer *w, const struct binding *b, const struct sou
         int rc = put_fields(w, b, sources_value(sources, b->reference.name), err);
         return rc != 0 ? err_wrap(err, rc, "secret '%s'", b->reference.name) : 0;
     }
+    struct secret_template_piece piece;
     for (struct secret_template_position at = {0}; at.offset < b->template.len && w->len <= SECRET_MAX;) {
         TRY(secret_template_next(buf_view(&b->template), &at, &piece, err));
         TRY(put_piece(w, &piece, sources, err));

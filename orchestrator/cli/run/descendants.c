@@ -65,7 +65,8 @@ size_t descendants_signal(pid_t root, unsigned generations, pid_t spared, int nu
     for (const struct dirent *entry; (entry = readdir(all)) != NULL;) {
         struct process p;
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
-        if (pid > 0 && pid != spared && is_below(pid, root, generations, &p) && kill(pid, number) == 0)
+        bool is_target = pid > 0 && pid != spared && is_below(pid, root, generations, &p);
+        if (is_target && kill(pid, number) == 0)
             count += !p.is_zombie;
     }
     (void)closedir(all);

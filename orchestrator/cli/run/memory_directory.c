@@ -55,19 +55,24 @@ static void delete_files(const struct memory_directory *d)
 /* An empty directory stays, because its run may be about to lock it. */
 static void delete_if_abandoned(int parent, const char *name)
 {
-    struct stat st;
-    size_t deleted = 0;
     int fd = openat(parent, name, OPEN_FLAGS);
-    bool is_abandoned = fd >= 0 && fstat(fd, &st) == 0 && st.st_uid == geteuid() && flock(fd, LOCK_EX | LOCK_NB) == 0;
+    if (fd < 0)
+        return;
+
+    struct stat st;
+    bool is_abandoned = fstat(fd, &st) == 0 && st.st_uid == geteuid() && flock(fd, LOCK_EX | LOCK_NB) == 0;
     DIR *files = is_abandoned ? fdopendir(fd) : NULL;
-    for (const struct dirent *f; files != NULL && (f = readdir(files)) != NULL;)
+    if (files == NULL) {
+        (void)close(fd);
+        return;
+    }
+
+    size_t deleted = 0;
+    for (const struct dirent *f; (f = readdir(files)) != NULL;)
         deleted += unlinkat(fd, f->d_name, 0) == 0;
     if (deleted > 0)
         (void)unlinkat(parent, name, AT_REMOVEDIR);
-    if (files != NULL)
-        (void)closedir(files);
-    else if (fd >= 0)
-        (void)close(fd);
+    (void)closedir(files);
 }
 
 static void delete_abandoned(const char *parent)
@@ -135,8 +140,9 @@ static int make_random(struct memory_directory *d, struct err *err)
 {
     const char *const parents[] = {d->owner == NULL ? getenv("XDG_RUNTIME_DIR") : NULL, "/run", "/dev/shm", "/tmp"};
     for (size_t i = 0; i < sizeof(parents) / sizeof(parents[0]); i++) {
-        if (parents[i] == NULL || parents[i][0] != '/' || !is_in_memory(parents[i]) ||
-            file_join(parents[i], PREFIX "XXXXXX", d->path, sizeof(d->path), NULL) != 0 || mkdtemp(d->path) == NULL)
+        if (parents[i] == NULL || parents[i][0] != '/' || !is_in_memory(parents[i]))
+            continue;
+        if (file_join(parents[i], PREFIX "XXXXXX", d->path, sizeof(d->path), NULL) != 0 || mkdtemp(d->path) == NULL)
             continue;
         d->is_ours = true;
         delete_abandoned(parents[i]);
@@ -175,8 +181,11 @@ static int lock(struct memory_directory *d, struct err *err)
 static int make_and_lock(struct memory_directory *d, const char *path, struct err *err)
 {
     for (int i = 0; i < LOCK_ATTEMPTS; i++) {
-        if (path != NULL || i == 0)
-            TRY(path != NULL ? make_named(d, path, err) : make_random(d, err));
+        if (path != NULL)
+            TRY(make_named(d, path, err));
+        else if (i == 0)
+            TRY(make_random(d, err));
+
         int rc = lock(d, err);
         if (rc != ERR_BUSY)
             return rc;

@@ -39,7 +39,13 @@ static void feed_step(struct feed *f)
 /* The pipe's reading end becomes the command's descriptor, nothing else of ours is left open. Returns an exit code. */
 static int become(const struct pipe_form *form, int reading)
 {
-    if (reading != form->fd ? dup2(reading, form->fd) == form->fd : fcntl(reading, F_SETFD, 0) == 0) {
+    bool is_in_place;
+    if (reading != form->fd)
+        is_in_place = dup2(reading, form->fd) == form->fd;
+    else
+        is_in_place = fcntl(reading, F_SETFD, 0) == 0;
+
+    if (is_in_place) {
         signal(SIGPIPE, SIG_DFL);
         execvp(form->command[0], form->command);
     }
@@ -106,7 +112,9 @@ static int run_command(const struct pipe_form *form, struct job *j, struct feed 
         return err_set(err, ERR_IO, "cannot create a pipe: %s", strerror(errno));
     f->reading = ends[0];
     f->writing = ends[1];
-    return form->exec ? run_instead(form, f, err) : run_child(form, j, f, err);
+    if (form->exec)
+        return run_instead(form, f, err);
+    return run_child(form, j, f, err);
 }
 
 int pipe_form_run(const struct pipe_form *form, struct walk_call *call)

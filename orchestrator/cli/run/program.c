@@ -56,6 +56,12 @@ static bool add_text(struct environment *env, const char *variable, const char *
     return true;
 }
 
+static bool add_user(struct environment *env, const struct run_user *u)
+{
+    return add_text(env, "HOME", u->home, "") && add_text(env, "USER", u->name, "") &&
+           add_text(env, "LOGNAME", u->name, "");
+}
+
 static bool environment_make(struct environment *env, const struct program *p, const struct bindings *bindings,
                              const char *directory)
 {
@@ -72,10 +78,7 @@ static bool environment_make(struct environment *env, const struct program *p, c
         else if (!add_text(env, b->variable, directory, b->variable))
             return false;
     }
-    const struct run_user *u = p->user;
-    if (u != NULL && u->name[0] != '\0' &&
-        !(add_text(env, "HOME", u->home, "") && add_text(env, "USER", u->name, "") &&
-          add_text(env, "LOGNAME", u->name, "")))
+    if (p->user != NULL && p->user->name[0] != '\0' && !add_user(env, p->user))
         return false;
     for (size_t i = 0; i < inherited; i++)
         add(env, p->environment[i]);

@@ -34,8 +34,8 @@ static int run_with_pipe(struct arguments *a, const char *reference, char **comm
 {
     const struct supervisor_options *o = &a->supervisor;
     uint64_t fd = PIPE_FORM_FD;
-    if (o->on_change != NULL || o->check_every != NULL || o->user != NULL || o->file_owner != NULL ||
-        o->directory != NULL)
+    bool names_user = o->user != NULL || o->file_owner != NULL;
+    if (o->on_change != NULL || o->check_every != NULL || names_user || o->directory != NULL)
         return cli_usage("run: --on-change, --user, --file-owner and --dir need --file, --template or --env");
     if (a->fd != NULL)
         TRY(cli_value(text_u64(a->fd, "--fd", 0, 1023, &fd, err), err));
@@ -105,21 +105,17 @@ const struct command command_run = {
     COMMAND_OPTIONS(struct arguments, options),
     .description =
         "All names are looked up, and then all secrets are opened. If one fails, the command is not started. SECRET is "
-        "a name, or NAME#FIELD for "
-        "one field of a JSON or dotenv secret. A following |json or |url escapes the value. A secret may have up to "
-        "256 KiB, and a variable up to 128 KiB and no "
-        "zero byte.\n"
+        "a name, or NAME#FIELD for one field of a JSON or dotenv secret. A following |json or |url escapes the value. "
+        "A secret may have up to 256 KiB, and a variable up to 128 KiB and no zero byte.\n"
         "\n"
         "With NAME in place of --file, --template and --env, the command reads that one secret from a pipe on its "
         "descriptor 3. --fd, --version, --chain, --explain, --report and --table apply only to this form.",
     .notes =
         "Fields. In JSON, FIELD is a key or a pointer such as /db/hosts/0. A string arrives without its quotes, null "
-        "is "
-        "refused, and any other value arrives as it was written, without white space. A dotenv file has lines "
+        "is refused, and any other value arrives as it was written, without white space. A dotenv file has lines "
         "KEY=VALUE, which may begin with `export`. A # at the start of a line or after a blank begins a comment, but "
         "KEY = #text is refused as ambiguous. A quoted value may span lines. In double quotes, \\n, \\r, \\t, \\\", "
-        "\\\\ "
-        "and \\$ are escapes. $VAR is never expanded. It is an error if the key that you ask for occurs twice.\n"
+        "\\\\ and \\$ are escapes. $VAR is never expanded. It is an error if the key that you ask for occurs twice.\n"
         "\n"
         "Files. Their mode is 0400. Without --dir, they are in a new directory in the first of $XDG_RUNTIME_DIR, /run, "
         "/dev/shm and /tmp that is on tmpfs. A directory that you name must belong to you and not be writable by "

@@ -43,13 +43,13 @@ int run_user_find(const char *text, const char *option, struct run_user *ret, st
 {
     char name[LOGIN_NAME_MAX];
     const char *group = strchr(text, ':');
-    int count = RUN_USER_GROUPS_MAX;
     (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(text, ":"), text);
     TRY(find_account(name, option, ret, err));
     if (group != NULL)
         TRY(find_group(group + 1, option, &ret->gid, err));
     if (group != NULL || ret->name[0] == '\0')
         return 0;
+    int count = RUN_USER_GROUPS_MAX;
     if (getgrouplist(ret->name, ret->gid, ret->groups, &count) < 0)
         return err_set(err, ERR_USAGE, "%s: '%s' is in too many groups: write USER:GROUP", option, name);
     ret->group_count = (size_t)count;

@@ -1,6 +1,7 @@
 /* sources: one request for the secrets that are due, and one watch for all, on one handle. */
 #include "orchestrator/cli/run/sources.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "orchestrator/api/call.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/walk_report.h"
@@ -168,9 +169,11 @@ int sources_prepare(struct sources *all, struct pollfd ret_fds[SOURCES_FDS], int
     if (rc == 0)
         rc = start_watch(all, err);
     ret_fds[SOURCES_OPENINGS_MAX] = wait_for(all->watch);
-    for (const struct source *s = all->at; s < all->at + all->count; s++)
-        if (s->due_ms > now && s->due_ms != NOT_DUE && (*timeout_ms < 0 || s->due_ms - now < (uint64_t)*timeout_ms))
+    for (const struct source *s = all->at; s < all->at + all->count; s++) {
+        bool is_planned = s->due_ms > now && s->due_ms != NOT_DUE;
+        if (is_planned && (*timeout_ms < 0 || s->due_ms - now < (uint64_t)*timeout_ms))
             *timeout_ms = (int)(s->due_ms - now);
+    }
     return rc;
 }
 
@@ -189,8 +192,7 @@ static void record_success(struct source *s, struct enf_secret *secret)
 
 static void record_failure(struct source *s, uint64_t now)
 {
-    s->pause_ms = s->pause_ms == 0 ? PAUSE_MIN_MS : 2 * s->pause_ms;
-    s->pause_ms = s->pause_ms < PAUSE_MAX_MS ? s->pause_ms : PAUSE_MAX_MS;
+    s->pause_ms = s->pause_ms == 0 ? PAUSE_MIN_MS : min_u64(2 * s->pause_ms, PAUSE_MAX_MS);
     if (s->due_ms == NOT_DUE)
         s->due_ms = now + s->pause_ms;
 }

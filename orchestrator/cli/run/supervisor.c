@@ -230,7 +230,9 @@ static int run_round(struct supervisor *s, struct err *err)
     job_step(&s->job);
     if (s->job.state != JOB_ENDED)
         TRY(step_sources(s, err));
-    return s->job.state == JOB_WAITING && sources_are_open(&s->sources) ? start_command(s, err) : 0;
+    if (s->job.state == JOB_WAITING && sources_are_open(&s->sources))
+        return start_command(s, err);
+    return 0;
 }
 
 static int supervise(struct supervisor *s, const struct walk_call *call, char **command, struct err *err)
