@@ -19,6 +19,7 @@ static int add(const struct context *c, enum binding_kind kind, const char *opti
     for (size_t i = 0; i < c->all->count && kind != BINDING_FIELDS; i++)
         if (c->all->at[i].kind != BINDING_FIELDS && strcmp(c->all->at[i].variable, variable) == 0)
             return err_set(c->err, ERR_USAGE, "the variable %s is given twice", variable);
+
     *ret = &c->all->at[c->all->count++];
     (*ret)->kind = kind;
     (*ret)->option = option;
@@ -49,6 +50,7 @@ static int read_template(const struct context *c, struct binding *b, const char 
     b->path = path;
     if (file_read(path, (size_t)SECRET_MAX, &b->template, c->err) != 0)
         return c->err->code = ERR_USAGE;
+
     struct bytes text = buf_view(&b->template);
     for (struct secret_template_position at = {0}; at.offset < text.len;) {
         if (secret_template_next(text, &at, &piece, c->err) != 0)
@@ -57,6 +59,7 @@ static int read_template(const struct context *c, struct binding *b, const char 
             TRY(add_source_from_file(c, b->variable, &piece, path));
         references += piece.name[0] != '\0';
     }
+
     if (references == 0)
         return err_set(c->err, ERR_USAGE, "%s names no secret: write {{ NAME }} in it, and save it as UTF-8", path);
     return 0;
@@ -73,6 +76,7 @@ static int read_list(const struct context *c, enum binding_kind kind, const char
             return err_set(c->err, ERR_USAGE,
                            "%s: write VARIABLE=%s, with letters, digits and _ in the variable's name", option,
                            kind == BINDING_TEMPLATE ? "FILE" : "SECRET");
+
         TRY(add(c, kind, option, variable, &b));
         int rc;
         if (kind == BINDING_TEMPLATE)
@@ -96,6 +100,7 @@ static int read_listed_fields(const struct context *c, struct bytes prefix, stru
         if (!variable_name_join(prefix, field, variable))
             return err_set(c->err, ERR_USAGE,
                            "separate the fields with commas; " VARIABLE_NAME_RULE "; for another field, use --env");
+
         TRY(add(c, BINDING_ENV, "--env-from", variable, &b));
         TRY(read_reference(c, b, name));
         memcpy(b->reference.field, field.p, field.len);
@@ -113,12 +118,14 @@ static int read_env_from(const struct context *c, const char *text)
     const char *name = text[len] == '=' ? text + len + 1 : text, *mark = strchr(name, '#');
     if (mark != NULL)
         return read_listed_fields(c, prefix, BYTES(name, (size_t)(mark - name)), mark + 1);
+
     struct binding *b = NULL;
     variable_name variable;
     if (!variable_name_join(BYTES_NONE, prefix, variable))
         return err_set(c->err, ERR_USAGE,
                        "give a prefix, as in APP_=NAME, or list the fields, as in NAME#DB_USER,DB_PASSWORD. Otherwise "
                        "whoever stores the secret could set variables such as LD_PRELOAD");
+
     TRY(variable_name_check_prefix(variable, c->err));
     TRY(add(c, BINDING_FIELDS, "--env-from", variable, &b));
     return read_reference(c, b, bytes_str(name));
@@ -197,6 +204,7 @@ int binding_options_read(const struct binding_options *o, enum binding_kind list
     TRY(read_list(&c, BINDING_ENV, "--env", &o->env));
     TRY(read_list(&c, BINDING_FILE, "--file", &o->file));
     TRY(read_list(&c, BINDING_TEMPLATE, "--template", &o->template));
+
     for (size_t i = 0; i < o->env_from.count; i++)
         if (read_env_from(&c, o->env_from.at[i]) != 0)
             return err_wrap(err, ERR_USAGE, "--env-from");

@@ -86,6 +86,7 @@ static int end_variable(struct writer *w, struct err *err)
         return err_set(err, ERR_CONFIG, "a variable can hold at most 128 KiB: use --file");
     if (w->has_zero)
         return err_set(err, ERR_CONFIG, "the value contains a zero byte, which a variable cannot hold: use --file");
+
     put(w, BYTES("", 1));
     return 0;
 }
@@ -96,6 +97,7 @@ static int put_fields(struct writer *w, const struct binding *b, struct bytes se
     struct fields all;
     struct field f;
     TRY(fields_init(&all, secret, err));
+
     w->filter = b->reference.filter;
     while (fields_next(&all, &f)) {
         variable_name variable;
@@ -104,6 +106,7 @@ static int put_fields(struct writer *w, const struct binding *b, struct bytes se
                            "the key on line %zu cannot become a variable: " VARIABLE_NAME_RULE
                            "; rename it, or list the fields that you need",
                            f.line);
+
         begin_variable(w, variable);
         TRY(field_write(&f, put_escaped, w, err));
         if (end_variable(w, err) != 0)
@@ -125,6 +128,7 @@ static int put_value(struct writer *w, const struct binding *b, const struct sou
         int rc = put_fields(w, b, sources_value(sources, b->reference.name), err);
         return rc != 0 ? err_wrap(err, rc, "secret '%s'", b->reference.name) : 0;
     }
+
     struct secret_template_piece piece;
     for (struct secret_template_position at = {0}; at.offset < b->template.len && w->len <= SECRET_MAX;) {
         TRY(secret_template_next(buf_view(&b->template), &at, &piece, err));
@@ -141,6 +145,7 @@ static int compute(const struct binding *b, const struct sources *sources, struc
     if (counted.len > SECRET_MAX)
         return err_set(err, ERR_CONFIG, "the %s would have more than 256 KiB",
                        bindings_is_file(b) ? "file" : "variables");
+
     if (secret_new_apart(counted.len, value) != 0)
         return secret_fault(counted.len, err);
     return put_value(&(struct writer){.to = *value}, b, sources, err);
@@ -159,6 +164,7 @@ static int add_name(struct names *names, const char *entry, struct err *err)
     for (size_t i = 0; i < names->count; i++)
         if (bytes_compare(names->at[i], name) == 0)
             return err_set(err, ERR_CONFIG, "the variable %.*s is set twice", (int)name.len, entry);
+
     names->at[names->count++] = name;
     return 0;
 }
@@ -196,8 +202,11 @@ int bindings_compute(struct bindings *all, const struct sources *sources, struct
         if (rc != 0)
             name_binding(&all->at[i], err);
     }
+
     if (rc == 0 && check_names(all, values, err) != 0)
         rc = err_wrap(err, ERR_CONFIG, "--env-from");
+
+    /* Either all values are replaced, or none. */
     for (size_t i = 0; i < all->count; i++) {
         struct binding *b = &all->at[i];
         secret_free(rc == 0 ? b->value : values[i]);

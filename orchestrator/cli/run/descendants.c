@@ -32,6 +32,7 @@ static bool read_process(pid_t pid, struct process *ret)
         return false;
     (void)!read(fd, text, sizeof(text) - 1);
     (void)close(fd);
+
     const char *rest = strrchr(text, ')');
     if (rest == NULL || strlen(rest) < strlen(") S 1"))
         return false;
@@ -62,6 +63,7 @@ size_t descendants_signal(pid_t root, unsigned generations, pid_t spared, int nu
     DIR *all = root > 0 ? opendir("/proc") : NULL;
     if (all == NULL)
         return 0;
+
     for (const struct dirent *entry; (entry = readdir(all)) != NULL;) {
         struct process p;
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);

@@ -50,8 +50,10 @@ int job_open(struct job *j, struct err *err)
     sigaddset(&j->signal_set, SIGPIPE); /* the command must not lose its files because our stderr was closed */
     for (size_t i = 0; i < sizeof(forwarded) / sizeof(forwarded[0]); i++)
         sigaddset(&j->signal_set, forwarded[i].number);
+
     (void)signal(SIGCHLD, SIG_DFL);
     (void)sigprocmask(SIG_BLOCK, NULL, &j->inherited_mask);
+
     j->signals = j->reports = -1;
     j->signals = take_signals(j);
     j->is_open = j->signals >= 0;
@@ -65,11 +67,13 @@ static pid_t fork_below_keeper(struct job *j)
     struct keeper_report first = {.value = -ECHILD};
     if (pipe2(ends, O_CLOEXEC) != 0)
         return -1;
+
     pid_t keeper = keeper_fork(ends[1]);
     if (keeper == 0)
         return 0;
     if (keeper < 0)
         first.value = -errno;
+
     (void)close(ends[1]);
     (void)!read(ends[0], &first, sizeof(first));
     if (first.value < 0) {
@@ -77,6 +81,7 @@ static pid_t fork_below_keeper(struct job *j)
         errno = -first.value;
         return -1;
     }
+
     (void)fcntl(ends[0], F_SETFL, O_NONBLOCK);
     j->keeper = keeper;
     j->reports = ends[0];
@@ -89,15 +94,18 @@ int job_fork(struct job *j, bool *ret_is_child, struct err *err)
     if (!j->has_keeper && j->is_watched && !j->is_restarting)
         say(j, "warning: the processes that the command starts cannot be followed, so they are not stopped with it: "
                "mount /proc");
+
     /* From now on, this process is suspended only when the command is. */
     sigaddset(&j->signal_set, SIGTSTP);
     sigaddset(&j->signal_set, SIGTTIN);
     sigaddset(&j->signal_set, SIGTTOU);
     sigaddset(&j->signal_set, SIGCONT);
     (void)take_signals(j);
+
     pid_t pid = j->has_keeper ? fork_below_keeper(j) : keeper_fork_tied();
     if (pid < 0)
         return err_set(err, ERR_IO, "cannot start a process: %s", strerror(errno));
+
     *ret_is_child = pid == 0;
     j->command = pid;
     j->state = JOB_RUNNING;
@@ -183,6 +191,7 @@ static void read_reports(struct job *j)
             j->status = r.value;
         }
     }
+
     if (len == 0) {
         say(j, "the process " KEEPER_NAME " was killed, so the command is killed too");
         descendants_kill();
@@ -218,15 +227,18 @@ static void on_signal(struct job *j, int number, bool is_from_terminal)
 {
     bool is_hangup = number == SIGHUP && is_from_terminal;
     bool asks_to_stop = number == SIGTERM || number == SIGINT || number == SIGQUIT || is_hangup;
+
     if (j->state == JOB_WAITING && !is_ignored(number)) {
         j->exit_code = EXIT_SIGNAL + number;
         j->state = JOB_ENDED;
     }
+
     if (number == SIGINT && is_from_terminal) {
         if (j->is_interrupted && j->state == JOB_DRAINING)
             j->kill_at_ms = clock_system_monotonic_ms();
         j->is_interrupted = true;
     }
+
     j->is_asked_to_stop = j->is_asked_to_stop || (asks_to_stop && (number == SIGTERM || !is_ignored(number)));
     forward(j, number, is_from_terminal);
 }
@@ -268,6 +280,7 @@ static void reclaim_terminal(void)
     pid_t group = tcgetpgrp(terminal);
     if (group > 1 && kill(-group, 0) != 0 && errno == ESRCH)
         (void)tcsetpgrp(terminal, getpgrp()); /* works from the background, because SIGTTOU is blocked */
+
     (void)close(terminal);
 }
 
@@ -299,6 +312,7 @@ static void on_time(struct job *j, uint64_t now_ms)
 {
     if (j->terminate_at_ms != 0 && now_ms >= j->terminate_at_ms)
         terminate_others(j);
+
     if (j->kill_at_ms == 0 || now_ms < j->kill_at_ms)
         return;
     if (!j->is_killing)
@@ -321,6 +335,7 @@ void job_step(struct job *j)
     read_reports(j);
     read_signals(j);
     reap(j);
+
     if (j->state == JOB_RUNNING && j->command == 0)
         on_command_ended(j);
     if (j->state == JOB_RUNNING || j->state == JOB_DRAINING) {
@@ -335,9 +350,11 @@ void job_close(struct job *j)
 {
     if (!j->is_open)
         return;
+
     forget_keeper(j);
     (void)close(j->signals);
     j->is_open = false;
+
     if (j->is_interrupted && j->exit_code == EXIT_SIGNAL + SIGINT) {
         sigset_t interrupt;
         sigemptyset(&interrupt);

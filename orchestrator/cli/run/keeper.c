@@ -41,9 +41,11 @@ static void on_command_changed(struct keeper *k, int status)
     bool is_suspended = WIFSTOPPED(status);
     if ((is_suspended || k->has_suspended_run) && getppid() == k->run)
         (void)kill(k->run, is_suspended ? SIGSTOP : SIGCONT);
+
     k->has_suspended_run = is_suspended;
     read_signals(k);
     k->is_asked_to_continue = false;
+
     if (!is_suspended && !WIFCONTINUED(status)) {
         report(REPORTS, (struct keeper_report){KEEPER_ENDED, status});
         k->command = 0;
@@ -69,11 +71,13 @@ static void keep(struct keeper *k)
     sigaddset(&set, SIGCHLD);
     sigaddset(&set, SIGCONT);
     k->signals = signalfd(-1, &set, SFD_NONBLOCK);
+
     struct pollfd fds[] = {{.fd = REPORTS}, {.fd = k->signals, .events = POLLIN}};
     while (reap(k)) {
         if (k->is_asked_to_continue && k->has_suspended_run)
             (void)kill(k->command, SIGCONT);
         k->is_asked_to_continue = false;
+
         (void)poll(fds, 2, k->signals >= 0 ? -1 : TICK_MS);
         read_signals(k);
         if (fds[0].revents != 0) {
@@ -82,6 +86,7 @@ static void keep(struct keeper *k)
             return;
         }
     }
+
     report(REPORTS, (struct keeper_report){.kind = KEEPER_EMPTY});
 }
 
@@ -111,14 +116,18 @@ pid_t keeper_fork_tied(void)
 static _Noreturn void become_keeper(pid_t run, pid_t command, int reports)
 {
     char name[] = KEEPER_NAME, run_text[16], command_text[16];
+
     (void)setsid();
     (void)dup2(reports, REPORTS);
     closefrom(STDERR_FILENO + 1);
+
     report(REPORTS, (struct keeper_report){KEEPER_STARTED, command});
+
     (void)snprintf(run_text, sizeof(run_text), "%d", run);
     (void)snprintf(command_text, sizeof(command_text), "%d", command);
     int self = open("/proc/self/exe", O_PATH | O_CLOEXEC); /* under valgrind, only open gives the right file */
     (void)fexecve(self, (char *[]){name, run_text, command_text, NULL}, environ);
+
     dprintf(STDERR_FILENO, "enfilade: cannot execute /proc/self/exe as " KEEPER_NAME " (errno %d)\n", errno);
     descendants_kill();
     _exit(EXIT_INTERNAL);
@@ -136,8 +145,10 @@ static void fork_command(pid_t run, int reports)
         report(reports, (struct keeper_report){KEEPER_STARTED, -errno});
         _exit(EXIT_INTERNAL);
     }
+
     if (command > 0)
         become_keeper(run, command, reports);
+
     (void)close(gate[1]);
     (void)!io_read_full(gate[0], &nothing, 1, &len);
     (void)close(gate[0]);
@@ -148,6 +159,7 @@ pid_t keeper_fork(int reports)
     sigset_t all, before;
     sigfillset(&all);
     (void)sigprocmask(SIG_SETMASK, &all, &before);
+
     pid_t run = getpid(), keeper = fork();
     if (keeper == 0)
         fork_command(run, reports);

@@ -48,6 +48,7 @@ static void delete_files(const struct memory_directory *d)
             (void)unlinkat(d->fd, stage_name(b, staged), 0);
         }
     }
+
     if (d->is_ours)
         (void)rmdir(d->path);
 }
@@ -80,6 +81,7 @@ static void delete_abandoned(const char *parent)
     DIR *all = opendir(parent);
     if (all == NULL)
         return;
+
     for (const struct dirent *f; (f = readdir(all)) != NULL;)
         if (strncmp(f->d_name, PREFIX, strlen(PREFIX)) == 0)
             delete_if_abandoned(dirfd(all), f->d_name);
@@ -92,13 +94,16 @@ static _Noreturn void clean_up_later(const struct memory_directory *d, int lifel
     sigset_t all;
     char nothing;
     size_t len;
+
     sigfillset(&all);
     (void)sigprocmask(SIG_SETMASK, &all, NULL);
     (void)setsid();
+
     (void)close(d->lifeline);
     for (int fd = 0; fd < DESCRIPTORS_CLOSED; fd++)
         if (fd != lifeline && fd != d->fd)
             (void)close(fd);
+
     (void)!io_read_full(lifeline, &nothing, 1, &len);
     delete_files(d);
     _exit(0);
@@ -109,10 +114,12 @@ static int start_cleaner(struct memory_directory *d, struct err *err)
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0)
         return err_set(err, ERR_IO, "cannot create a pipe: %s", strerror(errno));
+
     d->lifeline = ends[1];
     d->cleaner = fork();
     if (d->cleaner == 0)
         clean_up_later(d, ends[0]);
+
     int rc = d->cleaner > 0 ? 0 : err_set(err, ERR_IO, "cannot start a process: %s", strerror(errno));
     (void)close(ends[0]);
     if (rc != 0)
@@ -148,6 +155,7 @@ static int make_random(struct memory_directory *d, struct err *err)
         delete_abandoned(parents[i]);
         return 0;
     }
+
     return err_set(err, ERR_CONFIG,
                    "none of $XDG_RUNTIME_DIR, /run, /dev/shm and /tmp is a writable tmpfs: mount one, and name a "
                    "directory in it with --dir");
@@ -158,9 +166,11 @@ static int make_named(struct memory_directory *d, const char *path, struct err *
     char here[PATH_MAX] = "";
     if (path[0] != '/' && getcwd(here, sizeof(here)) == NULL)
         return file_fault(".", errno, "found", err);
+
     TRY(file_join(here, path + (path[0] == '/'), d->path, sizeof(d->path), err));
     for (size_t len = strlen(d->path); len > 1 && d->path[len - 1] == '/'; len--)
         d->path[len - 1] = '\0'; /* or O_NOFOLLOW would have no effect */
+
     d->is_ours = mkdir(d->path, 0700) == 0;
     return d->is_ours || errno == EEXIST ? 0 : file_fault(d->path, errno, "made", err);
 }
@@ -172,6 +182,7 @@ static int lock(struct memory_directory *d, struct err *err)
     d->fd = open(d->path, OPEN_FLAGS);
     if (d->fd < 0)
         return errno == ENOENT ? ERR_BUSY : file_fault(d->path, errno, "opened", err);
+
     if (flock(d->fd, LOCK_EX | LOCK_NB) == 0 && fstat(d->fd, &st) == 0 && st.st_nlink > 0)
         return 0;
     (void)close(d->fd);
@@ -199,13 +210,17 @@ static int check(const struct memory_directory *d, struct err *err)
     struct stat st;
     if (d->is_ours && fchmod(d->fd, d->owner != NULL ? 0711 : 0700) != 0)
         return file_fault(d->path, errno, "written", err);
+
+    /* Anybody else who can write to the directory could replace the files. */
     if (fstat(d->fd, &st) != 0 || st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
         return err_set(err, ERR_CONFIG,
                        "%s: %s must belong to you and not be writable by others: name a new directory in it",
                        option_of(d), d->path);
+
     if (!is_in_memory(d->path))
         return err_set(err, ERR_CONFIG, "%s: %s is not on tmpfs or ramfs, so the secrets would be written to a disk",
                        option_of(d), d->path);
+
     bool is_open_to_group = d->owner != NULL && st.st_gid == d->owner->gid && (st.st_mode & S_IXGRP) != 0;
     if (d->owner != NULL && !is_open_to_group && (st.st_mode & S_IXOTH) == 0)
         return err_set(err, ERR_CONFIG, "%s: the owner of the files cannot enter %s: run chmod o+x on it", option_of(d),
@@ -218,10 +233,12 @@ int memory_directory_open(struct memory_directory *d, const char *path, bool sta
 {
     *d = (struct memory_directory){
         .bindings = bindings, .stays = stays, .owner = owner != NULL && owner->uid != geteuid() ? owner : NULL};
+
     TRY(make_and_lock(d, path, err));
     int rc = check(d, err);
     if (rc == 0 && !stays)
         rc = start_cleaner(d, err);
+
     d->is_open = rc == 0;
     if (rc != 0 && d->is_ours)
         (void)rmdir(d->path);
@@ -234,6 +251,7 @@ void memory_directory_close(struct memory_directory *d)
 {
     if (!d->is_open)
         return;
+
     if (!d->stays)
         stop_cleaner(d);
     else if (d->is_ours)
@@ -254,6 +272,7 @@ static int stage(const struct memory_directory *d, const struct binding *b, stru
     staged_name staged;
     (void)unlinkat(d->fd, stage_name(b, staged), 0);
     int fd = openat(d->fd, staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
+
     bool is_written = fd >= 0 && fchmod(fd, 0400) == 0 && io_write_all(fd, secret_borrow(b->value)) == 0 &&
                       (d->owner == NULL || fchown(fd, d->owner->uid, d->owner->gid) == 0);
     int rc = is_written ? 0 : err_set(err, ERR_IO, "cannot write %s/%s: %s", d->path, b->variable, strerror(errno));
@@ -266,9 +285,12 @@ int memory_directory_update(const struct memory_directory *d, struct err *err)
 {
     staged_name staged;
     int rc = 0;
+
+    /* All files are written under temporary names first, so that a failed write replaces none of them. */
     for (size_t i = 0; rc == 0 && i < d->bindings->count; i++)
         if (is_due(&d->bindings->at[i]))
             rc = stage(d, &d->bindings->at[i], err);
+
     for (size_t i = 0; i < d->bindings->count; i++) {
         const struct binding *b = &d->bindings->at[i];
         if (rc == 0 && is_due(b) && renameat(d->fd, stage_name(b, staged), d->fd, b->variable) != 0)

@@ -29,6 +29,7 @@ static void feed_step(struct feed *f)
 {
     if (f->writing < 0)
         return;
+
     struct bytes all = secret_borrow(f->secret);
     ssize_t len = write(f->writing, all.p + f->written, all.len - f->written);
     f->written += len > 0 ? (size_t)len : 0;
@@ -36,7 +37,7 @@ static void feed_step(struct feed *f)
         feed_close(f);
 }
 
-/* The pipe's reading end becomes the command's descriptor, nothing else of ours is left open. Returns an exit code. */
+/* Executes the command with the pipe's reading end as its descriptor. Returns an exit code if that fails. */
 static int become(const struct pipe_form *form, int reading)
 {
     bool is_in_place;
@@ -52,7 +53,7 @@ static int become(const struct pipe_form *form, int reading)
     return program_fail(form->command[0]);
 }
 
-/* Nobody stays to feed the pipe, so it must hold all at once. */
+/* With --exec, no process stays to feed the pipe, so the pipe must hold the whole secret. */
 static int run_instead(const struct pipe_form *form, struct feed *f, struct err *err)
 {
     int len = (int)secret_len(f->secret);
@@ -61,6 +62,7 @@ static int run_instead(const struct pipe_form *form, struct feed *f, struct err 
         return err_set(err, ERR_INTERNAL,
                        "--exec: the secret does not fit into a pipe: raise fs.pipe-max-size, or omit --exec: %s",
                        strerror(errno));
+
     feed_close(f);
     return become(form, f->reading);
 }
@@ -74,6 +76,7 @@ static int run_child(const struct pipe_form *form, struct job *j, struct feed *f
         (void)sigprocmask(SIG_SETMASK, &j->inherited_mask, NULL);
         _exit(become(form, f->reading));
     }
+
     (void)close(f->reading);
     (void)fcntl(f->writing, F_SETFL, O_NONBLOCK);
     while (j->state != JOB_ENDED) {
@@ -83,6 +86,7 @@ static int run_child(const struct pipe_form *form, struct job *j, struct feed *f
         (void)poll(fds, JOB_FDS + 1, job_prepare(j, fds));
         job_step(j);
     }
+
     /* A daemon that the command has left behind must not take a part of the secret for the whole. */
     if (f->writing >= 0 && fcntl(f->writing, F_SETFL, 0) == 0) {
         (void)sigprocmask(SIG_SETMASK, &j->inherited_mask, NULL);
@@ -110,6 +114,7 @@ static int run_command(const struct pipe_form *form, struct job *j, struct feed 
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0)
         return err_set(err, ERR_IO, "cannot create a pipe: %s", strerror(errno));
+
     f->reading = ends[0];
     f->writing = ends[1];
     if (form->exec)
@@ -122,10 +127,12 @@ int pipe_form_run(const struct pipe_form *form, struct walk_call *call)
     struct job job = {.stop_ms = form->stop_ms, .is_quiet = call->json};
     struct feed feed = {.writing = -1};
     struct err err = {0};
+
     reserve_descriptors();
     int result = secret_value_open(call, form->reference, &feed.secret);
     if (result == EXIT_DONE)
         result = run_command(form, &job, &feed, &err);
+
     feed_close(&feed);
     job_close(&job);
     return result >= 0 ? result : cli_fail(&err, call->json);

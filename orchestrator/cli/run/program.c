@@ -71,6 +71,7 @@ static bool environment_make(struct environment *env, const struct program *p, c
     env->at = (char **)calloc(inherited + BINDINGS_COUNT_MAX + USER_VARIABLES + 1, sizeof(*env->at));
     if (env->at == NULL)
         return false;
+
     for (size_t i = 0; i < bindings->count; i++) {
         const struct binding *b = &bindings->at[i];
         if (!bindings_is_file(b))
@@ -78,8 +79,10 @@ static bool environment_make(struct environment *env, const struct program *p, c
         else if (!add_text(env, b->variable, directory, b->variable))
             return false;
     }
+
     if (p->user != NULL && p->user->name[0] != '\0' && !add_user(env, p->user))
         return false;
+
     for (size_t i = 0; i < inherited; i++)
         add(env, p->environment[i]);
     return true;
@@ -110,6 +113,7 @@ static _Noreturn void become(const struct program *p, const struct job *job, cha
     for (int fd = STDERR_FILENO + 1; fd < PROGRAM_DESCRIPTORS_MAX; fd++)
         if (!p->is_inherited[fd])
             (void)close(fd);
+
     if (p->user != NULL)
         change_user(p->user);
     (void)sigprocmask(SIG_SETMASK, &job->inherited_mask, NULL);
@@ -121,13 +125,16 @@ int program_start(const struct program *p, const struct bindings *bindings, cons
                   struct err *err)
 {
     warnings_flush();
+
     struct environment env = {.count = 0};
     int rc = environment_make(&env, p, bindings, directory) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+
     bool is_command = p->exec;
     if (rc == 0 && !p->exec)
         rc = job_fork(job, &is_command, err);
     if (rc == 0 && is_command)
         become(p, job, env.at);
+
     for (size_t i = 0; i < env.owned_count; i++)
         free(env.owned[i]);
     free((void *)env.at);

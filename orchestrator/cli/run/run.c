@@ -4,7 +4,7 @@
 #include "orchestrator/cli/run/supervisor.h"
 #include <string.h>
 
-/* The words before "--" are ours, those after it the command's. */
+/* Returns the number of operands before "--". Those after it belong to the command. */
 static size_t split(struct operands operands)
 {
     for (size_t i = 0; i < operands.count; i++) {
@@ -37,6 +37,7 @@ static int run_with_pipe(struct arguments *a, const char *reference, char **comm
     bool names_user = o->user != NULL || o->file_owner != NULL;
     if (o->on_change != NULL || o->check_every != NULL || names_user || o->directory != NULL)
         return cli_usage("run: --on-change, --user, --file-owner and --dir need --file, --template or --env");
+
     if (a->fd != NULL)
         TRY(cli_value(text_u64(a->fd, "--fd", 0, 1023, &fd, err), err));
     const struct pipe_form form = {reference, command, (int)fd, o->exec, o->stop_ms};
@@ -49,13 +50,16 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct supervisor_options *o = &a->supervisor;
     size_t ours = split(operands);
     bool has_variables = !binding_options_are_empty(&o->bindings);
+
     if (o->write_to != NULL && (!has_variables || operands.count > 0))
         return cli_usage("run: with --write-to, give --file, --template or --env-file, and no command");
     if (o->write_to == NULL && ((!has_variables && ours != 1) || ours + 1 >= operands.count))
         return cli_usage("run: give --file, --template, --env or one secret's name, then -- and the command");
+
     o->stop_ms = JOB_STOP_MS;
     if (a->stop_timeout != NULL)
         TRY(cli_span(a->stop_timeout, "stop-timeout", &o->stop_ms, err));
+
     char **command = o->write_to == NULL ? (char **)(operands.at + ours + 1) : NULL; /* execvp does not change them */
     if (has_variables)
         return run_with_variables(o, &a->call, ours > 0 || a->fd != NULL, command);

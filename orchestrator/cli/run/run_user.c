@@ -16,6 +16,7 @@ static int find_account(const char *name, const char *option, struct run_user *r
     const struct passwd *account = is_number ? getpwuid((uid_t)number) : getpwnam(name);
     if (account == NULL && !is_number)
         return err_set(err, ERR_USAGE, "%s: this host has no user '%s'", option, name);
+
     *ret = (struct run_user){.uid = (uid_t)number, .gid = (gid_t)number};
     if (account != NULL) {
         ret->uid = account->pw_uid;
@@ -43,10 +44,12 @@ int run_user_find(const char *text, const char *option, struct run_user *ret, st
 {
     char name[LOGIN_NAME_MAX];
     const char *group = strchr(text, ':');
+
     (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(text, ":"), text);
     TRY(find_account(name, option, ret, err));
     if (group != NULL)
         TRY(find_group(group + 1, option, &ret->gid, err));
+
     if (group != NULL || ret->name[0] == '\0')
         return 0;
     int count = RUN_USER_GROUPS_MAX;
@@ -60,6 +63,7 @@ bool run_user_become(const struct run_user *user)
 {
     if (geteuid() != 0 && user->uid == geteuid() && user->gid == getegid())
         return true;
+
     return setgroups(user->group_count, user->groups) == 0 && setresgid(user->gid, user->gid, user->gid) == 0 &&
            setresuid(user->uid, user->uid, user->uid) == 0;
 }

@@ -20,6 +20,7 @@ static bool cut(struct bytes *text, char separator, struct bytes *ret_rest)
     const uint8_t *at = text->len > 0 ? memchr(text->p, separator, text->len) : NULL;
     if (at == NULL)
         return false;
+
     size_t len = (size_t)(at - text->p);
     *ret_rest = trim(BYTES(at + 1, text->len - len - 1));
     text->len = len;
@@ -48,8 +49,10 @@ int secret_template_reference(struct bytes text, struct secret_template_piece *r
             return err_set(err, ERR_USAGE, "only json or url may follow '|'");
         ret->filter = bytes_is(part, "json") ? SECRET_TEMPLATE_JSON : SECRET_TEMPLATE_URL;
     }
+
     if (cut(&text, '#', &part) && !copy_line(part, ret->field, sizeof(ret->field)))
         return err_set(err, ERR_USAGE, "the name of a field, of up to %d characters, must follow '#'", FIELD_KEY_MAX);
+
     if (!copy_line(trim(text), ret->name, sizeof(ret->name)))
         return err_set(err, ERR_USAGE, "that is not the name of a secret: " SECRET_NAME_RULE);
     if (!secret_name_is_valid(ret->name) && !name_ok(bytes_str(ret->name)))
@@ -114,6 +117,7 @@ void secret_template_escape(enum secret_template_filter filter, struct bytes val
         sink(arg, value);
         return;
     }
+
     for (size_t i = 0; i < value.len; i++) {
         uint8_t c = value.p[i];
         if (filter == SECRET_TEMPLATE_URL)
@@ -124,5 +128,6 @@ void secret_template_escape(enum secret_template_filter filter, struct bytes val
             (void)snprintf(escaped, sizeof(escaped), c == '"' || c == '\\' ? "\\%c" : "%c", c);
         sink(arg, bytes_str(escaped));
     }
+
     wipe(escaped, sizeof(escaped));
 }

@@ -57,11 +57,13 @@ int sources_open(struct sources *all, const struct walk_call *call, uint64_t che
 {
     struct open_order order;
     TRY(cli_value(walk_call_check(call, &order, &all->wait_ms, err), err));
+
     all->call = call;
     all->approval_wait_ms = order.approval_wait_ms;
     all->check_ms = check_ms;
     if (call->allows_swap)
         secret_allow_swap();
+
     int rc = enf_open(cli_workload_config(call->config), &all->e);
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
@@ -107,6 +109,7 @@ static int start_opening(struct sources *all, uint64_t now, struct enf_request *
         }
     if (count == 0)
         return 0;
+
     TRY(call_new_many(all->e, REQUEST_UNSEAL, names, count, ret, err));
     struct enf_request *r = *ret;
     for (struct source *s = all->at; s < all->at + all->count; s++)
@@ -115,6 +118,7 @@ static int start_opening(struct sources *all, uint64_t now, struct enf_request *
             s->group = 0;
             s->due_ms = NOT_DUE;
         }
+
     if (all->group_count == 0)
         set_lookup(all, r);
     set_needs(all->call, r);
@@ -124,9 +128,11 @@ static int start_opening(struct sources *all, uint64_t now, struct enf_request *
         call_try_all(r);
     else
         (void)enf_set_wait(r, all->wait_ms);
+
     (void)enf_set_reason(r, all->call->reason);
     if (all->call->approval_wait != NULL)
         (void)enf_set_approval_wait(r, all->approval_wait_ms);
+
     (void)enf_start(r); /* if it has ended already, its descriptor is readable */
     return 0;
 }
@@ -166,9 +172,11 @@ int sources_prepare(struct sources *all, struct pollfd ret_fds[SOURCES_FDS], int
             rc = start_opening(all, now, &all->openings[i], err);
         ret_fds[i] = wait_for(all->openings[i]);
     }
+
     if (rc == 0)
         rc = start_watch(all, err);
     ret_fds[SOURCES_OPENINGS_MAX] = wait_for(all->watch);
+
     for (const struct source *s = all->at; s < all->at + all->count; s++) {
         bool is_planned = s->due_ms > now && s->due_ms != NOT_DUE;
         if (is_planned && (*timeout_ms < 0 || s->due_ms - now < (uint64_t)*timeout_ms))
@@ -218,6 +226,7 @@ static int finish_opening(struct sources *all, struct enf_request *r, struct err
             record_failure(s, now);
         }
     }
+
     all->group_count += index + 1; /* no group of this request has a higher number */
     if (result->code == 0)
         return 0;
@@ -236,6 +245,7 @@ static void finish_watch(struct sources *all)
         const struct enf_result *result = enf_result_at(all->watch, i);
         if (result->code != 0 || result->generation == s->generation)
             continue;
+
         s->generation = result->generation;
         const bool has_it = s->opening == NULL && s->generation == enf_secret_generation(s->secret);
         s->due_ms = has_it ? NOT_DUE : 0;
@@ -249,6 +259,7 @@ int sources_step(struct sources *all, struct err *err)
         enf_request_free(all->watch);
         all->watch = NULL;
     }
+
     for (size_t i = 0; i < SOURCES_OPENINGS_MAX; i++) {
         if (all->openings[i] == NULL || enf_step(all->openings[i]) == ENF_PENDING)
             continue;
@@ -266,12 +277,14 @@ void sources_close(struct sources *all)
         enf_request_free(all->openings[i]);
         all->openings[i] = NULL;
     }
+
     enf_request_free(all->watch);
     all->watch = NULL;
     for (size_t i = 0; i < all->count; i++) {
         enf_secret_free(all->at[i].secret);
         enf_secret_free(all->at[i].fresh);
     }
+
     enf_close(all->e);
     all->e = NULL;
     all->count = 0;

@@ -31,6 +31,7 @@ static int read_on_change(struct supervisor *s, const char *text, struct err *er
     s->change_signal = s->restarts ? SIGTERM : job_signal_number(name);
     if (s->change_signal == 0)
         return err_set(err, ERR_USAGE, "--on-change: give restart, or one of HUP, INT, QUIT, TERM, USR1, USR2, WINCH");
+
     bool ends_command = s->change_signal == SIGTERM || s->change_signal == SIGINT;
     if (bindings_count_files(&s->bindings) < s->bindings.count && !ends_command)
         return err_set(err, ERR_USAGE,
@@ -70,10 +71,12 @@ static int read_options(struct supervisor *s, uint64_t *ret_check_ms, struct err
     enum binding_kind listed_kind = o->write_to != NULL ? BINDING_FILE : BINDING_ENV;
     TRY(binding_options_read(&o->bindings, listed_kind, &s->bindings, &s->sources, err));
     TRY(check_combination(o, &s->bindings, err));
+
     if (o->user != NULL)
         TRY(find_user(o->user, "--user", &s->user, err));
     if (o->file_owner != NULL)
         TRY(find_user(o->file_owner, "--file-owner", &s->owner, err));
+
     if (o->on_change != NULL)
         TRY(read_on_change(s, o->on_change, err));
     *ret_check_ms = o->on_change != NULL ? CHECK_MS : 0;
@@ -93,6 +96,7 @@ static int deliver(struct supervisor *s, bool *ret_is_changed, struct err *err)
     TRY(bindings_compute(&s->bindings, &s->sources, err));
     if (s->directory.is_open)
         TRY(memory_directory_update(&s->directory, err));
+
     *ret_is_changed = false;
     for (size_t i = 0; i < s->bindings.count; i++) {
         struct binding *b = &s->bindings.at[i];
@@ -108,6 +112,7 @@ static int start_command(struct supervisor *s, struct err *err)
     bool is_changed;
     TRY(deliver(s, &is_changed, err));
     s->has_values = true;
+
     if (s->change_signal == 0)
         sources_close(&s->sources);
     if (s->options->write_to == NULL)
@@ -129,11 +134,13 @@ static void notify_command(struct supervisor *s, const struct changes *c)
     const char *action = s->restarts ? "restarting" : "signalling";
     if (!c->has_new_value || !job_takes_changes(&s->job, s->restarts))
         return;
+
     if (!s->json && c->count == 1)
         fprintf(stderr, "enfilade: secret '%s' has changed (version %llu): %s the command\n", c->last->name,
                 (unsigned long long)enf_secret_generation(c->last->secret), action);
     else if (!s->json)
         fprintf(stderr, "enfilade: %zu secrets have changed: %s the command\n", c->count, action);
+
     if (s->restarts)
         job_restart(&s->job);
     else
@@ -167,12 +174,14 @@ static int take_versions(struct supervisor *s, struct source *first, size_t coun
     bool is_changed = false;
     if (swap_versions(first, count) == 0)
         return 0;
+
     int rc = deliver(s, &is_changed, err);
     bindings_wipe(&s->bindings);
     if (rc != 0) {
         (void)swap_versions(first, count);
         return rc;
     }
+
     c->has_new_value = c->has_new_value || is_changed;
     for (struct source *source = first; source < first + count; source++) {
         if (source->fresh == NULL)
@@ -190,12 +199,14 @@ static void take_changes(struct supervisor *s)
     struct sources *all = &s->sources;
     struct changes c = {.count = 0};
     const bool has_taken_all = take_versions(s, all->at, all->count, &c, &(struct err){0}) == 0;
+
     for (size_t i = 0; !has_taken_all && i < all->count; i++) {
         struct err why = {0};
         if (take_versions(s, &all->at[i], 1, &c, &why) != 0)
             warn(s, &why);
         drop_fresh(&all->at[i]);
     }
+
     notify_command(s, &c);
 }
 
@@ -207,6 +218,7 @@ static int step_sources(struct supervisor *s, struct err *err)
         (void)swap_versions(s->sources.at, s->sources.count);
         return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
     }
+
     if (rc != 0)
         warn(s, &why);
     take_changes(s);
@@ -226,10 +238,12 @@ static int run_round(struct supervisor *s, struct err *err)
         if (timeout_ms < 0 || timeout_ms > TICK_MS)
             timeout_ms = TICK_MS; /* out of memory or descriptors, which must not end the command */
     }
+
     (void)poll(fds, JOB_FDS + SOURCES_FDS, timeout_ms);
     job_step(&s->job);
     if (s->job.state != JOB_ENDED)
         TRY(step_sources(s, err));
+
     if (s->job.state == JOB_WAITING && sources_are_open(&s->sources))
         return start_command(s, err);
     return 0;
@@ -241,14 +255,17 @@ static int supervise(struct supervisor *s, const struct walk_call *call, char **
     const struct run_user *user = o->user != NULL ? &s->user : NULL;
     bool only_writes = o->write_to != NULL;
     uint64_t check_ms = 0;
+
     program_init(&s->program, command, user, o->exec);
     TRY(read_options(s, &check_ms, err));
+
     s->job = (struct job){.stop_ms = o->stop_ms, .is_watched = check_ms > 0, .is_quiet = s->json};
     TRY(job_open(&s->job, err));
     if (bindings_count_files(&s->bindings) > 0)
         TRY(memory_directory_open(&s->directory, only_writes ? o->write_to : o->directory, only_writes, &s->bindings,
                                   o->file_owner != NULL ? &s->owner : user, err));
     TRY(sources_open(&s->sources, call, check_ms, err));
+
     while (s->job.state != JOB_ENDED && !(only_writes && s->has_values))
         TRY(run_round(s, err));
     return 0;

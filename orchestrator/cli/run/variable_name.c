@@ -22,6 +22,7 @@ bool variable_name_join(struct bytes prefix, struct bytes rest, variable_name re
     size_t len = prefix.len + rest.len;
     if (rest.len == 0 || len > VARIABLE_NAME_MAX)
         return false;
+
     for (size_t i = 0; i < len; i++) {
         uint8_t c = i < prefix.len ? prefix.p[i] : rest.p[i - prefix.len];
         if (c > 'z' || !(isalpha(c) || c == '_' || (isdigit(c) && i > 0)))
@@ -38,6 +39,7 @@ int variable_name_check_prefix(const char *prefix, struct err *err)
     size_t word_len = strcspn(prefix, "_");
     if (word_len == 0 || prefix[strlen(prefix) - 1] != '_')
         return err_set(err, ERR_USAGE, "the prefix must begin with a letter and end with _, as APP_ does");
+
     for (size_t i = 0; i < sizeof(reserved_words) / sizeof(reserved_words[0]); i++)
         if (strlen(reserved_words[i]) == word_len && strncasecmp(prefix, reserved_words[i], word_len) == 0)
             return err_set(err, ERR_USAGE,
