@@ -4,6 +4,7 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/prefix.h"
 #include "common/base/yaml.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -41,7 +42,7 @@ static bool is_blank(uint8_t c)
 /* Removes what editors add: a byte order mark, blanks and line ends. */
 static struct bytes trimmed(struct bytes text)
 {
-    if (text.len >= 3 && memcmp(text.p, "\xef\xbb\xbf", 3) == 0)
+    if (bytes_start_with(text, "\xef\xbb\xbf"))
         text = BYTES(text.p + 3, text.len - 3);
     while (text.len > 0 && is_blank(text.p[0]))
         text = BYTES(text.p + 1, text.len - 1);

@@ -57,7 +57,9 @@ static void on_written(uv_write_t *write, int status)
 
 static int send_piece(struct connection *c, struct bytes piece)
 {
-    struct output *output = c->unsent_count < UNSENT_MAX ? wiped_heap_alloc(sizeof(*output) + piece.len) : NULL;
+    if (c->unsent_count >= UNSENT_MAX)
+        return ERR_FULL;
+    struct output *output = wiped_heap_alloc(sizeof(*output) + piece.len);
     if (output == NULL)
         return ERR_FULL;
     memcpy(output->data, piece.p, piece.len);
@@ -115,6 +117,15 @@ static bool admit(struct grpc_server *s, struct connection *c)
     return false;
 }
 
+static bool start_session(struct grpc_server *s, struct connection *c, uv_stream_t *listener)
+{
+    if (uv_accept(listener, (uv_stream_t *)&c->pipe) != 0 || !admit(s, c))
+        return false;
+    if (grpc_session_new(&s->service, &c->session) != 0 || flush(c) != 0)
+        return false;
+    return uv_read_start((uv_stream_t *)&c->pipe, on_alloc, on_read) == 0;
+}
+
 static void on_connection(uv_stream_t *listener, int status)
 {
     struct grpc_server *s = listener->data;
@@ -126,9 +137,7 @@ static void on_connection(uv_stream_t *listener, int status)
     (void)uv_pipe_init(listener->loop, &c->pipe, 0);
     c->pipe.data = c;
     c->server = s;
-    if (uv_accept(listener, (uv_stream_t *)&c->pipe) != 0 || !admit(s, c) ||
-        grpc_session_new(&s->service, &c->session) != 0 || flush(c) != 0 ||
-        uv_read_start((uv_stream_t *)&c->pipe, on_alloc, on_read) != 0)
+    if (!start_session(s, c, listener))
         disconnect(c);
 }
 

@@ -6,6 +6,8 @@
  *
  * A call is freed when its stream closes, which the peer may do at any time. */
 #include "orchestrator/bridge/grpc_session.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/http/wiped_heap.h"
 #include <nghttp2/nghttp2.h>
 #include <stdlib.h>
@@ -52,12 +54,18 @@ static const char *status_of(int code)
     return err_exit(code) == EXIT_UNAVAILABLE ? "14" : "13"; /* UNAVAILABLE, INTERNAL */
 }
 
+/* gRPC percent-encodes a message, and HTTP/2 allows no space at the end of a header's value. */
+static bool needs_escape(const uint8_t *p)
+{
+    return *p < ' ' || *p > '~' || *p == '%' || (*p == ' ' && p[1] == '\0');
+}
+
 static int send_error(struct grpc_session *s, const struct call *c, const struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, (size_t)3 * ERR_TEXT_MAX);
     for (const uint8_t *p = (const uint8_t *)err->text; *p != '\0'; p++)
-        if (*p < ' ' || *p > '~' || *p == '%' || (*p == ' ' && p[1] == '\0'))
+        if (needs_escape(p))
             buf_printf(&text, "%%%02X", *p);
         else
             buf_u8(&text, *p);
@@ -65,9 +73,7 @@ static int send_error(struct grpc_session *s, const struct call *c, const struct
     const nghttp2_nv headers[] = {header(":status", "200"), header("content-type", "application/grpc"),
                                   header("grpc-status", status_of(err->code)),
                                   header("grpc-message", message != NULL ? message : "")};
-    int rc = nghttp2_submit_response(s->http2, c->stream, headers, sizeof(headers) / sizeof(headers[0]), NULL);
-    buf_done(&text);
-    return rc;
+    return nghttp2_submit_response(s->http2, c->stream, headers, sizeof(headers) / sizeof(headers[0]), NULL);
 }
 
 static ssize_t on_room(nghttp2_session *http2, int32_t stream, uint8_t *room, size_t room_len, uint32_t *flags,
@@ -77,7 +83,7 @@ static ssize_t on_room(nghttp2_session *http2, int32_t stream, uint8_t *room, si
     struct bytes piece;
     const nghttp2_nv trailer = header("grpc-status", "0");
     (void)arg;
-    if (cursor_take(&c->unsent, room_len < c->unsent.left.len ? room_len : c->unsent.left.len, &piece) != 0)
+    if (cursor_take(&c->unsent, min_size(room_len, c->unsent.left.len), &piece) != 0)
         return NGHTTP2_ERR_CALLBACK_FAILURE;
     memcpy(room, piece.p, piece.len);
     if (c->unsent.left.len > 0)
@@ -113,10 +119,21 @@ static void call_step(struct grpc_session *s, struct call *c)
 {
     struct err err = {0};
     struct grpc_response *response = wiped_heap_alloc(sizeof(*response));
-    int rc = response != NULL ? ask_service(s, c, response, &err) : err_set(&err, ERR_BUSY, "no locked memory is left");
+    int rc;
+    if (response == NULL)
+        rc = err_set(&err, ERR_BUSY, "no locked memory is left");
+    else
+        rc = ask_service(s, c, response, &err);
     c->state = rc > 0 ? CALL_WAITING : CALL_ANSWERED;
-    if (rc <= 0 && (rc == 0 ? send_response(s, c, response) : send_error(s, c, &err)) != 0)
+
+    int send_rc = 0;
+    if (rc == 0)
+        send_rc = send_response(s, c, response);
+    else if (rc < 0)
+        send_rc = send_error(s, c, &err);
+    if (send_rc != 0)
         (void)nghttp2_submit_rst_stream(s->http2, NGHTTP2_FLAG_NONE, c->stream, NGHTTP2_INTERNAL_ERROR);
+
     wiped_heap_free(response);
 }
 

@@ -1,5 +1,6 @@
 /* key_command: stores a new key by running `enfilade secret`, and never reads an existing one. */
 #include "orchestrator/bridge/key_command.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/options.h"
 #include "common/base/subprocess.h"
@@ -14,6 +15,8 @@
 
 #define OUTPUT_MAX ((size_t)16 * 1024 * 1024)
 #define WORDS_MAX 20
+
+DEFINE_CLEANUP_POINTER(json_t, json_decref)
 
 struct command {
     const char *name, *config, *owner_key, *policy, *operation, *weakest, *expires;
@@ -82,19 +85,18 @@ static const char *text_of(const json_t *row, const char *member)
 static int list(struct command *c, bool is_of_removed, struct err *err)
 {
     struct words w = {{"enfilade", "secret", "list", c->name, "--json"}, 5};
-    struct buf output;
-    json_t *listing = NULL;
     if (is_of_removed)
         w.at[w.count++] = "--removed";
+    CLEANUP(buf_done) struct buf output;
     buf_init(&output, OUTPUT_MAX);
-    int rc = run(c, w, BYTES_NONE, &output, err);
-    if (rc == 0 && output.len > 0)
+    TRY(run(c, w, BYTES_NONE, &output, err));
+
+    CLEANUP_POINTER(json_decref) json_t *listing = NULL;
+    if (output.len > 0)
         listing = json_loadb((const char *)output.p, output.len, 0, NULL);
-    if (rc == 0 && json_array_extend(c->rows, json_object_get(listing, is_of_removed ? "removed" : "secrets")) != 0)
-        rc = err_set(err, ERR_CONFIG, "`enfilade secret list` printed no list: install the same release of both");
-    buf_done(&output);
-    json_decref(listing);
-    return rc;
+    if (json_array_extend(c->rows, json_object_get(listing, is_of_removed ? "removed" : "secrets")) != 0)
+        return err_set(err, ERR_CONFIG, "`enfilade secret list` printed no list: install the same release of both");
+    return 0;
 }
 
 /* NAME/ID is a new secret and so inherits nothing, but it must not be easier to open than NAME. */
@@ -208,7 +210,9 @@ int key_command(int argc, char **argv, struct err *err)
     c.name = operands.at[0];
     TRY(wrapping_key_check_name(c.name, err));
     c.rows = json_array();
-    int rc = c.rows != NULL ? store(&c, err) : err_set(err, ERR_NOMEM, "out of memory");
+    if (c.rows == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = store(&c, err);
     secret_free(c.value);
     json_decref(c.rows);
     return rc;

@@ -1,5 +1,6 @@
 /* kms_api: converts between the messages of kms.proto and the calls of wrapping_key. */
 #include "orchestrator/bridge/kms_api.h"
+#include "common/base/cleanup.h"
 #include "common/http/wiped_heap.h"
 #include "orchestrator/bridge/kms.pb-c.h"
 #include <assert.h>
@@ -64,18 +65,18 @@ void kms_api_on_walk_ended(struct kms_api *api, const char *name)
  * key again. The next call reports a refusal or a new key. */
 static int status(struct kms_api *api, struct grpc_response *ret, struct err *err)
 {
-    Kms__StatusResponse response = KMS__STATUS_RESPONSE__INIT;
-    struct buf health;
     int rc = update_key_id(api, err);
     if (rc == SECRET_PENDING && api->key_id[0] == '\0')
         return rc;
+    CLEANUP(buf_done) struct buf health;
     buf_init(&health, (size_t)4 * ERR_TEXT_MAX);
     buf_printable(&health, bytes_str(rc < 0 ? err->text : "ok")); /* Go refuses a string that is not UTF-8 */
+
+    Kms__StatusResponse response = KMS__STATUS_RESPONSE__INIT;
     response.version = field(bytes_str("v2"));
     response.healthz = field(buf_view(&health));
     response.key_id = field(bytes_str(api->key_id));
     pack(&response.base, ret);
-    buf_done(&health);
     return 0;
 }
 
@@ -126,8 +127,11 @@ int kms_api_call(void *arg, const char *method, struct bytes request, struct grp
         return err_set(err, ERR_BUSY, "enfilade-bridge has no locked memory left");
     if (message == NULL)
         return err_set(err, ERR_USAGE, "the request is not a valid message");
-    int rc = is_encrypt ? wrap(arg, view(((Kms__Plaintext *)message)->plaintext), ret, err)
-                        : unwrap(arg, (Kms__DecryptRequest *)message, ret, err);
+    int rc;
+    if (is_encrypt)
+        rc = wrap(arg, view(((Kms__Plaintext *)message)->plaintext), ret, err);
+    else
+        rc = unwrap(arg, (Kms__DecryptRequest *)message, ret, err);
     protobuf_c_message_free_unpacked(message, &allocator);
     return rc;
 }

@@ -9,8 +9,10 @@
  *
  * Times come from a clock that runs while the machine is suspended. */
 #include "orchestrator/bridge/secret_cache.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/bridge/version_watch.h"
 #include <ctype.h>
@@ -72,12 +74,11 @@ static int set_failure(struct entry *n, int code, const char *text, bool has_env
     else
         o->label(o->arg, n->name, n->label);
 
-    struct buf shown;
+    CLEANUP(buf_done) struct buf shown;
     buf_init(&shown, (size_t)4 * ERR_TEXT_MAX);
     put_with_label(n, text, &shown);
     const char *labelled = buf_cstr(&shown);
     (void)err_set(&n->failure, code, "%s", labelled != NULL ? labelled : err_name(code));
-    buf_done(&shown);
     return code;
 }
 
@@ -107,7 +108,7 @@ static uint64_t hold_ms(const struct entry *n)
     int64_t valid_ms = enf_secret_expires_s(n->value) * 1000 - (int64_t)clock_system_now_ms();
     if (valid_ms <= 0)
         return 0;
-    return (uint64_t)valid_ms < n->cache->options.hold_ms ? (uint64_t)valid_ms : n->cache->options.hold_ms;
+    return min_u64((uint64_t)valid_ms, n->cache->options.hold_ms);
 }
 
 /* Finds the entry of this name that has a result, or the one that has none yet. */
@@ -165,7 +166,7 @@ static void finish(struct entry *n)
 static bool should_pause(struct entry *n, const struct enf_result *result)
 {
     uint64_t now_ms = clock_system_monotonic_ms(), spent_ms = now_ms - n->began_ms;
-    uint64_t pause_ms = spent_ms > result->retry_after_ms ? spent_ms : result->retry_after_ms;
+    uint64_t pause_ms = max_u64(spent_ms, result->retry_after_ms);
     uint64_t wait_ms = n->cache->options.wait_ms;
     bool is_denial = result->code == ERR_QUOTA || result->code == ERR_TIME || result->code == ERR_EXPIRED;
     if (result->retry == 0 || is_denial || spent_ms + result->retry_after_ms >= wait_ms)
@@ -319,8 +320,11 @@ static int open_into(struct entry *n, const char *name, struct err *err)
 static int get(void *arg, const char *name, struct secret_value *ret_value, struct err *err)
 {
     struct entry *n = find(arg, name, true);
+    if (n == NULL && find(arg, name, false) != NULL)
+        return SECRET_PENDING;
     if (n == NULL)
-        return find(arg, name, false) != NULL ? SECRET_PENDING : open_into(make_room(arg), name, err);
+        return open_into(make_room(arg), name, err);
+
     if (clock_system_monotonic_ms() >= n->refresh_ms && find(arg, name, false) == NULL)
         (void)open_into(find_free(arg), name, NULL); /* after an error, the next use tries again */
     if (n->value == NULL)

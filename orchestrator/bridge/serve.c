@@ -42,8 +42,12 @@ static void on_request(void *arg, uint64_t request_id, const struct http_message
     struct callers *callers = &b->options.callers;
     struct vault_answer answer;
     struct err err = {0};
-    const int rc = needs_token(b, request) ? callers_check(callers, uid, vault_api_token(request), &err)
-                                           : callers_check_user(callers, uid, &err);
+    int rc;
+    if (needs_token(b, request))
+        rc = callers_check(callers, uid, vault_api_token(request), &err);
+    else
+        rc = callers_check_user(callers, uid, &err);
+
     if (rc != 0)
         answer = vault_api_error(&err);
     else if (vault_api_answer(&b->vault, request, http_server_saved(b->http, request_id), &answer) == SECRET_PENDING)

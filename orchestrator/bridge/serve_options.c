@@ -187,7 +187,10 @@ int serve_options_read(int argc, char **argv, struct serve_options *o, struct er
         return err_set(err, ERR_USAGE, "--refresh must be shorter than --hold, as in --hold 1h --refresh 15m");
     TRY(read_duration(raw.retry_after != NULL ? raw.retry_after : "10s", "retry-after", &o->cache.retry_after_ms, err));
     TRY(read_duration(raw.wait != NULL ? raw.wait : "45s", "wait", &o->cache.wait_ms, err));
-    TRY(raw.socket != NULL ? read_socket(&raw, o, err) : read_listen(&raw, o, err));
+    if (raw.socket != NULL)
+        TRY(read_socket(&raw, o, err));
+    else
+        TRY(read_listen(&raw, o, err));
     if (o->config == NULL)
         o->config = getenv("ENFILADE_CONFIG");
     if (o->config == NULL || o->config[0] == '\0')
