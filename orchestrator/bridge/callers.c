@@ -67,10 +67,12 @@ static int read_token(struct callers *c, int fd, const char *path, struct err *e
     size_t len = 0;
     if (fstat(fd, &st) != 0 || io_read_full(fd, text, sizeof(text), &len) != 0)
         return file_fault(path, errno, "read", err);
+
     const struct bytes token = trimmed(BYTES(text, len));
     c->has_token = len < sizeof(text) && is_token(token);
     sha256(token, c->token_hash);
     wipe(text, sizeof(text));
+
     if ((st.st_mode & (S_IROTH | S_IWOTH)) != 0)
         return err_set(err, ERR_CONFIG, "%s is open to every user: run `chmod o-rw` on it", path);
     if (!c->has_token)
@@ -86,6 +88,7 @@ int callers_set_token(struct callers *c, const char *path, struct err *err)
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) /* the user may have given the token itself */
         return file_fault("the file that --token-file names", errno, "read", err);
+
     int rc = read_token(c, fd, path, err);
     (void)close(fd);
     return rc;
@@ -96,6 +99,7 @@ static int decide_user(const struct callers *c, uint32_t uid, struct err *err)
     bool is_named = c->uid_count == 0 && c->has_token;
     for (size_t i = 0; i < c->uid_count; i++)
         is_named = is_named || c->uids[i] == uid;
+
     if (!is_named)
         return err_set(err, ERR_POLICY, "permission denied: enfilade-bridge was not started with --user %u", uid);
     return 0;
@@ -107,6 +111,7 @@ static int decide(const struct callers *c, uint32_t uid, struct bytes token, str
     TRY(decide_user(c, uid, err));
     if (!c->has_token)
         return 0;
+
     sha256(token, hash);
     if (!bytes_equal(BYTES_OF(hash), BYTES_OF(c->token_hash)))
         return err_set(err, ERR_POLICY, "permission denied: the token is %s", token.len > 0 ? "wrong" : "missing");
@@ -118,9 +123,11 @@ static int log_refusal(struct callers *c, int rc, const struct err *err)
 {
     if (rc == 0)
         return 0;
+
     uint64_t minute = clock_system_monotonic_ms() / 60000;
     c->refusal_count = minute == c->minute ? c->refusal_count + 1 : 1;
     c->minute = minute;
+
     if (c->refusal_count <= REFUSALS_LOGGED_MAX)
         log_warn("%s%s", err->text,
                  c->refusal_count == REFUSALS_LOGGED_MAX ? "; further refusals in this minute are not logged" : "");

@@ -62,12 +62,14 @@ static int send_piece(struct connection *c, struct bytes piece)
     struct output *output = wiped_heap_alloc(sizeof(*output) + piece.len);
     if (output == NULL)
         return ERR_FULL;
+
     memcpy(output->data, piece.p, piece.len);
     uv_buf_t data = uv_buf_init(output->data, (unsigned)piece.len);
     if (uv_write(&output->write, (uv_stream_t *)&c->pipe, &data, 1, on_written) != 0) {
         wiped_heap_free(output);
         return ERR_IO;
     }
+
     c->unsent_count++;
     return 0;
 }
@@ -108,6 +110,7 @@ static bool admit(struct grpc_server *s, struct connection *c)
     if (uv_fileno((uv_handle_t *)&c->pipe, &fd) != 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 ||
         callers_check(s->callers, peer.uid, BYTES_NONE, &err) != 0)
         return false;
+
     for (size_t i = 0; i < GRPC_CONNECTIONS_MAX; i++)
         if (s->connections[i] == NULL) {
             c->slot = &s->connections[i];
@@ -131,12 +134,15 @@ static void on_connection(uv_stream_t *listener, int status)
     struct grpc_server *s = listener->data;
     if (status != 0)
         return;
+
     struct connection *c = calloc(1, sizeof(*c));
     if (c == NULL)
         abort(); /* libuv would never report another connection, so a restart is the only remedy */
+
     (void)uv_pipe_init(listener->loop, &c->pipe, 0);
     c->pipe.data = c;
     c->server = s;
+
     if (!start_session(s, c, listener))
         disconnect(c);
 }
@@ -149,6 +155,7 @@ static int listen_on(struct grpc_server *s, const char *path, struct err *err)
         rc = uv_pipe_chmod(&s->listener, UV_READABLE | UV_WRITABLE);
     if (rc == 0)
         rc = uv_listen((uv_stream_t *)&s->listener, 512, on_connection);
+
     if (rc == UV_EACCES) /* libuv reports ENOENT as EACCES here */
         return err_set(err, ERR_CONFIG, "%s: cannot create the socket; choose a directory that exists and is writable",
                        path);
@@ -161,10 +168,12 @@ int grpc_server_start(uv_loop_t *loop, const char *path, struct callers *callers
     struct grpc_server *s = wiped_heap_alloc(sizeof(*s));
     if (s == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     (void)uv_pipe_init(loop, &s->listener, 0);
     s->listener.data = s;
     s->callers = callers;
     s->service = *service;
+
     int rc = listen_on(s, path, err);
     if (rc == 0)
         *ret = s;

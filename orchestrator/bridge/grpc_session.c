@@ -69,6 +69,7 @@ static int send_error(struct grpc_session *s, const struct call *c, const struct
             buf_printf(&text, "%%%02X", *p);
         else
             buf_u8(&text, *p);
+
     const char *message = buf_cstr(&text);
     const nghttp2_nv headers[] = {header(":status", "200"), header("content-type", "application/grpc"),
                                   header("grpc-status", status_of(err->code)),
@@ -83,11 +84,13 @@ static ssize_t on_room(nghttp2_session *http2, int32_t stream, uint8_t *room, si
     struct bytes piece;
     const nghttp2_nv trailer = header("grpc-status", "0");
     (void)arg;
+
     if (cursor_take(&c->unsent, min_size(room_len, c->unsent.left.len), &piece) != 0)
         return NGHTTP2_ERR_CALLBACK_FAILURE;
     memcpy(room, piece.p, piece.len);
     if (c->unsent.left.len > 0)
         return (ssize_t)piece.len;
+
     *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
     return nghttp2_submit_trailer(http2, stream, &trailer, 1) == 0 ? (ssize_t)piece.len : NGHTTP2_ERR_CALLBACK_FAILURE;
 }
@@ -97,8 +100,10 @@ static int send_response(struct grpc_session *s, struct call *c, const struct gr
     const nghttp2_nv headers[] = {header(":status", "200"), header("content-type", "application/grpc")};
     const nghttp2_data_provider body = {.source.ptr = c, .read_callback = on_room};
     const uint8_t prefix[PREFIX_LEN] = {0, 0, 0, (uint8_t)(response->len >> 8), (uint8_t)response->len};
+
     TRY(wiped_buf_put(&c->response, BYTES_OF(prefix)));
     TRY(wiped_buf_put(&c->response, BYTES(response->message, response->len)));
+
     c->unsent.left = BYTES(c->response.p, c->response.len);
     return nghttp2_submit_response(s->http2, c->stream, headers, sizeof(headers) / sizeof(headers[0]), &body);
 }
@@ -108,6 +113,7 @@ static int ask_service(struct grpc_session *s, const struct call *c, struct grpc
     struct cursor in = {BYTES(c->request.p, c->request.len)};
     uint8_t is_compressed = 0;
     uint32_t len = 0;
+
     if (c->is_too_long)
         return err_set(err, ERR_USAGE, "a request may have up to %zu bytes", GRPC_REQUEST_MAX);
     if (cursor_u8(&in, &is_compressed) != 0 || cursor_u32be(&in, &len) != 0 || is_compressed != 0 || len != in.left.len)
@@ -153,6 +159,7 @@ static int on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, 
     struct grpc_session *s = arg;
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST)
         return 0;
+
     for (size_t i = 0; i < GRPC_CALLS_MAX; i++) {
         if (s->calls[i] != NULL)
             continue;
@@ -185,6 +192,7 @@ static int on_data(nghttp2_session *http2, uint8_t flags, int32_t stream, const 
     (void)arg;
     if (c == NULL || len == 0)
         return 0;
+
     c->is_too_long = c->is_too_long || len > PREFIX_LEN + GRPC_REQUEST_MAX - c->request.len;
     return c->is_too_long || wiped_buf_put(&c->request, BYTES(data, len)) == 0 ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
 }
@@ -244,11 +252,13 @@ static bool start_http2(struct grpc_session *s, nghttp2_session_callbacks *callb
 {
     static nghttp2_mem memory = {.malloc = on_malloc, .free = on_free, .calloc = on_calloc, .realloc = on_realloc};
     const nghttp2_settings_entry limit = {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, GRPC_CALLS_MAX};
+
     nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_closed);
+
     return nghttp2_session_server_new3(&s->http2, callbacks, s, NULL, &memory) == 0 &&
            nghttp2_submit_settings(s->http2, NGHTTP2_FLAG_NONE, &limit, 1) == 0;
 }
@@ -263,6 +273,7 @@ int grpc_session_new(const struct grpc_service *service, struct grpc_session **r
         grpc_session_free(s);
         return ERR_NOMEM;
     }
+
     s->service = *service;
     *ret = s;
     return 0;

@@ -64,8 +64,10 @@ static int run(const struct command *c, struct words w, struct bytes input, stru
     w.at[0] = find_enfilade(room);
     add_option(&w, "--config", c->config);
     add_option(&w, "--key", c->owner_key);
+
     int rc = subprocess_capture((struct subprocess_options){.words = w.at, .has_input_pipe = true, .input = input},
                                 output, &status, err);
+
     if (rc != 0)
         return err_wrap(err, rc, "`enfilade`, which must be installed too");
     if (!WIFEXITED(status))
@@ -87,6 +89,7 @@ static int list(struct command *c, bool is_of_removed, struct err *err)
     struct words w = {{"enfilade", "secret", "list", c->name, "--json"}, 5};
     if (is_of_removed)
         w.at[w.count++] = "--removed";
+
     CLEANUP(buf_done) struct buf output;
     buf_init(&output, OUTPUT_MAX);
     TRY(run(c, w, BYTES_NONE, &output, err));
@@ -106,6 +109,7 @@ static int inherit(struct command *c, const json_t *previous, struct err *err)
         return err_set(err, ERR_CONFIG, "`enfilade` is older than enfilade-bridge: install the same release of both");
     if (is_given(c->policy) && strcmp(c->policy, text_of(previous, "policy")) != 0)
         return 0;
+
     c->policy = text_of(previous, "policy");
     if (!is_given(c->operation))
         c->operation = text_of(previous, "operation");
@@ -114,16 +118,18 @@ static int inherit(struct command *c, const json_t *previous, struct err *err)
     return 0;
 }
 
-/* An owner usually cannot open the secret, so a key is recognised by its mark, or by its length and a secret NAME/ID.
- */
+/* An owner usually cannot open the secret. So a key is recognised by its mark, or by its length together with a secret
+ * NAME/ID. */
 static int examine(struct command *c, struct err *err)
 {
     const json_t *previous = NULL;
     struct wrapping_key_id id;
     bool has_copy = false, is_removed = false;
+
     TRY(list(c, false, err));
     const size_t current_count = json_array_size(c->rows);
     TRY(list(c, true, err));
+
     for (size_t i = 0; i < json_array_size(c->rows); i++) {
         const char *name = text_of(json_array_get(c->rows, i), "name");
         if (previous == NULL && strcmp(name, c->name) == 0) {
@@ -132,8 +138,10 @@ static int examine(struct command *c, struct err *err)
         }
         has_copy = has_copy || wrapping_key_parse_full_name(bytes_str(name), c->name, &id) == 0;
     }
+
     if (previous == NULL)
         return 0;
+
     const uint64_t size = (uint64_t)json_integer_value(json_object_get(previous, "size"));
     c->is_rotation = text_of(previous, "bridge_key")[0] != '\0' || (has_copy && secret_kind_has_key_len(c->name, size));
     if (!c->is_rotation && !is_removed)
@@ -151,19 +159,23 @@ static int put(const struct command *c, const char *name, struct err *err)
 {
     struct words w = {{"enfilade", "secret", "put", name}, 4};
     struct buf output;
+
     add_option(&w, "--policy", c->policy);
     add_option(&w, "--operation", c->operation);
     add_option(&w, "--weakest", c->weakest);
     add_option(&w, "--expires", c->expires);
     if (c->json)
         w.at[w.count++] = "--json";
+
     buf_init(&output, OUTPUT_MAX);
     int rc = run(c, w, secret_borrow(c->value), &output, err);
     if (rc == 0 && !c->json && output.len > 0)
         (void)fwrite(output.p, 1, output.len, stdout);
     buf_done(&output);
+
     if (rc <= EXIT_INTEGRITY)
         return rc;
+
     /* The higher codes of `secret put` say that the value is stored, or may be. */
     if (!c->json && strcmp(name, c->name) == 0)
         (void)fprintf(stderr,
@@ -176,12 +188,15 @@ static int store(struct command *c, struct err *err)
     char full_name[SECRET_NAME_MAX + 1];
     TRY(examine(c, err));
     TRY(secret_setup(err));
+
     int rc = wrapping_key_generate(c->name, clock_system_now_ms(), &c->id, &c->value);
     if (rc != 0)
         return err_set(err, rc, "no key could be generated");
+
     wrapping_key_full_name(c->name, &c->id, full_name);
     TRY(put(c, full_name, err)); /* first, so that nothing is ever encrypted with a key that cannot be found again */
     TRY(put(c, c->name, err));
+
     if (c->json) /* names need no escaping */
         (void)printf("{\"name\":\"%s\",\"id\":\"%s\",\"secret\":\"%s\",\"rotated\":%s}\n", c->name, c->id.text,
                      full_name, c->is_rotation ? "true" : "false");
@@ -204,15 +219,18 @@ int key_command(int argc, char **argv, struct err *err)
     struct options parser = {
         .argc = argc, .argv = argv, .table = table, .count = sizeof(table) / sizeof(table[0]), .refuses_repeats = true};
     struct cli_list operands = {.count = 0};
+
     TRY(options_parse(&parser, &operands, err));
     if (operands.count != 1)
         return err_set(err, ERR_USAGE, "give the name of one key, such as shop/vault");
     c.name = operands.at[0];
     TRY(wrapping_key_check_name(c.name, err));
+
     c.rows = json_array();
     if (c.rows == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     int rc = store(&c, err);
+
     secret_free(c.value);
     json_decref(c.rows);
     return rc;

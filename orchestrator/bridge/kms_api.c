@@ -68,6 +68,7 @@ static int status(struct kms_api *api, struct grpc_response *ret, struct err *er
     int rc = update_key_id(api, err);
     if (rc == SECRET_PENDING && api->key_id[0] == '\0')
         return rc;
+
     CLEANUP(buf_done) struct buf health;
     buf_init(&health, (size_t)4 * ERR_TEXT_MAX);
     buf_printable(&health, bytes_str(rc < 0 ? err->text : "ok")); /* Go refuses a string that is not UTF-8 */
@@ -88,8 +89,10 @@ static int wrap(struct kms_api *api, struct bytes plain, struct grpc_response *r
     struct wrapping_key_id id;
     if (plain.len == 0 || plain.len > PLAINTEXT_MAX)
         return err_set(err, ERR_USAGE, "the plaintext must have 1 to %u bytes", PLAINTEXT_MAX);
+
     TRY(wrapping_key_encrypt(&api->source, api->key, plain, &id, cipher, err));
     wrapping_key_full_name(api->key, &id, key_id);
+
     response.ciphertext = field(BYTES(cipher, plain.len + WRAPPING_KEY_OVERHEAD));
     response.key_id = field(bytes_str(key_id));
     pack(&response.base, ret);
@@ -105,6 +108,7 @@ static int unwrap(struct kms_api *api, const Kms__DecryptRequest *request, struc
         return err_set(err, ERR_USAGE, "the data was not encrypted with the --key of this bridge");
     if (request->ciphertext.len > KMS_CIPHERTEXT_MAX)
         return err_set(err, ERR_USAGE, "the ciphertext may have up to %u bytes", KMS_CIPHERTEXT_MAX);
+
     TRY(wrapping_key_decrypt(&api->source, api->key, &id, view(request->ciphertext), plain, err));
     response.plaintext = field(BYTES(plain, request->ciphertext.len - WRAPPING_KEY_OVERHEAD));
     pack(&response.base, ret);
@@ -119,6 +123,7 @@ int kms_api_call(void *arg, const char *method, struct bytes request, struct grp
         return status(arg, ret, err);
     if (!is_encrypt && strcmp(method, SERVICE "Decrypt") != 0)
         return err_set(err, ERR_VERSION, "enfilade-bridge serves only KMS v2: set `apiVersion: v2` for this provider");
+
     const size_t failure_count = wiped_heap_failure_count();
     ProtobufCMessage *message =
         protobuf_c_message_unpack(is_encrypt ? &kms__plaintext__descriptor : &kms__decrypt_request__descriptor,
@@ -127,6 +132,7 @@ int kms_api_call(void *arg, const char *method, struct bytes request, struct grp
         return err_set(err, ERR_BUSY, "enfilade-bridge has no locked memory left");
     if (message == NULL)
         return err_set(err, ERR_USAGE, "the request is not a valid message");
+
     int rc;
     if (is_encrypt)
         rc = wrap(arg, view(((Kms__Plaintext *)message)->plaintext), ret, err);

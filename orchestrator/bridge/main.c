@@ -66,11 +66,13 @@ static void print_error(const struct err *err, bool json)
     const char *printable = buf_cstr(&text);
     json_t *object = json_pack("{s:s,s:s,s:i}", "error", err_name(err->code), "text", printable, "exit_code",
                                (int)err_exit(err->code));
+
     if (json)
         (void)json_dumpf(object, stderr, JSON_COMPACT);
     else
         (void)fprintf(stderr, "enfilade-bridge: %s", printable != NULL ? printable : "out of memory");
     (void)fputc('\n', stderr);
+
     json_decref(object);
     buf_done(&text);
 }
@@ -93,6 +95,7 @@ int main(int argc, char **argv)
         return fputs(help, stdout) < 0 || fflush(stdout) != 0 ? EXIT_INTERNAL : EXIT_DONE;
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return puts("enfilade-bridge " ENFILADE_VERSION) < 0 || fflush(stdout) != 0 ? EXIT_INTERNAL : EXIT_DONE;
+
     (void)signal(SIGPIPE, SIG_IGN);
     int rc = dispatch(argc, argv, &err);
     if (rc >= 0)

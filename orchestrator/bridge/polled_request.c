@@ -24,6 +24,7 @@ static int begin(uv_loop_t *loop, struct polled_request *p, struct err *err)
     int rc = enf_start(p->request);
     if (rc != ENF_PENDING)
         return err_set(err, rc != 0 ? rc : ERR_INTERNAL, "%s", enf_result_of(p->request)->text);
+
     if (uv_poll_init(loop, &p->poll, enf_fd(p->request)) != 0)
         return err_set(err, ERR_IO, "the event loop cannot watch another descriptor");
     p->poll.data = p;
@@ -40,6 +41,7 @@ int polled_request_start(uv_loop_t *loop, struct enf_request *request,
         enf_request_free(request);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     *p = (struct polled_request){.request = request, .done = done, .arg = arg};
     int rc = begin(loop, p, err);
     if (rc != 0) {

@@ -138,6 +138,7 @@ static void finish(struct entry *n)
     const struct secret_cache_options *o = &n->cache->options;
     struct entry *held = find(n->cache, n->name, true);
     uint64_t keep_ms = n->value != NULL ? hold_ms(n) : o->retry_after_ms;
+
     if (held != NULL && n->value == NULL && !is_refusal(n->failure.code)) {
         const uint64_t now_ms = clock_system_monotonic_ms();
         log_warn("could not refresh '%s', which stays in memory for %" PRIu64 " more seconds: %s", n->name,
@@ -146,12 +147,15 @@ static void finish(struct entry *n)
         entry_clear(n);
         return;
     }
+
     if (held != NULL)
         entry_clear(held);
     if (n->value != NULL)
         log_info("opened '%s', version %" PRIu64, n->name, enf_secret_generation(n->value));
     else
         log_warn("could not open '%s': %s", n->label, n->failure.text);
+
+    /* The entry cannot expire while the waiting callers take its result. Its own time begins after that. */
     n->state = ENTRY_ENDED;
     n->until_ms = UINT64_MAX;
     n->refresh_ms = n->value != NULL && o->refresh_ms > 0 ? clock_system_monotonic_ms() + o->refresh_ms : UINT64_MAX;
@@ -169,6 +173,7 @@ static bool should_pause(struct entry *n, const struct enf_result *result)
     uint64_t pause_ms = max_u64(spent_ms, result->retry_after_ms);
     uint64_t wait_ms = n->cache->options.wait_ms;
     bool is_denial = result->code == ERR_QUOTA || result->code == ERR_TIME || result->code == ERR_EXPIRED;
+
     if (result->retry == 0 || is_denial || spent_ms + result->retry_after_ms >= wait_ms)
         return false;
     n->until_ms = spent_ms + pause_ms < wait_ms ? now_ms + pause_ms : n->began_ms + wait_ms;
@@ -222,9 +227,11 @@ static void on_walked(void *arg, struct enf_request *request)
         set_failure(n, rc, result->text, result->generation > 0);
     if (rc != 0 && result->denial_id[0] != '\0')
         (void)err_wrap(&n->failure, rc, "denial %s at %s", result->denial_id, result->node);
+
     bool is_pausing = rc != 0 && should_pause(n, result);
     polled_request_close(n->walk);
     n->walk = NULL;
+
     if (is_pausing) {
         log_info("'%s' is not available yet: %s", n->label, n->failure.text);
         n->state = ENTRY_PAUSING;
@@ -291,11 +298,13 @@ static struct entry *make_room(struct secret_cache *c)
     struct entry *first = find_free(c);
     if (first != NULL)
         return first;
+
     for (struct entry *n = c->entries; n < c->entries + SECRET_CACHE_MAX; n++) {
         bool is_in_use = n->state != ENTRY_ENDED || n->until_ms == UINT64_MAX;
         if (!is_in_use && (first == NULL || is_dropped_before(n, first)))
             first = n;
     }
+
     if (first != NULL)
         entry_clear(first);
     return first;
@@ -306,6 +315,7 @@ static int open_into(struct entry *n, const char *name, struct err *err)
 {
     if (n == NULL)
         return err_set(err, ERR_BUSY, "too many secrets are being opened: try again");
+
     (void)snprintf(n->name, sizeof(n->name), "%s", name);
     n->began_ms = clock_system_monotonic_ms();
     const int rc = start_walk(n);
@@ -327,10 +337,12 @@ static int get(void *arg, const char *name, struct secret_value *ret_value, stru
 
     if (clock_system_monotonic_ms() >= n->refresh_ms && find(arg, name, false) == NULL)
         (void)open_into(find_free(arg), name, NULL); /* after an error, the next use tries again */
+
     if (n->value == NULL)
         return err_set(err, n->failure.code, "%s", n->failure.text);
     if (n->watch.refusal.code != 0)
         return err_set(err, n->watch.refusal.code, "%s", n->watch.refusal.text);
+
     *ret_value = value_of(n);
     return 0;
 }
@@ -359,10 +371,12 @@ int secret_cache_start(uv_loop_t *loop, struct enf *e, const struct secret_cache
     struct secret_cache *c = calloc(1, sizeof(*c));
     if (c == NULL)
         return ERR_NOMEM;
+
     c->e = e;
     c->options = *options;
     for (size_t i = 0; i < SECRET_CACHE_MAX; i++)
         c->entries[i].cache = c;
+
     (void)uv_timer_init(loop, &c->timer);
     c->timer.data = c;
     (void)uv_timer_start(&c->timer, on_tick, TICK_MS, TICK_MS);

@@ -42,6 +42,7 @@ static void on_request(void *arg, uint64_t request_id, const struct http_message
     struct callers *callers = &b->options.callers;
     struct vault_answer answer;
     struct err err = {0};
+
     int rc;
     if (needs_token(b, request))
         rc = callers_check(callers, uid, vault_api_token(request), &err);
@@ -52,6 +53,7 @@ static void on_request(void *arg, uint64_t request_id, const struct http_message
         answer = vault_api_error(&err);
     else if (vault_api_answer(&b->vault, request, http_server_saved(b->http, request_id), &answer) == SECRET_PENDING)
         return;
+
     http_server_respond(b->http, request_id, answer.code, NULL, BYTES(answer.json.p, answer.json.len));
     wiped_heap_free(answer.json.p);
 }
@@ -93,6 +95,7 @@ static void on_signal(uv_signal_t *handle, int number)
         uv_stop(&b->loop);
         return;
     }
+
     secret_cache_clear(b->cache);
     log_info("dropped all keys, secrets and failures from memory");
 }
@@ -115,12 +118,14 @@ static int start_server(struct bridge *b, struct err *err)
                                            .after_refusal = "\"]}",
                                            .arg = b};
     const struct grpc_service service = {.call = kms_api_call, .arg = &b->kms};
+
     o->cache.on_walk_ended = on_walk_ended;
     o->cache.on_retrying = on_retrying;
     o->cache.label = label_secret;
     o->cache.arg = b;
     if (secret_cache_start(&b->loop, b->e, &o->cache, &b->cache) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     if (o->is_kms) {
         b->kms = (struct kms_api){.key = o->keys.at[0].name, .source = secret_cache_source(b->cache)};
         return grpc_server_start(&b->loop, o->address, &o->callers, &service, &b->grpc, err);
@@ -138,9 +143,11 @@ static void close_loop(struct bridge *b)
         grpc_server_stop(b->grpc);
     if (b->cache != NULL)
         secret_cache_stop(b->cache);
+
     for (size_t i = 0; i < SIGNAL_COUNT; i++)
         uv_close((uv_handle_t *)&b->signals[i], NULL);
     uv_close((uv_handle_t *)&b->watchdog, NULL);
+
     (void)uv_run(&b->loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&b->loop);
 }
@@ -150,14 +157,17 @@ static int run_loop(struct bridge *b, struct err *err)
     static const int numbers[SIGNAL_COUNT] = {SIGTERM, SIGINT, SIGHUP};
     if (uv_loop_init(&b->loop) != 0)
         return err_set(err, ERR_IO, "the event loop cannot be created; raise `ulimit -n`");
+
     for (size_t i = 0; i < SIGNAL_COUNT; i++) {
         (void)uv_signal_init(&b->loop, &b->signals[i]);
         b->signals[i].data = b;
         (void)uv_signal_start(&b->signals[i], on_signal, numbers[i]);
     }
+
     (void)uv_timer_init(&b->loop, &b->watchdog);
     b->watchdog.data = b;
     (void)uv_timer_start(&b->watchdog, on_watchdog, WATCHDOG_MS, WATCHDOG_MS);
+
     int rc = start_server(b, err);
     if (rc == 0) {
         log_info("ready on %s", b->options.address);
@@ -165,6 +175,7 @@ static int run_loop(struct bridge *b, struct err *err)
         (void)uv_run(&b->loop, UV_RUN_DEFAULT);
         notify_stopping();
     }
+
     close_loop(b);
     return rc;
 }
@@ -175,14 +186,17 @@ int serve(bool is_kms, int argc, char **argv, struct err *err)
     TRY(serve_options_read(argc, argv, &b.options, err));
     log_setup("enfilade-bridge", b.options.json, LOG_LEVEL_INFO);
     json_set_alloc_funcs(wiped_heap_alloc, wiped_heap_free); /* for libenfilade's threads too */
+
     int rc = b.options.allows_swap ? enf_setup(ENF_ALLOW_SWAP, 0) : 0;
     if (rc == 0)
         rc = enf_open(b.options.config, &b.e);
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
+
     if (!wiped_heap_lock(b.options.allows_swap) && !b.options.allows_swap) /* such a bridge ran in earlier releases */
         log_warn("plaintexts may be swapped out: " WIPED_HEAP_ADVICE " to 8 MiB");
     enf_observe_notices(b.e, on_notice, NULL);
+
     rc = run_loop(&b, err);
     enf_close(b.e);
     return rc;

@@ -34,6 +34,7 @@ static int read_path(const char *text, struct vault_path *ret, struct err *err)
     static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/";
     size_t len = strcspn(text, "=");
     *ret = (struct vault_path){.path = BYTES(text, len), .name = text[len] == '=' ? text + len + 1 : text};
+
     if (!secret_name_is_valid(ret->name) && !name_ok(bytes_str(ret->name)))
         return err_set(err, ERR_USAGE, "this is not the name of a secret: %s", secret_name_fault(ret->name).text);
     if (len == 0 || strspn(text, allowed) != len || text[0] == '/')
@@ -120,6 +121,7 @@ static int read_listen(const struct raw *raw, struct serve_options *o, struct er
         return err_set(err, ERR_USAGE, "--listen needs --token-file, because every local user can connect to a port");
     if (raw->users.count > 0)
         return err_set(err, ERR_USAGE, "--user needs --socket, because TCP does not identify the caller");
+
     (void)snprintf(o->address, sizeof(o->address), "%s", raw->listen);
     return 0;
 }
@@ -133,6 +135,7 @@ static int read_socket(const struct raw *raw, struct serve_options *o, struct er
         TRY(file_join(directory, raw->socket, o->address, sizeof(o->address), err));
     else
         return err_set(err, ERR_USAGE, "--socket: give an absolute path");
+
     if (strlen(o->address) > SOCKET_PATH_MAX)
         return err_set(err, ERR_USAGE, "--socket: the path is too long; it may have %u bytes", SOCKET_PATH_MAX);
     return callers_set_users(&o->callers, &raw->users, err);
@@ -169,6 +172,7 @@ static int parse(int argc, char **argv, struct raw *raw, struct serve_options *o
     struct options parser = {.argc = argc, .argv = argv, .table = table, .refuses_repeats = true};
     struct cli_list operands = {.count = 0};
     parser.count = sizeof(table) / sizeof(table[0]) - (o->is_kms ? VAULT_ONLY_COUNT : 0);
+
     TRY(options_parse(&parser, &operands, err));
     if (operands.count > 0)
         return err_set(err, ERR_USAGE, "unexpected argument without an option; repeat the option for each value");
@@ -181,16 +185,19 @@ int serve_options_read(int argc, char **argv, struct serve_options *o, struct er
     TRY(parse(argc, argv, &raw, o, err));
     TRY(check_command(&raw, o->is_kms, err));
     TRY(read_keys_and_secrets(&raw, o, err));
+
     TRY(read_duration(raw.hold != NULL ? raw.hold : "15m", "hold", &o->cache.hold_ms, err));
     TRY(read_duration(raw.refresh != NULL ? raw.refresh : "0", "refresh", &o->cache.refresh_ms, err));
     if (o->cache.refresh_ms > 0 && o->cache.refresh_ms >= o->cache.hold_ms)
         return err_set(err, ERR_USAGE, "--refresh must be shorter than --hold, as in --hold 1h --refresh 15m");
     TRY(read_duration(raw.retry_after != NULL ? raw.retry_after : "10s", "retry-after", &o->cache.retry_after_ms, err));
     TRY(read_duration(raw.wait != NULL ? raw.wait : "45s", "wait", &o->cache.wait_ms, err));
+
     if (raw.socket != NULL)
         TRY(read_socket(&raw, o, err));
     else
         TRY(read_listen(&raw, o, err));
+
     if (o->config == NULL)
         o->config = getenv("ENFILADE_CONFIG");
     if (o->config == NULL || o->config[0] == '\0')
