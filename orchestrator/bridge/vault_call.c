@@ -1,5 +1,7 @@
 /* vault_call: reads the parts of a URL, and writes JSON text. */
 #include "orchestrator/bridge/vault_call.h"
+#include "common/base/cleanup.h"
+#include "common/base/prefix.h"
 #include <openssl/evp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,9 +14,10 @@
 
 bool vault_call_take_prefix(struct bytes *text, const char *prefix)
 {
-    size_t len = strlen(prefix);
-    if (text->len < len || memcmp(text->p, prefix, len) != 0)
+    if (!bytes_start_with(*text, prefix))
         return false;
+
+    size_t len = strlen(prefix);
     *text = BYTES(text->p + len, text->len - len);
     return true;
 }
@@ -155,9 +158,8 @@ void vault_call_string(struct vault_call *c, struct bytes utf8)
 
 void vault_call_error(struct vault_call *c, const struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, (size_t)4 * ERR_TEXT_MAX);
     buf_printable(&text, bytes_str(err->text));
     vault_call_string(c, buf_view(&text));
-    buf_done(&text);
 }

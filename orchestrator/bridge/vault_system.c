@@ -1,5 +1,6 @@
 /* vault_system: describes the bridge in Vault's terms, as one server whose token never expires. */
 #include "orchestrator/bridge/vault_system.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include <inttypes.h>
 
@@ -19,8 +20,12 @@ static int find_seal(const struct vault_api *api, bool *ret_is_sealed)
     struct err why = {0};
     const bool has_keys = api->keys.count > 0;
     const char *name = has_keys ? api->keys.at[0].name : api->secrets.at[0].name;
-    const int rc = has_keys ? wrapping_key_current(&api->source, name, &id, &why)
-                            : api->source.get(api->source.arg, name, &value, &why);
+    int rc;
+    if (has_keys)
+        rc = wrapping_key_current(&api->source, name, &id, &why);
+    else
+        rc = api->source.get(api->source.arg, name, &value, &why);
+
     *ret_is_sealed = rc != 0;
     return rc == SECRET_PENDING && !api->source.is_retrying(api->source.arg, name) ? rc : 0;
 }
@@ -151,18 +156,17 @@ int vault_system_list_ui_mounts(struct vault_call *c, struct err *err)
 
 int vault_system_describe_mount(struct vault_call *c, struct err *err)
 {
-    struct buf path;
     const struct bytes mount = vault_call_take_until(&c->path, '/');
     const bool is_transit = c->api->keys.count > 0 && bytes_is(mount, TRANSIT_MOUNT);
     const char *members = is_transit ? TRANSIT_MEMBERS : KV_MEMBERS;
     if (mount.len > VAULT_SHOWN_MAX || !vault_call_is_utf8(mount))
         return err_set(err, ERR_USAGE, "the name of a mount must be UTF-8, and have up to %d bytes", VAULT_SHOWN_MAX);
+    CLEANUP(buf_done) struct buf path;
     buf_init(&path, VAULT_SHOWN_MAX + 1);
     buf_put(&path, mount);
     buf_str(&path, "/");
     vault_call_printf(c, "{%s," VAULT_BEFORE_DATA "{%s,\"path\":", members, members);
     vault_call_string(c, buf_view(&path));
     vault_call_printf(c, "}}");
-    buf_done(&path);
     return 0;
 }

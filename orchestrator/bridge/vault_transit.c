@@ -1,6 +1,7 @@
 /* vault_transit: converts between Vault's JSON and the calls of wrapping_key. */
 #include "orchestrator/bridge/vault_transit.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "orchestrator/fields/fields.h"
 #include <inttypes.h>
 #include <openssl/evp.h>
@@ -46,7 +47,7 @@ static const char *find_key(const struct vault_call *c)
 /* Vault's clients keep a key's version in 32 bits, so it cannot be the id. */
 static uint64_t version_of(const struct wrapping_key_id *id)
 {
-    return id->version < INT32_MAX ? id->version : INT32_MAX;
+    return min_u64(id->version, INT32_MAX);
 }
 
 /* ---- parameters */

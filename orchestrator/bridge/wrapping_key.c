@@ -1,6 +1,7 @@
 /* wrapping_key: reads a key from its secret for each call, and wipes the copy afterwards. */
 #include "orchestrator/bridge/wrapping_key.h"
 #include "common/base/clock.h"
+#include "common/base/prefix.h"
 #include <inttypes.h>
 #include <limits.h>
 #include <openssl/evp.h>
@@ -84,8 +85,7 @@ int wrapping_key_generate(const char *name, uint64_t now_ms, struct wrapping_key
 
 bool wrapping_key_is_key(struct bytes value)
 {
-    const size_t len = strlen(SECRET_KIND_FORMAT_PREFIX);
-    return value.len >= len && memcmp(value.p, SECRET_KIND_FORMAT_PREFIX, len) == 0;
+    return bytes_start_with(value, SECRET_KIND_FORMAT_PREFIX);
 }
 
 static int parse(struct bytes value, const char *name, struct key *ret)
