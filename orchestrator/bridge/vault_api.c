@@ -43,6 +43,7 @@ static bool has_path(const struct route *r, const struct http_message *request, 
     *ret_rest = request->path;
     if (!vault_call_take_prefix(ret_rest, "/v1/"))
         return false;
+
     if (r->kind == PATH_PUBLIC || r->kind == PATH_WHOLE)
         return bytes_is(*ret_rest, r->path);
     if (r->kind == PATH_IN_MOUNT)
@@ -78,8 +79,8 @@ static bool asks_for_list(const struct http_message *request)
     return request->method == HTTP_METHOD_LIST;
 }
 
-/* The refusals begin with Vault's words. Their status is not 404, which clients take for a secret that does not exist.
- */
+/* The refusals begin with Vault's words. Their status is not 404, because clients take that to mean that a secret does
+ * not exist. */
 static int dispatch(struct vault_call *c, struct err *err)
 {
     if (asks_for_list(c->request))
@@ -103,6 +104,7 @@ struct vault_answer vault_api_error(const struct err *err)
     vault_call_printf(&c, "{\"errors\":[");
     vault_call_error(&c, err);
     vault_call_printf(&c, "]}");
+
     if (!c.is_out_of_memory)
         return (struct vault_answer){c.code, c.out};
     wiped_heap_free(c.out.p);
@@ -118,6 +120,7 @@ int vault_api_answer(const struct vault_api *api, const struct http_message *req
     int rc = dispatch(&c, &err);
     if (c.is_out_of_memory)
         rc = err_set(&err, ERR_BUSY, "enfilade-bridge has no locked memory left: try again, or " WIPED_HEAP_ADVICE);
+
     if (rc != 0)
         wiped_heap_free(c.out.p);
     if (rc == SECRET_PENDING)

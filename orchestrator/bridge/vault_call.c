@@ -39,6 +39,7 @@ int vault_call_number(struct bytes digits, const char *what, uint64_t *ret, stru
             return err_set(err, ERR_USAGE, "the %s must be a number of up to 19 digits", what);
         number = number * 10 + (uint64_t)(digits.p[i] - '0');
     }
+
     *ret = number;
     return 0;
 }
@@ -93,6 +94,7 @@ static uint8_t *extend(struct vault_call *c, size_t len)
         if (grown != NULL)
             *out = (struct wiped_buf){.p = grown, .len = out->len, .room = room};
     }
+
     if (c->is_out_of_memory)
         return NULL;
     out->len += len;
@@ -112,6 +114,7 @@ void vault_call_printf(struct vault_call *c, const char *format, ...)
     va_start(arguments, format);
     const size_t len = (size_t)vsnprintf(NULL, 0, format, arguments);
     va_end(arguments);
+
     char *to = (char *)extend(c, len);
     if (to == NULL)
         return;
@@ -137,6 +140,7 @@ static size_t escape(uint8_t byte, char *to)
         to[1] = letters[found - special];
         return 2;
     }
+
     if (byte < ' ')
         return (size_t)snprintf(to, ESCAPE_MAX, "\\u%04x", byte);
     to[0] = (char)byte;
@@ -149,6 +153,7 @@ void vault_call_string(struct vault_call *c, struct bytes utf8)
     size_t len = 0;
     for (size_t i = 0; i < utf8.len; i++)
         len += escape(utf8.p[i], escaped);
+
     vault_call_printf(c, "\"");
     char *to = (char *)extend(c, len);
     for (size_t i = 0; to != NULL && i < utf8.len; i++)

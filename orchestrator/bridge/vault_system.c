@@ -20,6 +20,7 @@ static int find_seal(const struct vault_api *api, bool *ret_is_sealed)
     struct err why = {0};
     const bool has_keys = api->keys.count > 0;
     const char *name = has_keys ? api->keys.at[0].name : api->secrets.at[0].name;
+
     int rc;
     if (has_keys)
         rc = wrapping_key_current(&api->source, name, &id, &why);
@@ -40,10 +41,12 @@ int vault_system_health(struct vault_call *c, struct err *err)
 {
     uint64_t active_code = HTTP_OK, sealed_code = HTTP_UNAVAILABLE;
     bool is_sealed = true;
+
     TRY(vault_call_query(c, "activecode", &active_code, err));
     TRY(vault_call_query(c, "sealedcode", &sealed_code, err));
     TRY(vault_call_check_status(active_code, err));
     TRY(vault_call_check_status(sealed_code, err));
+
     TRY(find_seal(c->api, &is_sealed));
     c->code = (enum http_code)(is_sealed ? sealed_code : active_code);
     begin_status(c, is_sealed);
@@ -161,10 +164,12 @@ int vault_system_describe_mount(struct vault_call *c, struct err *err)
     const char *members = is_transit ? TRANSIT_MEMBERS : KV_MEMBERS;
     if (mount.len > VAULT_SHOWN_MAX || !vault_call_is_utf8(mount))
         return err_set(err, ERR_USAGE, "the name of a mount must be UTF-8, and have up to %d bytes", VAULT_SHOWN_MAX);
+
     CLEANUP(buf_done) struct buf path;
     buf_init(&path, VAULT_SHOWN_MAX + 1);
     buf_put(&path, mount);
     buf_str(&path, "/");
+
     vault_call_printf(c, "{%s," VAULT_BEFORE_DATA "{%s,\"path\":", members, members);
     vault_call_string(c, buf_view(&path));
     vault_call_printf(c, "}}");

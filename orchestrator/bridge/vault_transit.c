@@ -89,6 +89,7 @@ static int read_parameters(const struct transit *t, struct fields members, bool 
         else if (!has_no_effect(&f))
             rc = err_set(err, ERR_USAGE, "enfilade-bridge does not support the parameter '%s' with this value", f.key);
     }
+
     if (rc == 0 && p->batch.raw.len == 0 && p->input.kind != FIELD_STRING)
         return err_set(err, ERR_USAGE, "%s must be a JSON object with the string '%s'",
                        is_item ? "each item" : "the body", t->parameter);
@@ -119,9 +120,11 @@ static int decode_plaintext(struct transit *t, size_t *ret_len)
     const struct bytes text = BYTES(t->text, t->text_len);
     if (text.len % 4 != 0 || EVP_DecodeBlock(t->plain, text.p, (int)text.len) < 0)
         return ERR_FORMAT;
+
     size_t len = text.len / 4 * 3;
     for (size_t i = 1; len > 0 && i <= 2 && text.p[text.len - i] == '='; i++)
         len--;
+
     const int again_len = EVP_EncodeBlock(t->cipher, t->plain, (int)len);
     *ret_len = len;
     return bytes_equal(BYTES(t->cipher, (size_t)again_len), text) ? 0 : ERR_FORMAT;
@@ -231,6 +234,7 @@ static int answer_item(struct transit *t, const struct field *item)
     struct parameters p = {0};
     struct err err = {0};
     vault_call_printf(c, "%s{", progress->done_count > 0 ? "," : "");
+
     int rc = read_parameters(t, item->kind == FIELD_OBJECT ? fields_inside(item) : (struct fields){0}, true, &p, &err);
     if (rc == 0)
         rc = convert(t, &p.input, &err);
@@ -238,6 +242,7 @@ static int answer_item(struct transit *t, const struct field *item)
         c->out.len = len_before;
         return rc;
     }
+
     if (rc != 0) {
         vault_call_printf(c, "\"error\":");
         vault_call_error(c, &err);
@@ -245,6 +250,7 @@ static int answer_item(struct transit *t, const struct field *item)
         if (rc != ERR_NOT_FOUND && vault_call_status_of(rc) > progress->failure) /* 404 would stand for the URL */
             progress->failure = vault_call_status_of(rc);
     }
+
     vault_call_printf(c, ",\"reference\":");
     vault_call_put(c, p.reference.raw.len > 0 ? p.reference.raw : bytes_str("\"\""));
     vault_call_printf(c, "}");
@@ -260,6 +266,7 @@ static int check_batch(const struct parameters *p, uint64_t *ret_partial_code, s
         count++;
     if (count == 0 || count > VAULT_BATCH_MAX)
         return err_set(err, ERR_USAGE, "batch_input must have 1 to %u items", VAULT_BATCH_MAX);
+
     TRY(vault_call_number(p->partial_code.raw, p->partial_code.key, ret_partial_code, err));
     return *ret_partial_code == 0 ? 0 : vault_call_check_status(*ret_partial_code, err);
 }
@@ -293,20 +300,25 @@ static int answer(struct transit *t, struct err *err)
     const size_t room = c->request->body.len + WRAPPING_KEY_OVERHEAD;
     struct fields members;
     struct parameters p = {0};
+
     t->key = find_key(c);
     if (t->key == NULL)
         return err_set(err, ERR_POLICY, "enfilade-bridge was not started with --key %.*s", VAULT_SHOWN(c->path));
+
     if (fields_init(&members, c->request->body, NULL) != 0)
         members = (struct fields){0};
     TRY(read_parameters(t, members, false, &p, err));
+
     t->text = wiped_heap_alloc(3 * room);
     c->is_out_of_memory = t->text == NULL;
     if (t->text == NULL)
         return ERR_NOMEM;
     t->plain = t->text + room;
     t->cipher = t->plain + room;
+
     if (p.batch.raw.len > 0)
         return answer_batch(t, &p, err);
+
     begin_or_resume(t, "{" VAULT_BEFORE_DATA "{");
     TRY(convert(t, &p.input, err));
     vault_call_printf(c, "}}");
@@ -354,6 +366,7 @@ int vault_transit_describe_key(struct vault_call *c, struct err *err)
     if (key == NULL)
         return err_set(err, ERR_NOT_FOUND, "enfilade-bridge was not started with --key %.*s", VAULT_SHOWN(c->path));
     TRY(wrapping_key_current(&c->api->source, key, &id, err));
+
     vault_call_printf(c, "{" VAULT_BEFORE_DATA "{\"name\":");
     vault_call_string(c, c->path);
     vault_call_printf(c,

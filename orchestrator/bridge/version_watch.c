@@ -37,6 +37,7 @@ static void judge_copy(struct version_watch *w, int code, const char *why)
 {
     const int before = w->refusal.code;
     w->has_seen_copy = w->has_seen_copy || code == 0;
+
     if (code == 0)
         w->refusal = (struct err){0};
     else if (code == ERR_NOT_FOUND)
@@ -46,6 +47,7 @@ static void judge_copy(struct version_watch *w, int code, const char *why)
                       w->decrypting_name);
     else if (!w->has_seen_copy && before != ERR_NOT_FOUND)
         (void)err_set(&w->refusal, ERR_UNAVAILABLE, "cannot find out whether '%s' exists: %s", w->decrypting_name, why);
+
     if (w->refusal.code != before && w->refusal.code != 0)
         log_warn("%s", w->refusal.text);
     else if (w->refusal.code != before)
@@ -66,6 +68,7 @@ static bool ask_for_copy(struct version_watch *w)
     struct err why = {0};
     if (w->decrypting_name[0] == '\0')
         return false;
+
     int rc = ask(w, w->decrypting_name, on_copy, &why);
     if (rc != 0)
         judge_copy(w, rc, why.text);
@@ -105,6 +108,7 @@ void version_watch_tick(struct version_watch *w)
     struct err why = {0};
     if (w->name == NULL || w->request != NULL || clock_system_monotonic_ms() < w->due_ms)
         return;
+
     if (ask(w, w->name, on_version, &why) == 0)
         return;
     log_warn("cannot ask for the current version of '%s': %s", w->name, why.text);

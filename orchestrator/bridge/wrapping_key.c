@@ -39,6 +39,7 @@ int wrapping_key_parse_id(struct bytes text, struct wrapping_key_id *ret_id)
     for (size_t i = 0; i < text.len; i++)
         if (text.p[i] < '0' || text.p[i] > '9')
             return ERR_FORMAT;
+
     memcpy(ret_id->text, text.p, text.len);
     ret_id->text[text.len] = '\0';
     return 0;
@@ -67,11 +68,14 @@ int wrapping_key_generate(const char *name, uint64_t now_ms, struct wrapping_key
     uint8_t key[KEY_LEN];
     uint64_t random = 0;
     size_t len = secret_kind_value_len(strlen(name));
+
     if (RAND_bytes((uint8_t *)&random, sizeof(random)) != 1 || RAND_priv_bytes(key, sizeof(key)) != 1)
         return ERR_INTERNAL;
+
     clock_text(now_ms, date);
     (void)snprintf(ret_id->text, sizeof(ret_id->text), "%.4s%.2s%.2s%011" PRIu64, date, date + 5, date + 8,
                    random % RANDOM_IDS);
+
     int rc = secret_new(len, ret_value);
     if (rc == 0) {
         char *text = (char *)secret_write(*ret_value);
@@ -79,6 +83,7 @@ int wrapping_key_generate(const char *name, uint64_t now_ms, struct wrapping_key
         hex_encode(BYTES_OF(key), text + len - 2 * KEY_LEN - 1);
         text[len - 1] = '\n';
     }
+
     wipe(key, sizeof(key));
     return rc;
 }
@@ -95,6 +100,7 @@ static int parse(struct bytes value, const char *name, struct key *ret)
     TRY(cursor_line(&c, &format));
     TRY(cursor_line(&c, &full_name));
     TRY(cursor_line(&c, &hex));
+
     if (!bytes_is(format, SECRET_KIND_FORMAT_LINE) || c.left.len > 0)
         return ERR_FORMAT;
     TRY(wrapping_key_parse_full_name(full_name, name, &ret->id));
@@ -124,6 +130,7 @@ static int get_by_id(const struct secret_source *source, const char *name, const
     struct secret_value value;
     if (parse_with_id(source->peek(source->arg, name).data, name, id, ret)) /* saves a walk */
         return 0;
+
     wrapping_key_full_name(name, id, full_name);
     TRY(source->get(source->arg, full_name, &value, err));
     if (!parse_with_id(value.data, name, id, ret))
@@ -162,6 +169,8 @@ static bool gcm(const struct key *key, const char *name, bool is_encrypting, con
               EVP_CipherFinal_ex(c, nothing, &len) == 1 &&
               (!is_encrypting || EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_GET_TAG, GCM_TAG_LEN, tag) == 1);
     EVP_CIPHER_CTX_free(c);
+
+    /* Decryption writes before it checks the tag, and the caller must not get that unauthenticated plaintext. */
     if (!ok)
         wipe(ret_out, in.len);
     return ok;
@@ -189,8 +198,10 @@ int wrapping_key_decrypt(const struct secret_source *source, const char *name, c
     uint8_t tag[GCM_TAG_LEN];
     if (cipher.len < WRAPPING_KEY_OVERHEAD)
         return err_set(err, ERR_USAGE, "the ciphertext is too short");
+
     const struct bytes body = BYTES(cipher.p + GCM_NONCE_LEN, cipher.len - WRAPPING_KEY_OVERHEAD);
     memcpy(tag, body.p + body.len, GCM_TAG_LEN);
+
     int rc = get_by_id(source, name, id, &key, err);
     if (rc == 0 && !gcm(&key, name, false, cipher.p, body, tag, ret_plain))
         rc = err_set(err, ERR_USAGE, "the ciphertext was altered, or was not made with the key '%s'", name);
