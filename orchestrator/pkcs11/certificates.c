@@ -25,9 +25,12 @@ static bool parse_pem(struct bytes file, struct parsed *ret)
     struct buf text;
     bool is_text = normalize_text(file, &text, NULL, NULL) == 0 && text.len > 0;
     BIO *bio = is_text ? BIO_new_mem_buf(text.p, (int)text.len) : NULL;
-    while (bio != NULL && ret->count <= CERTIFICATES_MAX &&
-           (ret->at[ret->count] = PEM_read_bio_X509(bio, NULL, no_passphrase, NULL)) != NULL)
+    while (bio != NULL && ret->count <= CERTIFICATES_MAX) {
+        ret->at[ret->count] = PEM_read_bio_X509(bio, NULL, no_passphrase, NULL);
+        if (ret->at[ret->count] == NULL)
+            break;
         ret->count++;
+    }
     bool is_whole = ret->count > CERTIFICATES_MAX || ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     BIO_free(bio);
     buf_done(&text);
@@ -43,9 +46,9 @@ static int parse(struct bytes file, struct parsed *ret, struct err *err)
     if (!is_whole || ret->count == 0)
         return err_set(err, ERR_CONFIG,
                        "it must hold one certificate in DER, or a chain in PEM, without damaged parts");
-    return ret->count <= CERTIFICATES_MAX
-               ? 0
-               : err_set(err, ERR_CONFIG, "it has more than %d certificates", CERTIFICATES_MAX);
+    if (ret->count > CERTIFICATES_MAX)
+        return err_set(err, ERR_CONFIG, "it has more than %d certificates", CERTIFICATES_MAX);
+    return 0;
 }
 
 static bool is_for_key(X509 *x, struct bytes spki)

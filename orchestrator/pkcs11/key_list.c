@@ -1,5 +1,6 @@
 /* key_list: asks the library for public keys and signatures. */
 #include "orchestrator/pkcs11/key_list.h"
+#include "common/base/cleanup.h"
 #include "common/base/yaml.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,16 +34,20 @@ static int fetch(const char *name, int made, struct enf_request *r, int expected
     return rc;
 }
 
-/* A key whose certificate cannot be used is still listed, because it is needed to request a new certificate. */
-static void read_certificates(struct listed_key *key, struct bytes spki, const char *path)
+static int read_certificates(struct listed_key *key, struct bytes spki, const char *path, struct err *err)
 {
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
+    TRY(file_read(path, CERTIFICATES_FILE_MAX, &file, err));
+
+    int rc = certificates_parse(buf_view(&file), spki, &key->certificates, err);
+    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+}
+
+/* A key whose certificate cannot be used is still listed, because it is needed to request a new certificate. */
+static void add_certificates(struct listed_key *key, struct bytes spki, const char *path)
+{
     struct err err = {0};
-    int rc = file_read(path, CERTIFICATES_FILE_MAX, &file, &err);
-    if (rc == 0 && (rc = certificates_parse(buf_view(&file), spki, &key->certificates, &err)) != 0)
-        rc = err_wrap(&err, rc, "%s", path);
-    buf_done(&file);
-    if (rc != 0)
+    if (read_certificates(key, spki, path, &err) != 0)
         (void)fprintf(stderr, "enfilade-pkcs11: %s: listed without its certificate: %s\n", key->name, err.text);
 }
 
@@ -61,7 +66,7 @@ static void look_up(struct enf *e, struct listed_key *key, const char *certifica
     if (key->can_sign)
         memcpy(key->public, public.p, public.len);
     if (key->can_sign && certificate_path != NULL)
-        read_certificates(key, spki, certificate_path);
+        add_certificates(key, spki, certificate_path);
     enf_secret_free(result);
 }
 
@@ -108,7 +113,11 @@ static void on_notice(void *arg, const struct enf_notice *notice)
 
 struct enf *key_list_handle(struct key_list *list)
 {
-    if (list->e == NULL && (list->e = open_handle()) != NULL)
+    if (list->e != NULL)
+        return list->e;
+
+    list->e = open_handle();
+    if (list->e != NULL)
         enf_observe_notices(list->e, on_notice, NULL);
     return list->e;
 }

@@ -70,7 +70,9 @@ static CK_RV check_slot(CK_SLOT_ID slot, const void *out)
     take_lock();
     if (!module.is_initialized)
         return leave(CKR_CRYPTOKI_NOT_INITIALIZED);
-    return leave(slot != SLOT ? CKR_SLOT_ID_INVALID : out == NULL ? CKR_ARGUMENTS_BAD : CKR_OK);
+    if (slot != SLOT)
+        return leave(CKR_SLOT_ID_INVALID);
+    return leave(out == NULL ? CKR_ARGUMENTS_BAD : CKR_OK);
 }
 
 static void end_signing(struct session *s)
@@ -385,12 +387,16 @@ static CK_RV sign_init(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_OBJ
 static CK_RV enter_signing(CK_SESSION_HANDLE handle, struct session **ret)
 {
     CK_RV rv = enter(handle, ret);
-    return rv == CKR_OK && (*ret)->signing == NULL ? leave(CKR_OPERATION_NOT_INITIALIZED) : rv;
+    if (rv == CKR_OK && (*ret)->signing == NULL)
+        return leave(CKR_OPERATION_NOT_INITIALIZED);
+    return rv;
 }
 
 static CK_RV add_data(struct signing *signing, const CK_BYTE *data, CK_ULONG len, struct err *err)
 {
-    return data != NULL || len == 0 ? signing_update(signing, BYTES(data, len), err) : CKR_ARGUMENTS_BAD;
+    if (data == NULL && len > 0)
+        return CKR_ARGUMENTS_BAD;
+    return signing_update(signing, BYTES(data, len), err);
 }
 
 static CK_RV sign_update(CK_SESSION_HANDLE handle, CK_BYTE *data, CK_ULONG len)
@@ -408,11 +414,17 @@ static CK_RV sign_update(CK_SESSION_HANDLE handle, CK_BYTE *data, CK_ULONG len)
 
 static CK_RV walk(struct enf *e, const struct listed_key *key, struct signing *signing, CK_BYTE *ret, struct err *err)
 {
+    if (e == NULL)
+        return CKR_DEVICE_ERROR;
+
     struct bytes input;
-    CK_RV rv = e != NULL ? signing_finish(signing, &input, err) : CKR_DEVICE_ERROR;
-    int rc = rv == CKR_OK ? key_list_sign(e, key, input, signing_uses_pss(signing), ret) : 0;
-    if (rc == 0)
+    CK_RV rv = signing_finish(signing, &input, err);
+    if (rv != CKR_OK)
         return rv;
+
+    int rc = key_list_sign(e, key, input, signing_uses_pss(signing), ret);
+    if (rc == 0)
+        return CKR_OK;
     return enf_exit_code(rc) == enf_exit_code(ENF_ERR_POLICY) ? CKR_FUNCTION_REJECTED : CKR_DEVICE_ERROR;
 }
 

@@ -196,10 +196,12 @@ CK_RV object_read(struct object o, CK_ATTRIBUTE *all, CK_ULONG count)
 
 bool object_matches(struct object o, const CK_ATTRIBUTE *all, CK_ULONG count)
 {
-    struct value v;
-    for (CK_ULONG i = 0; i < count; i++)
-        if (!value_of(o, all[i].type, &v) || all[i].ulValueLen != v.len ||
-            (v.len > 0 && (all[i].pValue == NULL || memcmp(all[i].pValue, v.at, v.len) != 0)))
+    for (CK_ULONG i = 0; i < count; i++) {
+        struct value v;
+        if (!value_of(o, all[i].type, &v) || all[i].ulValueLen != v.len)
             return false;
+        if (v.len > 0 && (all[i].pValue == NULL || memcmp(all[i].pValue, v.at, v.len) != 0))
+            return false;
+    }
     return true;
 }

@@ -1,5 +1,6 @@
 /* signing: a table of mechanisms. Hashing is done here, so the nodes see only a digest, except with EdDSA. */
 #include "orchestrator/pkcs11/signing.h"
+#include "common/base/minmax.h"
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
@@ -128,10 +129,12 @@ CK_RV signing_new(const CK_MECHANISM *mechanism, enum key_type type, struct sign
     s->mechanism = m;
     s->type = type;
     s->pss_digest_len = pss_digest_len;
-    if (m->hash != NULL &&
-        ((s->hasher = EVP_MD_CTX_new()) == NULL || EVP_DigestInit_ex(s->hasher, m->hash->md(), NULL) != 1)) {
-        signing_free(s);
-        return CKR_HOST_MEMORY;
+    if (m->hash != NULL) {
+        s->hasher = EVP_MD_CTX_new();
+        if (s->hasher == NULL || EVP_DigestInit_ex(s->hasher, m->hash->md(), NULL) != 1) {
+            signing_free(s);
+            return CKR_HOST_MEMORY;
+        }
     }
     *ret = s;
     return CKR_OK;
@@ -160,7 +163,7 @@ static CK_RV finish_ecdsa(struct signing *s)
         return CKR_DATA_LEN_RANGE;
     if (sign_scheme_takes(sign_scheme_default(s->type), s->len))
         return CKR_OK;
-    const size_t used = s->len < curve_len ? s->len : curve_len;
+    const size_t used = min_size(s->len, curve_len);
     memmove(s->data + curve_len - used, s->data, used);
     memset(s->data, 0, curve_len - used);
     s->len = curve_len;
