@@ -31,6 +31,7 @@ static bool parse_pem(struct bytes file, struct parsed *ret)
             break;
         ret->count++;
     }
+
     bool is_whole = ret->count > CERTIFICATES_MAX || ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     BIO_free(bio);
     buf_done(&text);
@@ -43,6 +44,7 @@ static int parse(struct bytes file, struct parsed *ret, struct err *err)
     ret->at[0] = file.len > 0 ? d2i_X509(NULL, &end, (long)file.len) : NULL;
     ret->count = ret->at[0] != NULL;
     bool is_whole = ret->count > 0 ? (size_t)(end - file.p) == file.len : parse_pem(file, ret);
+
     if (!is_whole || ret->count == 0)
         return err_set(err, ERR_CONFIG,
                        "it must hold one certificate in DER, or a chain in PEM, without damaged parts");
@@ -81,6 +83,7 @@ static bool encode(X509 *x, struct certificate *ret)
         [CERTIFICATE_ISSUER] = i2d_X509_NAME(X509_get_issuer_name(x), &ret->der[CERTIFICATE_ISSUER]),
         [CERTIFICATE_SERIAL] = i2d_ASN1_INTEGER(X509_get0_serialNumber(x), &ret->der[CERTIFICATE_SERIAL]),
     };
+
     for (size_t i = 0; i < CERTIFICATE_PARTS; i++) {
         if (lens[i] <= 0)
             return false;
@@ -95,6 +98,7 @@ static int encode_all(const struct parsed *p, struct certificates *ret, struct e
     bool is_ok = c.at != NULL;
     for (; is_ok && c.count < p->count; c.count++)
         is_ok = encode(p->at[c.count], &c.at[c.count]);
+
     if (!is_ok) {
         certificates_done(&c);
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -113,6 +117,7 @@ int certificates_parse(struct bytes file, struct bytes spki, struct certificates
         rc = move_own_to_front(&p, spki, err);
     if (rc == 0)
         rc = encode_all(&p, ret, err);
+
     for (size_t i = 0; i < p.count; i++)
         X509_free(p.at[i]);
     (void)ERR_pop_to_mark();

@@ -61,12 +61,14 @@ static void look_up(struct enf *e, struct listed_key *key, const char *certifica
     int made = enf_request_public_key(e, key->name, ENF_KEY_SIGN, &r);
     int rc = fetch(key->name, made, r, ENF_ERR_USAGE, &result);
     const struct bytes spki = rc == 0 ? BYTES(enf_secret_data(result), enf_secret_len(result)) : BYTES_NONE;
+
     key->is_asked = rc == 0 || rc == ENF_ERR_USAGE;
     key->can_sign = rc == 0 && key_type_from_spki(spki, &key->type, &public) == 0;
     if (key->can_sign)
         memcpy(key->public, public.p, public.len);
     if (key->can_sign && certificate_path != NULL)
         add_certificates(key, spki, certificate_path);
+
     enf_secret_free(result);
 }
 
@@ -91,11 +93,13 @@ bool key_list_load(struct key_list *list, const void *name, size_t name_len)
         has_work |= is_due(&list->keys[i], name, name_len);
     if (!has_work)
         return true;
+
     struct enf *e = open_handle();
     if (e == NULL)
         return false;
     for (; is_new && list->count < KEY_LIST_MAX && enf_name(e, list->count) != NULL; list->count++)
         (void)snprintf(list->keys[list->count].name, sizeof(list->keys->name), "%s", enf_name(e, list->count));
+
     for (size_t i = 0; i < list->count; i++)
         if (is_due(&list->keys[i], name, name_len))
             look_up(e, &list->keys[i], certificate_path_of(e, list->keys[i].name));
@@ -138,6 +142,7 @@ int key_list_sign(struct enf *e, const struct listed_key *key, struct bytes inpu
     int made = (uses_pss ? enf_request_sign_pss : enf_request_sign)(e, key->name, input.p, input.len, &r);
     if (made == 0 && reason != NULL && reason[0] != '\0')
         (void)enf_set_reason(r, reason); /* if this fails, the request fails too */
+
     int rc = fetch(key->name, made, r, 0, &result);
     if (rc == 0 && enf_secret_len(result) != key_type_signature_len(key->type)) {
         key_list_print(key->name, "this name now has a key of another type; restart the program");
@@ -145,6 +150,7 @@ int key_list_sign(struct enf *e, const struct listed_key *key, struct bytes inpu
     }
     if (rc == 0)
         memcpy(ret, enf_secret_data(result), enf_secret_len(result));
+
     enf_secret_free(result);
     return rc;
 }

@@ -100,6 +100,7 @@ static CK_RV initialize(void *arguments)
         return leave(CKR_CRYPTOKI_ALREADY_INITIALIZED);
     if (!module.watches_forks && pthread_atfork(take_lock, release_lock, on_forked) != 0)
         return leave(CKR_HOST_MEMORY);
+
     end_all_sessions();
     module.watches_forks = module.is_initialized = true;
     module.is_inherited = false;
@@ -110,9 +111,11 @@ static CK_RV finalize(void *reserved)
 {
     if (reserved != NULL)
         return CKR_ARGUMENTS_BAD;
+
     take_lock();
     if (!module.is_initialized)
         return leave(CKR_CRYPTOKI_NOT_INITIALIZED);
+
     end_all_sessions();
     key_list_close(&module.list);
     module.is_initialized = false;
@@ -133,6 +136,7 @@ static CK_RV get_info(CK_INFO *ret)
     CK_RV rv = check_slot(SLOT, ret);
     if (rv != CKR_OK)
         return rv;
+
     *ret = (CK_INFO){.cryptokiVersion = {2, 40}, .libraryVersion = VERSION};
     PAD(ret->manufacturerID, "Enfilade");
     PAD(ret->libraryDescription, "Keys behind attestation chains");
@@ -144,6 +148,7 @@ static CK_RV get_slot_info(CK_SLOT_ID slot, CK_SLOT_INFO *ret)
     CK_RV rv = check_slot(slot, ret);
     if (rv != CKR_OK)
         return rv;
+
     *ret = (CK_SLOT_INFO){.flags = CKF_TOKEN_PRESENT, .firmwareVersion = VERSION};
     PAD(ret->manufacturerID, "Enfilade");
     PAD(ret->slotDescription, "client.yaml");
@@ -155,12 +160,14 @@ static CK_RV get_token_info(CK_SLOT_ID slot, CK_TOKEN_INFO *ret)
     CK_RV rv = check_slot(slot, ret);
     if (rv != CKR_OK)
         return rv;
+
     *ret = (CK_TOKEN_INFO){.flags = CKF_TOKEN_INITIALIZED | CKF_WRITE_PROTECTED,
                            .ulMaxSessionCount = SESSIONS_MAX,
                            .firmwareVersion = VERSION};
     ret->ulSessionCount = ret->ulMaxRwSessionCount = ret->ulRwSessionCount = CK_UNAVAILABLE_INFORMATION;
     ret->ulTotalPublicMemory = ret->ulFreePublicMemory = CK_UNAVAILABLE_INFORMATION;
     ret->ulTotalPrivateMemory = ret->ulFreePrivateMemory = CK_UNAVAILABLE_INFORMATION;
+
     PAD(ret->label, "enfilade");
     PAD(ret->manufacturerID, "Enfilade");
     PAD(ret->model, "network");
@@ -174,6 +181,7 @@ static CK_RV give_list(CK_SLOT_ID slot, const CK_ULONG *items, size_t item_count
     CK_RV rv = check_slot(slot, count);
     if (rv != CKR_OK)
         return rv;
+
     if (ret != NULL && *count < item_count)
         rv = CKR_BUFFER_TOO_SMALL;
     else if (ret != NULL)
@@ -213,6 +221,7 @@ static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *arg, CK_NOTIFY 
         return rv;
     if ((flags & CKF_SERIAL_SESSION) == 0)
         return CKR_SESSION_PARALLEL_NOT_SUPPORTED;
+
     take_lock();
     for (CK_ULONG i = 0; i < SESSIONS_MAX; i++)
         if (!module.sessions[i].is_open) {
@@ -229,8 +238,10 @@ static CK_RV close_session(CK_SESSION_HANDLE handle)
     CK_RV rv = enter(handle, &s);
     if (rv != CKR_OK)
         return rv;
+
     end_signing(s);
     s->is_open = false;
+
     bool has_others = false;
     for (size_t i = 0; i < SESSIONS_MAX; i++)
         has_others |= module.sessions[i].is_open;
@@ -243,6 +254,7 @@ static CK_RV close_all_sessions(CK_SLOT_ID slot)
     CK_RV rv = check_slot(slot, &module);
     if (rv != CKR_OK)
         return rv;
+
     take_lock();
     end_all_sessions();
     return leave(CKR_OK);
@@ -256,6 +268,7 @@ static CK_RV get_session_info(CK_SESSION_HANDLE handle, CK_SESSION_INFO *ret)
     CK_RV rv = ret != NULL ? enter(handle, &s) : CKR_ARGUMENTS_BAD;
     if (rv != CKR_OK)
         return rv;
+
     *ret = (CK_SESSION_INFO){.slotID = SLOT,
                              .state = states[s->is_read_write][module.is_logged_in],
                              .flags = CKF_SERIAL_SESSION | (s->is_read_write ? CKF_RW_SESSION : 0)};
@@ -268,6 +281,7 @@ static CK_RV set_logged_in(CK_SESSION_HANDLE handle, bool is_logged_in)
     CK_RV rv = enter(handle, &s);
     if (rv != CKR_OK)
         return rv;
+
     module.is_logged_in = is_logged_in;
     return leave(CKR_OK);
 }
@@ -293,6 +307,7 @@ static CK_RV get_attribute_value(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE obje
     CK_RV rv = all != NULL || count == 0 ? enter(handle, &s) : CKR_ARGUMENTS_BAD;
     if (rv != CKR_OK)
         return rv;
+
     struct object o = object_find(&module.list, object);
     return leave(o.key != NULL ? object_read(o, all, count) : CKR_OBJECT_HANDLE_INVALID);
 }
@@ -309,13 +324,16 @@ static CK_RV find_init(CK_SESSION_HANDLE handle, CK_ATTRIBUTE *all, CK_ULONG cou
     CK_RV rv = all != NULL || count == 0 ? enter(handle, &s) : CKR_ARGUMENTS_BAD;
     if (rv != CKR_OK)
         return rv;
+
     if (s->is_finding)
         return leave(CKR_OPERATION_ACTIVE);
+
     for (CK_ULONG i = 0; i < count; i++)
         if (all[i].type == CKA_LABEL || all[i].type == CKA_ID)
             name = all[i];
     if (!key_list_load(&module.list, name.pValue, name.ulValueLen))
         return leave(CKR_DEVICE_ERROR);
+
     memset(s->found, 0, sizeof(s->found));
     for (CK_OBJECT_HANDLE i = 1; i <= OBJECT_LAST; i++) {
         struct object o = object_find(&module.list, i);
@@ -332,8 +350,10 @@ static CK_RV find(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE *ret, CK_ULONG max,
     CK_RV rv = ret != NULL && ret_count != NULL ? enter(handle, &s) : CKR_ARGUMENTS_BAD;
     if (rv != CKR_OK)
         return rv;
+
     if (!s->is_finding)
         return leave(CKR_OPERATION_NOT_INITIALIZED);
+
     *ret_count = 0;
     for (CK_OBJECT_HANDLE i = 1; i <= OBJECT_LAST && *ret_count < max; i++) {
         if ((s->found[i / 8] & found_bit(i)) != 0)
@@ -349,6 +369,7 @@ static CK_RV find_final(CK_SESSION_HANDLE handle)
     CK_RV rv = enter(handle, &s);
     if (rv != CKR_OK)
         return rv;
+
     rv = s->is_finding ? CKR_OK : CKR_OPERATION_NOT_INITIALIZED;
     s->is_finding = false;
     return leave(rv);
@@ -370,15 +391,18 @@ static CK_RV sign_init(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_OBJ
     CK_RV rv = enter(handle, &s);
     if (rv != CKR_OK)
         return rv;
+
     if (mechanism == NULL) { /* cancels, as in PKCS#11 3.0; a program would otherwise have to sign to cancel */
         end_signing(s);
         return leave(CKR_OK);
     }
+
     struct object o = object_find(&module.list, key);
     if (s->signing != NULL)
         return leave(CKR_OPERATION_ACTIVE);
     if (o.key == NULL || o.class != CKO_PRIVATE_KEY)
         return leave(o.key == NULL ? CKR_KEY_HANDLE_INVALID : CKR_KEY_FUNCTION_NOT_PERMITTED);
+
     s->signer = o.key;
     return leave(explain(signing_new(mechanism, o.key->type, &s->signing, &err), o.key, &err));
 }
@@ -406,6 +430,7 @@ static CK_RV sign_update(CK_SESSION_HANDLE handle, CK_BYTE *data, CK_ULONG len)
     CK_RV rv = enter_signing(handle, &s);
     if (rv != CKR_OK)
         return rv;
+
     rv = add_data(s->signing, data, len, &err);
     if (rv != CKR_OK)
         end_signing(s);
@@ -435,22 +460,28 @@ static CK_RV sign(CK_SESSION_HANDLE handle, CK_BYTE *data, CK_ULONG len, CK_BYTE
     CK_RV rv = enter_signing(handle, &s);
     if (rv != CKR_OK)
         return rv;
+
     const struct listed_key key = *s->signer;
     const size_t signature_len = key_type_signature_len(key.type);
+
     /* A size query; the operation stays active. */
     if (ret_len != NULL && (ret == NULL || *ret_len < signature_len)) {
         *ret_len = signature_len;
         return leave(ret == NULL ? CKR_OK : CKR_BUFFER_TOO_SMALL);
     }
+
+    /* The operation is taken out of the session, so that no lock is held during the walk. */
     struct signing *signing = s->signing;
     s->signing = NULL;
     struct enf *e = key_list_handle(&module.list);
     release_lock();
+
     rv = ret_len != NULL ? add_data(signing, data, len, &err) : CKR_ARGUMENTS_BAD;
     if (rv == CKR_OK)
         rv = walk(e, &key, signing, ret, &err);
     if (rv == CKR_OK)
         *ret_len = signature_len;
+
     signing_free(signing);
     return explain(rv, &key, &err);
 }

@@ -84,6 +84,7 @@ static bool curve_value(const struct listed_key *key, CK_ATTRIBUTE_TYPE type, st
     const size_t len = key_type_public_len(key->type);
     const bool is_edwards = key->type == KEY_TYPE_ED25519;
     uint8_t *der = v->room.bytes;
+
     switch (type) {
     case CKA_KEY_TYPE:
         return set_number(v, is_edwards ? CKK_EC_EDWARDS : CKK_EC);
@@ -126,6 +127,7 @@ static bool certificate_value(struct object o, CK_ATTRIBUTE_TYPE type, struct va
     for (size_t i = 0; i < CERTIFICATE_PARTS; i++)
         if (type == parts[i])
             return set(v, BYTES(c->der[i], c->len[i]));
+
     if (type == CKA_CERTIFICATE_CATEGORY)
         return set_number(v, o.certificate == 0 ? CATEGORY_TOKEN_USER : CATEGORY_AUTHORITY);
     return type == CKA_CERTIFICATE_TYPE && set_number(v, CKC_X_509);
@@ -144,11 +146,13 @@ static bool value_of(struct object o, CK_ATTRIBUTE_TYPE type, struct value *v)
 {
     const enum classes key_class = o.class == CKO_PRIVATE_KEY ? OF_PRIVATE : OF_PUBLIC;
     const enum classes class = o.class == CKO_CERTIFICATE ? OF_CERTIFICATE : key_class;
+
     for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
         if (flags[i].type == type && (flags[i].has & class) != 0) {
             v->room.flag = (flags[i].is_true & class) != 0;
             return set(v, BYTES(&v->room.flag, sizeof(v->room.flag)));
         }
+
     switch (type) {
     case CKA_CLASS:
         return set_number(v, o.class);
@@ -168,6 +172,7 @@ struct object object_find(const struct key_list *list, CK_OBJECT_HANDLE handle)
     const CK_ULONG index = (handle - 1) / OBJECTS_PER_KEY, place = (handle - 1) % OBJECTS_PER_KEY;
     if (handle == 0 || index >= list->count || !list->keys[index].can_sign)
         return (struct object){.key = NULL};
+
     const struct listed_key *key = &list->keys[index];
     if (place < 2)
         return (struct object){key, place == 0 ? CKO_PRIVATE_KEY : CKO_PUBLIC_KEY, 0};
@@ -188,6 +193,7 @@ CK_RV object_read(struct object o, CK_ATTRIBUTE *all, CK_ULONG count)
             fault = CKR_BUFFER_TOO_SMALL;
         else if (a->pValue != NULL && v.len > 0)
             memcpy(a->pValue, v.at, v.len);
+
         a->ulValueLen = fault == CKR_OK ? v.len : CK_UNAVAILABLE_INFORMATION;
         rv = fault != CKR_OK ? fault : rv;
     }

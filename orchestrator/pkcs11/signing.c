@@ -81,6 +81,7 @@ CK_RV signing_mechanism_info(CK_MECHANISM_TYPE mechanism, CK_MECHANISM_INFO *ret
     const struct mechanism *m = find_mechanism(mechanism);
     if (m == NULL)
         return CKR_MECHANISM_INVALID;
+
     if (m->family == ECDSA)
         *ret = (CK_MECHANISM_INFO){256, 384, CKF_HW | CKF_SIGN | CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS};
     else if (m->family == EDDSA)
@@ -104,6 +105,7 @@ static size_t read_pss_parameters(const CK_MECHANISM *given, const struct mechan
     CK_RSA_PKCS_PSS_PARAMS p;
     if (given->pParameter == NULL || given->ulParameterLen != sizeof(p))
         return 0;
+
     memcpy(&p, given->pParameter, sizeof(p));
     for (const struct hash *h = hashes; h < hashes + COUNT(hashes); h++)
         if (p.hashAlg == h->mechanism && p.mgf == h->mgf && p.sLen == h->len && (m->hash == NULL || m->hash == h))
@@ -116,6 +118,7 @@ CK_RV signing_new(const CK_MECHANISM *mechanism, enum key_type type, struct sign
     const struct mechanism *m = find_mechanism(mechanism->mechanism);
     if (m == NULL || !fits(m, type))
         return CKR_MECHANISM_INVALID;
+
     const size_t pss_digest_len = m->family == PSS ? read_pss_parameters(mechanism, m) : 0;
     if (m->family == PSS && pss_digest_len == 0)
         return refuse(CKR_MECHANISM_PARAM_INVALID,
@@ -123,12 +126,14 @@ CK_RV signing_new(const CK_MECHANISM *mechanism, enum key_type type, struct sign
                       err);
     if (m->family == EDDSA && mechanism->ulParameterLen != 0)
         return refuse(CKR_MECHANISM_PARAM_INVALID, "only pure Ed25519 is supported, without a context", err);
+
     struct signing *s = calloc(1, sizeof(*s));
     if (s == NULL)
         return CKR_HOST_MEMORY;
     s->mechanism = m;
     s->type = type;
     s->pss_digest_len = pss_digest_len;
+
     if (m->hash != NULL) {
         s->hasher = EVP_MD_CTX_new();
         if (s->hasher == NULL || EVP_DigestInit_ex(s->hasher, m->hash->md(), NULL) != 1) {
@@ -136,6 +141,7 @@ CK_RV signing_new(const CK_MECHANISM *mechanism, enum key_type type, struct sign
             return CKR_HOST_MEMORY;
         }
     }
+
     *ret = s;
     return CKR_OK;
 }
@@ -146,6 +152,7 @@ CK_RV signing_update(struct signing *s, struct bytes data, struct err *err)
         return CKR_OK;
     if (s->hasher != NULL)
         return EVP_DigestUpdate(s->hasher, data.p, data.len) == 1 ? CKR_OK : CKR_FUNCTION_FAILED;
+
     if (data.len > sizeof(s->data) - s->len)
         return refuse(CKR_DATA_LEN_RANGE, "a mechanism that does not hash, such as EdDSA, takes at most 4096 bytes",
                       err);
@@ -163,6 +170,7 @@ static CK_RV finish_ecdsa(struct signing *s)
         return CKR_DATA_LEN_RANGE;
     if (sign_scheme_takes(sign_scheme_default(s->type), s->len))
         return CKR_OK;
+
     const size_t used = min_size(s->len, curve_len);
     memmove(s->data + curve_len - used, s->data, used);
     memset(s->data, 0, curve_len - used);
@@ -206,6 +214,7 @@ CK_RV signing_finish(struct signing *s, struct bytes *ret_input, struct err *err
             return CKR_FUNCTION_FAILED;
         s->len = s->mechanism->hash->len;
     }
+
     CK_RV rv = finish(s, err);
     if (rv == CKR_OK)
         *ret_input = BYTES(s->data, s->len);
