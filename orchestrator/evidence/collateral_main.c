@@ -1,4 +1,5 @@
 /* collateral_main: the program enfilade-collateral, the only one that contacts the hardware vendors. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/option_repeats.h"
@@ -14,6 +15,8 @@
 #include <unistd.h>
 
 #define KEPT_MAX 4096u /* samples in the directory of --keep */
+
+DEFINE_CLEANUP_POINTER(struct message, message_free)
 
 static const char help[] =
     "enfilade-collateral --out FILE [options] EVIDENCE...\n"
@@ -102,7 +105,9 @@ static int fetch_for_file(struct command *c, struct evidence_file *x, const char
     }
     int rc = fetch_run_piece(&c->run, &x->piece, err);
     (void)json_object_update(c->renewed, c->run.renewable);
-    return rc == 0 && c->manifests != NULL && x->format->manifests != NULL ? save_manifests(c, x, err) : rc;
+    if (rc == 0 && c->manifests != NULL && x->format->manifests != NULL)
+        return save_manifests(c, x, err);
+    return rc;
 }
 
 static size_t fetch_for_paths(struct command *c, const char *const *paths)
@@ -112,7 +117,8 @@ static size_t fetch_for_paths(struct command *c, const char *const *paths)
         struct evidence_file x = {.format = NULL};
         struct err err = {.code = 0};
         int rc = fetch_for_file(c, &x, paths[count], &err);
-        report(c, rc != 0 ? err_wrap(&err, rc, "%s", paths[count]) : 0, &err);
+        if (rc != 0)
+            report(c, err_wrap(&err, rc, "%s", paths[count]), &err);
         evidence_file_close(&x);
     }
     return count;
@@ -169,19 +175,17 @@ static void fetch_for_sample(struct command *c, const struct msg_piece *m)
 
 static int fetch_for_missing(struct command *c, struct err *err)
 {
-    struct buf file;
-    int rc = file_read(c->missing, 2 * COLLATERAL_SET_BYTES_MAX, &file, err);
-    for (struct cursor left = {buf_view(&file)}; rc == 0 && left.left.len > 0;) {
-        struct message *batch = NULL;
-        rc = collateral_file_next_batch(&left, &batch, NULL);
-        if (rc != 0)
-            rc = err_set(err, ERR_USAGE, "%s is not from `enfilade collateral missing --out`", c->missing);
-        for (size_t i = 0; rc == 0 && i < batch->pieces.pieces.count; i++)
+    CLEANUP(buf_done) struct buf file;
+    TRY(file_read(c->missing, 2 * COLLATERAL_SET_BYTES_MAX, &file, err));
+
+    for (struct cursor left = {buf_view(&file)}; left.left.len > 0;) {
+        CLEANUP_POINTER(message_free) struct message *batch = NULL;
+        if (collateral_file_next_batch(&left, &batch, NULL) != 0)
+            return err_set(err, ERR_USAGE, "%s is not from `enfilade collateral missing --out`", c->missing);
+        for (size_t i = 0; i < batch->pieces.pieces.count; i++)
             fetch_for_sample(c, &batch->pieces.pieces.at[i]);
-        message_free(batch);
     }
-    buf_done(&file);
-    return rc;
+    return 0;
 }
 
 /* ---- the command line */
@@ -194,10 +198,12 @@ static int fetch_all(struct command *c, const char *const *paths)
     c->kept_count = fetch_for_directory(c, c->keep);
     if (c->missing != NULL)
         report(c, fetch_for_missing(c, &err), &err);
-    int rc = c->run.file.len > 0 ? file_write(c->out, buf_view(&c->run.file), 0644, &err) : 0;
-    report(c, rc, &err);
-    if (rc != 0)
-        return (int)err_exit(rc);
+    if (c->run.file.len > 0) {
+        int rc = file_write(c->out, buf_view(&c->run.file), 0644, &err);
+        report(c, rc, &err);
+        if (rc != 0)
+            return (int)err_exit(rc);
+    }
     if (c->run.is_quiet && (json_dumpf(c->run.items, stdout, 0) != 0 || putchar('\n') == EOF))
         return EXIT_INTERNAL;
     return c->exit_code == EXIT_DONE && c->run.has_outage ? EXIT_UNAVAILABLE : c->exit_code;
@@ -245,7 +251,8 @@ static int parse_and_fetch(struct command *c, int argc, char **argv, const char 
     option_repeats_print(&parser, "enfilade-collateral");
     for (size_t i = 0; ok && i < urls.count; i++)
         ok = take_url(&c->run, urls.at[i]);
-    if (ok && c->out != NULL && (path_count > 0 || c->samples != NULL || c->missing != NULL || c->keep != NULL))
+    bool has_input = path_count > 0 || c->samples != NULL || c->missing != NULL || c->keep != NULL;
+    if (ok && c->out != NULL && has_input)
         return fetch_all(c, paths);
     fputs(help, stderr);
     return EXIT_USAGE;

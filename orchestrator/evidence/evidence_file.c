@@ -86,8 +86,11 @@ int evidence_file_open(struct evidence_file *x, const char *path, const struct e
     if (stat(path, &st) != 0 || access(path, R_OK) != 0)
         return file_fault(path, errno, "read", err);
     x->folder = S_ISDIR(st.st_mode) ? path : NULL;
-    if (format != NULL)
-        return reads_as(x, path, format, format->bare_part) ? 0 : read_as(x, path, format, format->parts[0], err);
+    if (format != NULL) {
+        if (reads_as(x, path, format, format->bare_part))
+            return 0;
+        return read_as(x, path, format, format->parts[0], err);
+    }
     for (const struct evidence_format *const *f = evidence_formats; *f != NULL; f++)
         if (reads_as(x, path, *f, (*f)->parts[0]) || reads_as(x, path, *f, (*f)->bare_part))
             return 0;

@@ -58,7 +58,9 @@ int http_client_send(struct verification *q, const struct http_client_request *r
     struct buf body;
     buf_init(&body, r->body_max);
     CURL *curl = curl_easy_init();
-    CURLcode code = curl != NULL && set_options(q, curl, r, &body) ? curl_easy_perform(curl) : CURLE_FAILED_INIT;
+    CURLcode code = CURLE_FAILED_INIT;
+    if (curl != NULL && set_options(q, curl, r, &body))
+        code = curl_easy_perform(curl);
     if (code == CURLE_OK) {
         *ret = (struct http_client_answer){.body = verification_take_buf(q, &body)};
         read_head(q, curl, r->header, ret);

@@ -1,4 +1,5 @@
 /* manifest_main: the program enfilade-manifest, which keeps the XML parser out of all other programs. */
+#include "common/base/cleanup.h"
 #include "common/base/options.h"
 #include "common/evidence/nvidia/nvidia_rim.h"
 #include "common/evidence/suggest.h"
@@ -20,11 +21,10 @@ static int read_manifests(struct verification *q, char **paths)
     if (!nvidia_rim_init())
         return err_set(q->err, ERR_INTERNAL, "xmlsec cannot be started");
     for (; *paths != NULL; paths++) {
-        struct buf xml;
+        CLEANUP(buf_done) struct buf xml;
         int rc = file_read(*paths, MANIFEST_MAX, &xml, q->err);
         if (rc == 0)
             rc = nvidia_rim_read(q, buf_view(&xml), to, signers);
-        buf_done(&xml);
         if (rc != 0)
             return err_wrap(q->err, rc, "%s", *paths);
     }
