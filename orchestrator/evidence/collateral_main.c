@@ -72,6 +72,7 @@ static int save_manifest(struct command *c, const char *id, struct err *err)
     struct bytes xml;
     (void)snprintf(name, sizeof(name), "%s.xml", id);
     TRY(fetch_run_manifest(&c->run, id, &xml, err));
+
     TRY(file_make_folder(c->manifests, 0755, err));
     TRY(file_join(c->manifests, name, path, sizeof(path), err));
     TRY(file_write(path, xml, 0644, err));
@@ -98,11 +99,13 @@ static int fetch_for_file(struct command *c, struct evidence_file *x, const char
         TRY(evidence_file_read(x, path, &xml, err));
         return fetch_for_manifest(c, xml, err);
     }
+
     TRY(evidence_file_open(x, path, NULL, err));
     if (evidence_verifier_of(x->format)->fetch == NULL) {
         fprintf(stderr, "%s: %s has no collateral\n", path, x->format->name);
         return 0;
     }
+
     int rc = fetch_run_piece(&c->run, &x->piece, err);
     (void)json_object_update(c->renewed, c->run.renewable);
     if (rc == 0 && c->manifests != NULL && x->format->manifests != NULL)
@@ -131,6 +134,7 @@ static size_t fetch_for_directory(struct command *c, const char *directory)
     const char **paths = NULL;
     if (directory == NULL || (access(directory, F_OK) != 0 && errno == ENOENT))
         return 0;
+
     int rc = evidence_file_list(&x, "[!.]*", &paths, &err);
     size_t count = rc == 0 ? fetch_for_paths(c, paths) : 0;
     report(c, rc, &err);
@@ -149,13 +153,17 @@ static int keep_sample(struct command *c, const struct piece *sample, struct err
         at = json_object_iter_next(c->run.renewable, at);
     if (c->keep == NULL || at == NULL)
         return 0;
+
     (void)json_object_update(c->renewed, c->run.renewable);
     TRY(file_join(c->keep, json_object_iter_key(at), path, sizeof(path), err));
     if (access(path, F_OK) == 0)
         return 0;
     if (c->kept_count++ >= KEPT_MAX)
         return err_set(err, ERR_FULL, "%s has %u samples: remove those of retired machines", c->keep, KEPT_MAX);
+
     TRY(file_make_folder(c->keep, 0755, err));
+
+    /* The sample is written under a hidden name and then renamed, so that no later run reads an incomplete one. */
     (void)snprintf(hidden, sizeof(hidden), "%s/.XXXXXX", c->keep);
     if (mkdtemp(hidden) == NULL)
         return file_fault(c->keep, errno, "written", err);
@@ -196,14 +204,17 @@ static int fetch_all(struct command *c, const char *const *paths)
     (void)fetch_for_paths(c, paths);
     (void)fetch_for_directory(c, c->samples);
     c->kept_count = fetch_for_directory(c, c->keep);
+
     if (c->missing != NULL)
         report(c, fetch_for_missing(c, &err), &err);
+
     if (c->run.file.len > 0) {
         int rc = file_write(c->out, buf_view(&c->run.file), 0644, &err);
         report(c, rc, &err);
         if (rc != 0)
             return (int)err_exit(rc);
     }
+
     if (c->run.is_quiet && (json_dumpf(c->run.items, stdout, 0) != 0 || putchar('\n') == EOF))
         return EXIT_INTERNAL;
     return c->exit_code == EXIT_DONE && c->run.has_outage ? EXIT_UNAVAILABLE : c->exit_code;
@@ -238,6 +249,7 @@ static int parse_and_fetch(struct command *c, int argc, char **argv, const char 
         .argc = argc, .argv = argv, .table = table, .count = sizeof(table) / sizeof(table[0]), .gnu_syntax = true};
     struct err err = {.code = 0};
     size_t path_count = 0;
+
     for (int rc; (rc = options_next(&parser, &err)) != 0;) {
         if (wants_help || wants_version)
             return fputs(wants_help ? help : "enfilade-collateral " ENFILADE_VERSION "\n", stdout) == EOF;
@@ -248,9 +260,11 @@ static int parse_and_fetch(struct command *c, int argc, char **argv, const char 
             paths[path_count++] = parser.text;
         }
     }
+
     option_repeats_print(&parser, "enfilade-collateral");
     for (size_t i = 0; ok && i < urls.count; i++)
         ok = take_url(&c->run, urls.at[i]);
+
     bool has_input = path_count > 0 || c->samples != NULL || c->missing != NULL || c->keep != NULL;
     if (ok && c->out != NULL && has_input)
         return fetch_all(c, paths);
@@ -264,6 +278,7 @@ int main(int argc, char **argv)
     fetch_run_init(&c.run);
     const char **paths = calloc((size_t)argc + 1, sizeof(*paths));
     int code = paths != NULL ? parse_and_fetch(&c, argc - 1, argv + 1, paths) : EXIT_INTERNAL;
+
     free(paths);
     fetch_run_done(&c.run);
     json_decref(c.renewed);

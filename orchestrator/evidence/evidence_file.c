@@ -25,6 +25,7 @@ int evidence_file_read(struct evidence_file *x, const char *path, struct bytes *
     bool is_binary = fnmatch("*.bin", path, 0) == 0 || fnmatch("*.sig", path, 0) == 0;
     int rc = file_read(path, PIECE_PART_MAX, &b, err);
     *ret = verification_take_buf(&x->owner, &b);
+
     if (rc == 0 && !is_binary && has_byte_order_mark(*ret)) {
         if (normalize_text(*ret, &b, NULL, NULL) == 0)
             *ret = verification_take_buf(&x->owner, &b);
@@ -63,6 +64,7 @@ static int read_as(struct evidence_file *x, const char *path, const struct evide
     struct bytes data;
     x->format = f;
     x->piece = x->item = (struct piece){.format = bytes_str(f->name)};
+
     TRY(evidence_file_read(x, x->folder != NULL ? path_of(x, first) : path, &data, err));
     piece_add(&x->piece, first, data);
     TRY(read_parts(x, f->parts + 1, &x->piece, err));
@@ -75,6 +77,7 @@ static bool reads_as(struct evidence_file *x, const char *path, const struct evi
     struct verification q = evidence_file_inquiry(x, 0, &unused);
     if (first == NULL || read_as(x, path, f, first, &unused) != 0)
         return false;
+
     int rc = evidence_verify(f, &q);
     claims_done(&q.claims);
     return rc == 0 || q.claims.is_read;
@@ -86,11 +89,13 @@ int evidence_file_open(struct evidence_file *x, const char *path, const struct e
     if (stat(path, &st) != 0 || access(path, R_OK) != 0)
         return file_fault(path, errno, "read", err);
     x->folder = S_ISDIR(st.st_mode) ? path : NULL;
+
     if (format != NULL) {
         if (reads_as(x, path, format, format->bare_part))
             return 0;
         return read_as(x, path, format, format->parts[0], err);
     }
+
     for (const struct evidence_format *const *f = evidence_formats; *f != NULL; f++)
         if (reads_as(x, path, *f, (*f)->parts[0]) || reads_as(x, path, *f, (*f)->bare_part))
             return 0;
@@ -104,12 +109,14 @@ int evidence_file_list(struct evidence_file *x, const char *pattern, const char 
     int count = x->folder != NULL && pattern != NULL ? scandir(x->folder, &names, NULL, alphasort) : 0;
     if (count < 0)
         return err_set(err, ERR_CONFIG, "%s: %s", x->folder, strerror(errno));
+
     const char **next = *ret = verification_alloc(&x->owner, ((size_t)count + 1) * sizeof(*next));
     for (int i = 0; i < count; i++) {
         if (next != NULL && fnmatch(pattern, names[i]->d_name, FNM_EXTMATCH) == 0)
             *next++ = path_of(x, names[i]->d_name);
         free(names[i]);
     }
+
     free(names);
     return *ret != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
@@ -135,6 +142,7 @@ static int trust_roots(struct evidence_file *x, struct err *err)
                 x->anchors.roots[x->anchors.root_count++] = BYTES(hash, HASH_LEN);
         }
     }
+
     x->anchors.certificates = x509_pem(&x->owner, roots, count);
     return 0;
 }
@@ -152,6 +160,7 @@ int evidence_file_trust(struct evidence_file *x, struct err *err)
         if (key != NULL)
             x->anchors.keys[x->anchors.key_count++] = key_spki(q, key);
     }
+
     return trust_roots(x, err);
 }
 
@@ -178,6 +187,7 @@ int evidence_file_write(const struct piece *p, const char *folder, struct err *e
     const struct evidence_format *f = evidence_find(p->format);
     char path[PATH_MAX];
     TRY(file_make_folder(folder, 0755, err));
+
     for (size_t i = 0; f != NULL && f->parts[i] != NULL; i++) {
         struct bytes data = piece_part(p, f->parts[i]);
         TRY(file_join(folder, f->parts[i], path, sizeof(path), err));

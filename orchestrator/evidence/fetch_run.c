@@ -28,6 +28,7 @@ static int send_request(struct fetch_run *run, const struct fetch_request *r, st
                        FAILURES_MAX);
     if (clock_system_monotonic_ms() >= run->until_ms)
         return err_set(&a->err, ERR_CLOSED, "%s is not asked, because this run has taken 40 minutes", r->service);
+
     fprintf(stderr, "asking %s for %.72s\n", r->service, r->path);
     run->owner.err = &a->err;
     int rc = vendor_http_request(&run->owner, url != NULL ? url : r->default_url, r, &a->body, &a->header);
@@ -41,11 +42,13 @@ static int ask(void *arg, struct verification *q, const struct fetch_request *r,
     struct fetch_run *run = arg;
     struct fetch_answer *a = run->answers;
     uint8_t question[HASH_LEN];
+
     struct th *t = th_begin("memo/fetch");
     th_add_str(t, r->service);
     th_add_str(t, r->path);
     th_add(t, r->post);
     th_finish(t, question);
+
     while (a != NULL && memcmp(a->question, question, HASH_LEN) != 0)
         a = a->next;
     if (a == NULL) {
@@ -58,6 +61,7 @@ static int ask(void *arg, struct verification *q, const struct fetch_request *r,
         a->err.code = send_request(run, r, a);
         run->has_outage |= a->err.code == ERR_CLOSED;
     }
+
     *ret_body = a->body;
     if (ret_header != NULL)
         *ret_header = a->header;
@@ -71,10 +75,12 @@ static int keep(void *arg, struct verification *q, const struct piece *item)
     struct collateral_label label;
     char until[CLOCK_TEXT_LEN + 1];
     TRY(evidence_endorse(item, clock_system_now_ms(), &label, q->err));
+
     if (label.expires_ms < clock_system_now_ms() + YEAR_MS)
         field_set(q, run->renewable, label.name, json_true());
     if (json_object_get(run->items, label.name) != NULL)
         return 0;
+
     TRY(piece_pack(item, &run->file, q->err));
     clock_text(label.expires_ms, until);
     q->is_out_of_memory |= json_object_set_new(run->items, label.name, json_string(until)) != 0;
@@ -110,6 +116,7 @@ int fetch_run_piece(struct fetch_run *run, const struct piece *piece, struct err
     (void)json_object_clear(run->renewable);
     if (f == NULL || evidence_verifier_of(f)->fetch == NULL)
         return err_set(err, ERR_EVIDENCE, "its format has no collateral");
+
     verification_begin(&q);
     int rc = verification_end(&q, evidence_verifier_of(f)->fetch(&q, &(struct fetcher){ask, keep, run}));
     claims_done(&q.claims);
@@ -123,6 +130,7 @@ int fetch_run_manifest(struct fetch_run *run, const char *id, struct bytes *ret_
     size_t len = 0;
     (void)snprintf(r.path, sizeof(r.path), "/v1/rim/%s", id);
     TRY(ask(run, &(struct verification){.err = err}, &r, &body, NULL));
+
     struct bytes text = bytes_str(jose_text(jose_parse(&run->owner, body), "rim"));
     uint8_t *xml = verification_alloc(&run->owner, text.len);
     if (xml == NULL || text.len == 0 || base64_decode(text, xml, text.len, &len) != 0)

@@ -44,6 +44,7 @@ static int collect(struct verification *q, const char *program, const char *devi
     if (rc == 0)
         rc = nvattest_output_read(q, buf_view(&out), to);
     buf_done(&out);
+
     if (status != 0 && (rc == 0 || rc == ERR_FORMAT))
         rc = err_set(q->err, ERR_UNAVAILABLE, "it failed with %s %d", WIFEXITED(status) ? "exit code" : "signal",
                      WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
@@ -60,11 +61,14 @@ static int attest(struct verification *q, const char *program, bool with_switche
     size_t len = 0;
     if (io_read_full(STDIN_FILENO, bind, sizeof(bind), &len) != 0 || len != sizeof(bind))
         return err_set(q->err, ERR_USAGE, "standard input must have the %d bytes to bind", BIND_LEN);
+
     sha256(BYTES_OF(bind), hash);
     hex_encode(BYTES_OF(hash), nonce);
+
     TRY(collect(q, program, "gpu", nonce, &devices));
     if (with_switches)
         TRY(collect(q, program, "nvswitch", nonce, &devices));
+
     for (size_t i = 0; i < devices.count; i++) {
         (void)snprintf(number, sizeof(number), "%zu", i);
         TRY(file_join(folder, number, path, sizeof(path), q->err));
@@ -86,15 +90,18 @@ int main(int argc, char **argv)
     struct cli_list words = {.count = 0};
     struct err err = {.code = 0};
     struct verification q = {.err = &err};
+
     int rc = options_parse(&parser, &words, &err);
     if (wants_help || wants_version)
         return fputs(wants_help ? help : "enfilade-gpu-evidence " ENFILADE_VERSION "\n", stdout) == EOF;
     option_repeats_print(&parser, "enfilade-gpu-evidence");
+
     if (rc == 0 && words.count != 2)
         rc = err_set(&err, ERR_USAGE, "give FORMAT and DIR; see --help");
     if (rc == 0 && strcmp(words.at[0], "nvidia") == 0)
         rc = attest(&q, program != NULL ? program : "nvattest", with_switches, words.at[1]);
     verification_release(&q);
+
     if (rc != 0)
         fprintf(stderr, "enfilade-gpu-evidence: %s\n", err.text);
     return rc == 0 ? EXIT_DONE : (int)err_exit(rc);

@@ -29,6 +29,7 @@ static bool set_options(struct verification *q, CURL *curl, const struct http_cl
     bool ok = SET(URL, r->url) && SET(PROTOCOLS_STR, r->protocols) && SET(UNIX_SOCKET_PATH, r->socket) &&
               SET(TIMEOUT_MS, r->timeout_ms) && SET(USERAGENT, r->user_agent) && SET(WRITEFUNCTION, on_data) &&
               SET(WRITEDATA, body);
+
     if (r->is_direct)
         ok = ok && SET(PROXY, "");
     if (r->ca_file != NULL)
@@ -46,6 +47,7 @@ static void read_head(struct verification *q, CURL *curl, const char *name, stru
 {
     curl_off_t retry_after_s = 0;
     struct curl_header *header;
+
     (void)curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &ret->status);
     (void)curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &retry_after_s);
     ret->retry_after_s = retry_after_s;
@@ -61,12 +63,15 @@ int http_client_send(struct verification *q, const struct http_client_request *r
     CURLcode code = CURLE_FAILED_INIT;
     if (curl != NULL && set_options(q, curl, r, &body))
         code = curl_easy_perform(curl);
+
     if (code == CURLE_OK) {
         *ret = (struct http_client_answer){.body = verification_take_buf(q, &body)};
         read_head(q, curl, r->header, ret);
     }
+
     buf_done(&body);
     curl_easy_cleanup(curl); /* now, because it holds descriptors, and a run may make thousands of requests */
+
     if (code == CURLE_WRITE_ERROR)
         return err_set(q->err, ERR_TOO_LONG, "the answer is too long");
     return code == CURLE_OK ? 0 : err_set(q->err, ERR_CLOSED, "%s", curl_easy_strerror(code));

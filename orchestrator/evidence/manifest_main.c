@@ -20,6 +20,7 @@ static int read_manifests(struct verification *q, char **paths)
     json_t *signers = field_set(q, q->claims.fields, "manifest_signers", json_array());
     if (!nvidia_rim_init())
         return err_set(q->err, ERR_INTERNAL, "xmlsec cannot be started");
+
     for (; *paths != NULL; paths++) {
         CLEANUP(buf_done) struct buf xml;
         int rc = file_read(*paths, MANIFEST_MAX, &xml, q->err);
@@ -39,6 +40,7 @@ static int print(const json_t *values)
     buf_str(
         &text,
         "  # manifest_signers needs level 3, and the collateral that enfilade-collateral fetches for these files\n");
+
     bool ok = buf_ok(&text) && fwrite(text.p, text.len, 1, stdout) == 1 && fflush(stdout) == 0;
     buf_done(&text);
     return ok ? EXIT_DONE : EXIT_INTERNAL;
@@ -53,6 +55,7 @@ int main(int argc, char **argv)
     struct options parser = {.argc = 1, .argv = argv + 1, .table = table, .count = 2};
     /* An option counts only as the sole argument, so that any name can follow the time as a file. */
     bool has_option = argc == 2 && options_next(&parser, NULL) == OPTIONS_MORE;
+
     if (has_option && wants_help)
         return fputs(help, stdout) == EOF;
     if (has_option && wants_version)
@@ -61,9 +64,11 @@ int main(int argc, char **argv)
         fputs(help, stderr);
         return EXIT_USAGE;
     }
+
     struct verification q = {.now_ms = now_s * 1000, .err = &err};
     verification_begin(&q);
     int rc = verification_end(&q, read_manifests(&q, argv + 2));
+
     if (rc != 0)
         fprintf(stderr, "enfilade-manifest: %s\n", err.text);
     int code = rc == 0 ? print(q.claims.fields) : (int)err_exit(rc);

@@ -26,6 +26,7 @@ int nvattest_output_read(struct verification *q, struct bytes text, struct nvatt
         return err_set(q->err, ERR_UNAVAILABLE, "it found no device");
     if (json_array_size(devices) > NVATTEST_DEVICES_MAX - to->count)
         return err_set(q->err, ERR_TOO_LONG, "it found more than %d devices", NVATTEST_DEVICES_MAX);
+
     for (size_t i = 0; i < json_array_size(devices); i++) {
         struct piece piece = {.format = bytes_str("nvidia")};
         TRY(add_part(q, json_array_get(devices, i), "evidence", "report.bin", &piece));

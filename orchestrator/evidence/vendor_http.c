@@ -20,6 +20,7 @@ static int perform(struct verification *q, const struct http_client_request *r, 
         if (ret->status != 429 || tries == TRIES || ret->retry_after_s > PAUSE_MAX_S)
             return err_set(q->err, ret->status == 429 || ret->status >= 500 ? ERR_CLOSED : ERR_UNAVAILABLE,
                            "%s: status %ld", r->url, ret->status);
+
         const unsigned pause_s = ret->retry_after_s > 0 ? (unsigned)ret->retry_after_s : PAUSE_S;
         fprintf(stderr, "the service is rate-limiting us: waiting %u s\n", pause_s);
         sleep(pause_s);
@@ -32,6 +33,7 @@ int vendor_http_request(struct verification *q, const char *base_url, const stru
     char url[1024];
     if (snprintf(url, sizeof(url), "%s%s", base_url, r->path) >= (int)sizeof(url))
         return err_set(q->err, ERR_USAGE, "the address of %s is too long", r->service);
+
     const struct http_client_request request = {.url = url,
                                                 .user_agent = "enfilade-collateral",
                                                 .protocols = "http,https",
@@ -40,10 +42,12 @@ int vendor_http_request(struct verification *q, const char *base_url, const stru
                                                 .content_type = r->post_type,
                                                 .post = r->post,
                                                 .header = r->header};
+
     struct http_client_answer answer;
     TRY(perform(q, &request, &answer));
     if (r->header != NULL && answer.header == NULL)
         return err_set(q->err, ERR_UNAVAILABLE, "%s: the answer lacks the header %s", url, r->header);
+
     *ret_body = answer.body;
     if (r->header != NULL)
         *ret_header = bytes_str(answer.header);
