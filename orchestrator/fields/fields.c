@@ -94,7 +94,10 @@ int fields_init(struct fields *all, struct bytes text, struct err *err)
         return err_set(err, ERR_CONFIG, "it is binary or UTF-16, not a text with fields: save it as UTF-8");
     bool is_json = fields_is_json(text);
     scan_word(&text, BYTE_ORDER_MARK);
-    TRY(is_json ? check_json(text, err) : check_dotenv(text, err));
+    if (is_json)
+        TRY(check_json(text, err));
+    else
+        TRY(check_dotenv(text, err));
     *all = (struct fields){.kind = FIELD_DOTENV, .rest = text, .line = 1};
     if (is_json) {
         all->line += scan_line_ends(scan_while(&all->rest, SCAN_SPACES));
@@ -173,8 +176,11 @@ bool fields_next_open(struct fields *all, struct field *ret)
     struct field f = {.key = ""};
     struct output key = {.p = (uint8_t *)f.key, .max = FIELD_KEY_MAX};
     struct bytes rest = all->rest;
-    bool is_found = all->kind == FIELD_DOTENV ? next_in_dotenv(&rest, &key, &f)
-                                              : next_in_json(&rest, all->kind == FIELD_OBJECT, &key, &f);
+    bool is_found;
+    if (all->kind == FIELD_DOTENV)
+        is_found = next_in_dotenv(&rest, &key, &f);
+    else
+        is_found = next_in_json(&rest, all->kind == FIELD_OBJECT, &key, &f);
     if (!is_found)
         return false;
 

@@ -1,5 +1,6 @@
 /* scan: every function stops at the end of the text. */
 #include "orchestrator/fields/scan.h"
+#include "common/base/minmax.h"
 #include <string.h>
 
 bool scan_is_one_of(uint8_t c, const char *set)
@@ -14,7 +15,7 @@ bool scan_begins_with_one_of(struct bytes text, const char *set)
 
 struct bytes scan_take(struct bytes *text, size_t len)
 {
-    struct bytes taken = BYTES(text->p, len < text->len ? len : text->len);
+    struct bytes taken = BYTES(text->p, min_size(len, text->len));
     if (taken.len > 0)
         *text = BYTES(text->p + taken.len, text->len - taken.len);
     return taken;
