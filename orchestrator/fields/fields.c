@@ -92,12 +92,14 @@ int fields_init(struct fields *all, struct bytes text, struct err *err)
 {
     if (text.len > 0 && memchr(text.p, '\0', text.len) != NULL)
         return err_set(err, ERR_CONFIG, "it is binary or UTF-16, not a text with fields: save it as UTF-8");
+
     bool is_json = fields_is_json(text);
     scan_word(&text, BYTE_ORDER_MARK);
     if (is_json)
         TRY(check_json(text, err));
     else
         TRY(check_dotenv(text, err));
+
     *all = (struct fields){.kind = FIELD_DOTENV, .rest = text, .line = 1};
     if (is_json) {
         all->line += scan_line_ends(scan_while(&all->rest, SCAN_SPACES));
@@ -120,6 +122,7 @@ static bool next_in_dotenv(struct bytes *rest, struct output *key, struct field 
     struct dotenv_entry entry;
     if (!dotenv_skip(rest) || dotenv_take(rest, &entry) != NULL)
         return false;
+
     append(key, entry.key);
     ret->kind = entry.is_ambiguous ? FIELD_AMBIGUOUS : FIELD_DOTENV;
     ret->raw = entry.value;
@@ -285,6 +288,7 @@ int fields_find(struct fields all, const char *path, struct field *ret, struct e
     bool is_json = all.kind != FIELD_DOTENV, is_pointer = is_json && path[0] == '/';
     struct field f = {.line = 0};
     size_t count = is_pointer ? follow_pointer(all, path, &f) : find_key(&all, path, "", &f);
+
     if (count > 1)
         return err_set(err, ERR_CONFIG, "line %zu sets '%s' for the second time", f.line, f.key);
     if (count == 0 && !is_json)
@@ -330,6 +334,7 @@ int field_copy(const struct field *f, struct secret **ret_value, struct err *err
     TRY(field_write(f, append, &counted, err));
     if (counted.len > SECRET_MAX)
         return err_set(err, ERR_TOO_LONG, "the value on line %zu has more than 256 KiB", f->line);
+
     if (secret_new_apart(counted.len, &value) != 0)
         return secret_fault(counted.len, err);
     *ret_value = value;

@@ -18,6 +18,7 @@ static bool take_code_unit(struct bytes *text, uint32_t *ret)
     *ret = 0;
     if (!scan_word(text, "\\u"))
         return false;
+
     for (int i = 0; i < 4; i++) {
         if (!scan_begins_with_one_of(*text, DIGITS "abcdefABCDEF"))
             return false;
@@ -34,6 +35,8 @@ static bool take_escape(struct bytes *text, uint32_t *ret)
         *ret = (uint32_t)meanings[strchr(escapes, scan_take(text, 2).p[1]) - escapes];
         return true;
     }
+
+    /* A character beyond U+FFFF is a high surrogate followed by a low one. Neither may occur alone. */
     if (!take_code_unit(text, ret) || *ret - LOW_SURROGATES < SURROGATE_COUNT)
         return false;
     if (*ret - HIGH_SURROGATES >= SURROGATE_COUNT)
@@ -51,6 +54,7 @@ static bool take_character(struct bytes *text, uint32_t *ret)
         return take_escape(text, ret);
     if (cursor_utf8(&c, ret) != 0 || *ret < ' ')
         return false;
+
     *text = c.left;
     return true;
 }
@@ -83,6 +87,7 @@ static bool take_number(struct bytes *text)
         return false;
     if (!scan_word(text, "e") && !scan_word(text, "E"))
         return true;
+
     if (scan_begins_with_one_of(*text, "+-"))
         scan_take(text, 1);
     return scan_while(text, DIGITS).len > 0;
@@ -113,6 +118,7 @@ bool json_text_take(struct bytes *text)
     do {
         if (depth > 0 && is_object[depth - 1] && !take_key(text))
             return false;
+
         scan_while(text, SCAN_SPACES);
         if (scan_begins_with_one_of(*text, "{[") && depth < JSON_TEXT_DEPTH_MAX) {
             is_object[depth] = scan_take(text, 1).p[0] == '{';
@@ -123,6 +129,7 @@ bool json_text_take(struct bytes *text)
         } else if (!take_scalar(text)) {
             return false;
         }
+
         while (depth > 0 && take_end(text, is_object[depth - 1]))
             depth--;
         if (depth > 0 && !take_mark(text, ","))
@@ -153,6 +160,7 @@ void json_text_write(struct bytes value, void (*sink)(void *arg, struct bytes pi
         wipe(encoded, sizeof(encoded));
         return;
     }
+
     while (value.len > 0) {
         struct bytes token = value;
         if (!take_string(&value))
