@@ -1,5 +1,7 @@
 /* issuers: builds the requests of Kubernetes, Confidential Space and GitHub Actions, and reads their answers. */
 #include "orchestrator/jwt/issuers.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/evidence/jwt/jwt.h"
 #include "common/evidence/kit/jws.h"
 #include "orchestrator/evidence/http_client.h"
@@ -51,7 +53,7 @@ static int report_status(struct verification *q, const char *advice, long status
     bool has_advice = advice != NULL && (status == 401 || status == 403);
     struct buf text;
     buf_init(&text, 1024);
-    buf_printable(&text, BYTES(reason.p, reason.len < 100 ? reason.len : 100));
+    buf_printable(&text, BYTES(reason.p, min_size(reason.len, 100)));
     struct bytes shown = verification_take_buf(q, &text);
     return err_set(q->err, ERR_UNAVAILABLE, "status %ld: %.*s%s%s", status, (int)shown.len, (const char *)shown.p,
                    has_advice ? "; " : "", has_advice ? advice : "");
@@ -88,23 +90,27 @@ static int find_api_server(struct verification *q, const char **ret)
     const char *host, *port;
     TRY(read_variable(q, "KUBERNETES_SERVICE_HOST", "run this in a pod, or give --server", &host));
     TRY(read_variable(q, "KUBERNETES_SERVICE_PORT", "run this in a pod, or give --server", &port));
-    *ret =
-        strchr(host, ':') != NULL ? text_of(q, "https://[%s]:%s", host, port) : text_of(q, "https://%s:%s", host, port);
+    if (strchr(host, ':') != NULL)
+        *ret = text_of(q, "https://[%s]:%s", host, port);
+    else
+        *ret = text_of(q, "https://%s:%s", host, port);
     return 0;
 }
 
 static int read_mounted_token(struct verification *q, const char *directory, const char **ret_text,
                               const json_t **ret_identity)
 {
-    struct buf file;
-    struct jws mounted;
+    CLEANUP(buf_done) struct buf file;
     const char *path = text_of(q, "%s/token", directory);
-    int rc = file_read(path, TEXT_MAX, &file, q->err);
-    const char *text = rc == 0 ? buf_cstr(&file) : NULL;
-    *ret_text = text != NULL ? text_of(q, "%.*s", (int)strcspn(text, "\r\n"), text) : "";
-    buf_done(&file);
-    if (rc != 0)
+    *ret_text = "";
+    if (file_read(path, TEXT_MAX, &file, q->err) != 0)
         return err_wrap(q->err, ERR_CONFIG, "the pod needs automountServiceAccountToken");
+
+    const char *text = buf_cstr(&file);
+    if (text != NULL)
+        *ret_text = text_of(q, "%.*s", (int)strcspn(text, "\r\n"), text);
+
+    struct jws mounted;
     if (jws_read(q, bytes_str(*ret_text), &mounted) != 0)
         return err_set(q->err, ERR_CONFIG, "%s is not a JWT", path);
     *ret_identity = json_object_get(mounted.payload, "kubernetes.io");

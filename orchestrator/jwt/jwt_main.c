@@ -1,4 +1,5 @@
 /* jwt_main: the program enfilade-jwt, an attester that obtains signed tokens from the platform that it runs on. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/option_repeats.h"
@@ -31,13 +32,13 @@ static const char help[] =
 
 static int read_binding(char ret[JWT_BINDING_MAX], struct err *err)
 {
-    struct buf bind;
+    CLEANUP(buf_done) struct buf bind;
     buf_init(&bind, 2 * JWT_BIND_LEN);
-    bool ok = io_read_all(STDIN_FILENO, &bind) == 0 && bind.len == JWT_BIND_LEN;
-    if (ok)
-        jwt_binding(bind.p, ret);
-    buf_done(&bind);
-    return ok ? 0 : err_set(err, ERR_USAGE, "expected exactly %d bytes on stdin", JWT_BIND_LEN);
+    if (io_read_all(STDIN_FILENO, &bind) != 0 || bind.len != JWT_BIND_LEN)
+        return err_set(err, ERR_USAGE, "expected exactly %d bytes on stdin", JWT_BIND_LEN);
+
+    jwt_binding(bind.p, ret);
+    return 0;
 }
 
 static int write_token(struct verification *q, const struct issuer *from, const struct issuer_options *o,
