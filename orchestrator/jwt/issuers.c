@@ -51,6 +51,7 @@ static int report_status(struct verification *q, const char *advice, long status
     const char *message = jose_text(jose_parse(q, body), "message");
     struct bytes reason = message[0] != '\0' ? bytes_str(message) : body;
     bool has_advice = advice != NULL && (status == 401 || status == 403);
+
     struct buf text;
     buf_init(&text, 1024);
     buf_printable(&text, BYTES(reason.p, min_size(reason.len, 100)));
@@ -63,10 +64,12 @@ static int report_status(struct verification *q, const char *advice, long status
 static int send_request(struct verification *q, struct http_client_request r, const char *advice,
                         struct bytes *ret_body)
 {
+    /* A credential must not travel in the clear, and a line break in it could add headers to the request. */
     if (r.socket == NULL && strncmp(r.url, "https://", strlen("https://")) != 0)
         return err_set(q->err, ERR_CONFIG, "the issuer's address must begin with https://");
     if (r.bearer != NULL && strpbrk(r.bearer, "\r\n") != NULL)
         return err_set(q->err, ERR_CONFIG, "the credential contains a line break");
+
     r.protocols = r.socket != NULL ? "http" : "https";
     r.user_agent = "enfilade-jwt";
     r.content_type = "application/json";
@@ -90,6 +93,7 @@ static int find_api_server(struct verification *q, const char **ret)
     const char *host, *port;
     TRY(read_variable(q, "KUBERNETES_SERVICE_HOST", "run this in a pod, or give --server", &host));
     TRY(read_variable(q, "KUBERNETES_SERVICE_PORT", "run this in a pod, or give --server", &port));
+
     if (strchr(host, ':') != NULL)
         *ret = text_of(q, "https://[%s]:%s", host, port);
     else
@@ -132,20 +136,25 @@ static int ask_kubernetes(struct verification *q, const struct issuer_options *o
                                     .is_direct = true};
     const json_t *identity = NULL;
     struct bytes body;
+
     if (server == NULL)
         TRY(find_api_server(q, &server));
     TRY(read_mounted_token(q, directory, &r.bearer, &identity));
+
+    /* These names become parts of the URL, so they must not contain characters such as '/' or '?'. */
     const char *space = jose_text(identity, "namespace");
     const char *account = jose_text(json_object_get(identity, "serviceaccount"), "name");
     const json_t *pod = json_object_get(identity, "pod");
     if (!is_object_name(space) || !is_object_name(account))
         return err_set(q->err, ERR_CONFIG, "%s/token is not a projected service account token", directory);
+
     json_t *bound = pod == NULL ? NULL
                                 : json_pack("{ssssssss}", "apiVersion", "v1", "kind", "Pod", "name",
                                             jose_text(pod, "name"), "uid", jose_text(pod, "uid"));
     r.url = text_of(q, "%s/api/v1/namespaces/%s/serviceaccounts/%s/token", server, space, account);
     r.post = body_of(q, json_pack("{s{s[s]siso*}}", "spec", "audiences", binding, "expirationSeconds",
                                   KUBERNETES_LIFETIME_S, "boundObjectRef", bound));
+
     TRY(send_request(q, r, "allow the service account to create its own serviceaccounts/token", &body));
     *ret_token = bytes_str(jose_text(json_object_get(jose_parse(q, body), "status"), "token"));
     return 0;
@@ -172,8 +181,10 @@ static int ask_github(struct verification *q, const struct issuer_options *o, co
     const char *advice = "give the job the permission `id-token: write`", *url;
     struct http_client_request r = {.ca_file = o->ca};
     struct bytes body;
+
     TRY(read_variable(q, "ACTIONS_ID_TOKEN_REQUEST_URL", advice, &url));
     TRY(read_variable(q, "ACTIONS_ID_TOKEN_REQUEST_TOKEN", advice, &r.bearer));
+
     r.url = text_of(q, "%s%caudience=%s", url, strchr(url, '?') != NULL ? '&' : '?', binding);
     TRY(send_request(q, r, advice, &body));
     *ret_token = bytes_str(jose_text(jose_parse(q, body), "value"));

@@ -47,9 +47,11 @@ static int write_token(struct verification *q, const struct issuer *from, const 
     char binding[JWT_BINDING_MAX], path[PATH_MAX];
     struct bytes token;
     struct jws parsed;
+
     TRY(read_binding(binding, q->err));
     TRY(file_join(directory, "token.jwt", path, sizeof(path), q->err));
     TRY(from->ask(q, o, binding, &token));
+
     if (jws_read(q, token, &parsed) != 0)
         return err_set(q->err, ERR_UNAVAILABLE, "the answer contains no JWT");
     return file_write(path, token, 0600, q->err);
@@ -62,11 +64,13 @@ static int run(const struct cli_list *words, const struct issuer_options *o, str
         TRY(read_binding(binding, err));
         return puts(binding) != EOF && fflush(stdout) == 0 ? 0 : err_set(err, ERR_IO, "cannot write to stdout");
     }
+
     const struct issuer *from = words->count == 3 ? issuer_find(words->at[0]) : NULL;
     if (from == NULL)
         return err_set(err, ERR_USAGE, "expected kubernetes, confidential-space or github, then FORMAT and DIR");
     if (strcmp(words->at[1], "jwt") != 0)
         return 0;
+
     struct verification q = {.err = err};
     verification_begin(&q);
     int rc = verification_end(&q, write_token(&q, from, o, words->at[2]));
@@ -90,10 +94,12 @@ int main(int argc, char **argv)
     };
     struct options parser = {
         .argc = argc - 1, .argv = argv + 1, .table = table, .count = sizeof(table) / sizeof(table[0])};
+
     int rc = options_parse(&parser, &words, &err);
     if (rc == 0 && (wants_help || wants_version))
         return fputs(wants_help ? help : "enfilade-jwt " ENFILADE_VERSION "\n", stdout) == EOF;
     option_repeats_print(&parser, "enfilade-jwt");
+
     if (rc == 0)
         rc = run(&words, &o, &err);
     if (rc != 0)
