@@ -102,6 +102,9 @@ is_moved() {
         [ "$(cached CMAKE_GENERATOR)" = Ninja ]; }
 }
 
+# commit_of RELEASE: the commit of a release such as 0.3
+commit_of() { awk -v release="$1" '$1 == release { print $2 }' "$top/tests/releases"; }
+
 # cache_directory NAME: creates and prints a directory that the invoking user's clones share. tests/lib/cache.py has the same rule.
 cache_directory() {
     local caches=${XDG_CACHE_HOME:-$(getent passwd "$(invoking_user)" | cut -d: -f6)/.cache}

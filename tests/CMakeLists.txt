@@ -119,12 +119,4 @@ if(BUILDS)
   enf_asan(sim "^sim[.]same" 1)
   add_test(NAME debian13 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/debian13 ${BUILDS}/debian13)
   set_tests_properties(debian13 PROPERTIES LABELS machine TIMEOUT 2700 COST 2000) # begins first: it downloads
-  # The data of earlier releases must still open. The test is defined only where that data is available.
-  if(EXISTS ${CMAKE_SOURCE_DIR}/../shared/released/open)
-    # It gets its own /dev/shm. libfaketime leaves files there that are named by process id, and fails if a later process has that id.
-    add_test(NAME released COMMAND unshare --mount sh -c "mount -t tmpfs tmpfs /dev/shm && TMPDIR=/tmp exec ../shared/released/open"
-             WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-    set_tests_properties(released PROPERTIES LABELS integration
-                         ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;LOCALNET_SECONDS=120")
-  endif()
 endif()

@@ -8,6 +8,8 @@ import subprocess
 import tempfile
 import unittest
 
+import releases
+
 TOP = pathlib.Path(__file__).resolve().parents[1]
 PROJECT = "cmake_minimum_required(VERSION 3.20)\nproject(x C)\nadd_library(x OBJECT a.c b.c)\n"
 DIVIDES = '#include "divisor.h"\nint a(int n)\n{\n    int divisor = DIVISOR;\n    return n / divisor;\n}\n'
@@ -19,9 +21,9 @@ class Cache(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="enf-lint-")))
         self.top = self.folder / "first"
         (self.top / "tests/lib").mkdir(parents=True)
-        for name in ("tests/lint", "tests/lib/cache.py", ".clang-tidy", ".gitignore"):
+        for name in ("tests/lint", "tests/releases", "tests/lib/cache.py", "tests/lib/releases.py", ".clang-tidy", ".gitignore"):
             shutil.copy(TOP / name, self.top / name)
-        for words in ("init -q", "add .", "-c user.name=test -c user.email=test@example.net commit -qm first", "tag 9ff00ff"):
+        for words in ("init -q", "add .", "-c user.name=test -c user.email=test@example.net commit -qm first", f"tag {releases.COMMITS['0.1']}"):
             subprocess.run(["git", *words.split()], cwd=self.top, check=True)
         for name, text in {"CMakeLists.txt": PROJECT, "a.c": DIVIDES, "b.c": "int b;\n", "divisor.h": HEADER % 2}.items():
             (self.top / name).write_text(text)

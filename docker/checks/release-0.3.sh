@@ -1,14 +1,12 @@
 # release-0.3.sh: creates volumes with the scripts and programs of release 0.3, and starts today's images on them.
 # shellcheck shell=bash disable=SC2154 # docker/test sets the names
 
-release_0_3=33929de
-
 # One image serves as both of that release's. It has today's packages, so that nothing is installed or compiled for it.
 build_release_0_3() { # DIR IMAGE
     local programs
-    programs=$(PYTHONPATH=$top/tests/lib /usr/bin/python3 -B -c "import releases; print(releases.programs('$release_0_3'))" | tail -n 1) &&
+    programs=$(PYTHONPATH=$top/tests/lib /usr/bin/python3 -B -c "import releases; print(releases.programs('0.3'))" | tail -n 1) &&
         mkdir -p "$1/bin" &&
-        git -c "safe.directory=$top" -C "$top" archive $release_0_3 docker deploy/examples | tar -x -C "$1" &&
+        git -c "safe.directory=$top" -C "$top" archive "$(. "$top/deploy/lib.sh" && commit_of 0.3)" docker deploy/examples | tar -x -C "$1" &&
         cp "$programs"/enfilade{,-node,-tokend} "$1/bin" &&
         docker build --force-rm -t "$2" -f - "$1" <<D
 FROM $ENFILADE_WORKLOAD_IMAGE

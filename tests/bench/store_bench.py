@@ -65,7 +65,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--secrets", type=int, default=10000)
     parser.add_argument("--entries", type=int, default=1000, help="how many of them are timed")
-    parser.add_argument("--old", help="the programs of 33929de (default: an unoptimised build, which flatters the time of import)")
+    parser.add_argument("--old", help="the programs of release 0.3 (default: an unoptimised build, which flatters the time of import)")
     parser.add_argument("--level", type=int, help=argparse.SUPPRESS)
     parser.add_argument("--importer", help=argparse.SUPPRESS)
     options = parser.parse_args()
@@ -73,8 +73,8 @@ def main():
         with connected.Connected("store-bench", 4, level=options.level, sealed_to=()) as net:
             print(json.dumps(measure(net, options)))
         return
-    old, new = in_child(options.old or releases.programs("33929de"), 3), in_child(world.BIN, 4)
-    print(f"{'':36}  {'33929de':>24}  {'this build':>24}")
+    old, new = in_child(options.old or releases.programs("0.3"), 3), in_child(world.BIN, 4)
+    print(f"{'':36}  {'release 0.3':>24}  {'this build':>24}")
     for label, figure in new.items():
         print(f"{label:36}  {old[label]:>24}  {figure:>24}")
 

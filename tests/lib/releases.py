@@ -1,5 +1,5 @@
 # releases: builds the programs of an earlier release from its commit, once for each machine.
-"""    old = releases.programs("33929de")          # the directory with enfilade, enfilade-node and the others of release 0.3"""
+"""    old = releases.programs("0.3")          # the directory with enfilade, enfilade-node and the others of that release"""
 import fcntl
 import hashlib
 import shutil
@@ -7,6 +7,7 @@ import subprocess
 
 import cache
 
+COMMITS = dict(line.split() for line in (cache.TOP / "tests/releases").read_text().splitlines() if not line.startswith("#"))
 BUILD = """set -eo pipefail
 git -c safe.directory="$1" -C "$1" archive "$2" | tar -x
 cmake -G Ninja -S . -B build -DTESTS=OFF -DCMAKE_BUILD_TYPE=None -DCMAKE_BUILD_RPATH_USE_ORIGIN=ON >/dev/null
@@ -19,8 +20,9 @@ def loads(programs):
     return all("not found" not in subprocess.check_output(["ldd", program], text=True) for program in programs.iterdir())
 
 
-def programs(commit):
-    """Tests that run at the same time wait for one build."""
+def programs(release):
+    """Takes the number of a release, or any commit. Tests that run at the same time wait for one build."""
+    commit = COMMITS.get(release, release)
     recipe = hashlib.sha256(BUILD.encode() + subprocess.check_output(["cc", "--version"])).hexdigest()[:16]
     folder = cache.directory("releases") / f"{commit}-{recipe}"
     with open(folder.with_suffix(".lock"), "w", encoding="ascii") as lock:

@@ -42,7 +42,7 @@ HELPERS = [world.PROGRAMS / "warm_walks", *(world.SHIMS / f"lib{name}.so" for na
 def parse_options():
     parser = argparse.ArgumentParser("tests/bench/lab/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="+", choices=[*GROUPS, "clevis"], default=[*GROUPS, "clevis"], metavar="GROUP", help="measure these alone")
-    parser.add_argument("--earlier", metavar="BIN", help="also measure another release: the directory of its programs, or a commit to build")
+    parser.add_argument("--earlier", metavar="BIN", help="also measure another release: the directory of its programs, or its number or commit")
     parser.add_argument("--small", action="store_true", help="leave out the 300 secrets of many-times")
     parser.add_argument("--rounds", type=int, default=3, metavar="N", help="a time is the median of so many walks (default: 3)")
     parser.add_argument("--workloads", type=int, default=30, metavar="N", help="the size of the crowd (default: 30)")
@@ -56,7 +56,7 @@ def parse_options():
     if options.check and (not EXACT & set(options.only) or options.profile not in (None, counts.PROFILE)):
         parser.error(f"--check needs the group counts or many, in profile {counts.PROFILE}")
     if options.earlier:
-        is_commit = re.fullmatch("[0-9a-f]{7,40}", options.earlier)
+        is_commit = options.earlier in releases.COMMITS or re.fullmatch("[0-9a-f]{7,40}", options.earlier)
         options.earlier = releases.programs(options.earlier) if is_commit else pathlib.Path(options.earlier)
     if options.earlier and not (options.earlier / "enfilade-node").exists():
         parser.error(f"there is no enfilade-node in {options.earlier}: --earlier names the bin directory of a build")

@@ -164,7 +164,7 @@ class Secret(unittest.TestCase):
             self.assertEqual([line.ask(name)[0] for name in ("SaltsGet", "DenialsGet")], ["refused"] * 2)
 
     def test_7_logs_and_older_auditors_get_no_names(self):
-        old_program = releases.programs("33929de") / "enfilade"
+        old_program = releases.programs("0.3") / "enfilade"
 
         def verifies(node):
             export = self.auditor.home / f"export-{node}"

@@ -17,7 +17,7 @@ HOUR = 3600
 class Expiry(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.release = releases.programs("33929de")
+        cls.release = releases.programs("0.3")
         with unittest.mock.patch.object(world, "BIN", cls.release):
             cls.site = site = bridges.Site("bridge-expiry", fake_clock=True)
             cls.addClassCleanup(site.close)

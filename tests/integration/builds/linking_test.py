@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# linking_test: programs are built against the installed library in every way that the manual names, and those of the last release run.
+# linking_test: programs are built against the installed library in every way that the manual names, and those of earlier releases run.
 """Controls: the inner archives do clash with a program's names; abidiff does find a field that has moved; another interface is refused."""
 import json
 import os
@@ -9,9 +9,9 @@ import shutil
 import unittest
 
 import installation
+import releases
 from installation import BUILD, EXAMPLE, HERE, TOP, defined, must, needed, world
 
-RELEASE = "9ff00ff"
 HEADER = (TOP / "orchestrator/enfilade.h").read_text()
 DECLARED = set(re.findall(r"(?m)^ENF_API [^(]*\b(enf_\w+)\(", HEADER))
 GROWTH = re.compile(r"|.* summary: .*|'struct enf_\w+ at .*' changed:|type size changed from .*|\d+ data member insertions?:|'.*', at offset \d+ .*")
@@ -29,8 +29,8 @@ class Linking(installation.Installed):
         self.assertEqual(defined(self.lib / "libenfilade.a", "-g"), DECLARED)
         shown = defined(self.lib / "libenfilade.so", "-D")
         self.assertEqual({name.partition("@")[0] for name in shown}, DECLARED)
-        earlier = [set(re.findall(r"(?m)^ENF_API [^(]*\b(enf_\w+)\(", must(*installation.GIT, "show", f"{release}:orchestrator/enfilade.h")))
-                   for release in (RELEASE, "96fef51", "33929de", "cf5ff40")]
+        earlier = [set(re.findall(r"(?m)^ENF_API [^(]*\b(enf_\w+)\(", must(*installation.GIT, "show", f"{commit}:orchestrator/enfilade.h")))
+                   for commit in releases.COMMITS.values()]
         self.assertEqual(shown, {f"{name}@@ENFILADE_0.{1 + sum(name not in names for names in earlier)}" for name in DECLARED})
 
     def test_programs_and_library_are_hardened(self):
@@ -110,47 +110,63 @@ class Linking(installation.Installed):
         self.assertNotRegex((self.tmp / "client/CMakeCache.txt").read_text(), "NNG_|LLHTTP")
         must("ninja", "-C", self.tmp / "client", "-n")
 
-    # ---- the last release
+    # ---- earlier releases
 
-    def released(self, name, *options, edit=lambda header: header):
-        """The interface of the last release, as its api.c, header and map make it; what lies behind is left undefined, and never
-        loaded. -> its folder"""
-        sources, folder = self.tmp / RELEASE, self.tmp / name
+    def sources_of(self, release):
+        sources = self.tmp / release
         if not sources.exists():
             sources.mkdir()
-            must(*installation.GIT, "archive", "-o", sources / "tar", RELEASE, "common", "proto", "orchestrator", "deploy/examples/workload.c")
+            must(*installation.GIT, "archive", "-o", sources / "tar", releases.COMMITS[release], "common", "proto", "orchestrator",
+                 "deploy/examples/workload.c")
             must("tar", "-xf", "tar", cwd=sources)
+        return sources
+
+    def library_of(self, release, name, version_script=None, edit=("", "")):
+        """Builds the interface of a release with debug information, and returns its directory. What the interface calls stays undefined,
+        so the library cannot be loaded. `edit` replaces a text in the public header."""
+        sources, folder = self.sources_of(release) / "orchestrator", self.tmp / f"{name}-{release}"
         (folder / "orchestrator").mkdir(parents=True)
-        (folder / "orchestrator/enfilade.h").write_text(edit((sources / "orchestrator/enfilade.h").read_text()))
-        script = options or [f"-Wl,--version-script={sources}/orchestrator/libenfilade.map"]
-        must("cc", "-g", "-shared", "-fPIC", "-D_GNU_SOURCE", "-I", folder, "-I", sources, sources / "orchestrator/api.c",
-             "-Wl,-soname,libenfilade.so.0", *script, "-o", folder / "libenfilade.so")
+        (folder / "orchestrator/enfilade.h").write_text((sources / "enfilade.h").read_text().replace(*edit))
+        must("cc", "-g", "-shared", "-fPIC", "-D_GNU_SOURCE", "-I", folder, "-I", sources.parent, sources / "api.c", *sources.glob("api/*.c"),
+             "-Wl,-soname,libenfilade.so.0", f"-Wl,--version-script={version_script or sources / 'libenfilade.map'}",
+             "-o", folder / "libenfilade.so")
         return folder
 
-    def test_a_program_of_the_last_release_runs(self):
-        old, program = self.released("old"), self.tmp / "old-workload"
-        must("cc", self.tmp / RELEASE / "deploy/examples/workload.c", "-I", old / "orchestrator", "-L", old, "-lenfilade",
-             "-Wl,--allow-shlib-undefined", "-o", program)
-        self.assertNotIn("ENFILADE_", must("readelf", "-V", program))
-        self.assertEqual(self.assert_opens(program, self.env).err, "")
+    def test_the_example_program_of_every_release_runs(self):
+        for release in releases.COMMITS:
+            with self.subTest(release):
+                old = self.library_of(release, "old")
+                must("cc", self.sources_of(release) / "deploy/examples/workload.c", "-I", old / "orchestrator", "-L", old, "-lenfilade",
+                     "-Wl,--allow-shlib-undefined", "-o", old / "workload")
+                self.assertEqual("ENFILADE_" in must("readelf", "-V", old / "workload"), release != "0.1")
+                self.assertEqual(self.assert_opens(old / "workload", self.env).err, "")
 
-    def breaks(self, name, *edit):
-        """What abidiff says against today's library, but for structs that have grown. Its own suppression for those would hide every
-        other change in them. The old functions get their version's name: it compares the types of those only that have the same."""
-        names = self.tmp / "names.map"
-        names.write_text("ENFILADE_0.1 { global: enf_*; local: *; };\n")
-        old = self.released(name, f"-Wl,--version-script={names}", edit=lambda header: header.replace(*edit) if edit else header)
+    def breaks(self, release, name, edit=("", "")):
+        """Returns what abidiff finds between that release and today's library, apart from structs that have grown. Its own suppression
+        for those would hide every other change in them."""
+        version_script = None
+        if release == "0.1":  # It had no symbol versions, and abidiff compares only functions that have the same one.
+            version_script = self.tmp / "names.map"
+            version_script.write_text("ENFILADE_0.1 { global: enf_*; local: *; };\n")
+        old = self.library_of(release, name, version_script, edit)
+        header = (old / "orchestrator/enfilade.h").read_text()
+        self.assertEqual(len(defined(old / "libenfilade.so", "-D")), header.count("\nENF_API "), "the comparison covers every function")
+
         done = world.execute(["abidiff", "--no-added-syms", "--leaf-changes-only", "--suppressions", HERE / "abi.suppressions",
                               old / "libenfilade.so", os.environ["ENFILADE_TYPED_LIBRARY"]])
         self.assertIn(done.code, (0, 4, 12), done.err)
         return [line.strip() for line in done.out.splitlines() if not GROWTH.fullmatch(line.strip())]
 
-    def test_abidiff_finds_nothing_but_additions(self):
+    def test_abidiff_finds_nothing_but_additions_since_every_release(self):
         self.assertTrue(shutil.which("abidiff"), "apt-get install abigail-tools")
         self.assertEqual(defined(pathlib.Path(os.environ["ENFILADE_TYPED_LIBRARY"]), "-D"), defined(self.lib / "libenfilade.so", "-D"))
-        self.assertEqual(self.breaks("same"), [])
-        self.assertIn("offset changed", str(self.breaks("moved", "*stage, *node;", "*node, *stage;")))
-        self.assertIn("entry_index", str(self.breaks("narrow", "uint64_t entry_index", "uint32_t entry_index")))
+        for release in releases.COMMITS:
+            with self.subTest(release):
+                self.assertEqual(self.breaks(release, "same"), [])
+
+        newest = list(releases.COMMITS)[-1]
+        self.assertIn("offset changed", str(self.breaks(newest, "moved", ("*stage, *node;", "*node, *stage;"))))
+        self.assertIn("entry_index", str(self.breaks(newest, "narrow", ("uint64_t entry_index", "uint32_t entry_index"))))
 
 
 if __name__ == "__main__":

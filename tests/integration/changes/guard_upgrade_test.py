@@ -13,7 +13,7 @@ from world import until
 
 
 def with_release_0_3():
-    return mock.patch.object(founded, "BIN", releases.programs("33929de"))
+    return mock.patch.object(founded, "BIN", releases.programs("0.3"))
 
 
 class Upgrade(Case):

@@ -23,7 +23,7 @@ class StuckAt64(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.old, cls.new = releases.programs("33929de"), world.BIN
+        cls.old, cls.new = releases.programs("0.3"), world.BIN
         with mock.patch.object(founded, "BIN", cls.old), mock.patch.object(world, "BIN", cls.old):
             w = cls.w = founded.Founded("stuck", 3, tpm=False)
             cls.addClassCleanup(w.close)

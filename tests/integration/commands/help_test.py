@@ -97,7 +97,7 @@ class HelpTest(unittest.TestCase):
 
     def test_the_commands_of_0_3_and_their_options_exist(self):
         """The completion of that release lists each of its commands with the options that its help gave."""
-        old = releases.programs("33929de")
+        old = releases.programs("0.3")
         rows = dict(re.findall(r"\['enfilade (.*)'\]='(.*)'", (old.parent / "completion/enfilade").read_text()))
         self.assertEqual(len(rows), 134)
         for path, words in rows.items():

@@ -250,7 +250,7 @@ class Histories(unittest.TestCase):
         self.assertEqual(set(done), {*checker.WRITES, "get", "get-version", "reseal", "publish"}, "a command that never works shows nothing")
 
     def test_the_checker_finds_the_faults_of_release_0_3(self):
-        self.enterContext(unittest.mock.patch.object(world, "BIN", releases.programs("33929de")))
+        self.enterContext(unittest.mock.patch.object(world, "BIN", releases.programs("0.3")))
         run = Run(self.cleanups, level=3)
         run.play(["late_reseal", "interrupted_put"])
         for _ in range(10):  # the put must fall between the reseal's walk and its reservation

@@ -22,7 +22,7 @@ class Upgrade(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.old, cls.new = releases.programs("33929de"), world.BIN.resolve()
+        cls.old, cls.new = releases.programs("0.3"), world.BIN.resolve()
         with mock.patch.object(founded, "BIN", cls.old), mock.patch.object(world, "BIN", cls.old):
             w = cls.w = founded.Founded("level4", tpm=False)
             cls.addClassCleanup(w.close)

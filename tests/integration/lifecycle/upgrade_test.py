@@ -44,7 +44,7 @@ class Workload:
 
 
 class Upgrade(unittest.TestCase):
-    RELEASE = None  # its commit
+    RELEASE = None  # its number
 
     @classmethod
     def setUpClass(cls):
@@ -125,7 +125,7 @@ class Upgrade(unittest.TestCase):
 
 
 class FromRelease01(Upgrade, mixed_releases.Cases):
-    RELEASE = "9ff00ff"
+    RELEASE = "0.1"
 
     def releases_in_log(self, node):
         return [proto.unpack("Entry", entry)["release"] for entry in copies.read_log(self.w, node, node).entries]
@@ -199,7 +199,7 @@ class FromRelease01(Upgrade, mixed_releases.Cases):
 
 
 class FromRelease02(Upgrade, mixed_releases.Cases):
-    RELEASE = "96fef51"
+    RELEASE = "0.2"
 
     def test_there_and_back_and_on(self):
         self.make_network()

@@ -10,7 +10,7 @@ import testnet
 import traffic
 import world
 
-OLD = releases.programs("33929de")
+OLD = releases.programs("0.3")
 MANY = 1100  # more than one page, and more than `network status` examines
 KIB = 1024
 

@@ -20,7 +20,7 @@ from testnet import DAY, stage, templates
 from world import BIN, LONG_S, execute, until
 
 LARGE = 300_000
-RELEASE_03 = "33929de"
+RELEASE_03 = "0.3"
 
 
 def network():

@@ -303,7 +303,7 @@ class Release03(Case):
     def test_backups_of_that_release_restore(self):
         """Release 0.3 builds the network and makes the backups. The host with the status key has none, and two nodes survive.
         The backup of n1 has an address that the node has left since."""
-        old = releases.programs("33929de")
+        old = releases.programs("0.3")
         founded.BIN = old
         try:
             self.build()

@@ -214,7 +214,7 @@ class Damage(Case):
         self.assertIn("has no data", self.check(keys, INCOMPLETE)["faults"][0])
 
     def test_5_the_previous_release_reads_new_backups(self):
-        old = releases.programs("cf5ff40") / "enfilade"
+        old = releases.programs("0.4") / "enfilade"
         done = world.execute([old, "node", "import", self.shared, "--dir", self.w.etc("n1")], self.w.env_of("n1"))
         self.assertEqual(done.code, 0, done.err)
         self.assertIn("skipped files: 0", done.out)
@@ -319,7 +319,7 @@ class Damage(Case):
 
 class Release04(Case):
     def test_its_backups_are_checked_without_a_list(self):
-        founded.BIN = releases.programs("cf5ff40")
+        founded.BIN = releases.programs("0.4")
         try:
             self.build()
             self.put("shop/db", "one")

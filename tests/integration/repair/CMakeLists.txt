@@ -4,10 +4,8 @@ enf_test(repair.named PYTHON named_test.py TIMEOUT 300)
 if(NOT SANITIZE)
   enf_test(repair.kills PYTHON kills_test.py TIMEOUT 400)
   enf_test(drill.every_node PYTHON every_node_test.py TIMEOUT 900)
-  set(released ${CMAKE_SOURCE_DIR}/../shared/released)
-  foreach(release 9ff00ff 96fef51) # the data of releases 0.1 and 0.2, where it is available
-    if(EXISTS ${released}/${release}.tar.xz)
-      enf_test(drill.released_${release} PYTHON released_test.py ARGS ${released}/${release}.tar.xz TIMEOUT 1200 PROPERTIES SKIP_RETURN_CODE 77)
-    endif()
+  foreach(release 0.1 0.2)
+    enf_test(drill.released_${release} PYTHON released_test.py ARGS ${PROJECT_SOURCE_DIR}/tests/vectors/released/${release}.tar.xz
+             TIMEOUT 1200 PROPERTIES SKIP_RETURN_CODE 77)
   endforeach()
 endif()

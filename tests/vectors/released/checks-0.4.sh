@@ -1,0 +1,79 @@
+# checks-0.4.sh: the checks for the data of release 0.4, which is a development network with its backups. `open` sources this file.
+# shellcheck shell=bash disable=SC2154 # `open` sets the variables
+
+export HOME=$d/home
+
+stop_all() {
+    local host
+    enfilade dev stop "$d/dev" 2>/dev/null || :
+    for host in "$d"/new/*/; do
+        enfilade node stop --dir "$host" >/dev/null 2>&1 || :
+    done
+    stop_background
+}
+trap stop_all EXIT
+
+is_closed() {
+    ! back_then enfilade secret get "$@" >/dev/null 2>&1 || fail "$* opens, although it was removed"
+}
+
+check_secrets() {
+    exits 0 open shop/db --wait=90s
+    prints shop-db@2 secret get shop/db
+    prints shop-db@3 secret get shop/db --version 3
+    prints shop-restored secret get shop/restored
+    prints shop-large secret get shop/large
+
+    is_closed shop/db --version 1
+    is_closed shop/removed
+    is_closed shop/destroyed
+
+    exits 0 run --env-file kept/names.env -- sh -c 'printenv KEY1 KEY40 >imported'
+    [ "$(xargs <imported)" = 'value-1 value-40' ] || fail "the imported secrets are gone"
+}
+
+eval "$(back_then enfilade dev start dev)"
+check_secrets
+
+# A removed secret can be restored, and a destroyed one cannot.
+exits 0 secret restore shop/removed
+prints shop-removed secret get shop/removed
+! back_then enfilade secret restore shop/destroyed >/dev/null 2>&1 || fail "a destroyed secret came back"
+
+# An image that has no stored document, and pins the first of 67 roots
+grep -vE '^(connected|documents|key|state):' dev/first-root.yaml >dev/image.yaml
+echo "config_servers: [{node: c1, address: $(grep -om1 '"127[0-9.:]*"' dev/net/nodes/c1/node.yaml)}]" >>dev/image.yaml
+prints shop-db@2 secret get shop/db --config dev/image.yaml
+
+bridge_decrypts_ciphertexts
+stop_background
+exits 0 audit receipt kept/report-db.json
+exits 0 audit verify kept/export-n1
+
+# All hosts are lost. New ones begin to restore from the backups, and wait for the administrators.
+back_then enfilade dev stop dev 2>/dev/null
+rm -r dev/net/nodes dev/state
+mkdir new
+for node in c1 n1 n2 n3 n4; do
+    in_background enfilade network restore kept/data --keys "kept/keys-$node" --wait 5m --dir "new/$node" >"new/$node.out" 2>&1
+done
+restoring=("${started[@]}")
+until [ "$(grep -ls ingerprint new/*.out | wc -l)" = 5 ]; do
+    kill -0 "${restoring[@]}" 2>/dev/null || fail "$(tail -qn 1 new/*.out)"
+    sleep 1
+done
+
+# The administrators sign the restore. A key that the change does not need is refused, which is no failure.
+exits 0 plan --restore kept/data --sign --yes --key dev/net/keys/root-a.pem
+for key in root-b roster inventory status; do
+    back_then enfilade change sign kept/data/restore.change --yes --key "dev/net/keys/$key.pem" >answer 2>&1 || :
+done
+in_background env -C dev/net enfilade signer --config "$d/dev/signer/client.yaml" >new/signer.log 2>&1
+for pid in "${restoring[@]}"; do
+    wait "$pid" || fail "$(tail -qn 1 answer new/*.out)"
+done
+
+back_then enfilade network status >answer 2>&1 || : # fetches the new roster
+check_secrets
+
+echo "release $release: its secrets, removals, roots and ciphertexts work, also after a restore from its backups"
