@@ -17,11 +17,14 @@ as_root() {
     if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo -- "$@"; fi
 }
 
-# packages_of KIND…: the package names of these kinds
+# packages_of KIND…: the package names of these kinds; +NAME stands for that one package
 packages_of() {
     local kind
     for kind in "$@"; do
-        sed -n "s/^$kind //p" "$top/deploy/packages"
+        case $kind in
+        +*) printf '%s\n' "${kind#+}" ;;
+        *) sed -n "s/^$kind //p" "$top/deploy/packages" ;;
+        esac
     done | tr ' ' '\n' | sed '/^$/d' | sort -u
 }
 

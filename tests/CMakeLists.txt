@@ -5,12 +5,22 @@ if(SANITIZE AND NOT LONG) # optimising these takes longer than the tests spend i
   endforeach()
 endif()
 
+set(MEASURE ${CMAKE_CURRENT_SOURCE_DIR}/measure) # the start of every test's command
+
+# Every cmocka program can run a single case.
+add_library(case_filter OBJECT lib/case_filter.c)
+target_include_directories(case_filter SYSTEM PRIVATE ${CMOCKA_INCLUDE_DIRS})
+target_sources(PkgConfig::CMOCKA INTERFACE $<TARGET_OBJECTS:case_filter>)
+
 # enf_test(NAME [PYTHON file | COMMAND program] [ARGS ...] [LABELS ...] [TIMEOUT seconds] [ENV NAME=value ...] [PROPERTIES ...])
 # adds a ctest with ENFILADE_BIN set. A PYTHON file runs through tests/py. The default label is "integration".
+# CI runs an integration test only under ASan if it is the same test there. Add the label "optimised" if it checks wiping, time or memory.
 function(enf_test name)
   cmake_parse_arguments(PARSE_ARGV 1 test "" "PYTHON;COMMAND;TIMEOUT" "ARGS;LABELS;ENV;PROPERTIES")
   if(test_PYTHON)
     set(test_COMMAND ${PROJECT_SOURCE_DIR}/tests/py ${CMAKE_CURRENT_SOURCE_DIR}/${test_PYTHON})
+  elseif(TARGET ${test_COMMAND})
+    set(test_COMMAND $<TARGET_FILE:${test_COMMAND}>)
   endif()
   if(NOT test_LABELS)
     set(test_LABELS integration)
@@ -24,7 +34,7 @@ function(enf_test name)
   if(test_TIMEOUT)
     list(APPEND test_PROPERTIES TIMEOUT ${test_TIMEOUT})
   endif()
-  add_test(NAME ${name} COMMAND ${test_COMMAND} ${test_ARGS})
+  add_test(NAME ${name} COMMAND ${MEASURE} ${test_COMMAND} ${test_ARGS})
   set_tests_properties(${name} PROPERTIES LABELS "${test_LABELS}" ENVIRONMENT "${test_ENV}" ${test_PROPERTIES})
 endfunction()
 
@@ -38,9 +48,14 @@ foreach(kind lib vectors unit integration attacks sim models fuzz bench)
   add_subdirectory(${kind})
 endforeach()
 
+# What tests in any directory may run, besides the product and tests/lib.
+add_custom_target(test_programs)
+add_dependencies(test_programs flip-entry walk_bench disk_bench receipts test-enfilade test-enfilade-node test-enfilade-collateral
+                 test-enfilade-manifest)
+
 # The rules on which directory may include which, and a test that this check can fail.
-add_test(NAME structure COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_structure ${CMAKE_SOURCE_DIR})
-add_test(NAME structure.self-test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_structure --self-test)
+add_test(NAME structure COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_structure ${CMAKE_SOURCE_DIR})
+add_test(NAME structure.self-test COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_structure --self-test)
 set(folders common proto node orchestrator)
 list(TRANSFORM folders PREPEND ${CMAKE_SOURCE_DIR}/)
 while(folders) # the objects of every target of the product
@@ -52,13 +67,13 @@ while(folders) # the objects of every target of the product
   list(APPEND folders ${below})
   list(APPEND objects ${targets})
 endwhile()
-add_test(NAME structure.calls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_structure --calls ${objects}
+add_test(NAME structure.calls COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_structure --calls ${objects}
          COMMAND_EXPAND_LISTS)
 set_tests_properties(structure structure.calls structure.self-test PROPERTIES LABELS unit)
 
 # What the process that holds the PIN, the thin program and the library may contain.
 function(enf_check_program name target what)
-  add_test(NAME ${name}.${what} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_program ${what} $<TARGET_FILE:${target}> ${ARGN}
+  add_test(NAME ${name}.${what} COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_program ${what} $<TARGET_FILE:${target}> ${ARGN}
            COMMAND_EXPAND_LISTS)
   set_tests_properties(${name}.${what} PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 endfunction()
@@ -82,11 +97,11 @@ if(COVERAGE)
 endif()
 
 # clang-format checks the layout.
-add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_format ${CMAKE_SOURCE_DIR})
+add_test(NAME format COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_format ${CMAKE_SOURCE_DIR})
 set_tests_properties(format PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 
 # systemd verifies the units in deploy/systemd.
-add_test(NAME units COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_units ${CMAKE_SOURCE_DIR}/deploy/systemd ${CMAKE_BINARY_DIR}/bin)
+add_test(NAME units COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_units ${CMAKE_SOURCE_DIR}/deploy/systemd ${CMAKE_BINARY_DIR}/bin)
 set_tests_properties(units PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 
 # Linters and the static analyser check the files that were added since release 0.1.
@@ -105,7 +120,7 @@ if(BUILDS)
   function(enf_asan label excluded part_count)
     foreach(part RANGE 1 ${part_count})
       set(name asan.${label}.${part})
-      add_test(NAME ${name} COMMAND ${CMAKE_CTEST_COMMAND} --test-dir ${BUILDS}/asan -L "^${label}$" -E "${excluded}"
+      add_test(NAME ${name} COMMAND ${MEASURE} ${CMAKE_CTEST_COMMAND} --test-dir ${BUILDS}/asan -L "^${label}$" -E "${excluded}"
                                     -I ${part},,${part_count} --no-tests=error --output-on-failure)
       set_tests_properties(${name} PROPERTIES LABELS builds TIMEOUT 4500 COST 800)
       if(NOT LONG) # Shorter allocation traces in reports save a third of the time. The same faults are detected.
@@ -114,9 +129,11 @@ if(BUILDS)
     endforeach()
   endfunction()
   # The excluded tests check sources, object files or other implementations, where a sanitizer adds nothing.
+  # Give an excluded integration test the label "optimised", or CI will not run it at all.
   enf_asan(unit "^(structure|format|units|ledger[.]sizes|vectors[.]python)" 1)
   enf_asan(integration "^interop" 4)
   enf_asan(sim "^sim[.]same" 1)
-  add_test(NAME debian13 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/debian13 ${BUILDS}/debian13)
+  enf_test(catalog COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/catalog ARGS ${CMAKE_BINARY_DIR} check LABELS machine quick)
+  add_test(NAME debian13 COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/debian13 ${BUILDS}/debian13)
   set_tests_properties(debian13 PROPERTIES LABELS machine TIMEOUT 2700 COST 2000) # begins first: it downloads
 endif()

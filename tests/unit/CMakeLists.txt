@@ -3,7 +3,7 @@ function(enf_unit name)
   add_executable(${name}_test ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/${name}_test.c)
   target_link_libraries(${name}_test PRIVATE ${ARGN} PkgConfig::CMOCKA)
   target_compile_options(${name}_test PRIVATE -O0 -U_FORTIFY_SOURCE) # the product stays optimised
-  add_test(NAME unit.${name} COMMAND ${name}_test WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME unit.${name} COMMAND ${MEASURE} $<TARGET_FILE:${name}_test> WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(unit.${name} PROPERTIES LABELS unit)
 endfunction()
 
@@ -186,7 +186,7 @@ if(NOT SANITIZE AND NOT COVERAGE) # both add branches of their own
   target_link_libraries(constant_time_check PRIVATE enf_crypto)
   foreach(what none branch table)
     string(REPLACE none "" argument ${what})
-    add_test(NAME unit.constant_time.${what} COMMAND valgrind -q --error-exitcode=3 $<TARGET_FILE:constant_time_check> ${argument})
+    add_test(NAME unit.constant_time.${what} COMMAND ${MEASURE} valgrind -q --error-exitcode=3 $<TARGET_FILE:constant_time_check> ${argument})
     set_tests_properties(unit.constant_time.${what} PROPERTIES LABELS unit)
   endforeach()
   set_tests_properties(unit.constant_time.branch PROPERTIES PASS_REGULAR_EXPRESSION "jump or move depends on uninitialised")
@@ -204,7 +204,7 @@ enf_unit(nng_load enf_test_carrier)
 enf_unit(hello enf_carrier)
 target_link_options(nng_guests_test PRIVATE -Wl,--wrap=nng_aio_alloc -Wl,--wrap=nng_stream_send)
 if(NOT SANITIZE)
-  add_test(NAME unit.nng.valgrind COMMAND valgrind -q --leak-check=full --show-leak-kinds=definite,indirect
+  add_test(NAME unit.nng.valgrind COMMAND ${MEASURE} valgrind -q --leak-check=full --show-leak-kinds=definite,indirect
            --errors-for-leak-kinds=definite,indirect --error-exitcode=3 $<TARGET_FILE:nng_load_test> 50 6 1)
   set_tests_properties(unit.nng.valgrind PROPERTIES LABELS "unit;slow")
 endif()

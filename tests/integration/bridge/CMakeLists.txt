@@ -2,7 +2,7 @@
 if(NOT TARGET enfilade-bridge)
   return()
 endif()
-enf_test(bridge.api PYTHON api_test.py TIMEOUT 600)
+enf_test(bridge.api PYTHON api_test.py LABELS integration optimised TIMEOUT 600)
 if(NOT SANITIZE)
   enf_test(bridge.approvals PYTHON approvals_test.py TIMEOUT 600)
   enf_test(bridge.keys PYTHON keys_test.py TIMEOUT 600)

@@ -7,3 +7,4 @@ if(NOT SANITIZE)
   enf_test(changes.stuck_roots PYTHON stuck_roots_test.py TIMEOUT 1800) # may have to build release 0.3
   enf_test(changes.guard_upgrade PYTHON guard_upgrade_test.py TIMEOUT 1800)
 endif()
+set_property(TEST changes.drift APPEND PROPERTY LABELS optimised)

@@ -101,4 +101,4 @@ class EventLog(unittest.TestCase):
         self.assertEqual({name: one["replayed"] for name, one in registers(QUOTE, "--event-log", file(LOG)).items()}, theirs)
 
 
-unittest.main()
+unittest.main(verbosity=2)

@@ -258,4 +258,4 @@ class Attester(unittest.TestCase):
         self.assertEqual((done.returncode, b"install NVIDIA's" in done.stderr), (2, True))
 
 
-unittest.main()
+unittest.main(verbosity=2)

@@ -72,4 +72,4 @@ class NitroTpm(unittest.TestCase):
         self.assertIn("policy instance needs level 3", w.new_status(code=None).err)
 
 
-unittest.main()
+unittest.main(verbosity=2)

@@ -187,4 +187,4 @@ class Suggest(unittest.TestCase):
             self.assertEqual(self.reason("azure", VECTORS / "azure" / name, factor), "ok")
 
 
-unittest.main()
+unittest.main(verbosity=2)

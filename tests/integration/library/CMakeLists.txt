@@ -10,7 +10,7 @@ target_link_libraries(library_libuv PRIVATE PkgConfig::UV)
 
 set(env ENFILADE_HOSTS=${CMAKE_CURRENT_BINARY_DIR} ${LIBRARY} ${SHIFT})
 enf_test(library.embedded PYTHON embedded_test.py TIMEOUT 600 ENV ${env})
-enf_test(library.quick PYTHON embedded_test.py ARGS Requests Changes.test_nothing_changes Examples.test_libuv_follows_the_generations
+enf_test(library.embedded.quick PYTHON embedded_test.py ARGS Requests Changes.test_nothing_changes Examples.test_libuv_follows_the_generations
          LABELS integration quick TIMEOUT 300 ENV ${env})
 if(LONG)
   enf_test(library.soak PYTHON soak_test.py ARGS 3600 TIMEOUT 4200 ENV ${env})
@@ -18,7 +18,7 @@ endif()
 enf_test(library.many PYTHON many_test.py TIMEOUT 300 ENV ${LIBRARY})
 enf_test(library.names PYTHON names_test.py TIMEOUT 300 ENV ${LIBRARY})
 enf_test(library.old_image PYTHON old_image_test.py TIMEOUT 180 ENV ${LIBRARY} ${SHIFT})
-enf_test(integration.embed PYTHON embed_test.py TIMEOUT 360 ENV ${LIBRARY})
-enf_test(integration.deadline PYTHON deadline_test.py TIMEOUT 360 ENV ${LIBRARY} ${SHIFT})
+enf_test(library.embed PYTHON embed_test.py TIMEOUT 360 ENV ${LIBRARY})
+enf_test(library.deadline PYTHON deadline_test.py TIMEOUT 360 ENV ${LIBRARY} ${SHIFT})
 # This test changes the machine's core_pattern while it runs.
-enf_test(integration.leak PYTHON leak_test.py TIMEOUT 540 ENV ${LIBRARY} PROPERTIES RESOURCE_LOCK core_pattern)
+enf_test(library.leak PYTHON leak_test.py TIMEOUT 540 ENV ${LIBRARY} PROPERTIES RESOURCE_LOCK core_pattern)

@@ -1,4 +1,4 @@
-enf_test(integration.roster PYTHON roster_test.py TIMEOUT 900)
+enf_test(lifecycle.roster PYTHON roster_test.py TIMEOUT 900)
 if(SANITIZE)
   return()
 endif()
@@ -6,11 +6,11 @@ enf_test(lifecycle.procedures PYTHON procedures_test.py TIMEOUT 900)
 enf_test(lifecycle.interrupted PYTHON interrupted_test.py ARGS $<IF:$<BOOL:${LONG}>,1,7> TIMEOUT 900)
 foreach(case Replacing Policies Statuses RostersAndRoots)
   string(TOLOWER ${case} name)
-  enf_test(lifecycle.outage_${name} PYTHON outage_test.py ARGS ${case} TIMEOUT 600 ENV ${SHIFT})
+  enf_test(lifecycle.outage.${name} PYTHON outage_test.py ARGS ${case} TIMEOUT 600 ENV ${SHIFT})
 endforeach()
-enf_test(integration.replace PYTHON replace_test.py TIMEOUT 180 ENV ${SHIFT})
-enf_test(integration.reseal PYTHON reseal_test.py LABELS integration quick TIMEOUT 360 ENV ${SHIFT})
+enf_test(lifecycle.replace PYTHON replace_test.py TIMEOUT 180 ENV ${SHIFT})
+enf_test(lifecycle.reseal PYTHON reseal_test.py LABELS integration quick TIMEOUT 360 ENV ${SHIFT})
 foreach(release 01 02)
-  enf_test(integration.upgrade_${release} PYTHON upgrade_test.py ARGS FromRelease${release} TIMEOUT 1500 ENV TMPDIR=/tmp) # needs a real disk
+  enf_test(lifecycle.upgrade.${release} PYTHON upgrade_test.py ARGS FromRelease${release} TIMEOUT 1500 ENV TMPDIR=/tmp) # needs a real disk
 endforeach()
 enf_test(lifecycle.level4 PYTHON level4_test.py TIMEOUT 1800) # may have to build release 0.3

@@ -8,5 +8,5 @@ enf_test(load.visit_costs PYTHON visit_costs_test.py TIMEOUT 600)
 enf_test(load.open_costs PYTHON open_costs_test.py TIMEOUT 600
          ENV ${SHIFT} ENFILADE_TALLY_LIBRARY=$<TARGET_FILE:count_handshakes> ENFILADE_WALKER=$<TARGET_FILE:warm_walks>)
 if(LONG) # takes an hour, in the part "soak" of tests/long
-  enf_test(integration.soak PYTHON soak_test.py TIMEOUT 5400)
+  enf_test(load.soak PYTHON soak_test.py TIMEOUT 5400)
 endif()

@@ -1,4 +1,4 @@
-enf_test(signer.service PYTHON service_test.py LABELS integration TIMEOUT 300)
+enf_test(signer.service PYTHON service_test.py LABELS integration optimised TIMEOUT 300)
 enf_test(signer.owners PYTHON owners_test.py LABELS integration TIMEOUT 300)
 if(NOT SANITIZE)
   enf_test(signer.takeover PYTHON takeover_test.py LABELS integration TIMEOUT 400 ENV ${SHIFT})

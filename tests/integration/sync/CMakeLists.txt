@@ -1,6 +1,6 @@
 foreach(name replication restart)
-  enf_test(integration.sync_${name} PYTHON ${name}_test.py LABELS integration TIMEOUT 300)
+  enf_test(sync.${name} PYTHON ${name}_test.py LABELS integration TIMEOUT 300)
 endforeach()
 if(NOT SANITIZE)
-  enf_test(integration.sync_disk PYTHON disk_test.py LABELS integration TIMEOUT 300 ENV ${FAILIO})
+  enf_test(sync.disk PYTHON disk_test.py LABELS integration TIMEOUT 300 ENV ${FAILIO})
 endif()

@@ -3,7 +3,7 @@ function(enf_token_test name timeout)
   add_executable(${name}_test ${name}_test.c ../../lib/token_case.c ../../lib/token_world.c)
   target_link_libraries(${name}_test PRIVATE enf_tokend PkgConfig::CMOCKA)
   add_dependencies(${name}_test enfilade-tokend)
-  enf_test(integration.${name} COMMAND ${name}_test ARGS $<TARGET_FILE:enfilade-tokend> TIMEOUT ${timeout} ENV ${ARGN}
+  enf_test(token.${name} COMMAND ${name}_test ARGS $<TARGET_FILE:enfilade-tokend> TIMEOUT ${timeout} ENV ${ARGN}
            PROPERTIES SKIP_RETURN_CODE 77)
 endfunction()
 
@@ -18,6 +18,6 @@ if(NOT SANITIZE)
   enf_token_test(token_init 600 ENFILADE_PIN_STATES_MODULE=$<TARGET_FILE:pkcs11_pin_states>)
   enf_token_test(spare_workers 400)
   target_link_libraries(spare_workers_test PRIVATE enf_node)
-  enf_test(integration.token_transfer PYTHON transfer_test.py TIMEOUT 300)
-  enf_test(integration.token_renew PYTHON token_renew_test.py TIMEOUT 540 ENV ${mutants})
+  enf_test(token.transfer PYTHON transfer_test.py TIMEOUT 300)
+  enf_test(token.token_renew PYTHON token_renew_test.py TIMEOUT 540 ENV ${mutants})
 endif()
