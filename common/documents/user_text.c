@@ -28,8 +28,10 @@ static int normalize_file(struct bytes file, struct buf *ret, char ret_notice[US
     unsigned changes = 0;
     ret_notice[0] = '\0';
     int rc = normalize_text(file, ret, &changes, err);
+    if (rc == ERR_NOMEM)
+        return rc;
     if (rc != 0)
-        return rc == ERR_NOMEM ? rc : err_set(err, ERR_CONFIG, "not a document: %s", err != NULL ? err->text : "");
+        return err_wrap(err, ERR_CONFIG, "not a document");
 
     /* A signed note is kept exactly as it is. */
     *ret_note = diagnose_has_signatures(buf_view(ret));

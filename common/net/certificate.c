@@ -165,11 +165,12 @@ int certificate_check_ca(struct bytes der, uint64_t now_ms, uint64_t until_ms, s
     if (problem != NULL)
         return err_set(err, ERR_CONFIG, "%s", problem);
 
-    char end[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
-    clock_text(from > now_ms ? from : to, end);
+    char start[CLOCK_TEXT_LEN + 1], end[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
+    clock_text(from, start);
+    clock_text(to, end);
     clock_text(until_ms, until);
     if (from > now_ms + CLOCK_SKEW_MS)
-        return err_set(err, ERR_CONFIG, "it is not valid before %s", end);
+        return err_set(err, ERR_CONFIG, "it is not valid before %s", start);
     if (to < until_ms)
         return err_set(
             err, ERR_CONFIG,

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/clock.h"
 #include "common/net/certificate.h"
 #include "tests/lib/made_ca.h"
 #include <string.h>
@@ -18,6 +19,17 @@ static void check(const struct ca_wish *w, uint64_t until_ms, const char *words)
     if (rc != (words != NULL ? ERR_CONFIG : 0) || (words != NULL && strstr(err.text, words) == NULL))
         fail_msg("%s: %s", words != NULL ? words : "good", rc != 0 ? err.text : "accepted");
     drop(&ca);
+}
+
+/* Its start is in the future too, but within the allowed difference of clocks. */
+static void a_ca_that_expires_too_early_is_told_with_its_end(void **state)
+{
+    (void)state;
+    const struct ca_wish wish = {.constraints = "CA:TRUE", .from_ms = now_ms() + 10000, .until_ms = now_ms() + HOUR};
+    char end[CLOCK_TEXT_LEN + 1];
+    clock_text(wish.until_ms, end);
+
+    check(&wish, wish.until_ms + HOUR, end);
 }
 
 static void device_cas_are_judged(void **state)
@@ -114,6 +126,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(device_cas_are_judged),
+        cmocka_unit_test(a_ca_that_expires_too_early_is_told_with_its_end),
         cmocka_unit_test(a_ca_that_forbids_the_name_is_told),
         cmocka_unit_test(what_it_says_is_read),
         cmocka_unit_test(a_summary_needs_the_matching_key),

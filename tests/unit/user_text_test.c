@@ -127,6 +127,7 @@ static void mistakes_are_the_users_and_named(void **state)
     static const struct {
         const char *file, *words;
     } rows[] = {
+        {"\xff\xfez", "t: not a document: truncated UTF-16"},
         {"", "t: not a document: the file is empty"},
         {"# policy\nenfilade: policy/v1\ncolour: red\n", "t: line 3, column 1: colour: unknown key"},
         {"---\ncolour: red\nenfilade: policy/v1\n", "t: line 2, column 1: colour: unknown key"},
