@@ -65,8 +65,10 @@ static int read_token(struct callers *c, int fd, const char *path, struct err *e
     uint8_t text[2 * TOKEN_MAX];
     struct stat st;
     size_t len = 0;
-    if (fstat(fd, &st) != 0 || io_read_full(fd, text, sizeof(text), &len) != 0)
+    if (fstat(fd, &st) != 0 || io_read_full(fd, text, sizeof(text), &len) != 0) {
+        wipe(text, sizeof(text));
         return file_fault(path, errno, "read", err);
+    }
 
     const struct bytes token = trimmed(BYTES(text, len));
     c->has_token = len < sizeof(text) && is_token(token);

@@ -128,7 +128,7 @@ int kms_api_call(void *arg, const char *method, struct bytes request, struct grp
     ProtobufCMessage *message =
         protobuf_c_message_unpack(is_encrypt ? &kms__plaintext__descriptor : &kms__decrypt_request__descriptor,
                                   &allocator, request.len, request.p);
-    if (wiped_heap_failure_count() != failure_count)
+    if (message == NULL && wiped_heap_failure_count() != failure_count)
         return err_set(err, ERR_BUSY, "enfilade-bridge has no locked memory left");
     if (message == NULL)
         return err_set(err, ERR_USAGE, "the request is not a valid message");
