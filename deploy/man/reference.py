@@ -1,6 +1,6 @@
 #!/usr/bin/python3 -B
 # reference: rewrites those parts of deploy/manual/reference that the sources determine.
-"""Run it after you have changed an error, a limit, a metric or an alert. The test `manual.pages` fails until you have.
+"""Run it after you have changed an error, a limit, a metric or an alert. The test `commands.manual` fails until you have.
 
 Cells that the sources do not determine, such as the remedy for an error, are kept. Write them in the page."""
 import pathlib

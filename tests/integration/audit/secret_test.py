@@ -13,12 +13,14 @@ import testnet
 import world
 import yaml
 from enfilade_ref import proto, walk
+from story import story
 from testnet import stage
 from world import BIN, execute, until
 
 ZEROS = bytes(32)
 
 
+@story
 class Secret(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -97,7 +99,7 @@ class Secret(unittest.TestCase):
         return [(row.get("action", row["outcome"]), row.get("version"), row.get("signer", row.get("device")))
                 for row in sorted(rows, key=lambda row: row["time_ms"])]
 
-    def test_1_reads_puts_and_removals_of_a_deleted_secret(self):
+    def step_1_reads_puts_and_removals_of_a_deleted_secret(self):
         shop = f"{self.w.domain}/owner/shop"
         for person in (self.auditor, self.shop):
             self.assertEqual([row for row in self.history(person, "shop/db") if row[0] != "refused"],
@@ -106,7 +108,7 @@ class Secret(unittest.TestCase):
         self.assertRegex(text,
                          r"(?s)^TIME .*Z  remove .*Z  refused +2 .*\(device\).*Z  granted +2 +workload web-2\n.*Z  put +1 +signed by \S+shop\n$")
 
-    def test_2_the_page_and_the_plain_report(self):
+    def step_2_the_page_and_the_plain_report(self):
         rows = json.loads(self.auditor.run("audit", "report", "--json", "--out", "page.html").out)
         self.assertEqual([(row["secret"], row["version"]) for row in rows if row["outcome"] == "granted" and "version" in row],
                          [("pay/key", 1), ("shop/db", 2), ("shop/db", 1)])
@@ -119,7 +121,7 @@ class Secret(unittest.TestCase):
             with open(os.path.join(os.environ["AUDIT_PICTURES"], "secrets.html"), "w", encoding="utf-8") as copy:
                 copy.write(page)
 
-    def test_3_entries_of_level_3(self):
+    def step_3_entries_of_level_3(self):
         auditor, owner = self.at_level_3
         self.assertEqual((auditor.code, owner.code), (0, 4))
         self.assertRegex(auditor.out, r"granted +\? +workload web-1\n.* put +1 ")
@@ -128,13 +130,13 @@ class Secret(unittest.TestCase):
         for person in (self.auditor, self.shop):
             self.assertEqual([row[:2] for row in self.history(person, "shop/old")], [("put", 1), ("granted", None), ("remove", None)])
 
-    def test_4_wrong_questions(self):
+    def step_4_wrong_questions(self):
         self.assertIn("--secret shop/db", self.auditor.run("audit", "report", "--json", "--operation", "shop/db", code=2).err)
         self.assertIn("use --secret", self.auditor.run("audit", "report", "--json", "--operation", "db").err)
         self.assertIn("no entry was found", self.auditor.run("audit", "report", "--secret", "shop/bd").err)
         self.auditor.run("audit", "report", "--secret", "shop/*", code=2)
 
-    def test_5_an_owner_explains_only_their_own_denials(self):
+    def step_5_an_owner_explains_only_their_own_denials(self):
         for owner, own, other in ((self.shop, "shop/db", "pay/key"), (self.dba, "pay/key", "shop/db")):
             self.assertRegex(owner.run("audit", "explain", self.denials[own]).out, r"denied at .*: device")
             self.assertIn("one of your secrets", owner.run("audit", "explain", self.denials[other], code=2).err)
@@ -152,7 +154,7 @@ class Secret(unittest.TestCase):
                 denials |= {proto.unpack("Explain", one["text"])["denial_id"].hex() for one in line.get("DenialsGet", {}, "Denials")["records"]}
         return names, old_count, denials
 
-    def test_6_nodes_send_an_owner_nothing_of_another(self):
+    def step_6_nodes_send_an_owner_nothing_of_another(self):
         everything, shop, dba = (self.rows_for(role) for role in ("root-a", "owner-shop", "owner-dba"))
         self.assertEqual((shop[:2], dba[:2]), (({"shop/db", "shop/old"}, 0), ({"pay/key"}, 0)))
         self.assertEqual(everything[1], 2)
@@ -163,7 +165,7 @@ class Secret(unittest.TestCase):
             line.log_in(logins.key_of(self.w, "policy"))
             self.assertEqual([line.ask(name)[0] for name in ("SaltsGet", "DenialsGet")], ["refused"] * 2)
 
-    def test_7_logs_and_older_auditors_get_no_names(self):
+    def step_7_logs_and_older_auditors_get_no_names(self):
         old_program = releases.programs("0.3") / "enfilade"
 
         def verifies(node):
@@ -179,7 +181,7 @@ class Secret(unittest.TestCase):
             rows = line.get("SaltsGet", {"with_inputs": 1}, "Salts")["salts"]
         self.assertEqual({(len(row["salt"]), row["details"]) for row in rows} - {(32, b"")}, {(0, b"")})
 
-    def test_8_false_details_are_noticed(self):
+    def step_8_false_details_are_noticed(self):
         def rename_device(answer):
             for row in answer["salts"]:
                 if row["salt"] and row["details"]:
@@ -193,7 +195,7 @@ class Secret(unittest.TestCase):
         done = self.w.enfilade("audit", "report", "--secret", "shop/db", config="lied-to")
         self.assertEqual((done.code, "web-9" in done.out, "workload web-1" in done.out), (5, False, True), done)
 
-    def test_9_erasing_the_salts_removes_the_link(self):
+    def step_9_erasing_the_salts_removes_the_link(self):
         for node in self.w.nodes:
             self.w.localnet("stop", node)
             exported = execute([BIN / "enfilade-node", "export-salts", "--config", self.w.node_yaml(node)], self.w.env)

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # agent_test: tests `enfilade agent` with readers that behave like systemd. systemd_test.py uses the real systemd.
 """A reader that sees the end of the stream starts its service with whatever it has read. So the agent must refuse with a reset, or by sending more
-than systemd accepts. Negative control: an agent that accepts the connection before it walks fails test_4."""
+than systemd accepts. Negative control: an agent that accepts the connection before it walks fails step 4."""
 import os
 import re
 import signal
@@ -13,6 +13,7 @@ import unittest
 
 import boot_network
 from boot_network import SECRETS
+from story import story
 from world import BIN, execute
 from world import LONG_S, promised, until
 
@@ -40,6 +41,7 @@ def read_all(line):
     return data
 
 
+@story
 class Agent(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -94,7 +96,7 @@ class Agent(unittest.TestCase):
         said = execute(["ss", "-HOtin", "state", "established", "dst", self.w.address("n1"), "or", "dst", self.w.address("n2")]).out
         return {end: int(count) for end, count in re.findall(r"(\S+) +\S+:7600 .* bytes_received:(\d+)", said)}
 
-    def test_1_units_and_disks(self):
+    def step_1_units_and_disks(self):
         self.start()
         self.logs("has no user 'no-such-user'")
         gone = self.load("db")
@@ -111,7 +113,7 @@ class Agent(unittest.TestCase):
         self.assertEqual(os.listdir(self.sockets / "disks"), ["disk"])
         self.assertNotIn("sesame", self.log())
 
-    def test_2_programs(self):
+    def step_2_programs(self):
         self.start()
         self.assertEqual([self.get(name).stdout for name in ("db", "big")], [SECRETS["db"], SECRETS["big"]])
         for name in ("disk", "nothing"):  # not even to root
@@ -131,7 +133,7 @@ class Agent(unittest.TestCase):
             done = self.get(name, user=NOBODY, group=group, extra_groups=more)
             self.assertEqual((done.returncode, done.stdout), (code, b"" if code else SECRETS[name]), done.stderr)
 
-    def test_3_get_prints_all_or_nothing(self):
+    def step_3_get_prints_all_or_nothing(self):
         def answer(server, text):
             with server.accept()[0] as line:
                 line.recv(100)
@@ -146,7 +148,7 @@ class Agent(unittest.TestCase):
                 done = self.get("db")
                 self.assertEqual((done.returncode, done.stdout), (code, b""), text[:20])
 
-    def test_4_a_node_is_away(self):
+    def step_4_a_node_is_away(self):
         self.w.localnet("kill", "n2")
         for ending in (signal.SIGKILL, signal.SIGTERM, None):
             self.start()
@@ -163,7 +165,7 @@ class Agent(unittest.TestCase):
         self.assertEqual((read_all(waiting), read_all(program)), (SECRETS["db"], b"ok 11\nopen sesame"))
         self.assertEqual(read_all(self.load("disk")), SECRETS["disk"])
 
-    def test_5_mistakes(self):
+    def step_5_mistakes(self):
         self.start()
         wrong = self.etc / "wrong.yaml"
         for old, new, words in (("", "", "another agent"), ("name: big", "name: db", r"line 5.*twice"),
@@ -178,7 +180,7 @@ class Agent(unittest.TestCase):
             self.assertRegex(done.err, words)
         self.assertEqual(read_all(self.load("db")), SECRETS["db"])
 
-    def test_6_between_readers(self):
+    def step_6_between_readers(self):
         self.start("enfilade: agent/v1\nsockets: run\nsecrets: [{name: db, units: [db.service]}]\n")
         until(lambda: len(self.connections()) == 2, 10, "a connection to each node before anybody asks")
         warm = self.connections().keys()

@@ -12,12 +12,14 @@ import zlib
 
 import boot_network
 from boot_network import SECRETS
+from story import story
 from world import BIN, execute
 
 PIN = '{"secret": "disk"}'
 DAY = 86400
 
 
+@story
 class Disks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -46,7 +48,7 @@ class Disks(unittest.TestCase):
         other.write_text(re.sub(pattern, replacement, self.client.read_text(), count=1))
         return other
 
-    def test_1_pin(self):
+    def step_1_pin(self):
         jwe = self.do("clevis", "encrypt", "enfilade", PIN, stdin=b"plain\0text\n").out
         self.assertEqual(self.do("clevis", "decrypt", stdin=jwe.encode()).out, "plain\0text\n")
         parts = jwe.split(".")
@@ -64,7 +66,7 @@ class Disks(unittest.TestCase):
                               ('{"secret": "nothing"}', "nothing")):
             self.assertIn(words, self.do("clevis", "encrypt", "enfilade", config, stdin=b"x", code=2).err)
 
-    def test_2_luks(self):
+    def step_2_luks(self):
         image, key = self.w.dir / "image", self.w.dir / "key"
         image.write_bytes(bytes(3 << 20))
         key.write_text("the way out")
@@ -91,7 +93,7 @@ class Disks(unittest.TestCase):
         self.do("clevis", "luks", "pass", "-d", image, "-s", "1", code=1)
         self.do("cryptsetup", "open", "--test-passphrase", "--key-file", key, image)
 
-    def test_3_size(self):
+    def step_3_size(self):
         listed = self.files(self.variant(r"\Z", "attester: {kind: tpm2}\n"))
         tcti, = [path for kind, path in listed if kind == "program"]
         self.assertIn("libtss2-tcti-device", tcti)
@@ -110,7 +112,7 @@ class Disks(unittest.TestCase):
                   f"{sum(sizes[p][1] for p in part) / 1e6:.1f} MB with gzip", end="", flush=True)
         self.assertFalse([path for path in whole if re.search("curl|xml|nng|lmdb|p11", path.name)], "libraries of nodes and helpers")
 
-    def test_3b_the_scripts_run_only_commands_of_the_thin_program(self):
+    def step_3b_the_scripts_run_only_commands_of_the_thin_program(self):
         scripts = [path for path in self.usr.rglob("*") if path.is_file() and path.name != "enfilade" and "man" not in path.parts]
         text = "".join(path.read_text() for path in scripts)
         self.assertNotIn("enfilade-admin", text)
@@ -119,12 +121,12 @@ class Disks(unittest.TestCase):
         for command in commands:
             self.do("enfilade", *command.split(), "--help")
 
-    def test_4_what_would_not_boot_is_refused(self):
+    def step_4_what_would_not_boot_is_refused(self):
         self.assertIn("has no `state`", self.files(self.variant(r"state: .*\n", ""), 2))
         self.assertIn("gone.key", self.files(self.variant("device.key", "gone.key"), 2))
         self.assertIn("libtss2-tcti-gone", self.files(self.variant(r"\Z", 'attester: {kind: tpm2, device: "gone:x"}\n'), 2))
 
-    def test_5_an_image_outlives_its_documents(self):
+    def step_5_an_image_outlives_its_documents(self):
         def image(name, without="\0"):
             at = self.w.dir / name
             for kind, path in listed:

@@ -8,6 +8,7 @@ import shlex
 import shutil
 import unittest
 
+from story import story
 from system import System, sh
 from uefi import FASTER, SHELL, Fleet, Server, commands
 
@@ -28,6 +29,7 @@ MASKED = ("{getty,timers}.target ldconfig modprobe@.service {dev-{hugepages,mque
 SLOW = "systemd.default_timeout_start_sec=900 systemd.default_device_timeout_sec=900"
 
 
+@story
 class Debian(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -95,7 +97,7 @@ class Debian(unittest.TestCase):
         self.assertIn(f"IMAGE_VERSION={version}\n", server.run("cat /etc/os-release"))
         self.assertEqual(server.run("findmnt -no SOURCE /srv; cat /srv/data"), "/dev/mapper/data\nkept\n")
 
-    def test_1_the_first_boot_unlocks_the_volume_in_the_initramfs(self):
+    def step_1_the_first_boot_unlocks_the_volume_in_the_initramfs(self):
         one = self.one
         self.assertTrue(one.boot("-drive", f"if=none,id=release,format=raw,readonly=on,file={self.release}",
                                  "-device", "virtio-blk-pci,drive=release"), one.said()[-6000:])
@@ -109,13 +111,13 @@ class Debian(unittest.TestCase):
         self.w.follow("5. Update", ci=self.on_ci, web_1=self.on_server)
         sh("cp", "--sparse=always", one.disk, self.w.home("web-2") / "disk")
 
-    def test_2_the_update_opens_and_can_be_rolled_back(self):
+    def step_2_the_update_opens_and_can_be_rolled_back(self):
         self.assertTrue(self.one.boot(), self.one.said()[-6000:])
         self.assert_runs(self.one, 2)
         self.assertEqual(self.one.run("ls /efi/EFI/Linux").split(), ["web_1.efi", "web_2.efi"], "version 2 is no longer on trial")
         self.w.follow("6. Roll back", web_1=self.one.run)
 
-    def test_3_an_addition_from_smbios_is_refused_under_secure_boot(self):
+    def step_3_an_addition_from_smbios_is_refused_under_secure_boot(self):
         self.assertFalse(self.one.boot("-smbios", "type=11,value=io.systemd.stub.kernel-cmdline-extra=loglevel=6"))
         denial = re.search(r"denial ([0-9a-f]{32})", self.one.said())
         self.assertTrue(denial, self.one.said()[-6000:])
@@ -123,7 +125,7 @@ class Debian(unittest.TestCase):
         first = next(self.w.home("ci").glob("web_1/*.root")).stem.removeprefix("web_1_")
         self.assertIn(f"roothash={first}", self.one.said(), "the rollback has selected version 1")
 
-    def test_4_another_host_falls_back_from_a_changed_root(self):
+    def step_4_another_host_falls_back_from_a_changed_root(self):
         """Its disk is a copy of web-1's with the update installed, and with its own files."""
         two = Server(self.w, "web-2", secure_boot=True, memory_mb=768)
         esp, *others = json.loads(sh("sfdisk", "--json", two.disk))["partitiontable"]["partitions"]

@@ -13,6 +13,7 @@ import sys
 import time
 import unittest
 
+from story import story
 from testnet import DAY, Network
 from world import BIN, until
 
@@ -89,6 +90,7 @@ class Host:
         self.manager.close()
 
 
+@story
 class Boot(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -109,7 +111,7 @@ class Boot(unittest.TestCase):
         self.assertEqual(done.code, 3, done.err)
         self.assertIn("n1: refused: the node's own clock is or was wrong", done.err)
 
-    def test_1_all_is_late(self):
+    def step_1_all_is_late(self):
         w, host = self.w, self.host
         w.localnet("start", "c1")
         w.starts_waiting("n2", "n3")  # two of three are no quorum
@@ -128,7 +130,7 @@ class Boot(unittest.TestCase):
         host.says("^WATCHDOG=1")
         self.opens()
 
-    def test_2_an_hour_behind(self):
+    def step_2_an_hour_behind(self):
         """No document is newer than that, but the node's own ledger is."""
         w, host = self.w, self.host
         host.stop()
@@ -144,7 +146,7 @@ class Boot(unittest.TestCase):
         host.set_clock(0)
         host.says("^READY=1")
 
-    def test_3_ahead_for_seconds(self):
+    def step_3_ahead_for_seconds(self):
         """What it writes meanwhile is not of that time: it would keep the node from granting for an hour."""
         host = self.host
         host.set_clock(3600)
@@ -159,7 +161,7 @@ class Boot(unittest.TestCase):
         self.assertNotIn("clock", "".join(host.heard))
         self.opens()
 
-    def test_4_all_were_ahead(self):
+    def step_4_all_were_ahead(self):
         """A day, at a start: until then they say what is wrong; from then on they grant."""
         w, host = self.w, self.host
         for days in (1, -1):

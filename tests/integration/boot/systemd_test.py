@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # systemd_test: tests the agent's unit and a service with LoadCredential=, in a container that boots systemd.
-"""The service appends the credential that it received to /srv/started. test_1 is the negative control: a server that merely closes."""
+"""The service appends the credential that it received to /srv/started. Step 1 is the negative control: a server that merely closes."""
 import hashlib
 import os
 import pathlib
@@ -13,6 +13,7 @@ import unittest
 
 import boot_network
 from boot_network import SECRETS, extended
+from story import story
 from system import System, sh
 from world import until
 
@@ -38,6 +39,7 @@ StandardOutput=append:/srv/started
 CGROUP = pathlib.Path("/sys/fs/cgroup/host")
 
 
+@story
 class Systemd(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -110,7 +112,7 @@ class Systemd(unittest.TestCase):
         if why:
             self.journal(unit, why)
 
-    def test_1_systemd_takes_a_closed_socket_for_an_empty_secret(self):
+    def step_1_systemd_takes_a_closed_socket_for_an_empty_secret(self):
         with socket.socket(socket.AF_UNIX) as server:
             server.bind(str(self.system.root / "srv/closes"))
             server.listen()
@@ -118,7 +120,7 @@ class Systemd(unittest.TestCase):
             self.on("systemctl start closed")
         self.assertEqual(self.started(), ["nothing"])
 
-    def test_2_everything_comes_late(self):
+    def step_2_everything_comes_late(self):
         def network():
             sh("ip", "-n", "host", "address", "add", f"{SUBNET}.2/24", "dev", "eth0")
             sh("ip", "-n", "host", "link", "set", "eth0", "up")
@@ -140,18 +142,18 @@ class Systemd(unittest.TestCase):
         self.assertEqual((self.on("systemctl start big").returncode, self.started()), (0, ["big"]))
         self.assertEqual(self.on("setpriv --reuid nobody enfilade agent get db").stdout.splitlines()[-1], "open sesame")
 
-    def test_3_a_unit_that_is_not_named(self):
+    def step_3_a_unit_that_is_not_named(self):
         self.on("systemctl start other")
         self.fails("other", "refused to other.service: it is not among")
         self.on("systemctl start typo")
         self.fails("typo")
 
-    def test_4_a_denial(self):
+    def step_4_a_denial(self):
         self.w.tpm("measure", 7, MEASURED.hex())
         self.on("systemctl start big")
         self.fails("big", "does not start: .*denial [0-9a-f]{32}")
 
-    def test_5_the_agent_ends_while_a_unit_waits(self):
+    def step_5_the_agent_ends_while_a_unit_waits(self):
         self.w.localnet("kill")
         for command, why in (("kill -s KILL", None), ("stop", "the agent was stopped")):
             self.becomes("enfilade-agent", "active")

@@ -9,12 +9,14 @@ import unittest
 
 import installed
 import small_image
+from story import story
 from uefi import Fleet, Server, commands
 import world
 
 GET = "enfilade secret get shop/disk --wait=2m >/key && sha256sum </key"
 
 
+@story
 class SmallImage(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -40,20 +42,20 @@ class SmallImage(unittest.TestCase):
     def refused_for(self, server):
         return self.w.unexpected_pcrs(world.denial_ids(server.run(GET, code=3))[0], "web_1/web_1.efi")
 
-    def test_1_the_first_boot_opens_with_predicted_values(self):
+    def step_1_the_first_boot_opens_with_predicted_values(self):
         server = self.boot("web-1", "web_1/web_1.efi")
         self.assertIn(self.key, server.run(GET))
         self.w.follow("4. Pin", web_1=lambda command: server.run(command.replace("{2,7}", "[27]")))  # busybox expands no braces
         self.w.follow("An ordinary", web_1=server.run)
         server.run("enfilade secret get shop/root >/dev/null")
 
-    def test_2_a_changed_command_line_is_refused(self):
+    def step_2_a_changed_command_line_is_refused(self):
         server = self.boot("web-1", "web_1/web_1.efi", small_image.COMMAND_LINE + " changed")
         self.assertIn("changed", server.run("cat /proc/cmdline"))
         self.assertEqual(self.refused_for(server), {12})
         server.run("enfilade secret get shop/root >/dev/null")  # as the page says, PCR 7 alone does not notice
 
-    def test_3_a_changed_initramfs_is_refused(self):
+    def step_3_a_changed_initramfs_is_refused(self):
         (self.ci / "added").mkdir()
         (self.ci / "added/changed").touch()
         small_image.make_image(PACKAGES, self.ci / "changed/web.efi", self.initramfs + small_image.archive(self.ci / "added"))
@@ -61,7 +63,7 @@ class SmallImage(unittest.TestCase):
         server.run("ls /changed")
         self.assertEqual(self.refused_for(server), {4, 11})
 
-    def test_4_a_second_signed_build_opens_on_another_host(self):
+    def step_4_a_second_signed_build_opens_on_another_host(self):
         def on_ci(command):
             if command == "bash build-image 2":
                 small_image.make_image(PACKAGES, self.ci / "web_2/web_2.efi", self.initramfs, small_image.COMMAND_LINE + " version=2")

@@ -9,11 +9,13 @@ import unittest.mock
 import bridges
 import releases
 import world
+from story import story
 
 OLD, BRIEF, NEW = "shop/old", "shop/old-brief", "shop/new-brief"
 HOUR = 3600
 
 
+@story
 class Expiry(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -49,12 +51,12 @@ class Expiry(unittest.TestCase):
         found = re.search(rf"{subject}.*?renew it with `enfilade ([^`]*)`", " ".join(self.owner.run("network", "status", code=None).out.split()))
         return found and shlex.split(found[1])
 
-    def test_1_bridges_of_0_3_use_new_keys(self):
+    def step_1_bridges_of_0_3_use_new_keys(self):
         self.site.new_key(NEW, "--expires", "1h")
         self.ciphertexts[NEW] = self.start(self.release).encrypt(NEW, b"text")
         self.check_decryption(self.release)
 
-    def test_2_keys_of_0_3_are_protected(self):
+    def step_2_keys_of_0_3_are_protected(self):
         for name in (OLD, self.copies[OLD]):
             self.assertIn("is a key of enfilade-bridge", self.owner.run("secret", "put", name, stdin=b"x", code=2).err)
         by_old_put = world.execute([self.release / "enfilade", "secret", "put", self.copies[OLD]], self.owner.env, stdin=b"x")
@@ -66,7 +68,7 @@ class Expiry(unittest.TestCase):
         self.site.new_key(OLD)
         self.check_decryption()
 
-    def test_3_expiry_ends_only_encryption(self):
+    def step_3_expiry_ends_only_encryption(self):
         self.site.w.jump(2 * HOUR)
         self.check_decryption()
         self.assertEqual(self.start(self.release).decrypt(NEW, self.ciphertexts[NEW]), b"text")
@@ -82,7 +84,7 @@ class Expiry(unittest.TestCase):
         self.owner.run("renew")  # for bridges of 0.3, which believe the expiry in the text
         self.check_decryption(self.release)
 
-    def test_4_an_expired_policy_can_be_renewed(self):
+    def step_4_an_expired_policy_can_be_renewed(self):
         net, w = self.site.net, self.site.w
         net.person("policy").run("document", "renew", "policy-plain.note", "--expires", "1h", "--key", net.person("policy").key,
                                  "--key", self.owner.key)

@@ -11,11 +11,13 @@ import bridges
 import repairs
 import testnet
 import world
+from story import story
 from testnet import stage
 
 KEY = "shop/k"
 
 
+@story
 class Keys(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -35,7 +37,7 @@ class Keys(unittest.TestCase):
         for plain, ciphertext in self.ciphertexts.items():
             self.assertEqual(self.bridge.decrypt(KEY, ciphertext), plain)
 
-    def test_1_a_rotation_keeps_the_choices_and_the_earlier_keys(self):
+    def step_1_a_rotation_keeps_the_choices_and_the_earlier_keys(self):
         first = self.site.new_key(KEY, "--operation", "restore", "--weakest", "guarded")
         self.assertEqual(self.encrypt_once_more(), first)
         self.assertRegex(self.site.key_command(KEY).out, rf"Rotated the key {KEY}. Keep the secret {KEY}/\d{{19}} ")
@@ -44,7 +46,7 @@ class Keys(unittest.TestCase):
         self.assertEqual([(row["operation"], row["weakest"]) for row in self.site.secrets(KEY)], [("restore", "guarded")] * 3)
         self.check_all()
 
-    def test_2_rotations_at_once_lose_no_key(self):
+    def step_2_rotations_at_once_lose_no_key(self):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             done = list(pool.map(lambda _: self.site.key_command(KEY, "--json"), range(2)))
         reported = {json.loads(one.out)["secret"] for one in done if one.code == 0}
@@ -53,7 +55,7 @@ class Keys(unittest.TestCase):
         self.assertLessEqual(reported | {f"{KEY}/{self.encrypt_once_more()}"}, copies)
         self.assertEqual(len(reported), sum(one.code == 0 for one in done))
 
-    def test_3_another_secret_is_not_overwritten(self):
+    def step_3_another_secret_is_not_overwritten(self):
         self.site.put("shop/password", b"hunter2")
         done = self.site.key_command("shop/password")
         self.assertEqual((done.code, "is not a key" in done.err), (2, True), done.err)
@@ -61,7 +63,7 @@ class Keys(unittest.TestCase):
         done = self.site.key_command("shop/new", "--policy", "absent", "--json")
         self.assertEqual((done.code, json.loads(done.err)["error"], self.site.secrets("shop/new")), (2, "usage", []))
 
-    def test_4_reseal_and_withdrawal(self):
+    def step_4_reseal_and_withdrawal(self):
         site, before = self.site, self.site.secrets(KEY)
         site.reseal(KEY)
         site.new_status("--withdraw-older")
@@ -70,7 +72,7 @@ class Keys(unittest.TestCase):
             self.assertGreaterEqual(history["withdrawn_up_to"], row["version"])
         self.check_all()
 
-    def test_5_a_removed_key_decrypts_nothing(self):
+    def step_5_a_removed_key_decrypts_nothing(self):
         signer = subprocess.Popen([world.BIN / "enfilade", "signer"], env=self.site.net.person("status").env, stderr=subprocess.DEVNULL)
         self.addCleanup(signer.wait)
         self.addCleanup(signer.kill)
@@ -83,7 +85,7 @@ class Keys(unittest.TestCase):
         world.until(is_gone, 15, "the bridge cannot decrypt")
         self.check_all()
 
-    def test_6_a_rotation_is_noticed_while_the_configuration_server_hangs(self):
+    def step_6_a_rotation_is_noticed_while_the_configuration_server_hangs(self):
         w = self.site.w
         before = self.encrypt_once_more()
         w.freeze([w.pid("c1")])
@@ -92,7 +94,7 @@ class Keys(unittest.TestCase):
             self.assertEqual(self.site.key_command(KEY).code, 0)
         self.assertNotIn(before, self.bridge.encrypt(KEY, b"text"))
 
-    def test_7_a_repaired_share_opens_the_key(self):
+    def step_7_a_repaired_share_opens_the_key(self):
         w, (plain, ciphertext) = self.site.w, next(iter(self.ciphertexts.items()))
         row = self.site.secrets(f"{KEY}/{ciphertext.split(':')[1][1:]}")[0]
         members = sorted(set(re.findall(r"node: (n\d)", self.site.net.document("c1", "envelope", row["envelope"]))))

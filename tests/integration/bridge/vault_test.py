@@ -8,11 +8,13 @@ import urllib.request
 import bridges
 import installed
 import world
+from story import story
 
 VAULT, SOPS = installed.require("vault"), installed.require("sops")
 DENIAL = "denial [0-9a-f]{32}"
 
 
+@story
 class Vault(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -72,7 +74,7 @@ class Vault(unittest.TestCase):
         self.wait_until_unsealed()
         return process, log
 
-    def test_1_vault_unseals_itself_through_a_rotation(self):
+    def step_1_vault_unseals_itself_through_a_rotation(self):
         owner = self.site.owner.env
         self.seal.run("enfilade-bridge key", owner)
         self.bridges["vault"] = bridge = self.seal.start_bridge()
@@ -112,14 +114,14 @@ class Vault(unittest.TestCase):
         recovered = self.ask("PUT", "sys/generate-root/update", {"nonce": attempt["nonce"], "key": initialised["recovery_keys"][0]}, token)
         self.assertTrue(recovered["complete"], "the recovery key has moved too")
 
-    def test_2_kv_get(self):
+    def step_2_kv_get(self):
         self.site.put("shop/db", b'{"user": "shop", "password": "hunter2"}')
         bridge = self.site.start("vault", "--socket", "app.sock", "--secret", "shop/db")
         self.assertEqual(bridges.Recipe(self.site, "Read secrets with Vault's clients").run("vault kv get", self.env), "hunter2")
         table = world.execute([VAULT, "kv", "get", "secret/shop/db"], self.env | {"VAULT_ADDR": f"unix://{bridge.address}"})
         self.assertRegex(table.out, r"password +hunter2\nuser +shop", table.err)
 
-    def test_3_sops_decrypts_before_and_after_a_rotation(self):
+    def step_3_sops_decrypts_before_and_after_a_rotation(self):
         plain, secret = "password: hunter2\n", self.site.home / "secret.yaml"
         (self.site.home / "plain.yaml").write_text(plain)
         self.sops.run("enfilade-bridge key", self.site.owner.env)
@@ -136,14 +138,14 @@ class Vault(unittest.TestCase):
         self.assertIn(f"vault:v{second}:", secret.read_text())
         self.assertEqual(self.decrypt_with_sops().out, plain)
 
-    def test_4_a_changed_machine_stays_sealed(self):
+    def step_4_a_changed_machine_stays_sealed(self):
         self.addCleanup(self.site.restore_machine)
         self.site.change_machine()
         self.check_vault_is_refused(DENIAL)
         done = self.decrypt_with_sops()
         self.assertEqual((done.code != 0, done.out, "403" in done.err), (True, "", True), done.err)
 
-    def test_5_a_revoked_machine_stays_sealed(self):
+    def step_5_a_revoked_machine_stays_sealed(self):
         self.assertEqual(self.decrypt_with_sops().code, 0)
         self.site.revoke_machine()
         self.check_vault_is_refused("revoked")

@@ -13,6 +13,7 @@ import unittest
 import installed
 import world
 from installation import BUILD, TOP, must
+from story import story
 
 NAMESPACES = ["unshare", "--mount", "--net"]
 URL = "https://git.example.org/enfilade.git"  # git replaces it with a local path
@@ -21,6 +22,7 @@ C_PROGRAM = '#include <enfilade.h>\nint main(void) { return enf_version() != ENF
 GO_PROGRAM = 'package main\nimport enfilade "{}"\nfunc main() {{ _, minor, _ := enfilade.LibraryVersion(); println(minor > 0) }}\n'
 
 
+@story
 class Install(unittest.TestCase):
     """The cases build on one another."""
 
@@ -53,7 +55,7 @@ class Install(unittest.TestCase):
     def install(self, prefix, **env):
         return must("cmake", "--install", BUILD / "orchestrator", "--prefix", prefix, env={**self.env, **env})
 
-    def test_1_pip_installs_from_a_git_url_and_the_package_says_what_it_lacks(self):
+    def step_1_pip_installs_from_a_git_url_and_the_package_says_what_it_lacks(self):
         outer, inner = (tomllib.loads((place / "pyproject.toml").read_text()) for place in (TOP, TOP / "orchestrator/python"))
         del outer["tool"]["setuptools"]["package-dir"]
         self.assertEqual(outer, inner)
@@ -61,19 +63,19 @@ class Install(unittest.TestCase):
              env=self.env, cwd=self.tmp)
         self.assertRegex(self.python().err, "ImportError: .* which pip does not install.*libenfilade0")
 
-    def test_2_python_finds_a_library_that_the_linkers_cache_lacks(self):
+    def step_2_python_finds_a_library_that_the_linkers_cache_lacks(self):
         self.assertIn(f"{self.tmp}/opt/lib in LD_LIBRARY_PATH", self.install(self.tmp / "opt"))
         self.assertNotIn("Running ldconfig", self.install("/usr/local", DESTDIR="/."))
         self.assertEqual(self.python().out, "Client\n")
 
-    def test_3_a_c_program_runs_after_an_installation_into_usr_local(self):
+    def step_3_a_c_program_runs_after_an_installation_into_usr_local(self):
         (self.tmp / "main.c").write_text(C_PROGRAM)
         must("sh", "-c", "cc main.c $(pkg-config --cflags --libs enfilade) -o main", env=self.env, cwd=self.tmp)
         self.assertIn("libenfilade.so.0: cannot open", world.execute([self.tmp / "main"], self.env).err)
         self.install("/usr/local")
         must(self.tmp / "main", env=self.env)
 
-    def test_4_go_gets_the_package_from_a_git_url(self):
+    def step_4_go_gets_the_package_from_a_git_url(self):
         module, package = self.tmp / "module", URL.removeprefix("https://") + "/orchestrator/golang"
         module.mkdir()
         (module / "main.go").write_text(GO_PROGRAM.format(package))

@@ -9,6 +9,7 @@ import yaml
 
 import changes
 from founded import ADMINS, OPERATORS, Administered
+from story import story
 
 NOBODY = "No single person can read or destroy another's secret"
 
@@ -17,6 +18,7 @@ def pairs(people):
     return {frozenset(pair) for pair in itertools.combinations(people, 2)}
 
 
+@story
 class Access(changes.Case):
     @classmethod
     def setUpClass(cls):
@@ -46,12 +48,12 @@ class Access(changes.Case):
     def groups(self, name, effect):
         return {frozenset(group["people"]): group["way"] for group in self.said("frank", "secret", "show", name)["groups"][effect]}
 
-    def test_1_nobody_can_act_alone_in_the_default_network(self):
+    def step_1_nobody_can_act_alone_in_the_default_network(self):
         self.assertIn(f"\n{NOBODY}.\n", self.w.on("frank", "network", "status").out)
         self.assertEqual(self.alone(), set())
         self.assertIn("no-person", [remark["code"] for remark in self.lint()])
 
-    def test_2_secret_show_names_members_workloads_and_the_smallest_groups(self):
+    def step_2_secret_show_names_members_workloads_and_the_smallest_groups(self):
         shown = self.said("frank", "secret", "show", "shop/db")
         self.assertEqual(([row["version"] for row in shown["versions"]], shown["workloads"], shown["tolerated_failures"]), ([1], ["web-1"], 1))
         gate, vault = ({OPERATORS[node] for node in stage["members"]} for stage in shown["stages"])
@@ -64,7 +66,7 @@ class Access(changes.Case):
             self.assertIn(words, text)
         self.assertIn("there is no secret", self.w.on("frank", "secret", "show", "shop/none", code=2).err)
 
-    def test_3_the_inventory_role_needs_a_name_that_it_can_take(self):
+    def step_3_the_inventory_role_needs_a_name_that_it_can_take(self):
         def roles(*replacement):
             return {remark["subject"] for remark in self.lint(*replacement) if remark["code"] == "role"} - {"owner", "roster"}
         self.assertEqual(roles(), {"root"})
@@ -72,7 +74,7 @@ class Access(changes.Case):
         self.assertEqual(roles("web-1", "web-9"), {"root", "inventory"})
         self.assertIn("no-person", [remark["code"] for remark in self.lint("web-1", "web-9")])  # the role needs two people
 
-    def test_3_the_keys_of_one_person_are_combined(self):
+    def step_3_the_keys_of_one_person_are_combined(self):
         def people(factors, **keys):
             return {remark["subject"]: remark["text"] for remark in self.lint(factors=factors, **keys) if remark["code"] == "person"}
         key = {row["name"]: row["key"] for row in self.w.described["holders"]}
@@ -85,7 +87,7 @@ class Access(changes.Case):
         builds = {"name": "web", "signers": [key["carol"]], "threshold": 1, "least_version": 1, "measures": ["measurement"]}
         self.assertIn("by signing code of their own", people({"evidence": {"format": "snp", "builds": builds}})["carol"])
 
-    def test_4_a_revocation_is_a_loss_that_its_author_cannot_undo(self):
+    def step_4_a_revocation_is_a_loss_that_its_author_cannot_undo(self):
         self.w.enroll("web-2")
         self.w.described["workloads"].pop(0)
         kept = self.policy.read_text()
@@ -101,7 +103,7 @@ class Access(changes.Case):
         self.assertEqual((change["access"], change["weaker"], change["warnings"]), (["No policy admits web-2 yet."], [], []))
         self.w.describe("workloads", "web-2")
 
-    def test_5_a_prefix_that_takes_names_is_weaker_and_names_the_secrets(self):
+    def step_5_a_prefix_that_takes_names_is_weaker_and_names_the_secrets(self):
         def plan(*owners):
             return self.preview(lambda file: (file.update(owners=list(owners)), file.pop("policies")))
         self.w.on("frank", "secret", "put", "shop/eu/db", stdin=b"x")
@@ -113,12 +115,12 @@ class Access(changes.Case):
         change = plan(frank, {"holder": "carol", "prefix": "pay/"}, frank | {"prefix": "shop/eu/"})
         self.assertEqual((change["weaker"], change["secrets"]), ([], []))
 
-    def test_6_a_new_node_is_weaker(self):
+    def step_6_a_new_node_is_weaker(self):
         self.w.join("n5")
         self.says(self.planned("--dry-run"), "weaker", "Node n5 of operator op5 can receive shares")
         self.w.describe("nodes", "n5")
 
-    def test_7_one_person_with_several_powers_is_named_with_the_fix(self):
+    def step_7_one_person_with_several_powers_is_named_with_the_fix(self):
         w = self.w
         w.described["roles"] = {role: {"holders": ["carol"]} for role in ("roster", "inventory")}
         self.policy.write_text(self.policy.read_text().replace("web-1", '"web-*"'))
@@ -132,7 +134,7 @@ class Access(changes.Case):
         self.assertIn("\nA single person can read or destroy another's secret: carol.\n", w.on("frank", "network", "status").out)
         self.says(self.said("alice", "plan", "--renew", "--dry-run"), "warnings", "As before, carol alone can read a secret")
 
-    def test_8_the_page_has_one_picture_for_each_policy(self):
+    def step_8_the_page_has_one_picture_for_each_policy(self):
         w = self.w
         w.described["roles"] = {}
         narrow = yaml.safe_load(self.policy.read_text())

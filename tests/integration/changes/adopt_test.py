@@ -10,10 +10,12 @@ import many_devices
 import testnet
 from connected import Connected
 from founded import Founded
+from story import story
 
 RULES = testnet.gate_and_final(testnet.all_of(testnet.ENROLLED, '{time: {from: "00:00", to: "24:00", zone: Europe/Berlin}}'))
 
 
+@story
 class Adopt(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -33,7 +35,7 @@ class Adopt(unittest.TestCase):
         self.net.person("status").run("change", "apply", change["id"])
         self.assertEqual(self.w.enfilade("open", "unlock").code, 0)
 
-    def test_1_the_exported_file_matches_the_network(self):
+    def step_1_the_exported_file_matches_the_network(self):
         self.planner.run("plan", "--export", "network.yaml")
         self.assertEqual(self.plan()["state"], "unchanged")
         self.assertEqual(len(yaml.safe_load(self.file.read_text())["workloads"]), 601)
@@ -43,13 +45,13 @@ class Adopt(unittest.TestCase):
         self.assertLessEqual(set(yaml.safe_load(draft.read_text())["owners"]), set(keys), "a key has one name and one id")
         self.assertIn("exists", self.planner.run("plan", "--export", "network.yaml", code=2).err)
 
-    def test_2_a_configuration_that_is_not_connected_can_export_and_plan(self):
+    def step_2_a_configuration_that_is_not_connected_can_export_and_plan(self):
         printed = self.w.run("plan", "--export", config="client").out
         self.assertEqual(printed.splitlines()[:-1], self.file.read_text().splitlines()[:-1])
         self.assertIn("no changes", self.w.run("plan", self.file, "--dry-run", config="client").out)
         self.assertIn("is not connected", self.w.run("plan", self.file, config="client", code=2).err)
 
-    def test_3_a_renewal_gives_the_long_lifetimes(self):
+    def step_3_a_renewal_gives_the_long_lifetimes(self):
         change = self.plan("--renew")
         self.assertEqual(len([line for line in change["changes"] if line.startswith("Publish")]), 4)
         self.assertNotIn("owner", [need["role"] for need in self.plan("--renew", "--skip-policies", "--dry-run")["signers"]])
@@ -57,7 +59,7 @@ class Adopt(unittest.TestCase):
         self.assertEqual(self.plan()["state"], "unchanged")
         self.assertEqual(len(self.plan("--renew", "--dry-run")["changes"]), 3)
 
-    def test_4_workloads_in_parts_are_added_and_revoked(self):
+    def step_4_workloads_in_parts_are_added_and_revoked(self):
         host = self.net.person("new-host")
         printed = host.run("enroll", self.net.invitation, "--name", "app-1", "--dir", host.home / "etc", "--wait", "1s", "--json", code=4).out
         described = yaml.safe_load(self.file.read_text())
@@ -80,14 +82,14 @@ class Adopt(unittest.TestCase):
         self.complete(change, "inventory")
         self.assertEqual(self.plan()["state"], "unchanged")
 
-    def test_5_a_device_ca_is_named_by_its_file(self):
+    def step_5_a_device_ca_is_named_by_its_file(self):
         described = yaml.safe_load(self.file.read_text())
         self.file.write_text(yaml.safe_dump(described | {"device_cas": [{"file": str(self.w.net / "ca/device-ca.pem")}]}))
         self.assertEqual(self.plan()["state"], "unchanged")
         self.file.write_text(yaml.safe_dump(described | {"device_cas": []}))
         self.assertIn("--allow-outage", self.planner.run("plan", code=2).err)
 
-    def test_6_a_revocation_in_a_part_is_lifted(self):
+    def step_6_a_revocation_in_a_part_is_lifted(self):
         def revoked():
             exported = yaml.safe_load(self.planner.run("plan", "--export").out)["workloads"]
             return sorted(set(self.ids) - {row["name"] for row in exported})

@@ -11,6 +11,7 @@ import unittest
 import yaml
 
 from founded import ADMINS, OPERATORS, Administered
+from story import story
 from world import patiently, until
 
 NOBODY = "No single person can read or destroy another's secret"
@@ -223,6 +224,7 @@ class TwoTeams(Administered):
         until(lambda: self.on(workload, "secret", "get", secret, code=None).out == value_of(secret), 10, f"{workload} opens {secret}")
 
 
+@story
 class Alone(unittest.TestCase):
     """The cases share one network, and run in the order of their names."""
 
@@ -258,7 +260,7 @@ class Alone(unittest.TestCase):
             self.assertRegex(said, f"belongs to the owner {self.w.domain}/{party.owner}" + f"|{no_role}" * (not has_role))
         self.assertFalse(party.receives_every_stage())
 
-    def test_1_every_attempt_of_every_person_and_host_fails(self):
+    def step_1_every_attempt_of_every_person_and_host_fails(self):
         w = self.w
         documents, histories = w.fetch(), {secret: w.history(secret) for secret, _ in OWNERS.values()}
         for name in (*ADMINS, *OWNERS, *HOSTS):
@@ -269,7 +271,7 @@ class Alone(unittest.TestCase):
                 self.assertEqual(w.history(party.secret), histories[party.secret])
                 w.wait_until_it_opens(party.owner)
 
-    def test_2_what_the_status_key_stops_is_not_lost(self):
+    def step_2_what_the_status_key_stops_is_not_lost(self):
         w = self.w
         w.on("c1", "document", "status", "--withdraw-older", "--halt-policy", "paula", "--revoke-device", "pay-1")
         until(lambda: w.on("pay-1", "secret", "get", "pay/card", code=None).code == 3, 10, "pay-1 is refused")
@@ -282,7 +284,7 @@ class Alone(unittest.TestCase):
         w.wait_until_it_opens("paula")
         until(lambda: w.on("pay-1", "secret", "get", "pay/card", "--version", 1, code=None).out == "an older value", 10, "version 1 opens")
 
-    def test_3_no_operator_destroys_a_secret_by_switching_off_their_hosts(self):
+    def step_3_no_operator_destroys_a_secret_by_switching_off_their_hosts(self):
         w = self.w
         for operator in sorted(set(OPERATORS.values())):
             hosts = [host for host in OPERATORS if OPERATORS[host] == operator]
@@ -296,16 +298,16 @@ class Alone(unittest.TestCase):
                     w.node(host, "start")
             until(lambda: w.on("carol", "network", "status", code=None).code == 0, 30, f"the hosts of {operator} serve")
 
-    def test_4_the_status_says_so(self):
+    def step_4_the_status_says_so(self):
         self.assertIn(f"\n{NOBODY}.\n", self.w.on("paula", "network", "status", code=None).out)
 
-    def test_5_control_with_the_other_signatures_the_new_policy_admits_the_workload(self):
+    def step_5_control_with_the_other_signatures_the_new_policy_admits_the_workload(self):
         self.w.fetch()
         self.assertEqual(Party(self.w, "alice", cosigners=("bob", "paula")).admit_every_workload(), DONE)
         frank = Party(self.w, "frank")
         until(lambda: frank.get("web-1") == DONE, 10, "web-1 opens the secret of Paula")
 
-    def test_6_control_the_commands_of_an_owner_work_for_the_owner(self):
+    def step_6_control_the_commands_of_an_owner_work_for_the_owner(self):
         w = self.w
         frank = Party(w, "frank", owner="frank")
         self.assertEqual(frank.sign_a_removal(), DONE)
@@ -317,7 +319,7 @@ class Alone(unittest.TestCase):
         self.assertIn("The policy role must sign too", destroy)
         until(lambda: "was removed by its owner" in frank.get("web-1"), 10, "the secret is removed again")
 
-    def test_7_control_with_thresholds_of_one_the_same_attempts_succeed(self):
+    def step_7_control_with_thresholds_of_one_the_same_attempts_succeed(self):
         w = self.w
         w.described["roles"] = {role: {"threshold": 1, "holders": list(ADMINS)} for role in ("root", "roster", "inventory", "policy")}
         w.plan("bob")

@@ -10,6 +10,7 @@ import testnet
 from changes import VALUE, Case
 from founded import DOMAIN, Founded
 from signed_directly import chain_of, key_of, newest, publish
+from story import story
 from world import until
 
 NODES = ("c1", "n1", "n2", "n3")
@@ -23,6 +24,7 @@ def hash_id(standing):
     return "revoked." + hashlib.sha256(b"standing-approval " + bytes.fromhex(standing)).hexdigest()[:56]
 
 
+@story
 class Capacity(Case):
     @classmethod
     def setUpClass(cls):
@@ -64,7 +66,7 @@ class Capacity(Case):
         self.assertLessEqual(set(planned), set(shown))
         return "\n".join(planned)
 
-    def test_1_plan_warns_before_old_workloads_are_locked_out(self):
+    def step_1_plan_warns_before_old_workloads_are_locked_out(self):
         self.assertNotIn("warning", self.w.on("alice", "plan", "--renew", "--dry-run").err)
         chain = chain_of(self.w)
         first = chain.version
@@ -72,7 +74,7 @@ class Capacity(Case):
         publish(self.w, chain, first, NODES)
         self.assertRegex(self.w.on("alice", "plan", "--renew", "--dry-run").err, "makes root 48. .* root 65 can lock them out. Upgrade .* enroll")
 
-    def test_2_revocations_go_on_when_the_text_of_the_status_is_full(self):
+    def step_2_revocations_go_on_when_the_text_of_the_status_is_full(self):
         w = self.w
         self.edit_status(lambda text: text + "".join(f"# revoked-standing-approval: {digest(i)}\n" for i in range(4096)))
         self.assertRegex(self.warnings(), "4096 of at most 4096 revocations .*--compact")
@@ -97,7 +99,7 @@ class Capacity(Case):
         self.lift("--lift-revocation", "gone", "--lose-log")
         self.assertNotIn("id: gone", newest(w, "n1", "status"))
 
-    def test_3_the_last_halt_is_kept_for_the_network(self):
+    def step_3_the_last_halt_is_kept_for_the_network(self):
         rows = "".join(f"  - node: gone-{i}\n" for i in range(1023))
         self.edit_status(lambda text: text.replace("halts: []\n", f"halts:\n{rows}"))
         self.assertRegex(self.warnings(), "1023 of at most 1024 halts.*--lift-halt")
@@ -111,7 +113,7 @@ class Capacity(Case):
         self.w.sign("alice", "bob", change=json.loads(self.w.on("c1", "change", "list", "--json").out)["changes"][0]["id"])
         self.w.settle()
 
-    def test_4_the_name_of_a_halted_policy_is_used_again(self):
+    def step_4_the_name_of_a_halted_policy_is_used_again(self):
         w, draft = self.w, self.w.home("c1") / "policies/frank.yaml"
         self.status("--halt-policy", "frank")
         self.edit_policy(lambda policy: policy.update(chain_lifetime_s=7777))
@@ -126,7 +128,7 @@ class Capacity(Case):
         draft.with_name("another.yaml").write_text(draft.read_text().replace("name: frank", "name: another"))
         self.assertIn("at most 256 policies", w.plan("c1", "--dry-run", code=None).err)
 
-    def test_5_a_policy_too_many_does_not_stop_a_revocation(self):
+    def step_5_a_policy_too_many_does_not_stop_a_revocation(self):
         w = self.w
         with logins.Line(w, "c1") as line:
             line.log_in(key_of(w, "dave"))

@@ -9,6 +9,7 @@ import yaml
 
 from changes import VALUE, Case
 from founded import Founded
+from story import story
 
 
 class ThreeOperators(Founded):
@@ -22,6 +23,7 @@ def names_in(draft):
     return set(re.findall(r"[\w-]+", " ".join(re.findall(r"patterns: \[(.*?)\]", draft.read_text()))))
 
 
+@story
 class Defaults(Case):
     @classmethod
     def setUpClass(cls):
@@ -42,7 +44,7 @@ class Defaults(Case):
         self.w.on("alice", "audit", "report", "--out", "audit.html")
         return (self.w.home("alice") / "audit.html").read_text().count('<path class="grant" d="M')
 
-    def test_1_secrets_share_members_of_different_operators(self):
+    def step_1_secrets_share_members_of_different_operators(self):
         self.assertEqual(yaml.safe_load((self.drafts / "frank.yaml").read_text())["repair"], "allowed")
         stored = [json.loads(self.put("frank", name, "--json").out) for name in ("shop/db", "shop/a", "shop/b", "shop/c")]
         self.assertEqual([row["stages"] for row in stored], [stored[0]["stages"]] * 4)
@@ -56,7 +58,7 @@ class Defaults(Case):
         self.assert_opens()
         self.assertEqual(self.nodes_drawn_with_grants(), 2)
 
-    def test_2_a_second_owner_gets_only_her_workloads(self):
+    def step_2_a_second_owner_gets_only_her_workloads(self):
         w = self.w
         w.connect("paula")
         w.enroll("pay-1", tpm=False)
@@ -83,7 +85,7 @@ class Defaults(Case):
         self.assertIn("the policy does not name this workload", w.on("frank", "audit", "explain", denial).out)
         self.assert_unchanged()
 
-    def test_3_a_later_edit_of_for_names_the_line_of_the_policy(self):
+    def step_3_a_later_edit_of_for_names_the_line_of_the_policy(self):
         self.addCleanup(self.set_for, "web-1", "shop/")
         self.set_for("web-1", "pay/")
         self.w.plan("c1", "--dry-run")  # writes the file
@@ -93,13 +95,13 @@ class Defaults(Case):
         self.assertRegex(done.err, rf"not applied: web-1 stays admitted to the secrets of frank.*frank\.yaml, line {line}\n")
         self.assertNotIn("no changes", done.out)
 
-    def test_4_an_export_keeps_the_key(self):
+    def step_4_an_export_keeps_the_key(self):
         self.w.on("alice", "plan", "--export", "exported.yaml")
         workloads = yaml.safe_load((self.w.home("alice") / "exported.yaml").read_text())["workloads"]
         self.assertEqual({row["name"]: row["for"] for row in workloads}, {"web-1": ["shop/"], "pay-1": ["pay/"]})
         self.assertIn("no changes", self.w.on("alice", "plan", "exported.yaml", "--dry-run").out)
 
-    def test_5_policy_new_takes_its_answers_from_the_network(self):
+    def step_5_policy_new_takes_its_answers_from_the_network(self):
         first = yaml.safe_load((self.drafts / "paula.yaml").read_text())
         for policy in (self.new_policy("paula"), self.new_policy("alice", "--owners", "pay/")):
             for key in ("network", "owners", "operations", "repair"):
@@ -114,7 +116,7 @@ class Defaults(Case):
         elsewhere = self.new_policy("paula", "--network", "other.net", "--owners", first["owners"][0], "--operations", "open")
         self.assertEqual(([stage["need"] for stage in elsewhere["stages"]], "repair" in elsewhere), ([1, 2], False))
 
-    def test_6_a_roster_that_is_too_small_is_named(self):
+    def step_6_a_roster_that_is_too_small_is_named(self):
         file = self.w.described
         self.addCleanup(setattr, self.w, "described", copy.deepcopy(file))
         for node in ("n2", "n3"):
@@ -125,7 +127,7 @@ class Defaults(Case):
         self.assertIn("too small for policy carol: one operator's nodes are enough", said)
         self.assertIn("too small for policy carol: the failure of one node closes", said)
 
-    def test_7_one_node_may_fail_and_put_then_warns(self):
+    def step_7_one_node_may_fail_and_put_then_warns(self):
         self.w.kill("n2")
         self.assert_opens()
         done = self.put("frank", "shop/late", "--json")

@@ -9,6 +9,7 @@ import yaml
 
 import changes
 from founded import Founded
+from story import story
 
 HOUR = 3600
 SIGNERS = ("grace", "frank")
@@ -23,6 +24,7 @@ def from_now(seconds):
     return time.strftime("%FT%TZ", time.gmtime(time.time() + seconds))
 
 
+@story
 class Drafts(changes.Case):
     @classmethod
     def setUpClass(cls):
@@ -46,7 +48,7 @@ class Drafts(changes.Case):
     def policy(self, *arguments, code=0):
         return self.w.on("c1", "policy", *arguments, code=code)
 
-    def test_1_the_policy_commands_take_what_plan_wrote_and_the_name_of_a_policy(self):
+    def step_1_the_policy_commands_take_what_plan_wrote_and_the_name_of_a_policy(self):
         cases = self.write(".cases.yaml", CASES)
         self.assertIn("policy frank, draft: ", self.policy("lint", "policies/frank.yaml").out)
         linted = self.policy("lint", "frank").out
@@ -59,7 +61,7 @@ class Drafts(changes.Case):
         self.assertIn(": weaker", self.policy("diff", "frank", wider, code=3).out)
         self.assertIn("no policy of that name is in force", self.policy("lint", "fran", code=2).err)
 
-    def test_2_lint_and_plan_report_a_mistake_alike(self):
+    def step_2_lint_and_plan_report_a_mistake_alike(self):
         for mistake in (self.first + "chain_lifetme_s: 60\n", self.first + "expires: 2099-01-15\n", self.first + "zones: [\n"):
             self.write("second.yaml", mistake.replace("name: frank", "name: second"))
             linted = self.policy("lint", "policies/second.yaml", code=2).err
@@ -67,7 +69,7 @@ class Drafts(changes.Case):
             self.assertEqual(linted.partition("second.yaml: ")[2], planned.partition("second.yaml: ")[2])
             self.assertRegex(linted, rf"line ({len(mistake.splitlines())}|{len(mistake.splitlines()) + 1})\b|must be a time with its zone")
 
-    def test_3_plan_runs_the_cases_beside_a_policy(self):
+    def step_3_plan_runs_the_cases_beside_a_policy(self):
         self.write("cases.yaml", CASES)  # the only policy needs no name
         self.assertIn("passes the test cases", self.w.plan("c1", "--check").err)
         second = self.write("b.yml", yaml.safe_dump(self.draft("second"), sort_keys=False))
@@ -82,7 +84,7 @@ class Drafts(changes.Case):
             path.unlink()
         self.assertTrue(self.w.is_settled("c1"))
 
-    def test_4_no_policy_is_skipped_silently(self):
+    def step_4_no_policy_is_skipped_silently(self):
         self.write("README.md", f"A policy looks like this:\n\n```\n{self.first}```\n")
         self.write("schema.json", "{}")
         self.write("copy/frank.yaml", self.first)
@@ -97,7 +99,7 @@ class Drafts(changes.Case):
         self.says(self.planned("--dry-run"), "changes", "version 1 of policy second")
         self.policy("lint", "policies/second.json")
 
-    def test_5_policy_new_writes_dates_only_for_scripts_that_may_sign_the_text(self):
+    def step_5_policy_new_writes_dates_only_for_scripts_that_may_sign_the_text(self):
         new = ("new", "--defaults", "--name", "second", "--devices", "web-1")
         self.write("second.yaml", self.policy(*new).out)
         self.assertNotIn("is ignored", self.w.plan("c1", "--dry-run").err)
@@ -107,7 +109,7 @@ class Drafts(changes.Case):
         self.assertIn("`expires` is ignored beside `version`", done.err)
         self.says(json.loads(done.out), "changes", f"expires on {from_now(3650 * 24 * HOUR)[:4]}")
 
-    def test_6_an_end_date_is_published_and_exported(self):
+    def step_6_an_end_date_is_published_and_exported(self):
         w = self.w
         w.on("frank", "secret", "put", "shop/db", stdin=changes.VALUE.encode())
         (self.directory / "frank.yaml").write_text(f"{self.first}expires: {self.end}\n")
@@ -125,7 +127,7 @@ class Drafts(changes.Case):
         self.assertIn(f"\nexpires: {self.end}", (w.home("alice") / "policies/frank.yaml").read_text())
         w.on("alice", "plan", "network.yaml", "--check")
 
-    def test_7_only_an_edit_postpones_an_end_date_and_that_is_weaker(self):
+    def step_7_only_an_edit_postpones_an_end_date_and_that_is_weaker(self):
         w = self.w
         for renewal in (self.planned("--renew", "--dry-run"), json.loads(w.on("alice", "plan", "--renew", "--dry-run", "--json").out)):
             self.says(renewal, "changes", "of the roster")
@@ -141,7 +143,7 @@ class Drafts(changes.Case):
         path.write_text(f"{self.first}expires: {from_now(-HOUR)}\n")
         self.assertIn("has passed", w.plan("c1", code=2).err)
 
-    def test_8_at_its_end_the_policy_closes_and_the_network_goes_on(self):
+    def step_8_at_its_end_the_policy_closes_and_the_network_goes_on(self):
         w = self.w
         for jump_s, verb in ((HOUR * 5 // 6, "reaches"), (HOUR, "reached")):
             w.jump(jump_s)
@@ -164,7 +166,7 @@ class Drafts(changes.Case):
         w.change(*SIGNERS)
         self.assert_opens()
 
-    def test_9_an_ended_policy_is_removed_and_that_ends_the_warning(self):
+    def step_9_an_ended_policy_is_removed_and_that_ends_the_warning(self):
         w = self.w
         (self.directory / "frank.yaml").unlink()
         self.assertIn("secrets would close", w.plan("c1", code=2).err)

@@ -10,9 +10,11 @@ import yaml
 
 from changes import VALUE, Case
 from founded import Founded
+from story import story
 from world import promised, within
 
 
+@story
 class Drift(Case):
     @classmethod
     def setUpClass(cls):
@@ -37,7 +39,7 @@ class Drift(Case):
         self.w.sign(*holders, change=json.loads(done.out)["id"])
         self.w.settle()
 
-    def test_1_check_posts_nothing_and_fails_on_drift(self):
+    def step_1_check_posts_nothing_and_fails_on_drift(self):
         checked = json.loads(self.plan("--check", "--json").out)
         self.assertEqual((checked["state"], checked["matches"], checked["not_applied"]), ("unchanged", True, []))
         before = self.states()
@@ -47,14 +49,14 @@ class Drift(Case):
         self.assertEqual(self.states(), before)
         self.plan("--check", "--sign", code=2)
 
-    def test_2_a_mistyped_fingerprint_is_named_even_without_the_request(self):
+    def step_2_a_mistyped_fingerprint_is_named_even_without_the_request(self):
         self.assertIn("no changes", self.plan("--check", "--offline").out)  # as after the request has expired
         # One wrong fingerprint in 4,096 passes the check bits.
         wrong = [[{"name": "web-1", "fingerprint": digit * 32}] for digit in "ab"]
         passes = "no changes" in self.plan("--dry-run", workloads=wrong[0]).out
         self.assert_named("web-1 is enrolled, but not known by the fingerprint", workloads=wrong[passes])
 
-    def test_3_an_old_checkout_removes_nothing(self):
+    def step_3_an_old_checkout_removes_nothing(self):
         w, policies = self.w, self.w.home("c1") / "policies"
         old = copy.deepcopy(w.described)
         w.enroll("pay-1", tpm=False)
@@ -84,7 +86,7 @@ class Drift(Case):
             self.assertIn("still describes it", self.plan(code=2, removed=[item]).err)
         self.assertIn("must be workload/NAME", self.plan(code=2, removed=["pay-1"]).err)
 
-    def test_4_a_rebuilt_machine_gets_a_new_name_in_one_change(self):
+    def step_4_a_rebuilt_machine_gets_a_new_name_in_one_change(self):
         w = self.w
 
         def rebuild(name):
@@ -101,7 +103,7 @@ class Drift(Case):
         self.assertTrue(self.opens("rebuilt-pay-2", "pay/db"))
         self.plan("--check")
 
-    def test_5_one_revocation_is_lifted_and_the_other_stays(self):
+    def step_5_one_revocation_is_lifted_and_the_other_stays(self):
         w = self.w
         self.assert_opens()
         said = w.on("c1", "revoke", "web-1").out
@@ -117,13 +119,13 @@ class Drift(Case):
         self.assertIn("revoked", w.on("pay-1", "secret", "get", "pay/db", code=3).err)
         self.assertIn("has no revoked workload", w.on("alice", "plan", "--lift-revocation", "workload/web-1", code=2).err)
 
-    def test_6_halts_and_revoked_nodes_are_named(self):
+    def step_6_halts_and_revoked_nodes_are_named(self):
         self.w.on("c1", "halt", "policy/paula", "node/n3")
         self.w.on("c1", "revoke", "n4")
         for text in ("policy paula is halted", "node n3 is halted", "node n4 is revoked"):
             self.assert_named(text)
 
-    def test_7_a_node_serves_soon_after_its_revocation_is_lifted(self):
+    def step_7_a_node_serves_soon_after_its_revocation_is_lifted(self):
         """The signer sends nothing to a revoked node, and that node's own polls are about a minute apart."""
         w = self.w
 
@@ -133,7 +135,7 @@ class Drift(Case):
         self.apply(w.on("alice", "plan", "--lift-revocation", "n4", "--sign", "--json"), "bob")
         within(lambda: not knows_revocation(), promised(10), "n4 has the status that lifts its revocation")
 
-    def test_8_a_copied_inventory_keeps_its_lifetime(self):
+    def step_8_a_copied_inventory_keeps_its_lifetime(self):
         w, home = self.w, self.w.home("erin")
         w.on("erin", "device", "list")
         shutil.copy(next(home.rglob("inventory.note")), home / "copy.note")

@@ -5,15 +5,17 @@ import re
 import unittest
 
 from changes import Case
+from story import story
 
 
+@story
 class Emergency(Case):
     def status(self):
         """The text of the current status, as a holder fetches it from the nodes."""
         self.w.on("alice", "device", "list")
         return next(self.w.home("alice").rglob("status.note")).read_text()
 
-    def test_1_a_mistake_changes_nothing(self):
+    def step_1_a_mistake_changes_nothing(self):
         w = self.w
         for who, words, advice in (("alice", "revoke web-1", "must run this command: example.net/c1"),
                                    ("frank", "halt network", "must run this command: example.net/c1"),
@@ -31,7 +33,7 @@ class Emergency(Case):
         self.assertEqual(json.loads(w.on("c1", "revoke", "nobody", "--json", code=2).err)["error"], "not-found")
         self.assert_opens()
 
-    def test_2_a_halt_is_undone_by_the_command_that_it_prints(self):
+    def step_2_a_halt_is_undone_by_the_command_that_it_prints(self):
         w = self.w
         for operand in ("network", "frank"):
             with self.subTest(operand):
@@ -42,7 +44,7 @@ class Emergency(Case):
                 w.sign("bob", change=change["id"])
                 self.assert_opens()
 
-    def test_3_a_name_with_two_meanings_is_not_guessed(self):
+    def step_3_a_name_with_two_meanings_is_not_guessed(self):
         w = self.w
         w.describe("workloads", "n1", fingerprint=w.begin("twin", "enroll", w.invitation, "--name", "n1")["fingerprint"])
         policies = w.home("c1") / "policies"
@@ -56,11 +58,11 @@ class Emergency(Case):
         self.assertNotRegex(self.status(), r"node: \"?n[12]")
         self.assert_opens()
 
-    def test_4_a_hash_is_revoked(self):
+    def step_4_a_hash_is_revoked(self):
         self.w.on("c1", "revoke", "--standing", "ab" * 32)
         self.assertIn("ab" * 32, self.status())
 
-    def test_5_success_means_that_every_node_has_it(self):
+    def step_5_success_means_that_every_node_has_it(self):
         w = self.w
         w.kill("n4")
         self.assertRegex(w.on("c1", "revoke", "web-1", code=4).err, r"missing at: n4.*already enforce it.*`enfilade revoke NODE`")
@@ -72,7 +74,7 @@ class Emergency(Case):
         self.assertIn(f"version: {result['status']}\n", self.status())
         self.assertIn("revoked", w.on("web-1", "secret", "get", "shop/db", code=3).err)
 
-    def test_6_the_guard_is_not_asked(self):
+    def step_6_the_guard_is_not_asked(self):
         """A policy that its owner has not signed is waiting. The guard would read the secrets, and object to it."""
         w = self.w
         w.on("grace", "document", "renew", "frank", "--out", "waiting.note")
@@ -81,7 +83,7 @@ class Emergency(Case):
         self.assertIn("The node n3 is halted", w.on("c1", "halt", "node/n3").out)
         self.assertIn("policy frank, version 2; the status still names version 1", w.on("c1", "document", "status").err)
 
-    def test_7_without_a_majority_the_suggested_commands_reach_the_rest(self):
+    def step_7_without_a_majority_the_suggested_commands_reach_the_rest(self):
         w = self.w
         w.kill("n1")
         w.kill("n3")

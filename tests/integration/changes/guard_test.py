@@ -8,9 +8,11 @@ import unittest
 import world
 from changes import Case, add_narrow_policy
 from founded import Founded
+from story import story
 from world import until
 
 
+@story
 class Guard(Case):
     """The first stage has n1 and n2 under the policy `frank`, and only n1 under `narrow`. Each case needs the ones before it."""
 
@@ -58,7 +60,7 @@ class Guard(Case):
             list(pool.map(lambda node: self.w.node(node, "start"), nodes))
         until(lambda: all(self.node_states()[node] == "serving" for node in nodes), 60, "the nodes serve")
 
-    def test_0_a_new_key_and_an_edited_policy_are_separate_steps(self):
+    def step_0_a_new_key_and_an_edited_policy_are_separate_steps(self):
         w = self.w
         w.connect("judy")
         w.described["roles"]["policy"]["holders"] = ["judy"]
@@ -70,12 +72,12 @@ class Guard(Case):
         w.sign("alice", "bob", "judy", "frank")
         self.assert_unchanged()
 
-    def test_1_plan_counts_an_older_version(self):
+    def step_1_plan_counts_an_older_version(self):
         change = self.without_n1("--dry-run")
         self.assertRegex("\n".join(change["secrets"]), r"Secret shop/db of frank closes: .* \(version 1\)")
         self.assertIn("secrets would close", self.without_n1(code=2))
 
-    def test_2_plan_refuses_if_it_cannot_list_the_secrets(self):
+    def step_2_plan_refuses_if_it_cannot_list_the_secrets(self):
         w = self.w
         w.connect("zoe")  # as a future holder she may post a change, but not read secrets
         w.described["roles"]["roster"]["holders"].append("zoe")
@@ -91,7 +93,7 @@ class Guard(Case):
             w.on("alice", "change", "cancel", invitation["id"])
         self.says(self.without_n1("--dry-run", "--offline"), "secrets", "only the secrets on this machine were checked")
 
-    def test_3_destroy_keys_counts_older_versions_and_only_working_hsms(self):
+    def step_3_destroy_keys_counts_older_versions_and_only_working_hsms(self):
         w = self.w
         self.put("shop/pair", "frank")
         w.describe_node(json.loads(w.node("n1", "rotate", "keys", "--json").out))
@@ -120,7 +122,7 @@ class Guard(Case):
             w.change("dave")
         self.assertEqual(w.on("web-1", "secret", "get", "shop/db", "--version", "1").out, "open sesame")
 
-    def test_4_a_withdrawn_version_is_named_and_a_removed_key_of_the_bridge_counts(self):
+    def step_4_a_withdrawn_version_is_named_and_a_removed_key_of_the_bridge_counts(self):
         w = self.w
         w.on("frank", "secret", "withdraw", "shop/db", "--before", "2")
         change = self.without_n1("--dry-run")
@@ -135,12 +137,12 @@ class Guard(Case):
         self.says(change, "secrets", f"Secret {max(names)} of frank closes")
         self.assertEqual(change["outages"], 1)
 
-    def test_5_a_node_whose_hsm_is_dead_is_no_spare(self):
+    def step_5_a_node_whose_hsm_is_dead_is_no_spare(self):
         self.kill_hsm("n2")
         self.addCleanup(self.restart, "n2")
         self.says(self.without_n1("--dry-run"), "secrets", "Secret shop/pair of frank closes until more nodes serve")
 
-    def test_6_the_signer_waits_for_a_secret_that_was_stored_after_the_plan(self):
+    def step_6_the_signer_waits_for_a_secret_that_was_stored_after_the_plan(self):
         w = self.w
         self.put("shop/accepted", "narrow")
         w.describe("workloads", "web-2")
@@ -161,13 +163,13 @@ class Guard(Case):
         self.assertIn("revoked", w.on("web-2", "secret", "get", "shop/db", code=3).err)  # that part has not waited
         self.assertIn("does not list", w.on("c1", "change", "apply", "--wait", "1s", code=4).err)
 
-    def test_7_put_avoids_the_node_that_leaves(self):
+    def step_7_put_avoids_the_node_that_leaves(self):
         self.put("shop/new", "frank")
         change = self.without_n1("--dry-run")
         self.says(change, "secrets", "Secret shop/pair of frank tolerates 0 node failures instead of 1")
         self.assertNotIn("shop/new", "\n".join(change["secrets"]))
 
-    def test_8_a_key_is_replaced_while_the_change_waits(self):
+    def step_8_a_key_is_replaced_while_the_change_waits(self):
         w = self.w
         w.connect("ivan")
         w.described["roles"]["roster"]["holders"] = ["ivan"]
@@ -182,7 +184,7 @@ class Guard(Case):
         self.assertNotEqual(w.on("dave", "change", "list", code=None).code, 0)
         self.assertTrue(self.opens(name="shop/pair"))
 
-    def test_9_the_signer_goes_on_once_only_listed_versions_close(self):
+    def step_9_the_signer_goes_on_once_only_listed_versions_close(self):
         self.restart("n2")
         until(lambda: self.states()[self.change["id"]] == "applied", 60, "the signer goes on")
         self.assertNotIn("n1", self.node_states())

@@ -9,6 +9,7 @@ import founded
 import releases
 import world
 from changes import Case, add_narrow_policy
+from story import story
 from world import until
 
 
@@ -16,6 +17,7 @@ def with_release_0_3():
     return mock.patch.object(founded, "BIN", releases.programs("0.3"))
 
 
+@story
 class Upgrade(Case):
     @classmethod
     def setUpClass(cls):
@@ -40,12 +42,12 @@ class Upgrade(Case):
         self.assertEqual(self.states()[change["id"]], "ready")
         return change["id"]
 
-    def test_1_older_versions_are_found_on_older_nodes(self):
+    def step_1_older_versions_are_found_on_older_nodes(self):
         self.put("shop/db", "narrow")
         self.put("shop/db", "frank")
         self.assertRegex("\n".join(self.planned("--dry-run", who="dave")["secrets"]), r"Secret shop/db of frank closes: .* \(version 1\)")
 
-    def test_2_a_change_without_a_list_closes_only_what_was_stored_before_it(self):
+    def step_2_a_change_without_a_list_closes_only_what_was_stored_before_it(self):
         w = self.w
         change = self.signed_change_of_0_3()
         self.put("shop/late", "narrow")
@@ -53,7 +55,7 @@ class Upgrade(Case):
         w.on("dave", "change", "cancel", change)
         self.assertEqual(json.loads(w.on("c1", "change", "apply", self.signed_change_of_0_3(), "--json").out)["state"], "applied")
 
-    def test_3_the_holder_of_a_status_key_can_accept_the_loss(self):
+    def step_3_the_holder_of_a_status_key_can_accept_the_loss(self):
         w = self.w
         w.describe("nodes", "n2")
         change = self.signed_change_of_0_3()

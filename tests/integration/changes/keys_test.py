@@ -4,8 +4,10 @@ import json
 import unittest
 
 from changes import VALUE, Case
+from story import story
 
 
+@story
 class Keys(Case):
     def replace(self, role, old, new):
         self.w.connect(new)
@@ -13,7 +15,7 @@ class Keys(Case):
         holders = self.w.described["roles"][role]["holders"]
         holders[holders.index(old)] = new
 
-    def test_1_a_root_key_is_replaced(self):
+    def step_1_a_root_key_is_replaced(self):
         w = self.w
         self.replace("root", "carol", "heidi")
         change = self.planned()
@@ -27,7 +29,7 @@ class Keys(Case):
         self.assert_opens()
         self.assert_unchanged()
 
-    def test_2_new_holders_sign_the_documents_of_their_roles_again(self):
+    def step_2_new_holders_sign_the_documents_of_their_roles_again(self):
         self.replace("roster", "dave", "ivan")
         self.replace("policy", "grace", "judy")
         change = self.planned()
@@ -39,7 +41,7 @@ class Keys(Case):
         self.assert_opens()
         self.assert_unchanged()
 
-    def test_3_root_holders_lift_one_halt_and_later_revocations_stay(self):
+    def step_3_root_holders_lift_one_halt_and_later_revocations_stay(self):
         w = self.w
         w.enroll("web-2", tpm=False)
         w.change("erin")
@@ -63,7 +65,7 @@ class Keys(Case):
         w.sign("heidi", change=change["id"])
         self.assert_opens()
 
-    def test_4_an_owner_key_is_replaced_and_its_secrets_keep_opening(self):
+    def step_4_an_owner_key_is_replaced_and_its_secrets_keep_opening(self):
         w = self.w
         old = (w.home("c1") / "policies/frank.yaml").read_text()
         w.connect("frank2")
@@ -80,7 +82,7 @@ class Keys(Case):
         self.assert_opens()  # web-1 still pins the old key
         self.assert_unchanged()
 
-    def test_5_a_lost_status_key_is_replaced(self):
+    def step_5_a_lost_status_key_is_replaced(self):
         w = self.w
         w.kill("c1", ["signer"])
         self.replace("status", "c1", "karl")
@@ -93,7 +95,7 @@ class Keys(Case):
         self.assert_opens()
         self.assertEqual(self.planned(who="alice")["state"], "unchanged")
 
-    def test_6_a_renewal_changes_only_dates(self):
+    def step_6_a_renewal_changes_only_dates(self):
         w = self.w
         self.assertRegex(w.on("judy", "plan", "--renew", "--sign", code=2).err, "nothing was proposed.* leave out --sign.* does not need your key")
         change = json.loads(w.on("alice", "plan", "--renew", "--sign", "--json").out)

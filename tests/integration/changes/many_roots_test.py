@@ -13,6 +13,7 @@ from changes import VALUE, Case
 from founded import DOMAIN, Founded
 from root_chain import hash_of
 from signed_directly import chain_of, has_root, key_of, publish
+from story import story
 from world import until
 
 RECENT = 8
@@ -22,6 +23,7 @@ def cached_roots(w, who):
     return len(list((w.home(who) / ".config/enfilade/cache").glob("root-*.note")))
 
 
+@story
 class ManyRoots(Case):
     """n4 is stopped while the roots are published. Nobody but the root holders and c1 runs a command before their case."""
 
@@ -54,7 +56,7 @@ class ManyRoots(Case):
         in_change = len(re.findall(r"(?m)^base: \d+\nenfilade: root/", (self.w.home(who) / "change.txt").read_text()))
         return cached_roots(self.w, who), in_change, min(seconds)
 
-    def test_1_plan_reads_a_few_roots(self):
+    def step_1_plan_reads_a_few_roots(self):
         w, chain, nodes = self.w, self.chain, ("c1", "n1", "n2", "n3")
         first = self.plan_cost("alice")
         chain.renew(500 - chain.version)
@@ -74,7 +76,7 @@ class ManyRoots(Case):
         self.assertLessEqual(max(rotated[:2]), 16)
         print(f"plan, CPU seconds: {first[2]:.3f} at the start, {renewed[2]:.3f} at 500 roots, {rotated[2]:.3f} at 1,000", file=sys.stderr)
 
-    def test_2_a_node_that_was_away_catches_up_and_a_restart_keeps_all(self):
+    def step_2_a_node_that_was_away_catches_up_and_a_restart_keeps_all(self):
         self.w.node("n4", "start")
         until(lambda: has_root(self.w, "n4", 1000), 60, "n4 has the newest root")
         for node in ("c1", "n1"):
@@ -84,7 +86,7 @@ class ManyRoots(Case):
             self.assertNotIn("damaged", self.w.log(node))
         self.assert_opens()
 
-    def test_3_old_invitations_bring_in_a_person_a_workload_and_a_node(self):
+    def step_3_old_invitations_bring_in_a_person_a_workload_and_a_node(self):
         w = self.w
         w.invitation = self.invitation(300)  # no shelf has this root any more
         w.connect("olga")
@@ -98,19 +100,19 @@ class ManyRoots(Case):
         w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
         self.assert_opens()
 
-    def test_4_every_node_recognises_every_old_invitation(self):
+    def step_4_every_node_recognises_every_old_invitation(self):
         for node in ("c1", "n2", "n4", "n5"):
             versions = (self.first, 3, 300, 499, 700, 950)
             until(lambda node=node: all(self.knows(node, version) for version in versions), 60, f"{node} has the old roots")
 
-    def test_5_an_invitation_gives_pages_of_roots_and_nothing_else(self):
+    def step_5_an_invitation_gives_pages_of_roots_and_nothing_else(self):
         with logins.Line(self.w, "n1") as line:
             self.assertLessEqual(len(line.get("Introduce", {"root_hash": bytes.fromhex(hash_of(self.chain.notes[3]))}, "Documents")["notes"]), 62)
             page = line.get("GetDocuments", {"wants": [{"type": "root", "name": "from-501"}]}, "Documents")["notes"]
             self.assertEqual([one["text"].decode() for one in page], self.chain.after(500)[:256])
             self.assertEqual(line.ask("GetDocuments", {"wants": [{"type": "root", "name": "from-501"}, {"type": "status"}]})[0], "refused")
 
-    def test_6_a_holder_who_was_away_signs_a_file_offline(self):
+    def step_6_a_holder_who_was_away_signs_a_file_offline(self):
         w = self.w
         w.on("rita", "plan", "--renew", "--out", "change.txt")
         shutil.copy(w.home("rita") / "change.txt", w.home("grace"))
@@ -119,13 +121,13 @@ class ManyRoots(Case):
         self.assertIn("hash of the current one", w.on("grace", *sign, hash_of(self.chain.notes[300]), code=None).err)
         w.on("grace", *sign, hash_of(self.chain.notes[1000]))
 
-    def test_7_an_auditor_verifies_rosters_from_before_the_root_that_is_pinned_now(self):
+    def step_7_an_auditor_verifies_rosters_from_before_the_root_that_is_pinned_now(self):
         w = self.w
         w.on("rita", "audit", "verify")
         self.assertIn(f"# first-root-hash: {hash_of(self.chain.notes[self.first])}", (w.home("rita") / ".config/enfilade/client.yaml").read_text())
         w.on("olga", "audit", "verify")
 
-    def test_8_a_node_is_restored(self):
+    def step_8_a_node_is_restored(self):
         w = self.w
         backup = w.home("n2-safe") / "backup"
         w.node("n2", "backup", backup)

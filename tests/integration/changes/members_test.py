@@ -5,6 +5,7 @@ import unittest
 
 import founded
 from changes import VALUE, Case
+from story import story
 from world import until
 
 
@@ -12,8 +13,9 @@ def pcr_4(draft):
     return [pcr for stage in draft["stages"] for pcr in stage["factors"]["all"][1]["evidence"]["pcrs"] if pcr["index"] == 4]
 
 
+@story
 class Members(Case):
-    def test_1_the_first_policy_names_the_workload_and_its_measurements(self):
+    def step_1_the_first_policy_names_the_workload_and_its_measurements(self):
         text = (self.w.home("c1") / "policies/frank.yaml").read_text()
         self.assertIn("[web-1]", text)
         self.assertIn(founded.extended(founded.BOOT[4]), text)
@@ -24,7 +26,7 @@ class Members(Case):
         self.edit_policy(lambda draft: None)  # another layout
         self.assert_unchanged()
 
-    def test_2_a_new_image_is_one_change(self):
+    def step_2_a_new_image_is_one_change(self):
         w, image = self.w, "5a" * 32
         w.tool("deploy/examples/tpm", "measure", w.home("web-1") / "tpm", 4, image)
         self.assertFalse(self.opens())
@@ -40,7 +42,7 @@ class Members(Case):
         until(self.opens, 10, "the new image opens the secret")
         self.assert_unchanged()
 
-    def test_3_a_workload_is_added_and_revoked(self):
+    def step_3_a_workload_is_added_and_revoked(self):
         w = self.w
         printed = w.enroll("web-2")
         self.edit_policy(lambda draft: [stage["factors"]["all"][0]["device_name"]["patterns"].append("web-2") for stage in draft["stages"]])
@@ -64,7 +66,7 @@ class Members(Case):
         self.assert_opens()
         self.assert_unchanged()
 
-    def test_4_a_dead_node_is_removed_before_its_replacement_is_added(self):
+    def step_4_a_dead_node_is_removed_before_its_replacement_is_added(self):
         w = self.w
         w.kill("n4")
         w.describe("nodes", "n4")
@@ -81,7 +83,7 @@ class Members(Case):
         self.assert_unchanged()
         self.assertIn("was removed or revoked", self.preview(lambda file: file["nodes"].append({"name": "n4"}), code=2))
 
-    def test_5_closing_a_secret_needs_an_option(self):
+    def step_5_closing_a_secret_needs_an_option(self):
         w, kept = self.w, list(self.w.described["nodes"])
         w.described["nodes"] = [node for node in kept if node["name"] in ("c1", "n1", "n5")]
         self.says(self.planned("--dry-run"), "secrets", "Secret shop/db of frank closes")
@@ -90,7 +92,7 @@ class Members(Case):
         w.on("dave", "change", "cancel", self.planned("--allow-outage")["id"])
         w.described["nodes"] = kept
 
-    def test_6_a_running_node_is_removed(self):
+    def step_6_a_running_node_is_removed(self):
         w = self.w
         w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
         w.on("frank", "secret", "withdraw", "shop/db", "--before", "2")  # n1 may be all that is left of one of its stages
@@ -99,7 +101,7 @@ class Members(Case):
         self.assert_opens()
         self.assert_unchanged()
 
-    def test_7_removing_a_draft_halts_its_policy(self):
+    def step_7_removing_a_draft_halts_its_policy(self):
         w = self.w
         (w.home("c1") / "policies/frank.yaml").unlink()
         change = self.planned("--allow-outage")

@@ -8,12 +8,14 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from changes import Case
+from story import story
 from terminal import Terminal
 from world import BIN
 
 NODES = ("c1", "n1", "n2", "n3", "n4")
 
 
+@story
 class Signing(Case):
     def plan_retention(self, days, *options):
         self.w.described["retention_days"] = days
@@ -22,7 +24,7 @@ class Signing(Case):
     def root_hash(self, who):
         return re.search(r"root_hash: \"?(\w+)", (self.w.home(who) / ".config/enfilade/client.yaml").read_text())[1]
 
-    def test_1_a_holder_reads_the_planners_words_and_confirms(self):
+    def step_1_a_holder_reads_the_planners_words_and_confirms(self):
         w = self.w
         change = self.plan_retention(400)
         self.says(change, "weaker", "Log entries are pruned after 400 days.")
@@ -42,14 +44,14 @@ class Signing(Case):
         self.assertIn("too late", w.on("dave", "change", "cancel", change["id"], code=3).err)
         self.assertEqual(w.on("alice", "change", "list").out, "No change is pending.\n")
 
-    def test_1_applied_changes_stay_applied(self):
+    def step_1_applied_changes_stay_applied(self):
         applied = []
         for days in (410, 420, 430):
             applied.append(self.plan_retention(days)["id"])
             self.w.sign("dave", change=applied[-1])
         self.assertEqual([self.states()[one] for one in applied], ["applied"] * 3)
 
-    def test_2_nobody_signs_two_conflicting_changes(self):
+    def step_2_nobody_signs_two_conflicting_changes(self):
         w = self.w
         self.edit_policy(lambda draft: draft.update(chain_lifetime_s=3600))
         first, second, third = (self.plan_retention(days)["id"] for days in (500, 600, 700))
@@ -69,7 +71,7 @@ class Signing(Case):
         self.assertIn("outdated", w.on("grace", "change", "sign", second, code=2).err)
         self.assert_unchanged()
 
-    def test_3_one_file_is_carried_to_holders_without_a_network(self):
+    def step_3_one_file_is_carried_to_holders_without_a_network(self):
         w = self.w
         self.edit_policy(lambda draft: draft.update(chain_lifetime_s=7200))
         change = self.plan_retention(800, "--out", "carried")
@@ -97,7 +99,7 @@ class Signing(Case):
         self.assert_opens()
         self.assert_unchanged()
 
-    def test_4_an_edited_file_loses_its_signatures(self):
+    def step_4_an_edited_file_loses_its_signatures(self):
         w = self.w
         change = self.plan_retention(900, "--out", w.home("dave") / "carried")
         w.on("dave", "change", "sign", "carried")
@@ -121,7 +123,7 @@ class Signing(Case):
         self.assertIn("Revoke node n1", w.on("dave", "change", "show", "carried").out)
         w.described["retention_days"] = 800
 
-    def test_5_mistakes_in_the_file_name_their_line(self):
+    def step_5_mistakes_in_the_file_name_their_line(self):
         def edit(*keys_and_value):
             def apply(file):
                 for key in keys_and_value[:-2]:

@@ -13,11 +13,13 @@ import world
 from changes import VALUE
 from root_chain import hash_of
 from signed_directly import chain_of, has_root, publish
+from story import story
 from world import until
 
 NODES = ("c1", "n1", "n2", "n3")
 
 
+@story
 class StuckAt64(unittest.TestCase):
     """The cases run in the order of their names. The workload stays at release 0.3."""
 
@@ -43,7 +45,7 @@ class StuckAt64(unittest.TestCase):
     def changes(self):
         return json.loads(self.w.on("alice", "change", "list", "--json").out)["changes"]
 
-    def test_1_the_old_programs_are_stuck(self):
+    def step_1_the_old_programs_are_stuck(self):
         w = self.w
         self.assertEqual(self.old_workload().out, VALUE)
         with mock.patch.object(founded, "BIN", self.old):
@@ -56,7 +58,7 @@ class StuckAt64(unittest.TestCase):
             self.addCleanup(last.kill)
             until(lambda: "which is the limit" in self.changes()[0]["report"], 60, "the signer reports the limit")
 
-    def test_2_the_upgrade_applies_the_change(self):
+    def step_2_the_upgrade_applies_the_change(self):
         w = self.w
         w.env |= {"PATH": f"{self.new}:{w.env['PATH']}", "ENFILADE_BIN": str(self.new)}
         for node in reversed(NODES):
@@ -68,7 +70,7 @@ class StuckAt64(unittest.TestCase):
         w.settle()
         self.assertTrue(has_root(w, "n1", self.chain.version + 2))
 
-    def test_3_an_old_workload_is_locked_out_until_it_pins_a_newer_root(self):
+    def step_3_an_old_workload_is_locked_out_until_it_pins_a_newer_root(self):
         w, config = self.w, self.w.etc("web-1") / "client.yaml"
         self.assertIn("which is the limit", self.old_workload().err)
         pinned = config.read_text()
@@ -80,7 +82,7 @@ class StuckAt64(unittest.TestCase):
         shutil.rmtree(w.etc("web-1") / "client-state")
         self.assertEqual(self.old_workload().out, VALUE, "without stored roots it gets only the few that it needs")
 
-    def test_4_an_old_command_connects_with_an_old_invitation(self):
+    def step_4_an_old_command_connects_with_an_old_invitation(self):
         with mock.patch.object(founded, "BIN", self.old):
             self.w.invitation = re.sub("[0-9a-f]{64}", hash_of(self.chain.notes[10]), self.w.invitation)
             self.w.connect("olga")

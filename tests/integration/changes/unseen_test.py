@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # unseen_test: a change neither activates nor has holders sign anything that its description leaves out.
-"""The cases share one network and run in the order of their names."""
 import base64
 import json
 import re
@@ -10,6 +9,7 @@ import unittest
 import connected
 import many_devices
 import testnet
+from story import story
 
 
 def block(key, text):
@@ -20,6 +20,7 @@ def text_of(note):
     return note.partition("\n\n")[0] + "\n"
 
 
+@story
 class Unseen(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -38,13 +39,13 @@ class Unseen(unittest.TestCase):
         base = self.carried.read_text().partition("step: 1\n")[0]
         self.carried.write_text(f"{base}step: 1\n{block('document', text)}end: change\n")
 
-    def test_1_a_policy_that_is_signed_again_is_shown_unless_it_is_accepted(self):
+    def step_1_a_policy_that_is_signed_again_is_shown_unless_it_is_accepted(self):
         self.carry(text_of(self.weak.read_text()))
         shown = self.holder.run("change", "show", self.carried).out
         self.assertIn("signs the unchanged policy plain again", shown)
         self.assertIn("0.0.0.0/0", shown)
 
-    def test_2_another_change_does_not_activate_the_waiting_policy(self):
+    def step_2_another_change_does_not_activate_the_waiting_policy(self):
         self.carry(many_devices.next_version_text(self.first_root))
         id_ = json.loads(self.holder.run("change", "send", self.carried, "--json").out)["id"]
         for who in ("root-a", "root-b"):
@@ -55,7 +56,7 @@ class Unseen(unittest.TestCase):
         self.assertIn("name: plain\n    version: 1", status)
         self.assertEqual(self.w.enfilade("open", "unlock").code, 0)
 
-    def test_3_halts_are_lifted_only_from_a_genuine_status(self):
+    def step_3_halts_are_lifted_only_from_a_genuine_status(self):
         """The author puts a root of their own before the network's, and signs the base's status under that."""
         self.status.run("document", "status", "--halt-node", "n2")
         self.holder.run("plan", "--lift-halt", "node/n2", "--out", self.carried)
@@ -77,7 +78,7 @@ class Unseen(unittest.TestCase):
         self.carried.write_text(forged)
         self.assertIn("not signed by a current status key", self.holder.run("change", "sign", self.carried, code=5).err)
 
-    def test_4_the_lines_of_former_nodes_and_successors_are_shown(self):
+    def step_4_the_lines_of_former_nodes_and_successors_are_shown(self):
         roster = many_devices.next_version_text(self.net.document("n1", "roster"))
         without_n3 = re.sub(r"(?ms)^  - name: n3\n.*?(?=^  - name)", "", roster)
         self.carry(f"{without_n3}# former-node: n0 {'ab' * 32}\n# successor: n2 n1\n")
@@ -86,12 +87,12 @@ class Unseen(unittest.TestCase):
         self.assertIn("drops the log key of node n3", weaker)
         self.assertIn("Node n1 becomes the successor of n2.", changes)
 
-    def test_5_a_holder_does_not_sign_another_log_key(self):
+    def step_5_a_holder_does_not_sign_another_log_key(self):
         roster = many_devices.next_version_text(self.net.document("n1", "roster"))
         self.carry(f"{roster}# former-node: n3 {'ab' * 32}\n")
         self.assertIn("changes the log key of node n3", self.net.person("roster").run("change", "sign", self.carried, "--yes", code=5).err)
 
-    def test_6_the_name_of_a_device_ca_cannot_end_its_quotation(self):
+    def step_6_the_name_of_a_device_ca_cannot_end_its_quotation(self):
         name = 'a" (fingerprint 0). Remove the device CA "b\\'
         der = subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "/dev/null",
                               "-subj", "/CN=" + name.replace("\\", "\\\\"), "-outform", "DER"], capture_output=True, check=True).stdout
@@ -100,7 +101,7 @@ class Unseen(unittest.TestCase):
         self.assertIn(r'Add the device CA "a\x22 (fingerprint 0). Remove the device CA \x22b\x5c" (fingerprint',
                       self.holder.run("change", "show", self.carried).out)
 
-    def test_7_thousands_of_workloads_that_gain_access_take_one_line(self):
+    def step_7_thousands_of_workloads_that_gain_access_take_one_line(self):
         rows = "".join(f"  - {{id: host-{i}, key: {i + 1:064x}, ak: {i + 5000:064x}}}\n" for i in range(3000))
         self.carry(many_devices.next_version_text(self.net.document("n1", "inventory")).replace("devices:\n", "devices:\n" + rows))
         shown = json.loads(self.holder.run("change", "show", self.carried, "--json").out)

@@ -13,6 +13,7 @@ import unittest
 import world
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from enfilade_ref import note
+from story import story
 
 # (what is wrong, pattern in the file, what stands there instead, where the message must point: a field or None, its words)
 # The line that must be named is the line of the change; a field that is only missing has none of its own.
@@ -125,6 +126,7 @@ SAVED = (
 )
 
 
+@story
 class ConfigTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -170,32 +172,32 @@ class ConfigTest(unittest.TestCase):
     def node(self, file, verb="run"):
         return [world.BIN / "enfilade-node", verb, "--config", file]
 
-    def test_1_node_yaml(self):
+    def step_1_node_yaml(self):
         self.check_table(NODE, self.n1 / "node.yaml", self.node)
 
-    def test_1_node_yaml_checked(self):
+    def step_1_node_yaml_checked(self):
         self.check_table(NODE, self.n1 / "node.yaml", lambda file: self.node(file, "check"))
 
-    def test_1_localhost_is_a_listen_address(self):
+    def step_1_localhost_is_a_listen_address(self):
         file = self.n1 / "case.yaml"
         text = re.sub(r"(?m)^(gossip_|metrics_)?listen: .*\n", "", (self.n1 / "node.yaml").read_text())
         file.write_text(text + 'listen: ["localhost:7600"]\ngossip_listen: localhost:7700\nmetrics_listen: localhost:7800\n')
         done = world.execute(self.node(file, "check"), self.w.env)
         self.assertEqual(done.code, 0, done.err)
 
-    def test_1_a_servers_key_that_is_anothers(self):
+    def step_1_a_servers_key_that_is_anothers(self):
         original = self.w.net / "nodes/c1/node.yaml"
         file = original.with_name("case.yaml")
         file.write_text(original.read_text().replace(": identity.key", ": ../../ca/device-ca.key"))
         for verb in ("check", "run"):
             self.refused_after_start(self.node(file, verb), "device-ca.key is not the key of .*c1/identity.pem")
 
-    def test_1_node_without_a_file(self):
+    def step_1_node_without_a_file(self):
         self.refused(self.node("/no/such.yaml"), "no such file; check the path", "/no/such.yaml")
         check = world.execute([world.BIN / "enfilade-node", "check", "--config", self.n1 / "node.yaml"], self.w.env)
         self.assertEqual(check.code, 0, check.err)
 
-    def test_1_as_editors_save_it(self):
+    def step_1_as_editors_save_it(self):
         """The same configuration, whatever saved it, also with accents in a path."""
         for original, command in ((self.n1 / "node.yaml", lambda file: self.node(file, "check")),
                                   (self.w.config(), lambda file: [world.BIN / "enfilade", "document", "verify", "--config", file, roster])):
@@ -211,10 +213,10 @@ class ConfigTest(unittest.TestCase):
                     done = world.execute(command(file), self.w.env, 20)
                     self.assertEqual(done.code, 0, done.err)
 
-    def test_2_tokend_yaml(self):
+    def step_2_tokend_yaml(self):
         self.check_table(TOKEND, self.n1 / "tokend.yaml", lambda file: [world.BIN / "enfilade-tokend", "run", "--config", file])
 
-    def test_3_client_yaml(self):
+    def step_3_client_yaml(self):
         self.check_table(CLIENT, self.w.config(), lambda file: [world.BIN / "enfilade", "run", "unlock-db", "--config", file, "--",
                                                                 "true"])
 
@@ -233,7 +235,7 @@ class ConfigTest(unittest.TestCase):
                         .replace("state: ", "state: case-"))
         return file
 
-    def test_4_documents(self):
+    def step_4_documents(self):
         for what, name, pattern, instead, signer, has_line, words in DOCUMENTS:
             with self.subTest(what):
                 file = self.fresh_folder()
@@ -257,7 +259,7 @@ class ConfigTest(unittest.TestCase):
             node.terminate()
             node.communicate(timeout=world.LONG_S)
 
-    def test_4_evidence_that_no_node_can_verify(self):
+    def step_4_evidence_that_no_node_can_verify(self):
         """Such a policy would never be met: whoever signs or checks it hears so; a node takes it, and refuses at the door."""
         text = note.parse((self.n1 / "documents/policy-db-policy.note").read_bytes())[0].decode().replace("format: tpm2", "format: sev-snp")
         words = "policy db-policy: stage [a-z]+: no node can verify evidence of format 'sev-snp'; the known formats are: tpm2, snp, .*, nvidia$"
@@ -270,12 +272,12 @@ class ConfigTest(unittest.TestCase):
                       self.w.tmp / "out"], words)
         self.refused([world.BIN / "enfilade", "document", "verify", self.n1 / "documents/root.note", signed], words)
 
-    def test_4_no_roster(self):
+    def step_4_no_roster(self):
         file = self.fresh_folder()
         (self.n1 / "case/roster.note").unlink()
         self.refused(self.node(file), "no roster: put the network's roster into the documents directory")
 
-    def test_4_aged_documents_are_named(self):
+    def step_4_aged_documents_are_named(self):
         for what, issued, expires, words in AGED:
             with self.subTest(what):
                 file, target = self.fresh_folder(), self.n1 / "case/status.note"
@@ -284,7 +286,7 @@ class ConfigTest(unittest.TestCase):
                 target.write_bytes(self.sign(text.encode(), STATUS))
                 self.assertRegex(self.first_words(file), f"{re.escape(str(target))}: {words}")
 
-    def test_5_state_that_others_may_enter(self):
+    def step_5_state_that_others_may_enter(self):
         (self.n1 / "state").mkdir(exist_ok=True)
         (self.n1 / "state").chmod(0o755)
         try:
@@ -292,7 +294,7 @@ class ConfigTest(unittest.TestCase):
         finally:
             (self.n1 / "state").chmod(0o700)
 
-    def test_5_a_tokend_that_is_away_is_waited_for(self):
+    def step_5_a_tokend_that_is_away_is_waited_for(self):
         node = subprocess.Popen([str(word) for word in self.node(self.n1 / "node.yaml")], env=self.w.env, stderr=subprocess.PIPE, text=True)
         try:
             self.assertRegex(world.read_line(node, errors=True), rf"waiting for tokend at {re.escape(str(self.n1))}/tokend\.sock: "
@@ -303,7 +305,7 @@ class ConfigTest(unittest.TestCase):
             node.terminate()
             node.communicate(timeout=world.LONG_S)
 
-    def test_5_descriptors_for_all_connections(self):
+    def step_5_descriptors_for_all_connections(self):
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         node = subprocess.Popen(["prlimit", f"--nofile=256:{most}", "--"] + [str(word) for word in self.node(self.n1 / "node.yaml")],
                                 env=self.w.env, stderr=subprocess.PIPE, text=True)
@@ -314,7 +316,7 @@ class ConfigTest(unittest.TestCase):
             node.terminate()
             node.communicate(timeout=world.LONG_S)
 
-    def test_5_closed_descriptors(self):
+    def step_5_closed_descriptors(self):
         """No connection or file of ours gets the number of one of them: libuv would abort, or a log line be written there."""
         for program in "tokend", "node":
             with self.subTest(program):
@@ -340,24 +342,24 @@ class ConfigTest(unittest.TestCase):
         last = done.err.splitlines()[-1]
         self.assertRegex(last, words)
 
-    def test_6_port_taken(self):
+    def step_6_port_taken(self):
         self.start_tokens("n1")
         with socket.create_server((self.w.address("n1"), world.PORT)):
             self.refused_after_start(self.node(self.n1 / "node.yaml"), rf"node\.yaml: line 7: listen: {self.w.address('n1')}:7600 is in use "
                                      "by another program; stop it or choose another port")
 
-    def test_6_other_token_than_the_rosters(self):
+    def step_6_other_token_than_the_rosters(self):
         self.start_tokens("n2")
         file = self.n1 / "case.yaml"
         file.write_text((self.n1 / "node.yaml").read_text().replace("socket: tokend.sock", "socket: ../n2/tokend.sock"))
         self.refused_after_start(self.node(file), "token's kem does not match the roster's entry for n1: this is the wrong token")
 
-    def test_7_a_good_configuration_starts(self):
+    def step_7_a_good_configuration_starts(self):
         self.w.localnet("start", "n1")
         self.w.localnet("stop", "n1")
         self.assertEqual(os.listdir(self.w.tmp), [])
 
-    def test_8_documents_are_read_while_it_runs(self):
+    def step_8_documents_are_read_while_it_runs(self):
         """A document that is put into the folder of a running node counts by itself, and at once on SIGHUP, on connections that stay."""
         self.w.localnet("start", "n1")
         target = self.n1 / "documents/status.note"

@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 import world
+from story import story
 
 QUICKSTART = world.TOP / "deploy/quickstart"
 CHECK = world.TOP / "tests/check_quickstart"
@@ -98,6 +99,7 @@ class TpmTest(unittest.TestCase):
             self.assertEqual(process.read_bytes() if process.exists() else b"", b"")  # nobody may have reaped it yet
 
 
+@story
 class KeepTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -128,7 +130,7 @@ class KeepTest(unittest.TestCase):
                 pass
         return found
 
-    def test_1_it_says_what_it_does_and_ends_well(self):
+    def step_1_it_says_what_it_does_and_ends_well(self):
         self.assertEqual(self.first.code, 0, self.first.err)
         self.assertIn(ROWS, self.first.out)
         self.assertEqual(self.first.err.splitlines()[-1], "enfilade: ok")
@@ -139,7 +141,7 @@ class KeepTest(unittest.TestCase):
                       r"n5: ALTERED: entry 3: stored hash [0-9a-f]{64}, recomputed [0-9a-f]{64}", "the secret opens again"):
             self.assertRegex(self.first.err, re.escape(words) if "(" in words and "\\" not in words else words)
 
-    def test_2_the_transcript_holds(self):
+    def step_2_the_transcript_holds(self):
         judged = world.execute([CHECK, self.json])
         self.assertEqual(judged.code, 0, judged.err)
         self.assertRegex(judged.out, r"denials: 4 found in the ledgers, 5 exit codes")
@@ -153,7 +155,7 @@ class KeepTest(unittest.TestCase):
             file.write_text(json.dumps(altered))
             self.assertEqual(world.execute([CHECK, file]).code, 1)
 
-    def test_3_the_printed_commands_work(self):
+    def step_3_the_printed_commands_work(self):
         commands = re.findall(r"(?m)^    \$ (.*)$", self.first.out)
         self.assertGreaterEqual(len(commands), 12, self.first.out)
         self.assertTrue(self.left_running(), "--keep left the network running")
@@ -177,7 +179,7 @@ class KeepTest(unittest.TestCase):
         self.assertEqual(len(rows), 1, f"keep_test does not know what this shows: {command}")
         return rows[0]
 
-    def test_4_twice_works_and_leaves_nothing_running(self):
+    def step_4_twice_works_and_leaves_nothing_running(self):
         again = self.quickstart("--evidence", "snp", self.dir)
         self.assertIn("the secret of mixed\nthe secret of guest\n", again.out, again.err)
         self.assertEqual(again.code, 0, again.err)
@@ -190,7 +192,7 @@ class KeepTest(unittest.TestCase):
         self.assertEqual(len(done.err.splitlines()), 1, done.err)
         self.assertRegex(done.err, words)
 
-    def test_5_one_clear_error(self):
+    def step_5_one_clear_error(self):
         target = self.base / "other"
         self.quickstart("--stop", self.dir)  # when this test runs alone
         with socket.create_server(("127.0.0.14", world.PORT)):

@@ -3,12 +3,14 @@
 import subprocess
 import unittest
 
+from story import story
 from testnet import DAY, Network
 from world import BIN, execute
 
 CA = ("-addext", "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=critical,keyCertSign")
 
 
+@story
 class DeviceTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -49,7 +51,7 @@ class DeviceTest(unittest.TestCase):
                 return done
         return done
 
-    def test_1_the_same_key_for_another_year(self):
+    def step_1_the_same_key_for_another_year(self):
         key, serial = self.read(self.web / "device.pem", "-pubkey"), self.read(self.web / "device.pem", "-serial")
         self.w.jump(100 * DAY)
         done = self.renew("device-ca", "--out", self.w.dir / "new.pem")
@@ -60,18 +62,18 @@ class DeviceTest(unittest.TestCase):
         self.assertEqual([execute([*left, path]).code for path in (self.web / "device.pem", self.w.dir / "new.pem")], [1, 0])
         self.w.jump(-100 * DAY)
 
-    def test_2_another_ca_asks_for_the_inventory(self):
+    def step_2_another_ca_asks_for_the_inventory(self):
         """Whoever has a CA's key cannot take the word of a certificate that it did not make."""
         done = self.renew("office")
         self.assertEqual(done.code, 3)
         self.assertIn("--inventory", done.err)
 
-    def test_3_no_root_is_signed_with_a_ca_that_no_node_would_take(self):
+    def step_3_no_root_is_signed_with_a_ca_that_no_node_would_take(self):
         done = self.next_root("printer")
         self.assertEqual(done.code, 2, done.err)
         self.assertIn("device_cas[1]: not the certificate of a CA", done.err)
 
-    def test_4_a_ca_that_another_issued(self):
+    def step_4_a_ca_that_another_issued(self):
         self.w.localnet("start")
         done = self.next_root("office")
         self.assertEqual(done.code, 0, done.err)

@@ -10,6 +10,7 @@ import many_devices
 import testnet
 import world
 from enfilade_ref import parts
+from story import story
 
 DEVICES, REVOKED = 5000, 4500  # more than the text of either document holds
 LISTED = 24  # of them in the text
@@ -27,6 +28,7 @@ def rows_of(note):
     return parts.rows(note.read_text(), lambda name: (note.parent / "parts" / f"{name}.part").read_bytes())
 
 
+@story
 class LargeInventory(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -68,21 +70,21 @@ class LargeInventory(unittest.TestCase):
         rows = map(json.loads, self.w.run("device", "list", "--network", self.w.net, "--json").out.splitlines())
         return {row["id"]: row for row in rows}
 
-    def test_01_nodes_fetch_parts_and_workloads_do_not(self):
+    def step_01_nodes_fetch_parts_and_workloads_do_not(self):
         self.opens(self.ids[0])
         self.assertLess(self.inventory.stat().st_size, 1024)
         self.assertLess(sum(file.stat().st_size for file in (self.w.net / f"client/state-{self.ids[0]}").rglob("*")), 32768)
         many_devices.certify(self.w, ["stranger"])
         self.refused(self.open("stranger"), "not enrolled")
 
-    def test_02_one_enrolment_changes_one_part_and_opens_at_once(self):
+    def step_02_one_enrolment_changes_one_part_and_opens_at_once(self):
         before = set(parts_of(self.inventory))
         self.w.enrol_another()
         self.assertEqual(len(set(parts_of(self.inventory)) - before), 2)  # and the index
         self.served()
         self.opens("lost")  # nodes ask once a minute: it tells them, and waits while they fetch
 
-    def test_03_enrolment_by_files(self):
+    def step_03_enrolment_by_files(self):
         w, out = self.w, self.w.dir / "apart"
         w.run("device", "enroll", "local", "--id", "apart", "--out", out, "--ca-cert", w.net / "ca/device-ca.pem",
               "--ca-key", w.net / "ca/device-ca.key", "--inventory", self.inventory)
@@ -105,7 +107,7 @@ class LargeInventory(unittest.TestCase):
         w.run("document", "status", "--network", w.net)
         self.assertEqual(len(self.listed()), DEVICES + 4)
 
-    def test_04_tables_that_are_refused(self):
+    def step_04_tables_that_are_refused(self):
         known, other, table = self.listed()[self.ids[9]], "ab" * 32, self.w.dir / "wrong.csv"
         before = self.inventory.read_bytes()
         for rows, code, words in ((f"{known['id']},{other}", 3, "cannot be reused"),
@@ -123,7 +125,7 @@ class LargeInventory(unittest.TestCase):
         self.w.run("device", "enroll", "many", table, "--network", self.w.net, "--new-keys")
         self.assertEqual(self.listed()[known["id"]], known | {"key": other})
 
-    def test_05_revocations(self):
+    def step_05_revocations(self):
         many_devices.revoke(self.w, [*self.ids[-REVOKED:], self.ids[1], *self.old])
         self.assertLess(self.status.stat().st_size, 4096)
         self.assertEqual(sum(row["revoked"] for row in self.listed().values()), REVOKED + 2)
@@ -136,7 +138,7 @@ class LargeInventory(unittest.TestCase):
         self.assertEqual(done.code, 0, done.err)
         self.assertIn("the workload is revoked", self.w.enfilade("list", config=self.ids[1]).out)
 
-    def test_05_what_the_state_lacks_is_found_beside_a_second_copy(self):
+    def step_05_what_the_state_lacks_is_found_beside_a_second_copy(self):
         w, device = self.w, self.ids[0]
         self.served()
         self.opens(device)
@@ -147,7 +149,7 @@ class LargeInventory(unittest.TestCase):
         self.opens("alone")
         self.assertFalse(fetched.exists())  # no node was asked for them
 
-    def test_06_a_workload_learns_that_its_envelope_is_withdrawn(self):
+    def step_06_a_workload_learns_that_its_envelope_is_withdrawn(self):
         w = self.w
         envelope, desk = next(self.config.glob("envelope-*.note")), w.dir / "desk"
         first = envelope.read_bytes()
@@ -165,7 +167,7 @@ class LargeInventory(unittest.TestCase):
         desk.rename(envelope)
         world.until(lambda: self.open(self.ids[0]).code == 0, 10, "the second generation opens")
 
-    def test_07_a_node_that_lacks_a_part_refuses_until_it_comes(self):
+    def step_07_a_node_that_lacks_a_part_refuses_until_it_comes(self):
         w, out = self.w, self.w.dir / "late/status.note"
         out.parent.mkdir()
         w.run("document", "status", "--config", w.config("operator"), "--key", w.net / "keys/status.pem", "--name", "year.example/status",
@@ -178,7 +180,7 @@ class LargeInventory(unittest.TestCase):
         self.opens(self.ids[0])
         self.refused(self.open(self.ids[2]), "revoked")
 
-    def test_08_a_start_reads_parts_from_the_store(self):
+    def step_08_a_start_reads_parts_from_the_store(self):
         w = self.w
         w.localnet("stop", "c1", "n3")
         (w.net / "nodes/n3/kept/status.note").unlink()
@@ -189,11 +191,11 @@ class LargeInventory(unittest.TestCase):
         self.opens(self.ids[0])
         (w.dir / "parts").rename(self.config / "parts")
 
-    def test_09_audit_names_a_device_of_a_part(self):
+    def step_09_audit_names_a_device_of_a_part(self):
         done = self.w.enfilade("audit", "report", "--json", config="operator")
         self.assertIn(self.ids[0], done.out, done.err)
 
-    def test_10_compaction_resurrects_nothing(self):
+    def step_10_compaction_resurrects_nothing(self):
         w = self.w
         done = w.run("device", "compact", "--network", w.net)
         self.assertIn(f"workloads removed: 1; kept because a certificate may still be valid: {REVOKED + 2}", done.err)
@@ -212,7 +214,7 @@ class LargeInventory(unittest.TestCase):
         first.write_text(re.sub(r"\nissued: \d+(.*)\nexpires: \d+", r"\nissued: 2001\1\nexpires: 2002", first.read_text()))
         self.assertFalse(withdraws())
 
-    def test_11_files_that_nothing_names_are_swept(self):
+    def step_11_files_that_nothing_names_are_swept(self):
         self.w.jump(7200)
         self.w.run("document", "status", "--network", self.w.net)
         named = {file for note in self.config.glob("*.note") for file in parts_of(note)}

@@ -10,6 +10,7 @@ import subprocess
 import unittest
 
 import testnet
+from story import story
 from world import BIN, denial_ids, until
 
 NETWORK = "vouched.example"
@@ -72,6 +73,7 @@ class People:
         self.w.run("network", "publish", self.w.net, self.enroller / "next.note")
 
 
+@story
 class Vouched(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -98,10 +100,10 @@ class Vouched(unittest.TestCase):
         self.assertEqual(listed.code, 3, listed.out)
         self.assertIn(words, listed.out)
 
-    def test_1_the_factor_waits_for_level_3(self):
+    def step_1_the_factor_waits_for_level_3(self):
         self.assertIn("needs level 3", self.too_early)
 
-    def test_2_a_device_opens_with_its_owners_voucher(self):
+    def step_2_a_device_opens_with_its_owners_voucher(self):
         self.assertEqual(self.w.enfilade("open", "vouched").code, 3, "there is no such file yet")
         self.refused("vouched", "", "it has no voucher")
         self.opens("vouched", self.good)
@@ -110,13 +112,13 @@ class Vouched(unittest.TestCase):
         self.opens("vouched", "\ufeff" + self.good.rstrip().replace("\n", "\r\n"))
         self.assertIn(str(self.people.device / "vouchers"), self.w.enfilade("agent", "files").out)
 
-    def test_3_each_signer_counts_once(self):
+    def step_3_each_signer_counts_once(self):
         alice = self.people.vouch(self.row, self.people.alice / "key", "alice")
         self.refused("two", self.good + self.people.vouch(self.row, more=("--expires", "1d")), "1 vouched for web-1")
         self.refused("vouched", alice, "that this stage does not list")
         self.opens("two", "something else\n" + self.good + "\n" + alice)
 
-    def test_4_a_voucher_holds_only_for_what_it_says(self):
+    def step_4_a_voucher_holds_only_for_what_it_says(self):
         name, key, ak, *_ = self.row.split()
         for row, words in ((f"web-2 {key} {ak}", "has 'device: web-2'"), (f"{name} {'11' * 32} {ak}", "has 'key: 1111"),
                            (f"{name} {key} {'22' * 32}", "has 'ak: 2222"), (f"{name} {key}", "has 'nothing' where the inventory has 'ak: "),
@@ -131,7 +133,7 @@ class Vouched(unittest.TestCase):
         self.refused("vouched", re.sub("expires: .*\n", "", brief), "has a wrong signature")
         self.opens("vouched", brief + self.people.vouch(self.row, more=("--expires", "1d")))
 
-    def test_5_a_running_agent_reads_a_voucher_that_came_later(self):
+    def step_5_a_running_agent_reads_a_voucher_that_came_later(self):
         w, socket = self.w, self.w.dir / "sockets/socket"
         (self.people.device / "vouchers").unlink(missing_ok=True)
         (w.dir / "agent.yaml").write_text(f"enfilade: agent/v1\nclient: {w.config()}\nsockets: sockets\n"
@@ -144,7 +146,7 @@ class Vouched(unittest.TestCase):
         (self.people.device / "vouchers").write_text(self.good)
         self.assertEqual(w.run("agent", "get", "vouched", "--sockets", socket.parent).out, "open sesame")
 
-    def test_6_the_enroller_opens_only_where_no_voucher_is_needed(self):
+    def step_6_the_enroller_opens_only_where_no_voucher_is_needed(self):
         w, own = self.w, self.people.enroller
         tcti = w.start_tpm(own / "tpm")
         w.tpm("measure", 14, WORKLOAD.hex(), directory=own / "tpm")
@@ -165,14 +167,14 @@ class Vouched(unittest.TestCase):
         w.config("thief").write_text(w.config().read_text().replace(w.tcti, tcti))  # with a copy of the device's key and its voucher
         self.refused("vouched", self.good, "another attestation key", config="thief")
 
-    def test_7_a_key_that_is_revoked_as_an_approvers_vouches_for_nothing(self):
+    def step_7_a_key_that_is_revoked_as_an_approvers_vouches_for_nothing(self):
         both = self.good + self.people.vouch(self.row, self.people.alice / "key", "alice")
         self.opens("two", both)
         self.w.run("document", "status", "--network", self.w.net, "--revoke-approver", "alice")
         until(lambda: self.w.enfilade("open", "two").code == 3, 20, "the node has the status")
         self.refused("two", both, "the voucher of alice is signed with a revoked key")
 
-    def test_8_revoking_the_device_takes_its_vouchers_back(self):
+    def step_8_revoking_the_device_takes_its_vouchers_back(self):
         self.opens("vouched", self.good)
         self.w.run("document", "status", "--network", self.w.net, "--revoke-device", "web-1")
         until(lambda: "revoked" in self.w.enfilade("open", "vouched").err, 20, "the device is refused")

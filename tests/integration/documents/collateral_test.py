@@ -12,6 +12,7 @@ import unittest
 import guest_visits
 import world
 from enfilade_ref import proto, wire
+from story import story
 
 NOW_MS, DAY_MS = int(time.time() * 1000), 86400000
 CHIPS = 2100  # more than two pages of labels
@@ -24,6 +25,7 @@ def item(name, serial=1, days=100, size=600):
     return proto.pack("Pieces", {"pieces": [{"format": name[:3], "parts": parts}]})
 
 
+@story
 class Collateral(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -60,13 +62,13 @@ class Collateral(unittest.TestCase):
     def endings(self, node):
         return [e for e in self.w.status()[node]["endings"] if e["type"].startswith("collateral")]
 
-    def test_1_what_is_missing_is_told(self):
+    def step_1_what_is_missing_is_told(self):
         self.give("n1", [item("tdx-unused", days=1)])
         words = "a policy asks for snp evidence, but there is no valid collateral"
         self.assertEqual(self.w.enfilade("network", "status").out.count(words), 4)
         self.after_minutes(lambda: words in self.w.log("n1"), "a warning")
 
-    def test_2_thousands_reach_the_nodes_that_believe_them(self):
+    def step_2_thousands_reach_the_nodes_that_believe_them(self):
         items = [item(f"snp-{i:04}", size=120000 if i < 20 else 600) for i in range(CHIPS)]
         self.give("n2", [item("snp-0030", serial=7)])
         done = self.give("c1", items)
@@ -79,7 +81,7 @@ class Collateral(unittest.TestCase):
         self.assertEqual((len(self.held("n2")), self.held("n3")), (CHIPS, {}))
         self.assertEqual(self.endings("n2"), [])
 
-    def test_3_a_crash_brings_nothing_older_back(self):
+    def step_3_a_crash_brings_nothing_older_back(self):
         before = self.held("c1")
         self.w.localnet("kill", "c1")
         self.assertEqual(self.at("c1", "list").code, 4)
@@ -88,7 +90,7 @@ class Collateral(unittest.TestCase):
         self.assertIn("0 new, 1 known, 1 older, 0 refused", done.out)
         self.assertEqual((done.code, self.held("c1")), (0, before))
 
-    def test_4_wrong_files_and_items_are_named(self):
+    def step_4_wrong_files_and_items_are_named(self):
         good = item("snp-good")
         for data in (b"", b"-----BEGIN", good + good[:-1], good.replace(b"\n", b"\r\n"),
                      good + b"\n", b"\n" + b"\xff" * 20):
@@ -99,14 +101,14 @@ class Collateral(unittest.TestCase):
         row = json.loads(done.out)[0]
         self.assertEqual((done.code, row["new"], row["refusals"][0]["error"]), (3, 1, "expired"))
 
-    def test_5_workloads_neither_give_nor_get_any(self):
+    def step_5_workloads_neither_give_nor_get_any(self):
         for who in (guest_visits.self_signed(), (guest_visits.device(self.w).certificate, guest_visits.device(self.w).key)):
             for name in ("Collateral", "CollateralGet", "CollateralListGet"):
                 with guest_visits.connect(self.w, "c1", *who) as line:
                     guest_visits.ask(line, "GetDocuments", {})
                     self.assertRaises(wire.Closed, guest_visits.ask, line, name, {})
 
-    def test_6_the_end_is_told_at_each_step(self):
+    def step_6_the_end_is_told_at_each_step(self):
         self.give("n1", [item(f"snp-end{i:02}", days=15) for i in range(20)])
         self.assertEqual(self.endings("n1"), [])
         for count, days in enumerate((1, 11, 2, 1), 1):

@@ -13,11 +13,13 @@ import testnet
 import world
 from attacker import People, edited, versioned
 from enfilade_ref import note
+from story import story
 
 ALL = ["c1", *testnet.NODES]
 TURN_S = 80  # by then every node has asked again
 
 
+@story
 class SupplyTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -65,18 +67,18 @@ class SupplyTest(unittest.TestCase):
 
     # ---- tests
 
-    def test_1_a_node_that_has_only_root_and_roster_gets_the_rest(self):
+    def step_1_a_node_that_has_only_root_and_roster_gets_the_rest(self):
         self.arrives(*ALL)
         self.assertEqual([self.has(node, "inventory") for node in testnet.NODES], [1, 1, 1])
         self.assertEqual(self.open()[:2], (0, "open sesame"))
 
-    def test_2_a_status_that_only_the_configuration_server_was_given(self):
+    def step_2_a_status_that_only_the_configuration_server_was_given(self):
         self.publish()
         self.arrives("c1")
         self.w.jump(TURN_S)
         self.arrives(*ALL)
 
-    def test_3_a_dead_configuration_server_is_said_once(self):
+    def step_3_a_dead_configuration_server_is_said_once(self):
         words = "cannot fetch newer documents from c1: "
         self.w.localnet("stop", "c1")
         for _ in range(3):
@@ -89,7 +91,7 @@ class SupplyTest(unittest.TestCase):
         self.w.jump(TURN_S)
         self.arrives(*ALL)
 
-    def test_4_a_wrong_file_is_said_once_and_stops_nothing(self):
+    def step_4_a_wrong_file_is_said_once_and_stops_nothing(self):
         """The node's own folder counts too, without a signal."""
         folder = self.w.net / "nodes/n1/documents"
         whole = (self.config / "status.note").read_bytes()
@@ -113,7 +115,7 @@ class SupplyTest(unittest.TestCase):
         key = load_pem_private_key((ca / "device-ca.key").read_bytes(), None)
         path.write_bytes(new.sign(key, hashes.SHA256()).public_bytes(Encoding.PEM))
 
-    def test_5_what_ends_is_said(self):
+    def step_5_what_ends_is_said(self):
         self.assertEqual([row["endings"] for row in self.w.status().values()], [[]] * 4)
         soon = self.expires_in(3600)
         self.publish(soon)
@@ -133,7 +135,7 @@ class SupplyTest(unittest.TestCase):
         self.assertEqual([(e["type"], e["name"], e["renew"]) for e in row["endings"]],
                          [("status", "", "enfilade document status"), ("device", "web-1", "enfilade device renew")], json.dumps(row))
 
-    def test_6_a_revocation(self):
+    def step_6_a_revocation(self):
         self.publish(self.expires_in(testnet.DAY), ("revocations: []", "revocations: [{kind: device, id: web-1}]"))
         self.arrives("c1")
         self.w.jump(TURN_S)

@@ -8,12 +8,14 @@ import world
 import load
 from attacker import People, edited, versioned
 from enfilade_ref import note, proto
+from story import story
 
 SECRET = "the secret of load"
 TOO_LONG = 256 * 1024 + 1
 AHEAD = os.environ.get("ENFILADE_AHEAD_LIBRARY")  # none under a sanitizer, whose library must be loaded first
 
 
+@story
 class DocumentsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -77,11 +79,11 @@ class DocumentsTest(unittest.TestCase):
     def releases(self):
         return sum(row["counters"]["releases"] for row in self.w.status().values() if "releases" in row["counters"])
 
-    def test_1_another_owner_takes_the_same_id(self):
+    def step_1_another_owner_takes_the_same_id(self):
         done, _ = self.w.walk("load", "load")
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
 
-    def test_2_a_secret_that_is_too_long_costs_no_grant(self):
+    def step_2_a_secret_that_is_too_long_costs_no_grant(self):
         before = self.releases()
         done, _ = self.w.walk("load", "long")
         self.assertEqual((done.code, done.out), (2, ""), done.err)
@@ -90,12 +92,12 @@ class DocumentsTest(unittest.TestCase):
         opened = self.w.enfilade("open", "load", config="long")
         self.assertEqual((opened.code, len(opened.out)), (0, TOO_LONG), opened.err)
 
-    def test_2_a_secret_that_is_too_long_for_its_envelope(self):
+    def step_2_a_secret_that_is_too_long_for_its_envelope(self):
         done = self.w.enfilade(*self.seal_words(self.w.tmp / "long.secret", "ef" * 16, "owner-dba"), config="load")
         self.assertEqual((done.code, done.out), (2, ""), done.err)
         self.assertIn("--payload", done.err)
 
-    def test_2_a_sealing_that_failed_leaves_nothing_behind(self):
+    def step_2_a_sealing_that_failed_leaves_nothing_behind(self):
         """The same again, with its mistake corrected, succeeds; a payload that was there before stays."""
         payload, out = self.w.tmp / "payload", self.w.tmp / "sealed.note"
         words = (*self.seal_words(self.w.tmp / "long.secret", "ef" * 16, "owner-dba"), "--payload", payload)
@@ -108,7 +110,7 @@ class DocumentsTest(unittest.TestCase):
         self.assertIn("File exists", again.err)
         self.assertTrue(payload.exists())
 
-    def test_3_a_configuration_server_that_lacks_the_envelope(self):
+    def step_3_a_configuration_server_that_lacks_the_envelope(self):
         done, _ = self.w.walk("load", "apart")
         self.assertEqual((done.code, done.out), (0, "apart"), done.err)
 
@@ -129,7 +131,7 @@ class DocumentsTest(unittest.TestCase):
         self.run_tool("document", "status", "--network", self.w.net, *changes, config=None)
         self.spread()
 
-    def test_3_halted_and_lifted(self):
+    def step_3_halted_and_lifted(self):
         """Who has seen the halt, and not the status that lifted it, takes what follows."""
         self.publish("--halt-network")
         told = self.w.enfilade("network", "status")
@@ -143,7 +145,7 @@ class DocumentsTest(unittest.TestCase):
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
         self.assertEqual(self.w.enfilade("network", "status").code, 0)
 
-    def test_3_a_status_that_runs_out(self):
+    def step_3_a_status_that_runs_out(self):
         """The nodes say it before and when it has happened."""
         self.publish("--expires", "8s")
         version = self.w.document("status")["version"]
@@ -155,7 +157,7 @@ class DocumentsTest(unittest.TestCase):
         self.publish()
         self.assertEqual(self.w.enfilade("network", "status").code, 0)
 
-    def test_3_halted_and_lifted_unseen(self):
+    def step_3_halted_and_lifted_unseen(self):
         """The status key alone signs what follows the lifting: who has missed it gets it as well, and goes on."""
         text = note.parse((self.w.net / "config/status.note").read_bytes())[0]
         version = int(re.search(rb"\nversion: (\d+)\n", text)[1])
@@ -166,7 +168,7 @@ class DocumentsTest(unittest.TestCase):
         done, _ = self.w.walk("load", "load")
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
 
-    def test_4_a_renewed_envelope(self):
+    def step_4_a_renewed_envelope(self):
         """Only its dates have moved: nodes that hold the older text take it, and open their shares in it."""
         path = self.w.net / f"config/envelope-{self.id}.note"
         self.run_tool("document", "renew", path, "--key", self.w.net / "keys/owner-dba.pem", config=None)
@@ -177,7 +179,7 @@ class DocumentsTest(unittest.TestCase):
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
         self.assertIn(f"\nenvelope: {renewed}\n", report["chain"])
 
-    def test_4_a_configuration_server_that_lags(self):
+    def step_4_a_configuration_server_that_lags(self):
         """The nodes have a newer status than the only server; it answers, and knows nothing of it."""
         text = note.parse((self.w.net / "config/status.note").read_bytes())[0]
         new = self.people.sign(versioned(text, int(re.search(rb"\nversion: (\d+)\n", text)[1]) + 1), "status")
@@ -191,7 +193,7 @@ class DocumentsTest(unittest.TestCase):
         done, _ = self.w.walk("load", "load")
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
 
-    def test_5_nodes_that_lag_two_roots(self):
+    def step_5_nodes_that_lag_two_roots(self):
         """The root keys changed in two steps; only the configuration server knows. Who holds root 1 can judge root 3 by root 2 alone."""
         config, network = self.w.net / "config", self.people.network
         new = [note.seed_key(bytes([n]) * 32, f"{network}/root/{n}") for n in (1, 2)]
@@ -205,7 +207,7 @@ class DocumentsTest(unittest.TestCase):
         done, _ = self.w.walk("load", "load")
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
 
-    def test_6_a_policy_that_waits_for_its_status(self):
+    def step_6_a_policy_that_waits_for_its_status(self):
         """A newer version is published and no status names it yet: the one in force goes on opening."""
         path = self.w.net / "config/policy-load-policy.note"
         self.addCleanup(path.write_bytes, path.read_bytes())
@@ -232,7 +234,7 @@ class DocumentsTest(unittest.TestCase):
             self.w.localnet("start", "n1")
 
     @unittest.skipUnless(AHEAD, "needs a library in a node")
-    def test_6_a_status_that_came_after_the_challenge(self):
+    def step_6_a_status_that_came_after_the_challenge(self):
         """The client fetches it from that node, since the next ones ask for it."""
         (self.w.net / "nodes/n1/documents/status.note").write_bytes(self.people.sign(self.newer_status(1), "status"))
         done, report = self.walk_with_n1_ahead({})
@@ -240,14 +242,14 @@ class DocumentsTest(unittest.TestCase):
         self.assertEqual(report["failures"], [])
 
     @unittest.skipUnless(AHEAD, "needs a library in a node")
-    def test_6_a_roster_that_nobody_has(self):
+    def step_6_a_roster_that_nobody_has(self):
         """Who names it is left out, and said; its alternate takes its place."""
         done, report = self.walk_with_n1_ahead({"ENFILADE_AHEAD": str((1 << 64) - 1)})
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
         self.assertEqual([(f["node"], f["code"]) for f in report["failures"]], [("n1", "stale")])
         self.assertIn("roster version 18446744073709551615", report["failures"][0]["detail"])
 
-    def test_7_an_envelope_that_was_replaced_on_the_way(self):
+    def step_7_an_envelope_that_was_replaced_on_the_way(self):
         """The vault's nodes alone know of it: the walk is made anew, and the report shows the second session alone."""
         secret, status = self.w.tmp / "second.secret", self.people.sign(self.newer_status(2), "status")
         secret.write_text("the second secret")

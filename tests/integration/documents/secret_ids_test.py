@@ -6,6 +6,7 @@ import shutil
 import unittest
 
 import testnet
+from story import story
 from world import BIN, TOP, execute, until
 
 
@@ -18,6 +19,7 @@ def manual_seal(heading):
 FIRST, REPLACE = manual_seal("Seal a secret"), manual_seal("Replace a secret")
 
 
+@story
 class SecretIds(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -50,7 +52,7 @@ class SecretIds(unittest.TestCase):
     def publish(self, code=0):
         return self.at_desk(code, "network", "publish", self.w.net, "envelope.note")
 
-    def test_1_a_replacement_that_names_no_secret_is_refused(self):
+    def step_1_a_replacement_that_names_no_secret_is_refused(self):
         self.assertIn("give --replaces", self.at_desk(2, *REPLACE).err)
         shutil.copy(self.published, self.desk / "documents")
         (self.desk / "documents/policy-default.note").unlink()
@@ -61,7 +63,7 @@ class SecretIds(unittest.TestCase):
         self.assertFalse((self.desk / "envelope.note").exists())
         self.assertIn("warning: no earlier generation", self.at_desk(0, *REPLACE, "--id", "ab" * 16).err)
 
-    def test_2_a_second_secret_does_not_take_the_id_of_the_first(self):
+    def step_2_a_second_secret_does_not_take_the_id_of_the_first(self):
         self.assertRegex(self.at_desk(2, *FIRST, config=self.w.config()).err, "'unlock' .* exists already.* --new")
         said = self.at_desk(0, *FIRST, "--new", config=self.w.config()).err
         self.assertRegex(said, r"^enfilade: sealed envelope [0-9a-f]{32}, generation 1 \(it is a new secret")
@@ -70,7 +72,7 @@ class SecretIds(unittest.TestCase):
         self.publish()
         self.assertEqual(self.w.enfilade("open", "unlock").out, "first")
 
-    def test_3_publish_does_not_advise_overwriting(self):
+    def step_3_publish_does_not_advise_overwriting(self):
         shutil.copy(self.w.config(), self.desk / "own.yaml")  # the workload's entries, but not its envelope
         self.at_desk(0, *FIRST)
         self.assertIn("To keep both, seal it again with --new", self.publish(3).err)
@@ -79,12 +81,12 @@ class SecretIds(unittest.TestCase):
         return self.at_desk(0, "document", "status", "--key", self.w.net / "keys/status.pem", "--name", "ids.example/status",
                             "--out", "status.note", "--withdraw-older", "--halt-node", "n4").err
 
-    def test_4_withdrawing_nothing_warns_and_holds_nothing_back(self):
+    def step_4_withdrawing_nothing_warns_and_holds_nothing_back(self):
         shutil.copy(self.published, self.desk / "documents")
         self.assertIn("warning: --withdraw-older withdraws nothing: no envelope", self.withdraw())
         self.assertIn("node: n4", (self.desk / "status.note").read_text())
 
-    def test_5_replacing_reaches_the_workload(self):
+    def step_5_replacing_reaches_the_workload(self):
         shutil.copy(self.published, self.desk / "old.note")
         said = self.at_desk(0, *FIRST, "--replaces", "old.note").err
         self.assertIn(f"sealed envelope {self.id}, generation 2 (it replaces", said)
@@ -99,7 +101,7 @@ class SecretIds(unittest.TestCase):
         other = ["other.pem" if word.endswith(".pem") else word for word in FIRST]
         self.assertIn("another owner", self.at_desk(2, *other, "--replaces", "old.note").err)
 
-    def test_6_list_checks_a_detached_payload(self):
+    def step_6_list_checks_a_detached_payload(self):
         self.at_desk(0, *FIRST, "--id", self.id, "--generation", "9", "--payload", self.desk)
         self.publish()
         sealed = (self.desk / f"{self.id}-9.payload").read_bytes()

@@ -10,6 +10,7 @@ import testnet
 import world
 from evidence_cases import M, TEST_BIN, TOP, file, folder
 from fake_evidence import amd, every, pki, tokens, tpm
+from story import story
 
 world.BIN = TEST_BIN
 ATTESTER = """import pathlib, sys
@@ -48,6 +49,7 @@ def try_open(w, device, formats, variant="usual"):
     return w.enfilade("open", "unlock", config="own")
 
 
+@story
 class Chip(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -77,14 +79,14 @@ class Chip(unittest.TestCase):
         self.assertEqual((done.code, done.out), (3, ""), done.err)
         self.assertIn(words, self.w.enfilade("audit", "explain", world.denial_ids(done.err)[0]).out)
 
-    def test_1_a_stolen_key_fails_on_another_machine(self):
+    def step_1_a_stolen_key_fails_on_another_machine(self):
         self.opens("web-1", "snp")  # it has no chip
         for name in FORMATS:
             with self.subTest(name):
                 self.refused("other", name)
         self.refused("other", "snp", "vlek", words="evidence that names no chip")
 
-    def test_2_a_chip_is_enrolled_from_its_evidence(self):
+    def step_2_a_chip_is_enrolled_from_its_evidence(self):
         shared = {"sgx": "tdx", "psa": "cca"}  # the makers give them one id, and an inventory lists it once
         for name in FORMATS:
             with self.subTest(name):
@@ -95,26 +97,26 @@ class Chip(unittest.TestCase):
         self.refused("snp", "tpm2")
         self.opens("snp", "snp, tpm2")
 
-    def test_2_evidence_that_the_policy_refuses_does_not_name_the_chip(self):
+    def step_2_evidence_that_the_policy_refuses_does_not_name_the_chip(self):
         """Any guest can write the VM's id into Azure's claims; only the measurement makes it true."""
         self.opens("azure", "azure, tpm2")
         self.refused("azure", "azure, tpm2", "other-azure")
 
-    def test_3_a_value_that_no_evidence_can_name_counts_from_level_3_on(self):
+    def step_3_a_value_that_no_evidence_can_name_counts_from_level_3_on(self):
         self.opens("label", "snp")
         self.assertIn("is not valid in any evidence format: 1 (label)", self.w.enfilade("policy", "lint", self.policy).out)
         self.w.run("document", "status", "--network", self.w.net, "--level", 3)
         world.until(lambda: try_open(self.w, "label", "snp").code == 3, 10, "the node has the new level")
         self.refused("label", "snp")
 
-    def test_4_lint_warns_of_devices_without_a_chip_where_vouchers_are_asked(self):
+    def step_4_lint_warns_of_devices_without_a_chip_where_vouchers_are_asked(self):
         text = self.policy.read_text().partition("\n\n")[0] + "\n"
         owner = re.search(r'"chip.example/owner/[^"]+"', text)[0]
         for factor, is_warning in (("device: enrolled", False), (f"vouched: {{count: 1, by: [{owner}]}}", True)):
             report = json.loads(self.w.enfilade("policy", "lint", file(text.replace("device: enrolled", factor)), "--json").out)
             self.assertEqual([remark["warning"] for remark in report["remarks"] if remark["code"] == "no-chip"], [is_warning])
 
-    def test_4_describe_prints_the_id(self):
+    def step_4_describe_prints_the_id(self):
         def described(chip, code=0):
             done = self.w.run("device", "describe", "--id", "a", "--key", self.w.net / "devices/web-1/device.key", "--chip", chip, code=code)
             return done.out.split()[-1] if code == 0 else done.err

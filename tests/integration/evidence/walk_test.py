@@ -8,6 +8,7 @@ import unittest
 from evidence_cases import BIN, M, TEST_BIN, file
 from fake_evidence import every, intel, pki
 import world
+from story import story
 
 world.BIN = TEST_BIN
 # An attester whose SNP reports are validly signed, with one field changed: ATTESTER LIB CA OFFSET HEX FORMAT FOLDER
@@ -21,6 +22,7 @@ GPUS = f"""{{all: [{{evidence: {{format: nitro, pcrs: [{{index: 0, values: [{M}]
     {{evidence: {{format: nvidia, count: 3, measurements: [{{index: 2, values: [{M}]}}]}}}}]}}""".replace("\n", "")
 
 
+@story
 class Walk(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -37,7 +39,7 @@ class Walk(unittest.TestCase):
         self.assertEqual((done.code, done.out), (3, ""), done.err)
         return self.must("audit", "explain", world.denial_ids(done.err)[0], config="client")
 
-    def test_1_such_a_policy_waits_for_the_networks_level(self):
+    def step_1_such_a_policy_waits_for_the_networks_level(self):
         net, note = self.w.net, self.w.dir / "gpus.note"
         head = (net / "config/policy-db-policy.note").read_text().partition("stages:")[0].replace("db-policy", "gpus").replace("unlock-db", "gpus")
         note.write_text(f"{head}stages:\n  - {{name: gate, need: 1, audit: local, factors: {GPUS}}}\n"
@@ -47,16 +49,16 @@ class Walk(unittest.TestCase):
         self.must("network", "publish", net, note)
         self.assertIn("policy gpus needs level 2", self.w.enfilade("document", "status", "--network", net, config=None).err)
 
-    def test_2_snp_tdx_and_a_tpm_open(self):
+    def step_2_snp_tdx_and_a_tpm_open(self):
         self.w.tool("deploy/examples/add-tees", self.w.dir, "snp")
         for name in ("mixed", "guest"):
             self.assertEqual(self.must("open", name, config=name), f"the secret of {name}\n")
 
-    def test_3_another_measurement_is_refused_and_both_are_named(self):
+    def step_3_another_measurement_is_refused_and_both_are_named(self):
         for name in ("mixed", "guest"):
             self.assertRegex(self.explained(name, f"{name}-other"), f"(?s){M}.*{hashlib.sha384(b'another image').hexdigest()}")
 
-    def test_3_a_node_refuses_debug_migration_a_higher_vmpl_and_an_old_tcb(self):
+    def step_3_a_node_refuses_debug_migration_a_higher_vmpl_and_an_old_tcb(self):
         def configure(offset, value):
             command = ", ".join(f'"{word}"'
                                 for word in (sys.executable, "-B", file(ATTESTER), world.TOP / "tests/lib", self.w.dir / "tee/ca", offset, value))
@@ -70,12 +72,12 @@ class Walk(unittest.TestCase):
                 configure(offset, value)
                 self.assertRegex(self.explained("guest", "altered"), f"(?i){words}")
 
-    def test_4_evidence_of_another_visit_is_refused(self):
+    def step_4_evidence_of_another_visit_is_refused(self):
         text = self.w.config("mixed").read_text().replace("command: [", """command: [sh, -c, 'yes | "$0" "$@"', """)
         self.w.config("replay").write_text(text)
         self.assertIn("generated for another session", self.explained("mixed", "replay"))
 
-    def test_5_gpus_count_once_each_and_only_beside_a_tee(self):
+    def step_5_gpus_count_once_each_and_only_beside_a_tee(self):
         def has(*cards, formats="nitro, nvidia"):
             text = self.w.config("mixed").read_text().replace("name: mixed", "name: gpus").replace(mixed, "ab" * 16)
             text = text.replace("kind: command,", f"kind: command, formats: [{formats}],")
@@ -95,7 +97,7 @@ class Walk(unittest.TestCase):
         has(0, 1, 2, formats="nvidia")
         self.assertIn("no valid TEE evidence came with it", self.explained("gpus", "gpus"))
 
-    def test_6_a_newer_part_brings_no_older_crl_back(self):
+    def step_6_a_newer_part_brings_no_older_crl_back(self):
         def imports(parts):
             return self.must("collateral", "import", file(pki.pack(("tdx", parts))), config="client")
         ca, now = pki.Ca(every.ORGANISATION, self.w.dir / "tee/ca"), int(time.time())
@@ -103,7 +105,7 @@ class Walk(unittest.TestCase):
         imports({**intel.collateral(ca, (now + 9, now + 999)), "pck_crl.der": ca.crl(intel.PCK_CA, (now - 9, now + 999))})
         self.assertIn("PCK Certificate is revoked", self.explained("mixed", "mixed"))
 
-    def test_7_the_nodes_of_a_release_refuse_the_test_attester(self):
+    def step_7_the_nodes_of_a_release_refuse_the_test_attester(self):
         self.w.localnet("stop", "n1", "n2")
         self.w.localnet("start", "n1", "n2", env={"ENFILADE_BIN": str(BIN)})
         self.assertIn("the test attester's root, which release builds refuse", self.explained("mixed", "mixed"))

@@ -7,6 +7,7 @@ import world
 from enfilade_ref import client
 from enfilade_ref.refuse import Refused
 from enfilade_ref.th import sha256
+from story import story
 
 PROGRAM = world.TOP / "tests/vectors/python/enfilade-ref"
 PARTS = ("body", "entry", "receipt")
@@ -50,6 +51,7 @@ def shown_with_a_flip(part):
     return Session
 
 
+@story
 class PythonWalkTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -66,7 +68,7 @@ class PythonWalkTest(unittest.TestCase):
         plain, _ = Walker(self.w.config(), session).walk("unlock-db", said.append)
         return sha256(plain).hex(), said
 
-    def test_1_the_program_walks(self):
+    def step_1_the_program_walks(self):
         out, before = self.w.tmp / "secret", self.releases()
         done = world.execute(["/usr/bin/python3", "-B", PROGRAM, "walk", "unlock-db", "--config", self.w.config(), "--out", out],
                              self.w.env)
@@ -78,16 +80,16 @@ class PythonWalkTest(unittest.TestCase):
         self.assertEqual(sum(after.values()) - sum(before.values()), 4, "four nodes say that they released")
         out.unlink()
 
-    def test_2_our_program_gets_the_same(self):
+    def step_2_our_program_gets_the_same(self):
         self.assertEqual(self.walk()[0], self.secret)
         self.assertEqual(sha256(self.w.walk()[0].out.encode()).hex(), self.secret)
 
-    def test_3_a_link_with_a_flipped_bit_is_not_taken(self):
+    def step_3_a_link_with_a_flipped_bit_is_not_taken(self):
         for part in PARTS:
             with self.subTest(part):
                 self.assertRaisesRegex(Refused, REFUSED, self.walk, taken_with_a_flip(part))
 
-    def test_4_nodes_refuse_a_link_with_a_flipped_bit(self):
+    def step_4_nodes_refuse_a_link_with_a_flipped_bit(self):
         for part in PARTS:
             with self.subTest(part):
                 before = self.releases()

@@ -7,11 +7,13 @@ import unittest
 
 import world
 from enfilade_ref import client, cosign, note, tree
+from story import story
 from stranger import go_verifier
 
 MANY = 270  # entries: more than a tile of 256, so that there is a second level
 
 
+@story
 class StrangersTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -92,7 +94,7 @@ class StrangersTest(unittest.TestCase):
         names = re.findall(r"(?m)^\u2014 (\S+) ", text)
         return [note.vkey_text(key) for name in names for key in known if key.name == name]
 
-    def test_1_documents(self):
+    def step_1_documents(self):
         notes = sorted((self.w.net / "config").glob("*.note"))
         self.assertGreaterEqual(len(notes), 7)
         for path in notes:
@@ -104,7 +106,7 @@ class StrangersTest(unittest.TestCase):
                 self.assertGreaterEqual(flips, path.stat().st_size - len(signers))
                 self.refuses("of .* signatures|no verifiable", "note", path, *signers, self.keys["n1"])
 
-    def test_2_receipts(self):
+    def step_2_receipts(self):
         self.assertEqual(len(self.visits), 4)
         for visit in self.visits:
             with self.subTest(visit["node"]):
@@ -129,7 +131,7 @@ class StrangersTest(unittest.TestCase):
         self.refuses_flips(2, "confirmed", exact, entry, policy)
         self.refuses("cosignatures needed", "confirmed", short, entry, policy)
 
-    def test_3_exported_logs(self):
+    def step_3_exported_logs(self):
         for node in world.HSM:
             with self.subTest(node):
                 self.accepts("log", self.tiles[node], self.keys[node])
@@ -139,7 +141,7 @@ class StrangersTest(unittest.TestCase):
             node = visit["node"]
             self.accepts("log", self.tiles[node], self.keys[node], self.w.tmp / node / "receipt")
 
-    def test_4_a_log_of_several_tiles(self):
+    def step_4_a_log_of_several_tiles(self):
         log = "log", self.tiles["n1"], self.keys["n1"]
         files = [self.tiles["n1"] / "checkpoint", *(p for p in sorted((self.tiles["n1"] / "tile").rglob("*")) if p.is_file())]
         self.assertGreaterEqual(len(files), 6, "checkpoint, two bundles, two leaf tiles, one tile above")
@@ -154,7 +156,7 @@ class StrangersTest(unittest.TestCase):
             path.write_bytes(good)
         self.accepts(*log)
 
-    def test_5_a_receipt_of_another_history(self):
+    def step_5_a_receipt_of_another_history(self):
         """A log of two entries under a key of ours, and receipts of its owner for this and for another second entry."""
         private, key = note.seed_key(bytes(range(32)), "example.test/fork/log")
         folder, entries = self.w.tmp / "fork", [b"one", b"two", b"other"]

@@ -11,9 +11,11 @@ from cryptography.hazmat.primitives import serialization
 import founded
 import logins
 from founded import Founded
+from story import story
 from world import until
 
 
+@story
 class Enroll(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -30,7 +32,7 @@ class Enroll(unittest.TestCase):
     def key_of(self, holder):
         return next(row["key"] for row in self.w.described["holders"] if row["name"] == holder).split("+", 2)[2]
 
-    def test_1_the_configuration_has_the_owner_the_servers_and_the_tpm(self):
+    def step_1_the_configuration_has_the_owner_the_servers_and_the_tpm(self):
         config = self.config("web-1")
         self.assertEqual([(row["prefix"], row["owner"].split("+", 2)[2]) for row in config["owners"]], [("shop/", self.key_of("frank"))])
         self.assertEqual([row["node"] for row in config["config_servers"]], ["c1", "n1", "n2", "n3", "n4"])
@@ -38,14 +40,14 @@ class Enroll(unittest.TestCase):
         certificate = x509.load_pem_x509_certificate((self.w.etc("web-1") / "device.pem").read_bytes())
         self.assertGreater(certificate.not_valid_after - certificate.not_valid_before, datetime.timedelta(days=3649))
 
-    def test_1_the_first_policy_has_the_measurements(self):
+    def step_1_the_first_policy_has_the_measurements(self):
         drafts = "".join(path.read_text() for path in (self.w.home("c1") / "policies").iterdir())
         for index, digest in founded.BOOT.items():
             self.assertIn(founded.extended(digest), drafts, index)
         for index in (12, 13):
             self.assertRegex(drafts, rf"index: {index}\W+values\W+0{{64}}")
 
-    def test_2_an_interrupted_enrolment_continues(self):
+    def step_2_an_interrupted_enrolment_continues(self):
         """Without a TPM nothing has to answer, so the change is applied while the command is not running."""
         w = self.w
         fingerprint = w.enroll("web-2", tpm=False)["fingerprint"]
@@ -57,7 +59,7 @@ class Enroll(unittest.TestCase):
         self.assertEqual(json.loads(self.enroll("web-2", w.invitation, "--name", "web-2", "--json").out)["state"], "enrolled")
         self.assertNotIn("attester", self.config("web-2"))
 
-    def test_3_a_certificate_alone_is_not_an_enrolment(self):
+    def step_3_a_certificate_alone_is_not_an_enrolment(self):
         """The change also needs the root holders, who sign after the inventory's holder has issued the certificate."""
         w = self.w
         w.enroll("web-3")
@@ -71,7 +73,7 @@ class Enroll(unittest.TestCase):
         w.settle()
         self.assertEqual(len(self.config("web-3")["owners"]), 2)
 
-    def test_3b_a_cancelled_change_leaves_no_usable_certificate(self):
+    def step_3b_a_cancelled_change_leaves_no_usable_certificate(self):
         w = self.w
         w.enroll("web-x", tpm=False)
         w.plan("dave", "--renew")  # so that erin's signature is not the last
@@ -96,7 +98,7 @@ class Enroll(unittest.TestCase):
         w.enroll(host)
         return reason
 
-    def test_4_running_it_again_updates_the_pins_and_keeps_other_settings(self):
+    def step_4_running_it_again_updates_the_pins_and_keeps_other_settings(self):
         path = self.w.etc("web-1") / "client.yaml"
         path.write_text(path.read_text() + "deadline_s: 77 # ours\n")
         before = self.config("web-1")
@@ -109,7 +111,7 @@ class Enroll(unittest.TestCase):
         self.w.on("frank", "secret", "put", "shop/db", stdin=b"open sesame")
         self.assertEqual(self.w.on("web-1", "secret", "get", "shop/db").out, "open sesame")
 
-    def test_5_the_ca_may_be_with_somebody_else(self):
+    def step_5_the_ca_may_be_with_somebody_else(self):
         w = self.w
         (w.home("erin") / ".config/enfilade/device-ca.pem").unlink()
         w.enroll("web-4", tpm=False)
@@ -120,11 +122,11 @@ class Enroll(unittest.TestCase):
         w.on("olga", "device", "certify", "web-4")
         self.assertEqual(w.finish("web-4")["state"], "enrolled")
 
-    def test_6_a_revoked_workload_is_told_so(self):
+    def step_6_a_revoked_workload_is_told_so(self):
         self.w.on("c1", "document", "status", "--revoke-device", "web-2")
         self.assertIn("is revoked", self.enroll("web-2", "--wait", "10s", code=3).err)
 
-    def test_7_mistakes_are_refused(self):
+    def step_7_mistakes_are_refused(self):
         w = self.w
         for host, words, message in [("new", (), "needs an INVITATION"), ("new", (w.invitation,), "--name"),
                                      ("new", (w.invitation, "--name", "Web 1"), "--name"),

@@ -6,10 +6,12 @@ import re
 import unittest
 
 import founded
+from story import story
 
 VALUE = "open sesame"
 
 
+@story
 class Fleet(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -17,7 +19,7 @@ class Fleet(unittest.TestCase):
         cls.addClassCleanup(w.close)
         w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
 
-    def test_1_an_absent_workload_holds_back_no_other(self):
+    def step_1_an_absent_workload_holds_back_no_other(self):
         """Bob and Carol sign, so Alice's CA is not needed. They wait for the absent one at the same time."""
         w = self.w
         w.enroll("web-2")
@@ -39,13 +41,13 @@ class Fleet(unittest.TestCase):
         w.plan("c1", "--check")
         self.assertNotIn("no certificate", w.on("alice", "network", "status", code=None).out)
 
-    def test_2_a_workload_that_the_policy_does_not_name_is_told_so(self):
+    def step_2_a_workload_that_the_policy_does_not_name_is_told_so(self):
         refused = self.w.on("web-2", "secret", "get", "shop/db", code=3)
         self.assertIn("policy frank does not name the workload web-2", refused.err)
         self.assertNotIn("not enrolled", refused.err)
         self.assertNotIn("web-1", refused.err)
 
-    def test_3_one_administrator_cannot_add_a_node(self):
+    def step_3_one_administrator_cannot_add_a_node(self):
         w = self.w
         w.join("n5")
         self.addCleanup(w.describe, "nodes", "n5")
@@ -55,7 +57,7 @@ class Fleet(unittest.TestCase):
         self.assertEqual((again["state"], again["changed"]), ("waiting", False))
         self.assertEqual([(row["role"], row["lacking"]) for row in again["signers"]], [("roster role", 1)])
 
-    def test_4_mistakes_about_administrators_are_refused(self):
+    def step_4_mistakes_about_administrators_are_refused(self):
         w = self.w
         cases = {"name at least three": ["alice", "bob"], "has no bobby": ["alice", "bobby", "carol"], "listed twice": ["alice", "alice", "bob"],
                  "or list three `administrators`": []}
@@ -63,14 +65,14 @@ class Fleet(unittest.TestCase):
         for words, w.described["administrators"] in cases.items():
             self.assertIn(words, w.plan("alice", "--dry-run", code=2).err)
 
-    def test_5_a_listed_role_is_taken_from_the_administrators(self):
+    def step_5_a_listed_role_is_taken_from_the_administrators(self):
         w = self.w
         w.described["roles"] = {"policy": {"threshold": 2, "holders": ["carol", "frank"]}}
         self.addCleanup(w.described.pop, "roles")
         signers = {row["role"]: [holder["name"] for holder in row["holders"]] for row in json.loads(w.plan("alice", "--dry-run").out)["signers"]}
         self.assertEqual((signers["root role"], signers["new policy role"]), (list(founded.ADMINS), ["carol", "frank"]))
 
-    def test_6_connect_says_when_it_writes_an_unencrypted_key(self):
+    def step_6_connect_says_when_it_writes_an_unencrypted_key(self):
         command = ("zoe", "connect", self.w.invitation, "--device-ca", "--json")
         first, second = self.w.on(*command), self.w.on(*command)
         self.assertRegex(first.err, r"warning: your new key in \S+key.pem is not encrypted")
@@ -80,7 +82,7 @@ class Fleet(unittest.TestCase):
         (self.w.home("zoe") / ".config/enfilade/key.pem").unlink()  # as the warning advises
         self.assertNotEqual(json.loads(self.w.on(*command).out)["key"], json.loads(first.out)["key"])
 
-    def test_7_put_if_absent_keeps_the_value(self):
+    def step_7_put_if_absent_keeps_the_value(self):
         for name, changed, value in (("shop/db", False, VALUE), ("shop/new", True, "another")):
             stored = json.loads(self.w.on("frank", "secret", "put", name, "--if-absent", "--json", stdin=b"another").out)
             self.assertEqual((stored["version"], stored["changed"]), (1, changed))

@@ -7,11 +7,13 @@ import unittest
 
 from found_test import pinned_root
 from founded import Founded
+from story import story
 from world import until
 
 ROOT_HOLDERS = ("alice", "bob")
 
 
+@story
 class Nodes(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -31,7 +33,7 @@ class Nodes(unittest.TestCase):
         shutil.rmtree(w.etc(host))
         return backup
 
-    def test_0_a_node_that_cannot_catch_up_is_not_called_serving(self):
+    def step_0_a_node_that_cannot_catch_up_is_not_called_serving(self):
         w = self.w
         others = [w.pid(f"n{number}") for number in range(1, 5)]
         w.node("c1", "stop")
@@ -45,13 +47,13 @@ class Nodes(unittest.TestCase):
         until(lambda: json.loads(w.node("c1", "start", "--json").out)["state"] == "serving", 30, "c1 has caught up")
         self.assertEqual(w.on("frank", "secret", "list").out.count("shop/db"), 1)
 
-    def test_1_a_standby_signer_joins(self):
+    def step_1_a_standby_signer_joins(self):
         w = self.w
         self.assertIn("status_key", w.join("c2", "--status-key"))
         w.change(*ROOT_HOLDERS, "dave")
         self.assertTrue(w.running("c2") and w.running("c2", "signer"))
 
-    def test_2_a_later_node_has_the_older_roots(self):
+    def step_2_a_later_node_has_the_older_roots(self):
         """The invitation names root 3, and the workload still pins root 2."""
         w = self.w
         w.join("n5")
@@ -59,7 +61,7 @@ class Nodes(unittest.TestCase):
         self.assertIn("\nversion: 3\n", pinned_root(w.etc("n5") / "operator.yaml"))
         self.assertEqual(pinned_root(w.etc("n5") / "node.yaml"), pinned_root(w.etc("web-1") / "client.yaml"))
 
-    def test_3_a_key_is_rotated(self):
+    def step_3_a_key_is_rotated(self):
         w = self.w
         before = (w.etc("n2") / "identity.pem").read_text()
         w.describe_node(w.begin("n2", "node", "rotate", "identity"))
@@ -69,7 +71,7 @@ class Nodes(unittest.TestCase):
         self.assertNotEqual((w.etc("n2") / "identity.pem").read_text(), before)
         self.opens()
 
-    def test_4_the_founder_is_restored_while_the_standby_signs(self):
+    def step_4_the_founder_is_restored_while_the_standby_signs(self):
         w = self.w
         key = (w.etc("c1") / "keys/status.pem").read_text()
         server, node = self.lose("c1"), self.lose("n3")
@@ -82,13 +84,13 @@ class Nodes(unittest.TestCase):
         self.assertEqual(w.on("c1", "invite").out.strip(), w.invitation)
         self.opens()
 
-    def test_5_a_node_that_still_runs_is_not_restored(self):
+    def step_5_a_node_that_still_runs_is_not_restored(self):
         w = self.w
         w.node("n1", "backup", w.home("n1-safe") / "backup")
         self.assertIn("still answers", w.node("twin", "restore", w.home("n1-safe") / "backup", w.invitation, code=4).err)
         self.assertEqual(list(w.etc("twin").iterdir()), [])
 
-    def test_6_without_a_majority_a_node_starts_but_keeps_its_keys(self):
+    def step_6_without_a_majority_a_node_starts_but_keeps_its_keys(self):
         w = self.w
         for host in ("n1", "n2", "n3", "n4", "n5", "c1", "c2"):
             w.kill(host)

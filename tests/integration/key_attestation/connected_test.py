@@ -11,11 +11,13 @@ import yaml
 
 from founded import Founded
 from hsm_vendors import Luna, Securosys, YubiHSM, node_keys
+from story import story
 
 DEVICES = {"n1": YubiHSM(1001), "n2": Luna(1002), "n3": Securosys(1003), "n4": YubiHSM(1001)}
 ROOTS = [DEVICES[node].root_hash for node in ("n1", "n2", "n3")]
 
 
+@story
 class Connected(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -41,14 +43,14 @@ class Connected(unittest.TestCase):
         listed = json.loads(self.w.on(who, "attestation", "list", "--json", *options, code=code).out)
         return {row["node"]: row["attestation"] for row in listed["nodes"]}
 
-    def test_1_a_plan_needs_a_trusted_root(self):
+    def step_1_a_plan_needs_a_trusted_root(self):
         plain = self.w.join("n1", "--vendor", "yubihsm")["fingerprint"]
         attested = self.attest("n1")["fingerprint"]
         self.w.interrupt("n1")
         self.assertEqual((plain != attested, self.w.join("n1", "--vendor", "yubihsm")["fingerprint"]), (True, attested))
         self.assertIn(f"root {ROOTS[0]}, which is not a known root of yubihsm", self.w.plan("c1", code=3).err)
 
-    def test_2_holders_verify_the_attestations_in_a_change(self):
+    def step_2_holders_verify_the_attestations_in_a_change(self):
         w = self.w
         pids = {node: w.pid(node) for node in ("n2", "n3", "n4")}
         for node in pids:
@@ -70,7 +72,7 @@ class Connected(unittest.TestCase):
         w.plan("c1")
         self.assertIsNone(w.planned, "the network matches the file")
 
-    def test_3_the_owner_fetches_and_verifies_them(self):
+    def step_3_the_owner_fetches_and_verifies_them(self):
         w = self.w
         self.assertEqual(set(self.states("frank", "--offline", code=3).values()), {"unverified", "none"})
         w.on("frank", "secret", "put", "shop/db", stdin=b"open sesame")
@@ -85,12 +87,12 @@ class Connected(unittest.TestCase):
         return self.w.on("frank", "seal", "--operation", self.first_policy["operations"][0], "--policy", self.first_policy["name"], *stages,
                          "--in", "-", "--new", "--offline", "--out", "sealed.note", stdin=b"x", code=code).err
 
-    def test_4_sealing_refuses_other_members(self):
+    def step_4_sealing_refuses_other_members(self):
         self.seal("n1,n2", "n3")
         self.assertIn("n5 has no key attestation", self.seal("n1,n5", "n3", code=3))
         self.assertIn("n1 and n4 use the same device", self.seal("n1,n2", "n4", code=3))
 
-    def test_5_reseal_fetches_them_and_chooses_an_attested_successor(self):
+    def step_5_reseal_fetches_them_and_chooses_an_attested_successor(self):
         w = self.w
         self.seal("n1", "n3")
         shutil.copy(w.home("frank") / "sealed.note", w.home("web-1"))
@@ -101,14 +103,14 @@ class Connected(unittest.TestCase):
         resealed, = (w.home("web-1") / "resealed").glob("*.note")
         self.assertEqual(re.findall(r"node: (n\d)", resealed.read_text()), ["n1", "n2"])
 
-    def test_6_lint_and_plan_know_the_requirement(self):
+    def step_6_lint_and_plan_know_the_requirement(self):
         signed = next(path for path in self.w.home("frank").rglob("policy*.note") if "hsm_keys" in path.read_text())
         linted = self.w.on("frank", "policy", "lint", signed, "--config", next(self.w.home("frank").rglob("client.yaml")), code=None)
         self.assertIn("cannot serve where the policy requires one: n5", " ".join((linted.out + linted.err).split()))
         self.write_policy(hsm_roots=ROOTS)
         self.assertIn("no longer requires hsm_keys: attested", str(json.loads(self.w.plan("c1", "--dry-run").out)["weaker"]))
 
-    def test_7_put_fails_closed_without_trusted_attestations(self):
+    def step_7_put_fails_closed_without_trusted_attestations(self):
         self.write_policy(hsm_keys="attested")
         self.w.change("grace", "frank")
         said = self.w.on("frank", "secret", "put", "shop/db", stdin=b"other", code=3).err

@@ -20,6 +20,7 @@ import world
 import books
 import copies
 import load
+from story import story
 
 LONG = os.environ.get("ENFILADE_LONG") in ("1", "ON")
 KILLS = int(os.environ.get("ENFILADE_KILLS", "10000" if LONG else "1000"))
@@ -105,6 +106,7 @@ def grants_of(log):
 QUOTA = f"quota: {{count: {COUNT}, window_s: {366 * 86400}, per: policy}}"
 
 
+@story
 class CrashTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -163,7 +165,7 @@ class CrashTest(unittest.TestCase):
         return (books.judge(logs, visits) + copies.judge_heads(heads or self.heads.seen, logs) + copies.judge_copies(logs, held)
                 + copies.judge_answers(logs, held, visits) + copies.judge_confirmed(self.roster, visits))
 
-    def test_1_killed_under_load(self):
+    def step_1_killed_under_load(self):
         number, begin = 0, time.monotonic()
         while sum(self.killed.values()) < KILLS:
             counts = self.kill_round(number, min(KILLS - sum(self.killed.values()), ROUND), rest_s=REST_S)
@@ -183,7 +185,7 @@ class CrashTest(unittest.TestCase):
             self.assertGreater(unanswered, 0)
         self.assertGreater(books.totals(self.logs).get("reissues", 0), self.counts["repeats"])
 
-    def test_2_the_judge_objects(self):
+    def step_2_the_judge_objects(self):
         """The same notes and logs with one thing changed."""
         twice = next(i for i, seen in enumerate(self.visits) if len(seen["answers"]) == seen["attests"] == 2)
         node, walk_id = self.visits[twice]["node"], self.visits[twice]["walk_id"]
@@ -220,7 +222,7 @@ class CrashTest(unittest.TestCase):
                 self.assertTrue(any(words in text for text in wrong), wrong[:5])
         self.assertEqual(self.judge(), [])
 
-    def test_2_the_judge_of_copies_objects(self):
+    def step_2_the_judge_of_copies_objects(self):
         """Again one thing changed: in a mirror's copy, in what was signed, in a receipt."""
         seen = next(seen for seen in self.visits if seen["receipts"])
         author, index = seen["node"], copies.receipt_index(seen["receipts"][0])
@@ -250,7 +252,7 @@ class CrashTest(unittest.TestCase):
         with self.subTest("a held entry that a quorum has is enough"):
             self.assertEqual(copies.judge_answers(self.logs, copy_with(lambda entries: entries[:index], others[:2]), [seen]), [])
 
-    def test_3_one_unit_of_quota_a_grant(self):
+    def step_3_one_unit_of_quota_a_grant(self):
         """Clients that lose answers and come back, doors that are killed: exactly as many grants as the policy allows."""
         before = {node: grants_of(self.logs[node]) for node in ("n1", "n2")}
         counts = self.kill_round("quota", 20, ["n1", "n2"], load.Exhausting)
@@ -259,7 +261,7 @@ class CrashTest(unittest.TestCase):
         self.assertEqual({node: grants_of(self.logs[node]) - before[node] for node in before}, {"n1": COUNT, "n2": COUNT})
         self.assertEqual(counts["refused"]["quota"], 2 * WORKERS)
 
-    def test_4_a_node_that_forgets(self):
+    def step_4_a_node_that_forgets(self):
         """A store from before the load is put back: the mirrors give back what is missing, and the books agree with everybody again."""
         store = self.w.state("n3") / "store"
         self.w.localnet("stop", "n3")

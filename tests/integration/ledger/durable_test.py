@@ -10,6 +10,7 @@ import subprocess
 import unittest
 
 import world
+from story import story
 
 NOSYNC = os.environ.get("ENFILADE_NOSYNC")
 CALLS = "fdatasync,fsync,msync,sync_file_range,pwrite64,pwritev,pwritev2,write,writev,sendmsg,sendto,read,readv,recvmsg,recvfrom"
@@ -137,6 +138,7 @@ def syncing_descriptors(pid):
     return found
 
 
+@story
 class DurableTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -169,18 +171,18 @@ class DurableTest(unittest.TestCase):
     def judge(self, lines, node, syncing):
         return why_not_durable(read_trace(lines), self.w.address(node), syncing)
 
-    def test_1_every_stage_syncs_before_it_answers(self):
+    def step_1_every_stage_syncs_before_it_answers(self):
         for node in ("n1", "n3", "n6"):
             with self.subTest(node):
                 lines, syncing = self.trace(node, self.walk)
                 self.assertTrue(syncing)
                 self.assertIsNone(self.judge(lines, node, syncing))
 
-    def test_2_a_denial_is_on_the_disk_before_it_is_told(self):
+    def step_2_a_denial_is_on_the_disk_before_it_is_told(self):
         lines, syncing = self.trace("n1", self.refused)
         self.assertIsNone(self.judge(lines, "n1", syncing))
 
-    def test_3_the_judge_notices(self):  # the same trace with one thing changed
+    def step_3_the_judge_notices(self):  # the same trace with one thing changed
         self.w.localnet("stop", "n1")
         lines, syncing = self.trace("n2", lambda: self.walk("n2"))
         self.w.localnet("start", "n1")
@@ -211,7 +213,7 @@ class DurableTest(unittest.TestCase):
             self.assertIsNotNone(changed(change), what)
         self.assertIsNotNone(self.judge(lines, "n2", set()), "the meta page's descriptor does not sync by itself")
 
-    def test_3b_the_trace_is_read(self):  # a call that strace tells in two lines, another thread's between them, is one
+    def step_3b_the_trace_is_read(self):  # a call that strace tells in two lines, another thread's between them, is one
         one, two = (read_trace(text.splitlines()) for text in (
             "7 1:0 fdatasync(5</s/data.mdb>) = 0\n",
             "7 1:0 fdatasync(5</s/data.mdb> <unfinished ...>\n8 1:0 write(6<TCP:[a]>, ..., 9) = 9\n7 1:0 <... fdatasync resumed>) = 0\n"))
@@ -219,7 +221,7 @@ class DurableTest(unittest.TestCase):
                          [("fdatasync", 5, "/s/data.mdb", 0, 0, 0)])
         self.assertEqual([(e.call, e.begin, e.end, e.result) for e in two], [("fdatasync", 0, 2, 0), ("write", 1, 1, 9)])
 
-    def test_4_a_node_that_does_not_sync_is_noticed(self):
+    def step_4_a_node_that_does_not_sync_is_noticed(self):
         self.assertTrue(NOSYNC, "ENFILADE_NOSYNC names the library that turns syncs off")
         self.w.localnet("stop", "n1")
         self.w.localnet("start", "n1", env={"LD_PRELOAD": NOSYNC})

@@ -15,6 +15,7 @@ import builds
 import copies
 import load
 from enfilade_ref import note, proto, tree
+from story import story
 from stranger import go_verifier
 
 FACTORS = ["device: enrolled"]
@@ -25,6 +26,7 @@ SEED = int(os.environ.get("ENFILADE_SEED", random.randrange(10000)))  # of the o
 EVIDENCE_S = 5  # from the moment that the halves meet; a second is usual
 
 
+@story
 class ForkTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -84,7 +86,7 @@ class ForkTest(unittest.TestCase):
 
     # ---- a disk set back
 
-    def test_1_old_states_are_caught(self):
+    def step_1_old_states_are_caught(self):
         """Every age of n1's disk is put back once: the lost entries return before anything is appended, and nothing is signed twice."""
         w, heads = self.w, copies.Heads(self.roster)
         for age in range(AGES):
@@ -254,17 +256,17 @@ class ForkTest(unittest.TestCase):
         done, _ = w.walk()
         self.assertEqual(done.code, 0, done.err)
 
-    def test_2_two_halves(self):
+    def step_2_two_halves(self):
         """The larger half sees the second log, so that it can be confirmed; the smaller one saw the first."""
         self.story("n1", ["n2", "n3"], ["n4", "n5", "n6", "n7"])
 
-    def test_3_after_a_quorum_has_cosigned(self):
+    def step_3_after_a_quorum_has_cosigned(self):
         """n7's first log is confirmed; whoever is left sees another."""
         self.story("n7", ["n2", "n3", "n4", "n5"], ["n6"])
 
     # ---- a fork for one workload alone
 
-    def test_4_a_private_fork_shows_at_the_next_door(self):
+    def step_4_a_private_fork_shows_at_the_next_door(self):
         """n2 gives a grant in a log that no mirror saw, under `audit: local`. The link's checkpoint is compared at the next door."""
         w, others = self.w, ["n3", "n4", "n5", "n6"]
         copies.settle(w, ["n2", *others])
@@ -309,4 +311,4 @@ class ForkTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2, failfast=True)
+    unittest.main(verbosity=2)

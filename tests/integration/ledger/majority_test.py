@@ -10,12 +10,14 @@ import copies
 import world
 from connected import Connected
 from enfilade_ref import chain, client, cosign
+from story import story
 from testnet import SECRET, Network, gate_and_final
 
 REGIONS = {"west": ("n1", "n2", "n3"), "east": ("n4", "n5", "n6"), "north": ("n7", "n8", "n9")}
 LOST, LEFT = REGIONS["north"], REGIONS["west"] + REGIONS["east"]
 
 
+@story
 class ThreeRegions(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -50,7 +52,7 @@ class ThreeRegions(unittest.TestCase):
         session.check_documents()
         return session
 
-    def test_1_lint_and_diff_name_the_price(self):
+    def step_1_lint_and_diff_name_the_price(self):
         w = self.w
         self.assertIn("needs 5 of a node's 8 mirrors and tolerates 1 lying mirror",
                       lint := w.run("policy", "lint", w.policy, code=None, config="client").out)
@@ -63,11 +65,11 @@ class ThreeRegions(unittest.TestCase):
         self.assertIn("no longer requires audit: majority", w.run("policy", "diff", "majority", "local", code=3).out)
         self.assertIn("now requires audit: confirmed", w.run("policy", "diff", "majority", "confirmed").out)
 
-    def test_2_both_open_with_all_regions(self):
+    def step_2_both_open_with_all_regions(self):
         self.assertGreaterEqual(min(map(self.cosignatures, self.open("unlock"))), 5)
         self.assertGreaterEqual(min(map(self.cosignatures, self.open("strict"))), 6)
 
-    def test_3_only_the_majority_opens_without_a_region(self):
+    def step_3_only_the_majority_opens_without_a_region(self):
         w = self.w
         w.localnet("kill", *LOST)
         self.assertIn("too few cosignatures", w.run("open", "strict", code=4, config="hasty").err)
@@ -80,7 +82,7 @@ class ThreeRegions(unittest.TestCase):
         secrets = json.loads(self.watcher.run("network", "status", "--json", code=None).out)["secrets"]
         self.assertEqual({one["operation"]: (one["bears"], one["lacks"]) for one in secrets}, {"unlock": (0, 0), "strict": (0, 1)})
 
-    def test_4_auditors_check_what_was_released(self):
+    def step_4_auditors_check_what_was_released(self):
         w = self.w
         nodes = [visit["node"] for visit in self.open("unlock")]
         self.assertIn("5 of 8 mirrors: a majority, but not confirmed", w.run("audit", "receipt", "walk.json", config="client").out)
@@ -91,7 +93,7 @@ class ThreeRegions(unittest.TestCase):
         copies.settle(w, LEFT)
         self.watcher.run("audit", "verify", *(f"--without={node}" for node in LOST))
 
-    def test_5_a_node_recovers_from_an_old_disk_without_the_region(self):
+    def step_5_a_node_recovers_from_an_old_disk_without_the_region(self):
         w = self.w
         w.localnet("stop", "n1")
         shutil.copytree(w.state("n1"), w.dir / "old", ignore=shutil.ignore_patterns("control"))
@@ -106,7 +108,7 @@ class ThreeRegions(unittest.TestCase):
         copies.settle(w, LEFT)
         self.open("unlock")
 
-    def test_6_everything_is_confirmed_when_the_region_returns(self):
+    def step_6_everything_is_confirmed_when_the_region_returns(self):
         w = self.w
         before = copies.audit(w, "n1")[0]
         self.assertLess(before["confirmed_size"], before["signed_size"])  # so nothing new was pruned or witnessed

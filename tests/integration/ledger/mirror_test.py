@@ -18,6 +18,7 @@ import load
 from attacker import People, versioned
 from copies import ask, audit, checkpoint, read_log
 from enfilade_ref import client, cosign, documents, proto, th, tree
+from story import story
 from traitor import Traitor
 from world import until
 
@@ -37,6 +38,7 @@ def holds(w, node, author):
     return origin.split("/")[1] == author and size <= len(entries) and tree.root([tree.leaf_hash(e) for e in entries[:size]]) == root
 
 
+@story
 class Mirrors(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -61,19 +63,19 @@ class Mirrors(unittest.TestCase):
     def settle(self, nodes=tuple(world.HSM), holders=None):
         copies.settle(self.w, nodes, holders)
 
-    def test_1_receipts_are_confirmed(self):
+    def step_1_receipts_are_confirmed(self):
         self.settle()
         for visit in self.visits():
             count = cosigners(self.w, visit["node"], visit["receipt"].partition("\n\n")[2])
             self.assertGreaterEqual(count, QUORUM, visit["receipt"])
 
-    def test_2_everybody_holds_everything(self):
+    def step_2_everybody_holds_everything(self):
         self.settle()
         for node in world.HSM:
             for author in world.HSM:
                 self.assertTrue(holds(self.w, node, author), f"{node} of {author}")
 
-    def test_2_frontiers_name_what_is_true(self):
+    def step_2_frontiers_name_what_is_true(self):
         alive = [n for n in world.HSM if n not in ("n2", "n5")]
         self.settle()
         self.w.localnet("kill", "n2", "n5")  # two logs that stand still: entries that name a part of all
@@ -101,7 +103,7 @@ class Mirrors(unittest.TestCase):
                 count += 1
             self.assertGreater(count, 0, f"{author} has FRONTIER entries")
 
-    def test_2_nothing_goes_on_by_itself(self):
+    def step_2_nothing_goes_on_by_itself(self):
         seen = [None, time.monotonic()]
 
         def quiet():
@@ -111,7 +113,7 @@ class Mirrors(unittest.TestCase):
             return time.monotonic() - seen[1] > 3
         until(quiet, 30, "nobody writes for 3 s when nothing happens: FRONTIER entries do not answer one another")
 
-    def test_3_two_dead_nodes(self):
+    def step_3_two_dead_nodes(self):
         """Each log is whole at the others, and a walk opens wherever two deaths leave every stage the members that it needs. The stages
         need 1 of n1 n2, 2 of n3 n4 n5, 1 of n6 n7: so not without n1 n2, n6 n7 or two of n3 n4 n5. One pair of each other kind."""
         stages = documents.parse((self.w.net / "config/unlock-db.chain").read_bytes())["stages"]
@@ -131,7 +133,7 @@ class Mirrors(unittest.TestCase):
             self.w.localnet("start", *pair)
         self.settle()
 
-    def test_4_without_a_quorum_nothing_leaves(self):
+    def step_4_without_a_quorum_nothing_leaves(self):
         self.settle()
         self.w.localnet("stop", "n2", "n4", "n5", "n7")
         until(lambda: sum(p["state"] == "connected" for p in audit(self.w, "n1")[1].values()) == 2, 10, "n1 sees who is gone")
@@ -146,7 +148,7 @@ class Mirrors(unittest.TestCase):
         self.settle()
         self.opens()
 
-    def test_5_a_node_alone_waits(self):
+    def step_5_a_node_alone_waits(self):
         self.settle()
         self.w.localnet("stop", *world.HSM)
         said = self.w.log("n1").count("waiting for 4 of 4")
@@ -159,7 +161,7 @@ class Mirrors(unittest.TestCase):
         self.settle()
         self.opens()
 
-    def test_5_who_stops_keeps_nothing_to_itself(self):
+    def step_5_who_stops_keeps_nothing_to_itself(self):
         """n7 stands still while n1 gives a grant: n1 ends when n7 has it too."""
         w = self.w
         self.settle()
@@ -183,7 +185,7 @@ class Mirrors(unittest.TestCase):
         w.localnet("start", "n1")
         self.settle()
 
-    def test_6_a_disk_that_was_set_back(self):
+    def step_6_a_disk_that_was_set_back(self):
         """The log comes back; a walk whose grant was lost gets no second one."""
         w = self.w
         self.settle()
@@ -216,7 +218,7 @@ class Mirrors(unittest.TestCase):
         self.assertEqual(denied.exception.code, "reissue")
         self.opens()
 
-    def test_7_a_flipped_bit_in_a_copy(self):
+    def step_7_a_flipped_bit_in_a_copy(self):
         w = self.w
         self.settle()
         w.localnet("stop", "n4")
@@ -252,7 +254,7 @@ class Mirrors(unittest.TestCase):
                 shutil.copy(w.net / f"config/{name}.note", folder)
         w.signal_all([w.pid(n) for n in [*world.HSM, "c1"]], signal.SIGHUP)
 
-    def test_7_the_mirrors_change(self):
+    def step_7_the_mirrors_change(self):
         self.settle()
         old = self.w.document("roster")
         before = {v["node"]: v["receipt"] for v in self.visits()}
@@ -274,7 +276,7 @@ class Mirrors(unittest.TestCase):
         self.settle()
         self.opens()
 
-    def test_8_a_node_that_shows_two_logs(self):
+    def step_8_a_node_that_shows_two_logs(self):
         w, honest = self.w, [n for n in world.HSM if n != "n5"]
         self.settle()
         w.localnet("stop", "n5")
@@ -329,4 +331,4 @@ class Mirrors(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2, failfast=True)
+    unittest.main(verbosity=2)

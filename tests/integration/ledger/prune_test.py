@@ -17,6 +17,7 @@ import load
 from attacker import Attacker, People, edited, versioned
 from copies import ask, audit, checkpoint
 from enfilade_ref import proto, th, tree
+from story import story
 from world import until
 
 PRUNE = 9
@@ -73,6 +74,7 @@ def pieces(label, data, length=16):
     return {f"{label} {i}": piece for i, piece in enumerate(cut) if len(set(piece)) > 1}
 
 
+@story
 class Prune(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -103,7 +105,7 @@ class Prune(unittest.TestCase):
     def minimum(self, node, author):
         return ask(self.w, node, "LogGet", {"author": author, "from": 0, "count": 1})["from"]
 
-    def test_1_entries(self):
+    def step_1_entries(self):
         w = self.w
         with load.Load(w, 3, "prune", load.FirstDoors, lose=0, repeat=0):
             until(lambda: all(audit(w, n)[0]["size"] > ENTRIES for n in AUTHORS), 120, f"{ENTRIES} entries each")
@@ -133,7 +135,7 @@ class Prune(unittest.TestCase):
         except world.Late:
             return False
 
-    def test_2_two_days_later(self):
+    def step_2_two_days_later(self):
         w = self.w
         w.localnet("stop")
         self.let_pass(2 * DAY)
@@ -150,7 +152,7 @@ class Prune(unittest.TestCase):
         for other in world.HSM[2:]:
             self.assertEqual(self.minimum(other, other), self.minimum("n1", other))
 
-    def test_3_audits(self):
+    def step_3_audits(self):
         found = self.w.enfilade("audit", "verify")
         self.assertEqual(found.code, 0, found.out + found.err)
         for author in AUTHORS:
@@ -163,7 +165,7 @@ class Prune(unittest.TestCase):
         shutil.rmtree(self.w.state(node) / "store")
         self.w.localnet("start", node, env=self.later)
 
-    def test_4_a_mirror_without_a_disk(self):
+    def step_4_a_mirror_without_a_disk(self):
         self.lose_disk("n7")
         for author in AUTHORS:
             until(lambda a=author: audit(self.w, "n7")[1][a]["held"] > 0, 60, f"n7 hears of {author}'s log")
@@ -172,7 +174,7 @@ class Prune(unittest.TestCase):
             until(lambda a=author, s=size: audit(self.w, "n7")[1][a]["held"] >= s, 30, f"n7 holds {author}'s log")
             self.assertEqual(self.holds("n7", author), 256)
 
-    def test_5_an_author_without_a_disk(self):
+    def step_5_an_author_without_a_disk(self):
         before = audit(self.w, "n1")[0]["signed_size"]
         self.lose_disk("n1")
         until(lambda: audit(self.w, "n1")[0]["state"] == "ready", 60, "n1 has its log back")
@@ -194,7 +196,7 @@ class Prune(unittest.TestCase):
         data = (self.w.state("n2") / "store/data.mdb").read_bytes()
         return sum(bytes.fromhex(salt) in data for salt in salts.values())
 
-    def test_6_salts(self):
+    def step_6_salts(self):
         """They open what entries commit to. Erased, nothing else changes: no byte of them is left, the log holds."""
         w = self.w
         told = world.execute([world.BIN / "enfilade-node", "export-salts", "--config", w.net / "nodes/n2/node.yaml"], w.env)
@@ -214,7 +216,7 @@ class Prune(unittest.TestCase):
         self.assertEqual(self.holds("n2", "n2"), 256)
         self.assertEqual(w.enfilade("audit", "verify").code, 0)
 
-    def test_7_what_is_replicated_tells_nobody(self):
+    def step_7_what_is_replicated_tells_nobody(self):
         """All entries, as all nodes hold them: no identity, address, quote, secret or document name; the search finds what is there."""
         w, held = self.w, b""
         for node in world.HSM:
@@ -236,4 +238,4 @@ class Prune(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2, failfast=True)
+    unittest.main(verbosity=2)

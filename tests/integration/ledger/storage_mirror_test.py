@@ -12,12 +12,14 @@ from enfilade_ref import cosign, tree, wire
 from enfilade_ref.th import sha256
 from enfilade_ref.walk import walk_id
 from failing import EVER, HOW
+from story import story
 
 MIRROR, AUTHOR, AWAY = "n1", "n2", ("n6", "n7")
 HERE = [node for node in world.HSM if node not in AWAY]
 NOT_NOW = ("quorum", "closed", "busy")
 
 
+@story
 class StorageMirrorTest(unittest.TestCase):
     since = 0  # where n1's log goes on after its last start
 
@@ -155,13 +157,13 @@ class StorageMirrorTest(unittest.TestCase):
                     told[how].append(self.story(how, skip, count, again))
         print(f"{writes} writes and {syncs} syncs of the mirror while a grant is confirmed: {told}", flush=True)
 
-    def test_1_one_call_fails(self):
+    def step_1_one_call_fails(self):
         self.every_call(1, self.heal, 4)
 
-    def test_2_all_calls_fail_from_one_on(self):
+    def step_2_all_calls_fail_from_one_on(self):
         self.every_call(EVER, self.restart, 2)
 
-    def test_3_killed_and_alone(self):
+    def step_3_killed_and_alone(self):
         for how in ("EIO", "failed sync", "meta page"):
             self.comes_back()
             self.order.set(HOW[how], 1, EVER)
@@ -169,7 +171,7 @@ class StorageMirrorTest(unittest.TestCase):
             self.survives_alone()
             self.restart()
 
-    def test_4_copies_and_books_agree(self):
+    def step_4_copies_and_books_agree(self):
         self.comes_back()
         self.w.localnet("start", *AWAY)
         copies.settle(self.w)
@@ -188,7 +190,7 @@ class StorageMirrorTest(unittest.TestCase):
         print(f"{len(self.told)} grants while a mirror's storage failed: {refused} not confirmed until it was well, none confirmed in vain",
               flush=True)
 
-    def test_5_a_disk_that_keeps_nothing_is_noticed(self):
+    def step_5_a_disk_that_keeps_nothing_is_noticed(self):
         """The same judge when writes that were said to be done are not there after a kill."""
         self.w.localnet("kill", *AWAY)
         copies.settle(self.w, HERE)

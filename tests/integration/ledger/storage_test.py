@@ -12,11 +12,13 @@ import load
 from enfilade_ref import wire
 from enfilade_ref.walk import walk_id
 from failing import EVER, HOW, NO_ROOM
+from story import story
 
 FACTORS = ["device: enrolled"]
 NODE = "n1"
 
 
+@story
 class StorageTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -127,17 +129,17 @@ class StorageTest(unittest.TestCase):
             self.assertIn("storage", told[how][0], f"the first failing call of a grant must refuse it: {how}")
         return told
 
-    def test_1_one_call_fails_and_the_node_goes_on(self):
+    def step_1_one_call_fails_and_the_node_goes_on(self):
         told = self.every_call(1, self.heal)
         self.assertEqual(told["meta page"][0], "storage, restart", "LMDB does not know what the disk holds")
 
-    def test_2_one_call_fails_and_the_node_is_killed(self):
+    def step_2_one_call_fails_and_the_node_is_killed(self):
         self.every_call(1, self.restart, 2)
 
-    def test_3_all_calls_fail_from_one_on(self):
+    def step_3_all_calls_fail_from_one_on(self):
         self.every_call(EVER, self.restart, 3)
 
-    def test_4_a_node_cannot_start_on_a_failing_store(self):
+    def step_4_a_node_cannot_start_on_a_failing_store(self):
         self.w.localnet("kill", NODE)
         for how in ("EIO", "failed sync"):
             self.order.set(HOW[how], 0, EVER)
@@ -155,7 +157,7 @@ class StorageTest(unittest.TestCase):
                 self.w.localnet("kill", NODE)
         self.restart()
 
-    def test_4_a_full_disk_is_told(self):
+    def step_4_a_full_disk_is_told(self):
         self.order.set(NO_ROOM)
         self.assertEqual(self.attempt(self.session()), "storage")
         done = self.w.enfilade("network", "status")
@@ -165,13 +167,13 @@ class StorageTest(unittest.TestCase):
         self.assertEqual(self.attempt(self.session()), "answer")
         self.assertEqual(self.w.enfilade("network", "status").code, 0)
 
-    def test_5_the_books_agree(self):
+    def step_5_the_books_agree(self):
         self.check_log()
         self.assertEqual(books.judge(books.read(self.w), self.visits), [])
         print(f"calls that failed in each story: {self.order.failures}", flush=True)
         self.assertEqual(self.order.judge(), [])
 
-    def test_6_a_disk_that_keeps_nothing_is_noticed(self):
+    def step_6_a_disk_that_keeps_nothing_is_noticed(self):
         """The same judge when writes that were said to be done are not there after a kill."""
         world.until(self.settled, 5, "what was written before is over")
         with failing.forgetful(self.w, NODE) as forget:

@@ -14,6 +14,7 @@ from cryptography.hazmat.primitives import serialization
 
 import world
 from embed_test import Workload
+from story import story
 
 SHIFT = os.environ["ENFILADE_SHIFT"]
 DEADLINE_S = 2
@@ -32,6 +33,7 @@ def full_disk():
     resource.setrlimit(resource.RLIMIT_FSIZE, (0, 0))
 
 
+@story
 class DeadlineTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -68,7 +70,7 @@ class DeadlineTest(unittest.TestCase):
 
     # ---- what hangs
 
-    def test_1_a_tpm_that_hangs_at_the_start(self):
+    def step_1_a_tpm_that_hangs_at_the_start(self):
         """Its calls stay behind, a few at most; they end when the TPM goes on."""
         before = threads()
         self.frozen([self.tpm])
@@ -80,7 +82,7 @@ class DeadlineTest(unittest.TestCase):
         world.until(lambda: threads() <= before, 10, "the calls that hung have ended")
         self.opens()
 
-    def test_1_a_tpm_that_hangs_in_the_middle(self):
+    def step_1_a_tpm_that_hangs_in_the_middle(self):
         workload = Workload(self.short, self.chain)
         self.assertEqual(workload.unseal()[0], "ok")
         self.frozen([self.tpm])
@@ -90,27 +92,27 @@ class DeadlineTest(unittest.TestCase):
         self.w.freeze([self.tpm])
         self.ends_in_time(workload, "deadline", "TPM")
 
-    def test_2_nodes_that_hang(self):
+    def step_2_nodes_that_hang(self):
         self.frozen(self.nodes)
         self.ends_in_time(Workload(self.short, self.chain), "deadline", "stage gate", "n1: no connection yet")
 
-    def test_2_nodes_that_hang_when_they_are_known(self):
+    def step_2_nodes_that_hang_when_they_are_known(self):
         workload = Workload(self.short, self.chain)
         self.assertEqual(workload.unseal()[0], "ok")
         self.frozen(self.nodes)
         self.ends_in_time(workload, "deadline", "stage gate", "n1: connected, but has not answered")
 
-    def test_2_others_are_asked_in_time(self):
+    def step_2_others_are_asked_in_time(self):
         self.frozen([self.w.pid("n1"), self.w.pid("n3")])
         self.opens(config="short")
 
-    def test_3_a_configuration_server_that_hangs_stops_nobody(self):
+    def step_3_a_configuration_server_that_hangs_stops_nobody(self):
         self.frozen([self.w.pid("c1")])
         workload = Workload(self.short, self.chain)
         self.assertEqual(workload.unseal()[0], "ok")
         workload.close()
 
-    def test_3_all_hang_and_documents_are_missing(self):
+    def step_3_all_hang_and_documents_are_missing(self):
         few = self.w.dir / "few"
         few.mkdir()
         for name in ("root", "roster"):
@@ -121,7 +123,7 @@ class DeadlineTest(unittest.TestCase):
 
     # ---- what does not exist yet
 
-    def test_4_no_network_yet(self):
+    def step_4_no_network_yet(self):
         done = world.execute(["unshare", "--net", "--map-root-user", world.BIN / "enfilade", "open", "unlock-db", "--config", self.short],
                              self.w.env)
         self.assertEqual((done.code, done.out), (4, ""), done.err)
@@ -130,7 +132,7 @@ class DeadlineTest(unittest.TestCase):
         self.assertIn("unreachable", done.err.splitlines()[-1])
         self.assertEqual(done.err.count("stage gate: n1:"), 1, done.err)  # and again only in the error
 
-    def test_4_a_tpm_that_comes_late(self):
+    def step_4_a_tpm_that_comes_late(self):
         late = self.w.dir / "late"
         config = self.configure("late", "", f"path={self.w.dir}/tpm/tpm", f"path={late}")
         program = subprocess.Popen([world.BIN / "enfilade", "open", "unlock-db", "--config", config], env=self.w.env,
@@ -151,14 +153,14 @@ class DeadlineTest(unittest.TestCase):
         return world.execute([world.BIN / "enfilade", "open", "unlock-db", "--config", self.short, *options],
                              {**self.w.env, "LD_PRELOAD": SHIFT, "ENFILADE_SHIFT_S": str(seconds)})
 
-    def test_5_a_clock_that_is_wrong(self):
+    def step_5_a_clock_that_is_wrong(self):
         for seconds, words in ((-400 * DAY_S, "clock is behind"), (400 * DAY_S, "expired by this host's clock")):
             done = self.shifted(seconds)
             self.assertIn(done.code, (3, 4), done.err)
             self.assertIn(words, done.err.splitlines()[-1])
             self.assertIn("set the clock", done.err.splitlines()[-1])
 
-    def test_5_what_ends_soon_is_said_once(self):
+    def step_5_what_ends_soon_is_said_once(self):
         """Nodes have no valid certificate at that time: it is said all the same, before the walk fails."""
         status, report = self.w.document("status"), self.w.tmp / "soon.json"
         done = self.shifted(int(status["expires"] / 1000 - time.time()) - 600, "--report", report)
@@ -175,14 +177,14 @@ class DeadlineTest(unittest.TestCase):
                                       end - datetime.timedelta(days=365), end, list(old.extensions))
         return new.sign(key, old.signature_hash_algorithm).public_bytes(serialization.Encoding.PEM)
 
-    def test_5_a_device_certificate_that_ends_soon(self):
+    def step_5_a_device_certificate_that_ends_soon(self):
         short = self.w.dir / "ends-soon.pem"
         short.write_bytes(self.certify_again((self.w.net / "devices/web-1/device.pem").read_bytes(), datetime.timedelta(hours=10)))
         self.configure("ends", "", "../devices/web-1/device.pem", str(short))
         done = self.opens(config="ends")
         self.assertRegex(done.err, "^enfilade: urgent: the certificate of workload web-1 expires at .*`enfilade device renew`\n$")
 
-    def test_6_a_full_disk_prevents_nothing(self):
+    def step_6_a_full_disk_prevents_nothing(self):
         state = self.w.dir / "new-state"
         config = self.configure("full", "", "state: state", f"state: {state}")
         done = subprocess.run([world.BIN / "enfilade", "open", "unlock-db", "--json", "--config", config], env=self.w.env,
@@ -194,7 +196,7 @@ class DeadlineTest(unittest.TestCase):
 
     # ---- what cannot be
 
-    def test_7_nothing_is_no_secret(self):
+    def step_7_nothing_is_no_secret(self):
         """Refused when it is sealed: whoever opens it would start with nothing. Nothing is left behind."""
         out, payload, keys = self.w.tmp / "empty.note", self.w.tmp / "empty.payload", self.w.net / "keys"
         for given, words in (("/dev/null", "it is empty"), (self.w.tmp, "Is a directory")):
@@ -206,7 +208,7 @@ class DeadlineTest(unittest.TestCase):
             self.assertIn(words, done.err)
             self.assertFalse(out.exists() or payload.exists())
 
-    def test_7_output_that_cannot_be(self):
+    def step_7_output_that_cannot_be(self):
         with open("/dev/full", "wb") as full:
             done = subprocess.run([world.BIN / "enfilade", "open", "unlock-db", "--config", self.short], env=self.w.env, stdout=full,
                                   stderr=subprocess.PIPE, text=True, check=False, timeout=world.LONG_S)

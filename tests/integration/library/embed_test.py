@@ -13,6 +13,7 @@ import tempfile
 import unittest
 
 import world
+from story import story
 
 LIBRARY = os.environ["ENFILADE_LIBRARY"]
 EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "deploy/examples/workload.c"
@@ -46,6 +47,7 @@ class Workload:
         self.lib.enf_close(self.enf)
 
 
+@story
 class EmbedTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -73,29 +75,29 @@ class EmbedTest(unittest.TestCase):
     def tearDown(self):
         self.workload.close()
 
-    def test_header_library_and_programs_name_one_release(self):
+    def step_header_library_and_programs_name_one_release(self):
         header = dict(re.findall(r"#define ENF_(\w+) (\d+)\n", (world.TOP / "orchestrator/enfilade.h").read_text()))
         major, minor, patch = (int(header[f"VERSION_{part}"]) for part in ("MAJOR", "MINOR", "PATCH"))
         self.assertEqual(ctypes.CDLL(LIBRARY).enf_version(), major * 10000 + minor * 100 + patch)
         self.assertIn(f" {major}.{minor}.{patch}", world.execute([world.BIN / "enfilade", "--version"]).out)
         self.assertIn("[libenfilade.so.0]", world.execute(["readelf", "-d", LIBRARY]).out)  # what programs of release 0.1 ask for
 
-    def test_1_later_walks_make_no_new_connections(self):
+    def step_1_later_walks_make_no_new_connections(self):
         first = self.workload.unseal()
         self.assertEqual(first[0], "ok")
         released = self.releases()
         self.assertEqual(self.new_connections(lambda: self.assertEqual([self.workload.unseal() for _ in range(5)], [first] * 5)), {})
         self.assertEqual(self.releases(), released + 5 * 4)
 
-    def test_1_a_workload_that_is_made_anew_makes_them_anew(self):
-        """What test_1 says of one workload is not so for one per walk: four doors, a connection each."""
+    def step_1_a_workload_that_is_made_anew_makes_them_anew(self):
+        """What step 1 says of one workload is not so for one per walk: four doors, a connection each."""
         def walk():
             other = Workload(self.w.config(), self.chain)
             self.assertEqual(other.unseal()[0], "ok")
             other.close()
         self.assertEqual(sum(self.new_connections(walk).values()), 4)
 
-    def test_2_a_warm_connection_that_is_gone_is_made_anew(self):
+    def step_2_a_warm_connection_that_is_gone_is_made_anew(self):
         first = self.workload.unseal()
         self.w.localnet("stop", "n1", "n3", "n4", "n6")
         self.w.localnet("start", "n1", "n3", "n4", "n6")
@@ -103,7 +105,7 @@ class EmbedTest(unittest.TestCase):
         self.assertEqual(self.workload.unseal(), first)
         self.assertEqual(self.releases(), released + 4)
 
-    def test_2_a_connection_that_is_gone_does_not_end_a_program_without_a_handler_for_sigpipe(self):
+    def step_2_a_connection_that_is_gone_does_not_end_a_program_without_a_handler_for_sigpipe(self):
         """Without a configuration server nothing is read before the first word to a node whose connection is gone."""
         config = self.w.config("alone")
         config.write_text(re.sub(r"(?m)^config_servers:\n( .*\n)+", "", self.w.config().read_text()))
@@ -119,7 +121,7 @@ class EmbedTest(unittest.TestCase):
             workload.kill()
             workload.communicate()
 
-    def test_3_a_refusal_leaves_the_next_walk_alone(self):
+    def step_3_a_refusal_leaves_the_next_walk_alone(self):
         self.assertEqual(self.workload.unseal()[0], "ok")
         self.w.measure("77" * 32)
         self.assertEqual(self.workload.unseal()[0], "evidence")
@@ -133,17 +135,17 @@ class EmbedTest(unittest.TestCase):
         done = subprocess.run([sys.executable, "-B", __file__, part, said, self.w.config(), self.chain], timeout=world.LONG_S)
         return done.returncode, said.read_text().split()
 
-    def test_4_closed_standard_descriptors(self):
+    def step_4_closed_standard_descriptors(self):
         """libuv aborts when one of them is its own and is closed. Nothing that is written to them goes to a node."""
         self.assertEqual(self.apart("closed"), (0, ["ok", "ok", "EBADF", "EBADF", "EBADF"]))
 
-    def test_4_after_fork(self):
+    def step_4_after_fork(self):
         self.assertEqual(self.apart("forked"), (0, ["ok", "usage", "after", "fork", "0", "ok"]))
 
-    def test_4_calls_that_cannot_be(self):
+    def step_4_calls_that_cannot_be(self):
         self.assertEqual(self.apart("misused"), (0, ["usage"] * 4 + ["usage"] * 4 + ["ok", "ok"]))
 
-    def test_5_the_example_builds_against_the_installed_library(self):
+    def step_5_the_example_builds_against_the_installed_library(self):
         """deploy/examples/workload.c, as its first lines say. Without the header, the library or enfilade.pc it does not build."""
         build = pathlib.Path(os.environ["ENFILADE_BIN"]).resolve().parent
         with tempfile.TemporaryDirectory() as folder:

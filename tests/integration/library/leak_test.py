@@ -30,6 +30,7 @@ import known
 import search
 import setting
 from enfilade_ref import proto, walk, wrap
+from story import story
 
 LIBRARY = os.environ["ENFILADE_LIBRARY"]
 VAULT = ("n3", "n4", "n5")
@@ -62,6 +63,7 @@ class Holder:
         self.process.stdout.close()
 
 
+@story
 class LeakTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -121,7 +123,7 @@ class LeakTest(unittest.TestCase):
 
     # ---- the C client
 
-    def test_1_a_client_holds_secrets_only_where_they_are_locked_and_only_as_long_as_it_must(self):
+    def step_1_a_client_holds_secrets_only_where_they_are_locked_and_only_as_long_as_it_must(self):
         report_path = self.w.tmp / "own.json"
         client = self.start_in_the_vault("--report", report_path)
         midway = search.memory(client.pid)
@@ -186,7 +188,7 @@ class LeakTest(unittest.TestCase):
 
     # ---- the library
 
-    def test_2_a_workload_with_the_library_is_clean_when_it_has_freed_its_secret(self):
+    def step_2_a_workload_with_the_library_is_clean_when_it_has_freed_its_secret(self):
         with Holder(LIBRARY, self.w.config("own"), env=self.w.env) as holder:
             self.assertEqual(holder("plant " + self.canary["canary memory"].hex()), "planted")
             link = holder("unseal unlock-db")
@@ -207,7 +209,7 @@ class LeakTest(unittest.TestCase):
         safe = [r for r in regions if r.locked and r.undumped]
         return search.regions_labels(safe, needles), search.regions_labels([r for r in regions if r not in safe], needles)
 
-    def test_3_the_search_for_e_finds_a_key(self):
+    def step_3_the_search_for_e_finds_a_key(self):
         scalar = randomness.token_bytes(31)
         for number in (b"\0" + scalar, (b"\0" + scalar)[::-1]):
             with Holder() as holder:
@@ -217,7 +219,7 @@ class LeakTest(unittest.TestCase):
 
     # ---- nodes and tokends
 
-    def test_4_no_node_and_no_tokend_holds_a_secret_after_the_walks(self):
+    def step_4_no_node_and_no_tokend_holds_a_secret_after_the_walks(self):
         nonce = randomness.token_bytes(32)
         session, needles = self.sessions[0], self.needles("environment")
         public = search.Needles({node["name"]: node["kem"] for node in session.roster["nodes"] if node["kem"]})
@@ -237,7 +239,7 @@ class LeakTest(unittest.TestCase):
 
     # ---- cores
 
-    def test_5_no_process_leaves_a_core(self):
+    def step_5_no_process_leaves_a_core(self):
         self.core_pattern()
         node = "n7"
         client = self.start_in_the_vault()
@@ -278,7 +280,7 @@ class LeakTest(unittest.TestCase):
         if pathlib.Path(CORE_PATTERN).read_text().startswith(("|", "/")):
             self.addCleanup(setting.Setting(CORE_PATTERN, "core").release)
 
-    def test_5_no_key_is_touched_before_memory_is_locked_and_dumps_are_forbidden(self):
+    def step_5_no_key_is_touched_before_memory_is_locked_and_dumps_are_forbidden(self):
         """Where nothing can be locked, what handles keys says so, and the rest works."""
         bare = ["setpriv", "--bounding-set", "-ipc_lock", "prlimit", "--memlock=0", world.BIN / "enfilade"]
         new, net, status = self.w.tmp / "new", self.w.net, self.w.net / "config/status.note"
@@ -296,7 +298,7 @@ class LeakTest(unittest.TestCase):
             done = world.execute([*bare, *words], self.w.env)
             self.assertEqual(done.code, 0, done.err)
 
-    def test_5_a_test_that_is_killed_leaves_the_machine_as_it_was(self):
+    def step_5_a_test_that_is_killed_leaves_the_machine_as_it_was(self):
         path = self.w.tmp / "setting"
         path.write_text("|before %p\n")
         code = ("import sys, setting; "
@@ -309,7 +311,7 @@ class LeakTest(unittest.TestCase):
 
     # ---- disks
 
-    def test_6_no_log_no_state_and_no_export_holds_a_secret(self):
+    def step_6_no_log_no_state_and_no_export_holds_a_secret(self):
         denied = self.w.walk(config="stranger")[0]
         (self.w.tmp / "denied.stderr").write_text(denied.err)
         for denial in world.denial_ids(denied.err)[:2]:
@@ -331,7 +333,7 @@ class LeakTest(unittest.TestCase):
         files = {(f"net/nodes/{n}/pin", label) for n in world.HSM for label in (f"PIN of {n}", f"PIN of {n}, raw")}
         self.assertEqual(found, files | {("net/run/n1.node.log", "canary log"), ("tmp/copy/data.mdb", "canary state")})
 
-    def test_7_every_store_and_export_that_was_searched_has_the_walks(self):
+    def step_7_every_store_and_export_that_was_searched_has_the_walks(self):
         for walk_id, nodes in self.walk_ids.items():
             needle = search.Needles({"walk": walk_id})
             for node in nodes:
@@ -341,7 +343,7 @@ class LeakTest(unittest.TestCase):
 
     # ---- the network
 
-    def test_8_no_packet_holds_a_secret(self):
+    def step_8_no_packet_holds_a_secret(self):
         self.send(self.canary["canary packet"])
         self.send(self.canary["canary split packet"][:13], self.canary["canary split packet"][13:])
         self.capture.stop()
@@ -367,7 +369,7 @@ class LeakTest(unittest.TestCase):
             for piece in pieces:
                 line.sendall(piece)
 
-    def test_9_even_inside_tls_nothing_is_open(self):
+    def step_9_even_inside_tls_nothing_is_open(self):
         for session in self.sessions:
             spoken = b"\0".join(session.spoken)
             self.assertEqual(self.needles(text=True).labels(spoken), set())

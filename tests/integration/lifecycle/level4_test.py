@@ -11,12 +11,14 @@ from unittest import mock
 import founded
 import releases
 import world
+from story import story
 from world import until
 
 NODES = ("n1", "n2", "n3", "n4", "c1")
 VALUES = {"shop/small": "open sesame", "shop/large": "0123456789abcdef" * 8192}
 
 
+@story
 class Upgrade(unittest.TestCase):
     """The cases run in the order of their names."""
 
@@ -80,7 +82,7 @@ class Upgrade(unittest.TestCase):
     def raise_level(self, **how):
         return self.w.on("c1", "document", "status", "--level", 4, **how)
 
-    def test_1_what_new_programs_store_at_level_3_survives_a_downgrade(self):
+    def step_1_what_new_programs_store_at_level_3_survives_a_downgrade(self):
         for node in NODES:
             self.replace(node, self.new)
         self.w.on("frank", "secret", "put", "shop/later", stdin=b"later")
@@ -90,7 +92,7 @@ class Upgrade(unittest.TestCase):
             self.replace(node, self.old)
         self.assert_both_releases_open(VALUES | {"shop/later": "later"})
 
-    def test_2_workloads_open_throughout_and_the_level_waits_for_the_last_node(self):
+    def step_2_workloads_open_throughout_and_the_level_waits_for_the_last_node(self):
         with self.workloads_opening():
             for node in NODES[1:]:
                 self.replace(node, self.new)
@@ -100,7 +102,7 @@ class Upgrade(unittest.TestCase):
             self.raise_level()
         self.assert_both_releases_open(VALUES)
 
-    def test_3_a_secret_of_the_old_release_is_removed_and_restored(self):
+    def step_3_a_secret_of_the_old_release_is_removed_and_restored(self):
         w = self.w
         w.on("frank", "secret", "rm", "shop/large", "--yes")
         self.assertIn("enfilade secret restore shop/large", w.on("web-1", "secret", "get", "shop/large", code=None).err)
@@ -109,7 +111,7 @@ class Upgrade(unittest.TestCase):
         w.on("frank", "secret", "restore", "shop/large")
         self.assert_both_releases_open(VALUES)
 
-    def test_4_the_old_command_stores_and_the_new_one_rolls_back(self):
+    def step_4_the_old_command_stores_and_the_new_one_rolls_back(self):
         first = json.loads(self.w.on("frank", "secret", "put", "shop/both", "--json", stdin=b"first").out)["version"]
         self.run_with(self.old, "frank", "secret", "put", "shop/both", stdin=b"second")
         self.assert_both_releases_open({"shop/both": "second"})

@@ -8,6 +8,7 @@ import unittest
 
 import resealing
 import world
+from story import story
 
 SECRETS = {1: "the first secret", 2: "the second secret", 3: "".join(f"{i:07} " for i in range(5 * 8192)), 4: "not on n2"}
 
@@ -16,6 +17,7 @@ def contents(folder):
     return {path.name: path.read_bytes() for path in folder.iterdir()}
 
 
+@story
 class Reseal(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -39,7 +41,7 @@ class Reseal(unittest.TestCase):
         self.assertEqual(got, code, lines)
         return [lines[number].get(key) for number in SECRETS]
 
-    def test_1_what_if(self):
+    def step_1_what_if(self):
         self.assertEqual(self.margins("--without", "n3")[1], (1, 1, ["n3"]))
         self.assertEqual(self.w.enfilade("network", "status", "--envelopes", "--without", "n3").code, 4)
         self.assertEqual(self.outcomes("--dry-run"), ["unchanged"] * 4)
@@ -53,7 +55,7 @@ class Reseal(unittest.TestCase):
         self.assertEqual(resealing.reseal(self.w, self.new, self.payloads), (2, {}))
         self.assertFalse(self.new.exists())
 
-    def test_2_the_watcher_sees_a_node_go_and_the_status_what_leans_on_it(self):
+    def step_2_the_watcher_sees_a_node_go_and_the_status_what_leans_on_it(self):
         text = self.w.config().read_text()
         self.w.config("host").write_text(re.sub(r"(?m)^nodes:.*\n( .*\n)+", f"nodes: [{{node: n1, control: {self.w.state('n1')}/control}}]\n", text))
         shown = self.w.dir / "shown"
@@ -70,13 +72,13 @@ class Reseal(unittest.TestCase):
         self.assertIn("3 of 4 envelopes lack a member", said)
         self.w.run("document", "status", "--network", self.w.net, "--revoke-node", "n2")
 
-    def test_3_nothing_is_made_unless_a_server_confirms_the_generation(self):
+    def step_3_nothing_is_made_unless_a_server_confirms_the_generation(self):
         self.w.localnet("stop", "c1")
         self.assertIn("no server reported which version", self.outcomes(code=4, key="text")[0])
         self.w.localnet("start", "c1")
         self.assertEqual(contents(self.new), {})
 
-    def test_4_a_batch_that_is_killed_goes_on(self):
+    def step_4_a_batch_that_is_killed_goes_on(self):
         [payload] = self.payloads.iterdir()
         aside = payload.rename(self.w.dir / "aside")
         os.mkfifo(payload)  # where the batch stops
@@ -94,7 +96,7 @@ class Reseal(unittest.TestCase):
         self.assertFalse(world.files_find(self.new, {number: secret[:32].encode() for number, secret in SECRETS.items()}))
         self.assertEqual(list((self.w.net / "client").rglob("envelope-*")), [])
 
-    def test_5_a_secret_that_was_replaced_meanwhile_is_not_brought_back(self):
+    def step_5_a_secret_that_was_replaced_meanwhile_is_not_brought_back(self):
         self.assertEqual(self.outcomes("--drop", "n2", code=5, key="error")[0], "equivocation")
         resealing.envelope(self.w, 2, self.w.served, "newer", "--generation", 2)
         world.until(lambda: self.margins()[2][0] == 2, 20, "the server has generation 2")
@@ -102,7 +104,7 @@ class Reseal(unittest.TestCase):
         (self.new / f"envelope-{2:032x}.note").unlink()
         self.assertEqual(self.outcomes(key="generation"), [2, 3, 2, 1])
 
-    def test_6_all_open_after_a_second_loss(self):
+    def step_6_all_open_after_a_second_loss(self):
         for path in self.new.iterdir():
             shutil.copy(path, self.payloads if path.suffix == ".payload" else self.w.served)
         world.until(lambda: not any(lost for *_, lost in self.margins().values()), 20, "nothing leans on n2")

@@ -15,6 +15,7 @@ import copies
 import load
 from enfilade_ref import cosign, documents, note, proto, tree
 from enfilade_ref.refuse import Refused
+from story import story
 
 MEMBERS = ("gate:1:n1,n2", "vault:2:n3,n4", "final:1:n6")  # n5 and n7 only mirror: they may go and come
 AUTHORS = ("n1", "n2", "n3", "n4", "n6")
@@ -93,6 +94,7 @@ class Follower(load.Worker):
         seen.setdefault("entries", []).append(release["link"]["entry"])
 
 
+@story
 class RosterTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -181,7 +183,7 @@ class RosterTest(unittest.TestCase):
 
     # ---- the story
 
-    def test_1_changes_under_load(self):
+    def step_1_changes_under_load(self):
         w, started = self.w, time.monotonic()
         with load.Load(w, WORKERS, "roster", Follower, lose=0.02, repeat=0.05, rest_s=0.3) as running:
             self.walked(running)
@@ -209,7 +211,7 @@ class RosterTest(unittest.TestCase):
         return [(seen["node"], entry, receipt, rosters) for seen in self.visits
                 for entry, receipt, rosters in zip(seen.get("entries", []), seen["receipts"], seen.get("rosters", []))]
 
-    def test_2_every_receipt_holds_under_its_roster(self):
+    def step_2_every_receipt_holds_under_its_roster(self):
         """By the policy files that were saved while that roster was in force; the newest one does not know n4's old key, nor n5."""
         count = {version: 0 for version in self.versions}
         stale = 0
@@ -225,7 +227,7 @@ class RosterTest(unittest.TestCase):
         self.assertGreater(stale, 0, "no receipt needs the roster of its time: this test shows nothing")
         print(f"receipts valid under rosters {count}, none invalid; {stale} need the roster of their time", flush=True)
 
-    def test_3_offline_with_the_files_saved_before(self):
+    def step_3_offline_with_the_files_saved_before(self):
         """`enfilade audit receipt` with no configuration in reach: one receipt of each log and roster."""
         checked = {}
         for node, entry, receipt, (_, version) in self.receipts():
@@ -241,7 +243,7 @@ class RosterTest(unittest.TestCase):
             checked[version, node] = True
         self.assertGreaterEqual(len(checked), len(self.versions) * 4)
 
-    def test_4_nobody_was_left_behind(self):
+    def step_4_nobody_was_left_behind(self):
         nodes = [n for n in world.HSM if n != "n5"]
         copies.settle(self.w, nodes)
         self.assertEqual([copies.forks(self.w, node) for node in nodes], [[]] * len(nodes))
@@ -258,7 +260,7 @@ class RosterTest(unittest.TestCase):
         """The version in force there; None: it has none. A node that is gone ends the test."""
         return {d["type"]: d["version"] for d in self.w.status()[node]["documents"]}.get(kind)
 
-    def test_5_the_new_root_comes_before_its_roster(self):
+    def step_5_the_new_root_comes_before_its_roster(self):
         w, version = self.w, newest(self.w) + 1
         root = w.document("root").text
         keys = {role: re.search(rb"  - role: %s\n.*\n    keys: (.*)\n" % role, root)[1] for role in (b"roster", b"inventory")}

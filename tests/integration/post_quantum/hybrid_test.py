@@ -18,6 +18,7 @@ import post_quantum
 import testnet
 import world
 from enfilade_ref import client, documents, envelope, mlkem, wrap
+from story import story
 
 if not post_quantum.IS_AVAILABLE:
     print("skipped: this OpenSSL lacks ML-KEM; tests/debian13 runs this test")
@@ -85,6 +86,7 @@ def flags_of_regions_with(pid, needles):
                 if permissions.startswith("rw") and end - start < world.SHADOW and world.region_find(memory, start, end, needles, 32)]
 
 
+@story
 class Hybrid(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -97,7 +99,7 @@ class Hybrid(unittest.TestCase):
             post_quantum.unchecked_session(w, name, "plain", **how).visit("n1", 1, 1)
         self.assertEqual(caught.exception.code, code)
 
-    def test_01_running_nodes_add_their_keys(self):
+    def step_01_running_nodes_add_their_keys(self):
         net.person("owner-dba").run("secret", "put", "old", stdin=b"an old value")
         w.add_secret("resealed", "unlock")
         w.seal(name="resealed", out=w.client_envelope("resealed"))
@@ -112,17 +114,17 @@ class Hybrid(unittest.TestCase):
         self.assertEqual(pids, [w.pid(node, "tokend") for node in testnet.NODES])
         self.assertEqual(opened("unlock").out, testnet.SECRET)
 
-    def test_02_an_entry_cannot_drop_the_key(self):
+    def step_02_an_entry_cannot_drop_the_key(self):
         (w.dir / "dropped.entry").write_text(re.sub(r"# mlkem: .*\n", "", (w.dir / "n1.entry").read_text()))
         self.assertIn("shares depend on it", admit("dropped.entry", code=2).err)
 
-    def test_02_a_new_node_joins_with_its_key_and_keeps_it(self):
+    def step_02_a_new_node_joins_with_its_key_and_keeps_it(self):
         join = ["node", "join", "n5", "--dir", w.dir / "n5", "--documents", w.served, "--root-hash", w.root_hash, "--address",
                 f"{w.address('n5')}:{world.PORT}", "--region", "east", "--operator", "op5", "--json"]
         first, again = (json.loads(w.run(*join, *option).out)["fingerprint"] for option in (["--post-quantum"], []))
         self.assertEqual((first, set(documents.parse((w.dir / "n5.entry").read_bytes()).mlkem_keys())), (again, {"n5"}))
 
-    def test_03_lint_and_diff_name_what_stays_classical(self):
+    def step_03_lint_and_diff_name_what_stays_classical(self):
         self.assertIn(("classical", ""), remarks("lint", w.policy, code=0))
         draft = w.dir / "draft.policy"
         draft.write_text(w.policy_text(post_quantum.TRANSITION + STAGES, version=2))
@@ -134,7 +136,7 @@ class Hybrid(unittest.TestCase):
         self.assertLessEqual({("shut", self.classical_id), ("classical-value", self.classical_id)}, set(remarks("diff", w.policy, draft, code=0)))
         self.assertEqual(remarks("diff", draft, w.policy, code=3)["post_quantum", ""]["topic"], "weaker")
 
-    def test_04_during_the_transition_new_values_are_hybrid_and_old_ones_open(self):
+    def step_04_during_the_transition_new_values_are_hybrid_and_old_ones_open(self):
         activate(post_quantum.TRANSITION)
         w.add_secret("new", "unlock")
         self.assertIn("n4 has no ML-KEM key", w.seal(name="new", to=("gate:1:n1,n4", "final:1:n3"), code=3).err)
@@ -142,14 +144,14 @@ class Hybrid(unittest.TestCase):
         self.assertTrue(sealed(w.client_envelope("new")).is_hybrid)
         self.assertEqual([opened(name).out for name in ("new", "unlock")], ["a new value", testnet.SECRET])
 
-    def test_05_secret_list_says_which_values_to_change(self):
+    def step_05_secret_list_says_which_values_to_change(self):
         owner = net.person("owner-dba")
         owner.run("secret", "put", "fresh", stdin=b"a fresh value")
         rows = json.loads(owner.run("secret", "list", "--json").out)["secrets"]
         self.assertEqual({row["name"]: row["sealing"] for row in rows}, {"fresh": "hybrid", "old": "classical"})
         self.assertRegex(owner.run("secret", "list").out, r"old was sealed classically.*change its value")
 
-    def test_06_resealing_remembers_that_a_value_was_classical(self):
+    def step_06_resealing_remembers_that_a_value_was_classical(self):
         source = w.client_envelope("resealed")
         for out in (w.dir / "second", w.dir / "third"):
             out.mkdir()
@@ -157,12 +159,12 @@ class Hybrid(unittest.TestCase):
             source = out / source.name
             self.assertEqual((sealed(source).is_hybrid, sealed(source).comments("value")), (True, ["once-classical"]))
 
-    def test_07_the_nodes_open_what_the_reference_seals(self):
+    def step_07_the_nodes_open_what_the_reference_seals(self):
         w.add_secret("reference", "unlock")
         post_quantum.reference_seals(w, "reference", "plain", MEMBERS, b"from Python", w.document("roster").mlkem_keys())
         self.assertEqual(opened("reference").out, "from Python")
 
-    def test_08_the_reference_opens_a_share_only_with_both_keys(self):
+    def step_08_the_reference_opens_a_share_only_with_both_keys(self):
         seal_key, seed = wrap.key_from_scalar(os.urandom(31).rjust(32, b"\0")), os.urandom(64)
         roster = w.document("roster")
         text = roster.text.decode().replace(f"\nversion: {roster['version']}\n", "\nversion: 99\n")
@@ -180,13 +182,13 @@ class Hybrid(unittest.TestCase):
         for keys in ((seal_key, None, os.urandom(64)), (wrap.key_from_scalar(b"\1" * 32), None, seed)):
             self.assertRaisesRegex(client.Refused, "integrity", envelope.share_at_node, made, 1, 1, *keys)
 
-    def test_09_a_node_refuses_a_classical_key_exchange(self):
+    def step_09_a_node_refuses_a_classical_key_exchange(self):
         for name in ("new", "unlock"):
             self.denied("tls", name, classical_tls=True)
             session = post_quantum.unchecked_session(w, name, "plain")
             session.share(session.visit("n1", 1, 1))
 
-    def test_10_a_workload_sends_nothing_over_a_classical_key_exchange(self):
+    def step_10_a_workload_sends_nothing_over_a_classical_key_exchange(self):
         w.localnet("stop", "n3")
         w.localnet("start", "n3", env=CLASSICAL_TLS)
         self.assertIn("X25519MLKEM768, which the node does not offer", opened("new", code=3).err)
@@ -194,13 +196,13 @@ class Hybrid(unittest.TestCase):
         w.localnet("stop", "n3")
         w.localnet("start", "n3")
 
-    def test_11_a_classical_envelope_for_the_policy_is_refused(self):
+    def step_11_a_classical_envelope_for_the_policy_is_refused(self):
         w.add_secret("downgraded", "unlock")
         post_quantum.reference_seals(w, "downgraded", "plain", MEMBERS, b"classical", {})
         self.assertIn("sealed classically", opened("downgraded", code=3).err)
         self.denied("policy", "downgraded")
 
-    def test_12_required_closes_classical_envelopes(self):
+    def step_12_required_closes_classical_envelopes(self):
         w.publish_next_policy(post_quantum.REQUIRED + STAGES)
         self.assertIn("must change the value", w.new_status().err)  # the status keeps the earlier policy, because secrets would close
         self.assertEqual(opened("unlock").out, testnet.SECRET)
@@ -210,7 +212,7 @@ class Hybrid(unittest.TestCase):
         self.denied("policy", "unlock")
         self.assertEqual(opened("new").out, "a new value")
 
-    def test_13_a_weaker_policy_downgrades_no_hybrid_envelope(self):
+    def step_13_a_weaker_policy_downgrades_no_hybrid_envelope(self):
         activate("")
         self.denied("tls", "new", classical_tls=True)
         out = w.dir / "fourth"
@@ -219,13 +221,13 @@ class Hybrid(unittest.TestCase):
         again = sealed(out / w.client_envelope("new").name)
         self.assertEqual((again.is_hybrid, again.comments("value")), (True, []))
 
-    def test_14_a_share_does_not_open_without_its_ciphertext(self):
+    def step_14_a_share_does_not_open_without_its_ciphertext(self):
         w.add_secret("stripped", "unlock")
         text = post_quantum.reference_seals(w, "stripped", "plain", MEMBERS, b"never", w.document("roster").mlkem_keys()).decode()
         w.client_envelope("stripped").write_text(signed_by_owner(re.sub(r" +mlkem: .*\n", "", text.partition("\n\n")[0] + "\n")))
         self.denied("token", "stripped")
 
-    def test_15_the_backup_has_the_key_and_only_locked_memory_has_it_in_the_clear(self):
+    def step_15_the_backup_has_the_key_and_only_locked_memory_has_it_in_the_clear(self):
         w.run("node", "backup", w.dir / "backup", "--dir", host("n1"))
         with tarfile.open(w.dir / "backup/tokens.tar") as archive:
             archive.extractall(w.dir / "tokens-after", filter="data")
@@ -240,7 +242,7 @@ class Hybrid(unittest.TestCase):
         regions = [flags for pid in w.token_pids("n1") for flags in flags_of_regions_with(pid, needles)]
         self.assertTrue(regions and all({"lo", "dd"} <= flags for flags in regions), regions)
 
-    def test_16_a_token_from_before_the_key_is_noticed(self):
+    def step_16_a_token_from_before_the_key_is_noticed(self):
         w.localnet("stop", "n1")
         for backup, is_noticed in (("early-backup", True), ("backup", False)):
             done = w.run("node", "restore", w.dir / backup, "--dir", w.dir / f"from-{backup}", "--documents", w.served, "--lose-log")
@@ -252,7 +254,7 @@ class Hybrid(unittest.TestCase):
         self.assertIn("restore a backup that has it", add_key("n1", code=2).err)
         self.assertIn("has no ML-KEM key", str(w.explain(world.denial_ids(opened("new", code=4).err)[0])))
 
-    def test_17_hybrid_secrets_share_a_walk_but_not_with_classical_ones(self):
+    def step_17_hybrid_secrets_share_a_walk_but_not_with_classical_ones(self):
         w.new_status("--level", "4")
         spread()
         names = [f"shared-{number}" for number in range(36)]

@@ -16,6 +16,7 @@ import repairs
 import testnet
 import world
 from enfilade_ref import mlkem, repair
+from story import story
 
 if not post_quantum.IS_AVAILABLE:
     print("skipped: this OpenSSL lacks ML-KEM; tests/debian13 runs this test")
@@ -24,6 +25,7 @@ if not post_quantum.IS_AVAILABLE:
 STAGES = testnet.stages(testnet.stage("gate"), testnet.stage("vault", need=2))
 
 
+@story
 class Lifetime(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -63,7 +65,7 @@ class Lifetime(unittest.TestCase):
         os.kill(self.w.pid("c1"), signal.SIGHUP)
         world.until(lambda: all(self.w.has_status(row) for name, row in self.w.status().items() if self.w.running(name)), 10, "the status spreads")
 
-    def test_1_a_rotated_key(self):
+    def step_1_a_rotated_key(self):
         w, before = self.w, self.w.document("roster").mlkem_keys()
         key_rotation.step(w, "n3", "rotate", "keys")
         self.assertEqual(self.repaired(), 1)
@@ -73,18 +75,18 @@ class Lifetime(unittest.TestCase):
         self.assertEqual(w.document("roster").mlkem_keys(), before)
         self.check_records("n3")
 
-    def test_2_a_moved_share(self):
+    def step_2_a_moved_share(self):
         self.assertEqual(self.repaired("--replace", "n1=n5"), 1)
         self.w.localnet("kill", "n1")
         self.check_records("n3", "n5")
 
-    def test_3_a_rebuilt_share(self):
+    def step_3_a_rebuilt_share(self):
         self.revoke("n4")
         self.assertEqual(self.repaired("--replace", "n4=n6"), 1)
         self.w.localnet("kill", "n2")
         self.check_records("n3", "n5", "n6")
 
-    def test_4_a_recovery_without_nodes(self):
+    def step_4_a_recovery_without_nodes(self):
         w = self.w
         w.localnet("kill")
         w.run("recover", "request", w.served / f"envelope-{w.secrets['unlock'].id}.note", "--reason", "a drill", "--out", "request")

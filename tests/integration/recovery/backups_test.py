@@ -17,6 +17,7 @@ import libenfilade
 import releases
 import world
 from founded import Founded
+from story import story
 from world import until
 
 NODES = ("c1", "n1", "n2", "n3", "n4")
@@ -92,6 +93,7 @@ class Case(unittest.TestCase):
         return [self.w.finish(node) for node in list(self.w.waiting)]
 
 
+@story
 class Backups(Case):
     @classmethod
     def setUpClass(cls):
@@ -104,7 +106,7 @@ class Backups(Case):
         asked = self.w.on("frank", "secret", "destroy", name, "--yes", code=3)
         self.w.sign("grace", change=re.search(r"change sign ([0-9a-f]+)", asked.out + asked.err)[1])
 
-    def test_1_a_backup_with_keys_holds_the_data(self):
+    def step_1_a_backup_with_keys_holds_the_data(self):
         self.assertIn("No node reports a backup", self.w.on("carol", "network", "status", code=None).out)
         self.put("shop/db", "one")
         self.put("shop/large", LARGE)
@@ -117,7 +119,7 @@ class Backups(Case):
         status = json.loads(self.w.on("carol", "network", "status", "--json", code=None).out)
         self.assertEqual(status["last_backup_node"], "n4")
 
-    def test_2_data_only_has_no_key_and_repairs_itself(self):
+    def step_2_data_only_has_no_key_and_repairs_itself(self):
         pin = (self.w.etc("n1") / "pin").read_bytes().strip()
         for path in filter(lambda path: path.is_file(), self.shared.rglob("*")):
             self.assertNotIn(b"PRIVATE KEY", path.read_bytes(), path)
@@ -135,7 +137,7 @@ class Backups(Case):
         (self.w.dir / "other/n1/root-hash").write_text("00" * 32)
         self.assertIn("another network", self.w.node("n1", "backup", "--data-only", self.w.dir / "other", code=2).err)
 
-    def test_3_an_import_brings_back_a_large_value(self):
+    def step_3_an_import_brings_back_a_large_value(self):
         for path in (path for node in NODES for path in self.payloads(node)):
             path.unlink()
         self.assertEqual(self.get("shop/large"), "")
@@ -145,12 +147,12 @@ class Backups(Case):
         self.assertEqual(self.w.node("c1", "import", self.shared).err.count("large value of version 1 of shop/large came back"), 1)
         self.assertEqual(self.get("shop/large"), LARGE)
 
-    def test_4_a_working_network_is_not_restored(self):
+    def step_4_a_working_network_is_not_restored(self):
         refused = self.w.on("n3", "network", "restore", self.shared, "--dir", self.w.etc("n3"), code=2)
         self.assertIn("a majority of the nodes works", refused.err)
         self.assertTrue(self.w.running("n3"))
 
-    def test_5_a_majority_is_lost(self):
+    def step_5_a_majority_is_lost(self):
         w = self.w
         self.put("shop/removed", "its first version is destroyed")
         self.put("shop/removed", LARGE[::-1])
@@ -202,7 +204,7 @@ class Backups(Case):
         self.assertEqual(self.get("shop/db"), "three")
         w.on("carol", "audit", "verify")
 
-    def test_6_a_single_disk_is_lost_afterwards(self):
+    def step_6_a_single_disk_is_lost_afterwards(self):
         w = self.w
         w.kill("n4")
         shutil.rmtree(w.state("n4") / "store")
@@ -210,7 +212,7 @@ class Backups(Case):
         until(lambda: w.on("carol", "network", "status", code=None).code == 0, 30, "n4 has its log again")
         w.on("carol", "audit", "verify")
 
-    def test_7_newer_documents_in_caches(self):
+    def step_7_newer_documents_in_caches(self):
         """A policy, a revocation and a large value come after the last backup. A running workload has all of them."""
         w = self.w
         self.change.unlink()
@@ -248,7 +250,7 @@ class Backups(Case):
         self.put("shop/db", "four")
         self.assertEqual(self.get("shop/db"), "four")
 
-    def test_8_deleted_data_leaves_the_backup(self):
+    def step_8_deleted_data_leaves_the_backup(self):
         self.save_data("n1")
         gone = self.shared / "n1/envelopes" / ("0" * 64 + ".note")
         foreign = self.shared / "n1/notes.txt"

@@ -16,6 +16,7 @@ import founded
 import releases
 import world
 from backups_test import DAY_S, LARGE, NODES, SIGNERS, Case
+from story import story
 from world import until
 
 INCOMPLETE = 5
@@ -48,6 +49,7 @@ def snapshot(directory):
     return {path: (path.stat().st_mtime_ns, path.is_file() and path.read_bytes()) for path in directory.rglob("*")}
 
 
+@story
 class Damage(Case):
     @classmethod
     def setUpClass(cls):
@@ -117,7 +119,7 @@ class Damage(Case):
             if (self.earlier / name).exists():
                 yield self.backup / name, (self.earlier / name).read_bytes(), None
 
-    def test_1_status_warns_until_both_kinds_of_backup_exist(self):
+    def step_1_status_warns_until_both_kinds_of_backup_exist(self):
         self.assertIn("has backed up the data", self.warnings(self.first_status))
         self.assertIn("keys of c1, n1, n2, n3, n4 were never backed up", self.warnings(self.first_status))
         self.assertEqual(self.first_status["state"], "warning")
@@ -130,7 +132,7 @@ class Damage(Case):
         self.w.on("carol", "network", "status", "--html", "page.html")
         self.assertIn("older than a day", (self.w.home("carol") / "page.html").read_text())
 
-    def test_1_a_jump_of_the_clock_does_not_date_a_backup(self):
+    def step_1_a_jump_of_the_clock_does_not_date_a_backup(self):
         w = self.w
         for jump_s in (31 * DAY_S, -31 * DAY_S):
             with self.subTest(jump_s=jump_s):
@@ -147,7 +149,7 @@ class Damage(Case):
         recorded.write_text(str(int(recorded.read_text()) + DAY_S * 1000))
         self.assertIn("dated in the future", self.warnings())
 
-    def test_2_the_check_notices_the_date_and_a_key_backup_below(self):
+    def step_2_the_check_notices_the_date_and_a_key_backup_below(self):
         def notices(directory, days):
             env = {key: value for key, value in self.w.env_of("auditor").items() if key != "ENFILADE_SHIFT_FILE"}
             env["ENFILADE_SHIFT_S"] = str(days * DAY_S)
@@ -160,7 +162,7 @@ class Damage(Case):
         above = shutil.copytree(self.w.dir / "keys-n1", self.w.dir / "above/keys").parent
         self.assertIn("above/keys is a key backup", notices(above, 0))
 
-    def test_2_the_check_changes_nothing_and_needs_no_host(self):
+    def step_2_the_check_changes_nothing_and_needs_no_host(self):
         before = snapshot(self.shared)
         found = self.check(self.shared)
         self.assertEqual((found["secrets"], found["lost"], found["faults"], found["notices"]), (len(VALUES), [], [], []))
@@ -168,7 +170,7 @@ class Damage(Case):
         self.assertEqual((snapshot(self.shared), snapshot(self.w.home("auditor"))), (before, {}))
         self.check(self.w.home("auditor"), INCOMPLETE)
 
-    def test_3_the_check_names_the_damage_and_the_next_run_repairs_it(self):
+    def step_3_the_check_names_the_damage_and_the_next_run_repairs_it(self):
         for path, older, secret in self.each_kind():
             for way in WAYS:
                 with self.subTest(file=path.name, way=way):
@@ -182,7 +184,7 @@ class Damage(Case):
                     self.save_data("c1")
                     self.assertEqual(self.check(self.shared)["secrets"], len(VALUES))
 
-    def test_3_a_damaged_large_value_is_repaired(self):
+    def step_3_a_damaged_large_value_is_repaired(self):
         path = self.newest("large-value")
         content = path.read_bytes()
         damage(path, "one bit", None)
@@ -190,7 +192,7 @@ class Damage(Case):
         self.assertTrue(path.read_bytes() == content)
         self.assertEqual(saved["files_repaired"], 1)
 
-    def test_4_an_import_refuses_what_could_bring_an_older_value(self):
+    def step_4_an_import_refuses_what_could_bring_an_older_value(self):
         self.newest("envelope", "shop/db").unlink()
         self.assertIn("envelope 2 of shop/db", self.w.node("n1", "import", self.shared, code=INCOMPLETE).err)
         self.w.node("n1", "import", self.shared, "--allow-incomplete")
@@ -199,7 +201,7 @@ class Damage(Case):
         self.save_data("n1")
         self.assertIn("c1 lacks an intact copy of 1", self.w.node("n1", "import", self.shared).err)
 
-    def test_4_an_interrupted_copy_is_not_taken_for_an_earlier_release(self):
+    def step_4_an_interrupted_copy_is_not_taken_for_an_earlier_release(self):
         copy = self.w.dir / "interrupted/c1/envelopes"
         copy.mkdir(parents=True)
         shutil.copy(self.newest("envelope", "shop/db", self.earlier), copy)
@@ -213,13 +215,13 @@ class Damage(Case):
         keys = shutil.copytree(self.w.dir / "keys-n3", self.w.dir / "without-data", ignore=shutil.ignore_patterns("data"))
         self.assertIn("has no data", self.check(keys, INCOMPLETE)["faults"][0])
 
-    def test_5_the_previous_release_reads_new_backups(self):
+    def step_5_the_previous_release_reads_new_backups(self):
         old = releases.programs("0.4") / "enfilade"
         done = world.execute([old, "node", "import", self.shared, "--dir", self.w.etc("n1")], self.w.env_of("n1"))
         self.assertEqual(done.code, 0, done.err)
         self.assertIn("skipped files: 0", done.out)
 
-    def test_6_a_full_target_is_reported_and_pruned(self):
+    def step_6_a_full_target_is_reported_and_pruned(self):
         mounted = self.w.home("target")
         script = f"mount -t tmpfs -o size=8m tmpfs {mounted} && echo mounted && cat"
         with subprocess.Popen(["unshare", "-rm", "sh", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
@@ -245,7 +247,7 @@ class Damage(Case):
             self.assertEqual(self.save_data_with_uptime("c1", 8, target).code, 0)
             self.assertEqual((deleted.exists(), superseded.exists(), self.warnings()), (False, False, ""))
 
-    def test_7_a_key_backup_is_checked_and_becomes_outdated(self):
+    def step_7_a_key_backup_is_checked_and_becomes_outdated(self):
         w, keys, on_host = self.w, self.w.dir / "keys-n2", ("--dir", self.w.etc("n2"))
         self.assertEqual(self.check(keys, 0, "n2", on_host)["notices"], [])
         for path in filter(lambda path: path.is_file() and path.stat().st_size > 0, list(keys.iterdir())):
@@ -276,7 +278,7 @@ class Damage(Case):
             self.assertEqual((self.warnings(), self.check(keys, 0, "n2", on_host)["secrets"]), ("", len(VALUES)))
         shutil.rmtree(keys / "data")  # the next case needs c1's backup to be the only one with secrets
 
-    def test_8_a_restore_gives_the_right_value_or_names_the_secret(self):
+    def step_8_a_restore_gives_the_right_value_or_names_the_secret(self):
         w = self.w
         self.lose(*NODES)
         self.begin_restore(lost=NODES)

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # commands_test: the commands that sign, seal or publish, each run by its key holder from a connected machine.
-"""The cases share one network and run in the order of their names."""
 import json
 import re
 import shutil
@@ -10,10 +9,12 @@ import connected
 import many_devices
 import testnet
 import world
+from story import story
 
 STAGES = ("--stage", "gate:1:n1,n2", "--stage", "final:1:n3")
 
 
+@story
 class Commands(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -29,7 +30,7 @@ class Commands(unittest.TestCase):
     def seal(self, value, *options, code=0):
         return self.owner.run("seal", "--operation", "unlock", "--policy", "plain", *STAGES, "--in", "-", *options, stdin=value, code=code)
 
-    def test_a_seal_publishes_the_next_generation(self):
+    def step_a_seal_publishes_the_next_generation(self):
         self.assertIn("give --generation 2", self.seal(b"clash", "--id", self.id, code=2).err)
         done = self.seal(b"second", "--id", self.id, "--generation", 2)
         self.assertEqual(done.out, "")
@@ -38,7 +39,7 @@ class Commands(unittest.TestCase):
         self.assertIn(self.id, self.signer.run("document", "status", "--withdraw-older").err)
         self.arrives("status", self.id)
 
-    def test_b_envelopes_sealed_offline_are_published_later(self):
+    def step_b_envelopes_sealed_offline_are_published_later(self):
         (self.owner.home / "out").mkdir()
         ids = [f"{i:032x}" for i in range(1, 21)]
         for id_ in ids:
@@ -53,7 +54,7 @@ class Commands(unittest.TestCase):
         self.assertIn("nothing is due", self.owner.run("renew").err)
         self.assertEqual(len(list((self.owner.cache / "envelopes").iterdir())), 21)
 
-    def test_c_a_policy_waits_for_its_owner(self):
+    def step_c_a_policy_waits_for_its_owner(self):
         author = self.net.person("policy")
         (author.home / "draft").write_text(self.w.policy_text(testnet.gate_and_final(), version=2))
         (author.home / "rival").write_text(self.w.policy_text(testnet.gate_and_final(audit="confirmed"), version=2))
@@ -69,7 +70,7 @@ class Commands(unittest.TestCase):
         self.arrives("status", "name: plain\n    version: 2")
         self.assertEqual(self.w.enfilade("open", "unlock").out, "second")
 
-    def test_c_reseal_publishes_from_a_workload(self):
+    def step_c_reseal_publishes_from_a_workload(self):
         old = self.w.dir / "old.note"
         old.write_text(self.net.document("n1", "envelope", self.id))
         done = self.w.run("reseal", old, "--replace", "n2=n4", "--owner-key", self.w.owner_key, "--out", "resealed", "--publish", config="client")
@@ -77,7 +78,7 @@ class Commands(unittest.TestCase):
         self.arrives("envelope", "generation: 3", self.id)
         self.assertEqual(self.w.enfilade("open", "unlock").out, "second")
 
-    def test_d_renewing_by_name(self):
+    def step_d_renewing_by_name(self):
         self.assertIn("published roster, version 2", self.net.person("roster").run("document", "renew", "roster").err)
         self.arrives("roster", "\nversion: 2\n")
         self.assertIn("also needs the signature", self.net.person("policy").run("document", "renew", "plain", code=2).err)
@@ -89,7 +90,7 @@ class Commands(unittest.TestCase):
         self.arrives("status", "type: root\n    version: 2")
         self.assertIn("nothing is due", self.signer.run("renew").err)
 
-    def test_e_many_devices_travel_in_parts(self):
+    def step_e_many_devices_travel_in_parts(self):
         holder = self.net.person("inventory")
         ids, table = many_devices.table(self.w, 20000)  # more than one message holds
         self.assertIn("may not sign", self.owner.run("device", "enroll", "many", table, code=2).err)
@@ -101,11 +102,11 @@ class Commands(unittest.TestCase):
         listed = self.net.person("root-c").run("device", "list").out
         self.assertEqual((listed.count("\n"), listed.count("# revoked")), (20001, 3000))
 
-    def test_f_collateral_is_asked_of_every_node(self):
+    def step_f_collateral_is_asked_of_every_node(self):
         rows = json.loads(self.signer.run("collateral", "list", "--json").out)
         self.assertEqual({row["node"]: row["items"] for row in rows}, {node: [] for node in self.net.nodes})
 
-    def test_g_removing_a_node(self):
+    def step_g_removing_a_node(self):
         holder = self.net.person("roster")
         self.assertIn("would never open again", holder.run("node", "remove", "n3", code=2).err)  # its machine had no envelope
         self.assertIn("document status --revoke-node n4", holder.run("node", "remove", "n4", code=4).err)

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # connect_test: `enfilade connect` and `invite`, where commands find their configuration, and what --offline does.
-"""The cases share one network and run in the order of their names."""
 import json
 import re
 import shutil
@@ -10,9 +9,11 @@ import connected
 import many_devices
 import testnet
 import world
+from story import story
 from terminal import Terminal
 
 
+@story
 class Connect(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -27,7 +28,7 @@ class Connect(unittest.TestCase):
         self.assertEqual(done.code, code, done.err)
         return home, done
 
-    def test_a_newcomer_gets_a_private_key_and_no_rights(self):
+    def step_a_newcomer_gets_a_private_key_and_no_rights(self):
         person = self.net.person("dana")
         self.assertRegex(self.net.invitation, r"^[a-z0-9.:,@/-]+$")
         self.assertEqual(person.key.stat().st_mode & 0o777, 0o600)
@@ -36,7 +37,7 @@ class Connect(unittest.TestCase):
         self.assertEqual(sorted(file.name for file in person.cache.iterdir()), ["root-1.note", "roster.note"])
         self.assertIn("your key has no role", person.run("document", "status", code=3).err)
 
-    def test_b_connecting_again_keeps_the_key_and_added_lines(self):
+    def step_b_connecting_again_keeps_the_key_and_added_lines(self):
         person = self.net.person("status")
         person.config.write_text(person.config.read_text().replace("root_hash: ", "root_hash:\n  ") + "deadline_s: 77 # mine\n")
         shutil.rmtree(person.cache)
@@ -47,7 +48,7 @@ class Connect(unittest.TestCase):
         self.assertIn("deadline_s: 77 # mine\n", person.config.read_text())
         person.run("document", "status")
 
-    def test_c_a_wrong_invitation_writes_nothing(self):
+    def step_c_a_wrong_invitation_writes_nothing(self):
         good = self.net.invitation
         other_hash = good[:-1] + ("0" if good[-1] != "0" else "1")
         nobody = re.sub("@.*/", f"@{self.w.subnet}.99:7600/", good)
@@ -59,7 +60,7 @@ class Connect(unittest.TestCase):
                 self.assertIn(words, done.err)
                 self.assertEqual(list(home.iterdir()), [])
 
-    def test_d_another_configuration_is_not_overwritten(self):
+    def step_d_another_configuration_is_not_overwritten(self):
         before = self.w.config().read_text()
         self.assertIn("--replace", self.newcomer("eve", "connect", self.net.invitation, "--config", self.w.config(), code=2)[1].err)
         self.assertEqual(self.w.config().read_text(), before)
@@ -69,7 +70,7 @@ class Connect(unittest.TestCase):
         self.assertIn(person.vkey, person.run("connect", self.net.invitation, "--replace").out)
         self.assertIn(self.w.root_hash, person.config.read_text())
 
-    def test_e_where_the_configuration_is(self):
+    def step_e_where_the_configuration_is(self):
         elsewhere = self.w.dir / "xdg"
         self.newcomer("xdg", "connect", self.net.invitation, "--key", self.w.key_file("policy"), XDG_CONFIG_HOME=str(elsewhere))
         self.assertTrue((elsewhere / "enfilade/client.yaml").is_file())
@@ -77,7 +78,7 @@ class Connect(unittest.TestCase):
         self.assertIn("/nowhere.yaml", self.newcomer("xdg", "invite", code=2, XDG_CONFIG_HOME=str(elsewhere), ENFILADE_CONFIG="/nowhere.yaml")[1].err)
         self.assertRegex(self.net.person("status").run("open", "unlock", code=2).err, "/etc/enfilade/client.yaml: .*ENFILADE_CONFIG")
 
-    def test_f_a_node_host_reads_without_a_key(self):
+    def step_f_a_node_host_reads_without_a_key(self):
         person = self.net.person("operator")
         control = f"nodes: [{{node: n1, control: {self.w.state('n1')}/control}}]\n"
         person.config.write_text(re.sub(r"(?m)^key: .*\n", control, person.config.read_text()))
@@ -86,7 +87,7 @@ class Connect(unittest.TestCase):
         self.assertIn("right", person.run("network", "publish", person.cache / "roster.note", code=3).err)
         person.run("document", "status", "--key", self.w.key_file("status"))
 
-    def test_g_a_passphrase_is_asked_for_once(self):
+    def step_g_a_passphrase_is_asked_for_once(self):
         home, words = self.w.dir / "home/locked", "correct horse\n"
         home.mkdir()
         env = self.w.env | {"HOME": str(home)}
@@ -120,7 +121,7 @@ class Connect(unittest.TestCase):
         for node in self.net.nodes:
             world.until(lambda node=node: text in self.net.document(node, "root"), 5, f"{node} has the root")
 
-    def test_h_a_founding_root_is_replaced_by_its_successor(self):
+    def step_h_a_founding_root_is_replaced_by_its_successor(self):
         late = self.net.person("status")
         self.publish_root(many_devices.next_version_text(self.net.document("n1", "root")) + "# founding-root: yes\n")
         early = self.net.person("root-b")
@@ -137,7 +138,7 @@ class Connect(unittest.TestCase):
         late.run("connect", invitation)
         self.assertIn(successor, late.config.read_text())
 
-    def test_i_offline_uses_the_cache(self):
+    def step_i_offline_uses_the_cache(self):
         person = self.net.person("status")
         person.run("document", "status", "--allow-outage")
         before = (person.cache / "status.note").read_text()

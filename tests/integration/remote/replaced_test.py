@@ -1,14 +1,15 @@
 #!/usr/bin/python3
 # replaced_test: after keys were replaced, one lying node cannot bring back what the old keys signed.
-"""The cases share one network and run in the order of their names."""
 import re
 import unittest
 
 import connected
 import many_devices
 from impostor import Impostor
+from story import story
 
 
+@story
 class Replaced(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -32,7 +33,7 @@ class Replaced(unittest.TestCase):
         self.publisher.run("network", "publish", path, "--allow-outage")
         return person
 
-    def test_a_a_lifted_halt_stays_lifted_when_its_root_keys_are_gone(self):
+    def step_a_a_lifted_halt_stays_lifted_when_its_root_keys_are_gone(self):
         self.signer.run("document", "status", "--halt-policy", "plain", "--out", "halted")
         self.signer.run("document", "status", "--lift-halts", "--root-key", self.w.key_file("root-a"), "--root-key", self.w.key_file("root-b"))
         self.replace_key("root/b", "heidi")
@@ -42,7 +43,7 @@ class Replaced(unittest.TestCase):
         self.assertIn("GetDocuments", self.liar.asked)
         self.assertIn("halts: []", self.net.document("n1", "status"))
 
-    def test_b_a_replaced_status_key_cannot_add_to_the_next_status(self):
+    def step_b_a_replaced_status_key_cannot_add_to_the_next_status(self):
         self.signer.run("document", "status", "--offline", "--revoke-device", "web-1", "--out", "draft")
         text = re.sub(r"\nversion: \d+", "\nversion: 999999", (self.signer.home / "draft").read_text().partition("\n\n")[0]) + "\n"
         successor = self.replace_key("status", "karl")

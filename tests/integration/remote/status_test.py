@@ -9,6 +9,7 @@ import unittest
 import connected
 import logins
 import world
+from story import story
 
 DEVICES = ("web-1", "down", "minority", "left", "right", "slow", "cached", *(f"race-{i}" for i in range(4)))
 
@@ -17,6 +18,7 @@ def version(note):
     return int(re.search(r"\nversion: (\d+)\n", note)[1])
 
 
+@story
 class Status(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -39,7 +41,7 @@ class Status(unittest.TestCase):
         """The same key on another machine."""
         return self.net.person(name, "--key", self.signer.key)
 
-    def test_a_missing_node_is_named_and_a_second_run_completes(self):
+    def step_a_missing_node_is_named_and_a_second_run_completes(self):
         self.w.localnet("kill", "n2")
         self.assertIn("3 of 4 nodes have it", self.signer.run("document", "status").err)
         done = self.signer.run("document", "status", "--revoke-device", "down", code=4)
@@ -49,7 +51,7 @@ class Status(unittest.TestCase):
         self.signer.run("document", "status", "--revoke-device", "down")
         self.assert_everywhere("down")
 
-    def test_b_nothing_is_signed_with_a_minority(self):
+    def step_b_nothing_is_signed_with_a_minority(self):
         before = self.net.document("n1", "status")
         self.w.localnet("kill", "n2", "c1")
         done = self.signer.run("document", "status", "--revoke-device", "minority", code=4)
@@ -57,7 +59,7 @@ class Status(unittest.TestCase):
         self.assertEqual((self.net.document("n1", "status"), (self.signer.cache / "status.note").read_text()), (before, before))
         self.start("n2", "c1")
 
-    def test_c_a_hanging_node_costs_little(self):
+    def step_c_a_hanging_node_costs_little(self):
         self.w.freeze([self.w.pid("n3")])
         try:
             self.assertLess(self.signer.run("document", "status").seconds, world.promised(2))
@@ -65,7 +67,7 @@ class Status(unittest.TestCase):
         finally:
             self.w.thaw([self.w.pid("n3")])
 
-    def test_d_signers_at_once_lose_nothing(self):
+    def step_d_signers_at_once_lose_nothing(self):
         people = [self.copy_of_signer(f"racer-{i}") for i in range(4)]
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(lambda i: people[i].run("document", "status", "--revoke-device", f"race-{i}", "--out", "signed"), range(4)))
@@ -73,7 +75,7 @@ class Status(unittest.TestCase):
         for node in self.net.nodes:
             self.assertEqual(self.net.document(node, "status").count("race-"), 4)
 
-    def test_e_diverged_statuses_are_merged(self):
+    def step_e_diverged_statuses_are_merged(self):
         self.signer.run("document", "status")
         self.signer.run("document", "status", "--offline", "--revoke-device", "left", "--halt-node", "c1", "--out", "left")
         self.signer.run("document", "status", "--offline", "--revoke-device", "right", "--out", "right")
@@ -93,13 +95,13 @@ class Status(unittest.TestCase):
         for node in self.net.nodes:
             world.until(lambda node=node: all(word in self.net.document(node, "status") for word in ("left", "right", "node: c1")), 5, "merged")
 
-    def test_e_a_status_that_only_the_cache_has_is_not_taken_for_published(self):
+    def step_e_a_status_that_only_the_cache_has_is_not_taken_for_published(self):
         self.signer.run("document", "status")
         self.signer.run("document", "status", "--offline", "--revoke-device", "cached", "--out", self.signer.cache / "status.note")
         self.assertIn("renewed status", self.signer.run("renew").err)
         world.until(lambda: "cached" in self.net.document("n1", "status"), 5, "n1 has the revocation")
 
-    def test_f_lifting_is_published_with_the_last_signature(self):
+    def step_f_lifting_is_published_with_the_last_signature(self):
         self.signer.run("document", "status", "--halt-node", "c1")
         self.assertIn("needs more signatures", self.signer.run("document", "status", "--lift-halts", code=2).err)
         self.signer.run("document", "status", "--lift-halts", "--out", "lift")
@@ -112,7 +114,7 @@ class Status(unittest.TestCase):
         self.signer.run("document", "status", "--revoke-device", "down")  # its cache still has the halt
         self.assertNotIn("node: c1", self.net.document("n1", "status"))
 
-    def test_g_a_restored_server_cannot_split_the_network(self):
+    def step_g_a_restored_server_cannot_split_the_network(self):
         """The operator's machine is restored from the same backup, so neither knows the later statuses."""
         operator, backup = self.copy_of_signer("restored"), self.w.dir / "backup"
         self.w.localnet("stop", "c1")
@@ -136,7 +138,7 @@ class Status(unittest.TestCase):
         self.assertGreater(version(self.net.document("c1", "status")), newest)
         self.assertEqual(self.w.enfilade("open", "unlock").code, 3)
 
-    def test_h_a_dead_node_can_be_revoked(self):
+    def step_h_a_dead_node_can_be_revoked(self):
         self.w.localnet("kill", "n2")
         self.assertIn("3 of 3 nodes have it", self.signer.run("document", "status", "--revoke-node", "n2").err)
         self.assertIn("not a status key", self.net.person("policy").run("document", "status", code=2).err)

@@ -8,8 +8,10 @@ import connected
 import guest_visits
 import many_devices
 import world
+from story import story
 
 
+@story
 class Upkeep(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -22,7 +24,7 @@ class Upkeep(unittest.TestCase):
         world.until(lambda: len({self.net.document(node, type_) for node in self.net.nodes}) == 1, 5, f"all nodes have one {type_}")
         return self.net.document("n1", type_)
 
-    def test_a_collateral_reaches_every_node(self):
+    def step_a_collateral_reaches_every_node(self):
         self.w.tool(guest_visits.ATTESTER, "init", guest_visits.ca(self.w))
         guest_visits.make_collateral(self.w)
         file = shutil.copy(self.w.dir / "collateral", self.signer.home)
@@ -32,7 +34,7 @@ class Upkeep(unittest.TestCase):
         rows = json.loads(self.signer.run("collateral", "list", "--json").out)
         self.assertEqual({row["node"] for row in rows if row["items"]}, set(self.net.nodes))
 
-    def test_b_compacting_needs_the_root_role(self):
+    def step_b_compacting_needs_the_root_role(self):
         holder, first, second = (self.net.person(name) for name in ("inventory", "root-a", "root-b"))
         ids, table = many_devices.table(self.w, 2, walking=2, days=-1)
         holder.run("device", "enroll", "many", table)
@@ -55,7 +57,7 @@ class Upkeep(unittest.TestCase):
         self.assertNotIn(ids[0], self.held("status"))
         self.assertEqual(self.w.enfilade("open", "unlock").code, 0)
 
-    def test_c_admitting_a_node(self):
+    def step_c_admitting_a_node(self):
         holder = self.net.person("roster")
         self.w.run("node", "join", "n5", "--dir", self.w.net / "nodes/n5", "--documents", self.w.served, "--address", f"{self.w.subnet}.15:7600",
                    "--region", "east", "--operator", "op5", "--root-hash", self.w.root_hash, "--out", holder.home / "n5.entry")

@@ -5,6 +5,7 @@ import unittest
 import connected
 import repairs
 import testnet
+from story import story
 from testnet import stage, stages
 
 STAGES = (stage("gate", audit="confirmed"), stage("vault", need=2, audit="confirmed"))
@@ -12,6 +13,7 @@ SEALED_TO = ("gate:1:n1", "vault:2:n2,n3,n4")
 MANY = 70  # more than one batch
 
 
+@story
 class Repair(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -37,12 +39,12 @@ class Repair(unittest.TestCase):
     def opens(self, name="unlock", code=0):
         self.assertEqual(self.w.run("open", name, config="client", code=code).out, "" if code else testnet.SECRET)
 
-    def test_1_a_healthy_network_needs_nothing(self):
+    def step_1_a_healthy_network_needs_nothing(self):
         self.assertEqual(self.person.run("repair").out, f"Envelopes checked: {MANY + 4}. Shares repaired: 0. Shares left: 0.\n")
         for wrong, why in (("n9", "has no node n9"), ("n1=c1", "another HSM node"), ("n1=n1", "another HSM node"), ("=n5", "name of a node")):
             self.assertIn(why, self.person.run("repair", "--replace", wrong, code=2).err)
 
-    def test_2_a_living_node_moves_its_shares_after_its_operator_has_consented(self):
+    def step_2_a_living_node_moves_its_shares_after_its_operator_has_consented(self):
         said = self.person.run("repair", "--replace", "n1=n5", code=3).out
         self.assertRegex(said, r"Operator op1 runs on the host of n1:\n    enfilade node consent --replace n1 --successor n5=[0-9a-f]{32}\n")
         self.assertRegex(said, rf"{self.w.secrets['closed'].id} \(version 1, owner year.example/owner/dba\), share of n1: .*repair: allowed")
@@ -66,7 +68,7 @@ class Repair(unittest.TestCase):
         self.opens("token")
         self.w.localnet("start", "n1")
 
-    def test_3_a_dead_node_must_be_revoked_and_is_then_rebuilt_by_two_members(self):
+    def step_3_a_dead_node_must_be_revoked_and_is_then_rebuilt_by_two_members(self):
         self.w.localnet("kill", "n4")
         failed = self.repair("--replace", "n4=n6", code=4)
         self.assertEqual(failed["repaired"], 0)
@@ -84,7 +86,7 @@ class Repair(unittest.TestCase):
         self.assertEqual((done["repaired"], done["impossible"], done["consents"]), (2, 2, []))
         self.assertEqual(repairs.entries(self.w, "n6"), [1, 1])
 
-    def test_4_a_stage_below_its_need_is_listed(self):
+    def step_4_a_stage_below_its_need_is_listed(self):
         self.net.person("status").run("document", "status", "--revoke-node", "n3", "--allow-outage")
         rows = [row for row in self.repair("--dry-run", code=3)["shares"] if row["id"] == f"{1:032x}"]
         self.assertEqual([(row["outcome"], row["owner_name"]) for row in rows], [("impossible", "year.example/owner/dba")])

@@ -8,12 +8,14 @@ import metered_token
 import repairs
 import testnet
 import world
+from story import story
 
 SLOW = metered_token.Model({"DeriveKey.ecdh": 100}, False)  # each step with a share takes long enough to be interrupted
 MEMBER, SUCCESSOR = "n2", "n4"
 KILLS = 8  # a node and the command, at each of four steps
 
 
+@story
 class Kills(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -66,17 +68,17 @@ class Kills(unittest.TestCase):
             self.w.run(*words)
         self.assertEqual(repairs.report(self.w.run(*words, "--dry-run"))["repaired"], 0)
 
-    def test_1_while_a_share_moves(self):
+    def step_1_while_a_share_moves(self):
         names = [f"moved{i}" for i in range(KILLS)]
         self.interrupt_each_step([self.seal(name, f"n1,{MEMBER}") for name in names], MEMBER)
 
-    def test_2_while_a_share_is_rebuilt(self):
+    def step_2_while_a_share_is_rebuilt(self):
         envelopes = [self.seal(f"rebuilt{i}", f"n1,{MEMBER},n3") for i in range(KILLS)]
         self.w.localnet("kill", "n3")
         self.w.run("node", "remove", "n3", "--network", self.w.net)
         self.interrupt_each_step(envelopes, "n3")
 
-    def test_3_every_secret_opens_with_the_successors_share(self):
+    def step_3_every_secret_opens_with_the_successors_share(self):
         self.w.localnet("kill", MEMBER)
         for name in self.w.secrets.keys() - {"unlock"}:
             self.opens(name)

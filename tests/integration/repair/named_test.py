@@ -9,6 +9,7 @@ import connected
 import repairs
 import testnet
 import world
+from story import story
 from testnet import stage, stages
 
 CHECK = 1
@@ -18,6 +19,7 @@ STAGES = {"n1": 1, "n2": 2}
 NO_CONSENT = "has not run `enfilade node consent"
 
 
+@story
 class Named(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -44,27 +46,27 @@ class Named(unittest.TestCase):
         done = self.person.run("plan", "--dry-run", code=code)
         return " ".join((done.out + done.err).split())
 
-    def test_1_neither_stage_gives_its_share_to_a_spare_node(self):
+    def step_1_neither_stage_gives_its_share_to_a_spare_node(self):
         for replaced in STAGES:
             self.assertIn(f"the roster must name n3 as a successor of {replaced}", self.verdict(replaced, "n3"))
 
-    def test_2_an_operator_replaces_its_own_node_without_a_line(self):
+    def step_2_an_operator_replaces_its_own_node_without_a_line(self):
         self.assertIn(NO_CONSENT, self.verdict("n1", "n5"))
         self.assertIn("same operator, op1", self.verdict("n2", "n5"))
 
-    def test_3_the_command_says_what_to_add(self):
+    def step_3_the_command_says_what_to_add(self):
         report = repairs.report(self.person.run("repair", "--replace", "n2=n3", "--json", code=3))
         self.assertEqual((report["impossible"], report["consents"], report["needs_level"]), (1, [], False))
         self.assertRegex(report["shares"][0]["reason"], r"add `succeeds: \[n2\]` to node n3 .* `enfilade node admit n3 --succeeds n2`")
 
-    def test_4_the_network_file_names_a_spare_node(self):
+    def step_4_the_network_file_names_a_spare_node(self):
         def succeeding(name):
             return lambda text: text.replace("{name: n3,", f"{{name: n3, succeeds: [{name}],")
         self.assertIn("Node n3 becomes the successor of n2.", self.planned(succeeding("n2")))
         self.assertIn("has no HSM node n9", self.planned(succeeding("n9"), code=2))
         self.assertIn("must be another HSM node", self.planned(succeeding("n3"), code=2))
 
-    def test_5_a_named_successor_and_its_operator_get_no_other_stage(self):
+    def step_5_a_named_successor_and_its_operator_get_no_other_stage(self):
         for replaced, successor in (("n2", "n3"), ("n1", "n3"), ("n1", "n4")):
             self.w.run("node", "admit", successor, "--succeeds", replaced, "--network", self.w.net)
         self.w.run("repair", "--network", self.w.net, "--dry-run")  # it sends the documents to the nodes
@@ -72,12 +74,12 @@ class Named(unittest.TestCase):
         world.until(lambda: "same operator, op3" in self.verdict("n1", "n4"), 10, "n1 has the roster")
         self.assertIn("n3 is reserved for the share of n2", self.verdict("n1", "n3"))
 
-    def test_6_a_plan_keeps_the_lines_or_warns(self):
+    def step_6_a_plan_keeps_the_lines_or_warns(self):
         self.assertIn("no changes", self.planned(lambda text: text))
         weaker = self.planned(lambda text: re.sub(r", succeeds: \[.*?\]", "", text)).partition("What becomes weaker")[2]
         self.assertIn("Node n3 is no longer reserved for the shares of n2.", weaker)
 
-    def test_7_a_test_network_names_its_successors_itself(self):
+    def step_7_a_test_network_names_its_successors_itself(self):
         for replacement in ("n2=n3", "n3=n6"):
             report = repairs.report(self.w.run("repair", "--network", self.w.net, "--replace", replacement, "--json"))
             self.assertEqual(report["repaired"], 1)

@@ -11,6 +11,7 @@ import logins
 import repairs
 import testnet
 import world
+from story import story
 from testnet import stage, stages
 
 CHECK = 1
@@ -35,6 +36,7 @@ def with_other_log_key(text, node):
     return re.sub(rf"\S+/{node}/log\+\S+", lambda _: log_key(node, os.urandom(32)), text)
 
 
+@story
 class Rules(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -86,18 +88,18 @@ class Rules(unittest.TestCase):
         self.assertIn(f"changes the log key of node {node}", self.person.run("document", "sign", "roster", "--no-publish", code=5).err)
         self.assertEqual((self.person.home / "roster").read_text(), text)
 
-    def test_01_two_stages_are_never_asked_for_one_successor(self):
+    def step_01_two_stages_are_never_asked_for_one_successor(self):
         self.assertEqual(self.asked("n1", "n2"), ({("n1", "n7"), ("n2", "n6")}, ""))
         pairs, reasons = self.asked("n1=n7", "n2=n7")
         self.assertEqual(pairs, {("n1", "n7")})
         self.assertIn("n7 is reserved for the share of n1", reasons)
 
-    def test_02_nor_for_two_successors_of_one_operator(self):
+    def step_02_nor_for_two_successors_of_one_operator(self):
         pairs, reasons = self.asked("n1=n4", "n2=n6")
         self.assertEqual(pairs, {("n1", "n4")})
         self.assertIn("same operator, op4", reasons)
 
-    def test_03_an_owner_sees_a_repair_from_its_first_consent(self):
+    def step_03_an_owner_sees_a_repair_from_its_first_consent(self):
         self.assertEqual(self.repair("--dry-run", code=0, person=self.owner)["waiting"], 0)
         repairs.consent(self.w, *self.repair("--replace", "n1=n7")["consents"])
         (row,) = self.repair("--dry-run", person=self.owner)["shares"]
@@ -105,13 +107,13 @@ class Rules(unittest.TestCase):
         self.assertRegex(row["reason"], r"consented to give it to n7 from 2\d{3}-.*enfilade policy object plain")
         self.assertEqual(self.repair(code=0)["repaired"], 0)  # a consent alone moves nothing
 
-    def test_04_the_status_shows_it_too(self):
+    def step_04_the_status_shows_it_too(self):
         said = self.owner.run("network", "status", code=None).out
         self.assertIn("consented to give shares of n1 to n7", said)
         self.assertIn("below level 4, whoever runs a repair", said)
         self.assertIn("Below level 4, whoever runs a repair", self.person.run("repair", "--dry-run", "--replace", "n1=n7").out)
 
-    def test_05_a_consent_from_an_earlier_run_keeps_its_successor(self):
+    def step_05_a_consent_from_an_earlier_run_keeps_its_successor(self):
         """n1 has no share of the other secret, but a consent for that one would cover the first too."""
         other = self.w.dir / "other.note"
         self.w.seal(id_="cd" * 16, to=("gate:1:n5", "vault:2:n2,n3"), out=other)
@@ -121,13 +123,13 @@ class Rules(unittest.TestCase):
         self.assertEqual(pairs, set())
         self.assertIn("n7 is to get the shares of n1", reasons)
 
-    def test_06_an_operator_who_has_given_a_stage_away_gets_no_other(self):
+    def step_06_an_operator_who_has_given_a_stage_away_gets_no_other(self):
         self.assertEqual(self.repair("--replace", "n1=n7", code=0)["repaired"], 1)
         self.assertNotIn("consented", self.owner.run("network", "status", code=None).out)
         world.until(lambda: "n1 has had a share of stage gate" in self.verdict("n5", **VAULT), 10, "n2 refuses")
         self.assertIn("same operator, op1", self.asked("n2=n5")[1])
 
-    def test_07_nor_after_that_node_has_left_the_roster(self):
+    def step_07_nor_after_that_node_has_left_the_roster(self):
         self.w.localnet("kill", "n1")
         keys = self.person.home / "keys"
         keys.mkdir()
@@ -144,7 +146,7 @@ class Rules(unittest.TestCase):
         self.assertIn("has not run `enfilade node consent", self.verdict("n6", **VAULT))
         self.assertEqual(self.asked("n2=n6"), ({("n2", "n6")}, ""))
 
-    def test_08_the_roster_reserves_a_successor(self):
+    def step_08_the_roster_reserves_a_successor(self):
         gate = GATE | {"replaced": "n7", "members": ("n7",)}
         self.assertIn("has not run `enfilade node consent", self.verdict("n6", **gate))
         self.publish_roster(lambda text: text + "# successor: n2 n6\n")
@@ -152,7 +154,7 @@ class Rules(unittest.TestCase):
         self.assertIn("same operator, op4", self.verdict("n4", **gate))
         self.assertIn("has not run `enfilade node consent", self.verdict("n6", **VAULT))
 
-    def test_09_a_withdrawn_version_is_repaired_too(self):
+    def step_09_a_withdrawn_version_is_repaired_too(self):
         second = self.w.dir / "second.note"
         self.w.seal(generation=2, to=("gate:1:n7", "vault:2:n3,n4"), out=second)
         self.owner.run("network", "publish", second)
@@ -160,25 +162,25 @@ class Rules(unittest.TestCase):
         repairs.consent(self.w, *self.repair("--replace", "n2=n6")["consents"])
         self.assertEqual(self.repair("--replace", "n2=n6", code=0)["repaired"], 2)  # with the other secret
 
-    def test_10_an_owner_cannot_lower_need_by_editing_the_envelope(self):
+    def step_10_an_owner_cannot_lower_need_by_editing_the_envelope(self):
         edited = self.envelope.replace("need: 2", "need: 1").replace(self.w.secrets["unlock"].id, "ab" * 16)
         self.assertIsNone(self.offer("n2", self.signed(edited, self.w.owner_role)))
         self.assertIn("the policy requires at least 2", self.verdict("n6", "n2", ("n2",), 2, edited))
 
-    def test_11_a_listed_node_keeps_its_log_key(self):
+    def step_11_a_listed_node_keeps_its_log_key(self):
         for step in (1, 2):  # skipping a version does not help
             self.assert_key_is_kept("n3", lambda text: with_other_log_key(text, "n3"), step)
 
     def entry_of_n1(self):
         return re.search(r"(?ms)^  - name: n1\n.*?(?=^  - name)", self.first_roster)[0]
 
-    def test_12_a_former_node_keeps_its_log_key(self):
+    def step_12_a_former_node_keeps_its_log_key(self):
         other_line = f"# former-node: n1 {os.urandom(32).hex()}\n"
         self.assert_key_is_kept("n1", lambda text: text + other_line)
         self.assert_key_is_kept("n1", lambda text: re.sub(r"# former-node: n1 .*\n", other_line, text))
         self.assert_key_is_kept("n1", lambda text: text.replace("nodes:\n", "nodes:\n" + with_other_log_key(self.entry_of_n1(), "n1")))
 
-    def test_13_even_after_a_roster_without_its_line(self):
+    def step_13_even_after_a_roster_without_its_line(self):
         line = re.search(r"# former-node: n1 .*\n", self.net.document("n2", "roster"))[0]
         self.publish_roster(lambda text: text.replace(line, ""))
         world.until(lambda: line not in self.net.document("n2", "roster"), 10, "n2 has the roster")
@@ -186,7 +188,7 @@ class Rules(unittest.TestCase):
         self.assert_key_is_kept("n1", lambda text: text.replace("nodes:\n", "nodes:\n" + with_other_log_key(self.entry_of_n1(), "n1")))
         self.assertIsNone(self.offer("n2", self.signed(self.next_roster(lambda text: text + line), "roster")))
 
-    def test_14_the_root_role_can_correct_a_key(self):
+    def step_14_the_root_role_can_correct_a_key(self):
         text = self.next_roster(lambda text: with_other_log_key(text, "n4"))
         self.assertIsNone(self.offer("n2", self.signed(text, "roster", "root-a", "root-b")))
 

@@ -12,11 +12,13 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from founded import Founded
 from hsm_vendors import YubiHSM, node_keys
 from key_rotation import StolenToken
+from story import story
 from world import until
 
 DEVICE = YubiHSM(1001)
 
 
+@story
 class Connected(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -55,7 +57,7 @@ class Connected(unittest.TestCase):
         self.w.sign("dave")
         self.w.settle("dave")
 
-    def test_1_the_new_keys_are_attested_and_admitted(self):
+    def step_1_the_new_keys_are_attested_and_admitted(self):
         w = self.w
         self.assertIn("has no key attestation", w.node("n1", "rotate", "keys").err)
         self.assertRaisesRegex(AssertionError, "no statement is about", self.attest, node_keys(w.etc("n1")))
@@ -65,18 +67,18 @@ class Connected(unittest.TestCase):
         self.change("will be sealed to a new key of node n1")
         self.assertEqual(self.step("rotate", "keys")["state"], "rotated")
 
-    def test_2_the_plan_refuses_to_retire_a_key_that_is_needed(self):
+    def step_2_the_plan_refuses_to_retire_a_key_that_is_needed(self):
         w = self.w
         w.on("frank", "secret", "put", "shop/new", stdin=b"sealed during the rotation")
         printed = w.describe_node(self.step("retire-keys"))
         self.assertEqual([(row["generation"], row["closes"]) for row in printed["envelopes"]], [(1, True)])
         self.assertIn("secrets would close", w.plan("c1", code=2).err)
 
-    def test_3_repair_moves_the_share_without_the_owner(self):
+    def step_3_repair_moves_the_share_without_the_owner(self):
         self.w.on("dave", "repair")
         until(lambda: self.step("retire-keys")["envelopes"] == [], 10, "n1 has the record")
 
-    def test_4_the_old_keys_are_retired_and_destroyed(self):
+    def step_4_the_old_keys_are_retired_and_destroyed(self):
         w = self.w
         self.change("no longer opens the shares under one of its seal keys")
         until(lambda: w.node("n1", "destroy-keys", "--dry-run", code=None).code == 0, 10, "n1 has the roster")
@@ -85,7 +87,7 @@ class Connected(unittest.TestCase):
         listed = json.loads(w.on("frank", "attestation", "list", "--json").out)["nodes"]
         self.assertEqual([row["attestation"] for row in listed if row["node"] == "n1"], ["verified"])
 
-    def test_5_the_workload_has_opened_throughout(self):
+    def step_5_the_workload_has_opened_throughout(self):
         w = self.w
         self.stop.set()
         results = self.opening.result()
@@ -97,4 +99,4 @@ class Connected(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2, failfast=True)
+    unittest.main(verbosity=2)

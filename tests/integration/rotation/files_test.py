@@ -11,10 +11,12 @@ import world
 from enfilade_ref import documents, proto, walk
 from enfilade_ref import open as opening
 from enfilade_ref.client import Client, Denied
+from story import story
 
 MEMBERS = ("n1", "n2")  # one in each stage, so that no other member can hide a failure
 
 
+@story
 class Files(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -43,14 +45,14 @@ class Files(unittest.TestCase):
         self.assertEqual(self.steal(f"after-{os.urandom(4).hex()}").keys(), before)
         return done.out
 
-    def test_1_a_walk_is_recorded_and_the_token_is_copied(self):
+    def step_1_a_walk_is_recorded_and_the_token_is_copied(self):
         Files.recorded = self.session()
         self.recorded.visit("n1", 1, 1)
         Files.early_copy = self.steal("early")
         self.w.run("node", "backup", "early.backup", "--dir", self.w.net / "nodes/n1")
         self.refuses("n1", "retire-keys", why="has no old keys")
 
-    def test_2_a_malformed_line_or_a_key_that_is_used_twice_is_refused(self):
+    def step_2_a_malformed_line_or_a_key_that_is_used_twice_is_refused(self):
         rotation.result(self.w, "n1", "rotate", "keys")
         entry = (self.w.dir / "n1.entry").read_text()
         line, kem, seal = re.search(r"# next-keys: n1 (\S+) (\S+) .*\n", entry).group(0, 1, 2)
@@ -61,7 +63,7 @@ class Files(unittest.TestCase):
             self.assertIn("n1.entry: line", rotation.admit(self.w, "n1", code=2).err)
             self.assertNotIn("next-keys", rotation.roster_text(self.w))
 
-    def test_2_the_old_key_goes_on_serving(self):
+    def step_2_the_old_key_goes_on_serving(self):
         w = self.w
         self.assertEqual(rotation.result(w, "n1", "rotate", "keys"), rotation.result(w, "n1", "rotate", "keys"))
         self.opens()
@@ -73,7 +75,7 @@ class Files(unittest.TestCase):
         self.assertEqual(rotation.result(w, "n1", "rotate", "keys")["state"], "rotated")
         self.refuses("n1", "destroy-keys", "--yes", why="still lists the old keys")
 
-    def test_3_a_secret_that_would_close_is_listed_and_protected(self):
+    def step_3_a_secret_that_would_close_is_listed_and_protected(self):
         w, id_ = self.w, self.w.secrets["unlock"].id
         listed, = rotation.result(w, "n1", "retire-keys")["envelopes"]
         self.assertEqual((listed["id"], listed["generation"], listed["closes"]), (id_, 1, True))
@@ -85,7 +87,7 @@ class Files(unittest.TestCase):
         rotation.step(w, "n1", "retire-keys", "--undo")
         self.opens()
 
-    def test_4_a_new_generation_is_sealed_to_the_new_keys(self):
+    def step_4_a_new_generation_is_sealed_to_the_new_keys(self):
         w = self.w
         self.assertIn("0.1 and 0.2 cannot open this envelope until", w.seal(id_="11" * 16, out=w.dir / "unpublished.note").err)
         rotation.reseal(w)
@@ -96,7 +98,7 @@ class Files(unittest.TestCase):
             world.until(lambda: rotation.result(w, node, "retire-keys")["envelopes"] == [], 10, f"{node} has the new generation")
             self.assertEqual([row["generation"] for row in rotation.result(w, node, "retire-keys")["removed"]], [1])
 
-    def test_5_a_walk_spans_the_change_of_both_peer_keys(self):
+    def step_5_a_walk_spans_the_change_of_both_peer_keys(self):
         w, spanning, interrupted = self.w, self.session(), self.session()
         spanning.visit("n1", 1, 1)
         with interrupted.connect("n1") as connection:
@@ -114,7 +116,7 @@ class Files(unittest.TestCase):
         self.assertEqual(spanning.open().decode(), testnet.SECRET)
         self.opens()
 
-    def test_6_the_old_keys_are_destroyed_on_request(self):
+    def step_6_the_old_keys_are_destroyed_on_request(self):
         w = self.w
         self.refuses("n1", "rotate", "keys", why="destroy-keys` first")
         self.refuses("n1", "destroy-keys", why="add --yes")
@@ -127,7 +129,7 @@ class Files(unittest.TestCase):
         world.until(lambda: not any(map(world.is_alive, workers)), 10, "the workers that had the old keys have ended")
         self.assertEqual([w.pid(node, program) for node in MEMBERS for program in ("node", "tokend")], self.first_pids)
 
-    def test_7_only_the_earlier_copy_opens_the_answer_and_the_first_generation(self):
+    def step_7_only_the_earlier_copy_opens_the_answer_and_the_first_generation(self):
         s, late_copy = self.recorded, self.steal("late")
         self.assertEqual(sorted(late_copy.keys()), ["kem-2", "peer-2", "seal-2"])
         profile, visit = s.nodes["n1"]["profile"], s.visits[0]
@@ -148,7 +150,7 @@ class Files(unittest.TestCase):
         self.assertIsNotNone(share(late_copy, current))
         self.assertIsNone(share(self.early_copy, current))
 
-    def test_8_the_node_restarts_and_rotates_again(self):
+    def step_8_the_node_restarts_and_rotates_again(self):
         w = self.w
         rotation.step(w, "n1", "rotate", "keys")
         w.localnet("stop", "n1")
@@ -156,7 +158,7 @@ class Files(unittest.TestCase):
         self.opens()
         self.assertEqual(sorted(self.steal("third").keys()), ["kem-2", "kem-3", "peer-2", "peer-3", "seal-2", "seal-3"])
 
-    def test_9_only_a_backup_with_a_listed_set_of_keys_is_restored(self):
+    def step_9_only_a_backup_with_a_listed_set_of_keys_is_restored(self):
         w = self.w
         w.run("node", "backup", "late.backup", "--dir", w.net / "nodes/n1")
         w.localnet("stop", "n1")
@@ -167,4 +169,4 @@ class Files(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2, failfast=True)
+    unittest.main(verbosity=2)

@@ -9,6 +9,7 @@ import unittest
 from enfilade_ref import builds, note
 from fake_evidence import boot, pki
 import testnet
+from story import story
 from world import denial_ids, until
 
 NETWORK = "builds.example"
@@ -54,6 +55,7 @@ def text_of(signed):
     return signed.partition(b"\n\n")[0] + b"\n"
 
 
+@story
 class Tpm(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -140,10 +142,10 @@ class Tpm(unittest.TestCase):
         self.w.new_status(*options)
         self.settle()
 
-    def test_1_the_keys_wait_for_level_3(self):
+    def step_1_the_keys_wait_for_level_3(self):
         self.assertIn("needs level 3", self.too_early)
 
-    def test_2_two_signers_must_agree_on_version_and_measurements(self):
+    def step_2_two_signers_must_agree_on_version_and_measurements(self):
         self.boot("five")
         self.refused("this node has no statement of that build")
         alice, bob = statement("alice", 5, "five"), statement("bob", 5, "five", issued_s=-30)
@@ -163,7 +165,7 @@ class Tpm(unittest.TestCase):
         self.boot("five", secure_boot=bytes(32))
         self.refused("PCR 7 = ")
 
-    def test_3_old_expired_and_revoked_builds(self):
+    def step_3_old_expired_and_revoked_builds(self):
         self.publish(*(statement(who, version, str(version)) for who in ("alice", "carol") for version in (4, 7)))
         self.boot("4")
         self.refused("below least_version")
@@ -183,7 +185,7 @@ class Tpm(unittest.TestCase):
         until(lambda: time.time() > START + ends_s + 1, 200, "the statement has expired")
         self.refused("bob's statement has expired")
 
-    def test_4_forged_and_malformed_statements_are_refused_by_name(self):
+    def step_4_forged_and_malformed_statements_are_refused_by_name(self):
         def edited(old, new):
             return statement("alice", 9, "evil", edit=lambda text: text.replace(old, new))
 
@@ -203,7 +205,7 @@ class Tpm(unittest.TestCase):
             self.assertRegex(refusals[number], f"item {number + 1}: .*{words}")
         self.assertEqual(self.held(), before)
 
-    def test_5_signing_offline_and_a_node_that_missed_it(self):
+    def step_5_signing_offline_and_a_node_that_missed_it(self):
         self.boot("ten")
         for who in ("alice", "bob"):
             home = self.w.dir / who
@@ -227,7 +229,7 @@ class Tpm(unittest.TestCase):
         self.w.localnet("start", "n1")
         self.settle()
 
-    def test_6_a_signer_displaces_only_own_statements(self):
+    def step_6_a_signer_displaces_only_own_statements(self):
         series = builds.item_name("web", "tpm2", KEYS["carol"][1].public, 1)[:-19]
         others = [name for name in self.held() if not name.startswith(series)]
         self.publish(*(statement("carol", version, "flood") for version in range(100, 360)))
@@ -248,7 +250,7 @@ class Tpm(unittest.TestCase):
         return (self.w.dir / label / "tpm2-pcr-signature.json").read_bytes()
 
     @unittest.skipUnless(os.path.exists(MEASURE), "systemd-measure is not installed")
-    def test_7_a_signed_pcr_11(self):
+    def step_7_a_signed_pcr_11(self):
         self.build_image("new", key_of="old")
         self.build_image("foreign")
         self.boot_uki("old")
@@ -292,7 +294,7 @@ class Tpm(unittest.TestCase):
         [said] = json.loads(self.w.enfilade("audit", "explain", denial, "--json", *options).out)
         return [line for factor in said["factors"] for line in factor.get("components", [])]
 
-    def test_8_a_denial_names_every_component_and_a_wrong_phase(self):
+    def step_8_a_denial_names_every_component_and_a_wrong_phase(self):
         self.start(EVENTS + IN_INITRD)
         self.opens("pinned")
         self.start(EVENTS + IN_SYSTEM)

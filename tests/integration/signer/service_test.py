@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # service_test: what one signer service does for a network: renewals, changes, withdrawals, merges and copies of items.
-"""The cases share one network and run in the order of their names."""
 import os
 import re
 import time
@@ -11,9 +10,11 @@ import signers
 import testnet
 import world
 from signers import field
+from story import story
 from world import until
 
 
+@story
 class Service(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -25,7 +26,7 @@ class Service(unittest.TestCase):
     def version(self):
         return int(field(self.net.held("status"), "version"))
 
-    def test_a_expiring_documents_need_one_round_of_signatures(self):
+    def step_a_expiring_documents_need_one_round_of_signatures(self):
         net = self.net  # its roster has 30 days left
         self.host.logs("must run `enfilade change sign")
         self.host.stop()
@@ -40,7 +41,7 @@ class Service(unittest.TestCase):
         self.host.logs(f"applied step 1 of 1 of change {change.id}")
         self.assertNotIn("must run", self.host.log())
 
-    def test_b_a_change_waits_for_its_last_signature(self):
+    def step_b_a_change_waits_for_its_last_signature(self):
         net = self.net
         change = net.change([net.next_text("roster"), "revoke-device: third"]).post().sign("roster")
         cancelled = net.change([net.next_text("inventory")]).post().cancel().sign()
@@ -51,7 +52,7 @@ class Service(unittest.TestCase):
         self.assertIn("third", net.held("status"))
         self.assertFalse(cancelled.is_in(net.held("status")))
 
-    def test_c_an_owner_withdraws_only_its_own_stored_secrets(self):
+    def step_c_an_owner_withdraws_only_its_own_stored_secrets(self):
         net, before = self.net, self.version()
         forged = net.withdraw(self.id, 9, signed_by="owner-shop", sent_by="owner-shop")
         foreign = net.withdraw(self.id, 8, owner="owner-shop")
@@ -60,7 +61,7 @@ class Service(unittest.TestCase):
         self.assertEqual(self.version(), before)
         self.assertEqual(net.w.run("open", "unlock", config="client").out, testnet.SECRET)
 
-    def test_d_a_withdrawal_takes_two_seconds(self):
+    def step_d_a_withdrawal_takes_two_seconds(self):
         net = self.net
         topic = net.withdraw(self.id, 2)
         world.within(lambda: "least_generation: 2" in net.held("status"), world.promised(2), "the status has the withdrawal")
@@ -72,7 +73,7 @@ class Service(unittest.TestCase):
         until(lambda: not net.items(topic), 10, "repeated requests are deleted")
         self.assertEqual(self.version(), before)
 
-    def test_e_diverging_statuses_are_merged(self):
+    def step_e_diverging_statuses_are_merged(self):
         net, text = self.net, many_devices.next_version_text(self.net.held("status"))
 
         def revoke(device, node):
@@ -90,14 +91,14 @@ class Service(unittest.TestCase):
         net.everywhere("status", lambda status: "left" in status and "right" in status)
         self.host.logs("merged")
 
-    def test_f_a_node_gets_the_items_that_it_missed(self):
+    def step_f_a_node_gets_the_items_that_it_missed(self):
         net = self.net
         net.put("request/deleted", "only a minority has it", nodes=["n1"])
         net.put("request/missed", "a majority has it", "owner-dba", nodes=["n1", "c1"])
         until(lambda: net.items("request/missed", "n2"), 10, "n2 has the item")
         self.assertEqual(list(net.items("request/", "n2")), ["request/missed"])
 
-    def test_g_the_status_is_renewed_before_it_expires(self):
+    def step_g_the_status_is_renewed_before_it_expires(self):
         before = self.version()
         self.host.stop()
         self.assertIn("at least", self.host.run("signer", "--status", "1s", code=2).err)
@@ -105,7 +106,7 @@ class Service(unittest.TestCase):
         until(lambda: self.version() >= before + 2, 6, "two renewals")
         self.assertLess(field(self.net.held("status"), "expires"), time.strftime("%FT%TZ", time.gmtime(time.time() + 13)))
 
-    def test_h_a_step_waits_for_the_node_that_the_one_before_added(self):
+    def step_h_a_step_waits_for_the_node_that_the_one_before_added(self):
         net, w, whole = self.net, self.net.w, signers.text_of(self.net.held("roster"))
         w.localnet("stop", "n2")
         entry = w.entries.pop("n2")
@@ -121,7 +122,7 @@ class Service(unittest.TestCase):
         w.entries["n2"] = entry
         change.wait(20)
 
-    def test_i_one_step_removes_and_revokes_a_node(self):
+    def step_i_one_step_removes_and_revokes_a_node(self):
         net = self.net
         net.w.localnet("stop", "n2")
         del net.w.entries["n2"]

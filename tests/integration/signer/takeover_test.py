@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # takeover_test: signers on several hosts, which are lost, restored from a backup, or replaced together with their key.
-"""The cases share one network and run in the order of their names."""
 import hashlib
 import re
 import shutil
@@ -9,9 +8,11 @@ import unittest
 import signers
 import testnet
 from signers import field
+from story import story
 from world import until
 
 
+@story
 class Takeover(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -31,7 +32,7 @@ class Takeover(unittest.TestCase):
             self.assertEqual(set(line.publish(*parts, testnet.signer(host.dir / "key.pem", host.name)(text))), {"ok"})
         self.net.everywhere("status", lambda status: field(status, "version") == str(version))
 
-    def test_a_a_second_host_stands_by_once_the_root_has_its_key(self):
+    def step_a_a_second_host_stands_by_once_the_root_has_its_key(self):
         net, a, b = self.net, self.a, self.b
         a.start()
         b.start(says="not signing")
@@ -42,7 +43,7 @@ class Takeover(unittest.TestCase):
         net.everywhere("status", lambda status: "early" in status)
         self.assertNotIn("active as", b.log())
 
-    def test_b_it_takes_over_when_the_first_is_lost(self):
+    def step_b_it_takes_over_when_the_first_is_lost(self):
         net = self.net
         self.a.kill()
         net.change(["revoke-device: late"]).post().sign()
@@ -50,7 +51,7 @@ class Takeover(unittest.TestCase):
         net.everywhere("status", lambda status: "late" in status and f"— {self.b.name} " in status)
         self.assertEqual(net.signer(), self.b.name)
 
-    def test_c_a_restored_host_signs_only_after_it_has_caught_up(self):
+    def step_c_a_restored_host_signs_only_after_it_has_caught_up(self):
         net, a = self.net, self.a
         self.b.stop()
         before = field(net.held("status"), "version")
@@ -63,12 +64,12 @@ class Takeover(unittest.TestCase):
         net.everywhere("status", lambda status: f"— {a.name} " in status and "early" in status and "late" in status, 20)
         a.stop()
 
-    def test_d_a_signer_with_a_wrong_clock_does_not_take_the_lease(self):
+    def step_d_a_signer_with_a_wrong_clock_does_not_take_the_lease(self):
         self.b.start(says="differs from that of most nodes", env={"LD_PRELOAD": self.net.w.shifted["LD_PRELOAD"], "ENFILADE_SHIFT_S": "600"})
         self.assertEqual(self.net.signer(), "")
         self.b.stop()
 
-    def test_e_a_new_key_applies_the_change_that_replaces_the_lost_ones(self):
+    def step_e_a_new_key_applies_the_change_that_replaces_the_lost_ones(self):
         net, c = self.net, self.c
         self.publish_status(self.a, 5000000)  # the new key cannot start from 1, and the distance exceeds any ordinary gap
         c.start(says="not signing")
@@ -83,7 +84,7 @@ class Takeover(unittest.TestCase):
         self.assertTrue(all(word in net.held("status") for word in ("early", "late", f"— {c.name} ")))
         self.opens()
 
-    def test_f_a_new_key_replaces_one_that_holds_the_lease(self):
+    def step_f_a_new_key_replaces_one_that_holds_the_lease(self):
         net, d = self.net, self.d
         d.start(says="not signing")
         net.change([net.root_with(d)]).post(readers=[d]).sign().wait(20)
@@ -91,7 +92,7 @@ class Takeover(unittest.TestCase):
         self.c.logs("not signing")
         self.opens()
 
-    def test_g_a_new_root_ends_a_thiefs_use_of_all_version_numbers(self):
+    def step_g_a_new_root_ends_a_thiefs_use_of_all_version_numbers(self):
         net, w, e = self.net, self.net.w, signers.Host(self.net, "fifth")
         self.d.stop()
         self.publish_status(self.d, 2 ** 63 - 3, "enfilade: part/v1\nrevoked: 0/1\ndevice in-a-part\n")

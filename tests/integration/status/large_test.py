@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # large_test: `network status` counts the copies of large values, and calls a secret closed when none is left.
-"""The cases share one network and run in the order of their names."""
 import json
 import os
 import unittest
@@ -9,11 +8,13 @@ import logins
 import many_envelopes
 import testnet
 from connected import Connected
+from story import story
 from world import until
 
 EXAMINED_MAX = 1024
 
 
+@story
 class Large(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -35,20 +36,20 @@ class Large(unittest.TestCase):
         self.status("--html", "page.html")
         return (self.owner.home / "page.html").read_text()
 
-    def test_1_the_copies_are_counted(self):
+    def step_1_the_copies_are_counted(self):
         report, secret = self.report()
         self.assertEqual((secret["large"], secret["copies"], secret["at_risk"]), (True, len(self.copies()), False))
         self.assertEqual([row["large"] for row in report["secrets"] if row is not secret], [False])
         self.assertIn("Large values: 1; fewest copies: 3\n", self.status().out)
         self.assertIn(">3</b>copies of the scarcest large value", self.page())
 
-    def test_2_the_last_copy_limits_the_margin(self):
+    def step_2_the_last_copy_limits_the_margin(self):
         holder = min(set(self.copies()) - {"c1"})
         report, secret = self.report("--without", "c1", "--without", holder)
         self.assertEqual((secret["copies"], secret["bears"], secret["reason"]), (1, 0, "its large value has 1 copy"))
         self.assertTrue(any("1 large value has lost a copy" in finding["text"] for finding in report["findings"]))
 
-    def test_2_damaged_copies_do_not_count_and_are_replaced_from_an_intact_one(self):
+    def step_2_damaged_copies_do_not_count_and_are_replaced_from_an_intact_one(self):
         copies = self.copies()
         intact = copies["c1"].read_bytes()
         damaged = intact[:-1] + bytes([intact[-1] ^ 1])
@@ -64,7 +65,7 @@ class Large(unittest.TestCase):
         until(lambda: all(path.read_bytes() == intact for path in copies.values()), 20, "the others have fetched it")
         self.assertEqual(self.report()[1]["copies"], 3)
 
-    def test_3_without_a_copy_the_secret_is_closed(self):
+    def step_3_without_a_copy_the_secret_is_closed(self):
         def delete_all():
             for path in self.copies().values():
                 path.unlink(missing_ok=True)
@@ -76,7 +77,7 @@ class Large(unittest.TestCase):
         self.assertIn("1 of 2 secrets cannot be opened", self.status().out)
         self.assertIn("no reachable node has a copy of its large value", self.page())
 
-    def test_4_it_is_found_among_more_secrets_than_are_examined(self):
+    def step_4_it_is_found_among_more_secrets_than_are_examined(self):
         """The others have one member each, so the nodes rank them as worse."""
         copies = many_envelopes.Copies(self.w)
         notes = [copies.sign(many_envelopes.with_fields(copies.text, id=many_envelopes.name_of(number))) for number in range(EXAMINED_MAX)]

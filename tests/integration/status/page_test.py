@@ -11,8 +11,10 @@ from surveyed import Surveyed
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "audit"))
 from browser import Browser  # noqa: E402  (the path must be set first)
+from story import story  # noqa: E402
 
 
+@story
 class Page(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -36,7 +38,7 @@ class Page(unittest.TestCase):
     def texts(self, selector):
         return self.browser.run(f"[...document.querySelectorAll('{selector}')].map(e => e.innerText)")
 
-    def test_1_healthy(self):
+    def step_1_healthy(self):
         self.show("healthy", 0)
         self.assertIn("Healthy 5 of 5 nodes serve", self.browser.text(".verdict"))
         self.assertEqual(self.texts(".bad, .risks"), [])
@@ -44,7 +46,7 @@ class Page(unittest.TestCase):
         self.assertIn("shop/cards", self.texts(".end code"))
         self.assertEqual(len(self.texts(".links td.good")), 12)
 
-    def test_2_damaged(self):
+    def step_2_damaged(self):
         change = self.s.net.person("roster").run("plan", "--renew", "--json")
         (self.s.w.net / "nodes/n3/documents/<img src=x>.note").write_text("damaged")
         self.s.w.signal_all([self.s.w.pid("n3")], signal.SIGHUP)

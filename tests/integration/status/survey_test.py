@@ -8,6 +8,7 @@ import many_envelopes
 import replicas
 import testnet
 import world
+from story import story
 from surveyed import Surveyed
 
 
@@ -116,8 +117,9 @@ class Partitioned(Case):
             self.assertIn("The secrets could not be listed", self.watcher.run("network", "status", code=4).out)
 
 
+@story
 class Damaged(Case):
-    def test_1_a_port_that_drops_everything_delays_the_report_only_once(self):
+    def step_1_a_port_that_drops_everything_delays_the_report_only_once(self):
         self.w.localnet("kill", "c1")
         with socket.create_server((self.w.address("c1"), world.PORT)):
             done = self.s.watcher.run("network", "status", code=4)
@@ -126,7 +128,7 @@ class Damaged(Case):
         self.w.localnet("start", "c1", env=self.s.environment("c1"))
         self.s.await_health()
 
-    def test_2_the_worst_of_many_secrets_is_found(self):
+    def step_2_the_worst_of_many_secrets_is_found(self):
         direct = replicas.Replicas(self.w)
         notes = [direct.envelope(number) for number in range(1100)]
         fragile = direct.text.replace("need: 1", "need: 2", 1)
@@ -140,13 +142,13 @@ class Damaged(Case):
         self.assertRegex(text, r"each of .* and \d{3,} more, owned by")
         self.assertLess(text.count("\n"), 60, text)
 
-    def test_3_a_halted_policy_closes_its_secrets(self):
+    def step_3_a_halted_policy_closes_its_secrets(self):
         self.s.net.person("status").run("document", "status", "--halt-policy", "plain")
         report = self.s.report()
         self.assertEqual(report["state"], "outage")
         self.assertIn("halted", report["secrets"][0]["reason"])
 
-    def test_4_two_texts_of_one_status_are_a_disagreement(self):
+    def step_4_two_texts_of_one_status_are_a_disagreement(self):
         direct = replicas.Replicas(self.w)
         (self.w.dir / "unplug-c1").write_text("peers")
         text = direct.next_text("n1", "status")

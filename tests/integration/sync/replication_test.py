@@ -12,6 +12,7 @@ import replicas
 import testnet
 import world
 from replicas import text_hash
+from story import story
 from world import until
 
 MANY = 1300  # more than a page of the feed, and more than a node keeps in memory
@@ -27,6 +28,7 @@ def status_of(w, node):
         return line.ask_status_document().decode()
 
 
+@story
 class Replication(unittest.TestCase):
     """The cases build on each other, in the order of their names."""
 
@@ -47,7 +49,7 @@ class Replication(unittest.TestCase):
         request = {"owner": logins.public(self.r.key), "id": bytes.fromhex(many_envelopes.name_of(number))}
         return [one["generation"] for one in self.r.secrets(node, **request)]
 
-    def test_1_versions_of_a_secret_in_any_order(self):
+    def step_1_versions_of_a_secret_in_any_order(self):
         versions = {generation: self.r.envelope(0, generation=generation) for generation in (3, 1, 2)}
         for node, note in zip(("n1", "c1", "n3"), versions.values()):
             self.spread(node, note)
@@ -57,20 +59,20 @@ class Replication(unittest.TestCase):
             self.assertEqual(self.r.fetch(node, "envelope", name=many_envelopes.name_of(0) + "-2"), [versions[2]])
             self.assertEqual(sorted(one["generation"] for one in self.r.secrets(node)), [1, 3], "the newest of each secret")
 
-    def test_2_policies_and_a_signature_that_is_added_later(self):
+    def step_2_policies_and_a_signature_that_is_added_later(self):
         text = self.r.next_text("n1", "policy", "plain")
         self.r.publish("n1", self.r.signed(text, "policy"))
         self.r.await_everywhere(self.r.signed(text, "policy"), nodes=RUNNING)
         self.spread("n2", self.r.signed(text, "policy", "owner-dba"))
         self.spread("n3", self.r.signed(self.r.next_text("n3", "policy", "plain"), "policy", "owner-dba"))
 
-    def test_3_roots_and_rosters(self):
+    def step_3_roots_and_rosters(self):
         self.published.append(self.r.fetch("n1", "roster")[0])
         for node in ("n1", "n2", "n3"):
             self.spread(node, self.r.signed(self.r.next_text(node, "roster"), "roster"))
         self.spread("n2", self.r.signed(self.r.next_text("n2", "root"), "root-a", "root-b"))
 
-    def test_4_parts_and_steps(self):
+    def step_4_parts_and_steps(self):
         """The halt is lifted by a status that the root role signed too. n3 misses that status, and needs it for the next one."""
         table = many_devices.table(self.w, 600)[1]
         self.w.localnet("stop", "n2", "n3", "c1")  # the command writes into all directories, from which they must not read it
@@ -100,7 +102,7 @@ class Replication(unittest.TestCase):
         self.r.await_everywhere(step, newest, nodes=RUNNING)
         self.published.append(step)
 
-    def test_5_many_envelopes_and_one_that_expires(self):
+    def step_5_many_envelopes_and_one_that_expires(self):
         brief = self.r.envelope(1, issued=date(-60), expires=date(4))
         self.spread("n1", brief)
         notes = [self.r.envelope(number) for number in range(2, MANY)]
@@ -111,7 +113,7 @@ class Replication(unittest.TestCase):
         self.assertEqual(self.r.fetch("c1", "envelope", *map(text_hash, notes[:64])), notes[:64], "also those that are only on disk")
         until(lambda: date(0) > many_envelopes.field(brief, "expires"), 5, "the brief envelope has expired")
 
-    def test_6_withdrawn_versions_are_left_out(self):
+    def step_6_withdrawn_versions_are_left_out(self):
         row = f'withdrawn:\n  - owner: "{logins.public(self.r.key).hex()}"\n    envelope: "{many_envelopes.name_of(0)}"\n' \
               "    least_generation: 3\n"
         self.spread("c1", self.r.signed(self.r.next_text("c1", "status").replace("withdrawn: []\n", row), "status"))
@@ -120,7 +122,7 @@ class Replication(unittest.TestCase):
             self.assertEqual(self.generations(node, 0), [3])
             self.assertEqual(self.r.fetch(node, "envelope", name=many_envelopes.name_of(0) + "-2"), [])
 
-    def test_7_a_new_node_needs_only_the_root_and_the_roster(self):
+    def step_7_a_new_node_needs_only_the_root_and_the_roster(self):
         self.w.localnet("stop", "c1")  # it had the only copy of the sealed secret's file
         for file in (self.w.net / "nodes/n4/documents").rglob("*.*"):
             if file.is_file() and file.name not in ("root.note", "roster.note"):
@@ -132,7 +134,7 @@ class Replication(unittest.TestCase):
         self.w.localnet("start", "c1")
         self.assertEqual(self.w.enfilade("open", "unlock").out, testnet.SECRET)
 
-    def test_8_replaced_keys_and_a_status_that_starts_again(self):
+    def step_8_replaced_keys_and_a_status_that_starts_again(self):
         """The status key and the roster key swap their roles. The roster keeps its text, so only its signature is new."""
         w, root = self.w, self.r.next_text("n1", "root")
         status_key, roster_key = (re.search(rf"{w.domain}/{role}\+[^\s\",\]]+", root)[0] for role in ("status", "roster"))
@@ -144,7 +146,7 @@ class Replication(unittest.TestCase):
         w.localnet("start", "n3")
         self.r.await_everywhere(roster, status)
 
-    def test_9_a_command_fills_the_directory_of_its_host(self):
+    def step_9_a_command_fills_the_directory_of_its_host(self):
         documents = self.w.net / "nodes/n4/documents"
         self.w.run("document", "verify", "--config", self.r.operator_config("n4"), documents / "root.note", code=None)
         for kind, name, file in (("root", "", "root-3"), ("roster", "", "roster"), ("inventory", "", "inventory"), ("status", "", "status"),
@@ -153,7 +155,7 @@ class Replication(unittest.TestCase):
         self.assertTrue((documents / "policy-plain.in-force.note").exists())
         self.assertEqual(*(sorted(part.name for part in (self.w.net / f"nodes/{node}/documents/parts").iterdir()) for node in ("n1", "n4")))
 
-    def test_9_a_node_has_what_it_missed_when_it_is_ready(self):
+    def step_9_a_node_has_what_it_missed_when_it_is_ready(self):
         self.w.localnet("stop", "n1")
         self.r.publish("n2", self.r.envelope(MANY))
         self.w.localnet("start", "n1")

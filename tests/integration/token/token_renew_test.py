@@ -12,6 +12,7 @@ import world
 import books
 import builds
 import load
+from story import story
 
 FACTORS = ["device: enrolled"]
 REQUESTS = 25  # a worker answers before it leaves; 4000 is what the configuration has by default
@@ -21,6 +22,7 @@ AWAY = ("token", "deadline")  # no tokend; a tokend whose workers cannot log in
 HONEST = {"lose": 0, "repeat": 0}
 
 
+@story
 class TokenRenewTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -78,7 +80,7 @@ class TokenRenewTest(unittest.TestCase):
 
     # ---- workers leave and crash
 
-    def test_1_workers_leave_under_load(self):
+    def step_1_workers_leave_under_load(self):
         seen = {"n1": set(), "n3": set()}
         with self.load("leave", load.Worker, 4) as running:
             def enough():
@@ -102,7 +104,7 @@ class TokenRenewTest(unittest.TestCase):
             world.until(lambda p=pid: not world.is_alive(p), 10, "a client came by")
             world.until(lambda n=node: len(self.workers(n)) == WORKERS, 10, "another worker")
 
-    def test_2_workers_crash_under_load(self):
+    def step_2_workers_crash_under_load(self):
         with self.load("crash") as running:
             self.crash(running, 32, random.Random(7), WITHIN_S[0])
         died = sum(len(re.findall(r"worker \d+ died \(signal 9\)", self.tokend_log(node))) for node in ("n1", "n2"))
@@ -111,7 +113,7 @@ class TokenRenewTest(unittest.TestCase):
         self.nothing_noticed(running)
 
     @unittest.skipUnless("ENFILADE_BUILDS" in os.environ, "ENFILADE_BUILDS names the folder of the mutants, which tests/run builds")
-    def test_2b_nodes_that_do_not_ask_again_are_noticed(self):
+    def step_2b_nodes_that_do_not_ask_again_are_noticed(self):
         """The same while the programs of n1 and n2 leave out ask.c's second request, until a client is refused for it."""
         w, doors, chance = self.w, ("n1", "n2"), random.Random(7)
         self.line.close()
@@ -160,7 +162,7 @@ class TokenRenewTest(unittest.TestCase):
         for pid in self.workers(node):
             os.kill(pid, signal.SIGKILL)
 
-    def test_3_pin_changed_under_load(self):
+    def step_3_pin_changed_under_load(self):
         before, seen = self.workers("n1"), set()
         with self.load("pin") as running:
             self.change_pin("n1")
@@ -173,7 +175,7 @@ class TokenRenewTest(unittest.TestCase):
             world.until(renewed, 60, "workers with the new PIN have come and gone")
         self.nothing_noticed(running)
 
-    def test_4_pin_changed_and_its_file_not(self):
+    def step_4_pin_changed_and_its_file_not(self):
         since, old = len(self.tokend_log("n1")), self.change_pin("n1")
         new = self.pin("n1").read_text()
         self.put_pin("n1", old)
@@ -198,7 +200,7 @@ class TokenRenewTest(unittest.TestCase):
         self.put_pin("n1", new)
         world.until(lambda: self.answers() == "ok", 20, "n1 opens again")
 
-    def test_4_a_change_of_pin_that_was_cut_off(self):
+    def step_4_a_change_of_pin_that_was_cut_off(self):
         """Between the tokens and the file, and before the tokens: the same command finishes it."""
         old = self.change_pin("n1")
         new = self.pin("n1")
@@ -214,7 +216,7 @@ class TokenRenewTest(unittest.TestCase):
 
     # ---- the token is away
 
-    def test_5_token_away_and_back(self):
+    def step_5_token_away_and_back(self):
         home = self.w.net / "nodes/n1"
         since = len(self.tokend_log("n1"))
         tokend = self.w.pid("n1", "tokend")
@@ -230,7 +232,7 @@ class TokenRenewTest(unittest.TestCase):
         world.until(lambda: self.answers() == "ok", 20, "n1 opens again")
         self.assertEqual(self.w.pid("n1", "tokend"), tokend)
 
-    def test_6_the_books_agree(self):
+    def step_6_the_books_agree(self):
         self.assertEqual(self.w.enfilade("audit", "verify").code, 0)
         wrong = books.judge(books.read(self.w), self.visits)
         self.assertEqual([text for text in wrong if "nobody made" not in text], [])  # answers() keeps no notes

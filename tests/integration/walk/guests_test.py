@@ -10,8 +10,10 @@ import testnet
 import world
 from enfilade_ref import client, wire
 from guest_visits import ask, self_signed
+from story import story
 
 
+@story
 class Guests(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -20,7 +22,7 @@ class Guests(unittest.TestCase):
         guest_visits.make_collateral(cls.w)
         cls.w.localnet("start")
 
-    def test_1_it_opens_once_there_is_collateral(self):
+    def step_1_it_opens_once_there_is_collateral(self):
         done, _ = self.w.walk("unlock", "guest")
         self.assertEqual((done.code, done.out), (3, ""), done.err)
         guest_visits.import_collateral(self.w)
@@ -28,13 +30,13 @@ class Guests(unittest.TestCase):
         self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
         self.assertEqual([line for line in done.err.splitlines() if not line.startswith("enfilade: stage ")], [])  # but progress
 
-    def test_1_the_root_and_an_address_are_enough(self):
+    def step_1_the_root_and_an_address_are_enough(self):
         bare = re.sub(r"^(documents|state):.*\n", "", self.w.config("guest").read_text(), flags=re.M)
         self.w.config("bare").write_text(bare)
         done, _ = self.w.walk("unlock", "bare")
         self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
 
-    def test_2_it_is_not_given_the_inventory(self):
+    def step_2_it_is_not_given_the_inventory(self):
         wants = [{"type": "inventory"}, {"type": "inventory", "name": "step"},
                  {"type": "inventory", "hash": self.w.document("inventory").hash}]
         device = guest_visits.device(self.w).certificate, guest_visits.device(self.w).key
@@ -43,14 +45,14 @@ class Guests(unittest.TestCase):
                 _, answer = ask(line, "GetDocuments", {"wants": wants})
                 self.assertEqual(len(answer["notes"]), count)
 
-    def test_3_an_enrolled_key_needs_its_certificate(self):
+    def step_3_an_enrolled_key_needs_its_certificate(self):
         begin = guest_visits.begin(self.w)
         with guest_visits.connect(self.w, "n1", *self_signed()) as line:
             self.assertEqual(ask(line, "Begin", begin)[0], "Challenge")
         with guest_visits.connect(self.w, "n1", *self_signed(guest_visits.device(self.w).key)) as line:
             self.assertEqual(client.Denied("n1", ask(line, "Begin", begin)[1]).code, "device")
 
-    def test_4_it_offers_few_documents_and_only_when_asked(self):
+    def step_4_it_offers_few_documents_and_only_when_asked(self):
         begin = {**guest_visits.begin(self.w), "versions": [{"type": "status", "version": 99}]}
 
         def offer(asked, *counts):
@@ -64,12 +66,12 @@ class Guests(unittest.TestCase):
         for wrong in ((False, 1), (True, 81), (True, 1, 1)):
             self.assertRaises(wire.Closed, offer, *wrong)
 
-    def test_5_other_certificates_fail_at_the_handshake(self):
+    def step_5_other_certificates_fail_at_the_handshake(self):
         for who in (self_signed(ec.generate_private_key(ec.SECP384R1())), self_signed(days=-1)):
             with self.assertRaisesRegex(wire.Closed, "alert"), guest_visits.connect(self.w, "n1", *who) as line:
                 line.receive()
 
-    def test_6_the_door_shuts_with_the_policy(self):
+    def step_6_the_door_shuts_with_the_policy(self):
         old = (self.w.net / "config/policy-plain.note").read_text().partition("stages:")[0]
         stages = testnet.gate_and_final(audit="confirmed")
         note = self.w.tmp / "policy"

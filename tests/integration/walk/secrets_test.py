@@ -14,11 +14,13 @@ from unittest import mock
 import world
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from enfilade_ref import documents, envelope, note, shamir, walk
+from story import story
 
 STAGES = (("gate", 1, ("n1", "n2")), ("vault", 2, ("n3", "n4", "n5")), ("final", 1, ("n6", "n7")))
 DAY_MS = 86400000
 
 
+@story
 class SecretsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -33,7 +35,7 @@ class SecretsTest(unittest.TestCase):
 
     # ---- the module
 
-    def test_1_only_the_workers_of_tokend_map_the_module(self):
+    def step_1_only_the_workers_of_tokend_map_the_module(self):
         self.w.walk()
         holders = {name for pid, name in self.w.processes().items()
                    if any("softhsm" in row[4] or "p11" in row[4] for row in world.maps(pid))}
@@ -43,7 +45,7 @@ class SecretsTest(unittest.TestCase):
 
     # ---- the PIN
 
-    def test_2_the_pin_is_in_tokend_and_in_no_node(self):
+    def step_2_the_pin_is_in_tokend_and_in_no_node(self):
         node = "n7"
         file = self.w.net / "nodes" / node / "pin"
         text = file.read_bytes()
@@ -121,7 +123,7 @@ class SecretsTest(unittest.TestCase):
         self.assertEqual((done.code, bytes.fromhex(done.out)), (0, plain), done.err)
         return {visit["node"] for visit in report["walk"]["visits"] if visit["result"] == "ok"}
 
-    def test_3_shares_and_keys_in_no_node(self):
+    def step_3_shares_and_keys_in_no_node(self):
         secrets, sealed = self.seal()
         visited = self.open(secrets["the secret itself"], ()) | self.open(secrets["the secret itself"], ("n1", "n4", "n6"))
         self.assertEqual(visited, set(world.HSM))
@@ -141,7 +143,7 @@ class SecretsTest(unittest.TestCase):
             found = {label for _, label in world.files_find(self.w.state(node), written)}
             self.assertEqual(found, set(blobs), "the search finds the sealed shares in every store")
 
-    def test_4_the_search_finds_what_is_there(self):
+    def step_4_the_search_finds_what_is_there(self):
         canary = os.urandom(32)
         script = "import sys; key = bytes.fromhex(sys.stdin.readline().strip()); print('holding', flush=True); sys.stdin.readline()"
         holder = subprocess.Popen(["/usr/bin/python3", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)

@@ -12,6 +12,7 @@ import secret_sets
 import testnet
 import world
 from enfilade_ref import proto
+from story import story
 from testnet import SECRET
 from world import until
 
@@ -52,6 +53,7 @@ class NetworkCase(unittest.TestCase):
         self.assertEqual((walk.returncode, out), (0, SECRET), err)
 
 
+@story
 class SlowTokens(NetworkCase):
     @classmethod
     def setUpClass(cls):
@@ -66,21 +68,21 @@ class SlowTokens(NetworkCase):
         self.tokens[node].slow_down(model)
         self.addCleanup(self.tokens[node].slow_down, metered_token.INSTANT)
 
-    def test_1_no_alternate_is_asked_while_a_slow_token_works(self):
+    def step_1_no_alternate_is_asked_while_a_slow_token_works(self):
         self.slow_down("n1", SLOW_RELEASE)
         self.assertEqual(self.w.enfilade("open", "unlock").out, SECRET)  # n1 measures its token
         begins = counter(self.w, "begins", "n2")
         self.assertEqual(self.w.enfilade("open", "unlock").out, SECRET)
         self.assertEqual(counter(self.w, "begins", "n2"), begins)
 
-    def test_2_members_that_hang_after_their_answer_give_way_to_another_chain(self):
+    def step_2_members_that_hang_after_their_answer_give_way_to_another_chain(self):
         self.freeze([pid for node in GATES for pid in self.w.token_pids(node)])
         releases = counter(self.w, "releases", "n3")
         self.assert_opens(self.start_open())
         self.assertEqual(counter(self.w, "releases", "n3"), releases + 1)
         until(lambda: self.w.status()["n2"]["token"] == "deadline", 10, "the node has found its hung token")
 
-    def test_3_a_node_starts_although_its_certificate_takes_long(self):
+    def step_3_a_node_starts_although_its_certificate_takes_long(self):
         self.w.localnet("stop", "n3")
         self.slow_down("n3", metered_token.Model({"Sign.ecdsa": 5500}, False))
         self.w.localnet("start", "n3")

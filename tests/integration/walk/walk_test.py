@@ -16,12 +16,14 @@ import world
 import copies
 import changing_pcr
 from enfilade_ref import note, th, transcript, tree
+from story import story
 
 ROWS = "1|Ada|0-\n2|Grace|A+\n3|Edsger|B+\n"
 NEED = {"gate": 1, "vault": 2, "final": 1}
 MEMBERS = {"gate": ["n1", "n2"], "vault": ["n3", "n4", "n5"], "final": ["n6", "n7"]}
 
 
+@story
 class WalkTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -39,7 +41,7 @@ class WalkTest(unittest.TestCase):
 
     # ---- the job
 
-    def test_01_job_prints_rows_and_a_table(self):
+    def step_01_job_prints_rows_and_a_table(self):
         done, report = self.opens(options=["--table"])
         lines = done.err.splitlines()
         table = lines[next(i for i, line in enumerate(lines) if line.startswith("stage ")) + 1:]
@@ -57,7 +59,7 @@ class WalkTest(unittest.TestCase):
     def judge(self, path, secret):
         return world.execute([world.TOP / "tests/check_quickstart", path, "--secret", "/dev/stdin"], self.w.env, stdin=secret)
 
-    def test_02_another_implementation_judges_it(self):
+    def step_02_another_implementation_judges_it(self):
         done, report = self.w.walk()
         secret = done.out.encode()
         path = self.w.transcript(report)
@@ -107,14 +109,14 @@ class WalkTest(unittest.TestCase):
         plain = self.w.enfilade("run", operation, "--json", "--", "cat", config=config)
         self.assertEqual((plain.code, json.loads(plain.err)["error"]), (3, code))
 
-    def test_03_a_pcr_that_no_policy_names_may_change_all_the_time(self):
+    def step_03_a_pcr_that_no_policy_names_may_change_all_the_time(self):
         real, path = self.w.dir / "tpm/tpm", self.w.tmp / "ima"
         self.w.config("ima").write_text(self.w.config().read_text().replace(str(real), str(path)))
         with changing_pcr.tpm(real, path) as codes:
             self.opens(config="ima")
         self.assertEqual(set(codes), {0})
 
-    def test_03_refused_changed_pcr(self):
+    def step_03_refused_changed_pcr(self):
         self.w.measure("ab" * 32)
         try:
             self.check_refusal("evidence", "gate", "evidence:tpm2", r"PCR 14 .*[0-9a-f]{8}", r"[0-9a-f]{8}")
@@ -122,25 +124,25 @@ class WalkTest(unittest.TestCase):
             self.w.reboot_tpm()
         self.opens()
 
-    def test_03_refused_unenrolled_device(self):
+    def step_03_refused_unenrolled_device(self):
         self.check_refusal("device", "gate", "device", "a workload that the inventory lists", "key [0-9a-f]{64}", config="stranger")
 
-    def test_03_refused_address_outside_cidr(self):
+    def step_03_refused_address_outside_cidr(self):
         self.check_refusal("network", "gate", "network", re.escape(f"{self.w.subnet}.0/24"), r"127\.99\.99\.99",
                            config="elsewhere")
 
-    def test_03_refused_closed_time_window(self):
+    def step_03_refused_closed_time_window(self):
         self.check_refusal("time", "vault", "time", r"\d\d:00 to \d\d:00 UTC", r"[a-z]{3} \d\d:\d\d UTC", config="night",
                            operation="unlock-db-night")
 
-    def test_03_explain_of_an_unknown_denial(self):
+    def step_03_explain_of_an_unknown_denial(self):
         done = self.w.enfilade("audit", "explain", "00" * 16)
         self.assertEqual(done.code, 2, done.err)
         self.assertIn("no node on this host has a record of that denial", done.err)
 
     # ---- nodes fail
 
-    def test_04_nodes_killed(self):
+    def step_04_nodes_killed(self):
         try:
             self.w.localnet("kill", "n1", "n3")
             done, report = self.opens()
@@ -160,7 +162,7 @@ class WalkTest(unittest.TestCase):
             self.w.localnet("start")
         world.until(lambda: self.granted(self.opens()[1]) == {"n1", "n3", "n4", "n6"}, 10, "the first of each stage are asked again")
 
-    def test_04_node_that_is_silent(self):
+    def step_04_node_that_is_silent(self):
         self.w.localnet("kill", "n3")
         silent = self.w.pid("n4")
         usual = self.opens()[0].seconds
@@ -178,7 +180,7 @@ class WalkTest(unittest.TestCase):
 
     # ---- ledgers
 
-    def test_05_an_altered_ledger_is_named(self):
+    def step_05_an_altered_ledger_is_named(self):
         clean = self.w.enfilade("audit", "verify")
         self.assertEqual(clean.code, 0, clean.out + clean.err)
         for node in world.HSM:
@@ -207,7 +209,7 @@ class WalkTest(unittest.TestCase):
 
     # ---- the token goes and comes
 
-    def test_06_token_away(self):
+    def step_06_token_away(self):
         lines = {node: world.Line(self.w, node) for node in ("n1", "n6")}
         status = {node: line.ask_status_document() for node, line in lines.items()}
         heard = {node: len(self.w.log(node)) for node in lines}
@@ -234,7 +236,7 @@ class WalkTest(unittest.TestCase):
 
     # ---- stopping and starting
 
-    def test_07_sigterm_drains(self):
+    def step_07_sigterm_drains(self):
         workers = world.children(self.w.pid("n6", "tokend"))
         node = self.w.pid("n6")
         begins = self.w.status()["n6"]["counters"]["begins"]
@@ -273,7 +275,7 @@ class WalkTest(unittest.TestCase):
         roster = self.w.document("roster")
         return tree.Export(str(target), next(n["log"] for n in roster["nodes"] if n["name"] == node))
 
-    def test_08_restart_loses_nothing(self):
+    def step_08_restart_loses_nothing(self):
         _, report = self.opens()
         head = {node: (row["tree_size"], row["root_hash"]) for node, row in self.w.status().items() if node != "c1"}
         self.w.localnet("stop")
@@ -297,7 +299,7 @@ class WalkTest(unittest.TestCase):
 
     # ---- exit codes
 
-    def test_09_exit_codes(self):
+    def step_09_exit_codes(self):
         w, denied = self.w, ["run", "unlock-db"]
         status = w.tmp / "status.yaml"
         status.write_bytes(note.parse((w.net / "config/status.note").read_bytes())[0])
@@ -327,7 +329,7 @@ class WalkTest(unittest.TestCase):
                 said = [line for line in done.err.splitlines() if not line.startswith("enfilade: stage ")]  # progress of a slow walk
                 self.assertLessEqual(len(said), 60 if code == 2 else 4)
 
-    def test_09_closed_descriptors(self):
+    def step_09_closed_descriptors(self):
         """Nothing of ours gets their number: libuv aborts when it closes one of them."""
         run = [world.BIN / "enfilade", "open", "unlock-db", "--config", self.w.config()]
         table = (("open, no stdin", "0<&-", 0, "", run), ("open, no stderr", "2>&-", 0, "", run),
@@ -340,7 +342,7 @@ class WalkTest(unittest.TestCase):
                 self.assertEqual(done.code, code, done.err)
                 self.assertIn(words, done.err)
 
-    def test_09_signals_are_for_the_command(self):
+    def step_09_signals_are_for_the_command(self):
         ready = self.w.tmp / "ready"
         script = 'trap "exit 7" TERM; : >"$1"; while :; do sleep 0.1; done'
         walk = subprocess.Popen([world.BIN / "enfilade", "run", "unlock-db", "--config", self.w.config(), "--",
@@ -352,7 +354,7 @@ class WalkTest(unittest.TestCase):
         self.assertEqual(walk.wait(world.LONG_S), 7)
         self.assertEqual([pid for pid in command if world.is_alive(pid)], [])
 
-    def test_09_a_terminal_that_hangs_up_ends_the_command(self):
+    def step_09_a_terminal_that_hangs_up_ends_the_command(self):
         """Its kernel tells the leader of the session alone."""
         ready, script = self.w.tmp / "listens", 'trap "exit 7" HUP; echo $$ >"$1"; while :; do sleep 0.1; done'
         walk, terminal = pty.fork()
@@ -371,7 +373,7 @@ class WalkTest(unittest.TestCase):
             os.waitpid(walk, 0)
             raise
 
-    def test_09_a_tpm_that_hangs_ends_the_walk(self):
+    def step_09_a_tpm_that_hangs_ends_the_walk(self):
         path = self.w.tmp / "hangs"
         stuck = self.w.config("stuck")
         stuck.write_text(re.sub(r'device: "swtpm:path=[^"]*"', f'device: "swtpm:path={path}"', self.w.config().read_text()))
@@ -385,7 +387,7 @@ class WalkTest(unittest.TestCase):
 
     # ---- where the secret is, and where it is not
 
-    def test_10_secret_in_no_arguments_environment_or_file(self):
+    def step_10_secret_in_no_arguments_environment_or_file(self):
         secret, _ = self.w.walk()
         key = secret.out.strip().encode()
         self.assertEqual(th.sha256(secret.out.encode()).hex(), (self.w.dir / "secret.sha256").read_text().strip())
