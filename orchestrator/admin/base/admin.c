@@ -1,5 +1,6 @@
 /* admin: helpers that the administration commands share. */
 #include "orchestrator/admin/base/admin.h"
+#include "common/base/cleanup.h"
 #include "common/documents/user_text.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/base/words.h"
@@ -28,14 +29,13 @@ int cli_read_note(const char *path, struct buf *ret, struct err *err)
 
 int cli_read_typed(const char *path, struct buf *ret_file, struct document **ret, struct err *err)
 {
-    struct buf file;
-    char said[USER_TEXT_NOTICE_MAX];
+    CLEANUP(buf_done) struct buf file;
     buf_init(ret_file, NOTE_MAX);
-    int rc = file_read(path, NOTE_MAX, &file, err);
-    if (rc == 0)
-        rc = precheck_read(buf_view(&file), path, ret_file, said, ret, err);
-    if (rc == 0 && said[0] != '\0')
+    TRY(file_read(path, NOTE_MAX, &file, err));
+
+    char said[USER_TEXT_NOTICE_MAX];
+    TRY(precheck_read(buf_view(&file), path, ret_file, said, ret, err));
+    if (said[0] != '\0')
         fprintf(stderr, "enfilade: %s: %s\n", path, said);
-    buf_done(&file);
-    return rc;
+    return 0;
 }

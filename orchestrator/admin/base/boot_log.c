@@ -106,10 +106,15 @@ static void list_open(const struct side *s, struct side *other, const char *verb
 {
     for (size_t i = 0; i < s->log->count; i++) {
         char name[EVENT_LOG_TEXT_MAX];
-        if (!s->is_open[i] || ++*count > LINES_MAX)
+        if (!s->is_open[i])
             continue;
+        (*count)++;
+        if (*count > LINES_MAX)
+            continue;
+
         event_log_name(&s->log->events[i], name);
-        buf_printf(out, "%s%s: %s\n", prefix, other != NULL && take(other, name, BYTES_NONE) ? "changed" : verb, name);
+        bool is_changed = other != NULL && take(other, name, BYTES_NONE);
+        buf_printf(out, "%s%s: %s\n", prefix, is_changed ? "changed" : verb, name);
     }
 }
 
@@ -126,7 +131,8 @@ void boot_log_compare(const struct boot_log *before, const struct boot_log *afte
     side_init(&old, &before->log, index);
     side_init(&new, &after->log, index);
     for (size_t i = 0; i < after->log.count; i++)
-        new.is_open[i] = new.is_open[i] && !take(&old, NULL, after->log.events[i].digest);
+        if (new.is_open[i] && take(&old, NULL, after->log.events[i].digest))
+            new.is_open[i] = false;
     list_open(&new, &old, "added", prefix, &count, out);
     list_open(&old, NULL, "removed", prefix, &count, out);
     if (count > LINES_MAX)
@@ -240,7 +246,8 @@ static bool explain(const struct denial *d, const struct boot_log *logs, size_t 
 {
     const struct boot_log *refused = NULL, *other = NULL;
     for (const struct boot_log *b = logs; b < logs + count; b++)
-        refused = yields_all(b, &d->got) ? b : refused;
+        if (yields_all(b, &d->got))
+            refused = b;
     if (refused == NULL)
         return false;
     for (const struct boot_log *b = logs; b < logs + count; b++)

@@ -1,5 +1,6 @@
 /* config_edit: works line by line, because a YAML library would drop the comments. */
 #include "orchestrator/admin/base/config_edit.h"
+#include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "common/base/yaml.h"
 #include <limits.h>
@@ -11,14 +12,13 @@
 
 int config_edit_read(const char *path, struct buf *ret, struct err *err)
 {
-    struct buf typed;
+    CLEANUP(buf_done) struct buf typed;
     buf_init(ret, CONFIG_EDIT_MAX);
-    int rc = file_read(path, CONFIG_EDIT_MAX, &typed, err);
-    if (rc == 0)
-        rc = normalize_text(buf_view(&typed), ret, NULL, err);
+    TRY(file_read(path, CONFIG_EDIT_MAX, &typed, err));
+
+    int rc = normalize_text(buf_view(&typed), ret, NULL, err);
     if (rc != 0)
         buf_done(ret);
-    buf_done(&typed);
     return rc;
 }
 
@@ -36,7 +36,8 @@ static void replace(struct buf *text, const char *key, const char *lines)
         if (cursor_line(&c, &line) != 0)
             c.left = BYTES_NONE;
         bool is_comment = line.len == 0 || line.p[0] == '#';
-        if (!is_comment && strchr(" -]}", line.p[0]) == NULL)
+        bool starts_key = !is_comment && strchr(" -]}", line.p[0]) == NULL;
+        if (starts_key)
             is_inside = line.len > len && memcmp(line.p, key, len) == 0 && strchr(": ", line.p[len]) != NULL;
         if (is_comment || !is_inside) {
             buf_printf(&kept, "%.*s\n", (int)line.len, (const char *)line.p);

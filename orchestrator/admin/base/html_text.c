@@ -1,5 +1,6 @@
 /* html_text: writes text, numbers and times as HTML. */
 #include "orchestrator/admin/base/html_text.h"
+#include "common/base/minmax.h"
 #include "orchestrator/admin/base/assets.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,15 +34,21 @@ void html_number(struct buf *out, uint64_t n)
 
 void html_time(struct buf *out, enum html_time form, uint64_t ms)
 {
-    time_t seconds = (time_t)(ms / 1000 < LAST_S ? ms / 1000 : LAST_S);
+    time_t seconds = (time_t)min_u64(ms / 1000, LAST_S);
     struct tm t = {0};
     char text[64];
     (void)gmtime_r(&seconds, &t);
-    size_t len = form == HTML_DAY        ? strftime(text, sizeof(text), "%Y-%m-%d", &t)
-                 : form == HTML_LONG_DAY ? strftime(text, sizeof(text), "%Y-%m-%d, %A", &t)
-                 : form == HTML_WEEK     ? strftime(text, sizeof(text), "%G-W%V", &t)
-                 : form == HTML_CLOCK    ? strftime(text, sizeof(text), "%H:%M:%S", &t)
-                                         : strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &t);
+    size_t len;
+    if (form == HTML_DAY)
+        len = strftime(text, sizeof(text), "%Y-%m-%d", &t);
+    else if (form == HTML_LONG_DAY)
+        len = strftime(text, sizeof(text), "%Y-%m-%d, %A", &t);
+    else if (form == HTML_WEEK)
+        len = strftime(text, sizeof(text), "%G-W%V", &t);
+    else if (form == HTML_CLOCK)
+        len = strftime(text, sizeof(text), "%H:%M:%S", &t);
+    else
+        len = strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &t);
     buf_put(out, BYTES(text, len));
 }
 

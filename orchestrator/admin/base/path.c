@@ -1,5 +1,6 @@
 /* path: joins, tests, locks and copies paths. */
 #include "orchestrator/admin/base/path.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/yaml.h"
 #include <dirent.h>
@@ -78,20 +79,21 @@ int path_make_directories(const char *directory, unsigned mode, struct err *err)
 {
     struct path path;
     (void)snprintf(path.text, sizeof(path.text), "%s", directory);
-    for (char *slash = path.text; path.text[0] != '\0' && (slash = strchr(slash + 1, '/')) != NULL;) {
-        *slash = '\0';
-        TRY(path_is_directory(path.text) ? 0 : file_make_folder(path.text, mode, err));
-        *slash = '/';
+    for (char *c = path.text; *c != '\0'; c++) {
+        if (*c != '/' || c == path.text)
+            continue;
+
+        *c = '\0';
+        if (!path_is_directory(path.text))
+            TRY(file_make_folder(path.text, mode, err));
+        *c = '/';
     }
     return file_make_folder(directory, mode, err);
 }
 
 int path_copy(const char *from, const char *to, struct err *err)
 {
-    struct buf text;
-    int rc = file_read(from, COPY_MAX, &text, err);
-    if (rc == 0)
-        rc = file_write(to, buf_view(&text), 0644, err);
-    buf_done(&text);
-    return rc;
+    CLEANUP(buf_done) struct buf text;
+    TRY(file_read(from, COPY_MAX, &text, err));
+    return file_write(to, buf_view(&text), 0644, err);
 }

@@ -13,6 +13,26 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Writes the zones into the text of an unsigned policy, and parses the new text. */
+static int add_zones(const struct document *draft, const char *source, struct buf *text, struct document **ret,
+                     struct err *err)
+{
+    int rc = time_zones_write(text, source, NULL, err);
+    if (rc == 0)
+        rc = document_parse(buf_view(text), source, ret, err);
+    if (rc != 0) {
+        draft_locate(draft->draft_positions, err);
+        return rc;
+    }
+
+    rc = draft_attach(*ret, draft->draft_positions, err);
+    if (rc != 0) {
+        document_unref(*ret);
+        *ret = NULL;
+    }
+    return rc;
+}
+
 int precheck_read(struct bytes file, const char *source, struct buf *ret_file, char ret_said[USER_TEXT_NOTICE_MAX],
                   struct document **ret, struct err *err)
 {
@@ -20,22 +40,16 @@ int precheck_read(struct bytes file, const char *source, struct buf *ret_file, c
     int rc = user_text_parse(file, source, ret_file, ret_said, &d, err);
     if (rc != 0) {
         struct bytes text = buf_view(ret_file), signed_text;
-        yaml_add_column(rc == ERR_FORMAT && note_text(text, &signed_text, NULL) == 0 ? signed_text : text, err);
+        bool is_note = rc == ERR_FORMAT && note_text(text, &signed_text, NULL) == 0;
+        yaml_add_column(is_note ? signed_text : text, err);
         return rc;
     }
-    if (d->type != DOCUMENT_POLICY || d->text.len != ret_file->len) {
+    bool is_unsigned_policy = d->type == DOCUMENT_POLICY && d->text.len == ret_file->len;
+    if (!is_unsigned_policy) {
         *ret = d;
         return 0;
     }
-    rc = time_zones_write(ret_file, source, NULL, err);
-    if (rc == 0)
-        rc = document_parse(buf_view(ret_file), source, ret, err);
-    if (rc != 0)
-        draft_locate(d->draft_positions, err);
-    else if ((rc = draft_attach(*ret, d->draft_positions, err)) != 0) {
-        document_unref(*ret);
-        *ret = NULL;
-    }
+    rc = add_zones(d, source, ret_file, ret, err);
     document_unref(d);
     return rc;
 }
@@ -100,7 +114,8 @@ bool precheck_keeps_apart(const struct policy_template *t, size_t a, size_t b, e
 {
     for (size_t i = 0; i < t->apart_count; i++) {
         const struct policy_apart *p = &t->apart[i];
-        if (p->by == trait && ((p->stage[0] == a && p->stage[1] == b) || (p->stage[0] == b && p->stage[1] == a)))
+        bool is_pair = (p->stage[0] == a && p->stage[1] == b) || (p->stage[0] == b && p->stage[1] == a);
+        if (p->by == trait && is_pair)
             return true;
     }
     return (t->distinct & 1u << trait) != 0;

@@ -1,6 +1,8 @@
 /* time_zones: finds changes of UTC offset by sampling localtime_r twice a day and then bisecting. */
 #include "orchestrator/admin/base/time_zones.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/factors/time.h"
 #include "orchestrator/admin/base/policy_location.h"
 #include "orchestrator/base/words.h"
@@ -18,7 +20,7 @@ struct span time_zones_span(const struct document *policy)
 {
     uint64_t week_ms = policy->issued_ms + 8 * DAY_S * 1000;
     return (struct span){policy->issued_ms > CLOCK_SKEW_MS ? policy->issued_ms - CLOCK_SKEW_MS : 0,
-                         policy->expires_ms > week_ms ? policy->expires_ms : week_ms};
+                         max_u64(policy->expires_ms, week_ms)};
 }
 
 /* ---- tzdata */
@@ -55,7 +57,10 @@ static bool find_offsets(struct zone *z, time_t from, time_t last)
             continue;
         while (next - same > 1) {
             time_t middle = same + (next - same) / 2;
-            *(minutes_at(middle) == minutes ? &same : &next) = middle;
+            if (minutes_at(middle) == minutes)
+                same = middle;
+            else
+                next = middle;
         }
         if (z->count == ZONE_OFFSETS_MAX)
             return false;
@@ -78,11 +83,16 @@ int time_zones_table(const char *name, struct span when, struct zone_table *ret,
         return err_set(err, ERR_NOMEM, "out of memory");
     tzset();
     bool fits = until - from <= SPAN_MAX_S && find_offsets(&ret->zone, from, until - 1);
-    (void)(own != NULL ? setenv("TZ", before, 1) : unsetenv("TZ"));
+    if (own != NULL)
+        (void)setenv("TZ", before, 1);
+    else
+        (void)unsetenv("TZ");
     tzset();
-    return fits ? 0
-                : err_set(err, ERR_CONFIG,
-                          "the offsets of %s are not known that far ahead: give the policy an earlier expiry", name);
+
+    if (!fits)
+        return err_set(err, ERR_CONFIG,
+                       "the offsets of %s are not known that far ahead: give the policy an earlier expiry", name);
+    return 0;
 }
 
 /* ---- the zones of a policy */
@@ -110,17 +120,17 @@ static int compare_zone(const struct policy_location *at, const struct zone *sta
                         struct err *err)
 {
     for (uint64_t at_ms = real->offsets[0].since_ms; at_ms < real->until_ms;) {
-        uint64_t next[2] = {zone_next_change(stated, at_ms), zone_next_change(real, at_ms)};
         char time[CLOCK_TEXT_LEN + 1];
-        int minutes[2];
         clock_text(at_ms, time);
-        if (!zone_offset(stated, at_ms, &minutes[0]) || !zone_offset(real, at_ms, &minutes[1]) ||
-            minutes[0] != minutes[1])
+
+        int stated_minutes, real_minutes;
+        bool is_known = zone_offset(stated, at_ms, &stated_minutes) && zone_offset(real, at_ms, &real_minutes);
+        if (!is_known || stated_minutes != real_minutes)
             return policy_location_fail(at, "time.zone", err,
                                         "at %s, `zones` and this host's tzdata disagree about %s: update tzdata, or "
                                         "sign the unsigned text again",
                                         time, real->name);
-        at_ms = next[0] < next[1] ? next[0] : next[1];
+        at_ms = min_u64(zone_next_change(stated, at_ms), zone_next_change(real, at_ms));
     }
     return 0;
 }
@@ -161,7 +171,7 @@ static struct bytes find_block(struct bytes text)
     struct cursor c = {text};
     struct bytes line, block = BYTES(text.p + text.len, 0);
     while (cursor_line(&c, &line) == 0) {
-        if (block.len == 0 && line.len >= 6 && memcmp(line.p, "zones:", 6) == 0)
+        if (block.len == 0 && bytes_start_with(line, "zones:"))
             block.p = line.p;
         else if (block.len == 0)
             continue;
@@ -181,14 +191,18 @@ int time_zones_write(struct buf *text, const char *source, const struct span *wh
     size_t before = (size_t)(block.p - d->text.p);
     buf_init(&out, DOCUMENT_MAX);
     buf_put(&out, BYTES(d->text.p, before));
-    int rc = policy_location_each_leaf(
-        d, source, on_leaf, &(struct zone_scan){.when = when != NULL ? *when : time_zones_span(d), .out = &out}, err);
+    struct zone_scan scan = {.when = when != NULL ? *when : time_zones_span(d), .out = &out};
+    int rc = policy_location_each_leaf(d, source, on_leaf, &scan, err);
     buf_put(&out, BYTES(block.p + block.len, d->text.len - before - block.len));
     document_unref(d);
     if (rc == 0 && !buf_ok(&out))
         rc = err_set(err, ERR_CONFIG, "%s: the policy is too long once its zones are added", source);
-    buf_done(rc == 0 ? text : &out);
-    if (rc == 0)
-        *text = out;
-    return rc;
+    if (rc != 0) {
+        buf_done(&out);
+        return rc;
+    }
+
+    buf_done(text);
+    *text = out;
+    return 0;
 }
