@@ -18,6 +18,7 @@ int boot_log_open(struct boot_log *b, const char *path, size_t digest_len, bool 
     const char *file = path_is_directory(path) ? inside.text : path;
     struct err why = {.code = 0};
     TRY(file_read(file, EVENT_LOG_MAX, &b->file, err));
+
     int rc = event_log_read(buf_view(&b->file), digest_len, is_tdx, &b->log, &why);
     return rc == 0 ? 0 : err_set(err, rc == ERR_NOMEM ? rc : ERR_USAGE, "%s: %s", file, why.text);
 }
@@ -28,6 +29,7 @@ int boot_log_open_for(struct boot_log *b, const char *path, const struct evidenc
     size_t len = 0;
     if (claims_at(c, "body.rtmr0") != NULL)
         return boot_log_open(b, path, RTMR_LEN, true, err);
+
     for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++) {
         if (!boot_pcrs_is_rule(rule))
             continue;
@@ -35,6 +37,7 @@ int boot_log_open_for(struct boot_log *b, const char *path, const struct evidenc
             return boot_log_open(b, path, rule->len, false, err);
         len = len == 0 ? rule->len : len;
     }
+
     if (len == 0)
         return err_set(err, ERR_USAGE, "evidence of format %s has no event log", f->name);
     return boot_log_open(b, path, len, false, err);
@@ -128,13 +131,18 @@ void boot_log_compare(const struct boot_log *before, const struct boot_log *afte
         out->failed = true;
         return;
     }
+
     side_init(&old, &before->log, index);
     side_init(&new, &after->log, index);
+
+    /* Events with the same digest on both sides are no difference. */
     for (size_t i = 0; i < after->log.count; i++)
         if (new.is_open[i] && take(&old, NULL, after->log.events[i].digest))
             new.is_open[i] = false;
+
     list_open(&new, &old, "added", prefix, &count, out);
     list_open(&old, NULL, "removed", prefix, &count, out);
+
     if (count > LINES_MAX)
         buf_printf(out, "%sfurther components differ\n", prefix);
     if (count == 0 && memcmp(old_value, new_value, HASH512_LEN) != 0)
@@ -161,6 +169,7 @@ static void read_register(const char *text, struct readings *to)
     if (!is_tdx && sscanf(text, "PCR %2[0-9] = %128[0-9a-f]", digits, hex) != 2 &&
         sscanf(text, "pcrs.%2[0-9] = %128[0-9a-f]", digits, hex) != 2)
         return;
+
     struct reading r = {.index = (unsigned)strtoul(digits, NULL, 10), .len = strlen(hex) / 2};
     if (to->count < EVENT_LOG_REGISTERS && hex_decode(bytes_str(hex), r.value, r.len) == 0) {
         to->at[to->count++] = r;
@@ -174,6 +183,7 @@ static void read_registers(struct bytes text, struct readings *ret)
     *ret = (struct readings){.count = 0};
     if (text.len > 0 && text.len < sizeof(line))
         memcpy(line, text.p, text.len);
+
     for (const char *at = line; *at != '\0'; at++)
         read_register(at, ret);
 }
@@ -217,6 +227,7 @@ static void explain_register(const struct denial *d, const struct boot_log *refu
     boot_log_register_name(refused, index, name);
     (void)snprintf(named, sizeof(named), "%.40s%s: ", d->prefix, name);
     const char *prefix = d->got.count == 1 && d->got.at[0].index == index ? d->prefix : named;
+
     if (other != NULL)
         boot_log_compare(other, refused, index, prefix, d->out);
     else
@@ -232,10 +243,12 @@ static void explain_phase(const struct denial *d, const struct boot_log *refused
         const char *path = phase_of(refused, r), *last = strrchr(path, ':');
         bool is_wrong = is_same_boot || yields_all(refused, &d->wanted);
         buf_printf(d->out, "%s%sPCR 11 was read ", d->prefix, is_wrong ? "wrong phase of the boot: " : "");
+
         if (path[0] == '\0')
             buf_str(d->out, "before systemd measured any phase");
         else
             buf_printf(d->out, "in the phase %s", last != NULL ? last + 1 : path);
+
         buf_str(d->out,
                 is_wrong ? ", for which this image is not admitted. Choose the phases with --needed-in\n" : "\n");
     }
@@ -250,9 +263,13 @@ static bool explain(const struct denial *d, const struct boot_log *logs, size_t 
             refused = b;
     if (refused == NULL)
         return false;
+
+    /* The log to compare with is one that leads to the expected values, or else the first other log. */
     for (const struct boot_log *b = logs; b < logs + count; b++)
         if (b != refused && b->log.digest_len > 0 && (other == NULL || yields_all(b, &d->wanted)))
             other = b;
+
+    /* The registers that the node named come first, and the others after the phase. */
     size_t start = d->out->len;
     uint32_t done = 0;
     for (const struct reading *r = d->got.at; r < d->got.at + d->got.count; r++) {
@@ -260,10 +277,12 @@ static bool explain(const struct denial *d, const struct boot_log *logs, size_t 
             explain_register(d, refused, other, r->index);
         done |= r->index < EVENT_LOG_REGISTERS ? UINT32_C(1) << r->index : 0;
     }
+
     explain_phase(d, refused, other != NULL && d->out->len == start);
     for (unsigned i = 0; other != NULL && i < EVENT_LOG_REGISTERS; i++)
         if ((done & UINT32_C(1) << i) == 0)
             explain_register(d, refused, other, i);
+
     if (d->out->len == start)
         buf_printf(d->out, "%sthe event logs show no %s\n", d->prefix, other != NULL ? "difference" : "component");
     return true;
@@ -276,6 +295,7 @@ static int explain_bank(const struct denial *d, const char *const *paths, size_t
     struct boot_log *logs = calloc(count, sizeof(*logs));
     if (logs == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < count; i++) {
         struct err why = {.code = 0};
@@ -286,8 +306,10 @@ static int explain_bank(const struct denial *d, const char *const *paths, size_t
         else
             rc = err_set(err, why.code, "%s", why.text);
     }
+
     if (rc == 0)
         *ret_is_explained = explain(d, logs, count);
+
     for (size_t i = 0; i < count; i++)
         boot_log_close(&logs[i]);
     free(logs);
@@ -300,10 +322,12 @@ int boot_log_explain(const char *const *paths, size_t count, struct bytes expect
     struct denial d = {.prefix = prefix, .out = out};
     struct err unsuitable = {.code = 0}, ignored = {.code = 0};
     bool is_explained = false;
+
     read_registers(expected, &d.wanted);
     read_registers(actual, &d.got);
     if (count == 0 || d.got.count == 0)
         return 0;
+
     bool is_shortened = d.got.at[0].len < HASH_LEN; /* then it does not show its bank */
     size_t usual_len = d.got.is_tdx ? RTMR_LEN : HASH_LEN;
     TRY(explain_bank(&d, paths, count, is_shortened ? usual_len : d.got.at[0].len, &is_explained, &unsuitable, err));
@@ -311,6 +335,7 @@ int boot_log_explain(const char *const *paths, size_t count, struct bytes expect
         TRY(explain_bank(&d, paths, count, SHA384_LEN, &is_explained, &ignored, err));
     if (is_explained)
         return 0;
+
     buf_printf(out, "%sno event log leads to that value: it is from another boot, or was extended later\n", prefix);
     if (unsuitable.code != 0) {
         buf_printf(out, "%snot used: ", prefix);

@@ -31,14 +31,17 @@ static void replace(struct buf *text, const char *key, const char *lines)
     bool is_inside = false;
     buf_init(&kept, CONFIG_EDIT_MAX);
     kept.failed = text->failed;
+
     while (c.left.len > 0) {
         struct bytes line = c.left;
         if (cursor_line(&c, &line) != 0)
             c.left = BYTES_NONE;
+
         bool is_comment = line.len == 0 || line.p[0] == '#';
         bool starts_key = !is_comment && strchr(" -]}", line.p[0]) == NULL;
         if (starts_key)
             is_inside = line.len > len && memcmp(line.p, key, len) == 0 && strchr(": ", line.p[len]) != NULL;
+
         if (is_comment || !is_inside) {
             buf_printf(&kept, "%.*s\n", (int)line.len, (const char *)line.p);
         } else {
@@ -46,6 +49,7 @@ static void replace(struct buf *text, const char *key, const char *lines)
             lines = "";
         }
     }
+
     buf_str(&kept, lines);
     buf_done(text);
     *text = kept;
@@ -63,6 +67,7 @@ void config_edit_set(struct buf *text, const char *key, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(value, sizeof(value), format, args);
     va_end(args);
+
     (void)snprintf(lines, sizeof(lines), "%.64s:%s%s\n", key, value[0] == '\n' ? "" : " ", value);
     replace(text, key, lines);
 }
@@ -72,6 +77,7 @@ int config_edit_write(const char *path, struct buf *text, struct err *err)
 {
     struct stat st;
     const unsigned mode = stat(path, &st) == 0 ? st.st_mode & 0777 : 0644;
+
     int rc = 0;
     if (!buf_ok(text))
         rc = err_set(err, ERR_CONFIG, "%s would be longer than %u bytes", path, CONFIG_EDIT_MAX);
@@ -79,6 +85,7 @@ int config_edit_write(const char *path, struct buf *text, struct err *err)
         rc = err_set(err, ERR_CONFIG, "%s cannot be edited: start each key on its own line", path);
     else
         rc = file_write(path, buf_view(text), mode, err);
+
     buf_done(text);
     return rc;
 }

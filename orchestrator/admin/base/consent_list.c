@@ -15,6 +15,7 @@ static void party_word(const struct document *roster, const char *node, const ui
     sha256(mlkem, hash);
     context_party(bytes_str(roster->network), bytes_str(node), seal, mlkem.len > 0 ? BYTES_OF(hash) : BYTES_NONE,
                   fingerprint);
+
     hex_encode(BYTES_OF(fingerprint), hex);
     (void)snprintf(ret, CONSENT_WORD_MAX, "%.*s=%s", (int)NAME_MAX_LEN, node, hex);
 }
@@ -37,11 +38,13 @@ static int find_or_add(struct consent_list *l, const struct chain_world *w, cons
         if (strcmp(l->at[i]->node, node) == 0 && strcmp(l->at[i]->replaced, route->holder->node) == 0)
             return 0;
     }
+
     if (l->count == CONSENT_LIST_COUNT_MAX)
         return err_set(err, ERR_FULL, "the repairs need more than %u consents", CONSENT_LIST_COUNT_MAX);
     struct wanted_consent *c = arena_alloc(&l->memory, 1, sizeof(*c));
     if (c == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     words_copy(c->node, sizeof(c->node), node);
     words_copy(c->operator_, sizeof(c->operator_), roster_find(w->roster, bytes_str(node))->operator_);
     words_copy(c->replaced, sizeof(c->replaced), route->holder->node);
@@ -55,6 +58,7 @@ static void add_helpers(struct wanted_consent *c, const struct chain_world *w, c
 {
     char word[CONSENT_WORD_MAX];
     add_word(&c->policies, w->policy->name);
+
     for (size_t i = 0; i < s->count; i++) {
         const struct envelope_member *m = &s->members[i];
         if (strcmp(m->node, c->node) == 0 || !repair_is_in_service(m, w->roster, w->status))
@@ -80,14 +84,17 @@ int consent_list_add(struct consent_list *l, const struct chain_world *w, const 
     const bool only_holder = s->need == 1 && route->donor == route->holder;
     if (route->method == REPAIR_BY_RESEAL || has_successor_for_other_node(l, route))
         return 0;
+
     for (size_t i = 0; i < s->count; i++) {
         const struct envelope_member *m = &s->members[i];
         struct wanted_consent *c = NULL;
         if (!repair_is_in_service(m, w->roster, w->status) || (only_holder && m != route->holder))
             continue;
+
         TRY(find_or_add(l, w, route, m->node, &c, err));
         if (strcmp(c->successor, route->successor->name) != 0)
             continue;
+
         c->is_missing = c->is_missing || (missing >> m->slot & 1) != 0;
         if (route->method == REPAIR_BY_REBUILD)
             add_helpers(c, w, s);

@@ -38,6 +38,7 @@ void html_time(struct buf *out, enum html_time form, uint64_t ms)
     struct tm t = {0};
     char text[64];
     (void)gmtime_r(&seconds, &t);
+
     size_t len;
     if (form == HTML_DAY)
         len = strftime(text, sizeof(text), "%Y-%m-%d", &t);
@@ -54,6 +55,8 @@ void html_time(struct buf *out, enum html_time form, uint64_t ms)
 
 void html_head(struct buf *out, const char *kind, const char *heading, const char *network, struct bytes more_css)
 {
+    /* The Content-Security-Policy keeps the page from running a script or loading anything, even if some text was not
+     * escaped. */
     buf_printf(out,
                "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">"
                "<meta name=\"viewport\" content=\"width=device-width\">"
@@ -61,9 +64,11 @@ void html_head(struct buf *out, const char *kind, const char *heading, const cha
                "<title>Enfilade %s: ",
                kind);
     html_text(out, network);
+
     buf_str(out, "</title>\n<style>");
     buf_put(out, asset_report_css());
     buf_put(out, more_css);
+
     buf_printf(out, "</style></head><body>\n<h1>%s of ", heading);
     html_text(out, network);
     buf_str(out, "</h1>\n");

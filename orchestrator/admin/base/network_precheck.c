@@ -23,6 +23,7 @@ int network_precheck(const struct document *d, uint64_t now_ms, struct err *err)
 {
     for (size_t i = 0; d->type == DOCUMENT_ROSTER && i < d->roster.count; i++)
         TRY(check_node(&d->roster.nodes[i], err));
+
     for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.device_ca_count; i++) {
         const struct certificate *ca = &d->root.device_cas[i];
         int rc = certificate_check_ca(BYTES(ca->der, ca->len), now_ms, d->expires_ms, err);
@@ -36,6 +37,7 @@ int network_precheck_text(struct bytes text, uint64_t now_ms, struct err *err)
 {
     struct document *d = NULL;
     TRY(document_parse(text, "the next version", &d, err));
+
     int rc = network_precheck(d, now_ms, err);
     if (rc != 0)
         (void)err_wrap(err, rc, "the next %s", document_type_name(d->type));

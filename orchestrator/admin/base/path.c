@@ -47,6 +47,7 @@ bool path_is_empty_directory(const char *path)
     size_t count = 0;
     if (dir == NULL)
         return false;
+
     while (readdir(dir) != NULL)
         count++;
     (void)closedir(dir);
@@ -64,10 +65,12 @@ int path_lock(const char *directory, int how, int *ret_fd, struct err *err)
     int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return file_fault(directory, errno, "opened", err);
+
     if (flock(fd, how) == 0) {
         *ret_fd = fd;
         return 0;
     }
+
     int error = errno;
     (void)close(fd);
     if (error != EWOULDBLOCK)
@@ -79,6 +82,7 @@ int path_make_directories(const char *directory, unsigned mode, struct err *err)
 {
     struct path path;
     (void)snprintf(path.text, sizeof(path.text), "%s", directory);
+
     for (char *c = path.text; *c != '\0'; c++) {
         if (*c != '/' || c == path.text)
             continue;
@@ -88,6 +92,7 @@ int path_make_directories(const char *directory, unsigned mode, struct err *err)
             TRY(file_make_folder(path.text, mode, err));
         *c = '/';
     }
+
     return file_make_folder(directory, mode, err);
 }
 

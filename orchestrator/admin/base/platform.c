@@ -13,6 +13,7 @@ int platform_record(struct bytes vendor, const char *directory, struct err *err)
     bool is_google = bytes_is(vendor, "Google\n");
     if (!is_google && !bytes_is(vendor, "Amazon EC2\n"))
         return 0;
+
     const char *name = platform_names[is_google ? PLATFORM_GOOGLE : PLATFORM_AWS];
     return file_write(path_in(directory, FILE_NAME).text, bytes_str(name), 0644, err);
 }

@@ -30,10 +30,13 @@ void policy_location_path(const struct policy_location *at, const char *key, cha
     const struct policy_template *t = p->templates;
     while (at->stage >= t->stages + t->stage_count)
         t++;
+
     ret[0] = '\0';
     if (t->name[0] != '\0')
         append(ret, "templates[%td].", t - p->templates);
     append(ret, "stages[%td]%s", at->stage - t->stages, at->factor != NULL ? ".factors" : "");
+
+    /* Descend from the root of the stage's tree to the factor. */
     for (const struct factor *f = &at->stage->factors; at->factor != NULL && f != at->factor;) {
         size_t i = 0;
         while (!contains(&f->children[i], at->factor))
@@ -41,6 +44,7 @@ void policy_location_path(const struct policy_location *at, const char *key, cha
         append(ret, ".%s[%zu]", keys[f->kind], i);
         f = &f->children[i];
     }
+
     if (key != NULL)
         append(ret, ".%s", key);
 }
@@ -52,6 +56,7 @@ int policy_location_fail(const struct policy_location *at, const char *key, stru
     va_start(ap, format);
     (void)vsnprintf(what, sizeof(what), format, ap);
     va_end(ap);
+
     policy_location_path(at, key, path);
     (void)err_set(err, ERR_CONFIG, "%s: line %u: %s: policy %s: stage %s: %s", at->source,
                   yaml_line(at->policy->text, path), path, at->policy->name, at->stage->name, what);

@@ -44,11 +44,13 @@ int precheck_read(struct bytes file, const char *source, struct buf *ret_file, c
         yaml_add_column(is_note ? signed_text : text, err);
         return rc;
     }
+
     bool is_unsigned_policy = d->type == DOCUMENT_POLICY && d->text.len == ret_file->len;
     if (!is_unsigned_policy) {
         *ret = d;
         return 0;
     }
+
     rc = add_zones(d, source, ret_file, ret, err);
     document_unref(d);
     return rc;
@@ -97,6 +99,7 @@ static int check_tree(struct policy_location at, struct span when, struct err *e
     if (f->kind == FACTOR_LEAF)
         return policy_location_fail(&at, NULL, err, "no workload can meet this %s while the policy is valid",
                                     f->type->name);
+
     for (size_t i = 0; f->kind == FACTOR_ALL && i < f->child_count; i++) {
         TRY(check_tree((struct policy_location){at.policy, at.source, at.stage, &f->children[i]}, when, err));
         for (size_t j = 0; j < i; j++) {
@@ -106,6 +109,7 @@ static int check_tree(struct policy_location at, struct span when, struct err *e
                                             "no workload can meet this together with all[%zu]; did you mean `any`?", j);
         }
     }
+
     at.factor = f;
     return policy_location_fail(&at, NULL, err, "no workload can meet %zu of these factors at once", factors_need(f));
 }
@@ -136,14 +140,18 @@ static int check_filter(const struct policy_location *at, const struct policy_te
     struct trait_filter own = precheck_filter(at->stage, trait);
     char key[16];
     (void)snprintf(key, sizeof(key), "%ss", trait_name(trait));
+
     if (own.count > 0 && own.count < wanted)
         return policy_location_fail(at, key, err, "its members must have %zu different %s, but it allows only %zu",
                                     wanted, key, own.count);
+
+    /* Two stages that must differ in this trait need enough values between them. */
     for (size_t i = 0; own.count > 0 && i < stage; i++) {
         struct trait_filter other = precheck_filter(&t->stages[i], trait);
         size_t both = other.count, needed = wanted + distinct_needed(t, i, trait);
         for (size_t j = 0; j < own.count; j++)
             both += !precheck_filter_allows(other, own.names[j]);
+
         if (other.count > 0 && precheck_keeps_apart(t, i, stage, trait) && both < needed)
             return policy_location_fail(at, key, err,
                                         "it and stage %s must have %zu different %s, but they allow only %zu",
@@ -159,10 +167,12 @@ int precheck_document(const struct document *d, const char *source, struct err *
         int rc = network_precheck(d, clock_system_now_ms(), err);
         return rc == 0 ? 0 : err_wrap(err, rc, "%s", source);
     }
+
     if (d->policy.post_quantum != POST_QUANTUM_UNSET && mlkem_require(err) != 0)
         return err_wrap(err, ERR_CONFIG, "%s: post_quantum", source);
     TRY(policy_location_each_leaf(d, source, check_usable, NULL, err));
     TRY(time_zones_check(d, source, err));
+
     for (size_t i = 0; i < d->policy.template_count; i++) {
         const struct policy_template *t = &d->policy.templates[i];
         for (const struct policy_stage *s = t->stages; s < t->stages + t->stage_count; s++) {
@@ -209,6 +219,7 @@ static int check_traits(const struct policy_location *at, const struct roster *r
         bool exists = false;
         for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++)
             exists |= (n->roles & NODE_HSM) != 0 && strcmp(rules_trait(n, trait), f.names[i]) == 0;
+
         (void)snprintf(key, sizeof(key), "%ss[%zu]", trait_name(trait), i);
         if (!exists)
             return policy_location_fail(at, key, err, "no HSM node has the %s %s", trait_name(trait), f.names[i]);

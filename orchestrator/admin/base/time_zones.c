@@ -31,8 +31,10 @@ static int find_file(const char *name, char ret_tz[PATH_MAX], struct err *err)
     const char *given = getenv("TZDIR"), *directory = given != NULL && given[0] == '/' ? given : "/usr/share/zoneinfo";
     struct buf file;
     (void)snprintf(ret_tz, PATH_MAX, ":%s/%s", directory, name);
+
     bool is_zone = file_read(ret_tz + 1, 1u << 20, &file, NULL) == 0 && file.len > 4 && memcmp(file.p, "TZif", 4) == 0;
     buf_done(&file);
+
     if (is_zone)
         return 0;
     return err_set(err, ERR_CONFIG, "%s has no time zone %s: use a name such as Europe/Berlin, or install tzdata",
@@ -51,10 +53,12 @@ static bool find_offsets(struct zone *z, time_t from, time_t last)
 {
     int minutes = minutes_at(from);
     z->offsets[z->count++] = (struct zone_offset){(uint64_t)from * 1000, minutes};
+
     for (time_t same = from, next; same < last; same = next) {
         next = same + STEP_S < last ? same + STEP_S : last;
         if (minutes_at(next) == minutes)
             continue;
+
         while (next - same > 1) {
             time_t middle = same + (next - same) / 2;
             if (minutes_at(middle) == minutes)
@@ -62,6 +66,7 @@ static bool find_offsets(struct zone *z, time_t from, time_t last)
             else
                 next = middle;
         }
+
         if (z->count == ZONE_OFFSETS_MAX)
             return false;
         minutes = minutes_at(next);
@@ -77,12 +82,16 @@ int time_zones_table(const char *name, struct span when, struct zone_table *ret,
     const char *own = getenv("TZ");
     words_copy(before, sizeof(before), own != NULL ? own : "");
     TRY(find_file(name, tz, err));
+
     ret->zone = (struct zone){.offsets = ret->room, .until_ms = when.until_ms};
     words_copy(ret->zone.name, sizeof(ret->zone.name), name);
+
+    /* libc computes offsets only for the zone in TZ, so that variable is changed and then restored. */
     if (setenv("TZ", tz, 1) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     tzset();
     bool fits = until - from <= SPAN_MAX_S && find_offsets(&ret->zone, from, until - 1);
+
     if (own != NULL)
         (void)setenv("TZ", before, 1);
     else
@@ -130,6 +139,7 @@ static int compare_zone(const struct policy_location *at, const struct zone *sta
                                         "at %s, `zones` and this host's tzdata disagree about %s: update tzdata, or "
                                         "sign the unsigned text again",
                                         time, real->name);
+
         at_ms = min_u64(zone_next_change(stated, at_ms), zone_next_change(real, at_ms));
     }
     return 0;
@@ -143,16 +153,19 @@ static int on_leaf(void *arg, const struct policy_location *at, struct err *err)
     struct err why = {.code = 0};
     if (at->factor->type != &time_factor || t->zone_name[0] == '\0')
         return 0;
+
     for (size_t i = 0; i < zone_scan->count; i++)
         if (strcmp(zone_scan->seen[i], t->zone_name) == 0)
             return 0;
     if (zone_scan->count == ZONES_MAX)
         return policy_location_fail(at, "time.zone", err, "a policy names at most %d zones", ZONES_MAX);
     zone_scan->seen[zone_scan->count++] = t->zone_name;
+
     if (time_zones_table(t->zone_name, zone_scan->when, &table, &why) != 0)
         return policy_location_fail(at, "time.zone", err, "%s", why.text);
     if (zone_scan->out == NULL)
         return compare_zone(at, t->zone, &table.zone, err);
+
     if (zone_scan->count == 1)
         buf_str(zone_scan->out, "zones: # written from tzdata at signing\n");
     write_zone(&table.zone, zone_scan->out);
@@ -187,6 +200,7 @@ int time_zones_write(struct buf *text, const char *source, const struct span *wh
     struct document *d = NULL;
     struct buf out;
     TRY(document_parse(buf_view(text), source, &d, err));
+
     struct bytes block = find_block(d->text);
     size_t before = (size_t)(block.p - d->text.p);
     buf_init(&out, DOCUMENT_MAX);
@@ -195,6 +209,7 @@ int time_zones_write(struct buf *text, const char *source, const struct span *wh
     int rc = policy_location_each_leaf(d, source, on_leaf, &scan, err);
     buf_put(&out, BYTES(block.p + block.len, d->text.len - before - block.len));
     document_unref(d);
+
     if (rc == 0 && !buf_ok(&out))
         rc = err_set(err, ERR_CONFIG, "%s: the policy is too long once its zones are added", source);
     if (rc != 0) {
