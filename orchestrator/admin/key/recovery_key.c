@@ -87,8 +87,10 @@ static PKCS8_PRIV_KEY_INFO *encode_seed(const struct secret *seed)
 static bool write_block(BIO *bio, PKCS8_PRIV_KEY_INFO *info, const struct secret *passphrase)
 {
     X509_SIG *encrypted = NULL;
-    bool is_written = info != NULL && passphrase == NULL && PEM_write_bio_PKCS8_PRIV_KEY_INFO(bio, info) == 1;
-    if (info != NULL && passphrase != NULL) {
+    bool is_written = false;
+    if (info != NULL && passphrase == NULL) {
+        is_written = PEM_write_bio_PKCS8_PRIV_KEY_INFO(bio, info) == 1;
+    } else if (info != NULL) {
         encrypted = PKCS8_encrypt(-1, EVP_aes_256_cbc(), (const char *)secret_borrow(passphrase).p,
                                   (int)secret_len(passphrase), NULL, PBKDF2_SALT_LEN, PBKDF2_ITERATIONS, info);
         is_written = encrypted != NULL && PEM_write_bio_PKCS8(bio, encrypted) == 1;
@@ -104,11 +106,18 @@ static int save(const char *path, const EVP_PKEY *pkey, const struct secret *see
 {
     BIO *bio = BIO_new(BIO_s_secmem());
     char *text = NULL;
-    bool is_encoded = bio != NULL && (pkey == NULL || write_block(bio, EVP_PKEY2PKCS8(pkey), passphrase)) &&
-                      (seed == NULL || write_block(bio, encode_seed(seed), passphrase));
+    bool is_encoded = bio != NULL;
+    if (is_encoded && pkey != NULL)
+        is_encoded = write_block(bio, EVP_PKEY2PKCS8(pkey), passphrase);
+    if (is_encoded && seed != NULL)
+        is_encoded = write_block(bio, encode_seed(seed), passphrase);
     long len = is_encoded ? BIO_get_mem_data(bio, &text) : 0;
-    int rc = len > 0 ? file_write_private(path, BYTES(text, (size_t)len), err)
-                     : err_set(err, ERR_INTERNAL, "%s: the key cannot be encoded", path);
+
+    int rc;
+    if (len > 0)
+        rc = file_write_private(path, BYTES(text, (size_t)len), err);
+    else
+        rc = err_set(err, ERR_INTERNAL, "%s: the key cannot be encoded", path);
     BIO_free(bio);
     return rc;
 }
@@ -124,7 +133,9 @@ static int create_parts(const struct recovery_key_source *source, const struct s
         TRY(adopt(pkey, ret, err));
         TRY(save(source->key, pkey, source->mlkem_key == NULL ? seed : NULL, passphrase, err));
     }
-    return source->mlkem_key != NULL ? save(source->mlkem_key, NULL, seed, passphrase, err) : 0;
+    if (source->mlkem_key == NULL)
+        return 0;
+    return save(source->mlkem_key, NULL, seed, passphrase, err);
 }
 
 int recovery_key_create(const struct recovery_key_source *source, bool wants_mlkem, bool asks_passphrase,
@@ -190,9 +201,11 @@ static int take_seed(const PKCS8_PRIV_KEY_INFO *info, struct secret **ret, struc
     const uint8_t *value = NULL;
     char name[sizeof(MLKEM_768_OID) + 1] = "";
     int len = 0;
-    if (PKCS8_pkey_get0(&oid, &value, &len, NULL, info) != 1 || OBJ_obj2txt(name, sizeof(name), oid, 1) <= 0 ||
-        strcmp(name, MLKEM_768_OID) != 0 || len != 2 + MLKEM_SEED_LEN || value[0] != SEED_TAG ||
-        value[1] != MLKEM_SEED_LEN)
+    if (PKCS8_pkey_get0(&oid, &value, &len, NULL, info) != 1 || OBJ_obj2txt(name, sizeof(name), oid, 1) <= 0)
+        return 0;
+
+    bool is_seed = len == 2 + MLKEM_SEED_LEN && value[0] == SEED_TAG && value[1] == MLKEM_SEED_LEN;
+    if (strcmp(name, MLKEM_768_OID) != 0 || !is_seed)
         return 0;
     return secret_copy(BYTES(value + 2, MLKEM_SEED_LEN), ret) == 0 ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }

@@ -23,7 +23,8 @@ static ssize_t read_line(int fd, uint8_t *ret, size_t max)
     while (read(fd, ret + len, 1) == 1) {
         if (ret[len] == '\n')
             return (ssize_t)len;
-        len += len + 1 < max;
+        if (len + 1 < max)
+            len++;
     }
     return -1;
 }
@@ -93,10 +94,11 @@ int terminal_secret(const char *question, const char *subject, struct secret **r
     buf_printable(&prompt, bytes_str(subject));
     buf_str(&prompt, ": ");
     int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
-    if (fd >= 0 && tcgetattr(fd, &before) == 0)
-        len = read_unseen(fd, &before, buf_view(&prompt), secret_write(line));
-    if (fd >= 0)
+    if (fd >= 0) {
+        if (tcgetattr(fd, &before) == 0)
+            len = read_unseen(fd, &before, buf_view(&prompt), secret_write(line));
         (void)close(fd);
+    }
     int rc = len > 0 ? secret_copy(BYTES(secret_borrow(line).p, (size_t)len), ret) : ERR_USAGE;
     secret_free(line);
     buf_done(&prompt);

@@ -94,9 +94,10 @@ static int select_by(const struct uri_parser *p, P11KitUri *uri, const char *tex
     if (p->module_path(uri) == NULL)
         return err_set(err, ERR_USAGE, "the PKCS#11 URI does not name the token's library: add ?module-path=LIBRARY");
     ret->token = *p->token_info(uri);
-    if (!set_path(ret->module, p->module_path(uri)) || !set_path(ret->pin_file, pin_path(p->pin_source(uri))) ||
-        !copy_attribute(&ret->label, p->attribute(uri, CKA_LABEL)) ||
-        !copy_attribute(&ret->id, p->attribute(uri, CKA_ID)))
+    bool fits = set_path(ret->module, p->module_path(uri)) && set_path(ret->pin_file, pin_path(p->pin_source(uri))) &&
+                copy_attribute(&ret->label, p->attribute(uri, CKA_LABEL)) &&
+                copy_attribute(&ret->id, p->attribute(uri, CKA_ID));
+    if (!fits)
         return err_set(err, ERR_USAGE, "a path, the object or the id in the PKCS#11 URI is too long");
     return 0;
 }
@@ -126,8 +127,10 @@ int token_selector_from_options(const struct user_key_source *source, struct tok
         memset(ret->token.label, ' ', sizeof(ret->token.label));
         memcpy(ret->token.label, source->token, token_len);
     }
-    if (!set_path(ret->module, source->module) || !set_path(ret->pin_file, source->pin_file) ||
-        (source->label != NULL && !set_attribute(&ret->label, source->label, strlen(source->label))))
+    bool fits = set_path(ret->module, source->module) && set_path(ret->pin_file, source->pin_file);
+    if (fits && source->label != NULL)
+        fits = set_attribute(&ret->label, source->label, strlen(source->label));
+    if (!fits)
         return err_set(err, ERR_USAGE, "--module, --pin-file or --key-label is too long");
     return 0;
 }

@@ -48,15 +48,15 @@ static int open_session(struct token_session *h, const struct token_selector *s,
 {
     CK_SLOT_ID slots[SLOTS_MAX], slot = 0;
     CK_ULONG count = SLOTS_MAX;
-    CK_SESSION_HANDLE session = CK_INVALID_HANDLE;
-    unsigned found = 0;
     CK_RV rv = h->call->C_GetSlotList(CK_TRUE, slots, &count);
     if (rv != CKR_OK)
         return token_session_failed("C_GetSlotList", rv, err);
+    unsigned found = 0;
     for (CK_ULONG i = 0; i < count && i < SLOTS_MAX; i++) {
         CK_TOKEN_INFO info;
-        if (h->call->C_GetTokenInfo(slots[i], &info) != CKR_OK || (info.flags & CKF_TOKEN_INITIALIZED) == 0 ||
-            !token_selector_matches(s, &info))
+        if (h->call->C_GetTokenInfo(slots[i], &info) != CKR_OK)
+            continue;
+        if ((info.flags & CKF_TOKEN_INITIALIZED) == 0 || !token_selector_matches(s, &info))
             continue;
         found++;
         slot = slots[i];
@@ -65,6 +65,7 @@ static int open_session(struct token_session *h, const struct token_selector *s,
     if (found != 1)
         return err_set(err, ERR_NOT_FOUND, "%u tokens match: connect yours, and select it with %s", found,
                        s->advice->token);
+    CK_SESSION_HANDLE session = CK_INVALID_HANDLE;
     rv = h->call->C_OpenSession(slot, CKF_SERIAL_SESSION | flags, NULL, NULL, &session);
     if (rv != CKR_OK)
         return token_session_failed("C_OpenSession", rv, err);
@@ -128,12 +129,13 @@ int token_session_find_pair(struct token_session *h, const struct token_selector
     CK_ATTRIBUTE asks = {CKA_ALWAYS_AUTHENTICATE, &h->always_asks, sizeof(h->always_asks)};
     TRY(find(h, type, CKO_PRIVATE_KEY, label, BYTES(s->id.value, s->id.len), s->advice, &h->key, err));
     (void)h->call->C_GetAttributeValue(h->session, h->key, &asks, 1);
-    if (h->call->C_GetAttributeValue(h->session, h->key, &own_id, 1) == CKR_OK && own_id.ulValueLen > 0)
+    bool has_id = h->call->C_GetAttributeValue(h->session, h->key, &own_id, 1) == CKR_OK && own_id.ulValueLen > 0;
+    if (has_id)
         TRY(find(h, type, CKO_PUBLIC_KEY, BYTES_NONE, BYTES(id, own_id.ulValueLen), s->advice, &public, err));
     else
         TRY(find(h, type, CKO_PUBLIC_KEY, label, BYTES_NONE, s->advice, &public, err));
-    if (h->call->C_GetAttributeValue(h->session, public, &value, 1) != CKR_OK ||
-        (value.ulValueLen != len && value.ulValueLen != 2 + len))
+    CK_RV rv = h->call->C_GetAttributeValue(h->session, public, &value, 1);
+    if (rv != CKR_OK || (value.ulValueLen != len && value.ulValueLen != 2 + len))
         return err_set(err, ERR_CONFIG, "the token's key is not %s %s key", type == CKK_EC ? "a" : "an",
                        type_name(type));
     memcpy(ret_public, point + value.ulValueLen - len, len);
@@ -158,7 +160,9 @@ int token_session_open(const struct token_selector *s, CK_FLAGS flags, void **re
         TRY(file_read_private(s->pin_file, &h->pin, NULL, err));
     else if (needs_login && (token.flags & CKF_PROTECTED_AUTHENTICATION_PATH) == 0)
         TRY(ask_pin(h, s, &token, err));
-    return needs_login ? token_session_log_in(h, CKU_USER, err) : 0;
+    if (!needs_login)
+        return 0;
+    return token_session_log_in(h, CKU_USER, err);
 }
 
 /* The library stays loaded, because some leave threads running. */

@@ -128,8 +128,11 @@ static bool is_shared(const char *key)
     struct stat a, b;
     if (shared.name == NULL)
         return false;
-    return strcmp(key, shared.name) == 0 ||
-           (stat(key, &a) == 0 && stat(shared.name, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino);
+    if (strcmp(key, shared.name) == 0)
+        return true;
+    if (stat(key, &a) != 0 || stat(shared.name, &b) != 0)
+        return false;
+    return a.st_dev == b.st_dev && a.st_ino == b.st_ino;
 }
 
 static void close_borrowed(void *holder)
@@ -154,7 +157,11 @@ int user_key_open(const char *key, struct user_key *ret, struct err *err)
         return 0;
     }
     *ret = (struct user_key){.close = NULL};
-    int rc = begins_with(bytes_str(key), URI_SCHEME) ? user_key_open_uri(key, ret, err) : open_file(key, ret, err);
+    int rc;
+    if (begins_with(bytes_str(key), URI_SCHEME))
+        rc = user_key_open_uri(key, ret, err);
+    else
+        rc = open_file(key, ret, err);
     if (rc != 0)
         user_key_close(ret);
     return rc;
@@ -165,7 +172,8 @@ int user_key_open_source(const struct user_key_source *source, struct user_key *
     *ret = (struct user_key){.close = NULL};
     if ((source->key == NULL) == (source->module == NULL))
         return err_set(err, ERR_USAGE, "name your key with --key FILE, or your token's library with --module FILE");
-    if (source->key != NULL && (source->token != NULL || source->label != NULL || source->pin_file != NULL))
+    bool has_token_option = source->token != NULL || source->label != NULL || source->pin_file != NULL;
+    if (source->key != NULL && has_token_option)
         return err_set(err, ERR_USAGE,
                        "--token, --key-label and --pin-file are only valid with --module, not with --key");
     if (source->key != NULL)

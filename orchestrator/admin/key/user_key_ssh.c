@@ -3,7 +3,9 @@
  * This code never reads a private key file. ssh-add asks for the passphrase and loads the key into an agent that
  * only this process can reach. Every signed text begins with "enfilade: ", so it cannot be mistaken for an SSH
  * message. */
+#include "common/base/cleanup.h"
 #include "common/base/normalize.h"
+#include "common/base/prefix.h"
 #include "common/base/subprocess.h"
 #include "common/base/yaml.h"
 #include "orchestrator/admin/key/user_key.h"
@@ -68,14 +70,20 @@ static int unwrap(struct bytes blob, uint8_t *ret, size_t len)
 static int ask(struct agent *a, struct bytes question, uint8_t type, struct cursor *ret)
 {
     struct buf frame;
-    struct cursor head = {BYTES(a->answer, 4)};
-    uint32_t len = 0;
     buf_init(&frame, 4 + REQUEST_MAX);
     put_string(&frame, question);
     bool is_sent = buf_ok(&frame) && send(a->socket, frame.p, frame.len, MSG_NOSIGNAL) == (ssize_t)frame.len;
     buf_done(&frame);
-    if (!is_sent || recv(a->socket, a->answer, 4, MSG_WAITALL) != 4 || cursor_u32be(&head, &len) != 0 || len == 0 ||
-        len > MESSAGE_MAX || recv(a->socket, a->answer, len, MSG_WAITALL) != (ssize_t)len)
+    if (!is_sent)
+        return ERR_IO;
+
+    struct cursor head = {BYTES(a->answer, 4)};
+    uint32_t len = 0;
+    if (recv(a->socket, a->answer, 4, MSG_WAITALL) != 4 || cursor_u32be(&head, &len) != 0)
+        return ERR_IO;
+    if (len == 0 || len > MESSAGE_MAX)
+        return ERR_IO;
+    if (recv(a->socket, a->answer, len, MSG_WAITALL) != (ssize_t)len)
         return ERR_IO;
     ret->left = BYTES(a->answer + 1, len - 1);
     return a->answer[0] == type ? 0 : ERR_FORMAT;
@@ -142,7 +150,7 @@ static int agent_connect(struct agent *a, const char *path, struct err *err)
 static int read_public(struct bytes file, struct agent *a)
 {
     size_t from = strlen(KEY_TYPE " "), to = from, len = 0;
-    if (file.len < from || memcmp(file.p, KEY_TYPE " ", from) != 0)
+    if (!bytes_start_with(file, KEY_TYPE " "))
         return ERR_FORMAT;
     while (to < file.len && file.p[to] > ' ')
         to++;
@@ -165,18 +173,18 @@ static int users_agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519
 
 int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err *err)
 {
-    struct buf file, text = {.p = NULL};
     struct agent *a = agent_new(ret);
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     ret->signer.sign = users_agent_sign;
-    int rc = file_read(path, MESSAGE_MAX, &file, err);
-    if (rc == 0 && (normalize_text(buf_view(&file), &text, NULL, NULL) != 0 || read_public(buf_view(&text), a) != 0 ||
-                    unwrap(BYTES_OF(a->blob), ret->signer.public, ED25519_PUBLIC_LEN) != 0))
-        rc = err_set(err, ERR_CONFIG, NOT_ED25519, path);
-    buf_done(&file);
-    buf_done(&text);
-    return rc;
+    CLEANUP(buf_done) struct buf file;
+    TRY(file_read(path, MESSAGE_MAX, &file, err));
+
+    CLEANUP(buf_done) struct buf text = {.p = NULL};
+    if (normalize_text(buf_view(&file), &text, NULL, NULL) != 0 || read_public(buf_view(&text), a) != 0 ||
+        unwrap(BYTES_OF(a->blob), ret->signer.public, ED25519_PUBLIC_LEN) != 0)
+        return err_set(err, ERR_CONFIG, NOT_ED25519, path);
+    return 0;
 }
 
 /* ---- an agent of our own */
