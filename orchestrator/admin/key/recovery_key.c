@@ -48,6 +48,7 @@ static int adopt(void *pkey, struct opened_recovery_key *ret, struct err *err)
     struct ec_key *key = NULL;
     if (pkey == NULL || ec_key_adopt(pkey, &key) != 0)
         return err_set(err, ERR_INTERNAL, "the P-256 key cannot be used");
+
     ec_key_point(key, ret->private.point);
     ret->private.ecdh = ecdh_in_memory;
     ret->private.holder = key;
@@ -77,6 +78,7 @@ static PKCS8_PRIV_KEY_INFO *encode_seed(const struct secret *seed)
         if (PKCS8_pkey_set0(info, oid, 0, V_ASN1_UNDEF, NULL, value, 2 + MLKEM_SEED_LEN) == 1)
             return info;
     }
+
     OPENSSL_clear_free(value, 2 + MLKEM_SEED_LEN);
     ASN1_OBJECT_free(oid);
     PKCS8_PRIV_KEY_INFO_free(info);
@@ -95,6 +97,7 @@ static bool write_block(BIO *bio, PKCS8_PRIV_KEY_INFO *info, const struct secret
                                   (int)secret_len(passphrase), NULL, PBKDF2_SALT_LEN, PBKDF2_ITERATIONS, info);
         is_written = encrypted != NULL && PEM_write_bio_PKCS8(bio, encrypted) == 1;
     }
+
     X509_SIG_free(encrypted);
     PKCS8_PRIV_KEY_INFO_free(info); /* wipes it */
     return is_written;
@@ -133,6 +136,7 @@ static int create_parts(const struct recovery_key_source *source, const struct s
         TRY(adopt(pkey, ret, err));
         TRY(save(source->key, pkey, source->mlkem_key == NULL ? seed : NULL, passphrase, err));
     }
+
     if (source->mlkem_key == NULL)
         return 0;
     return save(source->mlkem_key, NULL, seed, passphrase, err);
@@ -145,14 +149,17 @@ int recovery_key_create(const struct recovery_key_source *source, bool wants_mlk
     const char *first = files[0] != NULL ? files[0] : files[1];
     struct secret *passphrase = NULL;
     *ret = (struct opened_recovery_key){.close = NULL};
+
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
         if (files[i] != NULL && access(files[i], F_OK) == 0)
             return err_set(err, ERR_USAGE, "%s exists, and a key is never overwritten: name a new file", files[i]);
+
     if (files[1] != NULL || (files[0] != NULL && wants_mlkem)) {
         TRY(mlkem_require(err));
         if (secret_random(MLKEM_SEED_LEN, &ret->private.mlkem_seed) != 0)
             return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     if (first != NULL && asks_passphrase)
         TRY(user_key_new_passphrase(first, &passphrase, err));
     int rc = create_parts(source, passphrase, ret, err);
@@ -186,12 +193,14 @@ static int decode_block(const char *path, const char *label, struct bytes der, P
         *ret = d2i_PKCS8_PRIV_KEY_INFO(NULL, &der.p, (long)der.len);
     if (strcmp(label, PEM_STRING_PKCS8) != 0)
         return 0;
+
     TRY(ask_passphrase(path, &passphrase, err));
     X509_SIG *encrypted = d2i_X509_SIG(NULL, &der.p, (long)der.len);
     if (encrypted != NULL)
         *ret = PKCS8_decrypt(encrypted, (const char *)secret_borrow(passphrase).p, (int)secret_len(passphrase));
     X509_SIG_free(encrypted);
     secret_free(passphrase);
+
     return *ret != NULL ? 0 : err_set(err, ERR_CONFIG, "%s: the passphrase is wrong, or the file is damaged", path);
 }
 
@@ -221,6 +230,7 @@ static int find_seed(const char *path, BIO *bio, struct secret **ret, struct err
         rc = decode_block(path, label, BYTES(der, (size_t)len), &info, err);
         if (info != NULL)
             rc = take_seed(info, ret, err);
+
         PKCS8_PRIV_KEY_INFO_free(info);
         OPENSSL_secure_free(label);
         OPENSSL_secure_free(header);
@@ -235,9 +245,11 @@ static int read_seed(const char *path, struct secret **ret, struct err *err)
 {
     struct secret *file = NULL, *text = NULL;
     TRY(file_read_private(path, &file, NULL, err));
+
     bool is_text = normalize_secret(file, &text, NULL) == 0;
     BIO *bio = is_text ? BIO_new_mem_buf(secret_borrow(text).p, (int)secret_len(text)) : NULL;
     int rc = bio != NULL ? find_seed(path, bio, ret, err) : 0;
+
     BIO_free(bio);
     secret_free(text);
     secret_free(file);
@@ -253,8 +265,11 @@ static int open_parts(const struct recovery_key_source *source, struct opened_re
         TRY(key_file_load_asking(source->key, KEY_FILE_P256, ask_passphrase, &pkey, NULL, err));
         TRY(adopt(pkey, ret, err));
     }
+
     if (source->mlkem_key == NULL)
         return is_uri(source->key) ? 0 : read_seed(source->key, &ret->private.mlkem_seed, err);
+
+    /* The seed's own file may have another passphrase. */
     forget_passphrase();
     TRY(read_seed(source->mlkem_key, &ret->private.mlkem_seed, err));
     if (ret->private.mlkem_seed == NULL)

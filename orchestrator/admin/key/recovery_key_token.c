@@ -21,9 +21,12 @@ static int token_ecdh(void *holder, const uint8_t peer[EC_POINT_LEN], struct sec
     CK_ECDH1_DERIVE_PARAMS parameters = {CKD_NULL, 0, NULL, EC_POINT_LEN, (CK_BYTE *)peer};
     CK_MECHANISM mechanism = {CKM_ECDH1_DERIVE, &parameters, sizeof(parameters)};
     CK_OBJECT_HANDLE derived = CK_INVALID_HANDLE;
+
     struct secret *z = NULL;
     if (secret_new(COORDINATE_LEN, &z) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+
+    /* The token derives the shared secret as a session object, which is read and then destroyed at once. */
     CK_ATTRIBUTE value = {CKA_VALUE, secret_write(z), COORDINATE_LEN};
     CK_RV rv =
         h->call->C_DeriveKey(h->session, &mechanism, h->key, wanted, sizeof(wanted) / sizeof(wanted[0]), &derived);
@@ -31,6 +34,7 @@ static int token_ecdh(void *holder, const uint8_t peer[EC_POINT_LEN], struct sec
         rv = h->call->C_GetAttributeValue(h->session, derived, &value, 1);
         (void)h->call->C_DestroyObject(h->session, derived);
     }
+
     if (rv != CKR_OK || value.ulValueLen != COORDINATE_LEN) {
         secret_free(z);
         return token_session_failed("ECDH with a readable result", rv, err);
@@ -46,11 +50,13 @@ static int check_label(const struct token_session *h, CK_ATTRIBUTE *label, struc
     CK_ULONG count = 0;
     if (label->ulValueLen == 0)
         return err_set(err, ERR_USAGE, "give the new key a label, with object=LABEL in the URI");
+
     CK_RV rv = h->call->C_FindObjectsInit(h->session, label, 1);
     if (rv == CKR_OK) {
         rv = h->call->C_FindObjects(h->session, &found, 1, &count);
         (void)h->call->C_FindObjectsFinal(h->session);
     }
+
     if (rv != CKR_OK)
         return token_session_failed("C_FindObjects", rv, err);
     return count == 0 ? 0 : err_set(err, ERR_USAGE, "the token has an object with this label: choose another label");
@@ -73,6 +79,7 @@ static int generate(const struct token_session *h, struct token_selector *s, str
                               label,
                               id};
     const size_t omitted = s->id.len == 0; /* the id comes last */
+
     TRY(check_label(h, &label, err));
     CK_RV rv =
         h->call->C_GenerateKeyPair(h->session, &mechanism, public, sizeof(public) / sizeof(public[0]) - omitted,

@@ -35,6 +35,7 @@ bool terminal_ask(const char *question, char *ret, size_t ret_size)
     (void)tcflush(STDIN_FILENO, TCIFLUSH);
     (void)fputs(question, stdout);
     (void)fflush(stdout);
+
     ssize_t len = read_line(STDIN_FILENO, (uint8_t *)ret, ret_size);
     ret[len > 0 ? len : 0] = '\0';
     return len >= 0;
@@ -60,6 +61,7 @@ static bool prompt_and_wait(int fd, struct bytes prompt)
     sigset_t interrupt, was;
     (void)sigemptyset(&interrupt);
     (void)sigaddset(&interrupt, SIGINT);
+
     (void)pthread_sigmask(SIG_BLOCK, &interrupt, &was);
     bool has_input = write(fd, prompt.p, prompt.len) > 0 && ppoll(&input, 1, NULL, &was) == 1;
     (void)pthread_sigmask(SIG_SETMASK, &was, NULL);
@@ -73,9 +75,11 @@ static ssize_t read_unseen(int fd, const struct termios *before, struct bytes pr
     struct sigaction interrupt = {.sa_handler = on_interrupt}, was;
     ssize_t len = -1;
     unseen.c_lflag = (unseen.c_lflag & ~(tcflag_t)ECHO) | ECHONL;
+
     (void)sigaction(SIGINT, &interrupt, &was);
     if (tcsetattr(fd, TCSAFLUSH, &unseen) == 0 && prompt_and_wait(fd, prompt))
         len = read_line(fd, ret, SECRET_LINE_MAX);
+
     (void)tcsetattr(fd, TCSAFLUSH, before);
     (void)sigaction(SIGINT, &was, NULL);
     return len;
@@ -89,16 +93,19 @@ int terminal_secret(const char *question, const char *subject, struct secret **r
     ssize_t len = -1;
     if (secret_new(SECRET_LINE_MAX, &line) != 0)
         return ERR_NOMEM;
+
     buf_init(&prompt, 8 * PATH_MAX);
     buf_str(&prompt, question);
     buf_printable(&prompt, bytes_str(subject));
     buf_str(&prompt, ": ");
+
     int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
     if (fd >= 0) {
         if (tcgetattr(fd, &before) == 0)
             len = read_unseen(fd, &before, buf_view(&prompt), secret_write(line));
         (void)close(fd);
     }
+
     int rc = len > 0 ? secret_copy(BYTES(secret_borrow(line).p, (size_t)len), ret) : ERR_USAGE;
     secret_free(line);
     buf_done(&prompt);

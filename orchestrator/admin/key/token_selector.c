@@ -93,6 +93,7 @@ static int select_by(const struct uri_parser *p, P11KitUri *uri, const char *tex
                        "token, manufacturer, model, serial, object, id and type");
     if (p->module_path(uri) == NULL)
         return err_set(err, ERR_USAGE, "the PKCS#11 URI does not name the token's library: add ?module-path=LIBRARY");
+
     ret->token = *p->token_info(uri);
     bool fits = set_path(ret->module, p->module_path(uri)) && set_path(ret->pin_file, pin_path(p->pin_source(uri))) &&
                 copy_attribute(&ret->label, p->attribute(uri, CKA_LABEL)) &&
@@ -108,6 +109,7 @@ int token_selector_from_uri(const char *uri, struct token_selector *ret, struct 
     *ret = (struct token_selector){.advice = &uri_advice};
     if (!load_parser(&parser))
         return err_set(err, ERR_CONFIG, "a PKCS#11 URI needs %s: install libp11-kit0", P11_KIT_LIBRARY);
+
     P11KitUri *parsed = parser.new();
     if (parsed == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -123,10 +125,13 @@ int token_selector_from_options(const struct user_key_source *source, struct tok
     if (token_len > sizeof(ret->token.label))
         return err_set(err, ERR_NOT_FOUND, "no token matches: a token's label has at most %zu bytes",
                        sizeof(ret->token.label));
+
+    /* PKCS#11 pads a token's label with spaces. */
     if (source->token != NULL) {
         memset(ret->token.label, ' ', sizeof(ret->token.label));
         memcpy(ret->token.label, source->token, token_len);
     }
+
     bool fits = set_path(ret->module, source->module) && set_path(ret->pin_file, source->pin_file);
     if (fits && source->label != NULL)
         fits = set_attribute(&ret->label, source->label, strlen(source->label));

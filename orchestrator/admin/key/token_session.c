@@ -18,6 +18,7 @@ int token_session_log_in(const struct token_session *h, CK_USER_TYPE as, struct 
     struct bytes pin = h->pin != NULL ? secret_borrow(h->pin) : BYTES_NONE;
     while (pin.len > 0 && (pin.p[pin.len - 1] == '\n' || pin.p[pin.len - 1] == '\r'))
         pin.len--;
+
     CK_RV rv = h->call->C_Login(h->session, as, (CK_UTF8CHAR *)pin.p, pin.len);
     if (rv == CKR_PIN_INCORRECT || rv == CKR_PIN_LEN_RANGE || rv == CKR_PIN_LOCKED)
         return err_set(err, ERR_CONFIG, rv == CKR_PIN_LOCKED ? "the token's PIN is locked" : "the PIN is wrong");
@@ -32,12 +33,14 @@ static int load(struct token_session *h, const struct token_selector *s, struct 
     void *symbol = library != NULL ? dlsym(library, "C_GetFunctionList") : NULL;
     if (symbol == NULL)
         return err_set(err, ERR_CONFIG, "%s: cannot load a PKCS#11 library: %s", s->advice->module, dlerror());
+
     memcpy((void *)&get, (const void *)&symbol, sizeof(get));
     CK_RV rv = get(&call);
     if (rv == CKR_OK)
         rv = call->C_Initialize(NULL);
     if (rv != CKR_OK && rv != CKR_CRYPTOKI_ALREADY_INITIALIZED)
         return token_session_failed("C_Initialize", rv, err);
+
     h->has_initialized = rv == CKR_OK;
     h->call = call;
     return 0;
@@ -51,6 +54,7 @@ static int open_session(struct token_session *h, const struct token_selector *s,
     CK_RV rv = h->call->C_GetSlotList(CK_TRUE, slots, &count);
     if (rv != CKR_OK)
         return token_session_failed("C_GetSlotList", rv, err);
+
     unsigned found = 0;
     for (CK_ULONG i = 0; i < count && i < SLOTS_MAX; i++) {
         CK_TOKEN_INFO info;
@@ -65,6 +69,7 @@ static int open_session(struct token_session *h, const struct token_selector *s,
     if (found != 1)
         return err_set(err, ERR_NOT_FOUND, "%u tokens match: connect yours, and select it with %s", found,
                        s->advice->token);
+
     CK_SESSION_HANDLE session = CK_INVALID_HANDLE;
     rv = h->call->C_OpenSession(slot, CKF_SERIAL_SESSION | flags, NULL, NULL, &session);
     if (rv != CKR_OK)
@@ -81,6 +86,7 @@ static int ask_pin(struct token_session *h, const struct token_selector *s, cons
     while (len > 0 && token->label[len - 1] == ' ')
         len--;
     memcpy(label, token->label, len);
+
     int rc = terminal_secret("PIN of the token ", label, &h->pin);
     return rc == 0 ? 0 : err_set(err, rc, "no PIN: type it on a terminal, or name a file with %s", s->advice->pin_file);
 }
@@ -101,6 +107,7 @@ static int find(const struct token_session *h, CK_KEY_TYPE type, CK_OBJECT_CLASS
         like[like_count++] = (CK_ATTRIBUTE){CKA_LABEL, (void *)label.p, label.len};
     if (id.len > 0)
         like[like_count++] = (CK_ATTRIBUTE){CKA_ID, (void *)id.p, id.len};
+
     CK_RV rv = h->call->C_FindObjectsInit(h->session, like, like_count);
     if (rv == CKR_OK) {
         rv = h->call->C_FindObjects(h->session, found, 2, &count);
@@ -108,6 +115,7 @@ static int find(const struct token_session *h, CK_KEY_TYPE type, CK_OBJECT_CLASS
     }
     if (rv != CKR_OK)
         return token_session_failed("C_FindObjects", rv, err);
+
     if (count != 1)
         return err_set(err, ERR_NOT_FOUND, "the token has %s %s %s key that matches: select one with %s",
                        count == 0 ? "no" : "more than one", class == CKO_PRIVATE_KEY ? "private" : "public",
@@ -127,18 +135,23 @@ int token_session_find_pair(struct token_session *h, const struct token_selector
     struct bytes label = BYTES(s->label.value, s->label.len);
     CK_ATTRIBUTE own_id = {CKA_ID, id, sizeof(id)}, value = {CKA_EC_POINT, point, sizeof(point)};
     CK_ATTRIBUTE asks = {CKA_ALWAYS_AUTHENTICATE, &h->always_asks, sizeof(h->always_asks)};
+
     TRY(find(h, type, CKO_PRIVATE_KEY, label, BYTES(s->id.value, s->id.len), s->advice, &h->key, err));
     (void)h->call->C_GetAttributeValue(h->session, h->key, &asks, 1);
+
     bool has_id = h->call->C_GetAttributeValue(h->session, h->key, &own_id, 1) == CKR_OK && own_id.ulValueLen > 0;
     if (has_id)
         TRY(find(h, type, CKO_PUBLIC_KEY, BYTES_NONE, BYTES(id, own_id.ulValueLen), s->advice, &public, err));
     else
         TRY(find(h, type, CKO_PUBLIC_KEY, label, BYTES_NONE, s->advice, &public, err));
+
     CK_RV rv = h->call->C_GetAttributeValue(h->session, public, &value, 1);
     if (rv != CKR_OK || (value.ulValueLen != len && value.ulValueLen != 2 + len))
         return err_set(err, ERR_CONFIG, "the token's key is not %s %s key", type == CKK_EC ? "a" : "an",
                        type_name(type));
     memcpy(ret_public, point + value.ulValueLen - len, len);
+
+    /* The PIN stays in memory only if the key asks for it at each use. */
     if (!h->always_asks) {
         secret_free(h->pin);
         h->pin = NULL;
@@ -153,13 +166,16 @@ int token_session_open(const struct token_selector *s, CK_FLAGS flags, void **re
     if (h == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     *ret_session = h;
+
     TRY(load(h, s, err));
     TRY(open_session(h, s, flags, &token, err));
+
     bool needs_login = (token.flags & CKF_LOGIN_REQUIRED) != 0;
     if (s->pin_file[0] != '\0')
         TRY(file_read_private(s->pin_file, &h->pin, NULL, err));
     else if (needs_login && (token.flags & CKF_PROTECTED_AUTHENTICATION_PATH) == 0)
         TRY(ask_pin(h, s, &token, err));
+
     if (!needs_login)
         return 0;
     return token_session_log_in(h, CKU_USER, err);

@@ -50,8 +50,10 @@ static struct secret *read_head(const char *path)
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
         return NULL;
+
     ssize_t len = secret_new(HEAD_LEN, &room) == 0 ? pread(fd, secret_write(room), HEAD_LEN, 0) : -1;
     (void)close(fd);
+
     bool is_text = len > 0 && secret_copy(BYTES(secret_borrow(room).p, (size_t)len), &raw) == 0 &&
                    normalize_secret(raw, &text, NULL) == 0;
     secret_free(room);
@@ -64,6 +66,7 @@ static enum file_kind kind_of(const char *path)
 {
     struct secret *text = read_head(path);
     struct bytes head = text != NULL ? trim(secret_borrow(text)) : BYTES_NONE;
+
     enum file_kind kind = FILE_PEM;
     if (begins_with(head, "-----BEGIN OPENSSH"))
         kind = FILE_SSH_PRIVATE;
@@ -71,6 +74,7 @@ static enum file_kind kind_of(const char *path)
         kind = FILE_SSH_PUBLIC;
     else if (begins_with(head, URI_SCHEME))
         kind = FILE_URI;
+
     secret_free(text);
     return kind;
 }
@@ -82,6 +86,7 @@ static int read_uri(const char *path, char ret[FILE_PRIVATE_MAX], struct err *er
     unsigned uid = 0;
     TRY(file_read_private(path, &raw, &uid, err));
     struct bytes line = normalize_secret(raw, &text, NULL) == 0 ? trim(secret_borrow(text)) : BYTES_NONE;
+
     int rc = 0;
     if (uid != geteuid() && uid != 0)
         rc = err_set(err, ERR_CONFIG, "%s: belongs to uid %u: chown it to uid %u", path, uid, (unsigned)geteuid());
@@ -89,6 +94,7 @@ static int read_uri(const char *path, char ret[FILE_PRIVATE_MAX], struct err *er
         rc = err_set(err, ERR_CONFIG, "%s: must contain one PKCS#11 URI on one line, and nothing else", path);
     else
         *(char *)mempcpy(ret, line.p, line.len) = '\0';
+
     secret_free(raw);
     secret_free(text);
     return rc;
@@ -156,6 +162,7 @@ int user_key_open(const char *key, struct user_key *ret, struct err *err)
         *ret = (struct user_key){.signer = shared.signer, .close = close_borrowed};
         return 0;
     }
+
     *ret = (struct user_key){.close = NULL};
     int rc;
     if (begins_with(bytes_str(key), URI_SCHEME))
@@ -172,10 +179,12 @@ int user_key_open_source(const struct user_key_source *source, struct user_key *
     *ret = (struct user_key){.close = NULL};
     if ((source->key == NULL) == (source->module == NULL))
         return err_set(err, ERR_USAGE, "name your key with --key FILE, or your token's library with --module FILE");
+
     bool has_token_option = source->token != NULL || source->label != NULL || source->pin_file != NULL;
     if (source->key != NULL && has_token_option)
         return err_set(err, ERR_USAGE,
                        "--token, --key-label and --pin-file are only valid with --module, not with --key");
+
     if (source->key != NULL)
         return user_key_open(source->key, ret, err);
     int rc = user_key_open_module(source, ret, err);
@@ -190,6 +199,7 @@ void user_key_close(struct user_key *p)
         free(shared.name);
         shared.name = NULL;
     }
+
     if (p->signer.holder != NULL)
         p->close(p->signer.holder);
     p->signer.holder = NULL;

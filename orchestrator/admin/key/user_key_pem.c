@@ -26,6 +26,7 @@ int user_key_open_pem(const char *path, struct user_key *ret, struct err *err)
     TRY(key_file_load_asking(path, KEY_FILE_ED25519, ask_passphrase, &pkey, NULL, err));
     if (ed25519_key_adopt(pkey, &key) != 0)
         return err_set(err, ERR_INTERNAL, "%s: the key cannot be used", path);
+
     *ret = (struct user_key){.signer = ed25519_key_signer(key), .close = close_key};
     return 0;
 }
@@ -36,10 +37,12 @@ int user_key_new_passphrase(const char *path, struct secret **ret, struct err *e
     int rc = terminal_secret("New passphrase for ", path, &first);
     if (rc == 0)
         rc = terminal_secret("Repeat the passphrase for ", path, &second);
+
     if (rc != 0)
         (void)err_set(err, rc, "no passphrase: type one on a terminal. No key was written");
     else if (!secret_equal(first, second))
         rc = err_set(err, ERR_USAGE, "the two passphrases differ. No key was written");
+
     if (rc == 0)
         *ret = first;
     else

@@ -59,6 +59,7 @@ static int unwrap(struct bytes blob, uint8_t *ret, size_t len)
     struct bytes type, value;
     TRY(take_string(&c, &type));
     TRY(take_string(&c, &value));
+
     if (!bytes_is(type, KEY_TYPE) || value.len != len || c.left.len != 0)
         return ERR_FORMAT;
     memcpy(ret, value.p, len);
@@ -85,6 +86,7 @@ static int ask(struct agent *a, struct bytes question, uint8_t type, struct curs
         return ERR_IO;
     if (recv(a->socket, a->answer, len, MSG_WAITALL) != (ssize_t)len)
         return ERR_IO;
+
     ret->left = BYTES(a->answer + 1, len - 1);
     return a->answer[0] == type ? 0 : ERR_FORMAT;
 }
@@ -95,13 +97,16 @@ static int agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNA
     struct buf question;
     struct cursor answer;
     struct bytes signature;
+
     buf_init(&question, REQUEST_MAX);
     buf_u8(&question, SIGN_REQUEST);
     put_string(&question, BYTES_OF(a->blob));
     put_string(&question, text);
     buf_u32be(&question, 0); /* flags */
+
     int rc = buf_ok(&question) ? ask(a, buf_view(&question), SIGN_RESPONSE, &answer) : ERR_TOO_LONG;
     buf_done(&question);
+
     if (rc == ERR_TOO_LONG)
         return err_set(err, ERR_CONFIG,
                        "ssh-agent signs less than %u KiB, but this text has %zu KiB: seal a large secret with "
@@ -140,6 +145,7 @@ static int agent_connect(struct agent *a, const char *path, struct err *err)
 {
     struct sockaddr_un to = {.sun_family = AF_UNIX};
     (void)snprintf(to.sun_path, sizeof(to.sun_path), "%s", path);
+
     a->socket = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (a->socket < 0 || connect(a->socket, (const struct sockaddr *)&to, sizeof(to)) != 0)
         return err_set(err, ERR_CONFIG, "no ssh-agent at %s: %s", path, strerror(errno));
@@ -152,6 +158,7 @@ static int read_public(struct bytes file, struct agent *a)
     size_t from = strlen(KEY_TYPE " "), to = from, len = 0;
     if (!bytes_start_with(file, KEY_TYPE " "))
         return ERR_FORMAT;
+
     while (to < file.len && file.p[to] > ' ')
         to++;
     return base64_decode(BYTES(file.p + from, to - from), a->blob, sizeof(a->blob), &len);
@@ -166,6 +173,7 @@ static int users_agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519
         return err_set(
             err, ERR_CONFIG,
             "a public key signs through ssh-agent, but SSH_AUTH_SOCK is not set; name the private key instead");
+
     if (a->socket < 0)
         TRY(agent_connect(a, path, err));
     return agent_sign(a, text, ret, err);
@@ -177,6 +185,7 @@ int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err 
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     ret->signer.sign = users_agent_sign;
+
     CLEANUP(buf_done) struct buf file;
     TRY(file_read(path, MESSAGE_MAX, &file, err));
 
@@ -196,6 +205,7 @@ static int start_agent(struct agent *a, const char *path, struct err *err)
     const char *const words[] = {"ssh-agent", "-a", path, "sh", "-c", "echo $SSH_AGENT_PID; exec cat", NULL};
     const struct subprocess_options options = {
         .words = words, .has_input_pipe = true, .output = SUBPROCESS_OUTPUT_PIPE};
+
     char pid[24] = "";
     if (subprocess_start(&options, &a->keeper, NULL) == 0 && read(a->keeper.output, pid, sizeof(pid) - 1) > 0)
         a->own = (pid_t)strtol(pid, NULL, 10);
@@ -218,6 +228,7 @@ static int find_key(struct agent *a, uint8_t ret[ED25519_PUBLIC_LEN])
     struct cursor answer;
     struct bytes blob;
     uint32_t count = 0;
+
     TRY(ask(a, BYTES_OF(question), IDENTITIES_ANSWER, &answer));
     TRY(cursor_u32be(&answer, &count));
     TRY(take_string(&answer, &blob));
@@ -233,13 +244,16 @@ int user_key_open_ssh_private(const char *path, struct user_key *ret, struct err
     if (a == NULL || mkdtemp(folder) == NULL)
         return err_set(err, ERR_IO, "cannot create a directory for ssh-agent: %s", strerror(errno));
     (void)snprintf(socket_path, sizeof(socket_path), "%s/agent", folder);
+
     int rc = start_agent(a, socket_path, err);
     if (rc == 0)
         rc = add_key(socket_path, path, err);
     if (rc == 0)
         rc = agent_connect(a, socket_path, err);
+
     (void)unlink(socket_path); /* so that no other process can connect */
     (void)rmdir(folder);
+
     if (rc == 0 && find_key(a, ret->signer.public) != 0)
         rc = err_set(err, ERR_CONFIG, NOT_ED25519, path);
     return rc;

@@ -6,6 +6,7 @@ static int token_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNA
     const struct token_session *h = holder;
     CK_MECHANISM mechanism = {.mechanism = CKM_EDDSA};
     CK_ULONG len = ED25519_SIGNATURE_LEN;
+
     CK_RV rv = h->call->C_SignInit(h->session, &mechanism, h->key);
     if (rv == CKR_OK && h->always_asks)
         TRY(token_session_log_in(h, CKU_CONTEXT_SPECIFIC, err));
