@@ -1,5 +1,6 @@
 /* host: locates a node's files, in the layout of deploy/systemd or in one directory, and imports documents. */
 #include "orchestrator/admin/host/host.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/admin/guard/guard.h"
@@ -32,8 +33,9 @@ static void find_dev_network(struct host *h)
 {
     struct stat mark;
     struct path network;
-    if (lstat(path_in(h->etc.text, "../../../" HOST_DEV_MARK).text, &mark) != 0 || mark.st_uid != geteuid() ||
-        realpath(path_in(h->etc.text, "../..").text, network.text) == NULL)
+    if (lstat(path_in(h->etc.text, "../../../" HOST_DEV_MARK).text, &mark) != 0 || mark.st_uid != geteuid())
+        return;
+    if (realpath(path_in(h->etc.text, "../..").text, network.text) == NULL)
         return;
     h->dev_network = network;
     h->node_user.directory = h->token_user.directory = h->dev_network.text;
@@ -51,7 +53,8 @@ static bool has_connected_config(const struct host *h)
 /* On a connected host, `node wait` runs in the background and takes the lock whenever the documents change. */
 static int take_lock(struct host *h, bool waits, struct err *err)
 {
-    for (unsigned left = !waits && has_connected_config(h) ? LOCK_TRIES : 0; left > 0; left--) {
+    const unsigned tries = !waits && has_connected_config(h) ? LOCK_TRIES : 0;
+    for (unsigned i = 0; i < tries; i++) {
         if (path_lock(h->etc.text, LOCK_EX | LOCK_NB, &h->lock, &(struct err){0}) == 0)
             return 0;
         (void)usleep(LOCK_PAUSE_US);
@@ -132,8 +135,9 @@ static int check_root(const struct host *h, struct err *err)
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     struct err why = {0};
-    if (h->command->allow_outage || loader_path_of(&h->loaded, root, h->documents.text) != NULL ||
-        guard_root_check(s, shelf_last_status(s), true, &why) == 0)
+    if (h->command->allow_outage || loader_path_of(&h->loaded, root, h->documents.text) != NULL)
+        return 0;
+    if (guard_root_check(s, shelf_last_status(s), true, &why) == 0)
         return 0;
     if (status != NULL)
         TRY(document_files_add(&h->loaded, status, h->documents.text, err));
@@ -149,8 +153,8 @@ static int check_roster(const struct host *h, struct err *err)
     const struct document *status = shelf_last_status(s);
     const struct status_entry *named =
         status != NULL ? active_versions_entry(&status->status, DOCUMENT_ROSTER, "") : NULL;
-    if (roster == NULL || named == NULL || named->version >= roster->version ||
-        loader_path_of(&h->loaded, roster, h->documents.text) != NULL)
+    bool is_newer = roster != NULL && named != NULL && roster->version > named->version;
+    if (!is_newer || loader_path_of(&h->loaded, roster, h->documents.text) != NULL)
         return 0;
     struct document *before = active_versions_find(&h->loaded, named);
     const struct guard_question change = {.documents = &h->loaded,
@@ -172,21 +176,27 @@ static int check_roster(const struct host *h, struct err *err)
     return rc;
 }
 
+static int import_locked(struct host *h, struct err *err)
+{
+    bool is_copied = h->command->documents != NULL || !h->is_connected; /* otherwise it is in force already */
+    TRY(host_read_documents(h, err));
+    if (is_copied) {
+        TRY(check_root(h, err));
+        TRY(check_roster(h, err));
+    }
+
+    TRY(document_files_add_all(&h->loaded, NULL, h->documents.text, err));
+    if (!host_has(h, h->root.text)) /* a backup may have the pinned root under another name */
+        TRY(file_write(h->root.text, h->loaded.pinned_root->note, 0644, err));
+    return 0;
+}
+
 int host_import_documents(struct host *h, struct err *err)
 {
     int lock = -1; /* `enfilade renew` may write there too */
     TRY(user_make_directory(USER_SELF, h->documents.text, 0755, err));
     TRY(path_lock(h->documents.text, LOCK_EX, &lock, err));
-    bool is_copied = h->command->documents != NULL || !h->is_connected; /* otherwise it is in force already */
-    int rc = host_read_documents(h, err);
-    if (rc == 0 && is_copied)
-        rc = check_root(h, err);
-    if (rc == 0 && is_copied)
-        rc = check_roster(h, err);
-    if (rc == 0)
-        rc = document_files_add_all(&h->loaded, NULL, h->documents.text, err);
-    if (rc == 0 && !host_has(h, h->root.text)) /* a backup may have the pinned root under another name */
-        rc = file_write(h->root.text, h->loaded.pinned_root->note, 0644, err);
+    int rc = import_locked(h, err);
     (void)close(lock);
     return rc;
 }
@@ -248,13 +258,15 @@ void host_keep_attestation(struct host *h)
 
 int host_export_entry(struct host *h, const char *path, char ret_fingerprint[2 * HASH_LEN + 1], struct err *err)
 {
+    TRY(roster_entry_write(&h->me, h->network, path, ret_fingerprint, err));
+    if (!roster_attestation_exists(&h->me.node))
+        return 0;
+
+    CLEANUP(buf_done) struct buf text = {0};
+    if (roster_attestation_load(h->documents.text, &h->me.node, &text, NULL) != 0) /* a backup may be older */
+        return 0;
+
     char beside[PATH_MAX];
-    struct buf text = {0};
-    int rc = roster_entry_write(&h->me, h->network, path, ret_fingerprint, err);
     (void)snprintf(beside, sizeof(beside), "%s" ROSTER_ENTRY_ATTESTATION, path);
-    if (rc == 0 && roster_attestation_exists(&h->me.node) &&
-        roster_attestation_load(h->documents.text, &h->me.node, &text, NULL) == 0) /* a backup may be older */
-        rc = file_write(beside, buf_view(&text), 0644, err);
-    buf_done(&text);
-    return rc;
+    return file_write(beside, buf_view(&text), 0644, err);
 }

@@ -312,7 +312,9 @@ int host_config_write_operator(const struct host *h, struct err *err)
     if (c.existing != NULL && old->key != NULL)
         c.key = NULL;
     bool is_complete = c.existing != NULL && c.key == NULL && !has_older_roster(old->documents, c.shelf);
-    int rc = is_complete ? 0 : remote_config_write(&c, err);
+    int rc = 0;
+    if (!is_complete)
+        rc = remote_config_write(&c, err);
     config_free(old);
     return rc;
 }

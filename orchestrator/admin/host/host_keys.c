@@ -1,5 +1,6 @@
 /* host_keys: runs enfilade-tokend as its own user, and reads the public files that it writes. */
 #include "orchestrator/admin/host/host_keys.h"
+#include "common/base/cleanup.h"
 #include "common/documents/roster_keys.h"
 #include "common/walk/derive.h"
 #include "orchestrator/admin/base/admin.h"
@@ -94,72 +95,70 @@ static int parse_public(struct host *h, struct bytes text, struct err *err)
 
 static int take_public(struct host *h, const char *directory, struct err *err)
 {
-    struct buf text;
-    int rc = user_read(&h->token_user, path_in(directory, "public.yaml").text, &text, err);
-    if (rc == 0)
-        rc = parse_public(h, buf_view(&text), err);
-    if (rc == 0)
-        rc = file_write(path_in(h->etc.text, "public.yaml").text, buf_view(&text), 0644, err);
-    buf_done(&text);
-    return rc;
+    CLEANUP(buf_done) struct buf text;
+    TRY(user_read(&h->token_user, path_in(directory, "public.yaml").text, &text, err));
+    TRY(parse_public(h, buf_view(&text), err));
+    return file_write(path_in(h->etc.text, "public.yaml").text, buf_view(&text), 0644, err);
 }
 
 /* Stores the certificate in h->me and in the file that the node reads. */
 static int take_certificate(struct host *h, struct bytes der, struct err *err)
 {
-    struct buf pem;
     if (der.len > sizeof(h->me.identity))
         return err_set(err, ERR_CONFIG, "the identity certificate is too long");
     memcpy(h->me.identity, der.p, der.len);
     h->me.node.identity.len = der.len;
-    int rc = identity_cert_to_pem(der, &pem) == 0 ? file_write(h->identity.text, buf_view(&pem), 0644, err)
-                                                  : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&pem);
-    return rc;
+    CLEANUP(buf_done) struct buf pem;
+    if (identity_cert_to_pem(der, &pem) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return file_write(h->identity.text, buf_view(&pem), 0644, err);
 }
 
 static int take_identity(struct host *h, const char *path, struct err *err)
 {
-    struct buf pem, der = {0};
-    int rc = user_read(&h->token_user, path, &pem, err);
-    if (rc == 0)
-        rc = identity_cert_from_pem(buf_view(&pem), &der, err);
-    if (rc == 0)
-        rc = take_certificate(h, buf_view(&der), err);
-    buf_done(&pem);
-    buf_done(&der);
-    return rc;
+    CLEANUP(buf_done) struct buf pem;
+    TRY(user_read(&h->token_user, path, &pem, err));
+
+    CLEANUP(buf_done) struct buf der = {0};
+    TRY(identity_cert_from_pem(buf_view(&pem), &der, err));
+    return take_certificate(h, buf_view(&der), err);
 }
 
 /* ---- new keys */
 
+/* Gives the key to the node's user through the file `temporary`, and certifies it. */
+static int install_identity(struct host *h, void *key, const char *temporary, struct err *err)
+{
+    TRY(identity_key_save(key, temporary, err));
+    TRY(user_copy_secret(USER_SELF, temporary, &h->node_user, h->identity_key.text, err));
+
+    CLEANUP(buf_done) struct buf der = {0};
+    TRY(identity_self_signed(key, h->name, now_ms() - IDENTITY_BACK_MS, now_ms() + IDENTITY_MS, &der, err));
+    return take_certificate(h, buf_view(&der), err);
+}
+
 static int make_software_identity(struct host *h, struct err *err)
 {
     const struct path made = path_in(h->etc.text, "identity.key.new");
-    struct buf der = {0};
     void *key = NULL;
     TRY(host_keys_prepare(h, err));
     if (identity_key_new(&key) != 0)
         return err_set(err, ERR_INTERNAL, "cannot generate a key");
     (void)remove(made.text);
-    int rc = identity_key_save(key, made.text, err);
-    if (rc == 0)
-        rc = user_copy_secret(USER_SELF, made.text, &h->node_user, h->identity_key.text, err);
-    if (rc == 0)
-        rc = identity_self_signed(key, h->name, now_ms() - IDENTITY_BACK_MS, now_ms() + IDENTITY_MS, &der, err);
-    if (rc == 0)
-        rc = take_certificate(h, buf_view(&der), err);
+    int rc = install_identity(h, key, made.text, err);
     (void)remove(made.text);
     identity_key_free(key);
-    buf_done(&der);
     return rc;
 }
 
 int host_keys_make(struct host *h, struct err *err)
 {
-    struct host_token token;
+    if (!h->is_hsm && host_has(h, h->identity.text))
+        return take_identity(h, h->identity.text, err);
     if (!h->is_hsm)
-        return host_has(h, h->identity.text) ? take_identity(h, h->identity.text, err) : make_software_identity(h, err);
+        return make_software_identity(h, err);
+
+    struct host_token token;
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (!host_has(h, token.identity.text)) {
         node_command_progress(h->command, "generating the keys of %s", h->name);
@@ -191,25 +190,21 @@ int host_keys_change_pin(const struct host *h, struct err *err)
 
 int host_keys_mlkem(const struct host *h, bool is_existing, uint8_t ret_public[MLKEM_PUBLIC_LEN], struct err *err)
 {
-    const struct path file = path_in(h->vault.text, "mlkem.pub");
-    struct buf text = {0};
     TRY(run_tokend(h, "mlkem", h->vault.text, is_existing ? "--existing" : NULL, NULL, err));
-    int rc = user_read(&h->token_user, file.text, &text, err);
-    if (rc == 0)
-        rc = mlkem_public_from_line(buf_view(&text), file.text, ret_public, err);
-    buf_done(&text);
-    return rc;
+
+    const struct path file = path_in(h->vault.text, "mlkem.pub");
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(user_read(&h->token_user, file.text, &text, err));
+    return mlkem_public_from_line(buf_view(&text), file.text, ret_public, err);
 }
 
 /* ---- rotation */
 
 int host_keys_read_sets(const struct host *h, struct host_key_sets *ret, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     TRY(file_read(path_in(h->etc.text, "public.yaml").text, PUBLIC_MAX, &text, err));
-    int rc = parse_sets(buf_view(&text), ret, err);
-    buf_done(&text);
-    return rc;
+    return parse_sets(buf_view(&text), ret, err);
 }
 
 void host_keys_add_next(struct host *h)
@@ -242,13 +237,13 @@ int host_keys_rotate(const struct host *h, struct host_key_sets *ret, struct err
 
 int host_keys_destroy_older(const struct host *h, const uint8_t kept_seal[EC_POINT_LEN], struct err *err)
 {
-    struct buf keep;
+    CLEANUP(buf_done) struct buf keep;
     buf_init(&keep, VALUE_MAX);
     buf_base64(&keep, BYTES(kept_seal, EC_POINT_LEN));
     const char *text = buf_cstr(&keep);
-    int rc = buf_ok(&keep) ? change_sets(h, "destroy", text, err) : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&keep);
-    return rc;
+    if (!buf_ok(&keep))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return change_sets(h, "destroy", text, err);
 }
 
 /* ---- signing keys */

@@ -57,7 +57,11 @@ int host_supervised_stop(const struct host *h, const char *program, struct err *
     if (fd < 0)
         return errno == ENOENT ? 0 : file_fault(file.text, errno, "opened", err);
     node_command_progress(h->command, "stopping %s", program);
-    int rc = unlink(file.text) == 0 ? file_sync_folder(file.text, err) : file_fault(file.text, errno, "deleted", err);
+    int rc;
+    if (unlink(file.text) == 0)
+        rc = file_sync_folder(file.text, err);
+    else
+        rc = file_fault(file.text, errno, "deleted", err);
     if (rc == 0)
         rc = await_end(fd, program, err);
     (void)close(fd);

@@ -23,8 +23,7 @@ int user_find(const char *name, struct user *ret, struct err *err)
     const struct passwd *p = getpwnam(name);
     if (p == NULL)
         return err_set(err, ERR_CONFIG,
-                       "there is no user %s: install the package enfilade-node, or name a plain "
-                       "directory with --dir",
+                       "there is no user %s: install the package enfilade-node, or name a plain directory with --dir",
                        name);
     *ret = (struct user){.name = name, .uid = p->pw_uid, .gid = p->pw_gid};
     return 0;
@@ -140,9 +139,13 @@ static _Noreturn void execute(const struct user *u, const struct user_command *c
 {
     char *words[USER_WORDS_MAX]; /* execvp changes none of them */
     memcpy(words, c->words, sizeof(words));
-    if (redirect(c->in, O_RDONLY, STDIN_FILENO) &&
-        (c->prints || redirect(c->out, O_WRONLY | O_CREAT | O_TRUNC, STDOUT_FILENO)) && drop_privileges(u) &&
-        enter_directory(u, c) && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent)
+    bool is_ready = redirect(c->in, O_RDONLY, STDIN_FILENO);
+    if (is_ready && !c->prints)
+        is_ready = redirect(c->out, O_WRONLY | O_CREAT | O_TRUNC, STDOUT_FILENO);
+    is_ready = is_ready && drop_privileges(u) && enter_directory(u, c);
+
+    /* A change of user clears the signal, so it is set last. The parent may have died before that. */
+    if (is_ready && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent)
         execvp(words[0], words);
     dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", words[0], strerror(errno));
     _exit(127);
@@ -156,12 +159,13 @@ static int await_child(pid_t child, const struct user_command *c, struct err *er
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_INTERNAL;
     if (code == EXIT_DONE)
         return 0;
-    return err_set(err,
-                   code == EXIT_USAGE         ? ERR_CONFIG
-                   : code == EXIT_UNAVAILABLE ? ERR_UNAVAILABLE
-                                              : ERR_IO,
-                   "%s %s failed: fix the problem that it reported above, then run this command again", c->words[0],
-                   c->words[1]);
+    int rc = ERR_IO;
+    if (code == EXIT_USAGE)
+        rc = ERR_CONFIG;
+    else if (code == EXIT_UNAVAILABLE)
+        rc = ERR_UNAVAILABLE;
+    return err_set(err, rc, "%s %s failed: fix the problem that it reported above, then run this command again",
+                   c->words[0], c->words[1]);
 }
 
 void user_command_add_flag(struct user_command *c, const char *name, bool is_set)
@@ -197,10 +201,11 @@ int user_run_reading(const struct user *u, const struct user_command *c,
         return err_set(err, ERR_IO, "cannot run %s: %s", c->words[0], strerror(errno));
     printing.prints = true;
     pid_t parent = getpid(), child = fork();
-    if (child == 0 && dup2(output[1], STDOUT_FILENO) < 0)
-        _exit(127);
-    if (child == 0)
+    if (child == 0) {
+        if (dup2(output[1], STDOUT_FILENO) < 0)
+            _exit(127);
         execute(u, &printing, parent);
+    }
     (void)close(output[1]);
     int rc = child > 0 ? reader(arg, output[0], err) : 0;
     (void)close(output[0]);
@@ -235,9 +240,10 @@ static _Noreturn void execute_detached(const struct user *u, const struct user_c
     char *words[USER_WORDS_MAX];
     memcpy(words, c->words, sizeof(words));
     forget_caller();
-    if (hold_pid_file(pid_file) && redirect(NULL, O_RDONLY, STDIN_FILENO) &&
-        redirect(c->out, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, STDOUT_FILENO) &&
-        dup2(STDOUT_FILENO, STDERR_FILENO) >= 0 && drop_privileges(u) && enter_directory(u, c))
+    bool is_ready = hold_pid_file(pid_file) && redirect(NULL, O_RDONLY, STDIN_FILENO) &&
+                    redirect(c->out, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, STDOUT_FILENO) &&
+                    dup2(STDOUT_FILENO, STDERR_FILENO) >= 0;
+    if (is_ready && drop_privileges(u) && enter_directory(u, c))
         execvp(words[0], words);
     int error = errno;
     (void)!write(report, &error, sizeof(error));
@@ -257,7 +263,8 @@ int user_start(const struct user *u, const struct user_command *c, const char *p
         _exit(program > 0 ? 0 : 1);
     }
     (void)close(report[1]);
-    if (child < 0 || waitpid(child, &status, 0) < 0 || status != 0 || read(report[0], &error, sizeof(error)) < 0)
+    bool has_forked = child >= 0 && waitpid(child, &status, 0) >= 0 && status == 0;
+    if (!has_forked || read(report[0], &error, sizeof(error)) < 0)
         error = EAGAIN;
     (void)close(report[0]);
     return error == 0 ? 0 : err_set(err, ERR_IO, "cannot start %s: %s", c->words[0], strerror(error));
