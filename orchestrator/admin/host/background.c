@@ -16,6 +16,7 @@ static pid_t holder_of(const char *pid_file)
     int fd = open(pid_file, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0)
         return 0;
+
     bool is_held = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
     (void)close(fd);
     if (!is_held)
@@ -36,6 +37,7 @@ bool background_stop(const char *const *pid_files, size_t count, int signal_numb
         if (pid > 0 && kill(pid, signal_number) == 0)
             (void)kill(pid, SIGCONT); /* a suspended program would not see the first signal */
     }
+
     for (size_t i = 0; i < count; i++) {
         while (background_is_running(pid_files[i])) {
             if (clock_system_monotonic_ms() >= until_ms)
@@ -55,6 +57,7 @@ int background_explain_exit(const char *name, const char *log, int code, struct 
         (void)!read(fd, tail, LOG_TAIL_LEN);
         (void)close(fd);
     }
+
     for (size_t len = strlen(tail); len > 0 && tail[len - 1] == '\n'; len--)
         tail[len - 1] = '\0';
     const char *last_line = strrchr(tail, '\n');

@@ -37,6 +37,7 @@ static void find_dev_network(struct host *h)
         return;
     if (realpath(path_in(h->etc.text, "../..").text, network.text) == NULL)
         return;
+
     h->dev_network = network;
     h->node_user.directory = h->token_user.directory = h->dev_network.text;
 }
@@ -68,15 +69,18 @@ int host_locate(const struct node_command *o, const char *directory, bool is_new
     *ret = (struct host){.command = o, .is_installed = directory == NULL, .lock = -1, .store_lock = -1};
     if (ret->is_installed)
         TRY(find_installed(ret, err));
+
     if (is_new)
         TRY(user_make_directory(USER_SELF, etc, ret->is_installed ? 0755 : 0700, err));
     if (realpath(etc, ret->etc.text) == NULL)
         return file_fault(etc, errno, "opened", err);
+
     if (!ret->is_installed) {
         ret->vault = ret->run = ret->etc;
         ret->state = path_in(ret->etc.text, "state");
         find_dev_network(ret);
     }
+
     ret->documents = path_in(ret->etc.text, "documents");
     ret->root = path_in(ret->documents.text, "root.note");
     ret->identity = path_in(ret->etc.text, "identity.pem");
@@ -121,6 +125,7 @@ int host_read_documents(struct host *h, struct err *err)
                                          .root = host_has(h, h->root.text) ? h->root.text : NULL,
                                          .root_hash = h->root_hash,
                                          .requires_pinned_root = true};
+
     loader_close(&h->loaded);
     TRY(loader_open(&source, &h->loaded, err));
     words_copy(h->network, sizeof(h->network), h->loaded.pinned_root->network);
@@ -139,6 +144,7 @@ static int check_root(const struct host *h, struct err *err)
         return 0;
     if (guard_root_check(s, shelf_last_status(s), true, &why) == 0)
         return 0;
+
     if (status != NULL)
         TRY(document_files_add(&h->loaded, status, h->documents.text, err));
     return err_set(err, why.code, "the new root was not imported: %s; --" GUARD_OPTION " imports it anyway", why.text);
@@ -156,6 +162,7 @@ static int check_roster(const struct host *h, struct err *err)
     bool is_newer = roster != NULL && named != NULL && roster->version > named->version;
     if (!is_newer || loader_path_of(&h->loaded, roster, h->documents.text) != NULL)
         return 0;
+
     struct document *before = active_versions_find(&h->loaded, named);
     const struct guard_question change = {.documents = &h->loaded,
                                           .before = {.roster = before, .status = status},
@@ -163,6 +170,7 @@ static int check_roster(const struct host *h, struct err *err)
                                           .phase_count = 1,
                                           .is_quiet = h->command->json};
     struct guard_report r;
+
     int rc = guard_check(&change, &r, err);
     if (rc == 0)
         rc = guard_report_refuse(&r, h->command->allow_outage, h->command->json, err);
@@ -171,6 +179,7 @@ static int check_roster(const struct host *h, struct err *err)
                       "the new roster was not imported, because %s. The other documents were; --" GUARD_OPTION
                       " imports it anyway",
                       r.first);
+
     guard_report_done(&r);
     document_unref(before);
     return rc;
@@ -215,6 +224,7 @@ int host_read_entry(struct host *h, struct err *err)
 {
     if (host_has(h, HOST_PENDING))
         return roster_entry_read(path_in(h->etc.text, HOST_PENDING).text, h->network, &h->me, err);
+
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     if (listed == NULL)
         return err_set(err, ERR_NOT_FOUND,
@@ -230,6 +240,7 @@ int host_save_entry(struct host *h, struct err *err)
     char fingerprint[2 * HASH_LEN + 1], fields[ROSTER_ENTRY_CHANGES_MAX];
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
+
     if (listed != NULL && !roster_entry_differs(listed, &h->me.node, fields) && !host_has(h, HOST_PENDING))
         return 0;
     return roster_entry_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, fingerprint, err);
@@ -252,6 +263,7 @@ void host_keep_attestation(struct host *h)
         keep_attestation_of(&pending.node, &h->me.node);
         roster_entry_keep_mlkem(&h->me, &pending.node);
     }
+
     roster_entry_keep_mlkem(&h->me, roster_entry_current(h->loaded.shelf, h->name));
     keep_attestation_of(roster_entry_current(h->loaded.shelf, h->name), &h->me.node);
 }

@@ -60,6 +60,7 @@ int host_background_start(const struct host *h, enum host_program program, struc
 {
     if (host_supervised_is_used(h))
         return host_supervised_start(h, names[program], err);
+
     static const char *const configs[] = {"tokend.yaml", "node.yaml", "operator.yaml", ""};
     char found[CLI_PROGRAM_MAX];
     const char *file = cli_program(program <= HOST_NODE ? names[program] : "enfilade", found);
@@ -71,8 +72,10 @@ int host_background_start(const struct host *h, enum host_program program, struc
         [HOST_NODE] = {.words = {file, "run", "--config", config.text}},
         [HOST_SIGNER] = {.words = {file, "signer", "--config", config.text, "--key", key.text}},
         [HOST_WAITER] = {.words = {file, "node", "wait", h->is_installed ? NULL : "--dir", h->etc.text}}};
+
     if (host_background_is_running(h, program))
         return 0;
+
     node_command_progress(h->command, "starting %s, which logs to %s", names[program], log.text);
     commands[program].out = log.text;
     TRY(host_keys_prepare(h, err));
@@ -83,9 +86,11 @@ int host_background_stop(const struct host *h, enum host_program program, struct
 {
     if (host_supervised_is_used(h))
         return host_supervised_stop(h, names[program], err);
+
     const struct path file = pid_file(h, program);
     if (!background_is_running(file.text))
         return 0;
+
     node_command_progress(h->command, "stopping %s", names[program]);
     if (background_stop((const char *const[]){file.text}, 1, SIGTERM, STOP_MS))
         return 0;
@@ -118,6 +123,7 @@ int host_background_await_node(const struct host *h, unsigned timeout_s, struct 
         if (h->is_hsm)
             TRY(host_background_check(h, HOST_TOKEND, err));
         TRY(host_background_check(h, HOST_NODE, err));
+
         if (clock_system_monotonic_ms() >= until_ms)
             return err_set(err, ERR_DEADLINE,
                            "%s does not serve yet, and keeps trying: %s shows what it is waiting for", h->name,

@@ -58,6 +58,7 @@ int host_config_identify(struct host *h, const char *path, struct err *err)
     const struct yaml_claim claims[] = {CLAIM("network", h->network), CLAIM("name", h->name), CLAIM("role", role),
                                         CLAIM("root_hash", hash)};
     TRY(read_keys(path, claims, sizeof(claims) / sizeof(claims[0]), err));
+
     h->is_hsm = strcasecmp(role, "hsm") == 0;
     if (text_name(h->name, "name", err) != 0 || text_hex(hash, "root_hash", h->root_hash, HASH_LEN, err) != 0)
         return cli_value(err_wrap(err, ERR_FORMAT, "%s", path), err);
@@ -81,10 +82,12 @@ int host_config_read(struct host *h, const char *file, struct err *err)
     const struct yaml_claim paths[] = {CLAIM("state", h->state.text), CLAIM("documents", h->documents.text),
                                        CLAIM("root", h->root.text), CLAIM("identity", h->identity.text),
                                        CLAIM("identity_key", h->identity_key.text)};
+
     if (!host_has(h, file)) {
         TRY(host_config_check_here(h, err));
         return err_set(err, ERR_USAGE, "%s has no node.yaml: run `enfilade node join` or `restore` first", h->etc.text);
     }
+
     TRY(host_config_identify(h, path_in(h->etc.text, file).text, err));
     TRY(read_paths(h, h->etc.text, file, paths, sizeof(paths) / sizeof(paths[0]), err));
     if (h->documents.text[0] == '\0')
@@ -101,10 +104,12 @@ int host_config_read_token(const struct host *h, const char *directory, struct h
         CLAIM("pin_file", ret->pin.text),         CLAIM("log_pin_file", ret->log_pin.text),
         CLAIM("softhsm_conf", ret->softhsm.text), CLAIM("identity", ret->identity.text),
         CLAIM("socket", ret->socket.text),        CLAIM("module", ret->module.text)};
+
     TRY(read_keys(path_in(directory, "tokend.yaml").text, names, sizeof(names) / sizeof(names[0]), err));
     if (strcmp(network, h->network) != 0 || strcmp(node, h->name) != 0)
         return err_set(err, ERR_CONFIG, "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`",
                        directory, network, node, h->network, h->name);
+
     return read_paths(h, directory, "tokend.yaml", paths, sizeof(paths) / sizeof(paths[0]), err);
 }
 
@@ -134,6 +139,7 @@ static int write_dev_softhsm_conf(const struct host *h, struct err *err)
     char text[PATH_MAX + 64];
     (void)snprintf(text, sizeof(text), "directories.tokendir = %s\nlog.level = ERROR\n",
                    host_dev_to_config(h, tokens).text);
+
     TRY(file_make_folder(tokens.text, 0700, err));
     return file_write(path_in(h->vault.text, "softhsm2.conf").text, bytes_str(text), 0600, err);
 }
@@ -143,6 +149,7 @@ int host_config_create_token(const struct host *h, const struct host_new_token *
     struct buf text;
     if (host_dev_is_used(h))
         TRY(write_dev_softhsm_conf(h, err));
+
     buf_init(&text, CONFIG_EDIT_MAX);
     buf_printf(&text, HEADING "enfilade: tokend/v1\nnetwork: %s\nnode: %s\n", "enfilade-tokend of", h->name, h->network,
                h->name);
@@ -154,6 +161,7 @@ int host_config_create_token(const struct host *h, const struct host_new_token *
         set_token_files(h, true, false, &text);
         buf_str(&text, "token: enfilade\nlog_token: enfilade-log\nprofile: 1\n");
     }
+
     if (t->tag_profile > 1)
         config_edit_set(&text, "tag_profile", "%u", (unsigned)t->tag_profile);
     set_token_access(h, &text);
@@ -161,6 +169,7 @@ int host_config_create_token(const struct host *h, const struct host_new_token *
         set_path(h, &text, "socket", t->socket);
     if (t->workers > 0)
         config_edit_set(&text, "workers", "%u", t->workers);
+
     return write_text(h, "tokend.yaml", &text, err);
 }
 
@@ -208,6 +217,7 @@ int host_config_try_listen(const struct node_command *o, struct err *err)
     struct sockaddr_storage address;
     if (listen_of(o) == NULL || address_parse(listen_of(o), &address) != 0)
         return host_config_check_listen(o, err);
+
     int error = try_bind(&address);
     if (error == 0)
         return 0;
@@ -235,6 +245,7 @@ static void set_listen(const struct host *h, bool is_from_backup, struct buf *te
         address = h->me.node.addresses[0];
     if (address == NULL)
         return;
+
     config_edit_set(text, "listen", "[\"%s\"]", address);
     config_edit_drop(text, "gossip_listen");
     if (listen != NULL && strchr(listen, ':') != NULL && port != NULL)
@@ -303,6 +314,7 @@ int host_config_write_operator(const struct host *h, struct err *err)
     struct remote_config c = {.path = path.text, .shelf = h->loaded.shelf, .key = operator_key(h)};
     (void)snprintf(nodes, sizeof(nodes), "nodes: [{node: %s, control: %s/control, config: node.yaml}]\n", h->name,
                    path_from(h->etc.text, &h->state));
+
     if (config_load(path.text, &old, &ignored) == 0 && old->is_connected) {
         c.existing = old;
     } else {
@@ -311,6 +323,7 @@ int host_config_write_operator(const struct host *h, struct err *err)
     }
     if (c.existing != NULL && old->key != NULL)
         c.key = NULL;
+
     bool is_complete = c.existing != NULL && c.key == NULL && !has_older_roster(old->documents, c.shelf);
     int rc = 0;
     if (!is_complete)
@@ -334,6 +347,7 @@ int host_config_write_node(const struct host *h, const char *from, struct err *e
     struct buf text;
     if (h->is_hsm)
         TRY(host_config_read_token(h, h->etc.text, &token, err));
+
     if (from != NULL) {
         TRY(config_edit_read(path_in(from, "node.yaml").text, &text, err));
     } else {
@@ -341,16 +355,19 @@ int host_config_write_node(const struct host *h, const char *from, struct err *e
         buf_printf(&text, HEADING "enfilade: node/v1\nnetwork: %s\nname: %s\nrole: %s\n", "enfilade-node", h->name,
                    h->network, h->name, h->is_hsm ? "hsm" : "config");
     }
+
     set_path(h, &text, "state", host_dev_to_config(h, h->state));
     set_listen(h, from != NULL && strcmp(from, h->etc.text) != 0, &text);
     set_trust(h, &text);
     if (from == NULL && host_dev_is_used(h)) /* all requests come from one address */
         config_edit_set(&text, "limits", "{begins_per_minute: 100000, connections_per_address: 512}");
+
     set_path(h, &text, "identity", h->identity);
     if (h->is_hsm)
         set_token_socket(h, &token, &text);
     else
         set_path(h, &text, "identity_key", h->identity_key);
+
     return write_text(h, "node.yaml", &text, err);
 }
 

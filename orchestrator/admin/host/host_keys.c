@@ -30,6 +30,7 @@ static int run_tokend(const struct host *h, const char *verb, const char *out, c
     const struct path config = path_in(h->etc.text, "tokend.yaml");
     const struct user_command c = {
         .words = {program, verb, "--config", config.text, out != NULL ? "--out" : NULL, out, option, value}};
+
     TRY(host_keys_prepare(h, err));
     return user_run(&h->token_user, &c, err);
 }
@@ -53,6 +54,7 @@ static int parse_set(struct bytes text, bool is_next, struct key_set *ret, struc
     TRY(yaml_claims(text, claims, sizeof(claims) / sizeof(claims[0]), err));
     if (is_next && seal[0] == '\0')
         return 0;
+
     TRY(text_base64_exact(kem, claims[0].key, ret->kem, sizeof(ret->kem), err));
     TRY(text_base64_exact(seal, claims[1].key, ret->seal, sizeof(ret->seal), err));
     return text_base64_exact(peer, claims[2].key, ret->peer, sizeof(ret->peer), err);
@@ -85,6 +87,7 @@ static int parse_public(struct host *h, struct bytes text, struct err *err)
     char profile[VALUE_MAX], log[VALUE_MAX], mirror[VALUE_MAX];
     const struct yaml_claim claims[] = {
         {"profile", profile, VALUE_MAX}, {"log", log, VALUE_MAX}, {"mirror", mirror, VALUE_MAX}};
+
     TRY(yaml_claims(text, claims, sizeof(claims) / sizeof(claims[0]), err));
     TRY(text_u64(profile, "profile", DERIVE_PROFILE_MIN, DERIVE_PROFILE_MAX, &n->profile, err));
     TRY(parse_sets(text, &token, err));
@@ -108,6 +111,7 @@ static int take_certificate(struct host *h, struct bytes der, struct err *err)
         return err_set(err, ERR_CONFIG, "the identity certificate is too long");
     memcpy(h->me.identity, der.p, der.len);
     h->me.node.identity.len = der.len;
+
     CLEANUP(buf_done) struct buf pem;
     if (identity_cert_to_pem(der, &pem) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -144,6 +148,7 @@ static int make_software_identity(struct host *h, struct err *err)
     TRY(host_keys_prepare(h, err));
     if (identity_key_new(&key) != 0)
         return err_set(err, ERR_INTERNAL, "cannot generate a key");
+
     (void)remove(made.text);
     int rc = install_identity(h, key, made.text, err);
     (void)remove(made.text);
@@ -164,6 +169,7 @@ int host_keys_make(struct host *h, struct err *err)
         node_command_progress(h->command, "generating the keys of %s", h->name);
         TRY(run_tokend(h, "init", h->vault.text, h->command->existing ? "--existing" : NULL, NULL, err));
     }
+
     TRY(take_public(h, host_has(h, "public.yaml") ? h->etc.text : h->vault.text, err));
     return take_identity(h, token.identity.text, err);
 }
@@ -175,11 +181,13 @@ int host_keys_replace(struct host *h, const char *key, struct err *err)
     node_command_progress(h->command, "generating a new %s key for %s", key, h->name);
     if (!h->is_hsm)
         return make_software_identity(h, err);
+
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     user_remove(&h->token_user, out.text);
     TRY(run_tokend(h, key, out.text, NULL, NULL, err));
     TRY(take_public(h, out.text, err));
     user_remove(&h->token_user, out.text);
+
     return take_identity(h, token.identity.text, err);
 }
 
@@ -221,10 +229,12 @@ static int change_sets(const struct host *h, const char *verb, const char *keep,
     struct buf text = {0};
     user_remove(&h->token_user, out.text);
     TRY(run_tokend(h, verb, out.text, keep != NULL ? "--keep" : NULL, keep, err));
+
     int rc = user_read(&h->token_user, path_in(out.text, "public.yaml").text, &text, err);
     if (rc == 0)
         rc = file_write(path_in(h->etc.text, "public.yaml").text, buf_view(&text), 0644, err);
     buf_done(&text);
+
     user_remove(&h->token_user, out.text);
     return rc;
 }
@@ -254,6 +264,7 @@ int host_keys_signing_key(const struct host *h, const char *file, struct ed25519
     struct ed25519_key *key = NULL;
     if (host_has(h, file))
         return ed25519_key_load(path.text, ret, err);
+
     if (ed25519_key_new(&key) != 0)
         return err_set(err, ERR_INTERNAL, "cannot generate a key");
     int rc = ed25519_key_save(key, path.text, err);
@@ -269,6 +280,7 @@ int host_keys_status_key(const struct host *h, struct note_key *ret, struct err 
     struct ed25519_key *key = NULL;
     TRY(user_make_directory(USER_SELF, path_in(h->etc.text, HOST_KEYS).text, 0700, err));
     TRY(host_keys_signing_key(h, HOST_STATUS_KEY, &key, err));
+
     (void)snprintf(ret->name, sizeof(ret->name), "%s/%s", h->network, h->name);
     ed25519_key_public(key, ret->public);
     ed25519_key_free(key);

@@ -56,6 +56,7 @@ int host_supervised_stop(const struct host *h, const char *program, struct err *
     int fd = open(file.text, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT ? 0 : file_fault(file.text, errno, "opened", err);
+
     node_command_progress(h->command, "stopping %s", program);
     int rc;
     if (unlink(file.text) == 0)

@@ -33,6 +33,7 @@ int user_make_directory(const struct user *u, const char *path, unsigned mode, s
 {
     bool is_new = access(path, F_OK) != 0;
     TRY(file_make_folder(path, mode, err));
+
     if ((is_new || u->name != NULL) && chmod(path, mode) != 0)
         return file_fault(path, errno, "given its mode", err);
     if (u->name != NULL && chown(path, u->uid, u->gid) != 0)
@@ -111,6 +112,7 @@ int user_copy_secret(const struct user *reader, const char *from, const struct u
     int rc = file_read_private(from, &text, NULL, err);
     switch_back(reader);
     TRY(rc);
+
     switch_user(writer);
     rc = replace_secret(to, text, err);
     switch_back(writer);
@@ -139,6 +141,7 @@ static _Noreturn void execute(const struct user *u, const struct user_command *c
 {
     char *words[USER_WORDS_MAX]; /* execvp changes none of them */
     memcpy(words, c->words, sizeof(words));
+
     bool is_ready = redirect(c->in, O_RDONLY, STDIN_FILENO);
     if (is_ready && !c->prints)
         is_ready = redirect(c->out, O_WRONLY | O_CREAT | O_TRUNC, STDOUT_FILENO);
@@ -147,6 +150,7 @@ static _Noreturn void execute(const struct user *u, const struct user_command *c
     /* A change of user clears the signal, so it is set last. The parent may have died before that. */
     if (is_ready && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent)
         execvp(words[0], words);
+
     dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", words[0], strerror(errno));
     _exit(127);
 }
@@ -156,9 +160,11 @@ static int await_child(pid_t child, const struct user_command *c, struct err *er
     int status = 0;
     if (child < 0 || waitpid(child, &status, 0) < 0)
         return err_set(err, ERR_IO, "cannot run %s: %s", c->words[0], strerror(errno));
+
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_INTERNAL;
     if (code == EXIT_DONE)
         return 0;
+
     int rc = ERR_IO;
     if (code == EXIT_USAGE)
         rc = ERR_CONFIG;
@@ -199,6 +205,7 @@ int user_run_reading(const struct user *u, const struct user_command *c,
     int output[2];
     if (pipe2(output, O_CLOEXEC) != 0)
         return err_set(err, ERR_IO, "cannot run %s: %s", c->words[0], strerror(errno));
+
     printing.prints = true;
     pid_t parent = getpid(), child = fork();
     if (child == 0) {
@@ -206,9 +213,11 @@ int user_run_reading(const struct user *u, const struct user_command *c,
             _exit(127);
         execute(u, &printing, parent);
     }
+
     (void)close(output[1]);
     int rc = child > 0 ? reader(arg, output[0], err) : 0;
     (void)close(output[0]);
+
     int exit_rc = await_child(child, c, rc == 0 ? err : NULL);
     return rc != 0 ? rc : exit_rc;
 }
@@ -239,12 +248,14 @@ static _Noreturn void execute_detached(const struct user *u, const struct user_c
 {
     char *words[USER_WORDS_MAX];
     memcpy(words, c->words, sizeof(words));
+
     forget_caller();
     bool is_ready = hold_pid_file(pid_file) && redirect(NULL, O_RDONLY, STDIN_FILENO) &&
                     redirect(c->out, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, STDOUT_FILENO) &&
                     dup2(STDOUT_FILENO, STDERR_FILENO) >= 0;
     if (is_ready && drop_privileges(u) && enter_directory(u, c))
         execvp(words[0], words);
+
     int error = errno;
     (void)!write(report, &error, sizeof(error));
     _exit(127);
@@ -255,6 +266,8 @@ int user_start(const struct user *u, const struct user_command *c, const char *p
     int report[2], error = 0, status = 0;
     if (pipe2(report, O_CLOEXEC) != 0)
         return err_set(err, ERR_IO, "cannot start %s: %s", c->words[0], strerror(errno));
+
+    /* The child forks again and exits, so that the program is not a child of this process. */
     pid_t child = fork();
     if (child == 0) {
         pid_t program = setsid() >= 0 ? fork() : -1;
@@ -262,6 +275,7 @@ int user_start(const struct user *u, const struct user_command *c, const char *p
             execute_detached(u, c, pid_file, report[1]);
         _exit(program > 0 ? 0 : 1);
     }
+
     (void)close(report[1]);
     bool has_forked = child >= 0 && waitpid(child, &status, 0) >= 0 && status == 0;
     if (!has_forked || read(report[0], &error, sizeof(error)) < 0)
