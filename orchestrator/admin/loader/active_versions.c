@@ -56,7 +56,9 @@ static void search_directory(struct search *q, const char *directory)
 {
     char path[PATH_MAX];
     struct buf note;
-    if (q->found != NULL || directory == NULL || directory[0] == '\0' || !copy_path(directory, q->entry->hash, path))
+    if (q->found != NULL || directory == NULL || directory[0] == '\0')
+        return;
+    if (!copy_path(directory, q->entry->hash, path))
         return;
     if (file_read(path, NOTE_MAX, &note, NULL) == 0)
         (void)try_note(q, path, buf_view(&note), NULL);
@@ -115,15 +117,16 @@ void active_versions_save(const struct loader *l, const struct document *status)
     const struct shelf *s = l->shelf;
     const char *documents = l->directory;
     char directory[PATH_MAX], path[PATH_MAX];
-    if (documents[0] == '\0' || status == NULL ||
-        snprintf(directory, sizeof(directory), "%s/" COPIES, documents) >= PATH_MAX ||
+    if (documents[0] == '\0' || status == NULL)
+        return;
+    if (snprintf(directory, sizeof(directory), "%s/" COPIES, documents) >= PATH_MAX ||
         file_make_folder(directory, 0755, NULL) != 0)
         return;
     for (size_t i = 0; i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *d = shelf_find_hash(s, e->type, e->hash);
-        if (d != NULL && (e->type == DOCUMENT_ROSTER || e->type == DOCUMENT_POLICY) &&
-            copy_path(documents, e->hash, path))
+        bool is_copied = e->type == DOCUMENT_ROSTER || e->type == DOCUMENT_POLICY;
+        if (d != NULL && is_copied && copy_path(documents, e->hash, path))
             write_if_changed(path, d->note);
     }
     remove_others(directory, status, shelf_last_status(s));

@@ -1,6 +1,7 @@
 /* backup_damage: compares each backup with its own list, and then looks for what it lacks in the others. */
 #include "orchestrator/admin/loader/backup_damage.h"
 #include "common/base/file.h"
+#include "common/base/minmax.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts.h"
 #include "orchestrator/admin/loader/backup_directory.h"
@@ -127,7 +128,9 @@ static int read_file(void *arg, const char *path, const char *name, struct err *
     if (s->subdirectory->prefix[0] == '\0')
         notice_level(s, path);
     buf_put(&s->intact, BYTES_OF(actual));
-    return s->links != NULL && s->subdirectory->has_secrets ? add_link(s, path, err) : 0;
+    if (s->links == NULL || !s->subdirectory->has_secrets)
+        return 0;
+    return add_link(s, path, err);
 }
 
 static int read_files(struct search *s, const char *backup, struct err *err)
@@ -151,7 +154,7 @@ static int read_files(struct search *s, const char *backup, struct err *err)
 
 static void add_time(struct backup_damage *d, uint64_t saved_ms)
 {
-    d->saved_ms = saved_ms > d->saved_ms ? saved_ms : d->saved_ms;
+    d->saved_ms = max_u64(saved_ms, d->saved_ms);
 }
 
 static void compare_with_list(struct search *s, struct backup_list list, const char *name)
@@ -267,8 +270,8 @@ int backup_damage_find(const char *directory, const char *links, struct backup_d
     keep_files_without_copy(ret);
 
     if (ret->saved_ms == 0 && s.has_unfinished) {
-        buf_str(&ret->faults, "no backup is from a node that had caught up, so any secret may be lost or have an older "
-                              "value\n");
+        buf_str(&ret->faults,
+                "no backup is from a node that had caught up, so any secret may be lost or have an older value\n");
         ret->may_go_back = true;
     }
     if (ret->saved_ms == 0 && ret->faults.len == 0)

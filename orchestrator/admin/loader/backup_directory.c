@@ -1,8 +1,10 @@
 /* backup_directory: writes each file under a temporary name, and renames it once it is on the disk. */
 #include "orchestrator/admin/loader/backup_directory.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/minmax.h"
 #include "common/documents/payload_holders.h"
 #include <dirent.h>
 #include <errno.h>
@@ -15,6 +17,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+DEFINE_CLEANUP_POINTER(EVP_MD_CTX, EVP_MD_CTX_free)
+
 /* ---- listing */
 
 static int each_entry(const char *directory, mode_t type, backup_directory_visit visit, void *arg, struct err *err)
@@ -26,9 +30,9 @@ static int each_entry(const char *directory, mode_t type, backup_directory_visit
     for (const struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
         const struct path path = path_in(directory, e->d_name);
         struct stat st;
-        bool is_dots = strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0;
-        if (!is_dots && strcmp(e->d_name, "lost+found") != 0 && stat(path.text, &st) == 0 &&
-            (st.st_mode & S_IFMT) == type)
+        bool is_ignored =
+            strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 || strcmp(e->d_name, "lost+found") == 0;
+        if (!is_ignored && stat(path.text, &st) == 0 && (st.st_mode & S_IFMT) == type)
             rc = visit(arg, path.text, e->d_name, err);
     }
     (void)closedir(dir);
@@ -86,9 +90,11 @@ static int finish_file(const struct new_file *f, int rc, struct err *err)
     if (rc == 0 && (fsync(f->fd) != 0 || rename(f->temporary, f->path) != 0))
         rc = file_fault(f->path, errno, "written", err);
     (void)close(f->fd);
-    if (rc != 0)
+    if (rc != 0) {
         (void)unlink(f->temporary);
-    return rc == 0 ? file_sync_folder(f->path, err) : rc;
+        return rc;
+    }
+    return file_sync_folder(f->path, err);
 }
 
 int backup_directory_write(const char *path, struct bytes data, struct err *err)
@@ -187,27 +193,25 @@ int backup_directory_read_fd(void *fd, uint64_t offset, uint8_t *ret_data, size_
     return 0;
 }
 
-static int copy_payload(const struct new_file *f, const struct envelope *e, backup_directory_reader reader, void *arg,
-                        struct err *err)
+static int copy_chunks(const struct new_file *f, const struct envelope *e, backup_directory_reader reader, void *arg,
+                       uint8_t *chunk, struct err *err)
 {
-    uint8_t *chunk = malloc(PAYLOAD_TRANSFER_LEN), hash[HASH_LEN];
-    EVP_MD_CTX *hashing = EVP_MD_CTX_new();
-    bool is_ready = chunk != NULL && hashing != NULL && EVP_DigestInit_ex(hashing, EVP_sha256(), NULL) == 1;
-    int rc = is_ready ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    for (uint64_t offset = 0; rc == 0 && offset < e->payload_len; offset += PAYLOAD_TRANSFER_LEN) {
-        const uint64_t left_len = e->payload_len - offset;
-        const size_t len = left_len < PAYLOAD_TRANSFER_LEN ? (size_t)left_len : PAYLOAD_TRANSFER_LEN;
-        rc = reader(arg, offset, chunk, len, err);
-        if (rc == 0)
-            rc = append(f, BYTES(chunk, len), err);
-        if (rc == 0 && EVP_DigestUpdate(hashing, chunk, len) != 1)
-            rc = err_set(err, ERR_INTERNAL, "cannot hash a large value");
+    CLEANUP_POINTER(EVP_MD_CTX_free) EVP_MD_CTX *hashing = EVP_MD_CTX_new();
+    if (chunk == NULL || hashing == NULL || EVP_DigestInit_ex(hashing, EVP_sha256(), NULL) != 1)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    for (uint64_t offset = 0; offset < e->payload_len; offset += PAYLOAD_TRANSFER_LEN) {
+        const size_t len = (size_t)min_u64(e->payload_len - offset, PAYLOAD_TRANSFER_LEN);
+        TRY(reader(arg, offset, chunk, len, err));
+        TRY(append(f, BYTES(chunk, len), err));
+        if (EVP_DigestUpdate(hashing, chunk, len) != 1)
+            return err_set(err, ERR_INTERNAL, "cannot hash a large value");
     }
-    if (rc == 0 && (EVP_DigestFinal_ex(hashing, hash, NULL) != 1 || memcmp(hash, e->payload_hash, HASH_LEN) != 0))
-        rc = err_set(err, ERR_PAYLOAD, "a copy of a large value is damaged");
-    EVP_MD_CTX_free(hashing);
-    free(chunk);
-    return rc;
+
+    uint8_t hash[HASH_LEN];
+    if (EVP_DigestFinal_ex(hashing, hash, NULL) != 1 || memcmp(hash, e->payload_hash, HASH_LEN) != 0)
+        return err_set(err, ERR_PAYLOAD, "a copy of a large value is damaged");
+    return 0;
 }
 
 int backup_directory_write_payload(const char *directory, const struct envelope *e, backup_directory_reader reader,
@@ -217,5 +221,8 @@ int backup_directory_write_payload(const char *directory, const struct envelope 
     struct new_file f;
     TRY(backup_directory_make(path_in(directory, BACKUP_PAYLOADS).text, err));
     TRY(begin_file(path.text, &f, err));
-    return finish_file(&f, copy_payload(&f, e, reader, arg, err), err);
+    uint8_t *chunk = malloc(PAYLOAD_TRANSFER_LEN);
+    int rc = copy_chunks(&f, e, reader, arg, chunk, err);
+    free(chunk);
+    return finish_file(&f, rc, err);
 }

@@ -1,5 +1,6 @@
 /* envelope_index: keeps a sorted list of envelope headers, each with the location of its file. */
 #include "orchestrator/admin/loader/envelope_index.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/yaml_scan.h"
@@ -18,6 +19,8 @@
 
 #define FIRST_PROGRESS_MS 1000u
 #define PROGRESS_MS 5000u
+
+DEFINE_CLEANUP_POINTER(struct document, document_unref)
 
 struct envelope_index_entry {
     struct envelope_header header;
@@ -42,8 +45,9 @@ static int skip_file(struct envelope_index *p, bool is_named, const struct err *
 {
     if (is_named || why->code == ERR_NOMEM)
         return err_set(err, why->code, "%s", why->text);
-    if (p->skipped_count++ == 0)
+    if (p->skipped_count == 0)
         p->first_skipped = *why;
+    p->skipped_count++;
     return 0;
 }
 
@@ -97,9 +101,10 @@ static void add_held(void *arg, struct document *d)
 {
     struct adding *a = arg;
     const char *policy = a->index->policy;
-    if (a->rc != 0 || d->type != DOCUMENT_ENVELOPE || (policy != NULL && strcmp(d->envelope.policy_name, policy) != 0))
+    if (a->rc != 0 || d->type != DOCUMENT_ENVELOPE)
         return;
-    a->rc = envelope_index_add_document(a->index, d, a->err);
+    if (policy == NULL || strcmp(d->envelope.policy_name, policy) == 0)
+        a->rc = envelope_index_add_document(a->index, d, a->err);
 }
 
 /* These keys come before the shares, so reading them costs a tenth of a full parse. */
@@ -167,13 +172,17 @@ static int add_file(void *arg, const char *path, struct bytes note, const struct
     if (p->policy != NULL && strcmp(policy, p->policy) != 0)
         return 0;
     item.name = copy_string(p, path + strlen(a->directory));
-    return item.name != NULL ? add_item(p, &item, a->err) : err_set(a->err, ERR_NOMEM, "out of memory");
+    if (item.name == NULL)
+        return err_set(a->err, ERR_NOMEM, "out of memory");
+    return add_item(p, &item, a->err);
 }
 
 static int add_directory(struct envelope_index *p, const char *path, bool is_named, struct err *err)
 {
     struct adding a = {.index = p, .directory = copy_string(p, path), .is_named = is_named, .err = err};
-    return a.directory != NULL ? folder_each(path, add_file, &a, err) : err_set(err, ERR_NOMEM, "out of memory");
+    if (a.directory == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return folder_each(path, add_file, &a, err);
 }
 
 static int add_subdirectory(struct envelope_index *p, const char *directory, struct err *err)
@@ -205,12 +214,9 @@ int envelope_index_add_path(struct envelope_index *p, const char *path, struct e
         return add_subdirectory(p, path, err);
     }
     struct adding a = {.index = p, .directory = "", .is_named = true, .err = err};
-    struct buf note;
-    int rc = file_read(path, NOTE_MAX, &note, err);
-    if (rc == 0)
-        rc = add_file(&a, path, buf_view(&note), NULL);
-    buf_done(&note);
-    return rc;
+    CLEANUP(buf_done) struct buf note;
+    TRY(file_read(path, NOTE_MAX, &note, err));
+    return add_file(&a, path, buf_view(&note), NULL);
 }
 
 /* ---- iterating */
@@ -245,25 +251,25 @@ static int compare_entries(const void *x, const void *y)
 static int open_note(const struct shelf *verifier, struct bytes note, const char *path, struct document **ret,
                      struct err *err)
 {
-    static const uint8_t none[HASH_LEN]; /* it does not matter whether the shelf has the document */
-    struct document_claim claim;
-    struct shelf_judges judges;
-    const struct document *policy = NULL;
-    struct document *d = NULL;
     if (verifier == NULL)
         return document_parse_note(note, path, ret, err);
+
+    struct document_claim claim;
     int rc = document_peek(note, &claim, err);
     if (rc != 0)
         return err_wrap(err, rc, "%s", path);
-    rc = shelf_judges(verifier, &claim, none, &judges) && judges.policy_count > 0
-             ? shelf_judges_open(&judges, note, path, &d, &policy, err)
-             : err_set(err, ERR_DOCUMENTS, "%s: its policy %s is missing", path, claim.policy);
-    shelf_judges_done(&judges);
-    if (rc == 0 &&
-        repair_apply(d, shelf_find(verifier, DOCUMENT_ROSTER, BYTES_NONE), shelf_last_status(verifier), ret) != 0)
-        rc = err_set(err, ERR_NOMEM, "out of memory");
-    document_unref(d);
-    return rc;
+
+    static const uint8_t none[HASH_LEN]; /* it does not matter whether the shelf has the document */
+    CLEANUP(shelf_judges_done) struct shelf_judges judges;
+    if (!shelf_judges(verifier, &claim, none, &judges) || judges.policy_count == 0)
+        return err_set(err, ERR_DOCUMENTS, "%s: its policy %s is missing", path, claim.policy);
+
+    const struct document *policy = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    TRY(shelf_judges_open(&judges, note, path, &d, &policy, err));
+    if (repair_apply(d, shelf_find(verifier, DOCUMENT_ROSTER, BYTES_NONE), shelf_last_status(verifier), ret) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 struct opened { /* one envelope, while it is being visited */
@@ -308,8 +314,9 @@ struct iteration {
 static bool is_wanted(const struct iteration *s, struct envelope_header c)
 {
     const struct document *status = s->verifier != NULL ? shelf_find(s->verifier, DOCUMENT_STATUS, BYTES_NONE) : NULL;
-    return (s->wants == NULL || s->wants(s->arg, &c)) &&
-           (status == NULL || !revoked_is_withdrawn(status, c.owner, c.id, c.generation));
+    if (s->wants != NULL && !s->wants(s->arg, &c))
+        return false;
+    return status == NULL || !revoked_is_withdrawn(status, c.owner, c.id, c.generation);
 }
 
 /* Returns how many of the items come before the first one that may be current, or all if the record closes that one. */
@@ -344,24 +351,30 @@ static struct envelope_header opened_header(const struct opened *t, const struct
 static int visit_secret(struct envelope_index *p, const struct envelope_index_entry *items, size_t count,
                         const struct iteration *s, struct err *err)
 {
-    bool is_any_wanted = false, is_visited = false;
-    int rc = 0;
+    bool is_any_wanted = false;
     for (size_t i = 0; i < count && !is_any_wanted; i++)
         is_any_wanted = is_wanted(s, items[i].header);
-    for (size_t i = 0; i < count && is_any_wanted && !is_visited && rc == 0; i++) {
-        struct opened t = {.envelope.document = NULL};
+    if (!is_any_wanted)
+        return 0;
+
+    for (size_t i = 0; i < count; i++) {
+        CLEANUP(opened_done) struct opened t = {.envelope.document = NULL};
         struct err why = {.code = 0};
         why.code = opened_init(&t, &items[i], s->verifier, &why);
         if (why.code == 0 && p->verify != NULL && t.envelope.path != NULL)
             why.code = p->verify(s->arg, &t.envelope, &why);
-        is_visited = why.code == 0;
-        if (!is_visited)
-            rc = skip_file(p, items[i].is_named, &why, err);
-        else if (is_wanted(s, opened_header(&t, &items[i])))
-            rc = s->visit(s->arg, &t.envelope, err);
-        opened_done(&t);
+
+        /* A file that does not verify is skipped, so that a forged one cannot hide a genuine one. */
+        if (why.code != 0) {
+            TRY(skip_file(p, items[i].is_named, &why, err));
+            continue;
+        }
+
+        if (!is_wanted(s, opened_header(&t, &items[i])))
+            return 0;
+        return s->visit(s->arg, &t.envelope, err);
     }
-    return rc;
+    return 0;
 }
 
 int envelope_index_each(struct envelope_index *p, const struct shelf *verifier, envelope_index_filter wants,
@@ -400,10 +413,7 @@ void envelope_index_done(struct envelope_index *p)
 int envelope_index_each_of(const struct loader *l, envelope_index_filter wants, envelope_index_visit visit, void *arg,
                            struct err *err)
 {
-    struct envelope_index p = {.count = 0};
-    int rc = envelope_index_add(&p, l, ENVELOPE_INDEX_SHELF, err);
-    if (rc == 0)
-        rc = envelope_index_each(&p, l->shelf, wants, visit, arg, err);
-    envelope_index_done(&p);
-    return rc;
+    CLEANUP(envelope_index_done) struct envelope_index p = {.count = 0};
+    TRY(envelope_index_add(&p, l, ENVELOPE_INDEX_SHELF, err));
+    return envelope_index_each(&p, l->shelf, wants, visit, arg, err);
 }

@@ -1,7 +1,9 @@
 /* host_node: compares the node's View with the directory, and fetches the newer documents over the control socket. */
 #include "orchestrator/admin/loader/host_node.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/prefix.h"
 #include "common/dial/root_pages.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts_files.h"
@@ -18,6 +20,8 @@
 #define WANTS_MAX 64u
 #define CATCH_UP_TRIES 30u /* a node that has just started needs a moment */
 #define CATCH_UP_PAUSE_US 100000u
+
+DEFINE_CLEANUP_POINTER(struct message, message_free)
 
 struct update {
     const struct client_config *config;
@@ -37,28 +41,26 @@ static int fetch(const struct update *u, struct msg_document_want *wants, size_t
 
 static bool is_envelope(struct bytes text)
 {
-    static const char head[] = "enfilade: envelope/";
-    return text.len >= strlen(head) && memcmp(text.p, head, strlen(head)) == 0;
+    return bytes_start_with(text, "enfilade: envelope/");
 }
 
 /* Files that cannot be used are left for the loader to report. */
 static int read_directory(struct update *u, struct err *err)
 {
-    struct folder files = {.omits_text = is_envelope};
-    int rc = u->config->root != NULL ? folder_add(&files, u->config->root, err) : 0;
-    if (rc == 0)
-        rc = folder_read(u->config->documents, &files, err);
-    if (rc == 0)
-        rc = shelf_new(u->config->network, u->config->root_hash, &u->shelf);
+    CLEANUP(folder_done) struct folder files = {.omits_text = is_envelope};
+    if (u->config->root != NULL)
+        TRY(folder_add(&files, u->config->root, err));
+    TRY(folder_read(u->config->documents, &files, err));
+    TRY(shelf_new(u->config->network, u->config->root_hash, &u->shelf));
+
     folder_sort(&files);
-    for (size_t i = 0; rc == 0 && i < files.count; i++) {
+    for (size_t i = 0; i < files.count; i++) {
         enum shelf_outcome outcome;
         const struct document *d = NULL;
         shelf_search_parts_near(u->shelf, files.at[i]->path);
         (void)!shelf_restore(u->shelf, buf_view(&files.at[i]->note), files.at[i]->path, &outcome, &d, NULL);
     }
-    folder_done(&files);
-    return rc;
+    return 0;
 }
 
 static struct path path_of(const struct update *u, const struct document *d, const char *suffix)
@@ -90,7 +92,8 @@ static int fetch_parts(const struct update *u, enum document_type type, struct p
         TRY(fetch(u, wants, count, &answer, err));
         has_grown = false;
         for (size_t i = 0; i < answer->documents.notes.count; i++)
-            has_grown = parts_add(p, answer->documents.notes.at[i].text, u->node->node, NULL) == 0 || has_grown;
+            if (parts_add(p, answer->documents.notes.at[i].text, u->node->node, NULL) == 0)
+                has_grown = true;
         message_free(answer);
     }
     return err_set(err, ERR_UNAVAILABLE, "the %s changed while it was read; run the command again",
@@ -135,18 +138,16 @@ static int take_note(struct update *u, enum document_type type, struct bytes not
 /* Takes the answer's documents whose version is below `below`. */
 static int take(struct update *u, struct msg_document_want want, uint64_t below, const char *suffix, struct err *err)
 {
-    struct message *answer = NULL;
+    CLEANUP_POINTER(message_free) struct message *answer = NULL;
     TRY(fetch(u, &want, 1, &answer, err));
-    int rc = 0;
-    for (size_t i = 0; i < answer->documents.notes.count && rc == 0; i++) {
+    for (size_t i = 0; i < answer->documents.notes.count; i++) {
         struct bytes note = answer->documents.notes.at[i].text;
         struct document_claim claim;
-        rc = document_peek(note, &claim, err);
-        if (rc == 0 && claim.version < below)
-            rc = take_note(u, claim.type, note, suffix, err);
+        TRY(document_peek(note, &claim, err));
+        if (claim.version < below)
+            TRY(take_note(u, claim.type, note, suffix, err));
     }
-    message_free(answer);
-    return rc;
+    return 0;
 }
 
 /* ---- all documents */
@@ -261,23 +262,28 @@ static void warn_of_silent_node(struct update *u, const struct err *why)
 
 int host_node_update_directory(const struct client_config *config, bool is_locked, struct err *err)
 {
+    bool names_one_control_socket = config->node_count == 1 && config->nodes->control != NULL;
+    if (config->is_connected || config->documents == NULL || config->operation_count > 0 || !names_one_control_socket)
+        return 0;
+
     struct update u = {.config = config, .node = config->nodes};
-    struct message *view = NULL;
     struct err why = {.code = 0};
     uint64_t level = 0;
-    int lock = -1;
-    if (config->is_connected || config->documents == NULL || config->operation_count > 0 || config->node_count != 1 ||
-        u.node->control == NULL)
-        return 0;
     if (get_level(&u, &level, &why) != 0)
         warn_of_silent_node(&u, &why);
-    int rc = level >= LEVEL_ONLINE ? get_view(&u, &view, err) : 0;
+
+    CLEANUP_POINTER(message_free) struct message *view = NULL;
+    int rc = 0;
+    if (level >= LEVEL_ONLINE)
+        rc = get_view(&u, &view, err);
+
     /* A command that holds the lock has updated the directory, and may be writing newer versions now. */
+    int lock = -1;
     if (rc == 0 && view != NULL && (is_locked || path_lock(config->documents, LOCK_EX | LOCK_NB, &lock, NULL) == 0))
         rc = take_all(&u, &view->view, err);
     if (lock >= 0)
         (void)close(lock);
-    message_free(view);
+
     shelf_free(u.shelf);
     return rc;
 }

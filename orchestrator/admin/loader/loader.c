@@ -1,6 +1,7 @@
 /* loader: reads directories and files of documents onto a shelf. */
 #include "orchestrator/admin/loader/loader.h"
 #include "common/base/file.h"
+#include "common/base/prefix.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/path.h"
@@ -24,8 +25,8 @@ void loader_print_skipped(const struct err *reason)
 bool loader_has_type(struct bytes text, enum document_type type)
 {
     char first[64];
-    size_t len = (size_t)snprintf(first, sizeof(first), "enfilade: %s/v1\n", document_type_name(type));
-    return text.len >= len && memcmp(text.p, first, len) == 0;
+    (void)snprintf(first, sizeof(first), "enfilade: %s/v1\n", document_type_name(type));
+    return bytes_start_with(text, first);
 }
 
 /* A filter for folder.omits_file: true omits the file. */
@@ -87,10 +88,11 @@ static int load_current(struct loader *l, const struct loader_source *source, st
     for (size_t i = 0; i < source->path_count; i++) {
         TRY(folder_add(&l->files, source->paths[i], err));
         const struct folder_file *file = l->files.at[i];
-        if (l->shelf == NULL && file->claim.type != DOCUMENT_ROOT)
-            return err_set(err, ERR_USAGE, "%s is not a root document: the root comes first", file->path);
-        if (l->shelf == NULL)
+        if (l->shelf == NULL) {
+            if (file->claim.type != DOCUMENT_ROOT)
+                return err_set(err, ERR_USAGE, "%s is not a root document: the root comes first", file->path);
             TRY(new_shelf(l, file->claim.network, NULL, err));
+        }
         TRY(offer_file(l, file, err));
     }
     return 0;
@@ -202,7 +204,10 @@ static int load_beside(struct loader *l, const struct loader_source *source, str
     TRY(folder_read(l->directory, &l->files, err));
     if (is_envelope && is_envelopes_directory(l->directory))
         TRY(folder_read(path_in(l->directory, "..").text, &l->files, err));
-    TRY(l->config != NULL ? open_depot(l, source, err) : new_shelf(l, l->named->claim.network, NULL, err));
+    if (l->config != NULL)
+        TRY(open_depot(l, source, err));
+    else
+        TRY(new_shelf(l, l->named->claim.network, NULL, err));
     TRY(restore_files(l, &l->files, DOCUMENT_NONE, err));
     if (shelf_find(l->shelf, DOCUMENT_ROOT, BYTES_NONE) != NULL)
         return 0;
@@ -250,7 +255,10 @@ static int load_unverified(struct loader *l, const struct loader_source *source,
     l->files.omits_text = source->keeps_envelopes ? NULL : is_envelope;
     for (size_t i = 0; i < source->path_count; i++) {
         const char *path = source->paths[i];
-        TRY(path_is_directory(path) ? folder_read(path, &l->files, err) : folder_add(&l->files, path, err));
+        if (path_is_directory(path))
+            TRY(folder_read(path, &l->files, err));
+        else
+            TRY(folder_add(&l->files, path, err));
     }
     return 0;
 }
@@ -279,7 +287,9 @@ static int load_documents(struct loader *l, const struct loader_source *source, 
     case LOADER_CURRENT:
         return load_current(l, source, err);
     case LOADER_WITH_EXPIRED:
-        return source->beside != NULL ? load_beside(l, source, err) : load_directory(l, source, err);
+        if (source->beside != NULL)
+            return load_beside(l, source, err);
+        return load_directory(l, source, err);
     case LOADER_STRICT:
         return load_strict(l, err);
     case LOADER_UNVERIFIED:
@@ -303,10 +313,13 @@ static int sync_remote(struct loader *l, struct err *err)
     const struct loader_source *source = &l->source;
     const struct remote_source remote = {.config = source->config, .key = source->key};
     struct err why = {0};
-    int rc = l->remote == NULL ? remote_open(&remote, &l->remote, &why) : 0;
-    if (rc != 0)
-        return err_set(err, rc, "%s", why.text);
-    rc = remote_sync(l->remote, &why);
+    if (l->remote == NULL) {
+        int rc = remote_open(&remote, &l->remote, &why);
+        if (rc != 0)
+            return err_set(err, rc, "%s", why.text);
+    }
+
+    int rc = remote_sync(l->remote, &why);
     if (rc == 0)
         return 0;
     const bool may_know_too_few = shelf_find(l->remote->shelf, DOCUMENT_ROOT, BYTES_NONE)->root.is_founding;
@@ -337,7 +350,8 @@ static int load(struct loader *l, bool syncs, struct err *err)
     const char *config = source->remote != NULL ? source->remote->config_path : source->config;
     if (config != NULL)
         TRY(config_load(config, &l->config, err));
-    if (syncs && l->config != NULL && l->config->is_connected && !source->is_offline) {
+    bool is_online = l->config != NULL && l->config->is_connected && !source->is_offline;
+    if (syncs && is_online) {
         TRY(sync_remote(l, err));
         config_free(l->config); /* the sync may have pinned another root */
         l->config = NULL;
@@ -468,21 +482,23 @@ static int add_newer_status(void *arg, const char *directory, struct err *err)
 {
     struct status_search *s = arg;
     (void)err;
-    if (folder_add(&s->files, path_in(directory, "status.note").text, NULL) == 0 &&
-        s->files.at[s->files.count - 1]->claim.version <= s->known_version)
-        s->files.at[s->files.count - 1]->claim.type = DOCUMENT_NONE;
+    if (folder_add(&s->files, path_in(directory, "status.note").text, NULL) != 0)
+        return 0;
+
+    struct document_claim *added = &s->files.at[s->files.count - 1]->claim;
+    if (added->version <= s->known_version)
+        added->type = DOCUMENT_NONE;
     return 0;
 }
 
 /* The output file may hold anything. It counts as damaged only if it begins like a status. */
 static void add_output_file(struct folder *files, const char *out, struct err *ret_damaged)
 {
-    static const char head[] = "enfilade: status/";
     struct err reason = {0};
     if (!path_is_file(out) || folder_add(files, out, &reason) == 0)
         return;
     struct bytes text = files->count > 0 ? buf_view(&files->at[files->count - 1]->note) : BYTES_NONE;
-    if (text.len >= strlen(head) && memcmp(text.p, head, strlen(head)) == 0)
+    if (bytes_start_with(text, "enfilade: status/"))
         *ret_damaged = reason;
 }
 
@@ -491,8 +507,11 @@ int loader_add_statuses(struct loader *l, const char *out, struct err *err)
     const struct document *known = shelf_find(l->shelf, DOCUMENT_STATUS, BYTES_NONE);
     struct status_search s = {.known_version = known != NULL ? known->version : 0};
     struct err damaged = {0};
-    int rc = l->network != NULL ? loader_each_directory(l->network, add_newer_status, &s, err)
-                                : loader_list(l, DOCUMENT_STATUS, &s.files, err);
+    int rc;
+    if (l->network != NULL)
+        rc = loader_each_directory(l->network, add_newer_status, &s, err);
+    else
+        rc = loader_list(l, DOCUMENT_STATUS, &s.files, err);
     if (rc == 0 && out != NULL)
         add_output_file(&s.files, out, &damaged);
     if (rc == 0)
