@@ -42,9 +42,11 @@ static int try_note(void *arg, const char *path, struct bytes note, const struct
     (void)path;
     if (unread != NULL || note_text(note, &text, NULL) != 0)
         return 0;
+
     sha256(text, hash);
     if (memcmp(hash, q->entry->hash, HASH_LEN) != 0 || loader_verify(q->loader, note, COPIES, &d, NULL) != 0)
         return 0;
+
     if (status_entry_names(q->entry, d))
         q->found = d;
     else
@@ -60,6 +62,7 @@ static void search_directory(struct search *q, const char *directory)
         return;
     if (!copy_path(directory, q->entry->hash, path))
         return;
+
     if (file_read(path, NOTE_MAX, &note, NULL) == 0)
         (void)try_note(q, path, buf_view(&note), NULL);
     buf_done(&note);
@@ -72,9 +75,11 @@ struct document *active_versions_find(const struct loader *l, const struct statu
     struct search q = {.loader = l, .entry = e};
     if (e == NULL)
         return NULL;
+
     struct document *held = shelf_find_hash(l->shelf, e->type, e->hash);
     if (held != NULL)
         return document_ref(held);
+
     search_directory(&q, l->extra_directory);
     search_directory(&q, l->directory);
     return q.found;
@@ -105,6 +110,7 @@ static void remove_others(const char *directory, const struct document *status, 
     uint8_t hash[HASH_LEN];
     if (dir == NULL)
         return;
+
     for (const struct dirent *e = readdir(dir); e != NULL; e = readdir(dir))
         if (hex_decode(bytes_str(e->d_name), hash, HASH_LEN) == 0 && !names_hash(status, hash) &&
             !names_hash(last, hash))
@@ -122,6 +128,7 @@ void active_versions_save(const struct loader *l, const struct document *status)
     if (snprintf(directory, sizeof(directory), "%s/" COPIES, documents) >= PATH_MAX ||
         file_make_folder(directory, 0755, NULL) != 0)
         return;
+
     for (size_t i = 0; i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *d = shelf_find_hash(s, e->type, e->hash);
@@ -129,6 +136,7 @@ void active_versions_save(const struct loader *l, const struct document *status)
         if (d != NULL && is_copied && copy_path(documents, e->hash, path))
             write_if_changed(path, d->note);
     }
+
     remove_others(directory, status, shelf_last_status(s));
 }
 
@@ -172,6 +180,7 @@ void active_versions_serve(const struct loader *l, const char *directory)
         if (newest == NULL ||
             snprintf(path, sizeof(path), "%s/policy-%s.in-force.note", directory, e->name) >= PATH_MAX)
             continue;
+
         struct document *d = newest->version > e->version ? active_versions_find(l, e) : NULL;
         bool is_needed = d != NULL && verifies_under_newest_root(s, d);
         if (is_needed)

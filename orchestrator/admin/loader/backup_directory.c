@@ -26,6 +26,7 @@ static int each_entry(const char *directory, mode_t type, backup_directory_visit
     DIR *dir = opendir(directory);
     if (dir == NULL)
         return errno == ENOENT ? 0 : file_fault(directory, errno, "read", err);
+
     int rc = 0;
     for (const struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
         const struct path path = path_in(directory, e->d_name);
@@ -48,6 +49,7 @@ int backup_directory_each_backup(const char *directory, backup_directory_visit v
 {
     if (!path_is_directory(directory))
         return err_set(err, ERR_USAGE, "%s is not a directory: name the one that holds the backups", directory);
+
     TRY(visit(arg, directory, ".", err));
     bool is_one_backup = path_exists(directory, BACKUP_DELETED) && path_exists(directory, BACKUP_ENVELOPES);
     return is_one_backup ? 0 : each_entry(directory, S_IFDIR, visit, arg, err);
@@ -74,6 +76,8 @@ static int begin_file(const char *path, struct new_file *ret, struct err *err)
 {
     ret->path = path;
     (void)snprintf(ret->temporary, sizeof(ret->temporary), "%s.new", path);
+
+    /* Others may be able to write here. O_EXCL keeps a link that they put at this name from redirecting the write. */
     (void)unlink(ret->temporary);
     ret->fd = open(ret->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
     return ret->fd >= 0 ? 0 : file_fault(path, errno, "written", err);
@@ -89,6 +93,7 @@ static int finish_file(const struct new_file *f, int rc, struct err *err)
 {
     if (rc == 0 && (fsync(f->fd) != 0 || rename(f->temporary, f->path) != 0))
         rc = file_fault(f->path, errno, "written", err);
+
     (void)close(f->fd);
     if (rc != 0) {
         (void)unlink(f->temporary);
@@ -221,6 +226,7 @@ int backup_directory_write_payload(const char *directory, const struct envelope 
     struct new_file f;
     TRY(backup_directory_make(path_in(directory, BACKUP_PAYLOADS).text, err));
     TRY(begin_file(path.text, &f, err));
+
     uint8_t *chunk = malloc(PAYLOAD_TRANSFER_LEN);
     int rc = copy_chunks(&f, e, reader, arg, chunk, err);
     free(chunk);

@@ -37,6 +37,7 @@ static bool is_progress_due(struct envelope_index *p)
         p->progress_ms = now_ms + FIRST_PROGRESS_MS;
     if (p->is_quiet || now_ms < p->progress_ms)
         return false;
+
     p->progress_ms = now_ms + PROGRESS_MS;
     return true;
 }
@@ -66,6 +67,7 @@ static int add_item(struct envelope_index *p, const struct envelope_index_entry 
 {
     if (p->count == ENVELOPE_INDEX_MAX)
         return err_set(err, ERR_FULL, "more than %u envelopes; remove the files of older versions", ENVELOPE_INDEX_MAX);
+
     if (p->count == p->size) {
         size_t size = p->size + p->size / 2 + 64;
         struct envelope_index_entry *at = realloc(p->at, size * sizeof(*at));
@@ -74,6 +76,7 @@ static int add_item(struct envelope_index *p, const struct envelope_index_entry 
         p->at = at;
         p->size = size;
     }
+
     p->at[p->count++] = *item;
     p->is_sorted = false;
     return 0;
@@ -118,8 +121,10 @@ static int read_head(struct bytes note, struct envelope_header *ret, name_text r
                                         {"issued", issued, sizeof(issued)},
                                         {"expires", expires, sizeof(expires)}};
     struct bytes text;
+
     TRY(note_text(note, &text, err));
     TRY(yaml_claims(text, claims, sizeof(claims) / sizeof(claims[0]), err));
+
     TRY(text_hex(id, "id", ret->id, sizeof(ret->id), err));
     TRY(text_hex(owner, "owner", ret->owner, sizeof(ret->owner), err));
     TRY(text_u64(generation, "generation", 1, UINT64_MAX, &ret->generation, err));
@@ -141,6 +146,7 @@ static int add_record(struct adding *a, const char *path, struct bytes note)
     struct err why = {.code = 0};
     if (document_open(note, (struct document_trust){.root = NULL}, path, &item.held, &why) != 0)
         return skip_file(a->index, a->is_named, &why, a->err);
+
     memcpy(item.header.id, item.held->record.id, sizeof(item.header.id));
     memcpy(item.header.owner, item.held->record.owner, sizeof(item.header.owner));
     int rc = add_item(a->index, &item, a->err);
@@ -156,21 +162,25 @@ static int add_file(void *arg, const char *path, struct bytes note, const struct
     struct envelope_index_entry item = {.note_len = note.len, .directory = a->directory, .is_named = a->is_named};
     struct err why = {.code = 0};
     name_text policy;
+
     a->file_count++;
     if (is_progress_due(p))
         (void)fprintf(stderr, "enfilade: %s: %zu files read\n", a->directory, a->file_count);
+
     if (unread != NULL || user_text_check(note, path, &why) != 0)
         return skip_file(p, a->is_named, unread != NULL ? unread : &why, a->err);
     if (loader_has_type(note, DOCUMENT_RECORD) && !p->visits_older)
         return add_record(a, path, note);
     if (!loader_has_type(note, DOCUMENT_ENVELOPE))
         return 0;
+
     if (read_head(note, &item.header, policy, &why) != 0) {
         (void)err_wrap(&why, why.code, "%s", path);
         return skip_file(p, a->is_named, &why, a->err);
     }
     if (p->policy != NULL && strcmp(policy, p->policy) != 0)
         return 0;
+
     item.name = copy_string(p, path + strlen(a->directory));
     if (item.name == NULL)
         return err_set(a->err, ERR_NOMEM, "out of memory");
@@ -200,6 +210,7 @@ int envelope_index_add(struct envelope_index *p, const struct loader *l, unsigne
         shelf_each(l->shelf, add_held, &a);
     if (a.rc != 0 || l->directory[0] == '\0')
         return a.rc;
+
     if (l->remote != NULL && l->sync_error.code == 0 && l->source.beside == NULL)
         TRY(remote_envelopes_sync(l->remote, err));
     if ((scope & ENVELOPE_INDEX_DIRECTORY) != 0 && path_is_directory(l->directory))
@@ -213,6 +224,7 @@ int envelope_index_add_path(struct envelope_index *p, const char *path, struct e
         TRY(add_directory(p, path, true, err));
         return add_subdirectory(p, path, err);
     }
+
     struct adding a = {.index = p, .directory = "", .is_named = true, .err = err};
     CLEANUP(buf_done) struct buf note;
     TRY(file_read(path, NOTE_MAX, &note, err));
@@ -286,11 +298,13 @@ static int opened_init(struct opened *t, const struct envelope_index_entry *item
         *e = (struct indexed_envelope){.document = document_ref(item->held), .note = item->held->note};
         return 0;
     }
+
     (void)snprintf(t->path, sizeof(t->path), "%s%s", item->directory, item->name);
     TRY(file_read(t->path, NOTE_MAX, &t->note, err));
     *e = (struct indexed_envelope){.note = buf_view(&t->note), .path = t->path};
     TRY(open_note(verifier, e->note, t->path, &e->document, err));
     assert(e->document != NULL);
+
     struct envelope_header now =
         e->document->type == DOCUMENT_ENVELOPE ? header_of(e->document) : (struct envelope_header){0};
     if (by_secret(&now, &item->header) != 0)
@@ -325,10 +339,13 @@ static size_t count_passed_over(const struct envelope_index_entry *items, size_t
     const struct envelope_header *secret = &items[0].header;
     const struct document *record = verifier != NULL ? shelf_find_record(verifier, secret->owner, secret->id) : NULL;
     struct secret_state state;
+
+    /* The records come first among the items. Find the one that counts. */
     size_t i = 0;
     for (; i < count && items[i].held != NULL && items[i].held->type == DOCUMENT_RECORD; i++)
         if (owner_record_replaces(items[i].held, record))
             record = items[i].held;
+
     (void)!secret_state_read(NULL, record, secret->owner, secret->id, &state, NULL);
     for (; i < count; i++) {
         const struct secret_version v = {items[i].header.generation, items[i].header.origin};
@@ -384,16 +401,19 @@ int envelope_index_each(struct envelope_index *p, const struct shelf *verifier, 
     if (p->count > 1 && !p->is_sorted)
         qsort(p->at, p->count, sizeof(*p->at), compare_entries);
     p->is_sorted = true;
+
     for (size_t first = 0, end = 0; first < p->count; first = end) {
         while (end < p->count && by_secret(&p->at[first].header, &p->at[end].header) == 0 &&
                (!p->visits_older || p->at[first].header.generation == p->at[end].header.generation))
             end++;
         if (!p->visits_older)
             first += count_passed_over(p->at + first, end - first, verifier);
+
         TRY(visit_secret(p, p->at + first, end - first, &s, err));
         if (is_progress_due(p))
             (void)fprintf(stderr, "enfilade: %zu of %zu envelopes processed\n", end, p->count);
     }
+
     if (p->skipped_count > 0)
         (void)fprintf(stderr, "enfilade: files skipped in the envelopes directory: %zu; the first: %s\n",
                       p->skipped_count, p->first_skipped.text);

@@ -86,10 +86,12 @@ static int fetch_parts(const struct update *u, enum document_type type, struct p
         size_t count = parts_missing(p, missing, WANTS_MAX);
         if (count == 0)
             return 0;
+
         for (size_t i = 0; i < count; i++)
             wants[i] = (struct msg_document_want){bytes_str(document_type_name(type)), bytes_str(PARTS_WANT),
                                                   BYTES(missing[i], HASH_LEN)};
         TRY(fetch(u, wants, count, &answer, err));
+
         has_grown = false;
         for (size_t i = 0; i < answer->documents.notes.count; i++)
             if (parts_add(p, answer->documents.notes.at[i].text, u->node->node, NULL) == 0)
@@ -114,6 +116,7 @@ static int accept_note(struct update *u, struct bytes note, const char *suffix, 
                        "the directory %s and the node disagree: %s. Sign the next version with a connected "
                        "configuration (`enfilade connect`), and then remove the conflicting file",
                        u->config->documents, why.text);
+
     const struct clock clock = clock_system();
     if (d->parts != NULL)
         TRY(parts_save(d->parts, u->config->documents, clock_now_ms(&clock), err));
@@ -126,6 +129,7 @@ static int take_note(struct update *u, enum document_type type, struct bytes not
     struct parts *p = NULL;
     if (type == DOCUMENT_STATUS || type == DOCUMENT_INVENTORY)
         TRY(parts_from_text(note, u->node->node, &p, err));
+
     shelf_share_parts(u->shelf, p);
     int rc = p != NULL ? fetch_parts(u, type, p, err) : 0;
     shelf_preload_parts(u->shelf, p);
@@ -140,6 +144,7 @@ static int take(struct update *u, struct msg_document_want want, uint64_t below,
 {
     CLEANUP_POINTER(message_free) struct message *answer = NULL;
     TRY(fetch(u, &want, 1, &answer, err));
+
     for (size_t i = 0; i < answer->documents.notes.count; i++) {
         struct bytes note = answer->documents.notes.at[i].text;
         struct document_claim claim;
@@ -180,9 +185,11 @@ static int take_type(struct update *u, const struct msg_view *view, enum documen
         const struct msg_document_version *v = &view->documents.at[i];
         if (document_type_from(v->type) != type || has_newer(view, v) != older || !is_needed(u, type, v))
             continue;
+
         if (type == DOCUMENT_STATUS || type == DOCUMENT_INVENTORY)
             TRY(take(u, (struct msg_document_want){v->type, bytes_str(SHELF_BASELINE), BYTES_NONE}, v->version, "-step",
                      err));
+
         struct msg_document_want want = {v->type, BYTES_NONE, type == DOCUMENT_POLICY ? v->hash : BYTES_NONE};
         TRY(take(u, want, UINT64_MAX, older ? ".in-force" : "", err));
     }
@@ -211,6 +218,7 @@ static int take_all(struct update *u, const struct msg_view *view, struct err *e
     TRY(take_type(u, view, DOCUMENT_POLICY, true, err));
     TRY(take_type(u, view, DOCUMENT_POLICY, false, err));
     TRY(take_type(u, view, DOCUMENT_STATUS, false, err));
+
     if (u->written_count > 0)
         (void)fprintf(stderr, "enfilade: copied %zu newer documents from node %s into %s\n", u->written_count,
                       u->node->node, u->config->documents);
@@ -223,6 +231,7 @@ static int get_view(const struct update *u, struct message **ret, struct err *er
         TRY(control_ask(u->node->control, &(struct message){.type = MESSAGE_VIEW_GET}, MESSAGE_VIEW, ret, err));
         if (!(*ret)->view.is_catching_up)
             return 0;
+
         message_free(*ret);
         *ret = NULL;
         (void)usleep(CATCH_UP_PAUSE_US);
@@ -240,10 +249,12 @@ static int get_level(const struct update *u, uint64_t *ret, struct err *err)
     struct document *status = NULL;
     struct bytes text;
     TRY(fetch(u, &(struct msg_document_want){.type = bytes_str("status")}, 1, &answer, err));
+
     bool has_status = answer->documents.notes.count > 0 &&
                       note_text(answer->documents.notes.at[0].text, &text, NULL) == 0 &&
                       document_parse(text, u->node->node, &status, NULL) == 0 && status->type == DOCUMENT_STATUS;
     *ret = has_status ? status->status.level : 0;
+
     document_unref(status);
     message_free(answer);
     return 0;

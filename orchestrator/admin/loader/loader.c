@@ -85,6 +85,7 @@ static int load_current(struct loader *l, const struct loader_source *source, st
         return err_set(err, ERR_USAGE, "no documents were given: use --config, or --documents with the root first");
     if (l->config != NULL)
         TRY(open_depot(l, source, err));
+
     for (size_t i = 0; i < source->path_count; i++) {
         TRY(folder_add(&l->files, source->paths[i], err));
         const struct folder_file *file = l->files.at[i];
@@ -107,6 +108,7 @@ static int restore_file(struct loader *l, const struct folder_file *file, struct
     struct err reason = {0};
     uint8_t hash[HASH_LEN] = {0};
     char hex[2 * HASH_LEN + 1];
+
     if (file->claim.type == DOCUMENT_INVENTORY || file->claim.type == DOCUMENT_STATUS)
         shelf_search_parts_near(l->shelf, file->path);
     int rc = shelf_restore(l->shelf, buf_view(&file->note), file->path, &outcome, &d, &reason);
@@ -116,6 +118,8 @@ static int restore_file(struct loader *l, const struct folder_file *file, struct
         l->skipped = reason;
         return 0;
     }
+
+    /* Two different documents have the same version. The hash lets the user tell them apart. */
     (void)hash_text(file, hash);
     hex_encode(BYTES_OF(hash), hex);
     return err_set(err, ERR_USAGE, "%s; this one has hash %s: remove the one that no node has", reason.text, hex);
@@ -160,19 +164,23 @@ static int load_directory(struct loader *l, const struct loader_source *source, 
         root = l->config->root;
         root_hash = l->config->root_hash;
     }
+
     if (root != NULL)
         TRY(folder_add(&l->files, root, err));
     if (source->network != NULL)
         TRY(new_shelf(l, l->files.at[0]->claim.network, NULL, err));
+
     l->files.skips_envelope = source->skips_bad_envelopes ? loader_print_skipped : NULL;
     if (source->extra_directory != NULL)
         TRY(folder_read(source->extra_directory, &l->files, err));
     TRY(folder_read(l->directory, &l->files, err));
+
     if (source->requires_pinned_root)
         TRY(restore_pinned_root(l, root_hash, err));
     else if (l->config != NULL)
         TRY(new_shelf(l, l->config->network, root_hash, err));
     TRY(restore_files(l, &l->files, DOCUMENT_NONE, err));
+
     if (shelf_find(l->shelf, DOCUMENT_ROOT, BYTES_NONE) != NULL)
         return 0;
     if (l->skipped.code != 0)
@@ -198,17 +206,20 @@ static int load_beside(struct loader *l, const struct loader_source *source, str
 {
     TRY(folder_add(&l->files, source->beside, err));
     l->named = l->files.at[0];
+
     bool is_envelope = l->named->claim.type == DOCUMENT_ENVELOPE;
     l->files.omits_file = is_envelope ? is_unrelated_envelope : NULL;
     l->files.arg = l->files.at[0]->claim.name;
     TRY(folder_read(l->directory, &l->files, err));
     if (is_envelope && is_envelopes_directory(l->directory))
         TRY(folder_read(path_in(l->directory, "..").text, &l->files, err));
+
     if (l->config != NULL)
         TRY(open_depot(l, source, err));
     else
         TRY(new_shelf(l, l->named->claim.network, NULL, err));
     TRY(restore_files(l, &l->files, DOCUMENT_NONE, err));
+
     if (shelf_find(l->shelf, DOCUMENT_ROOT, BYTES_NONE) != NULL)
         return 0;
     return err_set(err, ERR_USAGE, "there is no root document in the directory of %s: name a client.yaml with --config",
@@ -253,6 +264,7 @@ static int load_unverified(struct loader *l, const struct loader_source *source,
     if (source->beside != NULL)
         (void)!read_type(l->directory, DOCUMENT_STATUS, &l->files, NULL);
     l->files.omits_text = source->keeps_envelopes ? NULL : is_envelope;
+
     for (size_t i = 0; i < source->path_count; i++) {
         const char *path = source->paths[i];
         if (path_is_directory(path))
@@ -322,11 +334,13 @@ static int sync_remote(struct loader *l, struct err *err)
     int rc = remote_sync(l->remote, &why);
     if (rc == 0)
         return 0;
+
     const bool may_know_too_few = shelf_find(l->remote->shelf, DOCUMENT_ROOT, BYTES_NONE)->root.is_founding;
     const bool lacks_nodes = (rc == ERR_UNAVAILABLE || rc == ERR_STALE) && !may_know_too_few;
     if (!source->accepts_minority)
         return err_set(err, rc, "%.600s%s%s", why.text, lacks_nodes ? ". Try again when more nodes are up to date" : "",
                        lacks_nodes && source->suggests_offline ? ", or work without them with --offline" : "");
+
     l->sync_error = why;
     (void)fprintf(stderr, "enfilade: warning: the documents may be out of date: %s\n", why.text);
     return 0;
@@ -350,6 +364,7 @@ static int load(struct loader *l, bool syncs, struct err *err)
     const char *config = source->remote != NULL ? source->remote->config_path : source->config;
     if (config != NULL)
         TRY(config_load(config, &l->config, err));
+
     bool is_online = l->config != NULL && l->config->is_connected && !source->is_offline;
     if (syncs && is_online) {
         TRY(sync_remote(l, err));
@@ -357,13 +372,16 @@ static int load(struct loader *l, bool syncs, struct err *err)
         l->config = NULL;
         TRY(config_load(config, &l->config, err));
     }
+
     TRY(find_directory(l, source, err));
     l->is_test_network = source->mode == LOADER_STRICT;
     if (l->remote != NULL && l->config != NULL)
         return load_cache(l, source, err);
+
     if (source->locks)
         TRY(path_lock(l->network != NULL ? l->network : l->directory, LOCK_EX, &l->lock, err));
     l->is_locked = source->locks;
+
     if (l->config != NULL && !source->is_offline)
         TRY(update_from_host_node(l, err));
     return load_documents(l, source, err);
@@ -413,6 +431,7 @@ static void unload(struct loader *l)
     config_free(l->config);
     folder_done(&l->files);
     loader_unlock(l);
+
     *l = (struct loader){.remote = l->remote,
                          .source = l->source,
                          .key = l->key,
@@ -433,6 +452,7 @@ int loader_key(struct loader *l, const struct user_key **ret, struct err *err)
         *ret = l->remote->key;
         return 0;
     }
+
     if (name == NULL)
         return err_set(err, ERR_USAGE, "give your key with --key, or as `key` in client.yaml");
     if (l->key.signer.holder == NULL)
@@ -458,10 +478,12 @@ int loader_each_directory(const char *network, loader_visit_directory visit, voi
     for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++)
         if (path_exists(network, fixed[i]))
             TRY(visit(arg, path_in(network, fixed[i]).text, err));
+
     const struct path nodes = path_in(network, "nodes");
     DIR *dir = opendir(nodes.text);
     if (dir == NULL)
         return 0;
+
     int rc = 0;
     for (const struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
         const struct path node = path_in(nodes.text, e->d_name);
@@ -497,6 +519,7 @@ static void add_output_file(struct folder *files, const char *out, struct err *r
     struct err reason = {0};
     if (!path_is_file(out) || folder_add(files, out, &reason) == 0)
         return;
+
     struct bytes text = files->count > 0 ? buf_view(&files->at[files->count - 1]->note) : BYTES_NONE;
     if (bytes_start_with(text, "enfilade: status/"))
         *ret_damaged = reason;
@@ -507,6 +530,7 @@ int loader_add_statuses(struct loader *l, const char *out, struct err *err)
     const struct document *known = shelf_find(l->shelf, DOCUMENT_STATUS, BYTES_NONE);
     struct status_search s = {.known_version = known != NULL ? known->version : 0};
     struct err damaged = {0};
+
     int rc;
     if (l->network != NULL)
         rc = loader_each_directory(l->network, add_newer_status, &s, err);
@@ -516,6 +540,7 @@ int loader_add_statuses(struct loader *l, const char *out, struct err *err)
         add_output_file(&s.files, out, &damaged);
     if (rc == 0)
         rc = restore_files(l, &s.files, DOCUMENT_STATUS, err);
+
     if (damaged.code != 0)
         l->skipped = damaged;
     folder_done(&s.files);
@@ -533,6 +558,7 @@ int loader_list(const struct loader *l, enum document_type type, struct folder *
             return rc;
         *err = (struct err){0};
     }
+
     return l->directory[0] != '\0' ? read_type(l->directory, type, ret, err) : 0;
 }
 
@@ -566,6 +592,7 @@ int loader_parse(const struct folder_file *file, struct document **ret, struct e
     struct bytes text;
     if (note_text(buf_view(&file->note), &text, NULL) != 0)
         text = buf_view(&file->note);
+
     TRY(document_parse(text, file->path, ret, err));
     parts_search_near((*ret)->parts, file->path);
     return 0;
