@@ -1,15 +1,16 @@
 /* attestation_files: puts all files into one bundle, so that their order and names do not matter. */
 #include "orchestrator/admin/join/attestation_files.h"
+#include "common/base/cleanup.h"
 
 static int add_file(struct bundle *b, const char *path, struct err *err)
 {
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
+    TRY(file_read(path, BUNDLE_FILE_MAX, &file, err));
+
     struct err why = {0};
-    int rc = file_read(path, BUNDLE_FILE_MAX, &file, err);
-    if (rc == 0 && bundle_add_file(b, buf_view(&file), &why) != 0)
-        rc = err_set(err, why.code == ERR_NOMEM ? ERR_NOMEM : ERR_CONFIG, "%s: %s", path, why.text);
-    buf_done(&file);
-    return rc;
+    if (bundle_add_file(b, buf_view(&file), &why) != 0)
+        return err_set(err, why.code == ERR_NOMEM ? ERR_NOMEM : ERR_CONFIG, "%s: %s", path, why.text);
+    return 0;
 }
 
 int attestation_files_read(const struct cli_list *paths, struct key_statements *ret, struct buf *ret_text,

@@ -1,5 +1,6 @@
 /* attestation_source: looks in the named files, then in the directories, and then asks the nodes. */
 #include "orchestrator/admin/join/attestation_source.h"
+#include "common/base/cleanup.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -40,10 +41,15 @@ static bool ask(struct remote *r, struct remote_node *holder, const struct roste
 static bool fetch(struct remote *r, const struct roster_node *node, struct buf *text)
 {
     struct remote_node *own = remote_find(r, node->name);
-    bool is_found = own != NULL && ask(r, own, node, text);
-    for (size_t i = 0; i < r->count && !is_found; i++)
-        is_found = (r->nodes[i]->roles & NODE_CONFIG) != 0 && r->nodes[i]->is_voter && ask(r, r->nodes[i], node, text);
-    return is_found;
+    if (own != NULL && ask(r, own, node, text))
+        return true;
+
+    for (size_t i = 0; i < r->count; i++) {
+        bool is_config_server = (r->nodes[i]->roles & NODE_CONFIG) != 0 && r->nodes[i]->is_voter;
+        if (is_config_server && ask(r, r->nodes[i], node, text))
+            return true;
+    }
+    return false;
 }
 
 int attestation_source_find(const struct attestation_source *s, const struct roster_node *node, struct buf *ret_text,
@@ -70,12 +76,9 @@ int attestation_source_find(const struct attestation_source *s, const struct ros
 int attestation_source_verify(const struct attestation_source *s, const struct roster_node *node, struct bytes roots,
                               struct key_statement *ret, struct err *err)
 {
-    struct buf text;
-    int rc = attestation_source_find(s, node, &text, err);
-    if (rc == 0)
-        rc = key_attestation_verify(buf_view(&text), node, roots, ret, err);
-    buf_done(&text);
-    return rc;
+    CLEANUP(buf_done) struct buf text;
+    TRY(attestation_source_find(s, node, &text, err));
+    return key_attestation_verify(buf_view(&text), node, roots, ret, err);
 }
 
 static int verify_member(void *arg, const struct policy *policy, const struct roster_node *node, bool is_required,

@@ -1,5 +1,6 @@
 /* chip_option: reads a chip's id from hex or from evidence. */
 #include "orchestrator/admin/join/chip_option.h"
+#include "common/base/cleanup.h"
 #include "common/evidence/chip.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/evidence/evidence_file.h"
@@ -33,11 +34,14 @@ static int read_id(const char *hex, struct device *to, struct err *err)
 
 int chip_option_read(const char *given, struct device *to, struct err *err)
 {
-    struct evidence_file x = {.format = NULL};
     if (given == NULL)
         return 0;
+    CLEANUP(evidence_file_close) struct evidence_file x = {.format = NULL};
     bool is_hex = given[strspn(given, "0123456789abcdefABCDEF")] == '\0';
-    int rc = is_hex ? read_id(given, to, err) : read_evidence(given, &x, to, err);
-    evidence_file_close(&x);
+    int rc;
+    if (is_hex)
+        rc = read_id(given, to, err);
+    else
+        rc = read_evidence(given, &x, to, err);
     return rc != 0 ? err_wrap(err, rc, "--chip") : 0;
 }

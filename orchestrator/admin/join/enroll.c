@@ -1,6 +1,8 @@
 /* enroll: device keys and certificates. */
 #include "orchestrator/admin/join/enroll.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/base/yaml.h"
 #include "common/documents/devices.h"
 #include "common/documents/parts_files.h"
@@ -16,28 +18,24 @@
 
 static int load_certificate(const char *path, struct buf *ret_der, struct err *err)
 {
-    struct buf pem;
-    buf_init(&pem, PEM_MAX);
     buf_init(ret_der, PEM_MAX);
-    int rc = file_read(path, PEM_MAX, &pem, err);
-    if (rc == 0 && (rc = identity_cert_from_pem(buf_view(&pem), ret_der, err)) != 0)
-        (void)err_wrap(err, rc, "%s", path);
-    buf_done(&pem);
-    return rc;
+    CLEANUP(buf_done) struct buf pem;
+    TRY(file_read(path, PEM_MAX, &pem, err));
+
+    int rc = identity_cert_from_pem(buf_view(&pem), ret_der, err);
+    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
 }
 
 int enroll_save_certificate(struct bytes der, const char *path, struct err *err)
 {
-    struct buf pem;
-    buf_init(&pem, PEM_MAX);
+    CLEANUP(buf_done) struct buf pem;
     int rc = identity_cert_to_pem(der, &pem);
-    rc = rc != 0 ? err_set(err, rc, "the certificate cannot be written as PEM")
-                 : file_write(path, buf_view(&pem), 0644, err);
-    buf_done(&pem);
-    return rc;
+    if (rc != 0)
+        return err_set(err, rc, "the certificate cannot be written as PEM");
+    return file_write(path, buf_view(&pem), 0644, err);
 }
 
-/* Not longer than its issuer: it would only seem to be valid. */
+/* A certificate ends with its CA at the latest, because it would not verify after that. */
 static int choose_end(struct bytes ca, uint64_t now, uint64_t span_ms, uint64_t *ret_ms, struct err *err)
 {
     uint64_t from, to;
@@ -47,7 +45,7 @@ static int choose_end(struct bytes ca, uint64_t now, uint64_t span_ms, uint64_t 
     clock_text(to, time);
     if (to <= now)
         return err_set(err, ERR_CONFIG, "the device CA expired at %s: sign a root document with another one", time);
-    *ret_ms = to < now + span_ms ? to : now + span_ms;
+    *ret_ms = min_u64(to, now + span_ms);
     return 0;
 }
 
@@ -58,9 +56,9 @@ int enroll_issue(struct bytes ca, const char *ca_key, const char *id, struct byt
     uint64_t now = now_ms(), end = 0;
     const char *unit = needs_inventory ? CERTIFICATE_INVENTORY_UNIT : NULL;
     buf_init(ret_der, PEM_MAX);
-    int rc = choose_end(ca, now, span_ms, &end, err);
-    if (rc == 0)
-        rc = identity_key_load(ca_key, &key, err);
+    TRY(choose_end(ca, now, span_ms, &end, err));
+
+    int rc = identity_key_load(ca_key, &key, err);
     if (rc == 0)
         rc = identity_device(key, ca, spki, id, unit, now - SLACK_MS, end, ret_der, err);
     if (rc == ERR_KEYS)
@@ -74,26 +72,21 @@ int enroll_issue(struct bytes ca, const char *ca_key, const char *id, struct byt
 static int certify(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, bool needs_inventory,
                    const char *out_certificate, struct err *err)
 {
-    struct buf leaf;
-    int rc = enroll_issue(ca, ca_key, id, spki, ENROLL_CERTIFICATE_MS, needs_inventory, &leaf, err);
-    if (rc == 0)
-        rc = enroll_save_certificate(buf_view(&leaf), out_certificate, err);
-    buf_done(&leaf);
-    return rc;
+    CLEANUP(buf_done) struct buf leaf;
+    TRY(enroll_issue(ca, ca_key, id, spki, ENROLL_CERTIFICATE_MS, needs_inventory, &leaf, err));
+    return enroll_save_certificate(buf_view(&leaf), out_certificate, err);
 }
 
 int enroll_certify(const char *ca_certificate, const char *ca_key, const char *id, struct bytes spki,
                    const char *out_certificate, struct err *err)
 {
-    struct buf ca;
-    int rc = load_certificate(ca_certificate, &ca, err);
-    if (rc == 0)
-        rc = certify(buf_view(&ca), ca_key, id, spki, false, out_certificate, err);
-    buf_done(&ca);
-    return rc;
+    CLEANUP(buf_done) struct buf ca;
+    TRY(load_certificate(ca_certificate, &ca, err));
+    return certify(buf_view(&ca), ca_key, id, spki, false, out_certificate, err);
 }
 
-/* Nobody gets a certificate by bringing one that he made himself. */
+/* The old certificate must come from this CA, or the inventory must list its name and key. Otherwise anybody could
+ * get a certificate by presenting a self-made one for renewal. */
 static int check_known(struct bytes ca, struct bytes old, const char *id, const char *path,
                        const struct document *inventory, struct err *err)
 {
@@ -101,7 +94,9 @@ static int check_known(struct bytes ca, struct bytes old, const char *id, const 
     if (identity_issued(ca, old) == 0)
         return 0;
     struct device d;
-    int rc = identity_cert_key_hash(old, key_hash) == 0 ? devices_by_key(inventory, key_hash, &d, err) : ERR_NOT_FOUND;
+    int rc = ERR_NOT_FOUND;
+    if (identity_cert_key_hash(old, key_hash) == 0)
+        rc = devices_by_key(inventory, key_hash, &d, err);
     if (rc == ERR_DOCUMENTS || (rc == 0 && strcmp(d.id, id) == 0))
         return rc;
     if (inventory != NULL)
@@ -114,24 +109,20 @@ static int check_known(struct bytes ca, struct bytes old, const char *id, const 
 int enroll_renew(const char *ca_certificate, const char *ca_key, const char *certificate,
                  const struct document *inventory, const char *out_certificate, struct err *err)
 {
-    struct buf ca, old, spki;
+    CLEANUP(buf_done) struct buf ca;
+    TRY(load_certificate(ca_certificate, &ca, err));
+    CLEANUP(buf_done) struct buf old;
+    TRY(load_certificate(certificate, &old, err));
+
     char id[CERTIFICATE_NAME_MAX + 1];
-    buf_init(&old, PEM_MAX);
+    CLEANUP(buf_done) struct buf spki;
     buf_init(&spki, PEM_MAX);
-    int rc = load_certificate(ca_certificate, &ca, err);
-    if (rc == 0)
-        rc = load_certificate(certificate, &old, err);
-    if (rc == 0 && (certificate_name(buf_view(&old), id) != 0 || certificate_spki(buf_view(&old), &spki) != 0))
-        rc = err_set(err, ERR_CONFIG, "%s: not a workload's certificate", certificate);
-    if (rc == 0)
-        rc = check_known(buf_view(&ca), buf_view(&old), id, certificate, inventory, err);
-    if (rc == 0)
-        rc = certify(buf_view(&ca), ca_key, id, buf_view(&spki), certificate_needs_inventory(buf_view(&old)),
-                     out_certificate, err);
-    buf_done(&ca);
-    buf_done(&old);
-    buf_done(&spki);
-    return rc;
+    if (certificate_name(buf_view(&old), id) != 0 || certificate_spki(buf_view(&old), &spki) != 0)
+        return err_set(err, ERR_CONFIG, "%s: not a workload's certificate", certificate);
+
+    TRY(check_known(buf_view(&ca), buf_view(&old), id, certificate, inventory, err));
+    return certify(buf_view(&ca), ca_key, id, buf_view(&spki), certificate_needs_inventory(buf_view(&old)),
+                   out_certificate, err);
 }
 
 int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *id, const char *out_certificate,
@@ -176,31 +167,28 @@ int enroll_load_or_make_key(const char *path, void **ret_key, struct err *err)
 
 int enroll_key_hash(const char *certificate, uint8_t ret_key_hash[HASH_LEN], struct err *err)
 {
-    struct buf der;
-    int rc = load_certificate(certificate, &der, err);
-    if (rc == 0 && identity_cert_key_hash(buf_view(&der), ret_key_hash) != 0)
-        rc = err_set(err, ERR_FORMAT, "%s: the certificate's key cannot be read", certificate);
-    buf_done(&der);
-    return rc;
+    CLEANUP(buf_done) struct buf der;
+    TRY(load_certificate(certificate, &der, err));
+    if (identity_cert_key_hash(buf_view(&der), ret_key_hash) != 0)
+        return err_set(err, ERR_FORMAT, "%s: the certificate's key cannot be read", certificate);
+    return 0;
 }
 
 int enroll_inventory(const char *path, struct document **ret, struct err *err)
 {
-    struct buf note;
-    struct bytes text;
     *ret = NULL;
-    int rc = cli_read_note(path, &note, err);
-    if (rc == 0)
-        rc = note_text(buf_view(&note), &text, err);
-    if (rc == 0)
-        rc = document_parse(text, path, ret, err);
-    buf_done(&note);
-    if (rc == 0 && (*ret)->type != DOCUMENT_INVENTORY) {
+    CLEANUP(buf_done) struct buf note;
+    TRY(cli_read_note(path, &note, err));
+
+    struct bytes text;
+    TRY(note_text(buf_view(&note), &text, err));
+    TRY(document_parse(text, path, ret, err));
+    if ((*ret)->type != DOCUMENT_INVENTORY) {
         document_unref(*ret);
         *ret = NULL;
-        rc = err_set(err, ERR_USAGE, "%s is not an inventory", path);
+        return err_set(err, ERR_USAGE, "%s is not an inventory", path);
     }
-    if (rc == 0)
-        parts_search_near((*ret)->parts, path);
-    return rc;
+
+    parts_search_near((*ret)->parts, path);
+    return 0;
 }

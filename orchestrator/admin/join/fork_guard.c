@@ -54,8 +54,8 @@ int fork_guard_check_down(const struct node_command *o, const struct roster_node
     if (is_declared_down(o, n->name) || !answers(n))
         return 0;
     return err_set(err, ERR_BUSY,
-                   "%s still answers at %s, and two copies would fork its log: stop it there. If "
-                   "only a proxy answers, add --down %s",
+                   "%s still answers at %s, and two copies would fork its log: stop it there. If only a proxy answers, "
+                   "add --down %s",
                    n->name, address_of(n), n->name);
 }
 
@@ -83,8 +83,8 @@ int fork_guard_check_mirrors(const struct node_command *o, const struct document
         for (size_t k = 0; k < count; k++)
             if (strcmp(mirrors[k].name, n->mirror.name) == 0 && !is_declared_down(o, n->name) && !answers(n))
                 return err_set(err, ERR_UNAVAILABLE,
-                               "mirror %s does not answer at %s, and may hold the newest entries "
-                               "of %s: start it. If its disk is lost too, add --down %s",
+                               "mirror %s does not answer at %s, and may hold the newest entries of %s: start it. If "
+                               "its disk is lost too, add --down %s",
                                n->name, address_of(n), author, n->name);
     }
     return 0;

@@ -1,5 +1,6 @@
 /* join_ca: writes the key before the certificate, so that an interrupted run can be repeated. */
 #include "orchestrator/admin/join/join_ca.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/net/certificate.h"
@@ -46,12 +47,11 @@ bool join_ca_is_listed(const struct document *root, struct bytes der)
 int join_ca_post(struct remote *r, const char *network, const char *directory,
                  char ret_fingerprint[JOIN_FINGERPRINT_LEN + 1], struct err *err)
 {
-    struct buf der = {0};
-    int rc = load_or_make(network, directory, &der, err);
-    if (rc == 0 && !join_ca_is_listed(shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE), buf_view(&der)))
-        rc = join_items_put_request(r, buf_view(&der), err);
-    if (rc == 0)
-        join_request_fingerprint(buf_view(&der), ret_fingerprint);
-    buf_done(&der);
-    return rc;
+    CLEANUP(buf_done) struct buf der = {0};
+    TRY(load_or_make(network, directory, &der, err));
+    if (!join_ca_is_listed(shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE), buf_view(&der)))
+        TRY(join_items_put_request(r, buf_view(&der), err));
+
+    join_request_fingerprint(buf_view(&der), ret_fingerprint);
+    return 0;
 }

@@ -1,5 +1,6 @@
 /* join_device: posts challenges and polls for their answers; issues and posts a certificate. */
 #include "orchestrator/admin/join/join_device.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/documents/parts_files.h"
 #include "common/net/identity.h"
@@ -51,8 +52,12 @@ static bool has_keys_of_row(void *arg, struct bytes body)
     join_workload_row(s->found, &d);
     if (memcmp(d.key_hash, s->wanted->key_hash, HASH_LEN) != 0 || strcmp(d.id, s->wanted->id) != 0)
         return false;
-    return s->tpm == NULL || (memcmp(d.ak_hash, s->wanted->ak_hash, HASH_LEN) == 0 &&
-                              memcmp(d.ek_hash, s->wanted->ek_hash, HASH_LEN) == 0 && make_challenge(s));
+    if (s->tpm == NULL)
+        return true;
+
+    if (memcmp(d.ak_hash, s->wanted->ak_hash, HASH_LEN) != 0 || memcmp(d.ek_hash, s->wanted->ek_hash, HASH_LEN) != 0)
+        return false;
+    return make_challenge(s);
 }
 
 static int find_keys(struct remote *r, struct search *s, struct err *err)
@@ -150,20 +155,16 @@ int join_device_prove(struct remote *r, struct join_proof *proofs, size_t count,
 static int issue(struct remote *r, const char *network, struct bytes ca, const char *ca_key, const struct device *d,
                  struct err *err)
 {
-    struct join_workload w;
-    struct search s = {.network = network, .wanted = d, .found = &w};
-    struct buf der = {0};
+    CLEANUP(join_workload_done) struct join_workload w;
     join_workload_init(&w);
-    int rc = find_keys(r, &s, err);
-    if (rc == 0)
-        rc = enroll_issue(ca, ca_key, d->id, buf_view(&w.keys.spki), CERTIFICATE_MS, true, &der, err);
-    if (rc == 0)
-        rc = join_items_put(r, join_items_topic(d->key_hash, "certificate"), buf_view(&der), JOIN_ITEMS_LONG_MS, err);
-    if (rc == 0)
-        (void)fprintf(stderr, "enfilade: issued the certificate of %s\n", d->id);
-    buf_done(&der);
-    join_workload_done(&w);
-    return rc;
+    struct search s = {.network = network, .wanted = d, .found = &w};
+    TRY(find_keys(r, &s, err));
+
+    CLEANUP(buf_done) struct buf der = {0};
+    TRY(enroll_issue(ca, ca_key, d->id, buf_view(&w.keys.spki), CERTIFICATE_MS, true, &der, err));
+    TRY(join_items_put(r, join_items_topic(d->key_hash, "certificate"), buf_view(&der), JOIN_ITEMS_LONG_MS, err));
+    (void)fprintf(stderr, "enfilade: issued the certificate of %s\n", d->id);
+    return 0;
 }
 
 static struct path choose_file(const char *given, const char *config, const char *name)
@@ -181,19 +182,16 @@ int join_device_issue(struct remote *r, const struct document *root, const char 
                       const struct join_device_options *o, struct err *err)
 {
     const struct path certificate = choose_file(o->ca_certificate, config, JOIN_CA_CERTIFICATE);
-    struct buf ca = {0};
     if ((o->ca_certificate == NULL) != (o->ca_key == NULL))
         return err_set(err, ERR_USAGE, "give both --ca-cert and --ca-key");
     if (o->ca_certificate == NULL && !path_is_file(certificate.text))
         return err_set(err, ERR_KEYS, "you have no device CA");
-    int rc = identity_cert_load(certificate.text, &ca, err);
-    if (rc == 0 && !join_ca_is_listed(root, buf_view(&ca)))
-        rc = err_set(err, o->ca_certificate != NULL ? ERR_CONFIG : ERR_KEYS,
-                     "the root does not list the device CA in %s", certificate.text);
-    else if (rc == 0)
-        rc = issue(r, root->network, buf_view(&ca), choose_file(o->ca_key, config, JOIN_CA_KEY).text, d, err);
-    buf_done(&ca);
-    return rc;
+    CLEANUP(buf_done) struct buf ca = {0};
+    TRY(identity_cert_load(certificate.text, &ca, err));
+    if (!join_ca_is_listed(root, buf_view(&ca)))
+        return err_set(err, o->ca_certificate != NULL ? ERR_CONFIG : ERR_KEYS,
+                       "the root does not list the device CA in %s", certificate.text);
+    return issue(r, root->network, buf_view(&ca), choose_file(o->ca_key, config, JOIN_CA_KEY).text, d, err);
 }
 
 int join_device_certify(struct remote *r, const struct document *root, const char *config, const struct device *d,

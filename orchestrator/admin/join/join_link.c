@@ -60,7 +60,9 @@ void join_link_close(struct join_link *l)
 int join_link_refresh(struct join_link *l, struct err *err)
 {
     int rc = remote_sync(l->remote, err);
-    return leave_founding_root(l) ? remote_sync(l->remote, err) : rc;
+    if (leave_founding_root(l))
+        rc = remote_sync(l->remote, err);
+    return rc;
 }
 
 void join_link_pause(const struct join_link *l)

@@ -1,5 +1,6 @@
 /* join_request: parses the three kinds of request. */
 #include "orchestrator/admin/join/join_request.h"
+#include "common/base/cleanup.h"
 #include "common/documents/write.h"
 #include "common/net/certificate.h"
 #include "orchestrator/admin/join/join_workload.h"
@@ -31,31 +32,28 @@ int join_request_of_node(const struct roster_node *node, const char *network, st
 /* Only one spelling is accepted, because the node is later recognised in the roster by the same fingerprint. */
 static int parse_node(struct join_request *q, const char *network, struct err *err)
 {
-    struct buf written = {0};
     TRY(document_parse(buf_view(&q->body), "its text", &q->entry, err));
     if (q->entry->type != DOCUMENT_ROSTER || q->entry->roster.count != 1)
         return err_set(err, ERR_FORMAT, "it is not the entry of one node");
     if (strcmp(q->entry->network, network) != 0)
         return err_set(err, ERR_CONFIG, "it is for network %s, not %s", q->entry->network, network);
     q->node = &q->entry->roster.nodes[0];
-    int rc = join_request_of_node(q->node, network, &written, err);
-    if (rc == 0 && !bytes_equal(buf_view(&written), buf_view(&q->body)))
-        rc = err_set(err, ERR_FORMAT, "it is not an entry as `enfilade node join` writes it");
-    buf_done(&written);
-    return rc;
+    CLEANUP(buf_done) struct buf written = {0};
+    TRY(join_request_of_node(q->node, network, &written, err));
+    if (!bytes_equal(buf_view(&written), buf_view(&q->body)))
+        return err_set(err, ERR_FORMAT, "it is not an entry as `enfilade node join` writes it");
+    return 0;
 }
 
 static int parse_workload(struct join_request *q, const char *network, struct err *err)
 {
-    struct join_workload w;
+    CLEANUP(join_workload_done) struct join_workload w;
     join_workload_init(&w);
-    int rc = join_workload_parse(buf_view(&q->body), network, &w, err);
-    if (rc == 0) {
-        join_workload_row(&w, &q->device);
-        join_workload_factor(&w, &q->evidence);
-    }
-    join_workload_done(&w);
-    return rc == 0 && !buf_ok(&q->evidence) ? err_set(err, ERR_NOMEM, "out of memory") : rc;
+    TRY(join_workload_parse(buf_view(&q->body), network, &w, err));
+
+    join_workload_row(&w, &q->device);
+    join_workload_factor(&w, &q->evidence);
+    return buf_ok(&q->evidence) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
 /* Whether it is usable as a CA is checked with the root that lists it. */
@@ -78,14 +76,16 @@ int join_request_parse(struct bytes body, const char *network, enum join_kind ki
     } kinds[] = {[JOIN_NODE] = {"node", parse_node},
                  [JOIN_WORKLOAD] = {"workload", parse_workload},
                  [JOIN_DEVICE_CA] = {"device CA", parse_ca}};
-    struct err why = {0};
     *ret = (struct join_request){.kind = kind};
     buf_init(&ret->body, JOIN_WORKLOAD_MAX);
     buf_init(&ret->evidence, FACTOR_MAX);
     buf_put(&ret->body, body);
-    int rc = buf_ok(&ret->body) ? kinds[kind].parse(ret, network, &why) : err_set(&why, ERR_TOO_LONG, "it is too long");
-    return rc == 0 ? 0
-                   : err_set(err, ERR_CONFIG, "this is not a valid request of a %s: %s", kinds[kind].sender, why.text);
+    struct err why = {0};
+    if (!buf_ok(&ret->body))
+        (void)err_set(&why, ERR_TOO_LONG, "it is too long");
+    else if (kinds[kind].parse(ret, network, &why) == 0)
+        return 0;
+    return err_set(err, ERR_CONFIG, "this is not a valid request of a %s: %s", kinds[kind].sender, why.text);
 }
 
 void join_request_done(struct join_request *q)

@@ -118,7 +118,8 @@ static int convert(const struct raw *raw, const char *network, struct join_workl
         return err_set(err, ERR_CONFIG, "it is for network %s, not %s", raw->network, network);
     TRY(text_name(raw->name, "name", err));
     memcpy(w->keys.id, raw->name, strlen(raw->name) + 1);
-    if ((raw->ek != NULL) != has_tpm || (raw->pcrs != NULL) != has_tpm || (raw->ek_certificates != NULL && !has_tpm))
+    bool is_consistent = (raw->ek != NULL) == has_tpm && (raw->pcrs != NULL) == has_tpm;
+    if (!is_consistent || (raw->ek_certificates != NULL && !has_tpm))
         return err_set(err, ERR_FORMAT, "a request with a TPM needs all of ek, ak and pcrs");
     TRY(read_field(raw->spki, "spki", EC_SPKI_LEN, &w->keys.spki, err));
     TRY(read_field(raw->ek, "ek", TPM_AREA_MAX, &w->keys.ek, err));

@@ -63,7 +63,7 @@ int node_command_finish(const struct node_command *o, struct node_command_result
     } else if (result.has_lines) {
         write_lines(&result, &out);
     }
-    return cli_print(&out) == EXIT_DONE && fflush(stdout) == 0
-               ? 0
-               : err_set(err, ERR_IO, "the command succeeded, but its result could not be printed");
+    if (cli_print(&out) != EXIT_DONE || fflush(stdout) != 0)
+        return err_set(err, ERR_IO, "the command succeeded, but its result could not be printed");
+    return 0;
 }

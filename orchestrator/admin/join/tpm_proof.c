@@ -1,5 +1,6 @@
 /* tpm_proof: decides which TPM may be enrolled; orchestrator/attest does the work. */
 #include "orchestrator/admin/join/tpm_proof.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/attest/credential.h"
 #include "orchestrator/attest/ek_certificate.h"
 #include "orchestrator/attest/enrol.h"
@@ -34,7 +35,9 @@ int tpm_proof_request(const struct tpm_proof_options *o, struct enroll_file *req
     TRY(tpm_open(o->tcti, o->ak, &tpm, err));
     int rc = read_keys(tpm, o, request, err);
     tpm_close(tpm);
-    return rc == 0 && o->roots.count > 0 ? tpm_proof_check_vendor(o, request, err) : rc;
+    if (rc != 0 || o->roots.count == 0)
+        return rc;
+    return tpm_proof_check_vendor(o, request, err);
 }
 
 static int verify_ek(const struct cli_list *roots, const struct enroll_file *request, struct cert_bundle *trusted,
@@ -45,8 +48,8 @@ static int verify_ek(const struct cli_list *roots, const struct enroll_file *req
         TRY(cert_bundle_load(trusted, roots->at[i], err));
     if (request->ek_certificates.len == 0)
         return err_set(err, ERR_EVIDENCE,
-                       "the TPM holds no certificate of its endorsement key: get it from the "
-                       "vendor (tpm2_getekcertificate), and name it on the workload with --ek-cert");
+                       "the TPM holds no certificate of its endorsement key: get it from the vendor "
+                       "(tpm2_getekcertificate), and name it on the workload with --ek-cert");
     TRY(ek_certificate_verify(trusted, buf_view(&request->ek), buf_view(&request->ek_certificates), cli_now_s_ms(),
                               root, err));
     (void)fprintf(stderr, "enfilade: the endorsement key is certified under %s\n", root);
@@ -55,13 +58,16 @@ static int verify_ek(const struct cli_list *roots, const struct enroll_file *req
 
 int tpm_proof_check_vendor(const struct tpm_proof_options *o, const struct enroll_file *request, struct err *err)
 {
-    struct cert_bundle trusted = {0};
-    int rc = o->roots.count > 0 ? verify_ek(&o->roots, request, &trusted, err) : 0;
-    cert_bundle_done(&trusted);
-    if (o->roots.count == 0 && !is_software_named(o))
-        (void)fputs("enfilade: warning: nothing proves that this TPM is genuine: name its vendor's certificates with "
-                    "--ek-roots\n",
-                    stderr);
+    if (o->roots.count == 0) {
+        if (!is_software_named(o))
+            (void)fputs("enfilade: warning: nothing proves that this TPM is genuine: name its vendor's certificates "
+                        "with --ek-roots\n",
+                        stderr);
+        return 0;
+    }
+
+    CLEANUP(cert_bundle_done) struct cert_bundle trusted = {0};
+    int rc = verify_ek(&o->roots, request, &trusted, err);
     return rc != 0 ? err_wrap(err, rc, "--ek-roots") : 0;
 }
 
