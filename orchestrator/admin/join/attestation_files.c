@@ -19,12 +19,15 @@ int attestation_files_read(const struct cli_list *paths, struct key_statements *
     struct bundle b = {.count = 0};
     int rc = 0;
     buf_init(ret_text, ROSTER_ATTESTATION_MAX);
+
     for (size_t i = 0; rc == 0 && i < paths->count; i++)
         rc = add_file(&b, paths->at[i], err);
     if (rc == 0)
         rc = key_attestation_read(&b, ret, err);
+
     bundle_write(&b, ret_text);
     bundle_done(&b);
+
     if (rc == 0 && !buf_ok(ret_text))
         return err_set(err, ERR_TOO_LONG, "the statements and their certificates have more than %u bytes",
                        ROSTER_ATTESTATION_MAX);

@@ -29,6 +29,7 @@ static bool ask(struct remote *r, struct remote_node *holder, const struct roste
     const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {.at = &want, .count = 1}};
     struct message *answer = NULL;
     bool is_down = holder->view == NULL && holder->err.code != 0;
+
     buf_done(text);
     buf_init(text, ROSTER_ATTESTATION_MAX);
     if (!is_down && remote_ask(r, holder, &question, MESSAGE_DOCUMENTS, &answer, NULL) == 0 &&
@@ -58,15 +59,18 @@ int attestation_source_find(const struct attestation_source *s, const struct ros
     const char *documents = s->config != NULL ? s->config->documents : NULL;
     const char *state = s->config != NULL ? s->config->state : NULL;
     *ret_text = (struct buf){0};
+
     TRY(find_in_files(s->files, node, ret_text, err));
     if (roster_attestation_is(node, buf_view(ret_text)) || find_in_directory(documents, node, ret_text) ||
         find_in_directory(state, node, ret_text))
         return 0;
+
     if (s->remote == NULL || !fetch(s->remote, node, ret_text))
         return err_set(err, ERR_DOCUMENTS,
                        "the key attestation of %s is not here%s: get it with `enfilade attestation list --out DIR` "
                        "while that node is up, or from its operator",
                        node->name, s->remote != NULL ? ", and no node sent it" : "");
+
     const char *cache = s->config != NULL && s->config->is_connected ? documents : state;
     if (cache != NULL) /* after a failure it is fetched again */
         (void)!roster_attestation_save(cache, buf_view(ret_text), NULL);
@@ -90,8 +94,12 @@ static int verify_member(void *arg, const struct policy *policy, const struct ro
     int rc = attestation_source_verify(s, node, policy->hsm_roots, &statement, &why);
     if (rc == 0)
         return 0;
+
+    /* A false attestation is always an error. A missing one, or one from an unknown root, only if the policy requires
+     * it. */
     if (is_required || (rc != ERR_DOCUMENTS && rc != ERR_POLICY))
         return err_set(err, rc, "%s", why.text);
+
     if (!s->has_warned)
         (void)fprintf(stderr, "enfilade: warning: a member's HSM was not verified, which the policy allows: %s\n",
                       why.text);

@@ -12,10 +12,12 @@ static int read_evidence(const char *path, struct evidence_file *x, struct devic
     TRY(evidence_file_open(x, path, NULL, err));
     if (x->folder != NULL)
         TRY(evidence_file_trust(x, err));
+
     struct verification q = evidence_file_inquiry(x, cli_now_s_ms(), &why);
     bool is_verified = evidence_verify(x->format, &q) == 0;
     bool is_named = chip_take(x->format, &q.claims, to);
     claims_done(&q.claims);
+
     if (is_named)
         return 0;
     return err_set(err, ERR_USAGE, "%s: this %s evidence names no chip%s%s", path, x->format->name,
@@ -36,6 +38,7 @@ int chip_option_read(const char *given, struct device *to, struct err *err)
 {
     if (given == NULL)
         return 0;
+
     CLEANUP(evidence_file_close) struct evidence_file x = {.format = NULL};
     bool is_hex = given[strspn(given, "0123456789abcdefABCDEF")] == '\0';
     int rc;

@@ -42,6 +42,7 @@ static int choose_end(struct bytes ca, uint64_t now, uint64_t span_ms, uint64_t 
     char time[CLOCK_TEXT_LEN + 1];
     if (certificate_times(ca, &from, &to) != 0)
         return err_set(err, ERR_CONFIG, "the device CA's dates cannot be read");
+
     clock_text(to, time);
     if (to <= now)
         return err_set(err, ERR_CONFIG, "the device CA expired at %s: sign a root document with another one", time);
@@ -65,6 +66,7 @@ int enroll_issue(struct bytes ca, const char *ca_key, const char *id, struct byt
         (void)err_set(err, rc, "%s is not the key of the device CA's certificate; name the CA's key", ca_key);
     if (rc == 0)
         rc = certificate_check_device(ca, buf_view(ret_der), err);
+
     identity_key_free(key);
     return rc;
 }
@@ -93,12 +95,14 @@ static int check_known(struct bytes ca, struct bytes old, const char *id, const 
     uint8_t key_hash[HASH_LEN];
     if (identity_issued(ca, old) == 0)
         return 0;
+
     struct device d;
     int rc = ERR_NOT_FOUND;
     if (identity_cert_key_hash(old, key_hash) == 0)
         rc = devices_by_key(inventory, key_hash, &d, err);
     if (rc == ERR_DOCUMENTS || (rc == 0 && strcmp(d.id, id) == 0))
         return rc;
+
     if (inventory != NULL)
         return err_set(err, ERR_DEVICE, "%s: no workload %s with this key is enrolled: run `enfilade device enroll`",
                        path, id);
@@ -136,6 +140,7 @@ int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *i
         rc = identity_spki(key, &spki);
     if (rc != 0)
         err_set(err, rc, "cannot generate the workload's key");
+
     if (rc == 0)
         rc = identity_key_save(key, out_key, err);
     if (rc == 0) {
@@ -145,6 +150,7 @@ int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *i
     }
     if (rc == 0)
         identity_spki_hash(key, ret_key_hash);
+
     identity_key_free(key);
     buf_done(&spki);
     return rc;
@@ -155,6 +161,7 @@ int enroll_load_or_make_key(const char *path, void **ret_key, struct err *err)
     void *key = NULL;
     if (access(path, F_OK) == 0)
         return identity_key_load(path, ret_key, err);
+
     if (identity_key_new(&key) != 0)
         return err_set(err, ERR_INTERNAL, "cannot generate a key");
     int rc = identity_key_save(key, path, err);

@@ -15,6 +15,7 @@ static bool connects(const struct addrinfo *to)
     int fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return false;
+
     (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
     bool is_open = connect(fd, to->ai_addr, to->ai_addrlen) == 0;
     (void)close(fd);
@@ -35,6 +36,7 @@ static bool answers(const struct roster_node *n)
     if (address_read(address_of(n), &address, NULL) != 0 ||
         getaddrinfo(address.host, strrchr(address_of(n), ':') + 1, &hints, &found) != 0)
         return false;
+
     for (const struct addrinfo *to = found; to != NULL && !is_open; to = to->ai_next)
         is_open = connects(to);
     freeaddrinfo(found);
@@ -65,6 +67,7 @@ int fork_guard_check_replaced(const struct node_command *o, const struct remote 
     if (listed == NULL || (entry->roles & NODE_HSM) == 0 ||
         memcmp(listed->identity_key, entry->identity_key, HASH_LEN) == 0)
         return 0;
+
     const struct remote_node *old = remote != NULL ? remote_find(remote, listed->name) : NULL;
     if (old != NULL && old->level > 0)
         return err_set(err, ERR_BUSY,

@@ -29,6 +29,7 @@ static int load_or_make(const char *network, const char *directory, struct buf *
     void *key = NULL;
     if (path_exists(directory, JOIN_CA_CERTIFICATE))
         return identity_cert_load(path.text, ret_der, err);
+
     TRY(file_make_folder(directory, 0700, err));
     TRY(enroll_load_or_make_key(path_in(directory, JOIN_CA_KEY).text, &key, err));
     int rc = make_certificate(key, network, path.text, ret_der, err);

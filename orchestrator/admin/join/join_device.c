@@ -45,10 +45,13 @@ static bool has_keys_of_row(void *arg, struct bytes body)
     struct search *s = arg;
     struct device d;
     struct err ignored = {0};
+
     join_workload_done(s->found);
     join_workload_init(s->found);
     if (join_workload_parse(body, s->network, s->found, &ignored) != 0)
         return false;
+
+    /* Anybody can post a request, so only one with exactly the name and the keys of the row is accepted. */
     join_workload_row(s->found, &d);
     if (memcmp(d.key_hash, s->wanted->key_hash, HASH_LEN) != 0 || strcmp(d.id, s->wanted->id) != 0)
         return false;
@@ -92,14 +95,18 @@ static int challenge(struct remote *r, struct join_proof *p, const struct join_d
     struct join_workload w;
     const struct tpm_proof_options tpm = {.roots = o->ek_roots};
     struct search s = {.network = r->network, .wanted = &p->device, .tpm = &tpm, .found = &w};
+
     TRY(secret_setup(err));
     (void)fprintf(stderr, "enfilade: challenging the TPM of %s\n", p->device.id);
+
     join_workload_init(&w);
     enroll_file_init(&s.challenge);
     int rc = post_challenge(r, &s, p->expected, &p->why);
     secret_free(s.secret);
     enroll_file_done(&s.challenge);
     join_workload_done(&w);
+
+    /* After a challenge was posted, this is the reason until an answer arrives. */
     if (rc == 0)
         (void)err_set(&p->why, ERR_DEADLINE,
                       "the TPM of %s gave no correct answer within %u s: check that `enfilade enroll` is running there",
@@ -127,6 +134,7 @@ static void await_answers(struct remote *r, struct join_proof *proofs, size_t co
             }
             is_waiting |= is_awaited(p);
         }
+
         if (is_waiting)
             (void)usleep(POLL_US);
     }
@@ -141,6 +149,7 @@ int join_device_prove(struct remote *r, struct join_proof *proofs, size_t count,
         p->is_proven = bytes_is_zero(BYTES_OF(p->device.ak_hash)) && bytes_is_zero(BYTES_OF(p->device.ek_hash));
         if (!p->is_proven)
             TRY(challenge(r, p, o, err));
+
         if (i + 1 == count || i + 1 == first + BATCH_MAX) {
             await_answers(r, proofs + first, i + 1 - first);
             first = i + 1;
@@ -186,6 +195,7 @@ int join_device_issue(struct remote *r, const struct document *root, const char 
         return err_set(err, ERR_USAGE, "give both --ca-cert and --ca-key");
     if (o->ca_certificate == NULL && !path_is_file(certificate.text))
         return err_set(err, ERR_KEYS, "you have no device CA");
+
     CLEANUP(buf_done) struct buf ca = {0};
     TRY(identity_cert_load(certificate.text, &ca, err));
     if (!join_ca_is_listed(root, buf_view(&ca)))
@@ -202,6 +212,7 @@ int join_device_certify(struct remote *r, const struct document *root, const cha
     const bool is_left_for_later = (rc == ERR_KEYS || rc == ERR_NOT_FOUND) && o->ca_certificate == NULL;
     if (!is_left_for_later)
         return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+
     (void)fprintf(stderr,
                   "enfilade: no certificate was issued for %s, because %s. Once the change is in force, the holder of "
                   "a device CA runs `enfilade device certify %s`\n",

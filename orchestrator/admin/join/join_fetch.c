@@ -16,6 +16,7 @@ static bool take_body(void *arg, struct bytes body)
     sha256(body, hash);
     if (memcmp(hash, s->hash, JOIN_FINGERPRINT_LEN / 2) != 0)
         return false;
+
     buf_put(&s->body, body);
     return true;
 }
@@ -26,8 +27,10 @@ int join_request_fetch(struct remote *r, const char *network, enum join_kind kin
     static const char *const commands[] = {
         [JOIN_NODE] = "node join", [JOIN_WORKLOAD] = "enroll", [JOIN_DEVICE_CA] = "connect --device-ca"};
     struct search s = {.hash = {0}};
+
     *ret = (struct join_request){.kind = kind};
     TRY(cli_value(text_hex(fingerprint, "fingerprint", s.hash, JOIN_FINGERPRINT_LEN / 2, err), err));
+
     buf_init(&s.body, DOCUMENT_MAX);
     int rc = join_items_find(r, join_items_topic(s.hash, NULL), take_body, &s, err);
     if (rc == ERR_NOT_FOUND)
@@ -35,6 +38,7 @@ int join_request_fetch(struct remote *r, const char *network, enum join_kind kin
                       "no request has the fingerprint %s: check it for typing errors, or run `enfilade %s` again "
                       "where it was printed",
                       fingerprint, commands[kind]);
+
     if (rc == 0)
         rc = join_request_parse(buf_view(&s.body), network, kind, ret, err);
     buf_done(&s.body);

@@ -33,9 +33,11 @@ static bool leave_founding_root(struct join_link *l)
     if (root == NULL || memcmp(root->hash, l->root_hash, HASH_LEN) == 0 ||
         invitation_from_shelf(l->remote->shelf, &next, &ignored) != 0)
         return false;
+
     memcpy(next.root_hash, root->hash, HASH_LEN);
     if (remote_open(&(struct remote_source){.invitation = &next, .is_quiet = true}, &r, &ignored) != 0)
         return false;
+
     remote_close(l->remote);
     l->remote = r;
     memcpy(l->root_hash, next.root_hash, HASH_LEN);

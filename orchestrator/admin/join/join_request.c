@@ -37,6 +37,7 @@ static int parse_node(struct join_request *q, const char *network, struct err *e
         return err_set(err, ERR_FORMAT, "it is not the entry of one node");
     if (strcmp(q->entry->network, network) != 0)
         return err_set(err, ERR_CONFIG, "it is for network %s, not %s", q->entry->network, network);
+
     q->node = &q->entry->roster.nodes[0];
     CLEANUP(buf_done) struct buf written = {0};
     TRY(join_request_of_node(q->node, network, &written, err));
@@ -76,10 +77,12 @@ int join_request_parse(struct bytes body, const char *network, enum join_kind ki
     } kinds[] = {[JOIN_NODE] = {"node", parse_node},
                  [JOIN_WORKLOAD] = {"workload", parse_workload},
                  [JOIN_DEVICE_CA] = {"device CA", parse_ca}};
+
     *ret = (struct join_request){.kind = kind};
     buf_init(&ret->body, JOIN_WORKLOAD_MAX);
     buf_init(&ret->evidence, FACTOR_MAX);
     buf_put(&ret->body, body);
+
     struct err why = {0};
     if (!buf_ok(&ret->body))
         (void)err_set(&why, ERR_TOO_LONG, "it is too long");

@@ -67,6 +67,7 @@ static bool has_check(const struct device *d, const uint8_t fingerprint[FINGERPR
     memcpy(input, d->key_hash, HASH_LEN);
     memcpy(input + HASH_LEN, d->ak_hash, HASH_LEN);
     memcpy(input + (size_t)2 * HASH_LEN, fingerprint, FINGERPRINT_BYTES);
+
     sha256(BYTES_OF(input), hash);
     return hash[0] == 0 && hash[1] < 0x10;
 }
@@ -86,6 +87,7 @@ int join_workload_add_check(const struct device *d, struct buf *body, struct err
         buf_printf(body, "# check: %u\n", number);
         if (!buf_ok(body))
             return err_set(err, ERR_TOO_LONG, "the request is longer than %u bytes", JOIN_WORKLOAD_MAX);
+
         sha256(buf_view(body), hash);
         if (has_check(d, hash))
             return 0;
@@ -116,16 +118,20 @@ static int convert(const struct raw *raw, const char *network, struct join_workl
     TRY(text_name(raw->network, "network", err));
     if (strcmp(raw->network, network) != 0)
         return err_set(err, ERR_CONFIG, "it is for network %s, not %s", raw->network, network);
+
     TRY(text_name(raw->name, "name", err));
     memcpy(w->keys.id, raw->name, strlen(raw->name) + 1);
+
     bool is_consistent = (raw->ek != NULL) == has_tpm && (raw->pcrs != NULL) == has_tpm;
     if (!is_consistent || (raw->ek_certificates != NULL && !has_tpm))
         return err_set(err, ERR_FORMAT, "a request with a TPM needs all of ek, ak and pcrs");
+
     TRY(read_field(raw->spki, "spki", EC_SPKI_LEN, &w->keys.spki, err));
     TRY(read_field(raw->ek, "ek", TPM_AREA_MAX, &w->keys.ek, err));
     TRY(read_field(raw->ek_certificates, "ek_certificates", ENROL_CERTIFICATES_MAX, &w->keys.ek_certificates, err));
     TRY(read_field(raw->ak, "ak", TPM_AREA_MAX, &w->keys.ak, err));
     TRY(read_field(raw->pcrs, "pcrs", PCRS_MAX, &w->pcrs, err));
+
     if (w->keys.spki.len != EC_SPKI_LEN)
         return err_set(err, ERR_FORMAT, "spki: not a P-256 key");
     return check_pcrs(buf_view(&w->pcrs), err);
@@ -136,6 +142,7 @@ int join_workload_parse(struct bytes body, const char *network, struct join_work
     void *raw = NULL;
     if (body.len > JOIN_WORKLOAD_MAX)
         return err_set(err, ERR_TOO_LONG, "it is longer than %u bytes", JOIN_WORKLOAD_MAX);
+
     TRY(yaml_load_signed(body, "its text", &schema, &raw, err));
     int rc = convert(raw, network, ret, err);
     yaml_release(&schema, raw);
@@ -149,6 +156,7 @@ void join_workload_row(const struct join_workload *w, struct device *ret)
     sha256(buf_view(&w->keys.spki), ret->key_hash);
     if (w->keys.ak.len == 0)
         return;
+
     sha256(buf_view(&w->keys.ak), ret->ak_hash);
     sha256(buf_view(&w->keys.ek), ret->ek_hash);
 }
@@ -174,6 +182,7 @@ int join_workload_answer(const struct secret *secret, const char *network, const
     th_add_str(t, d->id);
     th_add(t, BYTES_OF(d->key_hash));
     th_finish(t, info);
+
     int rc = kdf_hkdf_expand(secret, BYTES_OF(info), HASH_LEN, &answer);
     if (rc != 0)
         return err_set(err, rc, "%s", err_advice_text(rc));

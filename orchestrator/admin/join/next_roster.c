@@ -9,6 +9,7 @@ int next_roster_init(const struct roster *last, size_t spare_count, struct arena
     ret->nodes = arena_alloc(memory, last->count + spare_count, sizeof(*ret->nodes));
     if (ret->nodes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < last->count; i++)
         ret->nodes[i] = last->nodes[i];
     return 0;
@@ -25,6 +26,7 @@ void next_roster_edit(const struct roster *from, const char *name, const struct 
             entry = NULL;
         }
     }
+
     if (entry != NULL)
         to->nodes[count++] = *entry;
     to->count = count;
@@ -37,6 +39,7 @@ int next_roster_check_addresses(const struct roster *roster, const struct roster
         const struct roster_node *other = &roster->nodes[i];
         if (strcmp(other->name, entry->name) == 0 || bytes_is(bytes_str(leaving), other->name))
             continue;
+
         const bool shares_gossip = entry->gossip[0] != '\0' && strcmp(other->gossip, entry->gossip) == 0;
         if (shares_gossip || strcmp(other->addresses[0], entry->addresses[0]) == 0)
             return err_set(err, ERR_USAGE,

@@ -11,6 +11,7 @@ void node_command_progress(const struct node_command *o, const char *format, ...
     va_list args;
     if (o->json)
         return;
+
     va_start(args, format);
     fputs("enfilade: ", stderr);
     vfprintf(stderr, format, args);
@@ -34,6 +35,7 @@ int node_command_finish(const struct node_command *o, struct node_command_result
     va_start(args, format);
     (void)vsnprintf(next, sizeof(next), format, args);
     va_end(args);
+
     const char *const rows[][2] = {{"node", result.node},
                                    {"state", result.state},
                                    {"file", result.file},
@@ -41,18 +43,21 @@ int node_command_finish(const struct node_command *o, struct node_command_result
                                    {"invitation", result.invitation},
                                    {"status_key", result.status_key},
                                    {"next", next}};
+
     struct buf out;
     struct json j;
     buf_init(&out, RESULT_MAX);
     json_start(&j, &out);
     if (o->json)
         json_open(&j, NULL, '{');
+
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         if (rows[i][1] != NULL && o->json)
             json_text(&j, rows[i][0], rows[i][1]);
         else if (rows[i][1] != NULL)
             buf_printf(&out, "%-12s %s\n", rows[i][0], rows[i][1]);
     }
+
     if (o->json) {
         if (result.change != NODE_CHANGE_UNKNOWN)
             json_flag(&j, "changed", result.change == NODE_CHANGED);
@@ -63,6 +68,7 @@ int node_command_finish(const struct node_command *o, struct node_command_result
     } else if (result.has_lines) {
         write_lines(&result, &out);
     }
+
     if (cli_print(&out) != EXIT_DONE || fflush(stdout) != 0)
         return err_set(err, ERR_IO, "the command succeeded, but its result could not be printed");
     return 0;

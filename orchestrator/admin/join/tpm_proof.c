@@ -25,6 +25,7 @@ static int read_keys(struct tpm *tpm, const struct tpm_proof_options *o, struct 
         return err_set(err, ERR_EVIDENCE,
                        "%s is a software TPM, whose keys its host can copy: add --software-tpm to enrol it anyway",
                        o->tcti);
+
     TRY(enrol_request(tpm, choice, &request->ek, &request->ek_certificates, err));
     return tpm_ak(tpm, &request->ak, err);
 }
@@ -35,6 +36,7 @@ int tpm_proof_request(const struct tpm_proof_options *o, struct enroll_file *req
     TRY(tpm_open(o->tcti, o->ak, &tpm, err));
     int rc = read_keys(tpm, o, request, err);
     tpm_close(tpm);
+
     if (rc != 0 || o->roots.count == 0)
         return rc;
     return tpm_proof_check_vendor(o, request, err);
@@ -46,10 +48,12 @@ static int verify_ek(const struct cli_list *roots, const struct enroll_file *req
     char root[EK_CERTIFICATE_NAME_MAX];
     for (size_t i = 0; i < roots->count; i++)
         TRY(cert_bundle_load(trusted, roots->at[i], err));
+
     if (request->ek_certificates.len == 0)
         return err_set(err, ERR_EVIDENCE,
                        "the TPM holds no certificate of its endorsement key: get it from the vendor "
                        "(tpm2_getekcertificate), and name it on the workload with --ek-cert");
+
     TRY(ek_certificate_verify(trusted, buf_view(&request->ek), buf_view(&request->ek_certificates), cli_now_s_ms(),
                               root, err));
     (void)fprintf(stderr, "enfilade: the endorsement key is certified under %s\n", root);
@@ -88,6 +92,7 @@ int tpm_proof_answer(const struct tpm_proof_options *o, const struct enroll_file
     struct tpm *tpm = NULL;
     if (o->roots.count > 0)
         return err_set(err, ERR_USAGE, "--ek-roots is only valid in the operator's step `challenge`");
+
     TRY(tpm_open(o->tcti, o->ak, &tpm, err));
     int rc = enrol_answer(tpm, buf_view(&challenge->ek), buf_view(&challenge->blob), ret_secret, err);
     tpm_close(tpm);
@@ -102,6 +107,7 @@ static int all_steps(struct tpm *tpm, struct tpm_proof_options o, struct device 
         o.ek = ENROL_UNCERTIFIED; /* the one that older inventories name */
     enroll_file_init(&request);
     enroll_file_init(&challenge);
+
     int rc = read_keys(tpm, &o, &request, err);
     if (rc == 0)
         rc = tpm_proof_challenge(&o, &request, &challenge, &asked, err);
@@ -113,6 +119,7 @@ static int all_steps(struct tpm *tpm, struct tpm_proof_options o, struct device 
         sha256(buf_view(&request.ak), d->ak_hash);
         sha256(buf_view(&request.ek), d->ek_hash);
     }
+
     secret_free(asked);
     secret_free(answered);
     enroll_file_done(&request);
@@ -126,6 +133,7 @@ int tpm_proof_local(const struct tpm_proof_options *o, struct device *d, struct 
     bool asked = o->ak != NULL || o->ek != NULL || o->ek_cert != NULL || o->roots.count > 0 || o->software;
     if (o->tcti == NULL)
         return asked ? err_set(err, ERR_USAGE, "the TPM options require --tcti") : 0;
+
     TRY(secret_setup(err));
     int rc = tpm_open(o->tcti, o->ak, &tpm, err);
     if (rc != 0)
