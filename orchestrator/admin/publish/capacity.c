@@ -24,8 +24,9 @@ static size_t count_policies(const struct status *s)
 /* Rows are spread evenly, so one part gives an estimate without loading them all. */
 static size_t estimate_rows(const struct document *d)
 {
-    if (d == NULL || d->parts == NULL || parts_load_index(d->parts, NULL) != 0 || d->parts->count == 0 ||
-        parts_load(d->parts, 0, NULL) != 0)
+    if (d == NULL || d->parts == NULL)
+        return 0;
+    if (parts_load_index(d->parts, NULL) != 0 || d->parts->count == 0 || parts_load(d->parts, 0, NULL) != 0)
         return 0;
     return d->parts->row_count * d->parts->count / d->parts->held;
 }

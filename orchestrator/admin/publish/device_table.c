@@ -3,6 +3,8 @@
  * A device's values cannot contain a separator, so their quotes are only stripped. Extra columns may hold any text,
  * quoted as in RFC 4180. */
 #include "orchestrator/admin/publish/device_table.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/base/normalize.h"
 #include "common/documents/parts_build.h"
 #include <ctype.h>
@@ -49,7 +51,8 @@ static struct bytes first_line(struct bytes text)
 static uint8_t separator_of(struct bytes line)
 {
     const uint8_t *comment = line.len > 0 ? memchr(line.p, '#', line.len) : NULL;
-    line.len = comment != NULL ? (size_t)(comment - line.p) : line.len;
+    if (comment != NULL)
+        line.len = (size_t)(comment - line.p);
     for (const char *s = ",;\t"; *s != '\0'; s++)
         if (line.len > 0 && memchr(line.p, *s, line.len) != NULL)
             return (uint8_t)*s;
@@ -75,10 +78,11 @@ static size_t cell_end(struct bytes text, uint8_t separator, bool is_extra)
 
 static void add_cell(struct cells *c, size_t index, struct bytes cell)
 {
-    size_t len = bytes_is(cell, "-") ? 0 : cell.len < CELL_MAX ? cell.len : CELL_MAX;
+    size_t len = bytes_is(cell, "-") ? 0 : min_size(cell.len, CELL_MAX);
     memcpy(c->at[index], cell.p, len);
     c->at[index][len] = '\0';
-    c->count = len > 0 ? index + 1 : c->count;
+    if (len > 0)
+        c->count = index + 1;
 }
 
 /* Takes one row from the front of left, which is not empty. */
@@ -181,26 +185,38 @@ static bool find_heading(struct table *t, struct bytes *left)
     bool is_split = split(&rest, separator, 0, c, NULL) == 0;
     if (is_split && is_device(c))
         return false;
-    bool found = is_split && is_heading(c) && count_known(c) == c->count;
-    for (const char *s = ",;\t| "; !found && *s != '\0'; s++) {
-        rest = *left;
-        found = (t->separator == 0 || t->separator == (uint8_t)*s) &&
-                split(&rest, (uint8_t)*s, UINT64_MAX, c, NULL) == 0 && is_heading(c);
-        t->separator = found ? (uint8_t)*s : t->separator;
+    if (is_split && is_heading(c) && count_known(c) == c->count) {
+        *left = rest;
+        return true;
     }
-    *left = found ? rest : *left;
-    return found;
+
+    for (const char *s = ",;\t| "; *s != '\0'; s++) {
+        if (t->separator != 0 && t->separator != (uint8_t)*s)
+            continue;
+
+        rest = *left;
+        if (split(&rest, (uint8_t)*s, UINT64_MAX, c, NULL) == 0 && is_heading(c)) {
+            t->separator = (uint8_t)*s;
+            *left = rest;
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Returns the missing column that this name resembles, as "EK hash" and "chip_id" do, or COLUMN_COUNT. */
 static size_t resembled_column(const struct table *t, const char *name)
 {
     for (size_t column = KEY; column < COLUMN_COUNT; column++) {
+        if (t->cell_of[column] != CELLS_MAX)
+            continue;
+
         size_t len = strlen(names[column]);
-        for (const char *at = name; t->cell_of[column] == CELLS_MAX && (at = strcasestr(at, names[column])) != NULL;
-             at++)
-            if ((at == name || !isalpha((unsigned char)at[-1])) && !islower((unsigned char)at[len]))
+        for (const char *at = name; (at = strcasestr(at, names[column])) != NULL; at++) {
+            bool starts_word = at == name || !isalpha((unsigned char)at[-1]);
+            if (starts_word && !islower((unsigned char)at[len]))
                 return column;
+        }
     }
     return COLUMN_COUNT;
 }
@@ -222,12 +238,14 @@ static int read_heading(struct table *t, struct err *err)
     }
     if (t->cell_of[ID] == CELLS_MAX)
         return err_set(err, ERR_CONFIG, "no column is called id");
-    for (size_t i = 0; t->needs_keys && i < c->count; i++)
-        if (resembled_column(t, c->at[i]) < COLUMN_COUNT)
+    for (size_t i = 0; t->needs_keys && i < c->count; i++) {
+        size_t column = resembled_column(t, c->at[i]);
+        if (column < COLUMN_COUNT)
             return err_set(
                 err, ERR_CONFIG,
                 "column %zu is called '%s': rename it to %s if it should be read, or to something else if not", i + 1,
-                c->at[i], names[resembled_column(t, c->at[i])]);
+                c->at[i], names[column]);
+    }
     t->width = c->count;
     t->has_heading = true;
     return 0;
@@ -282,7 +300,8 @@ static int read_device(struct table *t, struct cells *c, struct err *err)
     TRY(read_hash(cell_of(t, c, AK), AK, d.ak_hash, HASH_LEN, err));
     TRY(read_hash(cell_of(t, c, EK), EK, d.ek_hash, HASH_LEN, err));
     TRY(read_hash(chip, CHIP, d.chip_id, d.chip_id_len, err));
-    if (++t->count > PARTS_ROWS_MAX)
+    t->count++;
+    if (t->count > PARTS_ROWS_MAX)
         return err_set(err, ERR_CONFIG, "more than %u workloads", PARTS_ROWS_MAX);
     device_pack(&d, t->rows);
     return 0;
@@ -334,23 +353,23 @@ int device_table_parse(struct bytes typed, const char *path, bool needs_keys, st
 {
     struct table t = {
         .needs_keys = needs_keys, .cell_of = {ID, KEY, AK, EK, CHIP}, .width = COLUMN_COUNT, .rows = ret_rows};
-    struct buf text = {0};
-    struct err why = {0};
     buf_init(ret_rows, PARTS_PACKED_MAX);
-    int rc = normalize_text(typed, &text, NULL, &why) == 0 ? read_lines(&t, buf_view(&text), path, err)
-                                                           : err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
-    buf_done(&text);
+
+    CLEANUP(buf_done) struct buf text = {0};
+    struct err why = {0};
+    int rc;
+    if (normalize_text(typed, &text, NULL, &why) == 0)
+        rc = read_lines(&t, buf_view(&text), path, err);
+    else
+        rc = err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
     *ret_count = t.count;
     return rc;
 }
 
 int device_table_read(const char *path, bool needs_keys, struct buf *ret_rows, size_t *ret_count, struct err *err)
 {
-    struct buf typed;
     buf_init(ret_rows, PARTS_PACKED_MAX);
-    int rc = file_read(path, PARTS_PACKED_MAX, &typed, err);
-    if (rc == 0)
-        rc = device_table_parse(buf_view(&typed), path, needs_keys, ret_rows, ret_count, err);
-    buf_done(&typed);
-    return rc;
+    CLEANUP(buf_done) struct buf typed;
+    TRY(file_read(path, PARTS_PACKED_MAX, &typed, err));
+    return device_table_parse(buf_view(&typed), path, needs_keys, ret_rows, ret_count, err);
 }

@@ -13,10 +13,11 @@ int document_files_save_parts(struct parts *p, const char *path, struct err *err
     struct bytes in = parts_dir_of(path);
     struct stat st;
     char directory[PATH_MAX];
-    if (stat(path, &st) == 0 && !S_ISREG(st.st_mode)) /* a pipe or a terminal has no directory */
-        return p == NULL ? 0
-                         : err_set(err, ERR_DOCUMENTS,
-                                   "%s is not a regular file, so its parts cannot be stored next to it", path);
+    if (stat(path, &st) == 0 && !S_ISREG(st.st_mode)) { /* a pipe or a terminal has no directory */
+        if (p == NULL)
+            return 0;
+        return err_set(err, ERR_DOCUMENTS, "%s is not a regular file, so its parts cannot be stored next to it", path);
+    }
     (void)snprintf(directory, sizeof(directory), "%.*s", (int)in.len, (const char *)in.p);
     return parts_save(p, directory, now_ms(), err);
 }
@@ -48,12 +49,13 @@ int document_files_keep_baseline(const struct shelf *s, enum document_type type,
     int n = snprintf(path, sizeof(path), "%s/%s-step.note", directory, document_type_name(type));
     if (n < 0 || n >= PATH_MAX)
         return err_set(err, ERR_TOO_LONG, "%s: path too long", directory);
-    buf_init(&there, NOTE_MAX);
-    bool same = file_read(path, NOTE_MAX, &there, NULL) == 0 && bytes_equal(buf_view(&there), baseline->note);
+    bool is_saved = file_read(path, NOTE_MAX, &there, NULL) == 0 && bytes_equal(buf_view(&there), baseline->note);
     buf_done(&there);
-    if (!same)
-        TRY(document_files_copy_parts(s, baseline->note, NULL, path, err));
-    return same ? 0 : file_write(path, baseline->note, 0644, err);
+    if (is_saved)
+        return 0;
+
+    TRY(document_files_copy_parts(s, baseline->note, NULL, path, err));
+    return file_write(path, baseline->note, 0644, err);
 }
 
 /* Older roots, policies and envelopes may still be needed, so they are never overwritten. */
@@ -64,7 +66,8 @@ static struct path choose_path(const struct loader *l, const struct document *d,
     bool is_single = d->type != DOCUMENT_ROOT && d->name[0] == '\0';
     (void)snprintf(name, sizeof(name), "%s%s%s.note", type, dash, d->name);
     hex_encode(BYTES(d->hash, 4), mark);
-    if (!is_single && (path_exists(directory, name) || (d->type == DOCUMENT_ROOT && d != l->pinned_root)))
+    bool is_later_root = d->type == DOCUMENT_ROOT && d != l->pinned_root;
+    if (!is_single && (path_exists(directory, name) || is_later_root))
         (void)snprintf(name, sizeof(name), "%s%s%s-%" PRIu64 "-%s.note", type, dash, d->name, d->version, mark);
     return path_in(directory, name);
 }

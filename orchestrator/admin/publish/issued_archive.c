@@ -1,17 +1,18 @@
 /* issued_archive: keeps one sorted record for each certificate or envelope. */
 #include "orchestrator/admin/publish/issued_archive.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/documents/document.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
+#include "orchestrator/admin/base/path.h"
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #define DEPTH_MAX 3u
 #define RECORDS_MAX 16000000u
@@ -93,21 +94,30 @@ static int add_envelope(struct reading *r, const char *path, struct bytes note)
     return 0;
 }
 
-static int add_file(struct reading *r, const char *path)
+static bool is_wanted_file(const struct reading *r, const char *path)
 {
     const char *dot = strrchr(path, '.');
-    bool wants_notes = r->type == DOCUMENT_ENVELOPE;
-    struct buf text;
-    if (dot == NULL ||
-        (wants_notes ? strcmp(dot, ".note") != 0 : strcasecmp(dot, ".pem") != 0 && strcasecmp(dot, ".crt") != 0))
+    if (dot == NULL)
+        return false;
+    if (r->type == DOCUMENT_ENVELOPE)
+        return strcmp(dot, ".note") == 0;
+    return strcasecmp(dot, ".pem") == 0 || strcasecmp(dot, ".crt") == 0;
+}
+
+static int add_file(struct reading *r, const char *path)
+{
+    if (!is_wanted_file(r, path))
         return 0;
-    if (++r->file_count % PROGRESS_FILES == 0)
+
+    r->file_count++;
+    if (r->file_count % PROGRESS_FILES == 0)
         fprintf(stderr, "enfilade: %zu files read\n", r->file_count);
-    int rc = file_read(path, NOTE_MAX, &text, r->err);
-    if (rc == 0)
-        rc = (wants_notes ? add_envelope : add_certificates)(r, path, buf_view(&text));
-    buf_done(&text);
-    return rc;
+
+    CLEANUP(buf_done) struct buf text;
+    TRY(file_read(path, NOTE_MAX, &text, r->err));
+    if (r->type == DOCUMENT_ENVELOPE)
+        return add_envelope(r, path, buf_view(&text));
+    return add_certificates(r, path, buf_view(&text));
 }
 
 static int add_directory(struct reading *r, const char *directory, unsigned depth)
@@ -120,12 +130,15 @@ static int add_directory(struct reading *r, const char *directory, unsigned dept
     int rc = 0;
     for (struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
         char path[PATH_MAX];
-        struct stat st;
         int n = snprintf(path, sizeof(path), "%s/%s", directory, e->d_name);
         if (n < 0 || n >= PATH_MAX)
             rc = err_set(r->err, ERR_TOO_LONG, "%.200s: the path is too long", directory);
-        else if (e->d_name[0] != '.')
-            rc = stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? add_directory(r, path, depth + 1) : add_file(r, path);
+        else if (e->d_name[0] == '.')
+            continue;
+        else if (path_is_directory(path))
+            rc = add_directory(r, path, depth + 1);
+        else
+            rc = add_file(r, path);
     }
     (void)closedir(dir);
     return rc;

@@ -123,5 +123,7 @@ int issuing_serve_active(struct loader *l, struct err *err)
 {
     if (l->remote != NULL)
         return 0;
-    return l->is_test_network ? loader_each_directory(l->network, serve_in, l, err) : serve_in(l, l->directory, err);
+    if (l->is_test_network)
+        return loader_each_directory(l->network, serve_in, l, err);
+    return serve_in(l, l->directory, err);
 }

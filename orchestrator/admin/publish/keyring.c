@@ -78,11 +78,15 @@ bool keyring_has_role(const struct keyring *k, const struct shelf *s, enum role 
 int keyring_open_for(struct loader *l, const char *directory, struct keyring *ret, struct err *err)
 {
     *ret = (struct keyring){.count = 0};
-    if (directory == NULL && (l->config == NULL || !l->config->is_connected || l->config->key == NULL))
+    bool has_connected_key = l->config != NULL && l->config->is_connected && l->config->key != NULL;
+    if (directory == NULL && !has_connected_key)
         return err_set(err, ERR_USAGE, "give the directory of the signing keys with --keys");
-    TRY(directory != NULL ? keyring_open(directory, ret, err) : user_key_open(l->config->key, &ret->keys[0], err));
-    if (directory == NULL)
+    if (directory != NULL) {
+        TRY(keyring_open(directory, ret, err));
+    } else {
+        TRY(user_key_open(l->config->key, &ret->keys[0], err));
         ret->count = 1;
+    }
     if (l->remote == NULL)
         return 0;
     const struct user_key *login = find_holder(ret, l->shelf, ROLE_STATUS);

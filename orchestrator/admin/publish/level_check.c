@@ -2,6 +2,7 @@
  *
  * Control sockets would not do, because they reach only this host's nodes and their peers. */
 #include "orchestrator/admin/publish/level_check.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/remote/node_probe.h"
 #include "proto/level.h"
 #include <stdio.h>
@@ -21,7 +22,8 @@ static bool is_excused(const struct document *status, const char *node, bool by_
 static int evaluate(const struct roster *r, const struct node_probe *all, const struct document *last, unsigned level,
                     struct err *err)
 {
-    struct buf older, silent;
+    CLEANUP(buf_done) struct buf older;
+    CLEANUP(buf_done) struct buf silent;
     int rc = 0;
     buf_init(&older, ERR_TEXT_MAX / 2);
     buf_init(&silent, ERR_TEXT_MAX / 2);
@@ -45,8 +47,6 @@ static int evaluate(const struct roster *r, const struct node_probe *all, const 
                       "level %u is refused: no answer from%.*s; start those nodes, or halt them first (`enfilade halt "
                       "NODE`, or --halt-node)",
                       level, (int)silent.len, (const char *)silent.p);
-    buf_done(&older);
-    buf_done(&silent);
     return rc;
 }
 
@@ -71,11 +71,13 @@ int level_check_nodes(const struct client_config *config, const struct shelf *s,
     if (all == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     for (size_t i = 0; i < r->count; i++) {
-        bool returns = is_excused(last, r->nodes[i].name, true, true); /* it was halted or revoked */
-        if (returns ? is_excused(last, r->nodes[i].name, !changes->lift_halts, !changes->lift_revocations)
-                    : level == shelf_level(s))
-            continue;
-        all[i].node = &r->nodes[i];
+        const char *name = r->nodes[i].name;
+        bool is_asked = level != shelf_level(s);
+        if (is_excused(last, name, true,
+                       true)) /* a halted or revoked node is asked only if this status lets it return */
+            is_asked = !is_excused(last, name, !changes->lift_halts, !changes->lift_revocations);
+        if (is_asked)
+            all[i].node = &r->nodes[i];
     }
     int rc = node_probe_run(config, all, r->count, PROBE_MS, err);
     if (rc == 0)

@@ -18,23 +18,48 @@ struct merging {
 
 /* ---- new devices */
 
-static int check_added(struct merging *m, const struct part_row *row)
+static int check_name_is_unique(struct merging *m, const struct part_row *row, const struct device *d)
 {
-    struct device d, other;
-    device_unpack(row, &d);
     int rc = row_set_add(&m->ids, row);
     if (rc == ERR_EQUIVOCATION)
-        return err_set(m->err, ERR_DEVICE, "workload %s is named twice", d.id);
-    if (rc == 0 && (rc = row_set_add(&m->keys, row)) == ERR_EQUIVOCATION)
-        device_unpack(row_set_find(&m->keys, BYTES_OF(d.key_hash)), &other);
-    else if (rc != 0)
+        return err_set(m->err, ERR_DEVICE, "workload %s is named twice", d->id);
+    return rc == 0 ? 0 : err_set(m->err, rc, "out of memory");
+}
+
+/* Nodes find a workload by its key, so a shared key would let one workload pass for another. */
+static int check_key_is_unique(struct merging *m, const struct part_row *row, const struct device *d)
+{
+    int rc = row_set_add(&m->keys, row);
+    if (rc != 0 && rc != ERR_EQUIVOCATION)
         return err_set(m->err, rc, "out of memory");
-    else if (devices_by_key(m->old, d.key_hash, &other, NULL) != 0)
-        other = d;
-    if (strcmp(other.id, d.id) != 0)
-        return err_set(m->err, ERR_DEVICE, "workload %s has the key of workload %s: each needs its own", d.id,
-                       other.id);
-    m->new_count += !devices_in_index(m->old, &m->old_ids, d.id, &other);
+
+    struct device holder;
+    if (rc == ERR_EQUIVOCATION) /* an earlier row of this change has the key */
+        device_unpack(row_set_find(&m->keys, BYTES_OF(d->key_hash)), &holder);
+    else if (devices_by_key(m->old, d->key_hash, &holder, NULL) != 0)
+        return 0;
+
+    if (strcmp(holder.id, d->id) != 0)
+        return err_set(m->err, ERR_DEVICE, "workload %s has the key of workload %s: each needs its own", d->id,
+                       holder.id);
+    return 0;
+}
+
+static bool is_enrolled(const struct merging *m, const char *id)
+{
+    struct device known;
+    return devices_in_index(m->old, &m->old_ids, id, &known);
+}
+
+static int check_added(struct merging *m, const struct part_row *row)
+{
+    struct device d;
+    device_unpack(row, &d);
+    TRY(check_name_is_unique(m, row, &d));
+    TRY(check_key_is_unique(m, row, &d));
+
+    if (!is_enrolled(m, d.id))
+        m->new_count++;
     return 0;
 }
 
@@ -111,7 +136,6 @@ static int merge_all(struct merging *m)
 {
     const struct inventory *old = &m->old->inventory;
     const struct part_row *row;
-    struct device d, known;
     TRY(devices_index(m->old, NULL, &m->old_ids, m->err));
     for (struct bytes left = m->changes->enrolled; (row = part_row_next(PART_DEVICES, &left)) != NULL;)
         TRY(check_added(m, row));
@@ -121,8 +145,9 @@ static int merge_all(struct merging *m)
     TRY(parts_each(m->old->parts, NULL, keep_row, m, m->err));
     bool lists_new = !may_split(m) || (m->rows.len == 0 && m->listed.count + m->new_count <= NEXT_LISTED_MAX);
     for (struct bytes left = m->changes->enrolled; (row = part_row_next(PART_DEVICES, &left)) != NULL;) {
+        struct device d;
         device_unpack(row, &d);
-        if (!devices_in_index(m->old, &m->old_ids, d.id, &known))
+        if (!is_enrolled(m, d.id))
             TRY(put(m, &d, lists_new));
     }
     return buf_ok(&m->rows) ? 0 : err_set(m->err, ERR_NOMEM, "out of memory");
@@ -152,7 +177,9 @@ int next_inventory(const struct document *inventory, const struct device_changes
     m.keys.column = DEVICE_KEY;
     buf_init(&m.rows, PARTS_PACKED_MAX);
     m.listed.devices = calloc(INVENTORY_LISTED_MAX, sizeof(*m.listed.devices));
-    int rc = m.listed.devices != NULL ? merge_all(&m) : err_set(err, ERR_NOMEM, "out of memory");
+    int rc = m.listed.devices != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        rc = merge_all(&m);
     if (rc == 0)
         rc = write_next(&m, &d, ret_text);
     if (rc == 0)

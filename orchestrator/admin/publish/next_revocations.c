@@ -1,6 +1,7 @@
 /* next_revocations: puts the first NEXT_LISTED_MAX entries into the text, and later ones into parts. An entry
  * that no part can hold goes into the text too. */
 #include "orchestrator/admin/publish/next_revocations.h"
+#include "common/base/minmax.h"
 #include "common/documents/parts_build.h"
 #include "orchestrator/admin/publish/next_inventory.h"
 #include "orchestrator/base/words.h"
@@ -145,9 +146,11 @@ int next_revocations_init(struct next_revocations *r, const struct document *las
 
 static bool fits_in_text(const struct next_revocations *r)
 {
-    return r->next->level < LEVEL_PARTS ||
-           (r->added.len == 0 && r->kept.len == 0 && count_listed(r->next) < NEXT_LISTED_MAX &&
-            r->next->revocation_count < STATUS_ROUTINE_MAX);
+    if (r->next->level < LEVEL_PARTS)
+        return true;
+
+    bool has_rows = r->added.len > 0 || r->kept.len > 0;
+    return !has_rows && count_listed(r->next) < NEXT_LISTED_MAX && r->next->revocation_count < STATUS_ROUTINE_MAX;
 }
 
 int next_revocations_device(struct next_revocations *r, const char *id)
@@ -172,13 +175,14 @@ int next_revocations_withdraw(struct next_revocations *r, const struct withdrawa
         struct withdrawal *listed = &r->next->withdrawals[i];
         if (memcmp(listed->envelope, w->envelope, sizeof(w->envelope)) == 0 &&
             memcmp(listed->owner, w->owner, sizeof(w->owner)) == 0) {
-            if (listed->least_generation < w->least_generation)
-                listed->least_generation = w->least_generation;
+            listed->least_generation = max_u64(listed->least_generation, w->least_generation);
             return 0;
         }
     }
     bool is_new = least == 0;
-    if (w->least_generation > PART_NUMBER_MAX || (is_new && (fits_in_text(r) || !take_room_for_withdrawal(r, w))))
+    if (w->least_generation > PART_NUMBER_MAX)
+        return list_withdrawal(r, w);
+    if (is_new && (fits_in_text(r) || !take_room_for_withdrawal(r, w)))
         return list_withdrawal(r, w);
     revoked_pack_withdrawal(w, &r->added);
     return 0;

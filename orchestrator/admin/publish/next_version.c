@@ -1,6 +1,7 @@
 /* next_version: edits a document's text line by line, so that its signers see only three changed lines. */
 #include "orchestrator/admin/publish/next_version.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/secret_kind.h"
@@ -22,17 +23,18 @@ struct search {
     void *arg;
 };
 
-static bool is_newest(const struct shelf *s, const struct document *d)
+static const struct document *find_newest(const struct shelf *s, const struct document *d)
 {
-    return d == (d->type == DOCUMENT_ENVELOPE ? shelf_find_envelope(s, d->envelope.owner, d->envelope.id)
-                                              : shelf_find(s, d->type, bytes_str(d->name)));
+    if (d->type == DOCUMENT_ENVELOPE)
+        return shelf_find_envelope(s, d->envelope.owner, d->envelope.id);
+    return shelf_find(s, d->type, bytes_str(d->name));
 }
 
 static void visit_if_due(void *arg, struct document *d)
 {
     const struct search *q = arg;
-    if (d->type != DOCUMENT_STATUS && d->type != DOCUMENT_CHAIN && is_newest(q->shelf, d) &&
-        next_version_is_due(d, q->now_ms))
+    bool is_renewable = d->type != DOCUMENT_STATUS && d->type != DOCUMENT_CHAIN;
+    if (is_renewable && d == find_newest(q->shelf, d) && next_version_is_due(d, q->now_ms))
         q->due(q->arg, d);
 }
 
@@ -58,9 +60,7 @@ static const struct status_entry *find_entry(const struct document *status, cons
 /* A renewed document replaces all earlier versions, so only the newest may be renewed. */
 static int check_newest(const struct shelf *s, const struct document *d, struct err *err)
 {
-    const struct document *held = d->type == DOCUMENT_ENVELOPE
-                                      ? shelf_find_envelope(s, d->envelope.owner, d->envelope.id)
-                                      : shelf_find(s, d->type, bytes_str(d->name));
+    const struct document *held = find_newest(s, d);
     const struct document *status = shelf_last_status(s);
     const struct status_entry *e = find_entry(status, d);
     const char *type = document_type_name(d->type);
@@ -69,8 +69,8 @@ static int check_newest(const struct shelf *s, const struct document *d, struct 
     if (held != NULL && held->version > d->version)
         return err_set(err, ERR_STALE, "this %s is version %" PRIu64 ", and version %" PRIu64 " exists: renew that one",
                        type, d->version, held->version);
-    if (e != NULL &&
-        (e->version > d->version || (e->version == d->version && memcmp(e->hash, d->hash, HASH_LEN) != 0))) {
+    bool is_other_text = e != NULL && e->version == d->version && memcmp(e->hash, d->hash, HASH_LEN) != 0;
+    if (is_other_text || (e != NULL && e->version > d->version)) {
         char hash[2 * HASH_LEN + 1];
         hex_encode(BYTES_OF(e->hash), hash);
         return err_set(err, ERR_STALE,
@@ -123,12 +123,13 @@ static int check_text(struct bytes text, const struct document *wanted, struct e
 {
     struct document *d = NULL;
     TRY(document_parse(text, "the next version", &d, err));
-    bool right =
+    bool is_as_wanted =
         d->version == wanted->version && d->issued_ms == wanted->issued_ms && d->expires_ms == wanted->expires_ms;
     document_unref(d);
-    return right ? 0
-                 : err_set(err, ERR_FORMAT,
-                           "version, issued and expires are not on separate lines: write the next version by hand");
+    if (!is_as_wanted)
+        return err_set(err, ERR_FORMAT,
+                       "version, issued and expires are not on separate lines: write the next version by hand");
+    return 0;
 }
 
 int next_version_text(const struct shelf *s, const struct document *d, uint64_t now_ms, uint64_t span_ms,
@@ -151,8 +152,7 @@ int next_version_text(const struct shelf *s, const struct document *d, uint64_t 
     if (d->type == DOCUMENT_ENVELOPE && next.issued_ms <= d->issued_ms) /* within a generation, the later date wins */
         next.issued_ms = d->issued_ms + 1000;
     next.expires_ms = next.issued_ms + (span_ms != 0 ? span_ms : d->expires_ms - d->issued_ms) / 1000 * 1000;
-    if (next.expires_ms > SECRET_KIND_NEVER_MS)
-        next.expires_ms = SECRET_KIND_NEVER_MS;
+    next.expires_ms = min_u64(next.expires_ms, SECRET_KIND_NEVER_MS);
     if (d->type == DOCUMENT_ENVELOPE)
         next.expires_ms = secret_kind_expiry_ms(&d->envelope, next.expires_ms);
     struct change changes[] = {{.key = "issued"}, {.key = "expires"}, {.key = "version"}};
@@ -164,8 +164,11 @@ int next_version_text(const struct shelf *s, const struct document *d, uint64_t 
     buf_init(ret_text, DOCUMENT_MAX);
     while (cursor_line(&c, &line) == 0)
         put_line(line, changes, d->type == DOCUMENT_ENVELOPE ? 2 : 3, ret_text);
-    int rc = buf_ok(ret_text) ? check_text(buf_view(ret_text), &next, err)
-                              : err_set(err, ERR_TOO_LONG, "the next version is too long, or out of memory");
+    int rc;
+    if (buf_ok(ret_text))
+        rc = check_text(buf_view(ret_text), &next, err);
+    else
+        rc = err_set(err, ERR_TOO_LONG, "the next version is too long, or out of memory");
     if (rc == 0 && d->type == DOCUMENT_POLICY)
         rc = time_zones_write(ret_text, "the next version", NULL, err);
     if (rc != 0)
@@ -195,10 +198,10 @@ int next_version_signers(const struct shelf *s, const struct document *d, struct
     *ret = (struct required_signers){.need = 1, .count = 1};
     if (d->type == DOCUMENT_ENVELOPE) {
         ret->keys = find_owner(s, d);
-        return ret->keys != NULL
-                   ? 0
-                   : err_set(err, ERR_DOCUMENTS, "policy %s is missing, or does not list the envelope's owner",
-                             d->envelope.policy_name);
+        if (ret->keys == NULL)
+            return err_set(err, ERR_DOCUMENTS, "policy %s is missing, or does not list the envelope's owner",
+                           d->envelope.policy_name);
+        return 0;
     }
     if (root == NULL)
         return err_set(err, ERR_DOCUMENTS, "the root document is missing");
@@ -231,27 +234,40 @@ static bool is_signed(struct bytes note)
     return memmem(note.p, note.len, line, sizeof(line) - 1) != NULL;
 }
 
+/* `signed_` has a flag for each of the role's keys, and then one for each owner. */
+static int put_missing(const struct required_signers *who, struct bytes note, bool *signed_, struct buf *out,
+                       struct err *err)
+{
+    bool *owner_signed = signed_ + who->count;
+    if (is_signed(note)) {
+        struct bytes text;
+        TRY(note_verify(note, who->keys, who->count, signed_, &text, err));
+        if (who->owner_count > 0)
+            TRY(note_verify(note, who->owners, who->owner_count, owner_signed, &text, err));
+    }
+
+    size_t have = note_count(who->keys, signed_, who->count);
+    if (have < who->need) {
+        buf_printf(out, "%zu more of ", who->need - have);
+        put_names(who->keys, signed_, who->count, out);
+    }
+
+    if (note_count(who->owners, owner_signed, who->owner_count) < who->owner_count) {
+        buf_str(out, out->len > 0 ? "; " : "");
+        put_names(who->owners, owner_signed, who->owner_count, out);
+    }
+    return 0;
+}
+
 int next_version_missing_signers(const struct required_signers *who, struct bytes note, struct buf *ret_names,
                                  struct err *err)
 {
-    struct bytes text;
     bool *signed_ = calloc(who->count + who->owner_count + 1, sizeof(*signed_));
     if (signed_ == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     buf_init(ret_names, (who->count + who->owner_count + 1) * (NOTE_NAME_MAX + 32));
-    int rc = is_signed(note) ? note_verify(note, who->keys, who->count, signed_, &text, err) : 0;
-    if (rc == 0 && who->owner_count > 0 && is_signed(note))
-        rc = note_verify(note, who->owners, who->owner_count, signed_ + who->count, &text, err);
-    size_t have = rc == 0 ? note_count(who->keys, signed_, who->count) : 0;
-    size_t owners = rc == 0 ? note_count(who->owners, signed_ + who->count, who->owner_count) : 0;
-    if (rc == 0 && have < who->need) {
-        buf_printf(ret_names, "%zu more of ", who->need - have);
-        put_names(who->keys, signed_, who->count, ret_names);
-    }
-    if (rc == 0 && owners < who->owner_count) {
-        buf_str(ret_names, ret_names->len > 0 ? "; " : "");
-        put_names(who->owners, signed_ + who->count, who->owner_count, ret_names);
-    }
+    int rc = put_missing(who, note, signed_, ret_names, err);
     free(signed_);
     if (rc != 0)
         buf_done(ret_names);

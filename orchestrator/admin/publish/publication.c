@@ -49,7 +49,11 @@ int publication_offer(struct shelf *s, const struct publication_note *n, const s
         shelf_search_parts_near(s, n->source);
     TRY(shelf_offer(s, n->note, n->source, now_ms(), &outcome, ret_held, err));
     const struct document *d = *ret_held;
-    int rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, NULL, err) : parts_load_all(d->parts, err);
+    int rc;
+    if (d->type == DOCUMENT_INVENTORY)
+        rc = devices_check_distinct(d, NULL, err);
+    else
+        rc = parts_load_all(d->parts, err);
     return rc == 0 ? 0 : err_wrap(err, rc, "%s", n->source);
 }
 
@@ -68,9 +72,12 @@ static int offer_all(const struct sending *p, struct err *err)
             if (claim.type > DOCUMENT_STATUS && claim.type != DOCUMENT_RECORD)
                 return err_set(err, ERR_USAGE, "%s: a %s cannot be published to the nodes", n->source,
                                document_type_name(claim.type));
-            if (claim.type == type)
-                TRY(type == DOCUMENT_ENVELOPE ? verify_envelope(p->documents->shelf, n, &claim, err)
-                                              : publication_offer(p->documents->shelf, n, &held, err));
+            if (claim.type != type)
+                continue;
+            if (type == DOCUMENT_ENVELOPE)
+                TRY(verify_envelope(p->documents->shelf, n, &claim, err));
+            else
+                TRY(publication_offer(p->documents->shelf, n, &held, err));
         }
     return 0;
 }
@@ -102,8 +109,8 @@ static int check_outage(const struct sending *p, struct err *err)
     if (shelf_find(s, DOCUMENT_ROOT, BYTES_NONE) != p->root && !p->options->allows_outage &&
         guard_root_check(s, change.after->status, true, err) != 0)
         return err_wrap(err, ERR_USAGE,
-                        "nothing was published; give the new root and the documents that it replaces "
-                        "to one `enfilade network publish`");
+                        "nothing was published; give the new root and the documents that it replaces to one `enfilade "
+                        "network publish`");
     if (change.after->status == p->status && change.after->roster == p->roster)
         return 0;
     bool is_urgent = change.after->roster == p->roster && must_reach_all(p);
@@ -187,15 +194,20 @@ int publication_send(struct loader *l, const struct publication_note *notes, siz
 static int send_loaded(const struct loader_source *source, const struct folder *files,
                        const struct publication_options *options, struct err *err)
 {
-    struct loader documents;
     if (files->count == 0)
         return err_set(err, ERR_USAGE, "there is no document to publish in what you named");
+    struct loader documents;
     TRY(loader_open(source, &documents, err));
+
     struct publication_note *notes = calloc(files->count, sizeof(*notes));
-    for (size_t i = 0; notes != NULL && i < files->count; i++)
+    if (notes == NULL) {
+        loader_close(&documents);
+        return err_set(err, ERR_NOMEM, "out of memory");
+    }
+    for (size_t i = 0; i < files->count; i++)
         notes[i] = (struct publication_note){buf_view(&files->at[i]->note), files->at[i]->path};
-    int rc = notes != NULL ? publication_send(&documents, notes, files->count, options, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
+
+    int rc = publication_send(&documents, notes, files->count, options, err);
     free(notes);
     loader_close(&documents);
     return rc;

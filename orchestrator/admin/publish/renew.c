@@ -1,5 +1,6 @@
 /* renew: the next status. */
 #include "orchestrator/admin/publish/renew.h"
+#include "common/base/minmax.h"
 #include "common/documents/devices.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/write.h"
@@ -35,7 +36,8 @@ static void add_document(void *arg, struct document *d)
 {
     struct filling *f = arg;
     bool named = d->type == DOCUMENT_POLICY;
-    if (d->type != DOCUMENT_ROOT && d->type != DOCUMENT_ROSTER && d->type != DOCUMENT_INVENTORY && !named)
+    bool is_single = d->type == DOCUMENT_ROOT || d->type == DOCUMENT_ROSTER || d->type == DOCUMENT_INVENTORY;
+    if (!is_single && !named)
         return;
     if (shelf_find(f->shelf, d->type, named ? bytes_str(d->name) : BYTES_NONE) != d)
         return; /* an older version, kept for envelopes that name it */
@@ -50,7 +52,7 @@ static struct status_entry *find_entry(const struct status *s, const struct stat
     return active_versions_entry(s, e->type, e->name);
 }
 
-/* Whoever holds the one that was named first refuses the other, and everything with it. */
+/* A node that has the text which was named first would refuse the other one, and the status that names it. */
 static int named_otherwise(const struct document *last, const struct status_entry *was, const struct status_entry *is,
                            struct err *err)
 {
@@ -66,7 +68,7 @@ static int named_otherwise(const struct document *last, const struct status_entr
                    (unsigned long long)is->version + 1);
 }
 
-/* What the last status names and the shelf has not, or only an older version of, stays as it was named. */
+/* Keeps each entry of `last` whose document the shelf lacks, or has only in an older version. */
 static int keep_named(struct filling *f, const struct document *last, const struct document *next, bool is_merged,
                       struct err *err)
 {
@@ -75,13 +77,15 @@ static int keep_named(struct filling *f, const struct document *last, const stru
         struct status_entry *mine = find_entry(f->status, e);
         if (!shelf_binds(f->shelf, e->type))
             continue;
-        if (mine == NULL && (e->type != DOCUMENT_POLICY || !status_halts(next, BYTES_NONE, bytes_str(e->name))))
-            add_entry(f, e);
-        else if (mine != NULL && mine->version < e->version)
+        if (mine == NULL) {
+            bool is_halted_policy = e->type == DOCUMENT_POLICY && status_halts(next, BYTES_NONE, bytes_str(e->name));
+            if (!is_halted_policy)
+                add_entry(f, e);
+        } else if (mine->version < e->version) {
             *mine = *e;
-        else if (mine != NULL && !is_merged && mine->version == e->version &&
-                 memcmp(mine->hash, e->hash, HASH_LEN) != 0)
+        } else if (!is_merged && mine->version == e->version && memcmp(mine->hash, e->hash, HASH_LEN) != 0) {
             return named_otherwise(last, e, mine, err);
+        }
     }
     return 0;
 }
@@ -106,13 +110,16 @@ static void revoke_hash(struct status *s, const struct revocation *r)
     s->revocations[s->revocation_count++] = *r;
 }
 
+static bool is_same_halt(const struct halt *a, const struct halt *b)
+{
+    return a->network == b->network && strcmp(a->node, b->node) == 0 && strcmp(a->policy, b->policy) == 0;
+}
+
 static void halt(struct status *s, struct halt h)
 {
-    for (size_t i = 0; i < s->halt_count; i++) {
-        if (s->halts[i].network == h.network && strcmp(s->halts[i].node, h.node) == 0 &&
-            strcmp(s->halts[i].policy, h.policy) == 0)
+    for (size_t i = 0; i < s->halt_count; i++)
+        if (is_same_halt(&s->halts[i], &h))
             return;
-    }
     s->halts[s->halt_count++] = h;
 }
 
@@ -160,7 +167,7 @@ static void lift(struct status *s, const struct halt *h)
 {
     size_t kept = 0;
     for (const struct halt *own = s->halts; own != NULL && own < s->halts + s->halt_count; own++)
-        if (own->network != h->network || strcmp(own->node, h->node) != 0 || strcmp(own->policy, h->policy) != 0)
+        if (!is_same_halt(own, h))
             s->halts[kept++] = *own;
     s->halt_count = kept;
 }
@@ -179,7 +186,7 @@ static bool is_other(const struct document *merged, const struct document *last)
     return last == NULL || memcmp(merged->hash, last->hash, HASH_LEN) != 0;
 }
 
-/* ---- names: a mistyped one would be signed, and stop nobody */
+/* ---- checking names, because a mistyped one would be signed and would stop nobody */
 
 struct names {
     const struct filling *f;
@@ -246,14 +253,14 @@ static int check_name(struct names n, const char *kind, void (*add)(struct names
 {
     buf_init(&n.known, 500);
     add(&n);
-    if (!n.found)
-        err_set(err, ERR_NOT_FOUND, "the documents name no %s '%.70s'; they name:%.*s%s", kind, n.wanted,
-                (int)n.known.len, (const char *)n.known.p,
-                !buf_ok(&n.known)  ? " and more"
-                : n.known.len == 0 ? " none"
-                                   : "");
+    int rc = 0;
+    if (!n.found) {
+        const char *end = n.known.len == 0 ? " none" : "";
+        rc = err_set(err, ERR_NOT_FOUND, "the documents name no %s '%.70s'; they name:%.*s%s", kind, n.wanted,
+                     (int)n.known.len, (const char *)n.known.p, buf_ok(&n.known) ? end : " and more");
+    }
     buf_done(&n.known);
-    return n.found ? 0 : ERR_NOT_FOUND;
+    return rc;
 }
 
 static int check_names(const struct filling *f, const struct status *last, const struct renew_changes *c,
@@ -273,7 +280,7 @@ static int check_names(const struct filling *f, const struct status *last, const
     return 0;
 }
 
-/* Room for what was and what is added. Devices and withdrawals are next_revoked's to fill in. */
+/* Allocates the lists, and copies what stays of `old`. Devices and withdrawals are left to next_revocations.c. */
 static int make_room(struct status *s, const struct status *old, const struct renew_changes *c)
 {
     size_t halts = old != NULL && !c->lift_halts ? old->halt_count : 0;
@@ -321,7 +328,7 @@ static bool lifts_device(const struct renew_changes *c, const char *id)
     return c->lift_revocations;
 }
 
-/* A node knows a device's id by the inventory alone, and uses none that is older than the status says. */
+/* Nodes know a device's id only from the inventory, and accept no inventory older than the status names. */
 static bool drops_device(void *arg, const char *id)
 {
     const struct revoking *r = arg;
@@ -381,8 +388,7 @@ static int withdraw(void *arg, const struct withdrawal *w)
     for (size_t i = 0; i < r->changes->merged_count; i++) {
         uint64_t least = 0;
         TRY(revoked_least_generation(r->changes->merged[i], w->owner, w->envelope, &least, r->next.err));
-        if (least > highest.least_generation)
-            highest.least_generation = least;
+        highest.least_generation = max_u64(highest.least_generation, least);
     }
     return next_revocations_withdraw(&r->next, &highest);
 }
@@ -407,7 +413,7 @@ static int merge_lists(struct revoking *r, const struct document *other, struct 
 static int withdraw_older(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     const struct document *d = e->document;
-    (void)err; /* next_revoked has it */
+    (void)err; /* withdraw sets the same error through r->next */
     struct withdrawal w = {.least_generation = d->version};
     memcpy(w.envelope, d->envelope.id, sizeof(w.envelope));
     memcpy(w.owner, d->envelope.owner, sizeof(w.owner));
@@ -498,7 +504,7 @@ static unsigned higher(unsigned a, unsigned b)
     return a > b ? a : b;
 }
 
-/* The least level that reads it. */
+/* Returns the lowest level at which nodes can read the document. */
 static unsigned level_of(const struct document *d)
 {
     unsigned level = d->type == DOCUMENT_POLICY ? higher(LEVEL_FIRST, d->policy.level) : LEVEL_FIRST;
@@ -517,12 +523,13 @@ static unsigned level_of(const struct document *d)
 
 static int needs_level(const struct status_entry *e, unsigned level, struct err *err)
 {
+    const char *what = e->name;
+    if (e->type == DOCUMENT_ROSTER)
+        what = "with profile 4";
+    else if (e->type == DOCUMENT_INVENTORY)
+        what = "with parts";
     return err_set(err, ERR_VERSION, "%s %s needs level %u: upgrade every node, then `document status --level %u`",
-                   document_type_name(e->type),
-                   e->type == DOCUMENT_ROSTER      ? "with profile 4"
-                   : e->type == DOCUMENT_INVENTORY ? "with parts"
-                                                   : e->name,
-                   level, level);
+                   document_type_name(e->type), what, level, level);
 }
 
 bool renew_stops_something(const struct renew_changes *c)
@@ -556,7 +563,7 @@ static void hold_back_by_level(const struct shelf *s, const struct status *last,
     next->document_count = count;
 }
 
-/* A status puts nothing in force that some node may be unable to read. A network that begins has no older nodes. */
+/* A status must not name a document that some node cannot read. A new network has no older nodes. */
 static int check_levels(const struct shelf *s, bool is_first, struct status *status, struct err *err)
 {
     for (size_t i = 0; i < status->document_count; i++) {
@@ -579,7 +586,10 @@ static void add_documents(struct filling *f, const struct document *last, const 
     size_t count = last->status.document_count, kept = 0;
     for (size_t i = 0; i < f->status->document_count; i++) {
         const struct status_entry e = f->status->documents[i];
-        if (find_entry(&last->status, &e) != NULL || count++ < SHELF_POLICIES_MAX + 3)
+        bool is_new = find_entry(&last->status, &e) == NULL;
+        if (is_new)
+            count++;
+        if (!is_new || count <= SHELF_POLICIES_MAX + 3)
             f->status->documents[kept++] = e;
         else
             (void)fprintf(stderr, "enfilade: held back: policy %s, because the network has too many\n", e.name);
@@ -617,6 +627,50 @@ static uint64_t clock_resets_after(const struct shelf *s, const struct document 
     return (baseline != NULL && baseline->version > last->version ? baseline : last)->status.clock_resets;
 }
 
+/* Fills the lists of the next status `d`. `last` may be NULL. */
+static int fill_status(const struct loader *l, const struct renew_changes *c, const struct document *last,
+                       struct document *d, struct err *err)
+{
+    static const struct status none;
+    const struct status *before = last != NULL ? &last->status : &none;
+    struct filling f = {.documents = l, .shelf = l->shelf, .status = &d->status};
+    if (make_room(&d->status, last != NULL ? before : NULL, c) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    add_documents(&f, last, c);
+    TRY(check_names(&f, before, c, err));
+    apply(&d->status, c);
+    d->status.level = higher(c->level, shelf_level(l->shelf));
+    d->status.clock_resets = clock_resets_after(l->shelf, last);
+    if (last != NULL)
+        TRY(keep_named(&f, last, d, false, err));
+
+    /* Take over what diverged statuses revoke or halt, and only then lift, so that merging cannot undo a lift. */
+    for (size_t i = 0; i < c->merged_count; i++)
+        TRY(merge_status(&d->status, &c->merged[i]->status, c, err));
+    for (size_t i = 0; i < c->lifted_count; i++)
+        lift(&d->status, &c->lifted[i]);
+    for (size_t i = 0; i < c->lifted_node_count; i++)
+        lift_node(&d->status, c->lifted_nodes[i]);
+
+    if (last != NULL) {
+        if (cannot_wait(c))
+            hold_back_by_level(l->shelf, before, &d->status);
+        const struct hold_back_options options = {c->allows_outage, c->is_roster_checked, c->is_approved, c->approval,
+                                                  c->is_emergency};
+        hold_back(l, &options, last, d);
+    }
+
+    /* What some node already uses cannot be held back. */
+    for (size_t i = 0; i < c->merged_count; i++)
+        if (is_other(c->merged[i], last))
+            TRY(keep_named(&f, c->merged[i], d, true, err));
+
+    TRY(check_levels(l->shelf, c->first, &d->status, err));
+    TRY(add_revoked(&f, c, last, d, err));
+    return check_room(&d->status, before, f.full, err);
+}
+
 int renew_status(const struct loader *l, const struct renew_changes *changes, uint64_t now_ms, uint64_t span_ms,
                  struct buf *ret_text, struct err *err)
 {
@@ -628,48 +682,12 @@ int renew_status(const struct loader *l, const struct renew_changes *changes, ui
                          .version = old != NULL ? old->version + 1 : 1,
                          .issued_ms = now_ms / 1000 * 1000,
                          .expires_ms = (now_ms + span_ms) / 1000 * 1000};
-    struct filling f = {.documents = l, .shelf = s, .status = &d.status};
-    static const struct status none;
     if (changes->version != 0)
         d.version = changes->version;
     if (root == NULL)
         return err_set(err, ERR_DOCUMENTS, "there is no root document");
     memcpy(d.network, root->network, sizeof(d.network));
-    int rc = make_room(&d.status, last != NULL ? &last->status : NULL, changes);
-    if (rc != 0) {
-        err_set(err, rc, "out of memory");
-    } else {
-        add_documents(&f, last, changes);
-        rc = check_names(&f, last != NULL ? &last->status : &none, changes, err);
-    }
-    if (rc == 0) {
-        apply(&d.status, changes);
-        d.status.level = higher(changes->level, shelf_level(s));
-        d.status.clock_resets = clock_resets_after(s, last);
-        rc = last != NULL ? keep_named(&f, last, &d, false, err) : 0;
-    }
-    for (size_t i = 0; rc == 0 && i < changes->merged_count; i++)
-        rc = merge_status(&d.status, &changes->merged[i]->status, changes, err);
-    for (size_t i = 0; rc == 0 && i < changes->lifted_count; i++)
-        lift(&d.status, &changes->lifted[i]);
-    for (size_t i = 0; rc == 0 && i < changes->lifted_node_count; i++)
-        lift_node(&d.status, changes->lifted_nodes[i]);
-    if (rc == 0 && last != NULL && cannot_wait(changes))
-        hold_back_by_level(s, &last->status, &d.status);
-    if (rc == 0 && last != NULL)
-        hold_back(l,
-                  &(struct hold_back_options){changes->allows_outage, changes->is_roster_checked, changes->is_approved,
-                                              changes->approval, changes->is_emergency},
-                  last, &d);
-    for (size_t i = 0; rc == 0 && i < changes->merged_count; i++) /* what some node already uses cannot be held back */
-        if (is_other(changes->merged[i], last))
-            rc = keep_named(&f, changes->merged[i], &d, true, err);
-    if (rc == 0)
-        rc = check_levels(s, changes->first, &d.status, err);
-    if (rc == 0)
-        rc = add_revoked(&f, changes, last, &d, err);
-    if (rc == 0)
-        rc = check_room(&d.status, last != NULL ? &last->status : &none, f.full, err);
+    int rc = fill_status(l, changes, last, &d, err);
     if (rc == 0)
         rc = document_write(&d, ret_text, err);
     if (rc == 0)

@@ -187,9 +187,10 @@ int renew_due_status(struct renewal *r, uint64_t span_ms, struct err *err)
     TRY(renew_status(r->documents, &changes, now_ms(), span_ms, &text, err));
     (void)document_ref(last);
     const struct remote *remote = r->documents->remote;
-    bool is_due = status_is_due(last, now_ms()) || names_other_documents(last, buf_view(&text)) ||
-                  (remote != NULL && (remote->status_count > 1 || remote->is_ahead));
-    int rc = is_due ? renew_status_now(r, last, &text, span_ms, err) : 0;
+    bool nodes_disagree = remote != NULL && (remote->status_count > 1 || remote->is_ahead);
+    int rc = 0;
+    if (status_is_due(last, now_ms()) || names_other_documents(last, buf_view(&text)) || nodes_disagree)
+        rc = renew_status_now(r, last, &text, span_ms, err);
     buf_done(&text);
     document_unref(last);
     if (rc != 0 && remote != NULL) /* the documents may not be loaded any more */

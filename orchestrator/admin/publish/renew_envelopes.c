@@ -86,7 +86,8 @@ static int renew_one(void *arg, const struct indexed_envelope *e, struct err *er
         return r->batch_count == BATCH_MAX ? publish_batch(r, err) : 0;
     }
     clock_text(e->document->expires_ms, until);
-    if (r->failed_count++ < NAMED_MAX)
+    r->failed_count++;
+    if (r->failed_count <= NAMED_MAX)
         (void)fprintf(stderr, "enfilade: %s expires at %s and cannot be renewed: %s\n", e->path, until, why.text);
     if (expiry_step(e->document->issued_ms, e->document->expires_ms, r->now_ms) != EXPIRY_FAR) {
         r->counts.urgent++;

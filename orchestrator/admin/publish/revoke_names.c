@@ -1,5 +1,6 @@
 /* revoke_names: finds the names, keys and hashes under which nodes look up revocations. */
 #include "orchestrator/admin/publish/revoke_names.h"
+#include "common/base/cleanup.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "common/evidence/issuer_signers.h"
@@ -161,13 +162,12 @@ static int add_pcrs(struct renew_changes *c, const char *text, struct err *err)
     uint8_t hashes[PCR_SIGNATURE_ENTRIES_MAX][HASH_LEN];
     size_t count = 1;
     if (!is_hex(text, hashes[0])) {
-        struct buf file;
+        CLEANUP(buf_done) struct buf file;
+        TRY(pcr_signature_file_read(text, &file, err));
+
         struct err why = {.code = 0};
-        int rc = pcr_signature_file_read(text, &file, err);
-        if (rc == 0 && pcr_signature_list(buf_view(&file), hashes, &count, &why) != 0)
-            rc = err_set(err, ERR_CONFIG, "%s: %s", text, why.text);
-        buf_done(&file);
-        TRY(rc);
+        if (pcr_signature_list(buf_view(&file), hashes, &count, &why) != 0)
+            return err_set(err, ERR_CONFIG, "%s: %s", text, why.text);
     }
     for (size_t i = 0; i < count; i++)
         TRY(add(c, REVOKED_PCR11, hashes[i], err));

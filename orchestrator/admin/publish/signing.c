@@ -27,10 +27,14 @@ int signing_add_by(struct buf *note, const struct ed25519_signer *signer, const 
     buf_init(&next, NOTE_MAX);
     /* Only the user's name can be malformed. */
     int rc = cli_value(note_sign_by(buf_view(note), name, signer, &next, err), err);
-    buf_done(rc == 0 ? note : &next);
-    if (rc == 0)
-        *note = next;
-    return rc;
+    if (rc != 0) {
+        buf_done(&next);
+        return rc;
+    }
+
+    buf_done(note);
+    *note = next;
+    return 0;
 }
 
 int signing_add(struct buf *note, const char *key_path, const char *name, const struct required_signers *who,
