@@ -43,6 +43,7 @@ void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
     const struct document *status = shelf_last_status(s), *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
     if (status == NULL || roster == NULL)
         return;
+
     const struct {
         const char *what;
         size_t count, limit;
@@ -58,6 +59,7 @@ void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
          "run `enfilade plan --lift-halt node/NAME` for nodes that have left the roster"},
         {"policies, including halted ones", count_policies(&status->status), SHELF_POLICIES_MAX, REUSE_POLICY},
     };
+
     for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
         char text[ERR_TEXT_MAX];
         if (!capacity_is_low(counts[i].count, counts[i].limit))
@@ -73,6 +75,7 @@ void capacity_warn_of_root(const struct document *next, capacity_warn warn, void
     char text[ERR_TEXT_MAX];
     if (!capacity_is_low(next->version, SHELF_ROOTS_UNPAGED) || next->version > SHELF_ROOTS_UNPAGED + 1)
         return;
+
     (void)snprintf(text, sizeof(text),
                    "this change makes root %" PRIu64 ". Programs of release 0.3 and older hold at most %u roots, so "
                    "root %u can lock them out. Upgrade every node and workload before that. A workload that cannot be "
@@ -96,6 +99,7 @@ int capacity_check_roster(const struct shelf *s, const struct document *next, st
     size_t added = 0;
     for (size_t i = 0; i < next->roster.count; i++)
         added += roster_find(roster, bytes_str(next->roster.nodes[i].name)) == NULL;
+
     if (added == 0 || status->status.revocation_count + roster->roster.count + added <= STATUS_LISTED_MAX)
         return 0;
     return err_set(err, ERR_FULL, "the status would have no room to revoke a new node: first %s",

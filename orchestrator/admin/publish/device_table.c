@@ -53,6 +53,7 @@ static uint8_t separator_of(struct bytes line)
     const uint8_t *comment = line.len > 0 ? memchr(line.p, '#', line.len) : NULL;
     if (comment != NULL)
         line.len = (size_t)(comment - line.p);
+
     for (const char *s = ",;\t"; *s != '\0'; s++)
         if (line.len > 0 && memchr(line.p, *s, line.len) != NULL)
             return (uint8_t)*s;
@@ -65,12 +66,14 @@ static size_t cell_end(struct bytes text, uint8_t separator, bool is_extra)
     size_t at = 0;
     while (separator != ' ' && at < text.len && text.p[at] == ' ')
         at++;
+
     while (is_extra && at < text.len && text.p[at] == '"') { /* a doubled quote ends one part and begins the next */
         const uint8_t *close = memchr(text.p + at + 1, '"', text.len - at - 1);
         if (close == NULL)
             return SIZE_MAX;
         at = (size_t)(close - text.p) + 1;
     }
+
     while (at < text.len && text.p[at] != separator && text.p[at] != '\n' && (is_extra || text.p[at] != '#'))
         at++;
     return at;
@@ -91,14 +94,17 @@ static int split(struct bytes *left, uint8_t separator, uint64_t extra, struct c
     struct bytes line = strip(first_line(*left));
     bool has_more = line.len == 0 || line.p[0] != '#';
     ret->count = 0;
+
     for (size_t next = 0; has_more;) {
         bool is_extra = next < CELLS_MAX && (extra >> next & 1) != 0;
         size_t end = cell_end(*left, separator, is_extra);
         if (end == SIZE_MAX)
             return err_set(err, ERR_CONFIG, "the quote that begins column %zu is never closed", next + 1);
+
         struct bytes cell = strip(BYTES(left->p, end));
         has_more = end < left->len && left->p[end] == separator;
         *left = BYTES(left->p + end + has_more, left->len - end - has_more);
+
         if (cell.len == 0 && (separator == ' ' || next == CELLS_MAX))
             continue;
         if (next == CELLS_MAX || (cell.len > CELL_MAX && !is_extra))
@@ -106,6 +112,7 @@ static int split(struct bytes *left, uint8_t separator, uint64_t extra, struct c
                            CELL_MAX);
         add_cell(ret, next++, cell);
     }
+
     size_t rest = first_line(*left).len; /* a comment */
     rest += rest < left->len;
     *left = BYTES(left->p + rest, left->len - rest);
@@ -119,6 +126,7 @@ static void plain_hex(char *cell)
     bool has_colons = len % 3 == 2;
     for (size_t i = 2; has_colons && i < len; i += 3)
         has_colons = cell[i] == ':';
+
     for (size_t i = 0; i < len; i++)
         if (!has_colons || i % 3 != 2)
             cell[kept++] = (char)tolower((unsigned char)cell[i]);
@@ -183,6 +191,7 @@ static bool find_heading(struct table *t, struct bytes *left)
     struct bytes rest = *left;
     uint8_t separator = t->separator != 0 ? t->separator : separator_of(first_line(rest));
     bool is_split = split(&rest, separator, 0, c, NULL) == 0;
+
     if (is_split && is_device(c))
         return false;
     if (is_split && is_heading(c) && count_known(c) == c->count) {
@@ -227,6 +236,7 @@ static int read_heading(struct table *t, struct err *err)
     const struct cells *c = &t->heading;
     for (size_t column = 0; column < COLUMN_COUNT; column++)
         t->cell_of[column] = CELLS_MAX;
+
     for (size_t i = 0; i < c->count; i++) {
         size_t column = column_named(c->at[i]);
         if (column == COLUMN_COUNT)
@@ -236,8 +246,10 @@ static int read_heading(struct table *t, struct err *err)
         else
             t->cell_of[column] = i;
     }
+
     if (t->cell_of[ID] == CELLS_MAX)
         return err_set(err, ERR_CONFIG, "no column is called id");
+
     for (size_t i = 0; t->needs_keys && i < c->count; i++) {
         size_t column = resembled_column(t, c->at[i]);
         if (column < COLUMN_COUNT)
@@ -246,6 +258,7 @@ static int read_heading(struct table *t, struct err *err)
                 "column %zu is called '%s': rename it to %s if it should be read, or to something else if not", i + 1,
                 c->at[i], names[column]);
     }
+
     t->width = c->count;
     t->has_heading = true;
     return 0;
@@ -289,17 +302,21 @@ static int read_device(struct table *t, struct cells *c, struct err *err)
                        t->width);
     if (t->extra != 0)
         TRY(check_extra(t, c, err));
+
     TRY(text_name(id != NULL ? id : "", "id", err));
     memcpy(d.id, id, strlen(id) + 1);
     if (key == NULL && t->needs_keys)
         return err_set(err, ERR_CONFIG, "'%s' has no key; a row is ID KEY [AK [EK [CHIP]]]", id);
+
     if (chip != NULL)
         plain_hex(chip);
     d.chip_id_len = chip != NULL && strlen(chip) <= 2 * sizeof(d.chip_id) ? strlen(chip) / 2 : 0;
+
     TRY(read_hash(key, KEY, d.key_hash, HASH_LEN, err));
     TRY(read_hash(cell_of(t, c, AK), AK, d.ak_hash, HASH_LEN, err));
     TRY(read_hash(cell_of(t, c, EK), EK, d.ek_hash, HASH_LEN, err));
     TRY(read_hash(chip, CHIP, d.chip_id, d.chip_id_len, err));
+
     t->count++;
     if (t->count > PARTS_ROWS_MAX)
         return err_set(err, ERR_CONFIG, "more than %u workloads", PARTS_ROWS_MAX);
@@ -313,6 +330,7 @@ static bool take_separator(struct table *t, struct bytes *left)
     struct bytes line = first_line(*left), said = strip(line);
     if (said.len < 4 || strncasecmp((const char *)said.p, "sep=", 4) != 0 || line.len == left->len)
         return false;
+
     t->separator = said.len > 4 && strchr(",;|", said.p[4]) != NULL ? said.p[4] : 0;
     *left = BYTES(left->p + line.len + 1, left->len - line.len - 1);
     return true;
@@ -326,6 +344,7 @@ static int read_row(struct table *t, struct bytes *left, struct err *err)
         return 0;
     if (is_first && find_heading(t, left))
         return read_heading(t, err);
+
     TRY(split(left, t->separator != 0 ? t->separator : separator_of(first_line(*left)), t->extra, &c, err));
     if (is_first && c.count > 0 && !has_cell(&c, is_hash) && !name_ok(bytes_str(c.at[0])))
         return err_set(err, ERR_CONFIG, "'%s' is not a workload's id, and no column is called id; put # before a title",
@@ -343,6 +362,7 @@ static int read_lines(struct table *t, struct bytes left, const char *path, stru
         for (; at < left.p; at++)
             number += *at == '\n';
     }
+
     if (!buf_ok(t->rows))
         return err_set(err, ERR_NOMEM, "out of memory");
     return t->count > 0 ? 0 : err_set(err, ERR_CONFIG, "%s names no workload", path);

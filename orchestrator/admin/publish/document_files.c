@@ -18,6 +18,7 @@ int document_files_save_parts(struct parts *p, const char *path, struct err *err
             return 0;
         return err_set(err, ERR_DOCUMENTS, "%s is not a regular file, so its parts cannot be stored next to it", path);
     }
+
     (void)snprintf(directory, sizeof(directory), "%.*s", (int)in.len, (const char *)in.p);
     return parts_save(p, directory, now_ms(), err);
 }
@@ -32,8 +33,10 @@ int document_files_copy_parts(const struct shelf *s, struct bytes note, const ch
         shelf_share_parts(s, p);
     if (from != NULL)
         parts_search_near(p, from);
+
     int rc = document_files_save_parts(p, path, &why);
     parts_unref(p);
+
     if (rc == ERR_DOCUMENTS)
         fprintf(stderr, "enfilade: warning: %s\n", why.text);
     return rc == 0 || rc == ERR_DOCUMENTS ? 0 : err_set(err, rc, "%s", why.text);
@@ -46,9 +49,11 @@ int document_files_keep_baseline(const struct shelf *s, enum document_type type,
     char path[PATH_MAX];
     if (baseline == NULL || baseline == shelf_find(s, type, BYTES_NONE))
         return 0;
+
     int n = snprintf(path, sizeof(path), "%s/%s-step.note", directory, document_type_name(type));
     if (n < 0 || n >= PATH_MAX)
         return err_set(err, ERR_TOO_LONG, "%s: path too long", directory);
+
     bool is_saved = file_read(path, NOTE_MAX, &there, NULL) == 0 && bytes_equal(buf_view(&there), baseline->note);
     buf_done(&there);
     if (is_saved)
@@ -65,6 +70,7 @@ static struct path choose_path(const struct loader *l, const struct document *d,
     const char *type = document_type_name(d->type), *dash = d->name[0] != '\0' ? "-" : "";
     bool is_single = d->type != DOCUMENT_ROOT && d->name[0] == '\0';
     (void)snprintf(name, sizeof(name), "%s%s%s.note", type, dash, d->name);
+
     hex_encode(BYTES(d->hash, 4), mark);
     bool is_later_root = d->type == DOCUMENT_ROOT && d != l->pinned_root;
     if (!is_single && (path_exists(directory, name) || is_later_root))
@@ -78,6 +84,7 @@ int document_files_add(const struct loader *l, const struct document *d, const c
         TRY(document_files_keep_baseline(l->shelf, d->type, directory, err));
     if (loader_path_of(l, d, directory) != NULL)
         return 0;
+
     const struct path path = choose_path(l, d, directory);
     TRY(document_files_copy_parts(l->shelf, d->note, NULL, path.text, err));
     return file_write(path.text, d->note, 0644, err);

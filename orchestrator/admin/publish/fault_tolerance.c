@@ -14,6 +14,7 @@ static size_t nodes_to_tolerate_one(const struct document *policy)
             own += t->stages[s].need + 1;
         nodes = own > nodes ? own : nodes;
     }
+
     enum audit_level level = tolerance_audit_level(policy);
     while (level != AUDIT_LOCAL && committee_quorum_for(level, nodes - 1) + 2 > nodes)
         nodes++;
@@ -31,6 +32,7 @@ void fault_tolerance_print(const struct document *policy, const struct shelf *s)
                 policy->name, nodes_to_tolerate_one(policy));
         return;
     }
+
     tolerance_add_policy(&l, policy, roster);
     if (l.bears > 0)
         fprintf(stderr, "enfilade: note: policy %s tolerates up to %d node failure%s: %s\n", policy->name, l.bears,

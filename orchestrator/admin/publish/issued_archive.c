@@ -49,6 +49,7 @@ static int add_certificate(struct reading *r, const char *path, struct bytes pem
                    identity_cert_key_hash(buf_view(&der), one.key) == 0 &&
                    certificate_times(buf_view(&der), &from_ms, &to_ms) == 0;
     buf_done(&der);
+
     if (!is_read)
         return err_set(r->err, ERR_CONFIG, "%s: a certificate cannot be read; repair or remove it", path);
     add(r, one, to_ms);
@@ -65,6 +66,7 @@ static int add_certificates(struct reading *r, const char *path, struct bytes te
     static const char begin[] = "-----BEGIN CERTIFICATE-----", end[] = "-----END CERTIFICATE-----";
     if (find(text, "-----BEGIN ") == NULL) /* DER or UTF-16 must cause an error, unlike a PEM key */
         return add_certificate(r, path, text);
+
     for (const uint8_t *at; (at = find(text, begin)) != NULL;) {
         text = BYTES(at, text.len - (size_t)(at - text.p));
         const uint8_t *to = find(text, end);
@@ -83,6 +85,7 @@ static int add_envelope(struct reading *r, const char *path, struct bytes note)
     int rc = note_text(note, &text, r->err);
     if (rc != 0)
         return err_wrap(r->err, rc, "%s", path);
+
     TRY(document_parse(text, path, &d, r->err));
     if (d->type == DOCUMENT_ENVELOPE) {
         memcpy(one.key, d->envelope.owner, sizeof(one.key));
@@ -124,9 +127,11 @@ static int add_directory(struct reading *r, const char *directory, unsigned dept
 {
     if (depth > DEPTH_MAX)
         return err_set(r->err, ERR_USAGE, "%s: more than %u levels of directories", directory, DEPTH_MAX);
+
     DIR *dir = opendir(directory);
     if (dir == NULL)
         return file_fault(directory, errno, "read", r->err);
+
     int rc = 0;
     for (struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
         char path[PATH_MAX];
@@ -157,6 +162,7 @@ int issued_archive_read(struct issued_archive *e, const char *directory, enum do
     TRY(add_directory(&r, directory, 0));
     if (!buf_ok(&e->records))
         return err_set(err, ERR_FULL, "%s: more than %u files, or not enough memory for them", directory, RECORDS_MAX);
+
     if (e->records.len > 0)
         qsort(e->records.p, e->records.len / sizeof(struct record), sizeof(struct record), compare);
     return 0;
@@ -188,6 +194,7 @@ bool issued_archive_generations_expired(const struct issued_archive *e, const st
     struct record one = {.is_valid = 0};
     memcpy(one.key, w->owner, sizeof(one.key));
     memcpy(one.id, w->envelope, sizeof(one.id));
+
     for (uint64_t generation = 1; generation < w->least_generation; generation++) {
         u64be_put(generation, one.generation);
         if (!has_expired(e, one))

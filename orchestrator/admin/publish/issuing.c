@@ -28,11 +28,13 @@ static int sign_parsed(const struct loader *l, const struct keyring *k, const st
     else
         TRY(next_version_signers(l->shelf, d, &who, err));
     TRY(keyring_sign(k, &who, text, err));
+
     const bool is_changed_inventory = d->type == DOCUMENT_INVENTORY && d->version > 1;
     if (root != NULL && l->is_test_network && (d->type == DOCUMENT_STATUS || is_changed_inventory)) {
         const struct required_signers root_holders = root_role(root);
         TRY(keyring_sign(k, &root_holders, text, err));
     }
+
     return next_version_missing_signers(&who, buf_view(text), ret_missing, err);
 }
 
@@ -82,6 +84,7 @@ int issuing_distribute(const struct loader *l, struct bytes note, struct err *er
     TRY(name_file(&n, err));
     TRY(parts_from_text(note, n.file, &n.parts, err));
     shelf_share_parts(l->shelf, n.parts);
+
     int rc = loader_each_directory(l->network, write_into, &n, err);
     parts_unref(n.parts);
     return rc;
@@ -95,6 +98,7 @@ static int replace_file(const struct loader *l, const struct document *old, cons
     TRY(document_files_keep_baseline(l->shelf, next->type, l->directory, err));
     if (previous != NULL)
         return file_write(previous, next->note, 0644, err);
+
     TRY(name_file(&n, err));
     return write_into(&n, l->directory, err);
 }
@@ -104,6 +108,7 @@ int issuing_publish(struct loader *l, const struct document *old, struct bytes n
 {
     enum shelf_outcome outcome;
     TRY(shelf_offer(l->shelf, note, "the next version", now_ms(), &outcome, ret_held, err));
+
     const struct document *held = *ret_held; /* a policy also has the signatures that the shelf had before */
     if (l->remote != NULL)
         return remote_publish_note(l->remote, held->note, err);

@@ -22,6 +22,7 @@ static int add_file(struct keyring *k, const char *directory, const char *name, 
         return err_set(err, ERR_TOO_LONG, "%s: the path is too long", directory);
     if (k->count == KEYRING_MAX)
         return err_set(err, ERR_FULL, "%s: more than %d keys", directory, KEYRING_MAX);
+
     TRY(user_key_open(path, &k->keys[k->count], err));
     k->count++;
     return 0;
@@ -34,11 +35,13 @@ int keyring_open(const char *directory, struct keyring *ret, struct err *err)
     if (dir == NULL)
         return err_set(err, errno == ENOENT ? ERR_NOT_FOUND : ERR_CONFIG, "%s: cannot be read: %s", directory,
                        strerror(errno));
+
     int rc = 0;
     for (struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;)
         if (is_key_file(e->d_name))
             rc = add_file(ret, directory, e->d_name, err);
     (void)closedir(dir);
+
     if (rc == 0 && ret->count == 0)
         rc = err_set(err, ERR_CONFIG, "%s contains no key: put the signing keys there as *.pem, *.ssh or *.uri files",
                      directory);
@@ -81,6 +84,7 @@ int keyring_open_for(struct loader *l, const char *directory, struct keyring *re
     bool has_connected_key = l->config != NULL && l->config->is_connected && l->config->key != NULL;
     if (directory == NULL && !has_connected_key)
         return err_set(err, ERR_USAGE, "give the directory of the signing keys with --keys");
+
     if (directory != NULL) {
         TRY(keyring_open(directory, ret, err));
     } else {
@@ -89,6 +93,9 @@ int keyring_open_for(struct loader *l, const char *directory, struct keyring *re
     }
     if (l->remote == NULL)
         return 0;
+
+    /* The remote logs in with the status key. If there is none and the remote has no key yet, any role's key will
+     * do. */
     const struct user_key *login = find_holder(ret, l->shelf, ROLE_STATUS);
     for (enum role role = ROLE_ROOT; login == NULL && l->remote->key == NULL && role < ROLE_COUNT; role++)
         login = find_holder(ret, l->shelf, role);
@@ -106,12 +113,14 @@ static int sign_as(const struct keyring *k, const struct note_key *names, size_t
         struct buf next;
         if (key == NULL)
             continue;
+
         buf_init(&next, NOTE_MAX);
         int rc = note_sign_by(buf_view(note), names[i].name, key, &next, err);
         if (rc != 0) {
             buf_done(&next);
             return rc;
         }
+
         buf_done(note);
         *note = next;
         need--;

@@ -27,6 +27,7 @@ static int evaluate(const struct roster *r, const struct node_probe *all, const 
     int rc = 0;
     buf_init(&older, ERR_TEXT_MAX / 2);
     buf_init(&silent, ERR_TEXT_MAX / 2);
+
     for (size_t i = 0; i < r->count; i++) {
         if (all[i].node == NULL || all[i].level >= level)
             continue;
@@ -36,9 +37,11 @@ static int evaluate(const struct roster *r, const struct node_probe *all, const 
                     r->nodes[i].name, level);
             continue;
         }
+
         buf_printf(all[i].level > 0 ? &older : &silent, " %s", r->nodes[i].name);
         rc = all[i].level > 0 || rc == ERR_VERSION ? ERR_VERSION : ERR_UNAVAILABLE;
     }
+
     if (rc == ERR_VERSION)
         (void)err_set(err, rc, "level %u is refused: an older release runs on%.*s; upgrade first", level,
                       (int)older.len, (const char *)older.p);
@@ -59,6 +62,7 @@ int level_check_nodes(const struct client_config *config, const struct shelf *s,
     const bool is_reached = changes->level != LEVEL_FIRST && changes->level < shelf_level(s);
     const unsigned level = changes->level == 0 || is_reached ? shelf_level(s) : changes->level;
     const bool lifts = level > LEVEL_FIRST && roster != NULL && (changes->lift_halts || changes->lift_revocations);
+
     if (level == shelf_level(s) && !lifts)
         return 0;
     if (level < shelf_level(s))
@@ -66,19 +70,22 @@ int level_check_nodes(const struct client_config *config, const struct shelf *s,
                        shelf_level(s));
     if (roster == NULL)
         return err_set(err, ERR_DOCUMENTS, "--level: the roster is missing");
+
     const struct roster *r = &roster->roster;
     struct node_probe *all = calloc(r->count, sizeof(*all));
     if (all == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < r->count; i++) {
         const char *name = r->nodes[i].name;
         bool is_asked = level != shelf_level(s);
-        if (is_excused(last, name, true,
-                       true)) /* a halted or revoked node is asked only if this status lets it return */
+        /* A halted or revoked node is asked only if this status lets it return. */
+        if (is_excused(last, name, true, true))
             is_asked = !is_excused(last, name, !changes->lift_halts, !changes->lift_revocations);
         if (is_asked)
             all[i].node = &r->nodes[i];
     }
+
     int rc = node_probe_run(config, all, r->count, PROBE_MS, err);
     if (rc == 0)
         rc = evaluate(r, all, last, level, err);

@@ -63,6 +63,7 @@ static int check_added(struct merging *m, const struct part_row *row)
     return 0;
 }
 
+/* Fills in a hash that is missing. Returns false if both are present and differ. */
 static bool fill(uint8_t *to, const uint8_t *from, size_t len)
 {
     if (bytes_is_zero(BYTES(to, len)))
@@ -77,11 +78,13 @@ static bool is_same(const uint8_t *a, const uint8_t *b, size_t len)
 
 static int merge(const struct merging *m, struct device *d, const struct device *added)
 {
+    /* Only the same hardware may bring a new key, so that nobody else can take over an enrolled id. */
     bool is_its_hardware = is_same(d->ak_hash, added->ak_hash, HASH_LEN) ||
                            is_same(d->ek_hash, added->ek_hash, HASH_LEN) ||
                            is_same(d->chip_id, added->chip_id, sizeof(d->chip_id));
     if (m->changes->has_new_keys && is_its_hardware)
         memcpy(d->key_hash, added->key_hash, HASH_LEN);
+
     if (d->chip_id_len == 0)
         d->chip_id_len = added->chip_id_len;
     if (memcmp(d->key_hash, added->key_hash, HASH_LEN) == 0 && fill(d->ak_hash, added->ak_hash, HASH_LEN) &&
@@ -98,6 +101,7 @@ static int put(struct merging *m, const struct device *d, bool is_listed)
         device_pack(d, &m->rows);
         return 0;
     }
+
     if (m->listed.count == INVENTORY_LISTED_MAX)
         return err_set(m->err, ERR_FULL,
                        "the inventory is full: more than %d workloads need a network of level %u. Upgrade every node, "
@@ -118,6 +122,7 @@ static int keep(struct merging *m, const struct device *was, bool is_listed)
     struct device d = *was, added;
     if (m->changes->leaves != NULL && m->changes->leaves(m->changes->arg, was))
         return 0;
+
     if (row != NULL) {
         device_unpack(row, &added);
         TRY(merge(m, &d, &added));
@@ -139,10 +144,14 @@ static int merge_all(struct merging *m)
     TRY(devices_index(m->old, NULL, &m->old_ids, m->err));
     for (struct bytes left = m->changes->enrolled; (row = part_row_next(PART_DEVICES, &left)) != NULL;)
         TRY(check_added(m, row));
+
+    /* Keep the workloads that are enrolled already. */
     bool moves = m->changes->leaves != NULL && may_split(m) && old->count > NEXT_LISTED_MAX;
     for (size_t i = 0; i < old->count; i++)
         TRY(keep(m, &old->devices[i], !moves));
     TRY(parts_each(m->old->parts, NULL, keep_row, m, m->err));
+
+    /* Add the new ones. */
     bool lists_new = !may_split(m) || (m->rows.len == 0 && m->listed.count + m->new_count <= NEXT_LISTED_MAX);
     for (struct bytes left = m->changes->enrolled; (row = part_row_next(PART_DEVICES, &left)) != NULL;) {
         struct device d;
@@ -158,6 +167,7 @@ static int write_next(const struct merging *m, struct document *d, struct buf *r
     struct err why = {0};
     d->inventory = m->listed;
     TRY(parts_build(PART_DEVICES, buf_view(&m->rows), &d->parts, m->err));
+
     int rc = devices_check_distinct(d, m->old, &why);
     if (rc != 0)
         return err_set(m->err, rc == ERR_FORMAT ? ERR_DEVICE : rc, "%s", why.text);
@@ -173,10 +183,12 @@ int next_inventory(const struct document *inventory, const struct device_changes
                          .issued_ms = now_ms / 1000 * 1000,
                          .expires_ms = (now_ms + span_ms) / 1000 * 1000};
     memcpy(d.network, inventory->network, sizeof(d.network));
+
     m.old_ids.column = m.ids.column = DEVICE_ID;
     m.keys.column = DEVICE_KEY;
     buf_init(&m.rows, PARTS_PACKED_MAX);
     m.listed.devices = calloc(INVENTORY_LISTED_MAX, sizeof(*m.listed.devices));
+
     int rc = m.listed.devices != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
         rc = merge_all(&m);
@@ -186,6 +198,7 @@ int next_inventory(const struct document *inventory, const struct device_changes
         *ret_parts = d.parts;
     else
         parts_unref(d.parts);
+
     row_set_done(&m.old_ids);
     row_set_done(&m.ids);
     row_set_done(&m.keys);

@@ -35,6 +35,7 @@ static int list_device(struct next_revocations *r, const char *id)
 {
     if (r->next->revocation_count >= STATUS_LISTED_MAX)
         return too_many(r, "revocations");
+
     struct revocation *v = &r->next->revocations[r->next->revocation_count++];
     *v = (struct revocation){.kind = REVOKED_DEVICE};
     words_copy(v->id, sizeof(v->id), id);
@@ -65,6 +66,7 @@ static bool take_room(struct next_revocations *r, uint16_t shard_key)
     if (!r->has_counted && r->last != NULL)
         (void)!parts_each(r->last->parts, NULL, count_row, r, NULL);
     r->has_counted = true;
+
     uint32_t *count = &r->row_counts[part_number(shard_key, PARTS_MAX)];
     if (*count >= PART_ROWS_MAX)
         return false;
@@ -121,6 +123,7 @@ int next_revocations_init(struct next_revocations *r, const struct document *las
     buf_init(&r->added, PARTS_PACKED_MAX);
     if (last == NULL)
         return 0;
+
     const struct status *s = &last->status;
     bool moves = r->drops->moves && next->level >= LEVEL_PARTS && count_listed(s) > NEXT_LISTED_MAX;
     for (size_t i = 0; i < s->revocation_count; i++) {
@@ -132,6 +135,7 @@ int next_revocations_init(struct next_revocations *r, const struct document *las
         else if (!drops_device(r, id))
             TRY(list_device(r, id));
     }
+
     for (size_t i = 0; i < s->withdrawal_count; i++) {
         const struct withdrawal *w = &s->withdrawals[i];
         if (moves && take_room_for_withdrawal(r, w))
@@ -159,6 +163,7 @@ int next_revocations_device(struct next_revocations *r, const char *id)
     int rc = r->drops->device != NULL ? 0 : revoked_check_device(r->last, bytes_str(id), NULL);
     if (rc == ERR_REVOKED || status_revokes(&listed, REVOKED_DEVICE, bytes_str(id)))
         return 0;
+
     if (fits_in_text(r) || !take_room_for_device(r, id))
         return list_device(r, id);
     revoked_pack_device(id, &r->added);
@@ -171,6 +176,7 @@ int next_revocations_withdraw(struct next_revocations *r, const struct withdrawa
     TRY(revoked_least_generation(r->last, w->owner, w->envelope, &least, r->err));
     if (least >= w->least_generation)
         return 0;
+
     for (size_t i = 0; i < r->next->withdrawal_count; i++) {
         struct withdrawal *listed = &r->next->withdrawals[i];
         if (memcmp(listed->envelope, w->envelope, sizeof(w->envelope)) == 0 &&
@@ -179,6 +185,7 @@ int next_revocations_withdraw(struct next_revocations *r, const struct withdrawa
             return 0;
         }
     }
+
     bool is_new = least == 0;
     if (w->least_generation > PART_NUMBER_MAX)
         return list_withdrawal(r, w);
@@ -195,6 +202,7 @@ int next_revocations_parts(struct next_revocations *r, struct parts **ret)
         *ret = r->last != NULL && r->last->parts != NULL ? parts_ref(r->last->parts) : NULL;
         return 0;
     }
+
     TRY(revoked_each_in_parts(r->last, NULL, &keep, r->err));
     buf_put(&r->kept, buf_view(&r->added)); /* of two rows for one envelope, the later wins */
     if (!buf_ok(&r->kept) || !buf_ok(&r->added))

@@ -66,9 +66,11 @@ static int check_newest(const struct shelf *s, const struct document *d, struct 
     const char *type = document_type_name(d->type);
     if (e != NULL && !shelf_binds(s, d->type)) /* the role's keys were replaced since */
         e = NULL;
+
     if (held != NULL && held->version > d->version)
         return err_set(err, ERR_STALE, "this %s is version %" PRIu64 ", and version %" PRIu64 " exists: renew that one",
                        type, d->version, held->version);
+
     bool is_other_text = e != NULL && e->version == d->version && memcmp(e->hash, d->hash, HASH_LEN) != 0;
     if (is_other_text || (e != NULL && e->version > d->version)) {
         char hash[2 * HASH_LEN + 1];
@@ -88,10 +90,12 @@ static struct bytes value_of(struct bytes line, const char *key)
     size_t at = strlen(key), end;
     if (line.len <= at || memcmp(line.p, key, at) != 0)
         return BYTES_NONE;
+
     while (at < line.len && line.p[at] == ' ')
         at++;
     if (at == line.len || line.p[at] != ':')
         return BYTES_NONE;
+
     for (at++; at < line.len && line.p[at] == ' ';)
         at++;
     for (end = at; end < line.len && line.p[end] != ' ';)
@@ -115,6 +119,7 @@ static void put_line(struct bytes line, const struct change *changes, size_t cou
         line = BYTES(old.p + old.len, (size_t)(line.p + line.len - (old.p + old.len)));
         break;
     }
+
     buf_put(out, line);
     buf_str(out, "\n");
 }
@@ -146,24 +151,29 @@ int next_version_text(const struct shelf *s, const struct document *d, uint64_t 
                        "and run `enfilade plan`",
                        d->name);
     TRY(check_newest(s, d, err));
+
     struct document next = {.version = d->version + (d->type != DOCUMENT_ENVELOPE), .issued_ms = now_ms / 1000 * 1000};
     if (d->type == DOCUMENT_POLICY)
         next.version = restore_floor_next(s, d->version);
     if (d->type == DOCUMENT_ENVELOPE && next.issued_ms <= d->issued_ms) /* within a generation, the later date wins */
         next.issued_ms = d->issued_ms + 1000;
+
     next.expires_ms = next.issued_ms + (span_ms != 0 ? span_ms : d->expires_ms - d->issued_ms) / 1000 * 1000;
     next.expires_ms = min_u64(next.expires_ms, SECRET_KIND_NEVER_MS);
     if (d->type == DOCUMENT_ENVELOPE)
         next.expires_ms = secret_kind_expiry_ms(&d->envelope, next.expires_ms);
+
     struct change changes[] = {{.key = "issued"}, {.key = "expires"}, {.key = "version"}};
     clock_text(next.issued_ms, changes[0].value);
     clock_text(next.expires_ms, changes[1].value);
     snprintf(changes[2].value, sizeof(changes[2].value), "%" PRIu64, next.version);
+
     struct cursor c = {d->text};
     struct bytes line;
     buf_init(ret_text, DOCUMENT_MAX);
     while (cursor_line(&c, &line) == 0)
         put_line(line, changes, d->type == DOCUMENT_ENVELOPE ? 2 : 3, ret_text);
+
     int rc;
     if (buf_ok(ret_text))
         rc = check_text(buf_view(ret_text), &next, err);
@@ -195,6 +205,7 @@ int next_version_signers(const struct shelf *s, const struct document *d, struct
                                       [DOCUMENT_POLICY] = ROLE_POLICY,
                                       [DOCUMENT_STATUS] = ROLE_STATUS};
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
+
     *ret = (struct required_signers){.need = 1, .count = 1};
     if (d->type == DOCUMENT_ENVELOPE) {
         ret->keys = find_owner(s, d);
@@ -203,6 +214,7 @@ int next_version_signers(const struct shelf *s, const struct document *d, struct
                            d->envelope.policy_name);
         return 0;
     }
+
     if (root == NULL)
         return err_set(err, ERR_DOCUMENTS, "the root document is missing");
     const struct role_keys *role = &root->root.role[roles[d->type]];

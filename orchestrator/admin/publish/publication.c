@@ -48,6 +48,7 @@ int publication_offer(struct shelf *s, const struct publication_note *n, const s
     if (loader_has_type(n->note, DOCUMENT_INVENTORY) || loader_has_type(n->note, DOCUMENT_STATUS))
         shelf_search_parts_near(s, n->source);
     TRY(shelf_offer(s, n->note, n->source, now_ms(), &outcome, ret_held, err));
+
     const struct document *d = *ret_held;
     int rc;
     if (d->type == DOCUMENT_INVENTORY)
@@ -66,12 +67,14 @@ static int offer_all(const struct sending *p, struct err *err)
             struct document_claim claim;
             if (type != DOCUMENT_ROOT && !loader_has_type(n->note, type))
                 continue;
+
             int rc = document_peek(n->note, &claim, err);
             if (rc != 0)
                 return err_wrap(err, rc, "%s", n->source);
             if (claim.type > DOCUMENT_STATUS && claim.type != DOCUMENT_RECORD)
                 return err_set(err, ERR_USAGE, "%s: a %s cannot be published to the nodes", n->source,
                                document_type_name(claim.type));
+
             if (claim.type != type)
                 continue;
             if (type == DOCUMENT_ENVELOPE)
@@ -104,15 +107,21 @@ static int check_outage(const struct sending *p, struct err *err)
         .phase_count = 1,
         .is_quiet = p->options->is_quiet};
     struct guard_report r;
+
     if (p->status == NULL || p->options->is_checked)
         return 0;
+
     if (shelf_find(s, DOCUMENT_ROOT, BYTES_NONE) != p->root && !p->options->allows_outage &&
         guard_root_check(s, change.after->status, true, err) != 0)
         return err_wrap(err, ERR_USAGE,
                         "nothing was published; give the new root and the documents that it replaces to one `enfilade "
                         "network publish`");
+
     if (change.after->status == p->status && change.after->roster == p->roster)
         return 0;
+
+    /* A status that revokes or halts something is published even if the guard objects, unless the roster changes
+     * too. */
     bool is_urgent = change.after->roster == p->roster && must_reach_all(p);
     int rc = guard_check(&change, &r, err);
     if (rc == 0)
@@ -159,6 +168,7 @@ static int check_and_send(const struct sending *p, struct bytes *texts, struct e
         *p->options->ret_lacks_signatures = true;
     TRY(rc);
     TRY(check_outage(p, err));
+
     for (size_t i = 0; i < p->count; i++)
         texts[i] = p->notes[i].note;
     const struct remote_batch batch = {.notes = texts,
@@ -178,10 +188,12 @@ int publication_send(struct loader *l, const struct publication_note *notes, siz
     struct bytes *texts = calloc(count + 1, sizeof(*texts));
     if (texts == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     p.root = hold(l->shelf, DOCUMENT_ROOT);
     p.roster = hold(l->shelf, DOCUMENT_ROSTER);
     p.status = hold(l->shelf, DOCUMENT_STATUS);
     int rc = check_and_send(&p, texts, err);
+
     document_unref(p.root);
     document_unref(p.roster);
     document_unref(p.status);
@@ -196,6 +208,7 @@ static int send_loaded(const struct loader_source *source, const struct folder *
 {
     if (files->count == 0)
         return err_set(err, ERR_USAGE, "there is no document to publish in what you named");
+
     struct loader documents;
     TRY(loader_open(source, &documents, err));
 
@@ -224,6 +237,7 @@ int publication_send_files(const char *config, const char *key, const char *cons
                                          .skips_bad_envelopes = true};
     const struct loader_source named = {
         .mode = LOADER_UNVERIFIED, .paths = paths, .path_count = count, .keeps_envelopes = true};
+
     struct loader files;
     TRY(loader_open(&named, &files, err));
     folder_sort(&files.files);

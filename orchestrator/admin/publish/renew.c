@@ -41,6 +41,7 @@ static void add_document(void *arg, struct document *d)
         return;
     if (shelf_find(f->shelf, d->type, named ? bytes_str(d->name) : BYTES_NONE) != d)
         return; /* an older version, kept for envelopes that name it */
+
     struct status_entry e = {.type = d->type, .version = d->version};
     words_copy(e.name, sizeof(e.name), named ? d->name : "");
     memcpy(e.hash, d->hash, HASH_LEN);
@@ -77,6 +78,7 @@ static int keep_named(struct filling *f, const struct document *last, const stru
         struct status_entry *mine = find_entry(f->status, e);
         if (!shelf_binds(f->shelf, e->type))
             continue;
+
         if (mine == NULL) {
             bool is_halted_policy = e->type == DOCUMENT_POLICY && status_halts(next, BYTES_NONE, bytes_str(e->name));
             if (!is_halted_policy)
@@ -97,6 +99,7 @@ static void revoke(struct status *s, enum revoked_kind kind, const char *id)
         if (s->revocations[i].kind == kind && strcmp(s->revocations[i].id, id) == 0)
             return;
     }
+
     r->kind = kind;
     words_copy(r->id, sizeof(r->id), id);
     s->revocation_count++;
@@ -129,6 +132,7 @@ static void apply(struct status *s, const struct renew_changes *c)
         revoke(s, REVOKED_NODE, c->revoke_nodes[i]);
     for (size_t i = 0; i < c->revoke_hash_count; i++)
         revoke_hash(s, &c->revoke_hashes[i]);
+
     if (c->halt_network)
         halt(s, (struct halt){.network = true});
     for (size_t i = 0; i < c->halt_node_count; i++) {
@@ -158,6 +162,7 @@ static int merge_status(struct status *s, const struct status *other, const stru
         else if (r->kind != REVOKED_DEVICE)
             revoke_hash(s, r);
     }
+
     if (other->level > s->level)
         s->level = other->level;
     return 0;
@@ -287,12 +292,14 @@ static int make_room(struct status *s, const struct status *old, const struct re
     size_t more_halts = 2 * RENEW_CHANGES_MAX + 1;
     for (size_t i = 0; i < c->merged_count; i++)
         more_halts += c->merged[i]->status.halt_count;
+
     s->documents = calloc(SHELF_POLICIES_MAX + 3, sizeof(*s->documents));
     s->revocations = calloc(STATUS_LISTED_MAX + 2 * RENEW_CHANGES_MAX, sizeof(*s->revocations));
     s->halts = calloc(halts + more_halts, sizeof(*s->halts));
     s->withdrawals = calloc(STATUS_LISTED_MAX, sizeof(*s->withdrawals));
     if (s->documents == NULL || s->revocations == NULL || s->halts == NULL || s->withdrawals == NULL)
         return ERR_NOMEM;
+
     for (size_t i = 0; old != NULL && !c->lift_revocations && i < old->revocation_count; i++)
         if (old->revocations[i].kind != REVOKED_DEVICE)
             s->revocations[s->revocation_count++] = old->revocations[i];
@@ -385,6 +392,7 @@ static int withdraw(void *arg, const struct withdrawal *w)
     struct withdrawal highest = *w;
     if (lifts_withdrawal(r, w))
         return 0;
+
     for (size_t i = 0; i < r->changes->merged_count; i++) {
         uint64_t least = 0;
         TRY(revoked_least_generation(r->changes->merged[i], w->owner, w->envelope, &least, r->next.err));
@@ -434,6 +442,7 @@ static void take_out_hashes(struct revoking *r, const struct document *last, str
     size_t kept = 0;
     if (s->level < LEVEL_REVOKED_ROWS || s->revocation_count <= STATUS_ROUTINE_MAX)
         return;
+
     for (size_t i = 0; i < s->revocation_count; i++) {
         const struct revocation v = s->revocations[i];
         name_text id = "";
@@ -454,13 +463,17 @@ static int revoke_all(struct revoking *r, const struct document *last, struct do
     const struct revoked_drops drops = {drops_devices ? drops_device : NULL, drops_withdrawal, r, .moves = c->compacts};
     struct bytes rows = c->revoke_rows;
     struct device one;
+
     if (c->compacts)
         TRY(check_compacting(r, err));
     if (c->compacts || c->revoke_device_count > 0 || rows.len > 0)
         TRY(devices_index(r->inventory, NULL, &r->ids, err));
+
     take_out_hashes(r, last, &d->status);
     if (!buf_ok(&r->hash_ids))
         return err_set(err, ERR_NOMEM, "out of memory");
+
+    /* Start from the lists of the last status, and add those of the merged ones. */
     TRY(next_revocations_init(&r->next, last, drops_devices || c->lifted_withdrawal_count > 0 ? &drops : NULL,
                               &d->status, err));
     for (size_t at = 0; at < r->hash_ids.len; at += sizeof(name_text))
@@ -468,6 +481,8 @@ static int revoke_all(struct revoking *r, const struct document *last, struct do
     for (size_t i = 0; i < c->merged_count; i++)
         if (is_other(c->merged[i], last))
             TRY(merge_lists(r, c->merged[i], err));
+
+    /* Add what this status revokes or withdraws. */
     for (size_t i = 0; i < c->withdrawal_count; i++)
         TRY(withdraw(r, &c->withdrawals[i]));
     for (size_t i = 0; i < c->revoke_device_count; i++)
@@ -478,6 +493,7 @@ static int revoke_all(struct revoking *r, const struct document *last, struct do
     }
     if (c->withdraw_older)
         TRY(envelope_index_each_of(r->f->documents, has_older, withdraw_older, r, err));
+
     TRY(next_revocations_parts(&r->next, &d->parts));
     if (c->lifted_withdrawal_count > 0 && r->lifted_count == 0)
         return err_set(err, ERR_NOT_FOUND, "the status has no withdrawal of '%s'", c->lifted_withdrawals[0]);
@@ -510,11 +526,13 @@ static unsigned level_of(const struct document *d)
     unsigned level = d->type == DOCUMENT_POLICY ? higher(LEVEL_FIRST, d->policy.level) : LEVEL_FIRST;
     if (d->parts != NULL)
         level = higher(level, LEVEL_PARTS);
+
     for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
         level = higher(level, factors_level(&d->policy.stages[i].factors));
         if (d->policy.stages[i].shares != SHARES_ANYWHERE)
             level = higher(level, LEVEL_SHARES);
     }
+
     for (size_t i = 0; d->type == DOCUMENT_ROSTER && i < d->roster.count; i++)
         if (d->roster.nodes[i].profile == DERIVE_PROFILE_HOST)
             level = higher(level, LEVEL_SHARES);
@@ -583,6 +601,7 @@ static void add_documents(struct filling *f, const struct document *last, const 
     shelf_each(f->shelf, add_document, f);
     if (last == NULL || !cannot_wait(c))
         return;
+
     size_t count = last->status.document_count, kept = 0;
     for (size_t i = 0; i < f->status->document_count; i++) {
         const struct status_entry e = f->status->documents[i];
@@ -594,6 +613,7 @@ static void add_documents(struct filling *f, const struct document *last, const 
         else
             (void)fprintf(stderr, "enfilade: held back: policy %s, because the network has too many\n", e.name);
     }
+
     f->status->document_count = kept;
     f->full = false; /* keep_named adds what is missing of the last status */
 }
@@ -604,6 +624,7 @@ static int check_room(const struct status *s, const struct status *last, bool ha
     bool halts_network = false;
     for (size_t i = 0; i < s->halt_count; i++)
         halts_network = halts_network || s->halts[i].network;
+
     if (has_too_many_policies)
         return err_set(err, ERR_FULL, "too many policies; halt one and remove its document");
     if (s->halt_count > last->halt_count && s->halt_count - halts_network >= HALTS_MAX)
@@ -684,14 +705,17 @@ int renew_status(const struct loader *l, const struct renew_changes *changes, ui
                          .expires_ms = (now_ms + span_ms) / 1000 * 1000};
     if (changes->version != 0)
         d.version = changes->version;
+
     if (root == NULL)
         return err_set(err, ERR_DOCUMENTS, "there is no root document");
     memcpy(d.network, root->network, sizeof(d.network));
+
     int rc = fill_status(l, changes, last, &d, err);
     if (rc == 0)
         rc = document_write(&d, ret_text, err);
     if (rc == 0)
         active_versions_save(l, &d);
+
     shelf_preload_parts(s, d.parts);
     parts_unref(d.parts);
     free(d.status.documents);

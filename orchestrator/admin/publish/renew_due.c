@@ -28,6 +28,7 @@ static void report_failure(struct renewal *r, const struct document *d, int code
     clock_text(d->expires_ms, until);
     fprintf(stderr, "enfilade: %s%s%s, version %" PRIu64 ", expires at %s, and %s\n", document_type_name(d->type),
             d->name[0] != '\0' ? " " : "", d->name, d->version, until, why);
+
     if (expiry_step(d->issued_ms, d->expires_ms, now_ms()) == EXPIRY_FAR)
         return;
     r->urgent_code = code;
@@ -42,18 +43,21 @@ static int sign_and_publish(struct renewal *r, const struct document *old, struc
     const struct document *next = NULL;
     struct buf missing;
     struct err why = {0};
+
     TRY(issuing_sign(l, r->ring, text, &missing, err));
     if (missing.len > 0)
         err_set(&why, ERR_UNAVAILABLE,
                 "renewing it needs the signature of %.*s: run `enfilade document renew` with that key",
                 (int)missing.len, (const char *)missing.p);
     buf_done(&missing);
+
     if (l->network == NULL && shelf_level(l->shelf) >= LEVEL_ONLINE) /* nodes may have filled the directory */
         TRY(next_version_check_consent(old, buf_view(text), err));
     if (why.code != 0 && !l->is_test_network) { /* there the shelf decides whether the signatures suffice */
         report_failure(r, old, why.code, why.text);
         return 0;
     }
+
     TRY(issuing_publish(l, old, buf_view(text), &next, err));
     r->renewed_count++;
     renew_due_print("renewed", next);
@@ -80,11 +84,13 @@ static int renew_one(struct renewal *r, const struct document *d, uint64_t now, 
     struct buf text;
     struct err warning = {0};
     TRY(next_version_text(r->documents->shelf, d, now, 0, &text, err));
+
     int rc = network_precheck_text(buf_view(&text), now, r->documents->is_test_network ? err : &warning);
     if (warning.code != 0) { /* letting a real network's document expire would stop every secret */
         fprintf(stderr, "enfilade: warning: %s\n", warning.text);
         rc = 0;
     }
+
     if (rc == 0)
         rc = sign_and_publish(r, d, &text, err);
     buf_done(&text);
@@ -96,11 +102,14 @@ int renew_due_documents(struct renewal *r, struct err *err)
     struct due due = {.at = NULL};
     uint64_t now = now_ms();
     active_versions_save(r->documents, shelf_last_status(r->documents->shelf)); /* before their files are overwritten */
+
+    /* The first pass counts, and the second takes references, because publishing changes the shelf. */
     next_version_each_due(r->documents->shelf, now, count_due, &due);
     due = (struct due){.max = due.count, .at = calloc(due.count + 1, sizeof(*due.at))};
     if (due.at == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     next_version_each_due(r->documents->shelf, now, count_due, &due);
+
     int rc = 0;
     for (size_t i = 0; i < due.count; i++) {
         struct err why = {0};
@@ -184,8 +193,10 @@ int renew_due_status(struct renewal *r, uint64_t span_ms, struct err *err)
     if (last == NULL)
         return err_set(err, ERR_STATUS, "%s has no status to renew: `enfilade document status` signs the first one",
                        r->documents->directory);
+
     TRY(renew_status(r->documents, &changes, now_ms(), span_ms, &text, err));
     (void)document_ref(last);
+
     const struct remote *remote = r->documents->remote;
     bool nodes_disagree = remote != NULL && (remote->status_count > 1 || remote->is_ahead);
     int rc = 0;
@@ -193,6 +204,7 @@ int renew_due_status(struct renewal *r, uint64_t span_ms, struct err *err)
         rc = renew_status_now(r, last, &text, span_ms, err);
     buf_done(&text);
     document_unref(last);
+
     if (rc != 0 && remote != NULL) /* the documents may not be loaded any more */
         return rc;
     if (remote == NULL)
@@ -209,10 +221,12 @@ int renew_due_envelopes(struct renewal *r, struct err *err)
     loader_unlock(r->documents);
     if (renew_envelopes_exist(r->documents))
         TRY(renew_envelopes(r->documents, r->ring, now_ms(), &counts, err));
+
     r->renewed_count += counts.renewed;
     r->urgent_count += counts.urgent;
     if (counts.urgent > 0)
         r->urgent_code = counts.urgent_code;
+
     if (r->urgent_count == 0)
         return 0;
     return err_set(err, r->urgent_code, "documents that expire soon and could not be renewed here: %zu; see above",

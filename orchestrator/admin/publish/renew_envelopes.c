@@ -38,6 +38,7 @@ static int publish_batch(struct renewing *r, struct err *err)
     struct bytes notes[BATCH_MAX];
     for (size_t i = 0; i < r->batch_count; i++)
         notes[i] = buf_view(&r->batch[i]);
+
     const struct remote_batch batch = {.notes = notes, .count = r->batch_count};
     int rc = batch.count > 0 ? remote_publish(r->remote, &batch, NULL, err) : 0;
     discard_batch(r);
@@ -56,11 +57,13 @@ static int write_next(struct renewing *r, const struct indexed_envelope *e, stru
     struct buf note;
     TRY(next_version_signers(r->shelf, e->document, &who, err));
     TRY(next_version_text(r->shelf, e->document, r->now_ms, 0, &note, err));
+
     size_t unsigned_len = note.len;
     int rc = keyring_sign(r->keys, &who, &note, err);
     if (rc == 0 && note.len == unsigned_len)
         rc = err_set(err, ERR_UNAVAILABLE, "it needs the signature of %s: run `enfilade renew` with that key",
                      who.keys->name);
+
     if (rc == 0 && r->remote == NULL) /* nodes carry the records over themselves */
         rc = repair_record_copy_lines(e->document->note, &note, err);
     if (rc == 0 && r->remote != NULL) {
@@ -80,11 +83,13 @@ static int renew_one(void *arg, const struct indexed_envelope *e, struct err *er
     char until[CLOCK_TEXT_LEN + 1];
     if (e->path == NULL) /* the caller renews those on the shelf */
         return 0;
+
     int rc = write_next(r, e, &why);
     if (rc == 0) {
         r->counts.renewed++;
         return r->batch_count == BATCH_MAX ? publish_batch(r, err) : 0;
     }
+
     clock_text(e->document->expires_ms, until);
     r->failed_count++;
     if (r->failed_count <= NAMED_MAX)
@@ -110,12 +115,14 @@ int renew_envelopes(const struct loader *l, const struct keyring *keys, uint64_t
     if (l->remote != NULL)
         TRY(file_make_folder(directory.text, 0700, err));
     TRY(path_lock(directory.text, LOCK_EX, &lock, err));
+
     int rc = envelope_index_each_of(l, is_due, renew_one, &r, err);
     if (rc == 0)
         rc = publish_batch(&r, err);
     discard_batch(&r);
     (void)close(lock);
     TRY(rc);
+
     if (r.counts.renewed + r.failed_count > 0)
         (void)fprintf(stderr, "enfilade: %s: %zu renewed, %zu due but not renewed\n", directory.text, r.counts.renewed,
                       r.failed_count);

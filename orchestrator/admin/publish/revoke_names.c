@@ -20,6 +20,7 @@ static int add(struct renew_changes *c, enum revoked_kind kind, const uint8_t ha
     for (size_t i = 0; i < c->revoke_hash_count; i++)
         if (c->revoke_hashes[i].kind == kind && memcmp(c->revoke_hashes[i].hash, hash, HASH_LEN) == 0)
             return 0;
+
     if (c->revoke_hash_count == RENEW_CHANGES_MAX)
         return err_set(err, ERR_USAGE, "more than %d keys and hashes at once", RENEW_CHANGES_MAX);
     c->revoke_hashes[c->revoke_hash_count++] = r;
@@ -119,6 +120,7 @@ static int add_signer(struct renew_changes *c, const struct shelf *shelf, const 
     struct note_key key;
     if (note_key_parse(text, &key, NULL) == 0)
         return add(c, REVOKED_APPROVER, key.public, err);
+
     shelf_each(shelf, search_policy, &s);
     if (s.found == NULL)
         return err_set(err, ERR_NOT_FOUND, "no policy here has a signer of builds or issuer keys '%.70s'", text);
@@ -138,10 +140,12 @@ static int add_build(struct renew_changes *c, const struct shelf *shelf, const c
         return err_set(err, ERR_USAGE, "write a build as NAME@VERSION, such as web@41");
     memcpy(name, text, (size_t)(at - text));
     TRY(cli_value(text_u64(at + 1, "the build's version", 1, INT64_MAX, &version, err), err));
+
     struct search s = {.build = name};
     shelf_each(shelf, search_policy, &s);
     if (s.found == NULL)
         return err_set(err, ERR_NOT_FOUND, "no policy here has a build '%s'", name);
+
     build_statement_id(name, version, id);
     return add(c, REVOKED_BUILD, id, err);
 }
@@ -152,6 +156,7 @@ static bool is_hex(const char *text, uint8_t ret[HASH_LEN])
     const char *digits = strncmp(text, "0x", 2) == 0 ? text + 2 : text;
     if (strlen(digits) != sizeof(lower))
         return false;
+
     for (size_t i = 0; i < sizeof(lower); i++)
         lower[i] = (char)tolower((unsigned char)digits[i]);
     return hex_decode(BYTES_OF(lower), ret, HASH_LEN) == 0;
@@ -169,6 +174,7 @@ static int add_pcrs(struct renew_changes *c, const char *text, struct err *err)
         if (pcr_signature_list(buf_view(&file), hashes, &count, &why) != 0)
             return err_set(err, ERR_CONFIG, "%s: %s", text, why.text);
     }
+
     for (size_t i = 0; i < count; i++)
         TRY(add(c, REVOKED_PCR11, hashes[i], err));
     return 0;
@@ -182,6 +188,7 @@ int revoke_names_add(const struct shelf *s, enum revoke_kind kind, const char *n
     const bool concerns_builds = kind == REVOKE_SIGNER || kind == REVOKE_BUILD || kind == REVOKE_PCR11;
     if (concerns_builds && shelf_level(s) < LEVEL_BUILDS)
         return err_set(err, ERR_VERSION, "builds can be revoked only in a network of level %u", LEVEL_BUILDS);
+
     switch (kind) {
     case REVOKE_WORKLOAD:
         return add_name(changes->revoke_devices, &changes->revoke_device_count, name, err);
@@ -208,6 +215,7 @@ bool revoke_names_is_known(const struct shelf *s, enum revoke_kind kind, const c
     struct search signer = {.signer = name};
     struct device device;
     struct err ignored = {0};
+
     switch (kind) {
     case REVOKE_WORKLOAD:
         return (inventory != NULL && devices_by_id(inventory, bytes_str(name), &device, &ignored) == 0) ||

@@ -42,6 +42,7 @@ int signing_add(struct buf *note, const char *key_path, const char *name, const 
 {
     struct user_key key;
     TRY(user_key_open(key_path, &key, err));
+
     int rc = name == NULL ? name_key(who, key.signer.public, key_path, &name, err) : 0;
     if (rc == 0)
         rc = signing_add_by(note, &key.signer, name, err);
@@ -55,6 +56,7 @@ int signing_add_all(struct buf *note, const struct cli_list *keys, const struct 
     if (names->count != 0 && names->count != keys->count)
         return err_set(err, ERR_USAGE, "%zu keys and %zu names: give each key its name, or none", keys->count,
                        names->count);
+
     for (size_t i = 0; i < keys->count; i++)
         TRY(signing_add(note, keys->at[i], names->count > 0 ? names->at[i] : NULL, who, err));
     return 0;
