@@ -1,5 +1,6 @@
 /* bridge_keys: compares the two secrets of a key, without opening either. */
 #include "orchestrator/admin/remote/bridge_keys.h"
+#include "common/base/cleanup.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "proto/level.h"
@@ -49,42 +50,40 @@ static int is_encrypting(struct remote *r, const struct document *d, bool *ret, 
         *ret = has_kind(d, SECRET_KIND_ENCRYPTING);
         return 0;
     }
+    CLEANUP(remote_envelopes_done) struct remote_envelopes all = {0};
+    TRY(remote_envelopes_list_all(r, d->envelope.owner, NULL, &all, NULL, err));
+
     struct copy_search search = {.name = d->envelope.secret_name};
-    struct remote_envelopes all = {0};
-    int rc = remote_envelopes_list_all(r, d->envelope.owner, NULL, &all, NULL, err);
-    if (rc == 0)
-        rc = remote_batches_fetch(r, all.at, all.count, look_for_copy, &search, err);
-    remote_envelopes_done(&all);
+    TRY(remote_batches_fetch(r, all.at, all.count, look_for_copy, &search, err));
     *ret = search.is_found;
-    return rc;
+    return 0;
 }
 
 /* Nobody could check that a second value with the same id is the same key. */
 static int check_id_is_new(struct remote *r, const char *name, const char *id, struct err *err)
 {
-    struct remote_secret all = {0};
-    int rc = get_by_name(r, r->key->signer.public, name, &all, err);
-    for (size_t i = 0; rc == 0 && i < all.count; i++)
+    CLEANUP(remote_secret_done) struct remote_secret all = {0};
+    TRY(get_by_name(r, r->key->signer.public, name, &all, err));
+
+    for (size_t i = 0; i < all.count; i++)
         if (strcmp(all.envelopes[i]->envelope.bridge_key, id) == 0)
-            rc = err_set(err, ERR_USAGE,
-                         "'%s' has had this key of enfilade-bridge before, so nothing was stored. `enfilade secret "
-                         "rollback` makes an earlier key current",
-                         name);
-    remote_secret_done(&all);
-    return rc;
+            return err_set(err, ERR_USAGE,
+                           "'%s' has had this key of enfilade-bridge before, so nothing was stored. `enfilade secret "
+                           "rollback` makes an earlier key current",
+                           name);
+    return 0;
 }
 
 static int check_copy_exists(struct remote *r, const char *copy_name, struct err *err)
 {
-    struct remote_secret copy = {0};
-    int rc = get_by_name(r, r->key->signer.public, copy_name, &copy, err);
-    if (rc == 0 && !has_kind(copy.current, SECRET_KIND_DECRYPTING))
-        rc = err_set(
+    CLEANUP(remote_secret_done) struct remote_secret copy = {0};
+    TRY(get_by_name(r, r->key->signer.public, copy_name, &copy, err));
+    if (!has_kind(copy.current, SECRET_KIND_DECRYPTING))
+        return err_set(
             err, ERR_USAGE,
             "the value is a key of enfilade-bridge, so store or restore its copy '%s' first. Nothing was stored",
             copy_name);
-    remote_secret_done(&copy);
-    return rc;
+    return 0;
 }
 
 int bridge_keys_check_put(struct remote *r, const char *name, const struct remote_secret *held, struct bytes value,
@@ -94,7 +93,6 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
     const struct document *previous = held->latest;
     const bool is_key = secret_kind_read_value(value, copy_name);
     const bool has_marks = shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS;
-    bool was_encrypting = false;
     if (has_kind(previous, SECRET_KIND_DECRYPTING))
         return err_set(err, ERR_USAGE,
                        "'%s' is a key of enfilade-bridge, and data may depend on it, so nothing was stored%s", name,
@@ -107,6 +105,7 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
             memcpy(ret->mark, secret_kind_id_in(copy_name), SECRET_KIND_ID_LEN);
         return 0;
     }
+    bool was_encrypting = false;
     TRY(is_encrypting(r, previous, &was_encrypting, err));
     if (was_encrypting)
         return err_set(err, ERR_USAGE,
@@ -156,15 +155,14 @@ static int check_not_current(const char *copy_name, const char *name, const stru
 int bridge_keys_check_destroy(struct remote *r, const struct remote_secret *held, struct err *err)
 {
     const struct envelope *copy = find_last_copy(held);
-    struct remote_secret encrypting = {0};
-    char name[SECRET_NAME_MAX + 1];
     if (copy == NULL)
         return 0;
+
+    char name[SECRET_NAME_MAX + 1];
     (void)snprintf(name, sizeof(name), "%.*s", (int)(strlen(copy->secret_name) - SECRET_KIND_ID_LEN - 1),
                    copy->secret_name);
-    int rc = get_by_name(r, copy->owner, name, &encrypting, err);
-    if (rc == 0)
-        rc = check_not_current(copy->secret_name, name, &encrypting, err);
-    remote_secret_done(&encrypting);
-    return rc;
+
+    CLEANUP(remote_secret_done) struct remote_secret encrypting = {0};
+    TRY(get_by_name(r, copy->owner, name, &encrypting, err));
+    return check_not_current(copy->secret_name, name, &encrypting, err);
 }

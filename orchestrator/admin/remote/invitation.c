@@ -32,8 +32,9 @@ static int parse_addresses(char *list, struct invitation *ret, struct err *err)
     for (const char *one; (one = strsep(&list, ",")) != NULL;) {
         if (ret->address_count == INVITATION_ADDRESSES_MAX)
             return malformed("it has too many addresses", err);
-        if (!parse_address(one, ret->addresses[ret->address_count++]))
+        if (!parse_address(one, ret->addresses[ret->address_count]))
             return malformed("an address is not of the form HOST:PORT", err);
+        ret->address_count++;
     }
     return 0;
 }

@@ -37,13 +37,24 @@ static struct document *verify_record(const struct remote *r, struct bytes note,
     struct document *d = NULL;
     char id[2 * ENVELOPE_ID_LEN + 1];
     hex_encode(BYTES_OF(wanted->id), id);
-    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_RECORD || strcmp(claim.name, id) != 0 ||
-        claim.version < wanted->generation || document_open(note, trust, "the network", &d, NULL) != 0)
+    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_RECORD)
+        return NULL;
+    if (strcmp(claim.name, id) != 0 || claim.version < wanted->generation)
+        return NULL;
+
+    if (document_open(note, trust, "the network", &d, NULL) != 0)
         return NULL;
     if (owner_record_is_for(d, wanted->owner, wanted->id))
         return d;
     document_unref(d);
     return NULL;
+}
+
+static bool is_wanted_version(const struct document *d, const struct remote_envelope *wanted)
+{
+    return d->envelope.origin == wanted->origin && d->version == wanted->generation &&
+           memcmp(d->envelope.id, wanted->id, ENVELOPE_ID_LEN) == 0 &&
+           memcmp(d->envelope.owner, wanted->owner, ED25519_PUBLIC_LEN) == 0;
 }
 
 /* Returns a new reference, or NULL. */
@@ -56,9 +67,7 @@ static struct document *verify(const struct remote *r, struct bytes note, const 
     shelf_each(r->shelf, try_policy, &v);
     const struct document *d = v.envelope;
     struct document *effective = NULL;
-    bool has_origin = d != NULL && wanted->origin == d->envelope.origin;
-    if (has_origin && d->version == wanted->generation && memcmp(d->envelope.id, wanted->id, ENVELOPE_ID_LEN) == 0 &&
-        memcmp(d->envelope.owner, wanted->owner, ED25519_PUBLIC_LEN) == 0)
+    if (d != NULL && is_wanted_version(d, wanted))
         (void)!repair_apply(d, shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE), shelf_last_status(r->shelf),
                             &effective);
     document_unref(v.envelope);
@@ -213,7 +222,9 @@ static int fetch_round(struct fetching *f, bool is_patient, size_t *ret_asked, s
     struct remote *r = f->remote;
     size_t asked = 0;
     for (size_t i = 0; i < r->count; i++) {
-        bool is_asked = r->nodes[i]->is_voter && !f->sources[i].has_failed && assign(f, i);
+        bool is_asked = r->nodes[i]->is_voter && !f->sources[i].has_failed;
+        if (is_asked)
+            is_asked = assign(f, i);
         f->questions[i] = is_asked ? &f->sources[i].question : NULL;
         asked += is_asked;
     }
@@ -270,8 +281,11 @@ int remote_batches_fetch(struct remote *r, const struct remote_envelope *wanted,
     f.progress = calloc(count + 1, sizeof(*f.progress));
     f.sources = calloc(r->count, sizeof(*f.sources));
     f.questions = calloc(r->count, sizeof(*f.questions));
-    bool has_memory = f.progress != NULL && f.sources != NULL && f.questions != NULL;
-    int rc = has_memory ? fetch_all(&f, err) : err_set(err, ERR_NOMEM, "out of memory");
+    int rc;
+    if (f.progress != NULL && f.sources != NULL && f.questions != NULL)
+        rc = fetch_all(&f, err);
+    else
+        rc = err_set(err, ERR_NOMEM, "out of memory");
     free(f.progress);
     free(f.sources);
     free(f.questions);

@@ -3,7 +3,9 @@
  * The directory is an ordinary directory of documents, which the loader and a workload can read. Statuses that await a
  * merge would conflict there, so their files are hidden. */
 #include "orchestrator/admin/remote/remote_cache.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/prefix.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/base/path.h"
@@ -65,16 +67,17 @@ typedef void (*visit_note)(void *arg, const char *path, const char *name, struct
 static void each_file(const char *directory, visit_note visit, void *arg)
 {
     DIR *dir = opendir(directory);
-    for (const struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
+    if (dir == NULL)
+        return;
+
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
         const struct path path = path_in(directory, e->d_name);
-        bool is_unmerged = strncmp(e->d_name, UNMERGED_PREFIX, strlen(UNMERGED_PREFIX)) == 0;
-        struct buf note = {0};
+        bool is_unmerged = bytes_start_with(bytes_str(e->d_name), UNMERGED_PREFIX);
+        CLEANUP(buf_done) struct buf note = {0};
         if (folder_is_document_name(e->d_name + is_unmerged) && file_read(path.text, NOTE_MAX, &note, NULL) == 0)
             visit(arg, path.text, e->d_name, buf_view(&note));
-        buf_done(&note);
     }
-    if (dir != NULL)
-        (void)closedir(dir);
+    (void)closedir(dir);
 }
 
 static void add_file(void *candidates, const char *path, const char *name, struct bytes note)
@@ -148,7 +151,7 @@ static void remove_if_obsolete(void *arg, const char *path, const char *name, st
         if (strcmp((const char *)w->names.p + at, name) == 0)
             return;
     for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
-        if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0)
+        if (bytes_start_with(bytes_str(name), prefixes[i]))
             (void)unlink(path);
 }
 
@@ -167,11 +170,12 @@ int remote_cache_write(const char *directory, const struct remote_state *state, 
 
 static bool is_same_endpoint(const struct roster_node *a, const struct roster_node *b)
 {
-    for (size_t i = 0; a->address_count == b->address_count && i < a->address_count; i++)
+    if (a->address_count != b->address_count)
+        return false;
+    for (size_t i = 0; i < a->address_count; i++)
         if (strcmp(a->addresses[i], b->addresses[i]) != 0)
             return false;
-    return a->address_count == b->address_count &&
-           bytes_equal(BYTES(a->identity.der, a->identity.len), BYTES(b->identity.der, b->identity.len));
+    return bytes_equal(BYTES(a->identity.der, a->identity.len), BYTES(b->identity.der, b->identity.len));
 }
 
 static struct remote_node *find_same_node(const struct remote *r, const struct roster_node *entry)
@@ -200,15 +204,18 @@ static int adopt_roster(struct remote *r, struct document *roster, struct err *e
 {
     const size_t count = roster->roster.count;
     struct remote_node **nodes = calloc(count + 1, sizeof(*nodes));
-    for (size_t i = 0; nodes != NULL && i < count; i++) {
-        nodes[i] = find_same_node(r, &roster->roster.nodes[i]);
-        if (nodes[i] == NULL && (nodes[i] = remote_node_new(r, &roster->roster.nodes[i])) == NULL) {
-            free_nodes_except(nodes, i, r->nodes, r->count);
-            nodes = NULL;
-        }
-    }
     if (nodes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
+    for (size_t i = 0; i < count; i++) {
+        nodes[i] = find_same_node(r, &roster->roster.nodes[i]);
+        if (nodes[i] == NULL)
+            nodes[i] = remote_node_new(r, &roster->roster.nodes[i]);
+        if (nodes[i] == NULL) {
+            free_nodes_except(nodes, i, r->nodes, r->count);
+            return err_set(err, ERR_NOMEM, "out of memory");
+        }
+    }
     free_nodes_except(r->nodes, r->count, nodes, count);
     for (size_t i = 0; i < count; i++) {
         nodes[i]->connection->entry = &roster->roster.nodes[i];
@@ -270,22 +277,20 @@ static int adopt(struct remote *r, struct remote_state *state, struct err *err)
 static int rebuild(struct remote *r, struct remote_candidates *candidates, struct remote_state_rules rules, bool writes,
                    struct err *err)
 {
-    struct remote_state state = remote_cache_state(r);
+    const struct remote_state current = remote_cache_state(r);
     rules.network = r->network;
     rules.root_hash = r->private->root_hash;
     rules.cache = r->config != NULL ? r->config->documents : NULL;
     if (r->shelf != NULL)
-        remote_state_each(&state, add_held, candidates);
+        remote_state_each(&current, add_held, candidates);
     if (rules.cache != NULL)
         each_file(rules.cache, add_file, candidates);
     rules.majority = count_holders(r, candidates) ? r->majority : 0;
-    int rc = remote_state_build(candidates, &rules, &state, err);
-    if (rc == 0 && writes)
-        rc = remote_cache_write(rules.cache, &state, err);
-    if (rc == 0)
-        rc = adopt(r, &state, err);
-    remote_state_done(&state);
-    return rc;
+    CLEANUP(remote_state_done) struct remote_state state = {.shelf = NULL};
+    TRY(remote_state_build(candidates, &rules, &state, err));
+    if (writes)
+        TRY(remote_cache_write(rules.cache, &state, err));
+    return adopt(r, &state, err);
 }
 
 static int rebuild_locked(struct remote *r, struct remote_candidates *candidates, struct remote_state_rules rules,
@@ -309,7 +314,7 @@ int remote_cache_update(struct remote *r, struct remote_candidates *candidates, 
 
 int remote_cache_take_introductions(struct remote *r, struct err *err)
 {
-    struct remote_candidates candidates = {.count = 0};
+    CLEANUP(remote_candidates_done) struct remote_candidates candidates = {.count = 0};
     for (size_t i = 0; i < r->count; i++) {
         const struct message *answer = r->nodes[i]->answer;
         for (size_t k = 0; answer != NULL && k < answer->documents.notes.count && k <= SHELF_ROOTS_UNPAGED; k++) {
@@ -321,21 +326,15 @@ int remote_cache_take_introductions(struct remote *r, struct err *err)
         }
         remote_roots_add_missing(r, r->nodes[i], &candidates);
     }
-    int rc = remote_cache_update(r, &candidates, (struct remote_state_rules){.arg = NULL}, err);
-    remote_candidates_done(&candidates);
-    return rc;
+    return remote_cache_update(r, &candidates, (struct remote_state_rules){.arg = NULL}, err);
 }
 
 int remote_cache_load(struct remote *r, struct err *err)
 {
-    struct remote_candidates candidates = {.count = 0};
-    struct buf root;
-    int rc = file_read(r->config->root, NOTE_MAX, &root, err);
-    if (rc == 0) {
-        (void)remote_candidates_add(&candidates, buf_view(&root), false);
-        rc = rebuild_locked(r, &candidates, (struct remote_state_rules){.arg = NULL}, false, err);
-    }
-    buf_done(&root);
-    remote_candidates_done(&candidates);
-    return rc;
+    CLEANUP(buf_done) struct buf root;
+    TRY(file_read(r->config->root, NOTE_MAX, &root, err));
+
+    CLEANUP(remote_candidates_done) struct remote_candidates candidates = {.count = 0};
+    (void)remote_candidates_add(&candidates, buf_view(&root), false);
+    return rebuild_locked(r, &candidates, (struct remote_state_rules){.arg = NULL}, false, err);
 }

@@ -129,17 +129,20 @@ static int set_key(const char *path, const char *key, struct err *err)
     struct buf text;
     TRY(config_edit_read(path, &text, err));
     int rc = set_quoted("key", key, &text, err);
-    if (rc == 0)
-        return config_edit_write(path, &text, err);
-    buf_done(&text);
-    return rc;
+    if (rc != 0) {
+        buf_done(&text);
+        return rc;
+    }
+    return config_edit_write(path, &text, err);
 }
 
 static int update(const struct remote_config *c, const struct document *root, struct err *err)
 {
     TRY(fill_cache(c->existing->documents, c->shelf, err));
     TRY(remote_config_pin(c->path, root, err));
-    return c->key != NULL ? set_key(c->path, c->key, err) : 0;
+    if (c->key != NULL)
+        TRY(set_key(c->path, c->key, err));
+    return 0;
 }
 
 int remote_config_write(const struct remote_config *c, struct err *err)

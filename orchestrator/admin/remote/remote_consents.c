@@ -1,6 +1,7 @@
 /* remote_consents: sends the action CONSENTS of a repair to all HSM nodes at once. */
 #include "orchestrator/admin/remote/remote_consents.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/repair.h"
 #include "proto/level.h"
@@ -22,7 +23,7 @@ static void take_answer(const struct remote_node *n, struct remote_consents *con
         memcpy(c->node, n->name, sizeof(c->node));
         memcpy(c->pair.replaced, m->replaced.p, m->replaced.len);
         memcpy(c->pair.successor, m->successor.p, m->successor.len);
-        c->given_ms = m->given_ms < clock_system_now_ms() ? m->given_ms : clock_system_now_ms();
+        c->given_ms = min_u64(m->given_ms, clock_system_now_ms());
     }
 }
 

@@ -1,6 +1,7 @@
 /* remote_envelopes: merges the nodes' lists of envelopes, applies the owners' records, and caches the result. */
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "common/base/file.h"
+#include "common/base/minmax.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/repair.h"
 #include "common/documents/revoked.h"
@@ -42,7 +43,8 @@ static int take_entry(struct listing *l, size_t node, const struct msg_secret_ve
                                 .delete_ms = v->delete_ms,
                                 .holder_count = node,
                                 .is_record = is_record};
-    if (++l->counts[node] > REMOTE_ENVELOPES_PER_NODE_MAX)
+    l->counts[node]++;
+    if (l->counts[node] > REMOTE_ENVELOPES_PER_NODE_MAX)
         return err_set(err, ERR_FULL, "it lists too many secrets");
     if (!is_as_requested(l->request, v))
         return err_set(err, ERR_FORMAT, "its list does not match the request");
@@ -92,13 +94,15 @@ static int compare_secrets(const struct remote_envelope *a, const struct remote_
 static int compare_versions(const struct remote_envelope *a, const struct remote_envelope *b)
 {
     int order = compare_secrets(a, b);
-    if (order == 0 && a->is_record != b->is_record)
+    if (order != 0)
+        return order;
+    if (a->is_record != b->is_record)
         return a->is_record ? -1 : 1;
-    if (order == 0 && a->origin != b->origin)
+    if (a->origin != b->origin)
         return a->origin > b->origin ? -1 : 1;
-    if (order == 0 && a->generation != b->generation)
+    if (a->generation != b->generation)
         return a->generation > b->generation ? -1 : 1;
-    return order != 0 ? order : memcmp(a->hash, b->hash, HASH_LEN);
+    return memcmp(a->hash, b->hash, HASH_LEN);
 }
 
 static int compare_entries(const void *x, const void *y)
@@ -116,14 +120,20 @@ static struct remote_envelope merge_copies(const struct remote_envelope *all, si
     struct remote_envelope e = all[*next];
     size_t previous = SIZE_MAX;
     e.holder_count = 0;
-    for (; *next < count && compare_versions(&e, &all[*next]) == 0 &&
-           memcmp(e.repairs, all[*next].repairs, HASH_LEN) == 0;
-         (*next)++) {
-        e.holder_count += all[*next].holder_count != previous;
-        previous = all[*next].holder_count;
-        e.holders |= remote_batches_bit(previous);
-        if (all[*next].delete_ms != 0 && (e.delete_ms == 0 || all[*next].delete_ms < e.delete_ms))
-            e.delete_ms = all[*next].delete_ms;
+    for (; *next < count; (*next)++) {
+        const struct remote_envelope *copy = &all[*next];
+        if (compare_versions(&e, copy) != 0 || memcmp(e.repairs, copy->repairs, HASH_LEN) != 0)
+            break;
+
+        /* A node counts once, however often it lists the envelope. */
+        const size_t node = copy->holder_count;
+        if (node != previous)
+            e.holder_count++;
+        previous = node;
+        e.holders |= remote_batches_bit(node);
+
+        if (copy->delete_ms != 0 && (e.delete_ms == 0 || copy->delete_ms < e.delete_ms))
+            e.delete_ms = copy->delete_ms;
     }
     return e;
 }
@@ -264,7 +274,7 @@ int remote_envelopes_state(const struct remote *r, const struct remote_envelopes
     for (size_t i = 0; i < r->status_count; i++) {
         uint64_t least = 0;
         TRY(revoked_least_generation(r->statuses[i], owner, id, &least, err));
-        ret->blocked_below = least > ret->blocked_below ? least : ret->blocked_below;
+        ret->blocked_below = max_u64(least, ret->blocked_below);
     }
     return 0;
 }
@@ -397,15 +407,20 @@ static void remove_unlisted(const char *directory, const struct remote_envelopes
 {
     const size_t digits = (size_t)2 * HASH_LEN;
     DIR *dir = opendir(directory);
-    for (const struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
+    if (dir == NULL)
+        return;
+
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
         struct remote_envelope key = {.generation = 0};
-        if (strlen(e->d_name) > digits && strcmp(e->d_name + digits, FILE_SUFFIX) == 0 &&
-            hex_decode(BYTES(e->d_name, digits), key.hash, HASH_LEN) == 0 &&
-            (list->count == 0 || bsearch(&key, list->at, list->count, sizeof(key), compare_names) == NULL))
+        if (strlen(e->d_name) <= digits || strcmp(e->d_name + digits, FILE_SUFFIX) != 0)
+            continue;
+        if (hex_decode(BYTES(e->d_name, digits), key.hash, HASH_LEN) != 0)
+            continue;
+
+        if (list->count == 0 || bsearch(&key, list->at, list->count, sizeof(key), compare_names) == NULL)
             (void)unlinkat(dirfd(dir), e->d_name, 0);
     }
-    if (dir != NULL)
-        (void)closedir(dir);
+    (void)closedir(dir);
 }
 
 int remote_envelopes_sync(struct remote *r, struct err *err)

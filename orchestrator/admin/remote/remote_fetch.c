@@ -1,5 +1,6 @@
 /* remote_fetch: asks a few of a document's holders at once, so that one of them can neither withhold nor delay it. */
 #include "orchestrator/admin/remote/remote_fetch.h"
+#include "common/base/cleanup.h"
 #include "common/dial/fetch.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/remote/remote_cache.h"
@@ -89,8 +90,9 @@ static void want_listed(struct fetching *f, const struct remote_node *n, bool po
         const struct msg_document_version *e = &n->view->view.documents.at[i];
         enum document_type type = document_type_from(e->type);
         bool is_too_new = type == DOCUMENT_ROOT && f->root_version_max != 0 && e->version > f->root_version_max;
-        if ((type == DOCUMENT_POLICY) != policies || is_too_new || !is_missing(f->remote, n, e) ||
-            !assign(f, q, e->hash.p))
+        if ((type == DOCUMENT_POLICY) != policies || is_too_new || !is_missing(f->remote, n, e))
+            continue;
+        if (!assign(f, q, e->hash.p))
             continue;
         if (type == DOCUMENT_ROOT)
             add_want(q, type, bytes_str(f->root_page), BYTES_NONE);
@@ -143,9 +145,10 @@ static struct remote_round plan_round(struct fetching *f, bool is_first, size_t 
         listed += q->listed_count;
     }
     *ret_asked = asked;
+    const bool may_skip_one = asked > 0 && (usable > r->majority || listed == 0);
     return (struct remote_round){.questions = f->questions,
                                  .expected = MESSAGE_DOCUMENTS,
-                                 .need = asked - (asked > 0 && (usable > r->majority || listed == 0)),
+                                 .need = may_skip_one ? asked - 1 : asked,
                                  .waits_for_all = true,
                                  .grace_ms = asked == 1 ? REMOTE_FETCH_GRACE_MS : 0,
                                  .limit_ms = REMOTE_TRANSFER_MS};
@@ -173,7 +176,9 @@ static void fetch_parts_from(struct remote *r, struct remote_node *n, const stru
         q.question.get_documents.wants.at = q.wants;
         for (size_t i = 0; i < count; i++)
             add_want(&q, d->type, bytes_str(PARTS_WANT), BYTES(missing[i], HASH_LEN));
-        taken = remote_ask(r, n, &q.question, MESSAGE_DOCUMENTS, &answer, NULL) == 0 ? take_parts(d->parts, answer) : 0;
+        taken = 0;
+        if (remote_ask(r, n, &q.question, MESSAGE_DOCUMENTS, &answer, NULL) == 0)
+            taken = take_parts(d->parts, answer);
         message_free(answer);
         if (!had_index)
             (void)!parts_load_all(d->parts, NULL); /* the cache has most of them from the previous version */
@@ -248,8 +253,8 @@ static int take_answers(struct fetching *f, struct err *err)
     const uint64_t root_version = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->version;
     bool has_news = false;
     for (size_t i = 0; i < r->count; i++)
-        if (f->questions[i] != NULL)
-            has_news = take_answer(f, i, &candidates) || has_news;
+        if (f->questions[i] != NULL && take_answer(f, i, &candidates))
+            has_news = true;
     for (size_t i = 0; i < r->count; i++)
         if (f->questions[i] != NULL)
             remote_roots_add_missing(r, r->nodes[i], &candidates);
@@ -296,8 +301,7 @@ int remote_fetch_listed(struct remote *r, uint64_t root_version_max, struct err 
         TRY(fetch_once(&f, round == 0, &asked, err));
     if (r->status_count < 2)
         return 0;
-    struct remote_candidates none = {.count = 0}; /* the new Views decide which of the statuses is the current one */
-    int rc = remote_cache_update(r, &none, (struct remote_state_rules){.arg = NULL}, err);
-    remote_candidates_done(&none);
-    return rc;
+    /* The new Views decide which of the statuses is the current one. */
+    CLEANUP(remote_candidates_done) struct remote_candidates none = {.count = 0};
+    return remote_cache_update(r, &none, (struct remote_state_rules){.arg = NULL}, err);
 }

@@ -103,7 +103,8 @@ static int take_page(void *listing, size_t node, const struct message *page, str
     for (size_t i = 0; i < page->items.items.count; i++) {
         const struct msg_item *item = &page->items.items.at[i];
         used->bytes += item->body.len + item->readers.count * 2 * HASH_LEN;
-        if (++used->count > REMOTE_ITEMS_PER_NODE_MAX || used->bytes > REMOTE_ITEMS_BYTES_PER_NODE_MAX)
+        used->count++;
+        if (used->count > REMOTE_ITEMS_PER_NODE_MAX || used->bytes > REMOTE_ITEMS_BYTES_PER_NODE_MAX)
             return err_set(err, ERR_FULL, "it lists too many items");
         if (!is_as_requested(l->request, item))
             return err_set(err, ERR_FORMAT, "it sent an item that does not match its hash or the request");

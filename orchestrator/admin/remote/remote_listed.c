@@ -1,5 +1,6 @@
 /* remote_listed: names each file by owner and id, so that a new version replaces the previous one. */
 #include "orchestrator/admin/remote/remote_listed.h"
+#include "common/base/prefix.h"
 #include "orchestrator/admin/remote/remote_files.h"
 #include <dirent.h>
 #include <stdlib.h>
@@ -73,9 +74,11 @@ void remote_listed_prune(const struct remote *r, const uint8_t *owner, const str
     DIR *dir = opendir(remote_files_directory(r).text);
     if (dir == NULL)
         return;
-    for (const struct dirent *e; (e = readdir(dir)) != NULL;)
-        if (strlen(e->d_name) == NAME_LEN && strncmp(e->d_name, start, strlen(start)) == 0 &&
-            (list->count == 0 || bsearch(e->d_name, list->at, list->count, sizeof(*list->at), compare_name) == NULL))
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+        if (strlen(e->d_name) != NAME_LEN || !bytes_start_with(bytes_str(e->d_name), start))
+            continue;
+        if (list->count == 0 || bsearch(e->d_name, list->at, list->count, sizeof(*list->at), compare_name) == NULL)
             (void)unlinkat(dirfd(dir), e->d_name, 0);
+    }
     (void)closedir(dir);
 }

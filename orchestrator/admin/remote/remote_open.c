@@ -59,7 +59,11 @@ static int open_invitation(struct remote *r, struct invitation invitation, struc
     }
     r->voter_count = r->count;
     r->majority = 1;
-    int rc = r->count == invitation.address_count ? introduce(r, err) : err_set(err, ERR_NOMEM, "out of memory");
+    int rc;
+    if (r->count == invitation.address_count)
+        rc = introduce(r, err);
+    else
+        rc = err_set(err, ERR_NOMEM, "out of memory");
     if (rc != 0)
         free_nodes(r); /* they point to `entries`; on success the roster's nodes have replaced them */
     return rc;
@@ -95,7 +99,9 @@ static int open_config(struct remote *r, const struct remote_source *source, str
     if (rc == ERR_DOCUMENTS)
         return err_set(err, ERR_CONFIG, "%s: %s; run `enfilade connect INVITATION` again", r->config->documents,
                        why.text);
-    return rc == 0 ? open_key(r, source, err) : err_set(err, rc, "%s", why.text);
+    if (rc != 0)
+        return err_set(err, rc, "%s", why.text);
+    return open_key(r, source, err);
 }
 
 static int open_any(struct remote *r, const struct remote_source *source, struct err *err)
@@ -120,7 +126,9 @@ static int open_any(struct remote *r, const struct remote_source *source, struct
 int remote_open(const struct remote_source *source, struct remote **ret, struct err *err)
 {
     struct remote *r = calloc(1, sizeof(*r));
-    if (r == NULL || (r->private = calloc(1, sizeof(*r->private))) == NULL) {
+    if (r != NULL)
+        r->private = calloc(1, sizeof(*r->private));
+    if (r == NULL || r->private == NULL) {
         free(r);
         return err_set(err, ERR_NOMEM, "out of memory");
     }

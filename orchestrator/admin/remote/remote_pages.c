@@ -1,5 +1,6 @@
 /* remote_pages: keeps a cursor for each node. A node that never ends its list is abandoned once a majority has. */
 #include "orchestrator/admin/remote/remote_pages.h"
+#include "common/base/minmax.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/base/loop.h"
 #include <stdio.h>
@@ -48,8 +49,9 @@ static size_t read_round(struct remote *r, const struct remote_pages *pages, str
     struct remote_round round = {.questions = questions, .limit_ms = REMOTE_TRANSFER_MS};
     size_t asked = 0;
     for (size_t i = 0; i < r->count; i++) {
-        bool is_active = r->nodes[i]->is_voter && !readers[i].is_complete && readers[i].failure.code == 0 &&
-                         (complete < r->majority || readers[i].has_page);
+        const bool is_unfinished = !readers[i].is_complete && readers[i].failure.code == 0;
+        const bool is_active =
+            r->nodes[i]->is_voter && is_unfinished && (complete < r->majority || readers[i].has_page);
         questions[i] = is_active ? &readers[i].question : NULL;
         asked += is_active;
         if (is_active && pages->prepare != NULL)
@@ -58,7 +60,7 @@ static size_t read_round(struct remote *r, const struct remote_pages *pages, str
     *ret_asked = asked;
     round.expected = pages->question.type == MESSAGE_ITEMS_GET ? MESSAGE_ITEMS : MESSAGE_SECRETS;
     round.need = complete < r->majority ? r->majority - complete + (complete > 0) : 0;
-    round.need = round.need < asked ? round.need : asked;
+    round.need = min_size(round.need, asked);
     if (asked > 0)
         (void)remote_round_run(r, &round);
     for (size_t i = 0; i < r->count; i++)

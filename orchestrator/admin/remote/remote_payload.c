@@ -1,5 +1,6 @@
 /* remote_payload: sends each chunk to several nodes in parallel, and drops a node from the round when it fails. */
 #include "orchestrator/admin/remote/remote_payload.h"
+#include "common/base/minmax.h"
 #include "common/documents/payload_holders.h"
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +21,15 @@ struct upload {
     uint8_t chunk[PAYLOAD_TRANSFER_LEN];
 };
 
+static const char *reason_of(const struct remote_node *node)
+{
+    if (node->answer != NULL)
+        return "it has lost the earlier chunks";
+    if (node->err.code == ERR_FULL)
+        return "it has no space left for payloads";
+    return node->err.code == ERR_QUOTA ? "over your quota" : node->err.text;
+}
+
 static void drop_failed_nodes(struct upload *u, uint64_t sent_len)
 {
     for (size_t i = 0; i < u->remote->count; i++) {
@@ -27,12 +37,8 @@ static void drop_failed_nodes(struct upload *u, uint64_t sent_len)
         size_t used = strlen(u->reasons);
         if (u->questions[i] == NULL || (node->answer != NULL && node->answer->payload.stored >= sent_len))
             continue;
-        const char *why = node->answer != NULL          ? "it has lost the earlier chunks"
-                          : node->err.code == ERR_FULL  ? "it has no space left for payloads"
-                          : node->err.code == ERR_QUOTA ? "over your quota"
-                                                        : node->err.text;
         (void)snprintf(u->reasons + used, sizeof(u->reasons) - used, "%s%s: %.150s", used > 0 ? "; " : "", node->name,
-                       why);
+                       reason_of(node));
         u->is_over_quota = u->is_over_quota || node->err.code == ERR_QUOTA;
         u->questions[i] = NULL;
         u->active_count--;
@@ -46,7 +52,7 @@ static int send_round(struct upload *u, struct err *err)
     if (fseek(u->file, 0, SEEK_SET) != 0)
         return err_set(err, ERR_IO, "cannot read the encrypted value");
     for (uint64_t offset = 0; offset < len && u->active_count > 0;) {
-        size_t chunk_len = len - offset < sizeof(u->chunk) ? (size_t)(len - offset) : sizeof(u->chunk);
+        size_t chunk_len = (size_t)min_u64(len - offset, sizeof(u->chunk));
         if (fread(u->chunk, 1, chunk_len, u->file) != chunk_len)
             return err_set(err, ERR_IO, "cannot read the encrypted value");
         u->put = (struct message){
@@ -95,8 +101,10 @@ int remote_payload_upload(struct remote *r, const struct document *envelope, FIL
 {
     struct upload *u = calloc(1, sizeof(*u));
     const struct message **questions = (const struct message **)calloc(r->count, sizeof(*questions));
-    int rc = u != NULL && questions != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    if (u != NULL && questions != NULL) {
+    int rc;
+    if (u == NULL || questions == NULL) {
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    } else {
         u->remote = r;
         u->envelope = &envelope->envelope;
         u->file = file;

@@ -3,6 +3,7 @@
  * Usually one message is enough. Otherwise each message repeats the documents and the indexes of their parts, and adds
  * the next parts and envelopes, because a node takes parts only together with their document. */
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "common/base/cleanup.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/remote/remote_cache.h"
@@ -54,13 +55,16 @@ static void append(struct buf *list, struct bytes text)
 static int append_part(struct publishing *p, const struct parts *parts, const uint8_t hash[HASH_LEN], struct buf *list,
                        struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, DOCUMENT_MAX);
-    uint8_t *copy = parts_write_text(parts, hash, &text) && buf_ok(&text) ? arena_alloc(&p->texts, text.len, 1) : NULL;
-    if (copy != NULL)
-        append(list, BYTES(memcpy(copy, text.p, text.len), text.len));
-    buf_done(&text);
-    return copy != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!parts_write_text(parts, hash, &text) || !buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    uint8_t *copy = arena_alloc(&p->texts, text.len, 1);
+    if (copy == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    append(list, BYTES(memcpy(copy, text.p, text.len), text.len));
+    return 0;
 }
 
 static int load_parts(const struct publishing *p, struct parts *parts, struct err *err)
@@ -127,8 +131,9 @@ static int collect_note(struct publishing *p, struct bytes note, struct err *err
         p->status = NULL;
         TRY(document_parse(text, "status", &p->status, err));
     }
-    bool may_have_parts = claim.type == DOCUMENT_STATUS || claim.type == DOCUMENT_INVENTORY;
-    return may_have_parts ? collect_parts(p, note, claim.type, err) : 0;
+    if (claim.type == DOCUMENT_STATUS || claim.type == DOCUMENT_INVENTORY)
+        TRY(collect_parts(p, note, claim.type, err));
+    return 0;
 }
 
 static int collect(struct publishing *p, struct err *err)
@@ -141,9 +146,9 @@ static int collect(struct publishing *p, struct err *err)
         p->status = NULL;
     }
     buf_put(&p->parts, buf_view(&p->envelopes));
-    return buf_ok(&p->documents) && buf_ok(&p->parts) && buf_ok(&p->envelopes)
-               ? 0
-               : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(&p->documents) || !buf_ok(&p->parts) || !buf_ok(&p->envelopes))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 /* ---- sending */

@@ -1,4 +1,5 @@
 /* remote_reserve: the client's side of tests/models/reserve.pml. */
+#include "common/base/minmax.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_publish.h"
@@ -63,7 +64,7 @@ static uint64_t highest_at(const struct remote_node *n, uint64_t asked, uint64_t
     uint64_t highest = code == ERR_STALE ? n->answer->reserved.highest : asked;
     if ((code != 0 && code != ERR_STALE) || (highest > asked && highest - asked > gap_max))
         return UINT64_MAX;
-    return highest > asked ? highest : asked;
+    return max_u64(highest, asked);
 }
 
 /* Returns the highest number that every node of some majority reports as taken, or else `asked`. One of those nodes is
@@ -112,7 +113,7 @@ static int begin(struct remote *r, struct msg_reserve *request, struct err *err)
     struct remote_private *p = r->private;
     request->attempt = BYTES_OF(p->attempt);
     request->roster_version = p->roster->version;
-    request->version = request->version > 0 ? request->version : 1;
+    request->version = max_u64(request->version, 1);
     if (getrandom(p->attempt, sizeof(p->attempt), 0) != (ssize_t)sizeof(p->attempt))
         return err_set(err, ERR_INTERNAL, "the random number generator failed");
     return 0;
@@ -143,7 +144,8 @@ static int reserve(struct remote *r, struct msg_reserve request, bool gives_way,
             *ret_version = next;
             return err_set(err, ERR_BUSY, "another command has reserved the next version number; try again");
         }
-        request.version = next != 0 ? next : request.version;
+        if (next != 0)
+            request.version = next;
         /* Two clients that retry in step would go on splitting the votes. */
         loop_pause(p->loop, p->attempt[attempt % sizeof(p->attempt)] % (PAUSE_STEP_MS * attempt + 1));
     }
@@ -166,7 +168,7 @@ int remote_reserve(struct remote *r, const struct remote_reservation *wanted, ui
 {
     const uint64_t first = restore_floor(r->shelf) + 1;
     struct msg_reserve request = request_for(r, wanted->owner, wanted->id, wanted->least);
-    request.version = request.version > first ? request.version : first;
+    request.version = max_u64(request.version, first);
     request.fence = wanted->fence;
     TRY(reserve(r, request, wanted->gives_way, ret_version, err));
     for (size_t i = 0; wanted->has_granted != NULL && i < r->count; i++)

@@ -79,11 +79,13 @@ static int compare_with_entry(const void *envelope, const void *entry)
     int order = memcmp(d->envelope.owner, e->owner, sizeof(e->owner));
     if (order == 0)
         order = memcmp(d->envelope.id, e->id, sizeof(e->id));
-    if (order == 0 && d->envelope.origin != e->origin)
+    if (order != 0)
+        return order;
+    if (d->envelope.origin != e->origin)
         return d->envelope.origin > e->origin ? -1 : 1;
-    if (order == 0 && d->version != e->generation)
+    if (d->version != e->generation)
         return d->version > e->generation ? -1 : 1;
-    return order != 0 ? order : memcmp(d->hash, e->hash, HASH_LEN);
+    return memcmp(d->hash, e->hash, HASH_LEN);
 }
 
 const struct remote_envelope *remote_secret_entry(const struct remote_envelopes *list, const struct document *envelope)

@@ -144,7 +144,8 @@ static bool has_parts(const struct building *b, const struct remote_candidate *c
         return true;
     parts_unref(named);
     struct document *d = verify(b, c);
-    d = d != NULL ? d : verify_last_status(b, c);
+    if (d == NULL)
+        d = verify_last_status(b, c);
     bool is_complete = d != NULL && b->rules->complete(b->rules->arg, d) == 0;
     document_unref(d);
     return is_complete;
