@@ -50,6 +50,7 @@ static int is_encrypting(struct remote *r, const struct document *d, bool *ret, 
         *ret = has_kind(d, SECRET_KIND_ENCRYPTING);
         return 0;
     }
+
     CLEANUP(remote_envelopes_done) struct remote_envelopes all = {0};
     TRY(remote_envelopes_list_all(r, d->envelope.owner, NULL, &all, NULL, err));
 
@@ -93,10 +94,14 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
     const struct document *previous = held->latest;
     const bool is_key = secret_kind_read_value(value, copy_name);
     const bool has_marks = shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS;
+
     if (has_kind(previous, SECRET_KIND_DECRYPTING))
         return err_set(err, ERR_USAGE,
                        "'%s' is a key of enfilade-bridge, and data may depend on it, so nothing was stored%s", name,
                        held->current == NULL ? ". It is removed, and `enfilade secret restore` brings it back" : "");
+
+    /* This is a rotation. The new key needs a readable copy first, or data that it encrypts could not be decrypted
+     * later. */
     if (is_key && is_copy_of(copy_name, name)) {
         TRY(check_id_is_new(r, name, secret_kind_id_in(copy_name), err));
         TRY(check_copy_exists(r, copy_name, err));
@@ -105,6 +110,7 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
             memcpy(ret->mark, secret_kind_id_in(copy_name), SECRET_KIND_ID_LEN);
         return 0;
     }
+
     bool was_encrypting = false;
     TRY(is_encrypting(r, previous, &was_encrypting, err));
     if (was_encrypting)
@@ -112,6 +118,7 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
                        "'%s' is a key of enfilade-bridge, so nothing was stored. Choose another name, or rotate the "
                        "key with `enfilade-bridge key %s`",
                        name, name);
+
     *ret = (struct bridge_keys_put){.is_key = is_key && strcmp(copy_name, name) == 0};
     if (has_marks && !ret->is_key && secret_kind_has_key_len(name, value.len))
         memcpy(ret->mark, SECRET_KIND_NO_KEY, sizeof(SECRET_KIND_NO_KEY));

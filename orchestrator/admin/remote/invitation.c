@@ -22,6 +22,7 @@ static bool parse_address(const char *text, char ret[64])
     struct address parsed;
     if (port == NULL || strchr(text, '[') != NULL)
         return false;
+
     bool is_ipv6 = strchr(text, ':') != port;
     int len = snprintf(ret, 64, is_ipv6 ? "[%.*s]%s" : "%.*s%s", (int)(port - text), text, port);
     return len > 0 && len < 64 && address_read(ret, &parsed, NULL) == 0;
@@ -43,6 +44,7 @@ int invitation_parse(const char *text, struct invitation *ret, struct err *err)
 {
     struct invitation parsed = {.address_count = 0};
     char copy[INVITATION_TEXT_MAX];
+
     while (isspace((unsigned char)text[0])) /* pasting may add white space at either end */
         text++;
     size_t len = strlen(text);
@@ -52,6 +54,7 @@ int invitation_parse(const char *text, struct invitation *ret, struct err *err)
         return malformed("it is too long", err);
     memcpy(copy, text, len);
     copy[len] = '\0';
+
     if (strncmp(copy, SCHEME, strlen(SCHEME)) != 0)
         return malformed("it does not start with \"" SCHEME "\"", err);
     char *rest = copy + strlen(SCHEME);
@@ -61,6 +64,7 @@ int invitation_parse(const char *text, struct invitation *ret, struct err *err)
         return malformed("it does not end with a hash of 64 hex digits", err);
     if (!name_ok(bytes_str(network)))
         return malformed("the network's name is invalid", err);
+
     memcpy(parsed.network, network, strlen(network) + 1);
     TRY(parse_addresses(addresses, &parsed, err));
     *ret = parsed;
@@ -76,6 +80,7 @@ const char *invitation_print(const struct invitation *invitation, char ret[INVIT
             if (*c != '[' && *c != ']')
                 *end++ = *c;
     }
+
     *end++ = '/';
     hex_encode(BYTES_OF(invitation->root_hash), end);
     return ret;
@@ -97,6 +102,7 @@ int invitation_from_shelf(const struct shelf *s, struct invitation *ret, struct 
     const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
     if (root == NULL || roster == NULL)
         return err_set(err, ERR_DOCUMENTS, "an invitation needs the current root and roster, and one is missing here");
+
     *ret = (struct invitation){.address_count = 0};
     memcpy(ret->network, root->network, sizeof(ret->network));
     memcpy(ret->root_hash, root->hash, HASH_LEN);

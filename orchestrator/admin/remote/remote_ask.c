@@ -28,6 +28,7 @@ size_t remote_ask_each(struct remote *r, const struct message *const *questions,
 {
     struct remote_round round = {
         .questions = questions, .expected = expected, .waits_for_all = wait == REMOTE_WAIT_ALL};
+
     for (size_t i = 0; i < r->count; i++)
         round.need += questions[i] != NULL;
     if (!round.waits_for_all && round.need > r->majority)
@@ -41,6 +42,7 @@ size_t remote_ask_within(struct remote *r, const struct message *const *question
     const struct remote_round round = {
         .questions = questions, .expected = expected, .need = SIZE_MAX, .waits_for_all = true, .limit_ms = limit_ms};
     const bool was_quiet = r->private->is_quiet;
+
     r->private->is_quiet = true;
     size_t count = remote_round_run(r, &round);
     r->private->is_quiet = was_quiet;
@@ -56,6 +58,7 @@ int remote_ask(struct remote *r, struct remote_node *node, const struct message 
         return err_set(err, ERR_DEADLINE, "%s: it did not answer in time", node->name);
     if (remote_round_run(r, &round) == 0)
         return err_set(err, node->err.code, "%s: %s", node->name, node->err.text);
+
     *ret_answer = node->answer;
     node->answer = NULL;
     return 0;
@@ -79,6 +82,7 @@ static void list_reason(const struct remote *r, size_t first, struct buf *out)
     for (size_t i = 0; i < first; i++)
         if (has_same_reason(n, r->nodes[i]))
             return;
+
     buf_printf(out, "%s%s", out->len > 0 ? "; " : "", n->name);
     for (size_t i = first + 1; i < r->count; i++)
         if (has_same_reason(n, r->nodes[i]))
@@ -94,6 +98,7 @@ static int decisive_code(const struct remote *r)
         size_t count = 0;
         if (code == 0 || code == ERR_CLOSED || code == ERR_DEADLINE)
             continue;
+
         for (size_t k = 0; k < r->count; k++)
             count += has_failed(r->nodes[k]) && r->nodes[k]->err.code == code;
         if (count + r->majority > r->voter_count)
@@ -109,6 +114,7 @@ int remote_explain(const struct remote *r, const char *what, struct err *err)
     for (size_t i = 0; i < r->count && buf_ok(&reasons); i++)
         if (has_failed(r->nodes[i]))
             list_reason(r, i, &reasons);
+
     int rc = err_set(err, decisive_code(r), "%s%s%.*s", what, reasons.len > 0 ? ": " : "", (int)reasons.len,
                      reasons.len > 0 ? (const char *)reasons.p : "");
     buf_done(&reasons);

@@ -37,6 +37,7 @@ static struct document *verify_record(const struct remote *r, struct bytes note,
     struct document *d = NULL;
     char id[2 * ENVELOPE_ID_LEN + 1];
     hex_encode(BYTES_OF(wanted->id), id);
+
     if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_RECORD)
         return NULL;
     if (strcmp(claim.name, id) != 0 || claim.version < wanted->generation)
@@ -63,8 +64,10 @@ static struct document *verify(const struct remote *r, struct bytes note, const 
     struct document_claim claim;
     if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_ENVELOPE)
         return NULL;
+
     struct policy_search v = {.note = note, .policy = claim.policy};
     shelf_each(r->shelf, try_policy, &v);
+
     const struct document *d = v.envelope;
     struct document *effective = NULL;
     if (d != NULL && is_wanted_version(d, wanted))
@@ -81,6 +84,7 @@ struct document *remote_batches_recognize(const struct remote *r, struct bytes n
         return NULL;
     if (wanted->is_record)
         return verify_record(r, note, wanted);
+
     struct document *d = verify(r, note, wanted);
     if (d != NULL && memcmp(d->hash, wanted->hash, HASH_LEN) == 0 &&
         memcmp(d->envelope.repairs.digest, wanted->repairs, HASH_LEN) == 0)
@@ -137,9 +141,11 @@ static bool assign(struct fetching *f, size_t node)
     size_t count = 0;
     while (s->next < f->count && !is_for_node(f, s->next, node))
         s->next++;
+
     for (size_t i = s->next; i < f->count && count < BATCH_MAX; i++) {
         if (f->progress[i].is_assigned || !is_for_node(f, i, node))
             continue;
+
         f->progress[i].is_assigned = true;
         hex_encode(BYTES_OF(f->wanted[i].id), s->names[count]);
         s->wants[count] = (struct msg_document_want){bytes_str(document_type_name(DOCUMENT_ENVELOPE)),
@@ -149,6 +155,7 @@ static bool assign(struct fetching *f, size_t node)
                                                          .name = bytes_str(s->names[count])};
         s->indexes[count++] = i;
     }
+
     s->question = (struct message){.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {s->wants, count}};
     return count > 0;
 }
@@ -158,6 +165,7 @@ static int deliver(struct fetching *f, size_t i, struct document *d, struct err 
 {
     if (d == NULL)
         return 0;
+
     f->progress[i].is_done = true;
     f->done_count++;
     int rc = f->visit(f->arg, d, err);
@@ -172,6 +180,7 @@ static int take_note(struct fetching *f, const struct source *s, struct bytes no
     if (note_text(note, &text, NULL) != 0)
         return 0;
     sha256(text, hash);
+
     for (size_t k = 0; k < s->question.get_documents.wants.count; k++) {
         const size_t i = s->indexes[k];
         const struct remote_envelope *wanted = &f->wanted[i];
@@ -204,6 +213,7 @@ static int take_answer(struct fetching *f, size_t node, const struct message *an
     s->has_failed = answer == NULL;
     for (size_t i = 0; answer != NULL && i < answer->documents.notes.count && i < NOTES_PER_ANSWER_MAX; i++)
         TRY(take_note(f, s, answer->documents.notes.at[i].text, err));
+
     for (size_t k = 0; k < s->question.get_documents.wants.count; k++) {
         struct progress *p = &f->progress[s->indexes[k]];
         p->is_assigned = false;
@@ -228,15 +238,18 @@ static int fetch_round(struct fetching *f, bool is_patient, size_t *ret_asked, s
         f->questions[i] = is_asked ? &f->sources[i].question : NULL;
         asked += is_asked;
     }
+
     *ret_asked = asked;
     if (asked == 0)
         return 0;
+
     const struct remote_round round = {.questions = f->questions,
                                        .expected = MESSAGE_DOCUMENTS,
                                        .need = is_patient ? asked : asked - 1,
                                        .waits_for_all = true,
                                        .grace_ms = REMOTE_FETCH_GRACE_MS};
     (void)remote_round_run(r, &round);
+
     for (size_t i = 0; i < r->count; i++)
         if (f->questions[i] != NULL)
             TRY(take_answer(f, i, r->nodes[i]->answer, err));
@@ -258,6 +271,7 @@ static int fetch_all(struct fetching *f, struct err *err)
     uint64_t progress_ms = loop_now_ms(p->loop) + PROGRESS_MS;
     for (size_t i = 0; i < f->remote->count; i++)
         TRY(take_early_documents(f, f->remote->nodes[i]->connection->early_documents, err));
+
     for (unsigned pass = 0; pass < 2; pass++) {
         for (size_t asked = 1; asked > 0;) {
             TRY(fetch_round(f, pass > 0, &asked, err));
@@ -266,6 +280,7 @@ static int fetch_all(struct fetching *f, struct err *err)
             progress_ms = loop_now_ms(p->loop) + PROGRESS_MS;
             (void)fprintf(stderr, "enfilade: fetched %zu of %zu envelopes\n", f->done_count, f->count);
         }
+
         if (!lacks_any(f))
             return 0;
         for (size_t i = 0; i < f->remote->count; i++)
@@ -281,11 +296,13 @@ int remote_batches_fetch(struct remote *r, const struct remote_envelope *wanted,
     f.progress = calloc(count + 1, sizeof(*f.progress));
     f.sources = calloc(r->count, sizeof(*f.sources));
     f.questions = calloc(r->count, sizeof(*f.questions));
+
     int rc;
     if (f.progress != NULL && f.sources != NULL && f.questions != NULL)
         rc = fetch_all(&f, err);
     else
         rc = err_set(err, ERR_NOMEM, "out of memory");
+
     free(f.progress);
     free(f.sources);
     free(f.questions);

@@ -108,6 +108,7 @@ static void name_file(const struct remote_state *s, const struct document *d, ch
     char hex[17];
     hex_encode(BYTES(d->hash, 8), hex);
     memset(ret, 0, FILE_NAME_MAX);
+
     if (d->type == DOCUMENT_ROOT)
         (void)snprintf(ret, FILE_NAME_MAX, "root-%" PRIu64 ".note", d->version);
     else if (d->type == DOCUMENT_POLICY && d == shelf_find(s->shelf, d->type, bytes_str(d->name)))
@@ -129,8 +130,10 @@ static void write_document(void *arg, struct document *d)
     struct buf there = {0};
     if (w->rc != 0 || d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_CHAIN)
         return;
+
     name_file(w->state, d, name);
     buf_put(&w->names, BYTES_OF(name));
+
     const struct path path = path_in(w->directory, name);
     if (file_read(path.text, NOTE_MAX, &there, NULL) != 0 || !bytes_equal(buf_view(&there), d->note)) {
         w->rc = parts_save(d->parts, w->directory, now_ms(), w->err);
@@ -150,6 +153,7 @@ static void remove_if_obsolete(void *arg, const char *path, const char *name, st
     for (size_t at = 0; at < w->names.len; at += FILE_NAME_MAX)
         if (strcmp((const char *)w->names.p + at, name) == 0)
             return;
+
     for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
         if (bytes_start_with(bytes_str(name), prefixes[i]))
             (void)unlink(path);
@@ -216,11 +220,13 @@ static int adopt_roster(struct remote *r, struct document *roster, struct err *e
             return err_set(err, ERR_NOMEM, "out of memory");
         }
     }
+
     free_nodes_except(r->nodes, r->count, nodes, count);
     for (size_t i = 0; i < count; i++) {
         nodes[i]->connection->entry = &roster->roster.nodes[i];
         nodes[i]->roles = roster->roster.nodes[i].roles;
     }
+
     r->nodes = nodes;
     r->count = count;
     document_unref(r->private->roster);
@@ -262,12 +268,14 @@ static int adopt(struct remote *r, struct remote_state *state, struct err *err)
     remote_state_each(state, add_to_digest, digest);
     if (memcmp(digest, r->private->state_digest, HASH_LEN) == 0)
         return 0;
+
     TRY(adopt_roster(r, shelf_find(state->shelf, DOCUMENT_ROSTER, BYTES_NONE), err));
     const struct remote_state previous = remote_cache_state(r);
     r->shelf = state->shelf;
     r->status_count = state->status_count;
     memcpy(r->statuses, state->statuses, sizeof(r->statuses));
     *state = previous;
+
     memcpy(r->private->state_digest, digest, HASH_LEN);
     r->change_count++;
     count_voters(r);
@@ -281,11 +289,13 @@ static int rebuild(struct remote *r, struct remote_candidates *candidates, struc
     rules.network = r->network;
     rules.root_hash = r->private->root_hash;
     rules.cache = r->config != NULL ? r->config->documents : NULL;
+
     if (r->shelf != NULL)
         remote_state_each(&current, add_held, candidates);
     if (rules.cache != NULL)
         each_file(rules.cache, add_file, candidates);
     rules.majority = count_holders(r, candidates) ? r->majority : 0;
+
     CLEANUP(remote_state_done) struct remote_state state = {.shelf = NULL};
     TRY(remote_state_build(candidates, &rules, &state, err));
     if (writes)
@@ -326,6 +336,7 @@ int remote_cache_take_introductions(struct remote *r, struct err *err)
         }
         remote_roots_add_missing(r, r->nodes[i], &candidates);
     }
+
     return remote_cache_update(r, &candidates, (struct remote_state_rules){.arg = NULL}, err);
 }
 

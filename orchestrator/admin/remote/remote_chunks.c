@@ -45,6 +45,7 @@ static void add(struct remote_chunks *c, struct bytes packed, struct bytes posit
     uint8_t *copy = c->size <= FILE_MAX ? arena_alloc(&c->memory, packed.len + position.len + 1, 1) : NULL;
     if (copy == NULL || position.len == 0)
         return;
+
     struct chunk chunk = {.packed = BYTES(memcpy(copy, packed.p, packed.len), packed.len),
                           .position = BYTES(memcpy(copy + packed.len, position.p, position.len), position.len),
                           .is_listed = is_listed};
@@ -59,11 +60,13 @@ static void load(struct remote_chunks *c)
     struct message *chunk = NULL;
     uint32_t len = 0;
     struct cursor rest = {remote_files_read(c->remote, c->name, FILE_MAX, &file)};
+
     while (cursor_u32be(&rest, &len) == 0 && cursor_take(&rest, len, &packed) == 0 &&
            message_unpack(MESSAGE_SECRETS, packed, &chunk, &(struct err){0}) == 0) {
         add(c, packed, chunk->secrets.next, false);
         message_free(chunk);
     }
+
     c->cached_count = count_of(c);
     buf_done(&file);
 }
@@ -77,6 +80,7 @@ static void name_file(struct remote_chunks *c, const struct msg_secrets_get *req
     th_add(t, request->prefix);
     th_add(t, bytes_str(request->all_versions != 0 ? "all" : "current"));
     th_finish(t, hash);
+
     (void)snprintf(c->name, sizeof(c->name), "list-%02x", hash[0]);
 }
 
@@ -86,6 +90,7 @@ int remote_chunks_new(const struct remote *r, const struct msg_secrets_get *requ
     struct remote_chunks *c = calloc(1, sizeof(*c) + r->count * sizeof(*c->offers));
     if (c == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     c->remote = r;
     buf_init(&c->all, CHUNKS_MAX * sizeof(struct chunk));
     name_file(c, request);
@@ -99,6 +104,7 @@ struct bytes remote_chunks_offer(struct remote_chunks *c, size_t node, struct by
     struct offer *o = &c->offers[node];
     while (o->first < c->cached_count && bytes_compare(chunk_at(c, o->first)->position, after) <= 0)
         o->first++;
+
     for (o->count = 0; o->count < OFFERED_MAX && o->first + o->count < c->cached_count; o->count++)
         memcpy(o->digests[o->count], chunk_at(c, o->first + o->count)->hash, SECRETS_DIGEST_LEN);
     return BYTES(o->digests, o->count * SECRETS_DIGEST_LEN);
@@ -112,14 +118,17 @@ int remote_chunks_each(struct remote_chunks *c, size_t node, const struct messag
     const struct bytes unchanged = page->secrets.unchanged;
     struct bytes packed[OFFERED_MAX + SECRETS_CHUNKS_MAX];
     size_t count = 0;
+
     for (size_t i = 0; i < o->count && i / 8 < unchanged.len; i++)
         if ((unchanged.p[i / 8] & (1u << (i % 8))) != 0) {
             chunk_at(c, o->first + i)->is_listed = true;
             packed[count++] = chunk_at(c, o->first + i)->packed;
         }
+
     const size_t first_new = count;
     for (size_t i = 0; i < page->secrets.chunks.count && i < SECRETS_CHUNKS_MAX; i++)
         packed[count++] = page->secrets.chunks.at[i].text;
+
     for (size_t i = 0; i < count; i++) {
         struct message *chunk = NULL;
         TRY(message_unpack(MESSAGE_SECRETS, packed[i], &chunk, err));
@@ -148,6 +157,7 @@ void remote_chunks_save(struct remote_chunks *c)
         has_changed = has_changed || !chunk_at(c, i)->is_listed;
     if (!has_changed)
         return;
+
     qsort(c->all.p, count_of(c), sizeof(struct chunk), compare_chunks);
     buf_init(&file, FILE_MAX);
     for (size_t i = 0; i < count_of(c); i++) {
@@ -158,6 +168,7 @@ void remote_chunks_save(struct remote_chunks *c)
         buf_put(&file, chunk->packed);
         previous = chunk;
     }
+
     if (buf_ok(&file))
         remote_files_write(c->remote, c->name, buf_view(&file));
     buf_done(&file);

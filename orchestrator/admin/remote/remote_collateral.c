@@ -12,6 +12,7 @@ static void take_outcome(struct remote_node *node)
     }
     if (taken->outcomes.at->code == 0)
         return;
+
     buf_init(&text, 4 * sizeof(node->err.text));
     buf_printable(&text, taken->outcomes.at->text);
     const char *said = buf_cstr(&text);
@@ -25,6 +26,7 @@ int remote_collateral_publish(struct remote *r, struct msg_piece *item, const ch
     const struct message question = {.type = MESSAGE_COLLATERAL, .collateral = {{item, 1}}};
     char failure[128];
     (void)remote_ask_all(r, &question, MESSAGE_COLLATERAL_TAKEN, REMOTE_WAIT_ALL);
+
     *ret_stored = 0;
     for (size_t i = 0; i < r->count; i++) {
         if (r->nodes[i]->answer == NULL)
@@ -34,6 +36,7 @@ int remote_collateral_publish(struct remote *r, struct msg_piece *item, const ch
     }
     if (*ret_stored == r->voter_count)
         return 0;
+
     (void)snprintf(failure, sizeof(failure),
                    *ret_stored > 0 ? "some nodes lack %s, so run this command again" : "no node has taken %s", what);
     return remote_explain(r, failure, err);

@@ -53,6 +53,7 @@ static int set_quoted(const char *key, const char *value, struct buf *text, stru
             escaped[len++] = '\\';
         escaped[len++] = *c;
     }
+
     config_edit_set(text, key, "\"%.*s\"", (int)len, escaped);
     return 0;
 }
@@ -73,9 +74,11 @@ static int compose(const struct remote_config *c, const struct document *root, s
     const char *cache = c->cache != NULL ? c->cache : "cache";
     const struct path directory = directory_of(c->path), cache_path = path_in(directory.text, cache);
     char root_name[ROOT_NAME_MAX];
+
     TRY(path_make_directories(directory.text, 0700, err));
     TRY(write_root(c->path, root, root_name, err));
     TRY(fill_cache(cache_path.text, c->shelf, err));
+
     buf_printf(out, "enfilade: client/v1\nnetwork: %s\n", root->network);
     set_pin(root_name, root, out);
     buf_str(out, "connected: yes\n");
@@ -105,6 +108,7 @@ bool remote_config_first_root(const char *path, uint8_t ret_hash[HASH_LEN])
     const uint8_t *line = NULL;
     if (file_read(path, CONFIG_FILE_MAX, &text, NULL) == 0 && text.len > 0)
         line = memmem(text.p, text.len, FIRST_ROOT_LINE, head_len);
+
     bool is_found = line != NULL && (size_t)(text.p + text.len - line) >= head_len + hex_len &&
                     hex_decode(BYTES(line + head_len, hex_len), ret_hash, HASH_LEN) == 0;
     buf_done(&text);
@@ -118,6 +122,7 @@ int remote_config_keep_first_root(const char *path, const uint8_t hash[HASH_LEN]
     struct buf text;
     if (remote_config_first_root(path, kept))
         return 0;
+
     TRY(config_edit_read(path, &text, err));
     hex_encode(BYTES(hash, HASH_LEN), hex);
     config_edit_set(&text, FIRST_ROOT_KEY, "%s", hex);
@@ -153,6 +158,7 @@ int remote_config_write(const struct remote_config *c, struct err *err)
         return err_set(err, ERR_DOCUMENTS, "a connected configuration needs the root and the roster");
     if (c->existing != NULL)
         return update(c, root, err);
+
     buf_init(&text, CONFIG_FILE_MAX);
     int rc = compose(c, root, &text, err);
     if (rc == 0)

@@ -19,6 +19,7 @@ static void take_answer(const struct remote_node *n, struct remote_consents *con
         const struct msg_repair_consent *m = &n->answer->repair_answer.consents.at[i];
         if (!name_ok(m->replaced) || !name_ok(m->successor))
             continue;
+
         struct remote_consent *c = &consents->at[consents->count++];
         memcpy(c->node, n->name, sizeof(c->node));
         memcpy(c->pair.replaced, m->replaced.p, m->replaced.len);
@@ -52,9 +53,11 @@ int remote_consents_list(struct remote *r, struct remote_consents *ret, struct e
     *ret = (struct remote_consents){.count = 0};
     if (questions == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < r->count; i++)
         questions[i] = is_asked(r->nodes[i]) ? &question : NULL;
     (void)remote_ask_each(r, questions, MESSAGE_REPAIR_ANSWER, REMOTE_WAIT_ALL);
+
     for (size_t i = 0; i < r->count; i++)
         if (questions[i] != NULL && r->nodes[i]->answer != NULL)
             count += r->nodes[i]->answer->repair_answer.consents.count;
@@ -65,6 +68,7 @@ int remote_consents_list(struct remote *r, struct remote_consents *ret, struct e
         else
             note_unknown(r->nodes[i], ret);
     free((void *)questions);
+
     if (ret->at == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     qsort(ret->at, ret->count, sizeof(*ret->at), oldest_first);
@@ -95,6 +99,7 @@ bool remote_consents_covers(const struct remote_consent *c, const struct chain_w
         .stage = stage, .slot = m->slot, .successor = c->pair.successor, .replaced_takes_part = true, .past = past};
     if (strcmp(m->node, c->pair.replaced) != 0 || !is_member(w, stage, c->node))
         return false;
+
     const int rc = successor_check(w, &request, now_ms, NULL);
     if (rc == ERR_POLICY || rc == ERR_REFUSED)
         return false;

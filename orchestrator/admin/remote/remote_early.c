@@ -17,6 +17,7 @@ void remote_early_ask(struct remote *r, const struct message *question, enum mes
         buf_done(&e.packed);
         return;
     }
+
     for (size_t i = 0, chosen = 0; i < r->count; i++) {
         const bool is_due = r->nodes[i]->is_voter && chosen < node_count;
         r->nodes[i]->connection->is_early_due[p->early_count] = is_due;
@@ -44,6 +45,7 @@ void remote_early_keep(struct remote_connection *c, size_t index, struct message
         message_free(answer);
         return;
     }
+
     message_free(*place);
     *place = answer;
 }
@@ -63,10 +65,12 @@ void remote_early_match(struct remote_connection *c)
     for (size_t i = 0; c->question != NULL && i < p->early_count; i++) {
         if (!is_same(&p->early[i], c->question))
             continue;
+
         c->is_early_due[i] = false;
         for (size_t k = 0; k < c->sent_count; k++)
             if (c->sent[k].kind == REMOTE_SENT_EARLY && c->sent[k].early == i)
                 c->sent[k].kind = REMOTE_SENT_QUESTION;
+
         if (c->early_answers[i] != NULL) {
             c->node->answer = c->early_answers[i];
             c->early_answers[i] = NULL;
@@ -81,6 +85,7 @@ void remote_early_drop_answers(struct remote_connection *c)
     for (size_t i = 0; i < c->sent_count; i++)
         if (c->sent[i].kind == REMOTE_SENT_EARLY)
             c->sent[i].kind = REMOTE_SENT_ABANDONED;
+
     for (size_t i = 0; i < REMOTE_EARLY_MAX; i++) {
         message_free(c->early_answers[i]);
         c->early_answers[i] = NULL;

@@ -43,11 +43,13 @@ static int take_entry(struct listing *l, size_t node, const struct msg_secret_ve
                                 .delete_ms = v->delete_ms,
                                 .holder_count = node,
                                 .is_record = is_record};
+
     l->counts[node]++;
     if (l->counts[node] > REMOTE_ENVELOPES_PER_NODE_MAX)
         return err_set(err, ERR_FULL, "it lists too many secrets");
     if (!is_as_requested(l->request, v))
         return err_set(err, ERR_FORMAT, "its list does not match the request");
+
     memcpy(e.owner, v->owner.p, sizeof(e.owner));
     memcpy(e.id, v->id.p, sizeof(e.id));
     memcpy(e.hash, v->hash.p, sizeof(e.hash));
@@ -144,6 +146,7 @@ static size_t merge(struct remote_envelope *all, size_t count)
     size_t merged = 0;
     if (count > 0)
         qsort(all, count, sizeof(*all), compare_entries);
+
     for (size_t i = 0; i < count;) {
         const struct remote_envelope e = merge_copies(all, count, &i);
         if (merged == 0 || compare_versions(&all[merged - 1], &e) != 0)
@@ -166,6 +169,7 @@ static int read_lists(struct remote *r, const struct msg_secrets_get *request, s
     *ret = (struct remote_envelopes){.count = 0};
     if (l.counts == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     buf_init(&l.entries, (size_t)8 * REMOTE_ENVELOPES_PER_NODE_MAX * sizeof(struct remote_envelope));
     int rc = request->id.len == 0 ? remote_chunks_new(r, request, &l.chunks, err) : 0;
     if (rc == 0)
@@ -174,6 +178,7 @@ static int read_lists(struct remote *r, const struct msg_secrets_get *request, s
         remote_chunks_save(l.chunks);
     remote_chunks_free(l.chunks);
     free(l.counts);
+
     ret->at = (struct remote_envelope *)(void *)l.entries.p;
     ret->count = merge(ret->at, l.entries.len / sizeof(*ret->at));
     return buf_ok(&l.entries) ? rc : err_set(err, ERR_NOMEM, "the nodes' lists of secrets do not fit into memory");
@@ -237,12 +242,14 @@ static int fetch_records(struct remote *r, struct remote_envelopes *list, bool w
         count += list->at[i].is_record;
     if (count == 0)
         return 0;
+
     struct remote_envelope *wanted = calloc(count, sizeof(*wanted));
     list->records = calloc(count, sizeof(struct document *));
     if (wanted == NULL || list->records == NULL) {
         free(wanted);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     count = 0;
     for (size_t i = 0; i < list->count; i++)
         if (list->at[i].is_record && (wants_all || is_disputed(list, i)))
@@ -259,6 +266,7 @@ struct document *remote_envelopes_record(const struct remote_envelopes *list, co
     struct owner_record secret;
     if (list->record_count == 0)
         return NULL;
+
     memcpy(secret.owner, owner, sizeof(secret.owner));
     memcpy(secret.id, id, sizeof(secret.id));
     struct document **found =
@@ -292,6 +300,7 @@ static void apply_records(const struct remote *r, const struct msg_secrets_get *
         (void)!remote_envelopes_state(r, list, e->owner, e->id, &state, NULL);
         if (e->is_record && e->generation == state.number && e->holder_count > list->record_holder_count)
             list->record_holder_count = e->holder_count;
+
         e->access = secret_state_access(&state, v);
         bool may_be_current = secret_state_prefers(&state, v, (struct secret_version){0});
         bool is_wanted = e->access == SECRET_READABLE && (request->id.len > 0 || may_be_current);
@@ -375,11 +384,13 @@ static int save_envelope(void *directory, struct document *d, struct err *err)
     name_of(d->hash, d->envelope.repairs.digest, name);
     (void)snprintf(prefix, sizeof(prefix), ".%ld-", (long)getpid());
     const struct path temporary = path_of(directory, name, prefix), path = path_of(directory, name, "");
+
     FILE *file = fopen(temporary.text, "wbe");
     bool is_written = file != NULL && fwrite(d->note.p, 1, d->note.len, file) == d->note.len;
     is_written = file != NULL && fclose(file) == 0 && is_written;
     if (is_written && rename(temporary.text, path.text) == 0)
         return 0;
+
     int rc = file_fault(path.text, errno, "written", err);
     (void)unlink(temporary.text);
     return rc;
@@ -429,11 +440,13 @@ int remote_envelopes_sync(struct remote *r, struct err *err)
     struct remote_envelopes list;
     size_t missing = 0;
     TRY(file_make_folder(directory.text, 0700, err));
+
     int rc = remote_envelopes_list(r, NULL, NULL, &list, err);
     if (rc == 0 && list.count > 0)
         qsort(list.at, list.count, sizeof(*list.at), compare_names);
     if (rc == 0)
         remove_unlisted(directory.text, &list);
+
     for (size_t i = 0; rc == 0 && i < list.count; i++)
         if (!is_cached(directory.text, &list.at[i]))
             list.at[missing++] = list.at[i];

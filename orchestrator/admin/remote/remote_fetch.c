@@ -94,6 +94,7 @@ static void want_listed(struct fetching *f, const struct remote_node *n, bool po
             continue;
         if (!assign(f, q, e->hash.p))
             continue;
+
         if (type == DOCUMENT_ROOT)
             add_want(q, type, bytes_str(f->root_page), BYTES_NONE);
         else
@@ -135,15 +136,18 @@ static struct remote_round plan_round(struct fetching *f, bool is_first, size_t 
         if (n->view == NULL || n->connection->is_useless)
             continue;
         usable += n->view->view.is_catching_up == 0;
+
         q->question = (struct message){.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants.at = q->wants};
         want_listed(f, n, false, q);
         want_listed(f, n, true, q);
         if (is_first)
             want_signatures(f, n, q);
+
         f->questions[i] = q->question.get_documents.wants.count > 0 ? &q->question : NULL;
         asked += f->questions[i] != NULL;
         listed += q->listed_count;
     }
+
     *ret_asked = asked;
     const bool may_skip_one = asked > 0 && (usable > r->majority || listed == 0);
     return (struct remote_round){.questions = f->questions,
@@ -173,15 +177,18 @@ static void fetch_parts_from(struct remote *r, struct remote_node *n, const stru
         struct message *answer = NULL;
         const bool had_index = d->parts->count > 0;
         const size_t count = parts_missing(d->parts, missing, FETCH_WANTS_MAX);
+
         q.question.get_documents.wants.at = q.wants;
         for (size_t i = 0; i < count; i++)
             add_want(&q, d->type, bytes_str(PARTS_WANT), BYTES(missing[i], HASH_LEN));
+
         taken = 0;
         if (remote_ask(r, n, &q.question, MESSAGE_DOCUMENTS, &answer, NULL) == 0)
             taken = take_parts(d->parts, answer);
         message_free(answer);
         if (!had_index)
             (void)!parts_load_all(d->parts, NULL); /* the cache has most of them from the previous version */
+
         if (r->private->is_quiet || loop_now_ms(r->private->loop) < progress_ms)
             continue;
         progress_ms = loop_now_ms(r->private->loop) + PROGRESS_MS;
@@ -199,6 +206,7 @@ static int complete_parts(void *remote, const struct document *d)
         for (size_t i = 0; i < r->count; i++)
             if (r->nodes[i]->view != NULL && remote_view_lists(r->nodes[i], d->hash) == (pass == 0))
                 fetch_parts_from(r, r->nodes[i], d);
+
     if (r->config == NULL) /* there is no cache */
         return parts_is_complete(d->parts) ? 0 : ERR_DOCUMENTS;
     return parts_save(d->parts, r->config->documents, now_ms(), NULL);
@@ -233,6 +241,7 @@ static bool take_answer(const struct fetching *f, size_t index, struct remote_ca
         if (c == NULL || is_same_note(f->remote, c))
             continue;
         has_news = true;
+
         bool is_too_new =
             c->claim.type == DOCUMENT_ROOT && f->root_version_max != 0 && c->claim.version > f->root_version_max;
         if (is_too_new || !remote_view_lists(n, c->hash) || count_hash(&n->connection->delivered, c->hash) > 0)
@@ -240,6 +249,7 @@ static bool take_answer(const struct fetching *f, size_t index, struct remote_ca
         remember_delivery(n->connection, c->hash);
         is_useful = true;
     }
+
     n->connection->is_useless = !is_useful;
     return has_news;
 }
@@ -252,14 +262,17 @@ static int take_answers(struct fetching *f, struct err *err)
         .root_version_max = f->root_version_max, .complete = complete_parts, .arg = r};
     const uint64_t root_version = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->version;
     bool has_news = false;
+
     for (size_t i = 0; i < r->count; i++)
         if (f->questions[i] != NULL && take_answer(f, i, &candidates))
             has_news = true;
     for (size_t i = 0; i < r->count; i++)
         if (f->questions[i] != NULL)
             remote_roots_add_missing(r, r->nodes[i], &candidates);
+
     int rc = has_news ? remote_cache_update(r, &candidates, rules, err) : 0;
     remote_candidates_done(&candidates);
+
     /* What was useless under the previous root may verify now. */
     if (rc != 0 || shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->version != root_version)
         for (size_t i = 0; i < r->count; i++)
@@ -272,6 +285,7 @@ static int fetch_once(struct fetching *f, bool is_first, size_t *ret_asked, stru
     int rc = 0;
     if (f->remote->count == 0)
         return err_set(err, ERR_UNAVAILABLE, "the roster has no nodes");
+
     root_pages_name(f->remote->shelf, f->root_page);
     f->requests = calloc(f->remote->count, sizeof(*f->requests));
     f->questions = calloc(f->remote->count, sizeof(*f->questions));
@@ -285,6 +299,7 @@ static int fetch_once(struct fetching *f, bool is_first, size_t *ret_asked, stru
             rc = take_answers(f, err);
         }
     }
+
     free(f->requests);
     free(f->questions);
     buf_done(&f->assigned);
@@ -299,8 +314,10 @@ int remote_fetch_listed(struct remote *r, uint64_t root_version_max, struct err 
         r->nodes[i]->connection->is_useless = false;
     for (unsigned round = 0; round < ROUNDS_MAX && asked > 0; round++)
         TRY(fetch_once(&f, round == 0, &asked, err));
+
     if (r->status_count < 2)
         return 0;
+
     /* The new Views decide which of the statuses is the current one. */
     CLEANUP(remote_candidates_done) struct remote_candidates none = {.count = 0};
     return remote_cache_update(r, &none, (struct remote_state_rules){.arg = NULL}, err);

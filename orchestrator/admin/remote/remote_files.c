@@ -24,6 +24,7 @@ void remote_files_write(const struct remote *r, const char *name, struct bytes c
     const struct path directory = remote_files_directory(r), path = path_in(directory.text, name);
     if (directory.text[0] == '\0')
         return;
+
     (void)mkdir(directory.text, 0700);
     (void)unlink(path.text); /* another command may be reading or writing it */
     FILE *file = fopen(path.text, "wbxe");

@@ -16,6 +16,7 @@ static int post(struct remote *r, const struct message *question, const char *wh
                                        .limit_ms = is_delete ? 0 : REMOTE_TRANSFER_MS};
     size_t done = 0;
     (void)remote_round_run(r, &round);
+
     for (size_t i = 0; i < r->count; i++) {
         struct remote_node *n = r->nodes[i];
         if (n->answer == NULL)
@@ -23,6 +24,7 @@ static int post(struct remote *r, const struct message *question, const char *wh
         bool is_gone = is_delete && remote_code(n->answer->posted.code) == ERR_NOT_FOUND;
         done += is_gone || remote_connection_set_error(n, &n->answer->posted) == 0;
     }
+
     return done >= r->majority ? 0 : remote_explain(r, what, err);
 }
 
@@ -74,6 +76,7 @@ static bool is_as_requested(const struct msg_items_get *request, const struct ms
     if (item->hash.len != HASH_LEN || item->topic.len < request->prefix.len ||
         !bytes_equal(BYTES(item->topic.p, request->prefix.len), request->prefix))
         return false;
+
     if (request->with_bodies == 0)
         return true;
     sha256(item->body, hash);
@@ -88,10 +91,12 @@ static void keep_item(struct listing *l, size_t node, const struct msg_item *ite
                               .expires_ms = item->expires_ms,
                               .author = keep(l, item->author),
                               .hash = keep(l, item->hash)}};
+
     c.item.readers.at = arena_alloc(l->memory, item->readers.count + 1, sizeof(*item->readers.at));
     l->is_out_of_memory = l->is_out_of_memory || c.item.readers.at == NULL;
     for (; !l->is_out_of_memory && c.item.readers.count < item->readers.count; c.item.readers.count++)
         c.item.readers.at[c.item.readers.count].hash = keep(l, item->readers.at[c.item.readers.count].hash);
+
     if (!l->is_out_of_memory)
         buf_put(&l->copies, BYTES(&c, sizeof(c)));
 }
@@ -106,6 +111,7 @@ static int take_page(void *listing, size_t node, const struct message *page, str
         used->count++;
         if (used->count > REMOTE_ITEMS_PER_NODE_MAX || used->bytes > REMOTE_ITEMS_BYTES_PER_NODE_MAX)
             return err_set(err, ERR_FULL, "it lists too many items");
+
         if (!is_as_requested(l->request, item))
             return err_set(err, ERR_FORMAT, "it sent an item that does not match its hash or the request");
         keep_item(l, node, item);
@@ -134,6 +140,7 @@ static int merge(struct copy *copies, size_t count, size_t node_count, struct re
     ret->at = arena_alloc(&ret->memory, count + 1, sizeof(*ret->at));
     if (ret->at == NULL)
         return ERR_NOMEM;
+
     if (count > 0)
         qsort(copies, count, sizeof(*copies), compare_copies);
     for (size_t first = 0, end = 0; first < count; first = end) {
@@ -141,10 +148,12 @@ static int merge(struct copy *copies, size_t count, size_t node_count, struct re
         bool *holders = arena_alloc(&ret->memory, node_count, sizeof(*holders));
         if (holders == NULL)
             return ERR_NOMEM;
+
         for (; end < count && compare_items(&copies[first].item, &copies[end].item) == 0; end++) {
             item->holder_count += !holders[copies[end].node];
             holders[copies[end].node] = true;
         }
+
         item->holders = holders;
         item->stored = copies[first + (end - first) / 2].item;
         item->topic = (const char *)item->stored.topic.p;
@@ -163,17 +172,20 @@ int remote_items_list(struct remote *r, const char *prefix, bool with_bodies, st
         .what = "no majority of the nodes sent its pending items",
         .take = take_page,
         .arg = &l};
+
     *ret = (struct remote_items){.count = 0};
     bool *has_answered = arena_alloc(&ret->memory, r->count, sizeof(*has_answered));
     l.request = &pages.question.items_get;
     l.usage = arena_alloc(&ret->memory, r->count, sizeof(*l.usage));
     if (has_answered == NULL || l.usage == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     buf_init(&l.copies, r->count * REMOTE_ITEMS_PER_NODE_MAX * sizeof(struct copy));
     int rc = remote_pages_read(r, &pages, has_answered, err);
     ret->has_answered = has_answered;
     for (size_t i = 0; i < r->count; i++)
         ret->node_count += has_answered[i];
+
     if (l.is_out_of_memory || !buf_ok(&l.copies) ||
         merge((struct copy *)(void *)l.copies.p, l.copies.len / sizeof(struct copy), r->count, ret) != 0)
         rc = err_set(err, ERR_NOMEM, "out of memory");

@@ -43,6 +43,7 @@ int remote_listed_fetch(struct remote *r, const struct remote_envelope *wanted, 
     int rc = 0;
     if (missing == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; rc == 0 && i < count; i++) {
         struct buf file;
         const struct bytes note = remote_files_read(r, name_of(wanted[i].owner, wanted[i].id).text, NOTE_MAX, &file);
@@ -54,6 +55,7 @@ int remote_listed_fetch(struct remote *r, const struct remote_envelope *wanted, 
         document_unref(d);
         buf_done(&file);
     }
+
     if (rc == 0)
         rc = remote_batches_fetch(r, missing, missing_count, save_and_visit, &(struct visitor){r, visit, arg}, err);
     free(missing);
@@ -71,6 +73,7 @@ void remote_listed_prune(const struct remote *r, const uint8_t *owner, const str
     char start[OWNER_DIGITS + 1] = "";
     if (owner != NULL)
         hex_encode(BYTES(owner, ED25519_PUBLIC_LEN), start);
+
     DIR *dir = opendir(remote_files_directory(r).text);
     if (dir == NULL)
         return;

@@ -27,6 +27,7 @@ static int take_introductions(struct remote *r, struct err *err)
     struct err why = {0};
     if (remote_cache_take_introductions(r, &why) == 0)
         return 0;
+
     for (size_t i = 0; i < r->count; i++)
         r->nodes[i]->is_voter = r->nodes[i]->is_voter && r->nodes[i]->answer == NULL;
     return err_set(err, ERR_SIGNATURE, "the nodes at the invitation's addresses do not match it: %s", why.text);
@@ -40,6 +41,7 @@ static int introduce(struct remote *r, struct err *err)
     while (remote_round_run(r, &round) > 0)
         if (take_introductions(r, &mismatch) == 0)
             return 0;
+
     if (mismatch.code != 0)
         return err_set(err, mismatch.code, "%s", mismatch.text);
     return remote_explain(r, "no node accepts the invitation", err);
@@ -50,6 +52,7 @@ static int open_invitation(struct remote *r, struct invitation invitation, struc
     struct roster_node entries[INVITATION_ADDRESSES_MAX];
     memcpy(r->network, invitation.network, sizeof(r->network));
     memcpy(r->private->root_hash, invitation.root_hash, HASH_LEN);
+
     r->nodes = calloc(INVITATION_ADDRESSES_MAX, sizeof(*r->nodes));
     for (size_t i = 0; r->nodes != NULL && i < invitation.address_count; i++) {
         entries[i] = (struct roster_node){.addresses = &invitation.addresses[i], .address_count = 1};
@@ -59,6 +62,7 @@ static int open_invitation(struct remote *r, struct invitation invitation, struc
     }
     r->voter_count = r->count;
     r->majority = 1;
+
     int rc;
     if (r->count == invitation.address_count)
         rc = introduce(r, err);
@@ -77,6 +81,7 @@ static int open_key(struct remote *r, const struct remote_source *source, struct
     r->key = source->opened_key;
     if (r->key != NULL || key == NULL)
         return 0;
+
     TRY(user_key_open_shared(key, &r->private->own_key, err));
     r->key = &r->private->own_key;
     return 0;
@@ -89,11 +94,13 @@ static int open_config(struct remote *r, const struct remote_source *source, str
     if (!r->config->is_connected)
         return err_set(err, ERR_CONFIG, "%s is not connected to a network: run `enfilade connect INVITATION`",
                        source->config);
+
     r->config_path = strdup(source->config);
     if (r->config_path == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     memcpy(r->network, r->config->network, sizeof(r->network));
     memcpy(r->private->root_hash, r->config->root_hash, HASH_LEN);
+
     struct err why = {0};
     int rc = remote_cache_load(r, &why);
     if (rc == ERR_DOCUMENTS)
@@ -113,8 +120,10 @@ static int open_any(struct remote *r, const struct remote_source *source, struct
         return err_set(err, ERR_NOMEM, "out of memory");
     TRY(identity_guest(p->tls_key, &p->tls_leaf, err));
     (void)signal(SIGPIPE, SIG_IGN); /* a node may close a connection at any time */
+
     if (source->config != NULL)
         return open_config(r, source, err);
+
     TRY(http_proxy_new(NULL, &r->proxy, err));
     TRY(open_invitation(r, *source->invitation, err));
     if (source->opened_key != NULL)
@@ -132,6 +141,7 @@ int remote_open(const struct remote_source *source, struct remote **ret, struct 
         free(r);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     int rc = open_any(r, source, err);
     if (rc == 0)
         *ret = r;
@@ -144,11 +154,13 @@ void remote_close(struct remote *r)
 {
     if (r == NULL)
         return;
+
     struct remote_private *p = r->private;
     struct remote_state state = remote_cache_state(r);
     remote_early_forget(r);
     free_nodes(r);
     loop_free(p->loop, CLOSE_MS);
+
     remote_state_done(&state);
     document_unref(p->roster);
     message_free(p->node_login);

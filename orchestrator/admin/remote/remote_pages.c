@@ -27,12 +27,14 @@ static void take_page(struct remote_node *n, size_t index, const struct remote_p
             reader->failure = n->err;
         return;
     }
+
     const bool is_items = page->type == MESSAGE_ITEMS;
     const struct bytes next = is_items ? page->items.next : page->secrets.next;
     struct bytes *after = is_items ? &reader->question.items_get.after : &reader->question.secrets_get.after;
     reader->has_page = true;
     if (pages->take(pages->arg, index, page, &reader->failure) != 0)
         return;
+
     if (next.len == 0)
         reader->is_complete = true;
     else if (next.len > CURSOR_MAX || bytes_equal(next, *after))
@@ -58,11 +60,13 @@ static size_t read_round(struct remote *r, const struct remote_pages *pages, str
             pages->prepare(pages->arg, i, &readers[i].question);
     }
     *ret_asked = asked;
+
     round.expected = pages->question.type == MESSAGE_ITEMS_GET ? MESSAGE_ITEMS : MESSAGE_SECRETS;
     round.need = complete < r->majority ? r->majority - complete + (complete > 0) : 0;
     round.need = min_size(round.need, asked);
     if (asked > 0)
         (void)remote_round_run(r, &round);
+
     for (size_t i = 0; i < r->count; i++)
         if (questions[i] != NULL) {
             take_page(r->nodes[i], i, pages, &readers[i]);
@@ -96,9 +100,11 @@ int remote_pages_read(struct remote *r, const struct remote_pages *pages, bool *
         free(questions);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     for (size_t i = 0; i < r->count; i++)
         readers[i].question = pages->question;
     size_t complete = read_all(r, pages, readers, questions);
+
     for (size_t i = 0; i < r->count; i++) {
         struct remote_node *n = r->nodes[i];
         n->err = readers[i].failure;
@@ -107,6 +113,7 @@ int remote_pages_read(struct remote *r, const struct remote_pages *pages, bool *
         if (ret_complete != NULL)
             ret_complete[i] = readers[i].is_complete;
     }
+
     free(readers);
     free(questions);
     return complete >= r->majority ? 0 : remote_explain(r, pages->what, err);

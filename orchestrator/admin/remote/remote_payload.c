@@ -37,6 +37,7 @@ static void drop_failed_nodes(struct upload *u, uint64_t sent_len)
         size_t used = strlen(u->reasons);
         if (u->questions[i] == NULL || (node->answer != NULL && node->answer->payload.stored >= sent_len))
             continue;
+
         (void)snprintf(u->reasons + used, sizeof(u->reasons) - used, "%s%s: %.150s", used > 0 ? "; " : "", node->name,
                        reason_of(node));
         u->is_over_quota = u->is_over_quota || node->err.code == ERR_QUOTA;
@@ -51,14 +52,17 @@ static int send_round(struct upload *u, struct err *err)
     const uint64_t len = u->envelope->payload_len;
     if (fseek(u->file, 0, SEEK_SET) != 0)
         return err_set(err, ERR_IO, "cannot read the encrypted value");
+
     for (uint64_t offset = 0; offset < len && u->active_count > 0;) {
         size_t chunk_len = (size_t)min_u64(len - offset, sizeof(u->chunk));
         if (fread(u->chunk, 1, chunk_len, u->file) != chunk_len)
             return err_set(err, ERR_IO, "cannot read the encrypted value");
+
         u->put = (struct message){
             .type = MESSAGE_PAYLOAD_PUT,
             .payload_put = {BYTES_OF(u->envelope->payload_hash), len, offset, BYTES(u->chunk, chunk_len)}};
         (void)remote_ask_each(u->remote, u->questions, MESSAGE_PAYLOAD, REMOTE_WAIT_ALL);
+
         offset += chunk_len;
         drop_failed_nodes(u, offset);
         if (u->progress != NULL && u->active_count > 0)
@@ -74,6 +78,8 @@ static int send_rounds(struct upload *u, size_t *ret_copy_count, struct err *err
     size_t copy_count = 0;
     payload_holders_find(shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE), shelf_last_status(r->shelf),
                          u->envelope->payload_hash, &holders);
+
+    /* Each round takes as many further nodes as copies are still missing. */
     for (size_t next = 0; next < holders.count && copy_count < holders.holder_count; copy_count += u->active_count) {
         for (size_t i = 0; i < r->count; i++)
             u->questions[i] = NULL;
@@ -85,6 +91,7 @@ static int send_rounds(struct upload *u, size_t *ret_copy_count, struct err *err
                 }
         TRY(send_round(u, err));
     }
+
     *ret_copy_count = copy_count;
     if (copy_count >= COPIES_MIN || (copy_count > 0 && copy_count == holders.count))
         return 0;
@@ -101,6 +108,7 @@ int remote_payload_upload(struct remote *r, const struct document *envelope, FIL
 {
     struct upload *u = calloc(1, sizeof(*u));
     const struct message **questions = (const struct message **)calloc(r->count, sizeof(*questions));
+
     int rc;
     if (u == NULL || questions == NULL) {
         rc = err_set(err, ERR_NOMEM, "out of memory");
@@ -112,6 +120,7 @@ int remote_payload_upload(struct remote *r, const struct document *envelope, FIL
         u->questions = questions;
         rc = send_rounds(u, ret_copy_count, err);
     }
+
     free((void *)questions);
     free(u);
     return rc;

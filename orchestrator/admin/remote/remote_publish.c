@@ -74,6 +74,7 @@ static int load_parts(const struct publishing *p, struct parts *parts, struct er
         for (size_t i = 0; i < b->count; i++)
             if (parts_is_text(b->notes[i]))
                 (void)!parts_add(parts, b->notes[i], "a part", NULL);
+
     if (b->parts_shelf != NULL)
         shelf_share_parts(b->parts_shelf, parts);
     shelf_share_parts(p->remote->shelf, parts);
@@ -89,12 +90,15 @@ static int collect_parts(struct publishing *p, struct bytes note, enum document_
     TRY(parts_from_text(note, document_type_name(type), &parts, err));
     if (parts == NULL)
         return 0;
+
     if (type == DOCUMENT_STATUS && p->baseline_parts == NULL)
         p->baseline_parts = *place;
     else
         parts_unref(*place);
     *place = parts;
     TRY(load_parts(p, parts, err));
+
+    /* Of a long list, only the parts that the current version lacks are sent. */
     struct parts *known = current != NULL && parts->count > ALL_PARTS_MAX ? current->parts : NULL;
     if (known != NULL)
         (void)!parts_load_index(known, NULL);
@@ -124,13 +128,16 @@ static int collect_note(struct publishing *p, struct bytes note, struct err *err
     struct bytes text;
     TRY(note_text(note, &text, err));
     TRY(document_peek(note, &claim, err));
+
     bool is_of_secret = claim.type == DOCUMENT_ENVELOPE || claim.type == DOCUMENT_RECORD;
     append(is_of_secret ? &p->envelopes : &p->documents, note);
+
     if (claim.type == DOCUMENT_STATUS && (p->status == NULL || p->status->version < claim.version)) {
         document_unref(p->status);
         p->status = NULL;
         TRY(document_parse(text, "status", &p->status, err));
     }
+
     if (claim.type == DOCUMENT_STATUS || claim.type == DOCUMENT_INVENTORY)
         TRY(collect_parts(p, note, claim.type, err));
     return 0;
@@ -141,10 +148,12 @@ static int collect(struct publishing *p, struct err *err)
     for (size_t i = 0; i < p->batch->count; i++)
         if (!parts_is_text(p->batch->notes[i]))
             TRY(collect_note(p, p->batch->notes[i], err));
+
     if (count_voters(p) == 0) {
         document_unref(p->status);
         p->status = NULL;
     }
+
     buf_put(&p->parts, buf_view(&p->envelopes));
     if (!buf_ok(&p->documents) || !buf_ok(&p->parts) || !buf_ok(&p->envelopes))
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -167,6 +176,7 @@ static void take_outcomes(const struct publishing *p, struct remote_node *n, siz
     const size_t count = m->publish.notes.count;
     if (n->answer == NULL)
         return;
+
     if (n->answer->published.outcomes.count != count)
         (void)err_set(&n->err, ERR_FORMAT, "its answer does not match the request");
     for (size_t i = first; n->err.code == 0 && i < count; i++)
@@ -186,9 +196,11 @@ static void send_message(struct publishing *p, const struct message *m, size_t s
                                        .waits_for_all = waits_for_all,
                                        .revoker = p->status,
                                        .limit_ms = REMOTE_ANSWER_MS + (unsigned)extra_ms};
+
     for (size_t i = 0; i < r->count; i++)
         p->questions[i] = r->nodes[i]->is_voter && p->failures[i].code == 0 ? m : NULL;
     (void)remote_round_run(r, &round);
+
     for (size_t i = 0; i < r->count; i++) {
         take_outcomes(p, r->nodes[i], is_last ? 0 : note_count_of(&p->documents), m);
         if (p->failures[i].code == 0)
@@ -218,12 +230,14 @@ static int send_all(struct publishing *p, struct err *err)
     p->questions = arena_alloc(&p->texts, p->remote->count, sizeof(*p->questions));
     if (m.publish.notes.at == NULL || p->failures == NULL || p->questions == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (bool is_last = false; !is_last;) {
         size_t size = 0, document_count = 0, first = next;
         m.publish.notes.count = 0;
         fill(&m, &size, &p->documents, &document_count);
         fill(&m, &size, &p->parts, &next);
         is_last = next == note_count_of(&p->parts);
+
         if (document_count < note_count_of(&p->documents) || (!is_last && next == first))
             return err_set(err, ERR_TOO_LONG, "these documents are too long to be published at once");
         send_message(p, &m, size, is_last);
@@ -252,6 +266,7 @@ static int explain(const struct remote *r, const struct remote_outcome *o, struc
     char what[160];
     (void)snprintf(what, sizeof(what), "%zu of %zu nodes have it, which is %s majority. It is missing at",
                    o->stored_count, o->voter_count, o->has_majority ? "a" : "not a");
+
     int rc = remote_explain(r, what, err);
     if (o->has_majority)
         rc = ERR_UNAVAILABLE;
@@ -287,9 +302,11 @@ static int publish(struct publishing *p, struct remote_outcome *ret, struct err 
 {
     TRY(collect(p, err));
     TRY(send_all(p, err));
+
     *ret = count_outcome(p);
     bool is_done = p->batch->wait == REMOTE_WAIT_ALL ? ret->stored_count == ret->voter_count : ret->has_majority;
     int rc = is_done && ret->has_majority ? 0 : explain(p->remote, ret, err);
+
     if (ret->has_majority)
         add_to_cache(p);
     return rc;
@@ -303,9 +320,11 @@ int remote_publish(struct remote *r, const struct remote_batch *batch, struct re
     buf_init(&p.documents, LIST_MAX);
     buf_init(&p.parts, LIST_MAX);
     buf_init(&p.envelopes, LIST_MAX);
+
     int rc = publish(&p, &outcome, err);
     if (ret_outcome != NULL)
         *ret_outcome = outcome;
+
     buf_done(&p.documents);
     buf_done(&p.parts);
     buf_done(&p.envelopes);

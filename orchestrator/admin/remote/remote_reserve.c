@@ -27,6 +27,7 @@ static struct votes ask(struct remote *r, bool is_hasty)
                                        .counts_refusals = is_hasty};
     struct votes v = {.granted = 0};
     (void)remote_round_run(r, &round);
+
     for (size_t i = 0; i < r->count; i++) {
         struct remote_node *n = r->nodes[i];
         int code = n->answer != NULL ? remote_code(n->answer->reserved.code) : 0;
@@ -35,6 +36,7 @@ static struct votes ask(struct remote *r, bool is_hasty)
         v.granted += n->answer != NULL && code == 0;
         v.taken += code == ERR_STALE;
         v.outdated += code == ERR_DOCUMENTS;
+
         if (code == ERR_STALE)
             (void)err_set(&n->err, ERR_BUSY, "somebody else has reserved that number");
         else if (code == ERR_DOCUMENTS)
@@ -124,6 +126,7 @@ static int reserve(struct remote *r, struct msg_reserve request, bool gives_way,
     struct remote_private *p = r->private;
     struct votes v = {.granted = 0};
     TRY(begin(r, &request, err));
+
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         p->reservation = (struct message){.type = MESSAGE_RESERVE, .reserve = request};
         v = ask(r, attempt < HASTY_ATTEMPTS);
@@ -131,24 +134,29 @@ static int reserve(struct remote *r, struct msg_reserve request, bool gives_way,
             *ret_version = request.version;
             return 0;
         }
+
         uint64_t next = next_number(r, confirmed_number(r, request.version), GAP_MAX);
         const bool may_wait = attempt < HASTY_ATTEMPTS && is_late_anywhere(r);
+
         /* A stolen owner key could block a secret with a high number at half of the nodes. From level 4 on, the nodes
          * keep the numbers of a secret from being used up, so any gap is safe. */
         if (next == 0 && !may_wait && request.owner.len > 0 && shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS)
             next = next_number(r, request.version, UINT64_MAX);
         if (next == 0 && !may_wait)
             break;
+
         if (next != 0 && gives_way) {
             p->reservation.type = 0;
             *ret_version = next;
             return err_set(err, ERR_BUSY, "another command has reserved the next version number; try again");
         }
+
         if (next != 0)
             request.version = next;
         /* Two clients that retry in step would go on splitting the votes. */
         loop_pause(p->loop, p->attempt[attempt % sizeof(p->attempt)] % (PAUSE_STEP_MS * attempt + 1));
     }
+
     p->reservation.type = 0;
     return explain(r, &v, err);
 }
@@ -171,6 +179,7 @@ int remote_reserve(struct remote *r, const struct remote_reservation *wanted, ui
     request.version = max_u64(request.version, first);
     request.fence = wanted->fence;
     TRY(reserve(r, request, wanted->gives_way, ret_version, err));
+
     for (size_t i = 0; wanted->has_granted != NULL && i < r->count; i++)
         wanted->has_granted[i] = r->nodes[i]->answer != NULL && r->nodes[i]->answer->reserved.code == 0;
     return 0;
@@ -193,12 +202,14 @@ int remote_reserve_peek(struct remote *r, const uint8_t *owner, const uint8_t *i
     struct votes v = {.granted = 0};
     uint64_t next = 0;
     TRY(begin(r, &request, err));
+
     r->private->reservation = (struct message){.type = MESSAGE_RESERVE, .reserve = request};
     for (unsigned attempt = 0; attempt < 2 && next == 0; attempt++) {
         v = ask(r, attempt == 0);
         next = next_number(r, confirmed_number(r, request.version), GAP_MAX);
     }
     r->private->reservation.type = 0;
+
     if (next == 0)
         return explain(r, &v, err);
     *ret_next = next;

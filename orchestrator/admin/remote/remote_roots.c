@@ -7,6 +7,7 @@ void remote_roots_fetch(struct remote *r, struct remote_node *n, uint64_t from, 
     const struct err earlier_err = n->err;
     n->answer = NULL;
     root_pages_init(ret, from);
+
     for (bool continues = true; continues;) {
         struct msg_document_want want = {.type = bytes_str("root"), .name = bytes_str(ret->name)};
         const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
@@ -15,6 +16,7 @@ void remote_roots_fetch(struct remote *r, struct remote_node *n, uint64_t from, 
             remote_ask(r, n, &question, MESSAGE_DOCUMENTS, &page, NULL) == 0 && root_pages_add(ret, &page->documents);
         message_free(page);
     }
+
     n->answer = earlier;
     n->err = earlier_err;
 }
@@ -24,6 +26,7 @@ void remote_roots_add_missing(struct remote *r, struct remote_node *n, struct re
     struct root_pages pages;
     if (n->answer == NULL || !root_pages_is_full(&n->answer->documents))
         return;
+
     remote_roots_fetch(r, n, r->shelf != NULL ? shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->version : 0, &pages);
     for (size_t i = 0; i < pages.all.notes.count; i++)
         (void)remote_candidates_add(candidates, pages.all.notes.at[i].text, true);

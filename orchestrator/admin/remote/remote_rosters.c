@@ -17,6 +17,7 @@ static int keep(struct remote_rosters *rosters, struct bytes note)
     for (const struct remote_roster *known = rosters->first; known != NULL; known = known->next)
         if (bytes_equal(known->note, note))
             return 0;
+
     struct remote_roster *roster = arena_alloc(&rosters->memory, 1, sizeof(*roster) + note.len);
     if (roster == NULL)
         return ERR_NOMEM;
@@ -34,11 +35,13 @@ static int fetch_from(struct remote_rosters *rosters, struct remote_node *node)
         struct message *page = NULL;
         TRY(remote_ask(rosters->remote, node, &question, MESSAGE_HISTORY, &page, NULL));
         count = page->history.rosters.count;
+
         for (size_t i = 0; i < count && rc == 0; i++) {
             const struct bytes note = page->history.rosters.at[i].text;
             len += note.len;
             rc = note.len > 0 ? keep(rosters, note) : ERR_FORMAT;
         }
+
         question.history_get.skip += count;
         message_free(page);
     } while (rc == 0 && count > 0 && question.history_get.skip < ROSTERS_MAX && len < SOURCE_BYTES_MAX);

@@ -28,8 +28,10 @@ static int list_secret(struct remote *r, const uint8_t *owner, const uint8_t *id
     *ret = (struct remote_secret){.count = 0};
     TRY(remote_envelopes_list_all(r, owner, id, &ret->list, ret_complete, err));
     TRY(remote_envelopes_state(r, &ret->list, owner, id, &ret->state, err));
+
     struct document *record = remote_envelopes_record(&ret->list, owner, id);
     ret->record = record != NULL ? document_ref(record) : NULL;
+
     /* remote_secret_get_latest may fetch an envelope twice. */
     ret->envelopes = calloc(2 * ret->list.count + 1, sizeof(struct document *));
     return ret->envelopes != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
@@ -46,6 +48,7 @@ static void conclude(struct remote_secret *s)
     qsort(s->envelopes, s->count, sizeof(struct document *), compare_envelopes);
     s->current = secret_state_current(&s->state, s->envelopes, s->count);
     s->latest = secret_state_current(&unbounded, s->envelopes, s->count);
+
     s->highest = s->state.number;
     if (s->state.blocked_below > s->highest)
         s->highest = s->state.blocked_below - 1;
@@ -102,6 +105,7 @@ static size_t end_of_group(const struct remote_envelopes *list, size_t first)
     size_t end = first;
     while (end + 1 < list->count && list->at[end].holder_count < 2)
         end++;
+
     const uint64_t generation = list->at[end].generation;
     while (end < list->count && list->at[end].generation == generation)
         end++;
@@ -117,11 +121,13 @@ static int fetch_best(struct remote *r, struct remote_secret *s, struct secret_s
     int rc = 0;
     if (wanted.at == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < s->list.count; i++) {
         const struct secret_version v = {s->list.at[i].generation, s->list.at[i].origin};
         if (generation > 0 ? v.generation == generation : secret_state_prefers(&state, v, (struct secret_version){0}))
             wanted.at[wanted.count++] = s->list.at[i];
     }
+
     for (size_t first = 0, end; rc == 0 && s->count == count_before && first < wanted.count; first = end) {
         end = end_of_group(&wanted, first);
         rc = remote_batches_fetch(r, wanted.at + first, end - first, add_envelope, s, err);
@@ -137,6 +143,7 @@ int remote_secret_get_latest(struct remote *r, const uint8_t owner[ED25519_PUBLI
     TRY(list_secret(r, owner, id, ret, ret_complete, err));
     TRY(fetch_best(r, ret, (struct secret_state){.number = 0}, 0, err));
     conclude(ret);
+
     if (ret->latest == NULL)
         TRY(fetch_best(r, ret, without_bounds(&ret->state), 0, err));
     conclude(ret);
@@ -157,6 +164,7 @@ void remote_secret_ask_early(struct remote *r, const uint8_t owner[ED25519_PUBLI
                                  .secrets_get = {.owner = BYTES(owner, ED25519_PUBLIC_LEN),
                                                  .id = BYTES(id, ENVELOPE_ID_LEN),
                                                  .all_versions = 1}};
+
     remote_early_ask(r, &documents, MESSAGE_DOCUMENTS, EARLY_SOURCES);
     remote_early_ask(r, &list, MESSAGE_SECRETS, r->count);
 }
@@ -168,6 +176,7 @@ int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LE
     int rc = list_secret(r, owner, id, &s, NULL, err);
     if (rc == 0)
         rc = fetch_best(r, &s, s.state, generation, err);
+
     if (generation > 0) /* a rollback leaves the other versions readable */
         s.state.current = s.state.as_of = 0;
     struct document *found = secret_state_current(&s.state, s.envelopes, s.count);
@@ -175,6 +184,7 @@ int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LE
         rc = err_set(err, ERR_NOT_FOUND, "the nodes have no such envelope");
     if (rc == 0)
         *ret = document_ref(found);
+
     remote_secret_done(&s);
     return rc;
 }

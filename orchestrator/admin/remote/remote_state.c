@@ -40,6 +40,7 @@ static bool make_room(struct remote_candidates *c)
 {
     if (c->count < c->size)
         return true;
+
     size_t size = c->size == 0 ? 16 : 2 * c->size;
     struct remote_candidate *at = size <= REMOTE_CANDIDATES_MAX ? realloc(c->at, size * sizeof(*at)) : NULL;
     if (at == NULL)
@@ -58,9 +59,11 @@ const struct remote_candidate *remote_candidates_add(struct remote_candidates *c
             c->at[i].is_new = c->at[i].is_new && is_new;
             return &c->at[i];
         }
+
     if (note_text(note, &text, NULL) != 0 || document_peek(note, &one.claim, NULL) != 0 ||
         !is_network_document(one.claim.type) || !make_room(c))
         return NULL;
+
     uint8_t *copy = arena_alloc(&c->memory, note.len, 1);
     if (copy == NULL)
         return NULL;
@@ -143,6 +146,7 @@ static bool has_parts(const struct building *b, const struct remote_candidate *c
     if (!names_parts)
         return true;
     parts_unref(named);
+
     struct document *d = verify(b, c);
     if (d == NULL)
         d = verify_last_status(b, c);
@@ -232,6 +236,7 @@ static uint64_t restore_start(const struct building *b, enum document_type type)
         if (c->claim.type == type && is_held_by_majority && restore(b, c))
             return c->claim.version;
     }
+
     for (size_t i = all->count; i-- > 0;) {
         const struct remote_candidate *c = &all->at[i];
         const bool is_cached = !c->is_new;
@@ -246,6 +251,7 @@ static void restore_single(const struct building *b, enum document_type type)
 {
     const struct remote_candidates *all = b->candidates;
     const uint64_t start = restore_start(b, type);
+
     /* One node is enough for a newer version, because the shelf accepts only what follows from the start. */
     for (size_t i = 0; i < all->count; i++) {
         const struct remote_candidate *c = &all->at[i];
@@ -255,6 +261,7 @@ static void restore_single(const struct building *b, enum document_type type)
         if (!would_replace_start || !is_lone_baseline(b, c))
             (void)restore(b, c);
     }
+
     /* Older ones come last, so that they cannot block the start. They can only become the BASELINE. */
     for (size_t i = 0; i < all->count; i++)
         if (all->at[i].claim.type == type && all->at[i].claim.version < start)
@@ -306,6 +313,7 @@ static void collect_statuses(const struct building *b)
     if (current == NULL)
         return;
     s->statuses[s->status_count++] = document_ref(current);
+
     for (size_t i = b->candidates->count; i-- > 0 && s->status_count < REMOTE_STATUSES_MAX;) {
         const struct remote_candidate *c = &b->candidates->at[i];
         if (c->claim.type != DOCUMENT_STATUS || is_settled(s, c) || !has_parts(b, c))
@@ -346,6 +354,7 @@ static bool is_needed(const struct building *b, const struct remote_candidate *c
     const bool is_in_network = c->is_new || c->holder_count > 0 || is_named(b->state, c);
     if (is_in_network)
         return true;
+
     /* A restore from backups has left it out ("Restoring a network" in PROTOCOL.md). If it stayed, every change would
      * seem outdated on this machine. */
     if (c->claim.version < restore_floor(b->state->shelf))
@@ -354,6 +363,7 @@ static bool is_needed(const struct building *b, const struct remote_candidate *c
         return true;
     if (has_newer_in_cache(b, c))
         return false;
+
     struct document *d = verify(b, c);
     bool is_valid = d != NULL && d->expires_ms > now_ms();
     document_unref(d);
@@ -374,16 +384,20 @@ int remote_state_build(struct remote_candidates *candidates, const struct remote
     *ret = (struct remote_state){.shelf = NULL};
     if (shelf_new(rules->network, rules->root_hash, &ret->shelf) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     if (rules->cache != NULL)
         shelf_search_parts_near(ret->shelf, path_in(rules->cache, "status.note").text);
     if (candidates->count > 0)
         qsort(candidates->at, candidates->count, sizeof(*candidates->at), compare_candidates);
+
     restore_roots(&b);
     if (shelf_find(ret->shelf, DOCUMENT_ROOT, BYTES_NONE) == NULL)
         return err_set(err, ERR_DOCUMENTS, "there is no root document of %s with the pinned hash", rules->network);
+
     restore_single(&b, DOCUMENT_ROSTER);
     if (shelf_find(ret->shelf, DOCUMENT_ROSTER, BYTES_NONE) == NULL)
         return err_set(err, ERR_DOCUMENTS, "there is no roster that is valid under the newest root");
+
     restore_single(&b, DOCUMENT_INVENTORY);
     restore_single(&b, DOCUMENT_STATUS);
     collect_statuses(&b);
@@ -403,11 +417,13 @@ void remote_state_each(const struct remote_state *s, void (*visit)(void *arg, st
 {
     static const enum document_type with_baselines[] = {DOCUMENT_INVENTORY, DOCUMENT_STATUS};
     shelf_each(s->shelf, visit, arg);
+
     for (size_t i = 0; i < sizeof(with_baselines) / sizeof(with_baselines[0]); i++) {
         struct document *baseline = shelf_baseline(s->shelf, with_baselines[i]);
         if (baseline != NULL && baseline != shelf_find(s->shelf, with_baselines[i], BYTES_NONE))
             visit(arg, baseline);
     }
+
     for (size_t i = 0; i < s->status_count; i++)
         if (s->statuses[i] != shelf_find(s->shelf, DOCUMENT_STATUS, BYTES_NONE))
             visit(arg, s->statuses[i]);
