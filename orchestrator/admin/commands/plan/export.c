@@ -1,6 +1,7 @@
 /* export: names each holder after the name of its key, and lists whatever is neither revoked nor halted. */
 #include "orchestrator/admin/commands/plan/export.h"
 #include "common/admission/impact.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
@@ -51,7 +52,10 @@ static const char *holder_of(struct exporting *e, const struct note_key *key)
             return e->holders[i].name;
     (void)snprintf(stem, sizeof(stem), "%.*s", (int)sizeof(stem) - 1, change_key_name(e->root->network, key));
     for (char *c = stem; *c != '\0'; c++)
-        *c = isalnum((unsigned char)*c) ? (char)tolower((unsigned char)*c) : c == stem ? 'x' : '-';
+        if (isalnum((unsigned char)*c))
+            *c = (char)tolower((unsigned char)*c);
+        else
+            *c = c == stem ? 'x' : '-';
     char *name = e->holders[e->holder_count].name;
     (void)snprintf(name, sizeof(name_text), "%s", stem);
     for (unsigned number = 2; is_taken(e, name); number++)
@@ -172,8 +176,10 @@ static void write_for(struct exporting *e, const char *workload)
 static int add_workload(void *arg, const struct device *d)
 {
     struct exporting *e = arg;
-    if (revoked_check_device(e->status, bytes_str(d->id), NULL) == ERR_REVOKED ||
-        ++e->workload_count > NETWORK_FILE_WORKLOADS_MAX)
+    if (revoked_check_device(e->status, bytes_str(d->id), NULL) == ERR_REVOKED)
+        return 0;
+    e->workload_count++;
+    if (e->workload_count > NETWORK_FILE_WORKLOADS_MAX)
         return 0;
     buf_printf(&e->workloads, "  - {name: %s", d->id);
     write_for(e, d->id);
@@ -205,15 +211,15 @@ static int check_absent(const char *path, struct err *err)
 
 static int save_policy(const struct document *policy, const char *directory, struct err *err)
 {
-    char name[NAME_MAX_LEN + 8];
-    struct buf text;
-    (void)snprintf(name, sizeof(name), "%s.yaml", policy->name);
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, DOCUMENT_MAX);
     policy_draft_write(policy, &text);
-    int rc = buf_ok(&text) ? file_write(path_in(directory, name).text, buf_view(&text), 0644, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    char name[NAME_MAX_LEN + 8];
+    (void)snprintf(name, sizeof(name), "%s.yaml", policy->name);
+    return file_write(path_in(directory, name).text, buf_view(&text), 0644, err);
 }
 
 static int save(const struct exporting *e, const char *path, struct bytes text, struct err *err)

@@ -1,6 +1,7 @@
 /* network_file: the file's schema, and the checks that need no network. */
 #include "orchestrator/admin/commands/plan/network_file.h"
 #include "common/base/normalize.h"
+#include "common/base/prefix.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/join/join_request.h"
 #include <ctype.h>
@@ -107,7 +108,7 @@ bool network_file_removal(const char *item, struct file_removal *ret)
 {
     for (enum removal_kind kind = 0; kind < REMOVAL_KINDS; kind++) {
         const char *word = network_file_removal_word(kind);
-        if (strncmp(item, word, strlen(word)) != 0)
+        if (!bytes_start_with(bytes_str(item), word))
             continue;
         *ret = (struct file_removal){.kind = kind, .name = item + strlen(word)};
         if (kind == REMOVAL_KEY)

@@ -3,6 +3,7 @@
  * If that phase revokes, halts or replaces a key, it must never wait for the guard. Edited nodes and policies then
  * follow in the next phase. */
 #include "orchestrator/admin/commands/plan/plan.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/policy_end.h"
 #include "orchestrator/admin/change/change_guard.h"
@@ -22,15 +23,14 @@
 static int read_file(struct planning *p, struct err *err)
 {
     const char *path = p->options->path, *network = plan_current(p, DOCUMENT_ROOT)->network;
-    struct buf text;
-    int rc = file_read(path, NETWORK_FILE_MAX, &text, err);
-    if (rc == 0)
-        rc = network_file_parse(buf_view(&text), path, &p->file, err);
-    buf_done(&text);
-    if (rc == 0 && strcmp(p->file->network, network) != 0)
+    CLEANUP(buf_done) struct buf text;
+    TRY(file_read(path, NETWORK_FILE_MAX, &text, err));
+    TRY(network_file_parse(buf_view(&text), path, &p->file, err));
+
+    if (strcmp(p->file->network, network) != 0)
         return err_set(err, ERR_CONFIG, "%s describes the network %s, but the configuration is for %s", path,
                        p->file->network, network);
-    return rc;
+    return 0;
 }
 
 static int compare(struct planning *p, struct err *err)
@@ -93,12 +93,12 @@ static int add_policies(const struct planning *p, bool defers_edits, struct chan
         const bool differs = draft != NULL && plan_policy_differs(p, draft);
         if (policy == NULL || plan_drops_policy(p, e) || (differs && !defers_edits))
             continue;
-        if (!differs && p->options->renews && policy_end_ms(policy) != 0)
+        const bool may_renew = !differs && p->options->renews;
+        if (may_renew && policy_end_ms(policy) != 0)
             (void)fprintf(stderr,
                           "enfilade: policy %s keeps its end date; to postpone it, change `expires` in its file\n",
                           policy->name);
-        if (!differs && p->options->renews && !p->options->skips_policies &&
-            change_draft_policy_is_due(p->live->shelf, policy, p->now_ms))
+        if (may_renew && !p->options->skips_policies && change_draft_policy_is_due(p->live->shelf, policy, p->now_ms))
             TRY(change_draft_renew(d, policy, p->now_ms, err));
         else if (plan_must_reissue(p, policy, ROLE_POLICY))
             change_draft_document(d, policy->text);

@@ -38,13 +38,16 @@ static struct path choose_name(const struct planning *p, const char *wanted, nam
 
 static int add(struct planning *p, const struct path *path, struct buf *text, struct err *err)
 {
-    int rc =
-        buf_ok(text) ? plan_add_policy(p, path->text, buf_view(text), err) : err_set(err, ERR_NOMEM, "out of memory");
+    int rc = buf_ok(text) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
-        p->policies[p->policy_count - 1].unwritten = *text;
-    else
+        rc = plan_add_policy(p, path->text, buf_view(text), err);
+    if (rc != 0) {
         buf_done(text);
-    return rc;
+        return rc;
+    }
+
+    p->policies[p->policy_count - 1].unwritten = *text;
+    return 0;
 }
 
 /* ---- an owner whose key is replaced gets copies of the old key's policies */
@@ -135,13 +138,14 @@ static int find_groups(const struct planning *p, const struct file_owner *owner,
         while (k < ret->count && !bytes_equal(ret->evidence[k], evidence))
             k++;
         if (k == GROUPS_MAX || ret->workload_count == NAMES_MAX)
-            return err_set(why, ERR_CONFIG,
-                           "a first policy lists at most %u workloads with %u sets of measurements. "
-                           "Give `for` to fewer of them",
-                           NAMES_MAX, GROUPS_MAX);
+            return err_set(
+                why, ERR_CONFIG,
+                "a first policy lists at most %u workloads with %u sets of measurements. Give `for` to fewer of them",
+                NAMES_MAX, GROUPS_MAX);
         ret->workloads[ret->workload_count++] = i;
         ret->evidence[k] = evidence;
-        ret->count += k == ret->count;
+        if (k == ret->count)
+            ret->count++;
     }
     if (ret->count > 0)
         return 0;

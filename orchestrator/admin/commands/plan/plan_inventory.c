@@ -1,4 +1,5 @@
 /* plan_inventory: adds the file's new workloads to the inventory, and revokes those that the file no longer lists. */
+#include "common/base/cleanup.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
@@ -142,16 +143,22 @@ static int write_next(const struct building *b)
     return rc == ERR_DEVICE ? err_wrap(b->err, ERR_CONFIG, "%s", p->options->path) : rc;
 }
 
+static void building_done(struct building *b)
+{
+    buf_done(&b->rows);
+    remote_items_done(&b->requests);
+    row_set_done(&b->ids);
+}
+
 int plan_inventory(struct planning *p, struct err *err)
 {
+    CLEANUP(building_done)
     struct building b = {
         .plan = p, .current = plan_current(p, DOCUMENT_INVENTORY), .ids.column = DEVICE_ID, .err = err};
     buf_init(&b.rows, NETWORK_FILE_MAX * 2);
-    int rc = p->file->has_workloads ? compare(&b) : 0;
-    if (rc == 0 && b.rows.len > 0)
-        rc = write_next(&b);
-    buf_done(&b.rows);
-    remote_items_done(&b.requests);
-    row_set_done(&b.ids);
-    return rc;
+    if (p->file->has_workloads)
+        TRY(compare(&b));
+    if (b.rows.len > 0)
+        TRY(write_next(&b));
+    return 0;
 }

@@ -1,4 +1,5 @@
 /* plan_policies: reads the directory of drafts, and gives each of them the next version and new dates. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/normalize.h"
 #include "common/documents/diagnose.h"
@@ -65,12 +66,9 @@ static int add_draft(struct planning *p, const char *path, const struct policy_d
 
 int plan_add_policy(struct planning *p, const char *path, struct bytes text, struct err *err)
 {
-    struct policy_draft d;
-    int rc = policy_draft_read(text, path, &d, err);
-    if (rc == 0)
-        rc = add_draft(p, path, &d, err);
-    policy_draft_done(&d);
-    return rc;
+    CLEANUP(policy_draft_done) struct policy_draft d;
+    TRY(policy_draft_read(text, path, &d, err));
+    return add_draft(p, path, &d, err);
 }
 
 /* ---- test cases */
@@ -100,15 +98,13 @@ static int run_cases(const struct planning *p, const char *path, struct err *err
         return err_set(
             err, ERR_CONFIG,
             "%s has test cases, but its name matches no policy; the cases for web.yaml belong in web-cases.yaml", path);
-    struct buf failures;
+    CLEANUP(buf_done) struct buf failures;
     struct cases_run run = {.policy = draft->document, .text = &failures, .omits_passed = true};
     buf_init(&failures, DIAGNOSTICS_OUTPUT_MAX);
-    int rc = cases_run_file(&run, path, err);
-    if (rc == 0 && failures.len > 0)
+    TRY(cases_run_file(&run, path, err));
+    if (failures.len > 0)
         (void)fwrite(failures.p, 1, failures.len, stderr);
-    buf_done(&failures);
-    if (rc != 0)
-        return rc;
+
     if (run.failed_count > 0)
         return err_set(err, ERR_POLICY, "%s fails %zu of the %zu test cases in %s; correct the policy or the cases",
                        draft->path.text, run.failed_count, run.count, path);
@@ -129,21 +125,20 @@ enum file_kind {              /* in the order in which they are read */
 /* A file that cannot be converted, such as one with a syntax error, only has to mention the type. */
 static bool is_of_type(struct bytes file, const char *path, const char *type)
 {
-    struct buf plain;
-    struct draft converted = {0};
+    CLEANUP(buf_done) struct buf plain;
     struct err why = {.code = 0};
+    if (normalize_text(file, &plain, NULL, &why) != 0 || plain.len == 0)
+        return false;
+    if (memmem(plain.p, plain.len, type, strlen(type)) == NULL)
+        return false;
+
+    CLEANUP(draft_done) struct draft converted = {0};
+    if (draft_convert(buf_view(&plain), &converted, &why) != 0)
+        return policy_draft_has_extension(path) || diagnose_has_signatures(buf_view(&plain));
+
     char found[32];
-    bool is = normalize_text(file, &plain, NULL, &why) == 0 && plain.len > 0 &&
-              memmem(plain.p, plain.len, type, strlen(type)) != NULL;
-    if (is && draft_convert(buf_view(&plain), &converted, &why) == 0)
-        is = yaml_claims(buf_view(&converted.text), &(struct yaml_claim){"enfilade", found, sizeof(found)}, 1, &why) ==
-                 0 &&
-             strcmp(found, type) == 0;
-    else
-        is = is && (policy_draft_has_extension(path) || diagnose_has_signatures(buf_view(&plain)));
-    draft_done(&converted);
-    buf_done(&plain);
-    return is;
+    const struct yaml_claim claim = {"enfilade", found, sizeof(found)};
+    return yaml_claims(buf_view(&converted.text), &claim, 1, &why) == 0 && strcmp(found, type) == 0;
 }
 
 static bool is_yaml(const char *path)
@@ -188,26 +183,27 @@ static int read_other_policy(struct planning *p, const char *path, struct bytes 
 
 static int read_file(struct planning *p, const char *path, unsigned depth, enum file_kind wanted, struct err *err)
 {
-    struct buf text;
-    struct err why = {.code = 0};
     const bool is_required = depth == 0 && is_yaml(path);
     if (!is_required && !path_is_file(path))
         return 0;
-    int rc = file_read(path, NOTE_MAX, &text, is_required ? err : &why);
-    if (rc != 0 && !is_required) {
+
+    CLEANUP(buf_done) struct buf text;
+    struct err why = {.code = 0};
+    if (is_required) {
+        TRY(file_read(path, NOTE_MAX, &text, err));
+    } else if (file_read(path, NOTE_MAX, &text, &why) != 0) {
         if (wanted == FILE_MISPLACED_POLICY && policy_draft_has_extension(path))
             plan_not_applied(p, "%s", why.text);
-        rc = 0;
-    } else if (rc == 0 && kind_of(path, buf_view(&text), depth) == wanted) {
-        if (wanted == FILE_POLICY)
-            rc = plan_add_policy(p, path, buf_view(&text), err);
-        else if (wanted == FILE_CASES)
-            rc = run_cases(p, path, err);
-        else
-            rc = read_other_policy(p, path, buf_view(&text), wanted, err);
+        return 0;
     }
-    buf_done(&text);
-    return rc;
+
+    if (kind_of(path, buf_view(&text), depth) != wanted)
+        return 0;
+    if (wanted == FILE_POLICY)
+        return plan_add_policy(p, path, buf_view(&text), err);
+    if (wanted == FILE_CASES)
+        return run_cases(p, path, err);
+    return read_other_policy(p, path, buf_view(&text), wanted, err);
 }
 
 /* Leaves out hidden files and the backups of editors. */

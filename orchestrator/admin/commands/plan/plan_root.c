@@ -1,4 +1,5 @@
 /* plan_root: builds the root that the file describes. A key that stays keeps its name, so its signatures stay valid. */
+#include "common/base/cleanup.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
@@ -102,28 +103,28 @@ static int add_ca(struct building *b, struct bytes der, struct err *err)
 
 static int read_certificate(const char *path, struct buf *ret_der, struct err *err)
 {
-    struct buf file;
-    int rc = file_read(path, NETWORK_FILE_MAX, &file, err);
-    if (rc == 0 && identity_cert_from_pem(buf_view(&file), ret_der, err) != 0)
-        rc = err_wrap(err, ERR_CONFIG, "%s", path);
-    buf_done(&file);
-    return rc;
+    CLEANUP(buf_done) struct buf file;
+    TRY(file_read(path, NETWORK_FILE_MAX, &file, err));
+    if (identity_cert_from_pem(buf_view(&file), ret_der, err) != 0)
+        return err_wrap(err, ERR_CONFIG, "%s", path);
+    return 0;
 }
 
 static int build_ca(struct building *b, const struct file_ca *ca, struct err *err)
 {
     const struct certificate *old = ca->fingerprint != NULL ? find_ca(b->before, ca->fingerprint) : NULL;
-    struct join_request request = {.kind = JOIN_DEVICE_CA};
-    struct buf der = {0};
     if (old != NULL)
         return add_ca(b, BYTES(old->der, old->len), err);
-    int rc = ca->file != NULL ? read_certificate(network_file_path(b->plan->options->path, ca->file).text, &der, err)
-                              : plan_fetch(b->plan, JOIN_DEVICE_CA, NULL, ca->fingerprint, &request, err);
-    if (rc == 0)
-        rc = add_ca(b, ca->file != NULL ? buf_view(&der) : BYTES(request.ca.der, request.ca.len), err);
-    join_request_done(&request);
-    buf_done(&der);
-    return rc;
+
+    if (ca->file != NULL) {
+        CLEANUP(buf_done) struct buf der = {0};
+        TRY(read_certificate(network_file_path(b->plan->options->path, ca->file).text, &der, err));
+        return add_ca(b, buf_view(&der), err);
+    }
+
+    CLEANUP(join_request_done) struct join_request request = {.kind = JOIN_DEVICE_CA};
+    TRY(plan_fetch(b->plan, JOIN_DEVICE_CA, NULL, ca->fingerprint, &request, err));
+    return add_ca(b, BYTES(request.ca.der, request.ca.len), err);
 }
 
 /* ---- the whole root */
@@ -153,5 +154,7 @@ int plan_root(struct planning *p, struct err *err)
     for (size_t i = 0; i < f->device_cas_count; i++)
         TRY(build_ca(&b, &f->device_cas[i], err));
     TRY(check_founding_key(&b, err));
-    return b.differs ? plan_next_version(p, current, (struct document){.root = b.next}, &p->root, err) : 0;
+    if (!b.differs)
+        return 0;
+    return plan_next_version(p, current, (struct document){.root = b.next}, &p->root, err);
 }

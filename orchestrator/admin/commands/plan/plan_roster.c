@@ -86,17 +86,18 @@ static int check_entry(const struct building *b, const struct roster_node *n, st
 static bool is_safe(const struct building *b, const struct document *before, const struct document *next)
 {
     const struct planning *p = b->plan;
-    struct impact_node *old = guard_nodes_during(&b->nodes, before, before, p->status);
-    struct impact_node *new = guard_nodes_during(&b->nodes, before, next, p->status);
-    const struct impact_state was = {before, p->status, old}, is = {next, p->status, new};
+    struct impact_node *old_nodes = guard_nodes_during(&b->nodes, before, before, p->status);
+    struct impact_node *new_nodes = guard_nodes_during(&b->nodes, before, next, p->status);
+    const struct impact_state was = {before, p->status, old_nodes}, is = {next, p->status, new_nodes};
     unsigned levels = audit_levels_in_force(p->live->shelf) | AUDIT_LEVEL_BIT(AUDIT_CONFIRMED);
-    bool holds =
-        old != NULL &&
-        new != NULL &&succession_roster_for(before, next, audit_levels_have(levels, AUDIT_MAJORITY), NULL) == 0;
+
+    bool holds = old_nodes != NULL && new_nodes != NULL &&
+                 succession_roster_for(before, next, audit_levels_have(levels, AUDIT_MAJORITY), NULL) == 0;
     for (size_t i = 0; holds && i < next->roster.count; i++)
         holds = impact_broken_quorum(&was, &is, i, levels) == 0;
-    free(old);
-    free(new);
+
+    free(old_nodes);
+    free(new_nodes);
     return holds;
 }
 
@@ -202,7 +203,9 @@ static int build(struct building *b, struct err *err)
             TRY(check_entry(b, b->requests[i].node, err));
     bool differs = has_edits || b->next.roster.retention_days != current->roster.retention_days ||
                    !has_same_successors(&b->wanted, &current->roster);
-    return differs || plan_must_reissue(p, current, ROLE_ROSTER) ? end_phase(b, err) : 0;
+    if (differs || plan_must_reissue(p, current, ROLE_ROSTER))
+        TRY(end_phase(b, err));
+    return 0;
 }
 
 int plan_roster(struct planning *p, struct err *err)

@@ -3,6 +3,7 @@
  * Nodes that joined after its removal have no copy, and the others delete theirs after the retention period. So the
  * mirrors that lack the longest copy must be too few to be that quorum. */
 #include "orchestrator/admin/commands/plan/returning_node.h"
+#include "common/base/minmax.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include <inttypes.h>
 #include <string.h>
@@ -39,7 +40,7 @@ static int check_log(struct remote *r, const struct document *roster, const char
         return err_set(err, ERR_CONFIG, "without a connection, nobody can tell which nodes hold the log of %s", author);
     (void)remote_ask_all(r, &question, MESSAGE_HISTORY, REMOTE_WAIT_ALL);
     for (size_t i = 0; i < r->count; i++)
-        longest = held_size(r->nodes[i], author) > longest ? held_size(r->nodes[i], author) : longest;
+        longest = max_u64(held_size(r->nodes[i], author), longest);
     const size_t lacking = count_lacking(r, roster, author, longest, &mirror_count);
     if (longest == 0)
         return err_set(err, ERR_CONFIG,

@@ -1,4 +1,5 @@
 /* change_apply_command: `enfilade change apply` applies a change by hand, where no signer service does it. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
@@ -42,13 +43,11 @@ static int find_change(struct remote *r, const struct change_pending *pending, c
     *ret_is_claimed = p == claimed;
     if (change_signatures_are_complete(&p->signatures))
         return 0;
-    struct buf missing;
+    CLEANUP(buf_done) struct buf missing;
     buf_init(&missing, ERR_TEXT_MAX);
     change_signatures_write_missing(&p->signatures, &missing);
-    (void)err_set(err, ERR_USAGE, "change %s still needs the signatures of %.*s", p->change->id, (int)missing.len,
-                  (const char *)missing.p);
-    buf_done(&missing);
-    return ERR_USAGE;
+    return err_set(err, ERR_USAGE, "change %s still needs the signatures of %.*s", p->change->id, (int)missing.len,
+                   (const char *)missing.p);
 }
 
 struct applying {
@@ -102,20 +101,17 @@ struct arguments {
 
 static int apply(struct remote *r, const char *id, uint64_t wait_ms, const struct arguments *given, struct err *err)
 {
-    struct change_pending pending = {.count = 0};
+    TRY(remote_sync(r, err));
+    CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
+    TRY(change_pending_read(r, r->shelf, &pending, err));
+
     struct applying a = {.skips = (given->skips_repair ? CHANGE_SKIP_REPAIR : 0u) |
                                   (given->allows_outage ? CHANGE_SKIP_GUARD : 0u)};
-    TRY(remote_sync(r, err));
-    int rc = change_pending_read(r, r->shelf, &pending, err);
-    if (rc == 0)
-        rc = find_change(r, &pending, id, &a.chosen, &a.is_claimed, err);
-    if (rc == 0)
-        rc = apply_and_wait(r, &a, wait_ms, err);
-    if (rc == 0)
-        printf(given->json ? "{\"id\":\"%s\",\"state\":\"applied\"}\n" : "change %s is applied\n",
-               a.chosen->change->id);
-    change_pending_done(&pending);
-    return rc;
+    TRY(find_change(r, &pending, id, &a.chosen, &a.is_claimed, err));
+    TRY(apply_and_wait(r, &a, wait_ms, err));
+
+    printf(given->json ? "{\"id\":\"%s\",\"state\":\"applied\"}\n" : "change %s is applied\n", a.chosen->change->id);
+    return 0;
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

@@ -91,16 +91,19 @@ const struct command command_change_list = {
 
 /* ---- choosing */
 
+static bool waits_for_key(const struct pending_change *p, const struct ed25519_signer *key)
+{
+    return p->progress.state == CHANGE_WAITING && change_signatures_find(&p->signatures, key->public) != NULL &&
+           !change_signatures_has(&p->signatures, key->public);
+}
+
 /* With a key, only the changes that wait for that key count. */
 static int choose_only(struct change_session *s, const struct ed25519_signer *key, struct err *err)
 {
     struct pending_change *found = NULL;
     size_t count = 0;
     for (struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++) {
-        bool waits = key != NULL && p->progress.state == CHANGE_WAITING &&
-                     change_signatures_find(&p->signatures, key->public) != NULL &&
-                     !change_signatures_has(&p->signatures, key->public);
-        if (key != NULL ? waits : change_pending_is_open(p)) {
+        if (key != NULL ? waits_for_key(p, key) : change_pending_is_open(p)) {
             found = p;
             count++;
         }
@@ -214,8 +217,8 @@ static const char sign_description[] =
     "confirmation. Elsewhere, an ID or a FILE counts as confirmation. After the last signature it waits until the "
     "signer service has applied the change. With a FILE it needs no network, and adds your signature to that file.\n"
     "\n" RECORDS_HELP;
-static const char sign_exit_codes[] = "0 signed, 1 internal, 2 usage, 3 not confirmed or another change was applied, 4 "
-                                      "signed but not applied in time, or too few nodes answer, 5 integrity.";
+static const char sign_exit_codes[] = "0 signed, 1 internal, 2 usage, 3 not confirmed or another change was applied, "
+                                      "4 signed but not applied in time, or too few nodes answer, 5 integrity.";
 
 const struct command command_change_sign = {
     .operands = "[ID | FILE]",
@@ -300,7 +303,9 @@ static int check_cancelled(struct change_session *s, const char *id, struct err 
     TRY(change_session_choose(s, id, err));
     TRY(change_claim_find(r, &s->pending, &claimed, err));
     const enum change_state state = s->chosen->progress.state;
-    return claimed == s->chosen || state == CHANGE_APPLYING || state == CHANGE_APPLIED ? too_late(id, err) : 0;
+    if (claimed == s->chosen || state == CHANGE_APPLYING || state == CHANGE_APPLIED)
+        return too_late(id, err);
+    return 0;
 }
 
 static int cancel(struct change_session *s, const char *id, struct err *err)

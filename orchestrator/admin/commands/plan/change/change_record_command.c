@@ -1,5 +1,6 @@
 /* change_record_command: says in words what a record does to its secret, from the documents on this machine. */
 #include "orchestrator/admin/commands/plan/change/change_record_command.h"
+#include "common/base/cleanup.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/change/change_record.h"
 #include "orchestrator/admin/key/terminal.h"
@@ -75,7 +76,8 @@ static void write_entry(const struct remote *r, const struct change_record *c, s
 
 static void write_json(const struct remote *r, const struct change_record *c, struct json *j)
 {
-    struct buf summary, effects;
+    CLEANUP(buf_done) struct buf summary;
+    CLEANUP(buf_done) struct buf effects;
     buf_init(&summary, DIAGNOSTICS_OUTPUT_MAX);
     buf_init(&effects, DIAGNOSTICS_OUTPUT_MAX);
     write_summary(r, c, &summary);
@@ -88,8 +90,6 @@ static void write_json(const struct remote *r, const struct change_record *c, st
     json_bytes(j, "summary", buf_view(&summary));
     json_bytes(j, "report", buf_view(&effects));
     json_number(j, "lacking", c->lacking);
-    buf_done(&effects);
-    buf_done(&summary);
 }
 
 /* ---- list */
@@ -181,7 +181,9 @@ static int run_one(void *arg, struct change_record *c, struct err *err)
                        "change %s is the owner's request for a secret. Leave it unsigned, and it expires. The owner "
                        "ends it at once with any `enfilade secret restore` or `rollback` of that secret",
                        c->id);
-    return q->verb == CHANGE_RECORD_SHOW ? print(q->session, c, err) : sign(q, c, err);
+    if (q->verb == CHANGE_RECORD_SHOW)
+        return print(q->session, c, err);
+    return sign(q, c, err);
 }
 
 int change_record_command_run(int rc, struct change_session *s, const char *id, enum change_record_verb verb,

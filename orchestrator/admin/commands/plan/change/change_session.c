@@ -1,5 +1,6 @@
 /* change_session: loads changes from the nodes or from a file, and prints them. */
 #include "orchestrator/admin/commands/plan/change/change_session.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
 #include "common/documents/shelf_roots.h"
@@ -92,19 +93,21 @@ static int parse_file(struct pending_change *p, struct bytes text, const char *p
 /* Mail programs and editors change line ends. The signatures still cover the exact text that is restored here. */
 static int read_file(struct pending_change *p, const char *path, struct err *err)
 {
-    struct buf file, plain = {0};
+    CLEANUP(buf_done) struct buf file;
     int rc = file_read(path, FILE_MAX, &file, err);
     if (rc == ERR_NOT_FOUND)
-        (void)err_set(err, rc, "%s is neither a file nor the id of a change; see `enfilade change list`", path);
-    if (rc == 0 && parse_file(p, buf_view(&file), path, NULL) != 0) {
-        rc = normalize_text(buf_view(&file), &plain, NULL, err);
-        if (rc == 0 && plain.len > 0 && plain.p[plain.len - 1] != '\n')
-            buf_str(&plain, "\n");
-        rc = rc == 0 ? parse_file(p, buf_view(&plain), path, err) : err_wrap(err, rc, "%s", path);
-    }
-    buf_done(&plain);
-    buf_done(&file);
-    return rc;
+        return err_set(err, rc, "%s is neither a file nor the id of a change; see `enfilade change list`", path);
+    TRY(rc);
+    if (parse_file(p, buf_view(&file), path, NULL) == 0)
+        return 0;
+
+    CLEANUP(buf_done) struct buf plain = {0};
+    rc = normalize_text(buf_view(&file), &plain, NULL, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", path);
+    if (plain.len > 0 && plain.p[plain.len - 1] != '\n')
+        buf_str(&plain, "\n");
+    return parse_file(p, buf_view(&plain), path, err);
 }
 
 /* The holder's shelf accepts only what follows from its own root. change_progress_of notices what it has refused. */
@@ -122,8 +125,18 @@ static int open_pinned(struct change_session *s, struct err *err)
     if (s->config != NULL)
         return err_set(err, ERR_USAGE, "give either --config or --root-hash");
     TRY(cli_value(text_hex(s->root_hash, "--root-hash", hash, sizeof(hash), err), err));
-    return shelf_new(s->own.change->network, hash, &s->loader.shelf) == 0 ? 0
-                                                                          : err_set(err, ERR_NOMEM, "out of memory");
+    if (shelf_new(s->own.change->network, hash, &s->loader.shelf) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
+}
+
+/* A change brings its own base, so whoever wrote the file could otherwise make up a root and its role holders. */
+static bool follows_from_pinned_root(const struct shelf *shelf, const struct change *c)
+{
+    const struct document *root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE);
+    if (root == NULL || strcmp(root->network, c->network) != 0)
+        return false;
+    return root->version > c->base_root->version || memcmp(root->hash, c->base_root->hash, HASH_LEN) == 0;
 }
 
 int change_session_open_file(struct change_session *s, const char *path, bool is_offline, struct err *err)
@@ -131,12 +144,13 @@ int change_session_open_file(struct change_session *s, const char *path, bool is
     TRY(read_file(&s->own, path, err));
     s->file = path;
     const struct change *c = s->own.change;
-    TRY(s->root_hash != NULL ? open_pinned(s, err) : change_session_open(s, is_offline, err));
+    if (s->root_hash != NULL)
+        TRY(open_pinned(s, err));
+    else
+        TRY(change_session_open(s, is_offline, err));
     if (is_offline)
         offer_base(s->loader.shelf, c);
-    const struct document *root = shelf_find(s->loader.shelf, DOCUMENT_ROOT, BYTES_NONE);
-    if (root == NULL || strcmp(root->network, c->network) != 0 ||
-        (root->version <= c->base_root->version && memcmp(root->hash, c->base_root->hash, HASH_LEN) != 0))
+    if (!follows_from_pinned_root(s->loader.shelf, c))
         return err_set(err, ERR_SIGNATURE, "%s does not follow from the root that %s pins%s", path,
                        s->root_hash != NULL ? "--root-hash" : s->config,
                        shelf_roots_are_pruned(c->base)
@@ -151,14 +165,14 @@ int change_session_open_file(struct change_session *s, const char *path, bool is
 int change_session_write_file(const struct change_session *s, const char *path, struct err *err)
 {
     const struct change_signatures *signatures = &s->chosen->signatures;
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, FILE_MAX);
     buf_put(&text, s->chosen->change->text);
     for (size_t i = 0; i < signatures->signer_count; i++)
         buf_put(&text, buf_view(&signatures->signers[i].record));
-    int rc = buf_ok(&text) ? file_write(path, buf_view(&text), 0644, err) : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return file_write(path, buf_view(&text), 0644, err);
 }
 
 /* ---- printing */
@@ -215,7 +229,6 @@ static void write_text(const struct change_session *s, struct buf *out)
 int change_session_show(struct change_session *s, struct err *err)
 {
     const struct pending_change *p = s->chosen;
-    struct buf out;
     change_words_init(&s->words);
     s->has_words = true;
     TRY(describe_change(p->change, s->loader.remote, &s->words, err));
@@ -229,11 +242,12 @@ int change_session_show(struct change_session *s, struct err *err)
         change_words_add(&s->words, WORDS_SECRETS, "They are checked only before a change is applied.");
     if (s->json)
         return 0;
+    CLEANUP(buf_done) struct buf out;
     buf_init(&out, DIAGNOSTICS_OUTPUT_MAX);
     write_text(s, &out);
-    bool is_written = buf_ok(&out) && fwrite(out.p, 1, out.len, stdout) == out.len && fflush(stdout) == 0;
-    buf_done(&out);
-    return is_written ? 0 : err_set(err, ERR_IO, "the description of the change could not be printed");
+    if (!buf_ok(&out) || fwrite(out.p, 1, out.len, stdout) != out.len || fflush(stdout) != 0)
+        return err_set(err, ERR_IO, "the description of the change could not be printed");
+    return 0;
 }
 
 static void write_signers_json(const struct change_signatures *s, struct json *j)
@@ -292,12 +306,13 @@ static int print_json(const struct change_session *s)
 
 int change_session_finish(struct change_session *s, int rc)
 {
-    const int result = rc == 0 && s->json && s->chosen != NULL ? print_json(s) : rc;
+    if (rc == 0 && s->json && s->chosen != NULL)
+        rc = print_json(s);
     change_words_done(&s->words);
     change_signatures_done(&s->own.signatures);
     change_free(s->own.change);
     change_pending_done(&s->pending);
     user_key_close(&s->bare_key);
     loader_close(&s->loader);
-    return result;
+    return rc;
 }

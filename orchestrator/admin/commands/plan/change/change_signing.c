@@ -43,13 +43,15 @@ int change_signing_check_state(const struct change_session *s, struct err *err)
 
 int change_signing_check_conflicts(const struct change_session *s, const struct note_key *key, struct err *err)
 {
-    for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++)
-        if (change_pending_are_in_conflict(p, s->chosen) && change_signatures_has(&p->signatures, key->public) &&
-            (p->progress.state == CHANGE_WAITING || !change_guard_is_urgent(s->chosen->change)))
+    for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++) {
+        if (!change_pending_are_in_conflict(p, s->chosen) || !change_signatures_has(&p->signatures, key->public))
+            continue;
+        if (p->progress.state == CHANGE_WAITING || !change_guard_is_urgent(s->chosen->change))
             return err_set(err, ERR_USAGE,
                            "%s has signed change %s, which conflicts with this one; cancel that first with `enfilade "
                            "change cancel %s`",
                            change_key_name(p->change->network, key), p->change->id, p->change->id);
+    }
     return 0;
 }
 
@@ -80,10 +82,11 @@ static int confirm(const struct change_session *s, const struct change_signing *
     char question[NOTE_NAME_MAX + 64];
     if (o->yes)
         return 0;
-    if (s->json || !terminal_is_there())
-        return is_named ? 0
-                        : err_set(err, ERR_USAGE, "nothing was signed; confirm with `enfilade change sign %s` or --yes",
-                                  c->id);
+    if (s->json || !terminal_is_there()) {
+        if (is_named)
+            return 0;
+        return err_set(err, ERR_USAGE, "nothing was signed; confirm with `enfilade change sign %s` or --yes", c->id);
+    }
     (void)snprintf(question, sizeof(question), "Sign this change as %s? [y/N] ", change_key_name(c->network, key));
     return terminal_confirm(question) ? 0 : err_set(err, ERR_REFUSED, "nothing was signed");
 }
@@ -107,9 +110,10 @@ static bool has_new_key(const struct device *before, const struct device *next)
 
 static bool has_new_tpm(const struct device *before, const struct device *next)
 {
-    return next != NULL && !bytes_is_zero(BYTES_OF(next->ak_hash)) &&
-           (before == NULL || memcmp(before->ak_hash, next->ak_hash, HASH_LEN) != 0 ||
-            memcmp(before->ek_hash, next->ek_hash, HASH_LEN) != 0);
+    if (next == NULL || bytes_is_zero(BYTES_OF(next->ak_hash)))
+        return false;
+    return before == NULL || memcmp(before->ak_hash, next->ak_hash, HASH_LEN) != 0 ||
+           memcmp(before->ek_hash, next->ek_hash, HASH_LEN) != 0;
 }
 
 static int count_device(void *arg, const struct device *before, const struct device *next)
@@ -140,9 +144,13 @@ static int check_absent(const struct enrolling *e)
 {
     const struct join_proof *absent = NULL;
     size_t absent_count = 0;
-    for (size_t i = 0; i < e->proof_count; i++)
-        if (!e->proofs[i].is_proven && absent_count++ == 0)
+    for (size_t i = 0; i < e->proof_count; i++) {
+        if (e->proofs[i].is_proven)
+            continue;
+        if (absent == NULL)
             absent = &e->proofs[i];
+        absent_count++;
+    }
     const bool is_allowed_by_default =
         absent_count < e->new_count && e->options->devices.ek_roots.count == 0 && !e->has_known_key;
     if (absent == NULL || e->options->allows_absent || is_allowed_by_default)
@@ -344,8 +352,10 @@ int change_signing_await(struct change_session *s, const struct change_signing *
         change_session_say(s, "The new nodes are added. Run `enfilade repair`; the change then removes the old ones.");
         return 0;
     }
-    if (change_signing_check_state(s, err) != 0)
-        return err->code = ERR_STALE;
+    if (change_signing_check_state(s, err) != 0) {
+        err->code = ERR_STALE;
+        return ERR_STALE;
+    }
     change_session_say(s, "Change %s is applied.", p->change->id);
     return 0;
 }

@@ -1,4 +1,5 @@
 /* connect: `enfilade connect` gives a person a key and a connected configuration. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/base/admin.h"
@@ -63,16 +64,17 @@ static bool follows_pinned_root(const struct connecting *c, const struct client_
 {
     const struct message question = {.type = MESSAGE_INTRODUCE, .introduce = {BYTES_OF(c->invitation.root_hash)}};
     struct remote *r = c->remote;
-    struct buf pinned = {0};
-    bool follows = false;
-    if (file_read(existing->root, NOTE_MAX, &pinned, NULL) == 0) {
-        (void)remote_ask_all(r, &question, MESSAGE_DOCUMENTS, REMOTE_WAIT_MAJORITY);
-        for (size_t i = 0; !follows && i < r->count; i++)
-            follows = r->nodes[i]->answer != NULL &&
-                      leads_to_invitation(c, existing, buf_view(&pinned), &r->nodes[i]->answer->documents);
+    CLEANUP(buf_done) struct buf pinned = {0};
+    if (file_read(existing->root, NOTE_MAX, &pinned, NULL) != 0)
+        return false;
+
+    (void)remote_ask_all(r, &question, MESSAGE_DOCUMENTS, REMOTE_WAIT_MAJORITY);
+    for (size_t i = 0; i < r->count; i++) {
+        const struct message *answer = r->nodes[i]->answer;
+        if (answer != NULL && leads_to_invitation(c, existing, buf_view(&pinned), &answer->documents))
+            return true;
     }
-    buf_done(&pinned);
-    return follows;
+    return false;
 }
 
 /* The roots form one chain. The invitation may name an earlier or a later one than the configuration. */
@@ -114,10 +116,10 @@ static int check_existing(struct connecting *c, struct err *err)
 
 static int choose_name(struct connecting *c, struct err *err)
 {
-    const char *login = getenv("USER");
+    const char *name = c->name_option != NULL ? c->name_option : getenv("USER");
     if (c->name_option != NULL)
         TRY(cli_value(text_name(c->name_option, "--name", err), err));
-    words_copy(c->name, sizeof(c->name), c->name_option != NULL ? c->name_option : login != NULL ? login : "");
+    words_copy(c->name, sizeof(c->name), name != NULL ? name : "");
     for (char *at = c->name; *at != '\0'; at++)
         *at = (char)tolower((unsigned char)*at);
     if (!name_ok(bytes_str(c->name)))
@@ -144,8 +146,10 @@ static int make_key(struct connecting *c, struct err *err)
     if (ed25519_key_new(&c->new_key) != 0)
         return err_set(err, ERR_INTERNAL, "cannot generate a key");
     TRY(path_make_directories(c->directory.text, 0700, err));
-    TRY(c->is_encrypted ? user_key_save_encrypted(c->new_key, c->key_path.text, err)
-                        : ed25519_key_save(c->new_key, c->key_path.text, err));
+    if (c->is_encrypted)
+        TRY(user_key_save_encrypted(c->new_key, c->key_path.text, err));
+    else
+        TRY(ed25519_key_save(c->new_key, c->key_path.text, err));
     tell_of_new_key(c);
     c->key.signer = ed25519_key_signer(c->new_key);
     return 0;
@@ -172,7 +176,9 @@ static int choose_key(struct connecting *c, const char **ret_setting, struct err
         return user_key_open(c->existing->key, &c->key, err);
     *ret_setting = KEY_FILE;
     c->key_path = path_in(c->directory.text, KEY_FILE);
-    return path_exists(c->directory.text, KEY_FILE) ? user_key_open(c->key_path.text, &c->key, err) : make_key(c, err);
+    if (path_exists(c->directory.text, KEY_FILE))
+        return user_key_open(c->key_path.text, &c->key, err);
+    return make_key(c, err);
 }
 
 static int describe_key(struct connecting *c, struct err *err)
@@ -201,7 +207,8 @@ static int try_login(struct connecting *c, struct err *err)
             asked += r->nodes[i]->view != NULL;
             granting += r->nodes[i]->view != NULL && (r->nodes[i]->rights & bit) != 0;
         }
-        c->rights |= 2 * granting > asked ? bit : 0;
+        if (2 * granting > asked)
+            c->rights |= bit;
     }
     if (rc != 0 && rc != ERR_REFUSED)
         (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);

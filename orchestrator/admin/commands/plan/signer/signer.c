@@ -1,6 +1,7 @@
 /* signer: `enfilade signer` is the service that signs the status of a connected network. */
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "common/base/notify.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/plan/signer/signer_changes.h"
@@ -59,7 +60,7 @@ static bool is_status_due(const struct signer *s, const struct document *status)
     if (status == NULL)
         return true;
     uint64_t lifetime_ms = status->expires_ms - status->issued_ms;
-    uint64_t span_ms = lifetime_ms < s->status_span_ms ? lifetime_ms : s->status_span_ms;
+    uint64_t span_ms = min_u64(lifetime_ms, s->status_span_ms);
     return clock_system_now_ms() >= status->issued_ms + span_ms / RENEWALS_PER_SPAN;
 }
 
@@ -139,8 +140,8 @@ static void note_failure(struct task_state *t, const struct err *err, int rc)
     log_news(&t->failure, is_waiting ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, rc, err->text);
     if (is_waiting)
         return;
-    uint64_t delay_ms = (uint64_t)t->failure_count++ * POLL_MS;
-    t->due_ms = now_ms + (delay_ms < RETRY_MS_MAX ? delay_ms : RETRY_MS_MAX);
+    t->due_ms = now_ms + min_u64((uint64_t)t->failure_count * POLL_MS, RETRY_MS_MAX);
+    t->failure_count++;
 }
 
 static void run_task(struct signer *s, enum task task)

@@ -1,5 +1,6 @@
 /* signer_changes: chooses the change to apply or to propose. */
 #include "orchestrator/admin/commands/plan/signer/signer_changes.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "orchestrator/admin/change/change_apply.h"
@@ -114,7 +115,8 @@ static int apply_next(struct signer_changes *c, struct remote *r, const struct c
         int rc = apply_phase(c, r, p, progress.phases_done, p == claimed, first_rc == 0 ? err : &later);
         if (rc == 0)
             break;
-        first_rc = first_rc != 0 ? first_rc : rc;
+        if (first_rc == 0)
+            first_rc = rc;
         if (rc == ERR_STALE || rc == ERR_UNAVAILABLE)
             break;
     }
@@ -181,20 +183,17 @@ static int maintain(struct signer_changes *c, struct remote *r, const struct cha
 
 int signer_changes_poll(struct signer_changes *c, struct remote *r, bool is_active, bool *ret_has_more, struct err *err)
 {
-    struct change_pending pending = {.count = 0};
-    uint64_t change_count = r->change_count;
+    CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
+    const uint64_t change_count = r->change_count;
     *ret_has_more = false;
-    int rc = change_pending_read(r, r->shelf, &pending, err);
-    if (rc != 0) {
-        change_pending_done(&pending);
+    TRY(change_pending_read(r, r->shelf, &pending, err));
+
+    int rc = apply_next(c, r, &pending, is_active, ret_has_more, err);
+    const bool is_pending_current = r->change_count == change_count && (rc != 0 || !*ret_has_more);
+    if (!is_active || !is_pending_current)
         return rc;
-    }
-    rc = apply_next(c, r, &pending, is_active, ret_has_more, err);
+
     struct err later = {.code = 0};
-    if (is_active && r->change_count == change_count && (rc != 0 || !*ret_has_more)) { /* `pending` is still current */
-        int maintained = maintain(c, r, &pending, rc == 0 ? err : &later);
-        rc = rc != 0 ? rc : maintained;
-    }
-    change_pending_done(&pending);
-    return rc;
+    int maintain_rc = maintain(c, r, &pending, rc == 0 ? err : &later);
+    return rc != 0 ? rc : maintain_rc;
 }

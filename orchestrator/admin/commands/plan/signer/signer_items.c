@@ -1,5 +1,6 @@
 /* signer_items: compares the nodes' lists of items. */
 #include "orchestrator/admin/commands/plan/signer/signer_items.h"
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "orchestrator/admin/commands/plan/signer/signer_quota.h"
 #include "orchestrator/admin/remote/remote_items.h"
@@ -16,7 +17,8 @@ bool signer_items_differ(const struct remote *r)
         const struct message *view = r->nodes[i]->view;
         if (view != NULL && first != NULL && !bytes_equal(view->view.items_digest, first->view.items_digest))
             return true;
-        first = first != NULL ? first : view;
+        if (first == NULL)
+            first = view;
     }
     return false;
 }
@@ -65,21 +67,22 @@ static int send_copy(struct remote *r, const struct remote_items *list, const st
 
 static int resend(struct remote *r, const struct remote_item *wanted, struct err *err)
 {
-    struct remote_items items;
-    int rc = remote_items_list(r, wanted->topic, true, &items, err);
-    for (size_t i = 0; rc == 0 && i < items.count; i++)
+    CLEANUP(remote_items_done) struct remote_items items;
+    TRY(remote_items_list(r, wanted->topic, true, &items, err));
+
+    for (size_t i = 0; i < items.count; i++)
         if (memcmp(items.at[i].hash, wanted->hash, HASH_LEN) == 0 && is_incomplete(r, &items, &items.at[i]))
-            rc = send_copy(r, &items, &items.at[i]);
-    remote_items_done(&items);
-    return rc;
+            TRY(send_copy(r, &items, &items.at[i]));
+    return 0;
 }
 
 int signer_items_resend(struct remote *r, size_t *position, struct err *err)
 {
-    struct remote_items items;
+    CLEANUP(remote_items_done) struct remote_items items;
+    TRY(remote_items_list(r, "", false, &items, err));
+
     size_t count = 0;
-    int rc = remote_items_list(r, "", false, &items, err);
-    for (size_t i = 0; rc == 0 && i < items.count && count < RESEND_MAX; i++) {
+    for (size_t i = 0; i < items.count && count < RESEND_MAX; i++) {
         struct err why = {.code = 0};
         const struct remote_item *item = &items.at[(*position)++ % items.count];
         if (!is_incomplete(r, &items, item) || !has_known_author(r, &items, item))
@@ -88,22 +91,21 @@ int signer_items_resend(struct remote *r, size_t *position, struct err *err)
         if (resend(r, item, &why) != 0)
             log_debug("cannot copy an item under %s: %s", item->topic, why.text);
     }
-    remote_items_done(&items);
-    return rc;
+    return 0;
 }
 
 /* A cancellation stays, so that nobody can revive the change by posting it again. */
 static int delete_change(struct remote *r, const char *id, struct err *err)
 {
     char prefix[sizeof("change/") + CHANGE_ID_LEN];
-    struct remote_items items;
     (void)snprintf(prefix, sizeof(prefix), "change/%s", id);
-    int rc = remote_items_list(r, prefix, false, &items, err);
-    for (size_t i = 0; rc == 0 && i < items.count; i++)
+    CLEANUP(remote_items_done) struct remote_items items;
+    TRY(remote_items_list(r, prefix, false, &items, err));
+
+    for (size_t i = 0; i < items.count; i++)
         if (strstr(items.at[i].topic, "/cancelled") == NULL)
-            rc = remote_items_delete(r, items.at[i].topic, items.at[i].hash, err);
-    remote_items_done(&items);
-    return rc;
+            TRY(remote_items_delete(r, items.at[i].topic, items.at[i].hash, err));
+    return 0;
 }
 
 static bool is_marked(const struct signer_cleanup *c, const char *id)
@@ -121,7 +123,10 @@ int signer_items_clean_up(struct signer_cleanup *c, struct remote *r, const stru
     size_t closed_count = 0;
     for (size_t i = pending->count; i-- > 0;) {
         const struct change *change = pending->at[i].change;
-        if (change_pending_is_open(&pending->at[i]) || ++closed_count <= SIGNER_CLOSED_CHANGES_KEPT)
+        if (change_pending_is_open(&pending->at[i]))
+            continue;
+        closed_count++;
+        if (closed_count <= SIGNER_CLOSED_CHANGES_KEPT)
             continue;
         if (is_marked(c, change->id))
             TRY(delete_change(r, change->id, err));

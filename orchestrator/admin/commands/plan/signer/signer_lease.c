@@ -1,6 +1,7 @@
 /* signer_lease: asks all nodes for the lease, and returns a minority so that another signer can get a majority. */
 #include "orchestrator/admin/commands/plan/signer/signer_lease.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/base/rng.h"
 #include "orchestrator/base/words.h"
 
@@ -23,10 +24,10 @@ static int find_name(struct signer_lease *l, const struct remote *r, struct err 
         if (memcmp(role->keys[i].public, r->key->signer.public, ED25519_PUBLIC_LEN) != 0)
             continue;
         words_copy(l->name, sizeof(l->name), len > max ? name + len - max : name);
-        return role->threshold == 1
-                   ? 0
-                   : err_set(err, ERR_USAGE, "the status role needs %u signatures, and a signer has one key",
-                             role->threshold);
+        if (role->threshold != 1)
+            return err_set(err, ERR_USAGE, "the status role needs %u signatures, and a signer has one key",
+                           role->threshold);
+        return 0;
     }
     return err_set(err, ERR_USAGE, "this key is not a status key of root %llu; waiting for a change that adds it",
                    (unsigned long long)root->version);
@@ -34,7 +35,7 @@ static int find_name(struct signer_lease *l, const struct remote *r, struct err 
 
 static void note_other(struct signer_lease *l, struct bytes name)
 {
-    size_t len = name.len < sizeof(l->other) ? name.len : sizeof(l->other) - 1;
+    size_t len = min_size(name.len, sizeof(l->other) - 1);
     for (size_t i = 0; i < len; i++)
         l->other[i] = (char)(name.p[i] > ' ' && name.p[i] <= '~' ? name.p[i] : '?');
     l->other[len] = '\0';

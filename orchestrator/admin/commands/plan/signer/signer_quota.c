@@ -1,5 +1,6 @@
 /* signer_quota: counts each owner's statuses and withdrawn secrets. */
 #include "orchestrator/admin/commands/plan/signer/signer_quota.h"
+#include "common/base/minmax.h"
 #include "common/documents/revoked.h"
 #include <string.h>
 
@@ -42,7 +43,7 @@ static struct owner_pace *find_pace(struct signer_quota *q, const uint8_t owner[
 bool signer_quota_take_status(struct signer_quota *q, const uint8_t owner[ED25519_PUBLIC_LEN], uint64_t now_ms)
 {
     struct owner_pace *p = find_pace(q, owner);
-    uint64_t until_ms = (p->paid_until_ms > now_ms ? p->paid_until_ms : now_ms) + SIGNER_OWNER_INTERVAL_MS;
+    uint64_t until_ms = max_u64(p->paid_until_ms, now_ms) + SIGNER_OWNER_INTERVAL_MS;
     if (until_ms > now_ms + (uint64_t)SIGNER_OWNER_BURST * SIGNER_OWNER_INTERVAL_MS)
         return false;
     p->paid_until_ms = until_ms;
@@ -57,8 +58,10 @@ struct free_rows {
 static int count_row(void *arg, const struct withdrawal *w)
 {
     struct free_rows *f = arg;
-    f->all -= f->all > 0;
-    f->own -= f->own > 0 && memcmp(w->owner, f->owner, ED25519_PUBLIC_LEN) == 0;
+    if (f->all > 0)
+        f->all--;
+    if (f->own > 0 && memcmp(w->owner, f->owner, ED25519_PUBLIC_LEN) == 0)
+        f->own--;
     return 0;
 }
 
@@ -70,7 +73,7 @@ int signer_quota_free_rows(const struct document *status, const uint8_t owner[ED
         (void)count_row(&f, &status->status.withdrawals[i]);
     if (status != NULL)
         TRY(revoked_each_in_parts(status, NULL, &(struct revoked_visits){.withdrawal = count_row, .arg = &f}, err));
-    *ret = f.own < f.all ? f.own : f.all;
+    *ret = min_size(f.own, f.all);
     return 0;
 }
 
