@@ -50,12 +50,14 @@ static const char *holder_of(struct exporting *e, const struct note_key *key)
     for (size_t i = 0; i < e->holder_count; i++)
         if (memcmp(e->holders[i].key->public, key->public, ED25519_PUBLIC_LEN) == 0)
             return e->holders[i].name;
+
     (void)snprintf(stem, sizeof(stem), "%.*s", (int)sizeof(stem) - 1, change_key_name(e->root->network, key));
     for (char *c = stem; *c != '\0'; c++)
         if (isalnum((unsigned char)*c))
             *c = (char)tolower((unsigned char)*c);
         else
             *c = c == stem ? 'x' : '-';
+
     char *name = e->holders[e->holder_count].name;
     (void)snprintf(name, sizeof(name_text), "%s", stem);
     for (unsigned number = 2; is_taken(e, name); number++)
@@ -88,6 +90,7 @@ static void write_root(struct exporting *e)
     else
         buf_str(&e->body,
                 "removed: [] # `plan` removes only what is listed here, such as workload/web-1 or node/n4.\n");
+
     buf_str(&e->body, "roles:\n");
     for (enum role role = 0; role < ROLE_COUNT; role++) {
         buf_printf(&e->body, "  %s: {", role_name(role));
@@ -97,12 +100,15 @@ static void write_root(struct exporting *e)
         write_names(e, root->role[role].keys, root->role[role].count);
         buf_str(&e->body, "}\n");
     }
+
     buf_str(&e->body, "auditors: ");
     write_names(e, root->auditors, root->auditor_count);
+
     buf_str(&e->body, root->owner_count > 0 ? "\nowners:\n" : "\nowners: []\n");
     for (const struct root_owner *o = root->owners; o != NULL && o < root->owners + root->owner_count; o++)
         buf_printf(&e->body, "  - {holder: %s%s%s}\n", holder_of(e, &o->key), o->prefix[0] != '\0' ? ", prefix: " : "",
                    o->prefix);
+
     buf_str(&e->body, root->device_ca_count > 0 ? "device_cas:\n" : "device_cas: []\n");
     for (size_t i = 0; i < root->device_ca_count; i++) {
         join_request_fingerprint(BYTES(root->device_cas[i].der, root->device_cas[i].len), fingerprint);
@@ -128,6 +134,7 @@ static int write_nodes(struct exporting *e, const struct document *roster, struc
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
     if (roster->roster.retention_days > 0)
         buf_printf(&e->body, "retention_days: %" PRIu64 "\n", roster->roster.retention_days);
+
     buf_str(&e->body, "nodes:\n");
     for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
         struct buf entry = {0};
@@ -135,6 +142,7 @@ static int write_nodes(struct exporting *e, const struct document *roster, struc
         join_request_fingerprint(buf_view(&entry), fingerprint);
         buf_done(&entry);
         TRY(rc);
+
         buf_printf(&e->body, "  - {name: %s, fingerprint: %s", n->name, fingerprint);
         write_succeeds(&roster->roster, n->name, &e->body);
         buf_str(&e->body, "}\n");
@@ -163,6 +171,7 @@ static void write_for(struct exporting *e, const char *workload)
         for (size_t k = 0; k < root->owner_count; k++)
             is_for[k] |= impact_owner(policy, root->owners[k].key.public) != NULL;
     }
+
     for (size_t k = 0; k < root->owner_count; k++) {
         const struct root_owner *o = &root->owners[k];
         if (is_for[k])
@@ -181,6 +190,7 @@ static int add_workload(void *arg, const struct device *d)
     e->workload_count++;
     if (e->workload_count > NETWORK_FILE_WORKLOADS_MAX)
         return 0;
+
     buf_printf(&e->workloads, "  - {name: %s", d->id);
     write_for(e, d->id);
     buf_str(&e->workloads, "}\n");
@@ -195,6 +205,7 @@ static int write_workloads(struct exporting *e, const struct document *inventory
                    e->workload_count);
         return 0;
     }
+
     if (e->workload_count > 0)
         buf_str(&e->body, "# `for` names the owners whose policies admit a workload now.\n");
     buf_str(&e->body, e->workload_count > 0 ? "workloads:\n" : "workloads: []\n");
@@ -228,10 +239,12 @@ static int save(const struct exporting *e, const char *path, struct bytes text, 
     TRY(check_absent(path, err));
     if (!path_is_empty_directory(directory.text))
         TRY(check_absent(directory.text, err));
+
     TRY(file_make_folder(directory.text, 0755, err));
     for (size_t i = 0; i < e->status->status.document_count; i++)
         if (exported_policy(e, i) != NULL)
             TRY(save_policy(exported_policy(e, i), directory.text, err));
+
     TRY(file_write(path, text, 0644, err));
     (void)fprintf(stderr, "enfilade: wrote %s and %s\n", path, directory.text);
     return 0;
@@ -246,11 +259,15 @@ static int write_file(struct exporting *e, bool has_directory, struct buf *out, 
     bool has_policies = false;
     if (e->root == NULL || e->status == NULL || roster == NULL || inventory == NULL)
         return err_set(err, ERR_DOCUMENTS, "an export needs the network's root, roster, inventory and status");
+
+    /* The body is written first, because that collects the holders, which precede it in the file. */
     write_root(e);
     TRY(write_nodes(e, roster, err));
     TRY(write_workloads(e, inventory, err));
+
     for (size_t i = 0; i < e->status->status.document_count; i++)
         has_policies = has_policies || e->status->status.documents[i].type == DOCUMENT_POLICY;
+
     buf_printf(out, "enfilade: " NETWORK_FILE_TYPE "\nnetwork: %s\nholders:\n", e->root->network);
     for (size_t i = 0; i < e->holder_count; i++) {
         struct note_key key = *e->holders[i].key;
@@ -261,6 +278,7 @@ static int write_file(struct exporting *e, bool has_directory, struct buf *out, 
         note_key_text(&key, out);
         buf_str(out, "}\n");
     }
+
     buf_put(out, buf_view(&e->body));
     buf_str(out, has_directory || !has_policies ? "policies: " POLICIES "\n"
                                                 : "# `enfilade plan --export FILE` also writes the policies.\n");
@@ -273,17 +291,20 @@ int export_network(const struct shelf *s, const char *path, struct err *err)
     struct buf text;
     if (e == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     e->shelf = s;
     e->root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
     e->status = shelf_last_status(s);
     buf_init(&e->body, NETWORK_FILE_MAX);
     buf_init(&e->workloads, NETWORK_FILE_MAX);
     buf_init(&text, NETWORK_FILE_MAX);
+
     int rc = write_file(e, path != NULL, &text, err);
     if (rc == 0 && path != NULL)
         rc = save(e, path, buf_view(&text), err);
     if (rc == 0 && path == NULL && (fwrite(text.p, 1, text.len, stdout) != text.len || fflush(stdout) != 0))
         rc = err_set(err, ERR_IO, "the file could not be printed");
+
     buf_done(&text);
     buf_done(&e->workloads);
     buf_done(&e->body);

@@ -110,6 +110,7 @@ bool network_file_removal(const char *item, struct file_removal *ret)
         const char *word = network_file_removal_word(kind);
         if (!bytes_start_with(bytes_str(item), word))
             continue;
+
         *ret = (struct file_removal){.kind = kind, .name = item + strlen(word)};
         if (kind == REMOVAL_KEY)
             return note_key_parse(ret->name, &ret->key, NULL) == 0;
@@ -142,6 +143,7 @@ static int check_holder(struct network_file *f, size_t i, struct err *err)
     TRY(text_name(h->name, field_of("holders", i, ".name", field), err));
     if (network_file_key(f, h->name) != &h->parsed)
         return err_set(err, ERR_CONFIG, "%s: %s is listed twice", field, h->name);
+
     if (note_key_parse(h->key, &h->parsed, NULL) != 0)
         return err_set(err, ERR_CONFIG, "%s: this is not a public key as `enfilade connect` prints it; copy it again",
                        field_of("holders", i, ".key", field));
@@ -149,6 +151,7 @@ static int check_holder(struct network_file *f, size_t i, struct err *err)
         if (memcmp(f->holders[k].parsed.public, h->parsed.public, ED25519_PUBLIC_LEN) == 0)
             return err_set(err, ERR_CONFIG, "%s: %s has the same key; list each key once",
                            field_of("holders", i, ".key", field), f->holders[k].name);
+
     (void)snprintf(h->parsed.name, sizeof(h->parsed.name), "%.64s/%.64s", f->network, h->name);
     return 0;
 }
@@ -204,6 +207,7 @@ static int check_role(struct network_file *f, enum role role, struct err *err)
     char field[FIELD_MAX / 2];
     const bool is_default = r->holders_count == 0 && f->administrators_count > 0;
     uint64_t threshold = is_default && role != ROLE_STATUS ? ADMINISTRATORS_THRESHOLD : 1;
+
     if (is_default)
         set_default_holders(f, role, r);
     for (size_t i = 0; i < r->holders_count; i++)
@@ -211,10 +215,12 @@ static int check_role(struct network_file *f, enum role role, struct err *err)
     if (r->member_count == 0 && is_default)
         return err_set(err, ERR_CONFIG,
                        "holders: no node has a status key; add the line that `enfilade network found` printed");
+
     (void)snprintf(field, sizeof(field), "roles.%s.holders", role_name(role));
     if (r->member_count == 0)
         return err_set(err, ERR_CONFIG, "%s: name at least one holder, or list three `administrators`", field);
     TRY(check_holder_list(f, r->members, r->member_count, field, err));
+
     (void)snprintf(field, sizeof(field), "roles.%s.threshold", role_name(role));
     if (r->threshold == NULL && r->holders_count > 1 && role != ROLE_STATUS)
         return err_set(err, ERR_CONFIG, "%s: say how many of the %u holders must sign", field, r->holders_count);
@@ -222,6 +228,7 @@ static int check_role(struct network_file *f, enum role role, struct err *err)
         TRY(text_u64(r->threshold, field, 1, r->member_count, &threshold, err));
     if (role == ROLE_STATUS && threshold != 1)
         return err_set(err, ERR_CONFIG, "%s: must be 1, because the signer service signs with one key", field);
+
     r->parsed_threshold = (unsigned)threshold;
     return 0;
 }
@@ -231,6 +238,7 @@ static int check_owner(const struct network_file *f, size_t i, struct err *err)
     const char *prefix = f->owners[i].prefix != NULL ? f->owners[i].prefix : "";
     char field[FIELD_MAX];
     TRY(check_known(f, f->owners[i].holder, field_of("owners", i, ".holder", field), err));
+
     (void)field_of("owners", i, ".prefix", field);
     if (!secret_name_is_prefix(prefix))
         return err_set(err, ERR_CONFIG, "%s: must be a name followed by a slash, such as shop/: %s", field,
@@ -304,6 +312,7 @@ static int check(struct network_file *f, struct err *err)
     if (strcmp(f->enfilade, NETWORK_FILE_TYPE) != 0)
         return err_set(err, ERR_CONFIG, "enfilade: must be " NETWORK_FILE_TYPE " here");
     TRY(text_name(f->network, "network", err));
+
     for (size_t i = 0; i < f->holders_count; i++)
         TRY(check_holder(f, i, err));
     TRY(check_administrators(f, err));
@@ -312,15 +321,18 @@ static int check(struct network_file *f, struct err *err)
         TRY(check_owner(f, i, err));
     for (size_t i = 0; i < f->device_cas_count; i++)
         TRY(check_ca(&f->device_cas[i], i, err));
+
     if (f->nodes_count == 0)
         return err_set(err, ERR_CONFIG, "nodes: list at least one node");
     TRY(check_members(f->nodes, f->nodes_count, "nodes", err));
     for (enum role role = 0; role < ROLE_COUNT; role++)
         TRY(check_role(f, role, err));
+
     TRY(check_members(f->workloads, f->workloads_count, "workloads", err));
     for (size_t i = 0; i < f->workloads_count; i++)
         TRY(check_workload_owners(f, i, err));
     TRY(check_removed(f, err));
+
     if (f->policies != NULL && f->policies[0] == '\0')
         return err_set(err, ERR_CONFIG, "policies: name a directory, or remove the key");
     if (f->retention_days != NULL)
@@ -333,6 +345,7 @@ int network_file_parse(struct bytes text, const char *source, struct network_fil
     struct network_file *f = NULL;
     struct buf plain;
     TRY(yaml_load(text, source, &schema, (void **)&f, err));
+
     int rc = normalize_text(text, &plain, NULL, err);
     f->has_workloads = f->workloads_count > 0 || yaml_has(buf_view(&plain), "workloads");
     f->lists_removals = f->removed_count > 0 || f->administrators_count > 0 || yaml_has(buf_view(&plain), "removed");
@@ -341,6 +354,7 @@ int network_file_parse(struct bytes text, const char *source, struct network_fil
         rc = err->code = ERR_CONFIG;
     }
     buf_done(&plain);
+
     if (rc != 0) {
         network_file_free(f);
         return rc;

@@ -43,6 +43,7 @@ static int compare(struct planning *p, struct err *err)
         TRY(plan_read_policies(p, err));
         TRY(plan_first_policies(p, err));
     }
+
     TRY(plan_check_removals(p, err));
     plan_workload_owners(p);
     plan_name_differences(p);
@@ -74,6 +75,7 @@ static bool is_urgent(const struct planning *p)
     bool halts = false;
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++)
         halts = halts || (plan_drops_policy(p, e) && !plan_is_halted(p, "policy", e->name));
+
     bool drops_key = change_guard_root_drops_key(&plan_current(p, DOCUMENT_ROOT)->root, &plan_final_root(p)->root);
     return (halts || drops_key || p->revocation_count > 0) && change_guard_has_policies(p->status);
 }
@@ -87,12 +89,14 @@ static int add_policies(const struct planning *p, bool defers_edits, struct chan
         if (plan_policy_differs(p, draft) && !(defers_edits && is_edited(p, draft)))
             change_draft_document(d, draft->document->text);
     }
+
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
         const struct document *policy = change_draft_policy(p->live->shelf, e);
         const struct policy_file *draft = policy != NULL ? plan_find_policy(p, e->name) : NULL;
         const bool differs = draft != NULL && plan_policy_differs(p, draft);
         if (policy == NULL || plan_drops_policy(p, e) || (differs && !defers_edits))
             continue;
+
         const bool may_renew = !differs && p->options->renews;
         if (may_renew && policy_end_ms(policy) != 0)
             (void)fprintf(stderr,
@@ -137,6 +141,8 @@ static int add_phases(const struct planning *p, struct change_draft *d, struct e
     const bool defers_edits = is_urgent(p);
     const bool begins_with_roster =
         p->roster_count > 0 && !(defers_edits && guard_nodes_differ(plan_current(p, DOCUMENT_ROSTER), p->rosters[0]));
+
+    /* The documents of the first phase. */
     TRY(add_document(p, DOCUMENT_ROOT, ROLE_ROOT, p->root != NULL ? p->root->text : BYTES_NONE, d, err));
     if (begins_with_roster)
         change_draft_document(d, p->rosters[0]->text);
@@ -146,6 +152,8 @@ static int add_phases(const struct planning *p, struct change_draft *d, struct e
     TRY(add_policies(p, defers_edits, d, err));
     if (p->inventory.len > 0)
         TRY(change_draft_parts(d, p->inventory_parts, err));
+
+    /* Its revocations and halts. */
     if (begins_with_roster)
         revoke_removed_nodes(p, 0, d);
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++)
@@ -153,6 +161,7 @@ static int add_phases(const struct planning *p, struct change_draft *d, struct e
             change_draft_edit(d, CHANGE_HALT_POLICY, e->name);
     for (size_t i = 0; i < p->revocation_count; i++)
         change_draft_edit(d, CHANGE_REVOKE_DEVICE, p->revocations[i].name);
+
     add_later_phases(p, begins_with_roster ? 1 : 0, defers_edits, d);
     return 0;
 }
@@ -165,6 +174,7 @@ static int save_first_policies(const struct planning *p, struct err *err)
          draft++) {
         if (draft->unwritten.len == 0)
             continue;
+
         if (!p->options->is_dry_run) {
             TRY(file_make_folder(network_file_path(p->options->path, p->file->policies).text, 0755, err));
             TRY(file_write(draft->path.text, buf_view(&draft->unwritten), 0644, err));
@@ -203,10 +213,12 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
         return err_set(err, ERR_DOCUMENTS, "a plan needs the network's roster, inventory and status");
     if (p->options->path != NULL)
         TRY(compare(p, err));
+
     TRY(add_phases(p, d, err));
     TRY(plan_roster_attestations(p, d, err));
     if (d->phase_count > 0)
         TRY(change_draft_finish(d, p->now_ms, ret, err));
+
     TRY(check_capacity(p->live->shelf, *ret, err));
     return save_first_policies(p, err);
 }
@@ -234,10 +246,12 @@ int plan_make(const struct loader *live, const struct plan_options *o, struct ch
         .live = live, .options = o, .now_ms = cli_now_s_ms(), .status = shelf_last_status(live->shelf)};
     struct change_draft draft;
     struct change *c = NULL;
+
     change_draft_init(&draft, live->shelf);
     int rc = make(&p, &draft, &c, err);
     change_draft_done(&draft);
     planning_done(&p);
+
     if (rc != 0)
         change_free(c);
     else

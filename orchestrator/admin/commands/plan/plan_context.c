@@ -34,11 +34,13 @@ int plan_next_version(const struct planning *p, const struct document *before, s
 {
     struct buf text = {0};
     struct arena memory = {0};
+
     d.type = before->type;
     memcpy(d.network, before->network, sizeof(d.network));
     d.version = before->version + 1;
     d.issued_ms = p->now_ms;
     d.expires_ms = p->now_ms + CHANGE_LIFETIME_MS;
+
     int rc = network_precheck(&d, p->now_ms, err);
     if (rc == 0 && d.type == DOCUMENT_ROSTER)
         rc = former_nodes_inherit(&before->roster, &d.roster, &memory, err);
@@ -46,6 +48,7 @@ int plan_next_version(const struct planning *p, const struct document *before, s
         rc = document_write(&d, &text, err);
     if (rc == 0)
         rc = document_parse(buf_view(&text), "the next version", ret, err);
+
     buf_done(&text);
     arena_done(&memory);
     return rc == 0 ? 0 : err_wrap(err, rc == ERR_FORMAT ? ERR_CONFIG : rc, "the next %s", document_type_name(d.type));
@@ -58,12 +61,14 @@ int plan_fetch(const struct planning *p, enum join_kind kind, const char *name, 
     static const char *const commands[] = {"node join", "enroll", "connect --device-ca"};
     const char *path = p->options->path, *label = name != NULL ? name : fingerprint;
     *ret = (struct join_request){.kind = kind};
+
     if (fingerprint == NULL)
         return err_set(err, ERR_CONFIG, "%s: %s %s is new, so it needs the fingerprint that `enfilade %s` printed",
                        path, kinds[kind], label, commands[kind]);
     if (p->live->remote == NULL)
         return err_set(err, ERR_USAGE, "%s: the request of %s %s can only be fetched with a connection to the nodes",
                        path, kinds[kind], label);
+
     int rc = join_request_fetch(p->live->remote, p->file->network, kind, fingerprint, ret, err);
     if (rc == ERR_NOT_FOUND)
         return err_set(err, ERR_CONFIG,
@@ -72,6 +77,7 @@ int plan_fetch(const struct planning *p, enum join_kind kind, const char *name, 
                        path, kinds[kind], label, fingerprint, commands[kind]);
     if (rc != 0)
         return err_wrap(err, rc, "%s: %s %s", path, kinds[kind], label);
+
     const char *own = kind == JOIN_NODE ? ret->node->name : ret->device.id;
     if (name != NULL && strcmp(name, own) != 0)
         return err_set(err, ERR_CONFIG, "%s: the fingerprint of %s %s belongs to %s", path, kinds[kind], name, own);
@@ -87,6 +93,7 @@ void plan_not_applied(const struct planning *p, const char *format, ...)
     va_start(ap, format);
     (void)vsnprintf(text, sizeof(text), format, ap);
     va_end(ap);
+
     buf_printable(lines, bytes_str(text));
     buf_str(lines, "\n");
     if (buf_ok(lines))

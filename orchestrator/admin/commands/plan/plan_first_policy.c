@@ -60,6 +60,7 @@ static void write_copy(const struct policy_file *from, const char *name, struct 
     buf_init(&draft, DOCUMENT_MAX);
     policy_draft_write(from->document, &draft);
     out->failed |= !buf_ok(&draft);
+
     for (struct cursor c = {buf_view(&draft)}; cursor_line(&c, &line) == 0; buf_str(out, "\n")) {
         const uint8_t *at = memmem(line.p, line.len, old_key.p, old_key.len);
         if (line.len > 5 && memcmp(line.p, "name:", 5) == 0) {
@@ -81,11 +82,13 @@ static int copy_policy(struct planning *p, const struct policy_file *from, const
     struct buf old_key, new_key, text;
     name_text name;
     const struct path path = choose_name(p, from->document->name, name);
+
     buf_init(&old_key, 1024);
     buf_init(&new_key, 1024);
     buf_init(&text, DOCUMENT_MAX);
     note_key_text(old, &old_key);
     note_key_text(new, &new_key);
+
     if (buf_ok(&old_key) && buf_ok(&new_key))
         write_copy(from, name, buf_view(&old_key), buf_view(&new_key), &text);
     buf_done(&old_key);
@@ -135,6 +138,7 @@ static int find_groups(const struct planning *p, const struct file_owner *owner,
                            "the measurements of %s are unknown, because its request has expired or its line has no "
                            "fingerprint. Run `enfilade enroll` there again, and copy the line that it prints",
                            p->file->workloads[i].name);
+
         while (k < ret->count && !bytes_equal(ret->evidence[k], evidence))
             k++;
         if (k == GROUPS_MAX || ret->workload_count == NAMES_MAX)
@@ -142,11 +146,13 @@ static int find_groups(const struct planning *p, const struct file_owner *owner,
                 why, ERR_CONFIG,
                 "a first policy lists at most %u workloads with %u sets of measurements. Give `for` to fewer of them",
                 NAMES_MAX, GROUPS_MAX);
+
         ret->workloads[ret->workload_count++] = i;
         ret->evidence[k] = evidence;
         if (k == ret->count)
             ret->count++;
     }
+
     if (ret->count > 0)
         return 0;
     if (!network_file_has_several_owners(p->file))
@@ -169,6 +175,7 @@ static void write_group(const struct planning *p, const struct groups *g, struct
             between = ", ";
         }
     buf_str(out, "]}\n");
+
     char mark = '-';
     for (struct cursor c = {evidence}; cursor_line(&c, &line) == 0;) {
         if (line.len == 0 || line.p[0] == '#')
@@ -194,6 +201,7 @@ static void write_policy(const struct planning *p, const struct groups *g, const
                name);
     note_key_text(owner, out);
     buf_str(out, "]\nchain_lifetime_s: 86400\nrepair: allowed\n");
+
     policy_shape_write_head(shape, out);
     for (size_t i = 0; i < shape->stage_count; i++) {
         policy_shape_write_stage(shape, i, out);
@@ -215,9 +223,11 @@ static int add_first(struct planning *p, const struct file_owner *wanted, const 
                       wanted->holder, why.text, network_file_path(p->options->path, p->file->policies).text);
         return 0;
     }
+
     const struct path path = choose_name(p, wanted->holder, name);
     TRY(policy_shape_choose(plan_final_roster(p), NULL, &shape, err));
     policy_shape_warn(&shape, name);
+
     buf_init(&text, DOCUMENT_MAX);
     write_policy(p, &groups, &shape, name, key, &text);
     return add(p, &path, &text, err);

@@ -81,12 +81,14 @@ static int add_workload(struct building *b, const struct file_member *wanted, st
                          wanted->name, p->options->path, wanted->name);
         return 0;
     }
+
     if (is_listed && join_device_lacks_certificate(&b->requests, &listed))
         plan_not_applied(p, JOIN_DEVICE_UNCERTIFIED_FORMAT, listed.id, listed.id);
     if (is_listed && !is_posted(b, wanted->fingerprint)) {
         check_expired_fingerprint(p, &listed, wanted->fingerprint);
         return 0;
     }
+
     TRY(plan_fetch(p, JOIN_WORKLOAD, wanted->name, wanted->fingerprint, request, b->err));
     if (is_listed)
         TRY(check_same_machine(b, &listed, &request->device));
@@ -104,11 +106,13 @@ static int revoke_if_unlisted(void *arg, const struct device *d)
     for (size_t i = 0; i < p->file->workloads_count; i++)
         if (strcmp(p->file->workloads[i].name, d->id) == 0)
             return 0;
+
     if (p->revocation_count == REVOCATIONS_MAX)
         return err_set(b->err, ERR_CONFIG,
                        "%s lacks more than %u enrolled workloads, which would all be revoked; remove the key "
                        "`workloads` to leave the inventory to `enfilade device`",
                        p->options->path, REVOCATIONS_MAX);
+
     struct change_edit *e = &p->revocations[p->revocation_count++];
     e->kind = CHANGE_REVOKE_DEVICE;
     words_copy(e->name, sizeof(e->name), d->id);
@@ -123,13 +127,16 @@ static int compare(struct building *b)
     p->revocations = arena_alloc(&p->memory, REVOCATIONS_MAX, sizeof(*p->revocations));
     if (p->requests == NULL || p->revocations == NULL)
         return err_set(b->err, ERR_NOMEM, "out of memory");
+
     TRY(devices_index(b->current, NULL, &b->ids, b->err));
     if (p->live->remote != NULL && f->workloads_count > 0)
         TRY(remote_items_list(p->live->remote, "request/", false, &b->requests, b->err));
+
     for (size_t i = 0; i < f->workloads_count; i++)
         TRY(add_workload(b, &f->workloads[i], &p->requests[i]));
     if (!buf_ok(&b->rows))
         return err_set(b->err, ERR_NOMEM, "out of memory");
+
     return devices_each(b->current, revoke_if_unlisted, b, b->err);
 }
 
@@ -156,6 +163,7 @@ int plan_inventory(struct planning *p, struct err *err)
     struct building b = {
         .plan = p, .current = plan_current(p, DOCUMENT_INVENTORY), .ids.column = DEVICE_ID, .err = err};
     buf_init(&b.rows, NETWORK_FILE_MAX * 2);
+
     if (p->file->has_workloads)
         TRY(compare(&b));
     if (b.rows.len > 0)

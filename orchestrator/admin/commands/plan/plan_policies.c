@@ -46,6 +46,7 @@ static int add_draft(struct planning *p, const char *path, const struct policy_d
         return err_set(err, ERR_CONFIG, "%s and %s both describe policy %s", other->path.text, path, d->name);
     if (p->policy_count == SHELF_POLICIES_MAX)
         return err_set(err, ERR_CONFIG, "a network has at most %d policies", SHELF_POLICIES_MAX);
+
     struct policy_file *draft = &p->policies[p->policy_count++];
     words_copy(draft->path.text, sizeof(draft->path.text), path);
     const uint64_t version = restore_floor_next(p->live->shelf, newest != NULL ? newest->version : 0);
@@ -55,6 +56,7 @@ static int add_draft(struct planning *p, const char *path, const struct policy_d
                       "enfilade: %s: `expires` is ignored beside `version` or `issued`; delete all three lines, or "
                       "keep only `expires` to end the policy then\n",
                       path);
+
     if (!plan_policy_differs(p, draft))
         return 0;
     if (draft->document->expires_ms <= p->now_ms)
@@ -83,6 +85,7 @@ static const struct policy_file *policy_of_cases(const struct planning *p, const
         if (strncmp(path, d->path.text, len) == 0 && strncmp(path + len, suffix, strlen(suffix)) == 0)
             return d;
     }
+
     const char *end = strstr(file, suffix);
     if (end == NULL)
         return p->policy_count == 1 ? p->policies : NULL;
@@ -98,6 +101,7 @@ static int run_cases(const struct planning *p, const char *path, struct err *err
         return err_set(
             err, ERR_CONFIG,
             "%s has test cases, but its name matches no policy; the cases for web.yaml belong in web-cases.yaml", path);
+
     CLEANUP(buf_done) struct buf failures;
     struct cases_run run = {.policy = draft->document, .text = &failures, .omits_passed = true};
     buf_init(&failures, DIAGNOSTICS_OUTPUT_MAX);
@@ -170,6 +174,7 @@ static int read_other_policy(struct planning *p, const char *path, struct bytes 
                          policy_draft_is_same(copy, used->document);
     document_unref(copy);
     policy_draft_done(&d);
+
     if (used == NULL && kind == FILE_JSON_POLICY)
         return plan_add_policy(p, path, text, err);
     if (used == NULL)
@@ -221,6 +226,7 @@ static int read_directory(struct planning *p, const char *directory, unsigned de
         return file_fault(directory, errno, "read", err);
     if (count < 0)
         plan_not_applied(p, "%s cannot be read: %s", directory, strerror(errno));
+
     for (int i = 0; i < count; i++) {
         const struct path path = path_in(directory, entries[i]->d_name);
         free(entries[i]);
@@ -249,9 +255,11 @@ int plan_read_policies(struct planning *p, struct err *err)
     p->policies = arena_alloc(&p->memory, SHELF_POLICIES_MAX, sizeof(*p->policies));
     if (p->policies == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     /* In a network with policies, a mistyped directory would halt them all. */
     if (access(directory.text, F_OK) != 0 && errno == ENOENT && !has_policies(p))
         return 0;
+
     for (enum file_kind kind = FILE_POLICY; kind < FILE_OTHER; kind++)
         TRY(read_directory(p, directory.text, 0, kind, err));
     return 0;

@@ -54,6 +54,7 @@ static int check_listed_items(const struct planning *p, struct err *err)
     for (size_t i = 0; i < p->file->removed_count; i++) {
         if (!network_file_removal(p->file->removed[i], &r) || !is_kept(p, &r))
             continue;
+
         const char *reason = "still describes it";
         if (r.kind == REMOVAL_WORKLOAD && !p->file->has_workloads)
             reason = "has no key `workloads`";
@@ -89,6 +90,7 @@ static void add(struct missing *m, const struct file_removal *r)
 {
     if (is_kept(m->plan, r) || is_listed(m->plan->file, r))
         return;
+
     buf_printf(&m->items, "%s%s", m->items.len > 0 ? ", " : "", network_file_removal_word(r->kind));
     if (r->kind == REMOVAL_KEY)
         note_key_text(&r->key, &m->items);
@@ -106,6 +108,7 @@ static void add_root(struct missing *m, const struct root *root)
     const struct note_key *key = NULL;
     for (size_t i = 0; i < root->owner_count; i++)
         add_name(m, REMOVAL_OWNER, root->owners[i].prefix);
+
     for (size_t i = 0; (key = plan_root_key(root, i)) != NULL; i++) {
         size_t first = 0; /* a key may have several roles */
         while (memcmp(plan_root_key(root, first)->public, key->public, ED25519_PUBLIC_LEN) != 0)
@@ -122,6 +125,7 @@ static void add_all(struct missing *m)
     const struct root *root = &plan_current(p, DOCUMENT_ROOT)->root;
     const struct roster *roster = &plan_current(p, DOCUMENT_ROSTER)->roster;
     const struct status *status = &p->status->status;
+
     for (size_t i = 0; i < p->revocation_count; i++)
         add_name(m, REMOVAL_WORKLOAD, p->revocations[i].name);
     for (size_t i = 0; i < roster->count; i++)
@@ -141,10 +145,12 @@ static int refuse(const struct planning *p, struct bytes items, struct err *err)
         (void)fprintf(stderr, "removed: [%.*s]\n", (int)items.len, (const char *)items.p);
         items = bytes_str("the items that are printed above");
     }
+
     (void)snprintf(text, sizeof(text),
                    "%.120s lacks something that the network has. If a colleague has added it, get the newest file. To "
                    "remove it, give --allow-removals, or add to the file's list `removed: [%.*s]`",
                    p->options->path, (int)items.len, (const char *)items.p);
+
     if (!p->options->is_dry_run)
         return err_set(err, ERR_CONFIG, "nothing was proposed, because %s", text);
     plan_not_applied(p, "%s", text);
@@ -165,6 +171,7 @@ int plan_check_removals(const struct planning *p, struct err *err)
     TRY(check_listed_items(p, err));
     if (p->options->allows_removals)
         return 0;
+
     buf_init(&m.items, NETWORK_FILE_MAX);
     add_all(&m);
     int rc = buf_ok(&m.items) ? 0 : err_set(err, ERR_NOMEM, "out of memory");

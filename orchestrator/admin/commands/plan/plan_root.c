@@ -20,6 +20,7 @@ static int build_keys(struct building *b, char *const *holders, size_t count, co
     struct note_key *keys = arena_alloc(&b->plan->memory, count + 1, sizeof(*keys));
     if (keys == NULL)
         return ERR_NOMEM;
+
     for (size_t i = 0; i < count; i++) {
         keys[i] = *network_file_key(b->plan->file, holders[i]);
         b->differs |= !change_keys_include(old, old_count, keys[i].public);
@@ -27,6 +28,7 @@ static int build_keys(struct building *b, char *const *holders, size_t count, co
             if (memcmp(old[k].public, keys[i].public, ED25519_PUBLIC_LEN) == 0)
                 keys[i] = old[k];
     }
+
     b->differs |= count != old_count;
     *ret = keys;
     return 0;
@@ -40,11 +42,13 @@ static int build_owners(struct building *b)
         return ERR_NOMEM;
     b->next.owner_count = f->owners_count;
     b->differs |= b->next.owner_count != b->before->owner_count;
+
     for (size_t i = 0; i < f->owners_count; i++) {
         struct root_owner *o = &b->next.owners[i];
         bool stays = false;
         o->key = *network_file_key(f, f->owners[i].holder);
         words_copy(o->prefix, sizeof(o->prefix), f->owners[i].prefix != NULL ? f->owners[i].prefix : "");
+
         for (const struct root_owner *old = b->before->owners;
              old != NULL && old < b->before->owners + b->before->owner_count; old++)
             if (memcmp(old->key.public, o->key.public, ED25519_PUBLIC_LEN) == 0 &&
@@ -68,6 +72,7 @@ static int build_people(struct building *b)
         b->differs |= next->threshold != old->threshold;
         TRY(build_keys(b, wanted->members, wanted->member_count, old->keys, old->count, &next->keys));
     }
+
     b->next.auditor_count = f->auditors_count;
     TRY(build_keys(b, f->auditors, f->auditors_count, b->before->auditors, b->before->auditor_count,
                    &b->next.auditors));
@@ -93,6 +98,7 @@ static int add_ca(struct building *b, struct bytes der, struct err *err)
     join_request_fingerprint(der, fingerprint);
     if (find_ca(&b->next, fingerprint) != NULL)
         return err_set(err, ERR_CONFIG, "%s: the device CA %s is listed twice", b->plan->options->path, fingerprint);
+
     uint8_t *copy = arena_alloc(&b->plan->memory, der.len + 1, 1);
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -148,11 +154,13 @@ int plan_root(struct planning *p, struct err *err)
     const struct network_file *f = p->file;
     struct building b = {.plan = p, .before = &current->root, .next.tag_profile = current->root.tag_profile};
     b.differs = p->options->renews || current->root.is_founding || f->device_cas_count != b.before->device_ca_count;
+
     b.next.device_cas = arena_alloc(&p->memory, f->device_cas_count + 1u, sizeof(*b.next.device_cas));
     if (b.next.device_cas == NULL || build_people(&b) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     for (size_t i = 0; i < f->device_cas_count; i++)
         TRY(build_ca(&b, &f->device_cas[i], err));
+
     TRY(check_founding_key(&b, err));
     if (!b.differs)
         return 0;

@@ -51,11 +51,13 @@ static int fetch_entry(struct planning *p, const struct file_member *wanted, str
         TRY(has_fingerprint(listed, p->file->network, wanted->fingerprint, &stays, err));
     if (stays)
         return 0;
+
     if (is_revoked)
         return err_set(
             err, ERR_CONFIG,
             "%s: node %s was removed or revoked; join under a new name, or see `enfilade plan --lift-revocation`",
             p->options->path, wanted->name);
+
     TRY(plan_fetch(p, JOIN_NODE, wanted->name, wanted->fingerprint, ret, err));
     if (roster_entry_check_name(p->live->shelf, ret->node, NULL) != 0)
         return err_set(err, ERR_CONFIG,
@@ -107,6 +109,7 @@ static int end_phase(struct building *b, struct err *err)
     if (p->roster_count == CHANGE_PHASES_MAX)
         return err_set(err, ERR_CONFIG, "this needs more than %u rosters in turn; change fewer nodes at once",
                        CHANGE_PHASES_MAX);
+
     const struct document *last = plan_final_roster(p);
     TRY(roster_successors_inherit(&b->wanted, NULL, 0, &b->next.roster, &p->memory, err));
     TRY(plan_next_version(p, last, b->next, &p->rosters[p->roster_count], err));
@@ -122,6 +125,7 @@ static int find_wanted(struct building *b, struct err *err)
     wanted.nodes = arena_alloc(&p->memory, wanted.count, sizeof(*wanted.nodes));
     if (wanted.nodes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < wanted.count; i++) {
         const struct roster_node *fetched = b->requests[i].node;
         wanted.nodes[i] = fetched != NULL ? *fetched : *roster_entry_current(p->live->shelf, p->file->nodes[i].name);
@@ -143,6 +147,7 @@ static int add_edit(struct building *b, const char *name, const struct roster_no
     next_roster_edit(&b->next.roster, name, entry, &b->trial.roster);
     if (b->edit_count > 0 && b->next.roster.count > 0 && !is_safe(b, plan_final_roster(b->plan), &b->trial))
         TRY(end_phase(b, err));
+
     const struct roster spare = b->next.roster;
     b->next.roster = b->trial.roster;
     b->trial.roster = spare;
@@ -184,13 +189,16 @@ static int build(struct building *b, struct err *err)
         has_edits |= b->requests[i].node != NULL;
     }
     TRY(find_wanted(b, err));
+
     const struct guard_question now = {.documents = p->live, .before.roster = current, .is_untrusted = true};
     if (has_edits)
         TRY(guard_nodes_ask(&now, &b->nodes, err));
+
     /* New keys of the roster role first sign the roster as it is, in the phase that never waits. */
     if (has_edits && p->root != NULL && plan_must_reissue(p, current, ROLE_ROSTER) &&
         change_guard_has_policies(p->status))
         TRY(end_phase(b, err));
+
     TRY(remove_nodes(b, false, err));
     for (size_t i = 0; i < f->nodes_count; i++)
         if (b->requests[i].node != NULL)
@@ -198,9 +206,11 @@ static int build(struct building *b, struct err *err)
     if (needs_repair_phase(b))
         TRY(end_phase(b, err));
     TRY(remove_nodes(b, true, err));
+
     for (size_t i = 0; i < f->nodes_count; i++)
         if (b->requests[i].node != NULL)
             TRY(check_entry(b, b->requests[i].node, err));
+
     bool differs = has_edits || b->next.roster.retention_days != current->roster.retention_days ||
                    !has_same_successors(&b->wanted, &current->roster);
     if (differs || plan_must_reissue(p, current, ROLE_ROSTER))
@@ -217,9 +227,11 @@ int plan_roster(struct planning *p, struct err *err)
     if (f->retention_days != NULL)
         b.next.roster.retention_days = f->parsed_retention_days;
     TRY(next_roster_init(&b.next.roster, f->nodes_count, &p->memory, &b.trial.roster, err));
+
     b.requests = arena_alloc(&p->memory, f->nodes_count, sizeof(*b.requests));
     if (b.requests == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     int rc = build(&b, err);
     for (size_t i = 0; i < f->nodes_count; i++)
         join_request_done(&b.requests[i]);
@@ -249,6 +261,7 @@ int plan_roster_attestations(const struct planning *p, struct change_draft *d, s
     for (const struct roster_node *n = next->nodes; n < next->nodes + next->count; n++) {
         if (!roster_attestation_is_new(roster_entry_current(p->live->shelf, n->name), n))
             continue;
+
         int rc = join_items_find(p->live->remote, join_items_topic(n->attestation.hash, NULL), take_attestation,
                                  &(struct attestation_search){n, d}, err);
         if (rc == ERR_NOT_FOUND)

@@ -76,17 +76,20 @@ int plan_successors(struct planning *p, struct roster *wanted, struct err *err)
     struct lines paired = {.count = 0}, l = {.count = 0};
     if (shelf_level(p->live->shelf) >= LEVEL_SUCCESSORS)
         TRY(roster_successors_pair(current, wanted, &p->memory, &paired.at, &paired.count, err));
+
     size_t most = current->successor_count + paired.count + current->count + 1;
     for (size_t i = 0; i < p->file->nodes_count; i++)
         most += p->file->nodes[i].succeeds_count;
     l.at = arena_alloc(&p->memory, most, sizeof(*l.at));
     if (l.at == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < current->successor_count; i++) {
         const struct successor_pair *pair = &current->successors[i];
         if (former_nodes_find_hsm(wanted, pair->replaced) == NULL || is_in_file(p->file, pair))
             add(&l, pair->replaced, pair->successor);
     }
+
     TRY(add_from_file(p, wanted, &l, err));
     add_for_leaving(p->file, current, wanted, &paired, &l);
     return roster_successors_inherit(&(struct roster){.count = 0}, l.at, l.count, wanted, &p->memory, err);

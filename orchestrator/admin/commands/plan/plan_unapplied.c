@@ -16,6 +16,7 @@ static void check_in_force(const struct planning *p, const struct document *d)
     bool is_named = false;
     for (size_t i = 0; i < status->document_count; i++)
         is_named = is_named || status_entry_names(&status->documents[i], d);
+
     if (!is_named)
         plan_not_applied(p,
                          "version %" PRIu64 " of %s%s is published, but is not in force; `enfilade network status` "
@@ -45,6 +46,7 @@ static void check_policy(const struct planning *p, const struct policy_file *dra
     }
     if (plan_policy_differs(p, draft) || p->options->renews)
         return;
+
     check_in_force(p, newest);
     if (newest->expires_ms <= p->now_ms && policy_end_ms(newest) != 0)
         plan_not_applied(p, "policy %s has ended; remove its file, or change its `expires`", name);
@@ -80,6 +82,7 @@ void plan_name_differences(const struct planning *p)
         plan_not_applied(p, "the network is halted; `enfilade plan --lift-halt network` lifts that");
     if (!p->options->renews)
         check_documents(p);
+
     for (size_t i = 0; i < p->policy_count; i++)
         check_policy(p, &p->policies[i]);
     for (size_t i = 0; i < p->file->nodes_count; i++)

@@ -41,6 +41,7 @@ static struct description place_of(const struct owned *o)
         description_add(&place, "", "policy %s", o->policy->name);
         return place;
     }
+
     if (file_read(o->path, DOCUMENT_MAX, &text, NULL) == 0) {
         struct cursor c = {buf_view(&text)};
         for (unsigned number = 1; cursor_line(&c, &line) == 0; number++)
@@ -48,6 +49,7 @@ static struct description place_of(const struct owned *o)
                 description_add(&lines, ", ", "%u", number);
     }
     buf_done(&text);
+
     description_add(&place, "", "%s", o->path);
     if (lines.text[0] != '\0')
         description_add(&place, ", ", "line%s %s", strchr(lines.text, ',') != NULL ? "s" : "", lines.text);
@@ -75,6 +77,7 @@ static void check_admitted(const struct checking *c, const struct file_member *w
     for (size_t i = 0; i < c->count; i++)
         if (policy_devices_admission(c->policies[i].policy, w->name) != DEVICE_REFUSED)
             return;
+
     description_add(&text, "", "%s will not be admitted to the secrets of %s, because", w->name, c->holder);
     if (c->count == 0)
         description_add(&text, " ", "that owner has no policy");
@@ -114,6 +117,7 @@ static void check_owner(const struct planning *p, const char *holder)
     const bool is_only_owner = !network_file_has_several_owners(f), has_key = uses_key(f);
     struct checking c = {.plan = p, .holder = holder};
     c.count = list_policies(p, holder, c.policies);
+
     for (size_t i = 0; i < f->workloads_count; i++) {
         const struct file_member *w = &f->workloads[i];
         const bool has_just_enrolled = p->requests != NULL && p->requests[i].body.len > 0;

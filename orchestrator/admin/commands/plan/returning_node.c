@@ -38,10 +38,12 @@ static int check_log(struct remote *r, const struct document *roster, const char
     size_t mirror_count = 0;
     if (r == NULL)
         return err_set(err, ERR_CONFIG, "without a connection, nobody can tell which nodes hold the log of %s", author);
+
     (void)remote_ask_all(r, &question, MESSAGE_HISTORY, REMOTE_WAIT_ALL);
     for (size_t i = 0; i < r->count; i++)
         longest = max_u64(held_size(r->nodes[i], author), longest);
     const size_t lacking = count_lacking(r, roster, author, longest, &mirror_count);
+
     if (longest == 0)
         return err_set(err, ERR_CONFIG,
                        "no node that answers holds the log of %s, so it would start over and contradict its old "
@@ -70,11 +72,13 @@ int returning_node_check(const struct change *c, struct remote *r, bool accepts_
     struct err why = {.code = 0};
     if (after != before && remote_rosters_check_log_keys(r, before, after, &why) != 0)
         return err_set(err, ERR_CONFIG, "%s", why.text);
+
     for (size_t i = 0; !accepts_risk && c->phase_count > 0 && i < c->phases->edit_count; i++) {
         const struct change_edit *e = &c->phases->edits[i];
         if (e->kind == CHANGE_LIFT_REVOCATION && roster_find(before, bytes_str(e->name)) == NULL)
             TRY(check_log(r, after, e->name, err));
     }
+
     for (size_t i = 0; i < after->roster.count; i++) {
         const struct roster_node *n = &after->roster.nodes[i];
         if (find_former(before, n->name) != NULL && !accepts_risk)

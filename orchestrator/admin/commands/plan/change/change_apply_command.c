@@ -18,6 +18,7 @@ static const struct pending_change *find_next(const struct change_pending *pendi
     const struct pending_change *next = change_pending_next(pending);
     if (next == NULL || !change_guard_applies(next->change, next->progress.phases_done))
         return next;
+
     for (const struct pending_change *p = pending->at; p < pending->at + pending->count; p++)
         if (p->progress.state == CHANGE_READY && change_guard_is_urgent(p->change))
             return p;
@@ -29,20 +30,24 @@ static int find_change(struct remote *r, const struct change_pending *pending, c
 {
     const struct pending_change *claimed = NULL, *p = NULL;
     TRY(change_claim_find(r, pending, &claimed, err));
+
     if (id == NULL)
         p = claimed != NULL ? claimed : find_next(pending);
     for (size_t i = 0; id != NULL && i < pending->count; i++)
         if (strcmp(pending->at[i].change->id, id) == 0)
             p = &pending->at[i];
+
     if (p == NULL)
         return err_set(err, ERR_NOT_FOUND, "%s; see `enfilade change list`",
                        id != NULL ? "the nodes have no change with this id" : "no change is ready to be applied");
     if (p->progress.state == CHANGE_CANCELLED && p != claimed)
         return err_set(err, ERR_USAGE, "change %s was cancelled", p->change->id);
+
     *ret = p;
     *ret_is_claimed = p == claimed;
     if (change_signatures_are_complete(&p->signatures))
         return 0;
+
     CLEANUP(buf_done) struct buf missing;
     buf_init(&missing, ERR_TEXT_MAX);
     change_signatures_write_missing(&p->signatures, &missing);
@@ -65,10 +70,12 @@ static int apply_phases(struct remote *r, const struct applying *a, struct err *
         const bool is_claimed = a->is_claimed && p.phases_done == a->chosen->progress.phases_done;
         TRY(change_apply(r, s, 0, is_claimed ? a->skips | CHANGE_SKIP_GUARD : a->skips, err));
         fprintf(stderr, "enfilade: published step %zu of %zu\n", p.phases_done + 1, s->change->phase_count);
+
         TRY(remote_sync(r, err));
         if (change_progress_of(s, r->shelf).phases_done == p.phases_done)
             return err_set(err, ERR_INTERNAL, "step %zu has not taken effect", p.phases_done + 1);
     }
+
     return change_apply_is_stored(r) ? 0 : err_set(err, ERR_BUSY, "waiting for the nodes to store the last step");
 }
 
@@ -77,6 +84,7 @@ static int apply_and_wait(struct remote *r, const struct applying *a, uint64_t w
     const struct change_signatures *s = &a->chosen->signatures;
     uint64_t deadline_ms = clock_system_monotonic_ms() + wait_ms;
     char shown[ERR_TEXT_MAX] = "";
+
     for (;;) {
         *err = (struct err){.code = 0};
         int rc = apply_phases(r, a, err);
@@ -86,6 +94,7 @@ static int apply_and_wait(struct remote *r, const struct applying *a, uint64_t w
             return err_wrap(err, rc, "change %s", s->change->id);
         if (clock_system_monotonic_ms() >= deadline_ms)
             return err_wrap(err, ERR_UNAVAILABLE, "change %s is not finished; run the command again", s->change->id);
+
         if (strcmp(shown, err->text) != 0)
             fprintf(stderr, "enfilade: %s\n", err->text);
         words_copy(shown, sizeof(shown), err->text);
@@ -121,6 +130,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     uint64_t wait_ms = WAIT_MS;
     if (a->wait != NULL)
         TRY(cli_span(a->wait, "wait", &wait_ms, err));
+
     a->source.config = cli_config(a->source.config);
     int rc = remote_open(&a->source, &r, err);
     if (rc == 0)

@@ -25,6 +25,7 @@ static void write_entry(const struct change_session *s, const struct pending_cha
 {
     buf_printf(out, "%s  %-9s  ", p->change->id, change_state_name(p->progress.state));
     change_pending_write_summary(p, out);
+
     if (p->progress.state == CHANGE_WAITING) {
         buf_str(out, "\n    to sign: ");
         change_signatures_write_missing(&p->signatures, out);
@@ -43,6 +44,7 @@ static int print_list(const struct change_session *s, bool lists_all)
 {
     struct diagnostics_output o;
     diagnostics_output_begin(&o, s->json);
+
     if (s->json)
         json_open(o.json, "changes", '[');
     for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++) {
@@ -58,6 +60,7 @@ static int print_list(const struct change_session *s, bool lists_all)
     }
     if (s->json)
         json_close(o.json, ']');
+
     change_record_command_list(s, lists_all, &o);
     if (!s->json && o.out.len == 0)
         buf_str(&o.out, "No change is pending.\n");
@@ -108,6 +111,7 @@ static int choose_only(struct change_session *s, const struct ed25519_signer *ke
             count++;
         }
     }
+
     const char *what = key != NULL ? "waiting for your key" : "pending";
     if (count == 0)
         return err_set(
@@ -127,6 +131,7 @@ static int open_and_choose(struct change_session *s, const char *word, bool sign
         return change_session_open_file(s, word, true, err);
     if (s->root_hash != NULL)
         return err_set(err, ERR_USAGE, "--root-hash needs a FILE");
+
     TRY(change_session_open(s, false, err));
     if (word != NULL)
         return change_session_choose(s, word, err);
@@ -180,13 +185,16 @@ static int sign(struct change_session *s, const struct change_signing *o, const 
     TRY(change_signing_check_options(o, err));
     TRY(open_and_choose(s, word, true, err));
     TRY(change_signing_check_state(s, err));
+
     TRY(change_session_show(s, err));
     TRY(change_signing_sign(s, o, word != NULL, &record, err));
+
     if (s->loader.remote != NULL) {
         if (record.len > 0)
             TRY(change_pending_post_signature(s->loader.remote, s->chosen->change, record, err));
         return change_signing_await(s, o, err);
     }
+
     TRY(change_session_write_file(s, word, err));
     change_signing_say_missing(s);
     if (s->chosen->change->restore_since_ms != 0)
@@ -241,11 +249,13 @@ static int send_file(struct change_session *s, const struct change_signing *o, c
     const struct change_signatures *carried = &s->own.signatures;
     const bool is_pending = change_session_choose(s, s->own.change->id, NULL) == 0;
     TRY(change_signing_check_state(s, err));
+
     for (const struct change_signer *g = carried->signers; g < carried->signers + carried->signer_count; g++)
         if (g->record.len > 0) {
             TRY(change_signing_check_conflicts(s, g->key, err));
             s->has_changed |= !change_signatures_has(&s->chosen->signatures, g->key->public);
         }
+
     if (!is_pending && s->chosen->progress.state != CHANGE_APPLIED) {
         TRY(change_pending_post(s->loader.remote, carried, err));
         s->has_changed = true;
@@ -254,6 +264,7 @@ static int send_file(struct change_session *s, const struct change_signing *o, c
         if (carried->signers[i].record.len > 0)
             TRY(change_pending_post_signature(s->loader.remote, s->own.change, buf_view(&carried->signers[i].record),
                                               err));
+
     change_session_say(s, "The nodes have change %s with the signatures from %s.", s->own.change->id, path);
     return change_signing_await(s, o, err);
 }
@@ -300,6 +311,7 @@ static int check_cancelled(struct change_session *s, const char *id, struct err 
     change_pending_done(&s->pending);
     TRY(remote_sync(r, err));
     TRY(change_pending_read(r, r->shelf, &s->pending, err));
+
     TRY(change_session_choose(s, id, err));
     TRY(change_claim_find(r, &s->pending, &claimed, err));
     const enum change_state state = s->chosen->progress.state;
@@ -315,9 +327,11 @@ static int cancel(struct change_session *s, const char *id, struct err *err)
     TRY(change_session_choose(s, id, err));
     if (s->chosen->progress.state == CHANGE_APPLYING || s->chosen->progress.state == CHANGE_APPLIED)
         return too_late(id, err);
+
     TRY(change_session_key(s, &key, err));
     s->has_changed = s->chosen->progress.state != CHANGE_CANCELLED;
     TRY(change_pending_cancel(s->loader.remote, &s->chosen->signatures, key, err));
+
     TRY(check_cancelled(s, id, err));
     change_session_say(s, "Change %s is %s.", id, change_state_name(s->chosen->progress.state));
     return 0;

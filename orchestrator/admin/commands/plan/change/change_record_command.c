@@ -25,6 +25,7 @@ static void write_summary(const struct remote *r, const struct change_record *c,
     for (size_t i = 0; i < root->owner_count; i++)
         if (memcmp(root->owners[i].key.public, o->owner, sizeof(o->owner)) == 0)
             owner = change_key_name(r->network, &root->owners[i].key);
+
     buf_printf(out, "%s versions of the secret %s, for %s", o->destroys ? "destroy" : "restore",
                o->secret_name[0] != '\0' ? o->secret_name : c->record->name, owner);
 }
@@ -47,6 +48,7 @@ static void write_effects(const struct change_record *c, struct buf *out)
     const struct document *current = secret_state_current(&c->after, held->envelopes, held->count);
     if (c->reason.code != 0)
         buf_printf(out, "It needs the policy role, because %s.\n", c->reason.text);
+
     for (size_t i = 0; i < held->count; i++) {
         const struct envelope *e = &held->envelopes[i]->envelope;
         const char *effect = effect_on(c, held->envelopes[i]), *template = e->sharings[0].template;
@@ -57,6 +59,7 @@ static void write_effects(const struct change_record *c, struct buf *out)
         if (c->record->record.destroys && secret_kind_of(e) == SECRET_KIND_DECRYPTING)
             buf_str(out, "    It is a key of enfilade-bridge. Data that is still encrypted with it is lost.\n");
     }
+
     if (current != NULL)
         buf_printf(out, "  Afterwards, version %" PRIu64 " is current.\n", current->version);
     else
@@ -83,6 +86,7 @@ static void write_json(const struct remote *r, const struct change_record *c, st
     write_summary(r, c, &summary);
     if (c->state == CHANGE_WAITING)
         write_effects(c, &effects);
+
     json_text(j, "id", c->id);
     json_text(j, "state", change_state_name(c->state));
     json_text(j, "secret", c->record->record.secret_name);
@@ -110,6 +114,7 @@ static int list_one(void *arg, struct change_record *c, struct err *err)
         write_entry(q->session->loader.remote, c, &o->out);
         return 0;
     }
+
     json_open(o->json, NULL, '{');
     write_json(q->session->loader.remote, c, o->json);
     json_close(o->json, '}');
@@ -122,6 +127,7 @@ void change_record_command_list(const struct change_session *s, bool lists_all, 
     struct err err = {0};
     if (!has_records(s))
         return;
+
     if (o->json != NULL)
         json_open(o->json, "secrets", '[');
     if (change_record_each(s->loader.remote, NULL, NULL, list_one, &q, &err) != 0)
@@ -160,10 +166,12 @@ static int sign(const struct request *q, struct change_record *c, struct err *er
     const struct change_session *s = q->session;
     if (c->state == CHANGE_APPLIED)
         return print(s, c, err);
+
     TRY(change_record_check(s->loader.remote, c, err));
     if (!s->json)
         TRY(print(s, c, err));
     TRY(confirm(q, err));
+
     TRY(change_record_sign(s->loader.remote, c, err));
     if (c->state == CHANGE_APPLIED)
         change_session_say(s, "Change %s is applied.", c->id);
@@ -192,6 +200,7 @@ int change_record_command_run(int rc, struct change_session *s, const char *id, 
     struct request q = {.session = s, .verb = verb};
     if (rc != ERR_NOT_FOUND || id == NULL || !change_session_is_id(id) || !has_records(s))
         return rc;
+
     const struct err not_found = *err;
     TRY(change_record_each(s->loader.remote, NULL, id, run_one, &q, err));
     *err = not_found;

@@ -26,6 +26,7 @@ int change_session_open(struct change_session *s, bool is_offline, struct err *e
                                          .is_offline = is_offline,
                                          .accepts_minority = s->accepts_minority};
     TRY(loader_open(&source, &s->loader, err));
+
     if (is_offline || (s->loader.remote == NULL && s->accepts_unconnected))
         return 0;
     if (s->loader.remote == NULL)
@@ -43,6 +44,7 @@ int change_session_key(struct change_session *s, const struct ed25519_signer **r
         return err_set(err, ERR_USAGE, "--root-hash needs --key");
     else if (s->bare_key.signer.sign == NULL)
         TRY(user_key_open(s->key, &s->bare_key, err));
+
     *ret = &key->signer;
     return 0;
 }
@@ -81,9 +83,11 @@ static int parse_file(struct pending_change *p, struct bytes text, const char *p
     change_signatures_done(&p->signatures);
     change_free(p->change);
     p->change = NULL;
+
     TRY(change_parse(text, path, &p->change, &records, err));
     while (records.len > 1 && records.p[records.len - 2] == '\n' && records.p[records.len - 1] == '\n')
         records.len--;
+
     int rc = change_signatures_init(&p->signatures, p->change, err);
     if (rc == 0 && !bytes_is(records, "\n"))
         rc = change_signatures_add(&p->signatures, records, err);
@@ -144,12 +148,14 @@ int change_session_open_file(struct change_session *s, const char *path, bool is
     TRY(read_file(&s->own, path, err));
     s->file = path;
     const struct change *c = s->own.change;
+
     if (s->root_hash != NULL)
         TRY(open_pinned(s, err));
     else
         TRY(change_session_open(s, is_offline, err));
     if (is_offline)
         offer_base(s->loader.shelf, c);
+
     if (!follows_from_pinned_root(s->loader.shelf, c))
         return err_set(err, ERR_SIGNATURE, "%s does not follow from the root that %s pins%s", path,
                        s->root_hash != NULL ? "--root-hash" : s->config,
@@ -157,6 +163,7 @@ int change_session_open_file(struct change_session *s, const char *path, bool is
                            ? ". A change does not carry every old root: get the hash of the current one from a holder "
                              "whom you trust, and give it with --root-hash"
                            : "");
+
     s->own.progress = change_progress_of(&s->own.signatures, s->loader.shelf);
     s->chosen = &s->own;
     return 0;
@@ -170,6 +177,7 @@ int change_session_write_file(const struct change_session *s, const char *path, 
     buf_put(&text, s->chosen->change->text);
     for (size_t i = 0; i < signatures->signer_count; i++)
         buf_put(&text, buf_view(&signatures->signers[i].record));
+
     if (!buf_ok(&text))
         return err_set(err, ERR_NOMEM, "out of memory");
     return file_write(path, buf_view(&text), 0644, err);
@@ -182,6 +190,7 @@ void change_session_say(const struct change_session *s, const char *format, ...)
     va_list ap;
     if (s->json)
         return;
+
     va_start(ap, format);
     (void)vprintf(format, ap);
     va_end(ap);
@@ -215,8 +224,10 @@ static void write_text(const struct change_session *s, struct buf *out)
     if (p->progress.state == CHANGE_OUTDATED)
         buf_printf(out, "It cannot be applied, because %s. What follows may not be true of this network.\n",
                    p->progress.why);
+
     change_words_write(&s->words, out);
     write_signers(&p->signatures, out);
+
     for (size_t i = 0; i < s->pending.count; i++)
         if (change_pending_are_in_conflict(&s->pending.at[i], p))
             buf_printf(out, "\nIt conflicts with change %s. Only one of them can be applied.\n",
@@ -236,10 +247,12 @@ int change_session_show(struct change_session *s, struct err *err)
         backup_check_describe(s->file, &s->words);
         TRY(restore_losses_describe(p->change, s->file, s->loader.shelf, &s->words, err));
     }
+
     if (change_pending_is_open(p))
         TRY(change_impact(p->change, p->progress.phases_done, &s->loader, &s->words, NULL, err));
     else
         change_words_add(&s->words, WORDS_SECRETS, "They are checked only before a change is applied.");
+
     if (s->json)
         return 0;
     CLEANUP(buf_done) struct buf out;
@@ -258,6 +271,7 @@ static void write_signers_json(const struct change_signatures *s, struct json *j
         json_text(j, "role", n->what);
         json_number(j, "threshold", n->threshold);
         json_number(j, "lacking", change_signatures_lacking(s, n));
+
         json_open(j, "holders", '[');
         for (size_t i = 0; i < n->count; i++) {
             json_open(j, NULL, '{');
@@ -278,6 +292,7 @@ void change_session_write_json(const struct change_session *s, const struct pend
     buf_init(&summary, LINE_MAX_LEN);
     change_pending_write_summary(p, &summary);
     clock_text(p->change->created_ms, created);
+
     json_text(j, "id", p->change->id);
     json_text(j, "state", change_state_name(p->progress.state));
     json_text(j, "created", created);
@@ -285,6 +300,7 @@ void change_session_write_json(const struct change_session *s, const struct pend
     json_number(j, "steps", p->change->phase_count);
     json_text(j, "report", p->progress.state == CHANGE_OUTDATED ? p->progress.why : p->result);
     write_signers_json(&p->signatures, j);
+
     json_open(j, "conflicts", '[');
     for (size_t i = 0; i < s->pending.count; i++)
         if (change_pending_are_in_conflict(&s->pending.at[i], p))
@@ -308,6 +324,7 @@ int change_session_finish(struct change_session *s, int rc)
 {
     if (rc == 0 && s->json && s->chosen != NULL)
         rc = print_json(s);
+
     change_words_done(&s->words);
     change_signatures_done(&s->own.signatures);
     change_free(s->own.change);

@@ -63,10 +63,12 @@ static int check_documents(const struct change *c, struct remote *r, struct err 
         const char *type = document_type_name(d->next->type);
         if (d->next->type == DOCUMENT_STATUS || (d->before != NULL && bytes_equal(d->before->text, d->next->text)))
             continue;
+
         if (d->next->issued_ms > now + CLOCK_SKEW_MS || d->next->expires_ms <= now)
             return err_set(err, ERR_EXPIRED,
                            "the next %s is not valid now; check this host's clock, or have the change planned again",
                            type);
+
         TRY(precheck_document(d->next, type, err));
         for (const struct change_document *earlier = c->documents; earlier <= d; earlier++)
             if (d->next->type == DOCUMENT_ROSTER && earlier->next->type == DOCUMENT_ROSTER)
@@ -87,6 +89,7 @@ static int confirm(const struct change_session *s, const struct change_signing *
             return 0;
         return err_set(err, ERR_USAGE, "nothing was signed; confirm with `enfilade change sign %s` or --yes", c->id);
     }
+
     (void)snprintf(question, sizeof(question), "Sign this change as %s? [y/N] ", change_key_name(c->network, key));
     return terminal_confirm(question) ? 0 : err_set(err, ERR_REFUSED, "nothing was signed");
 }
@@ -133,6 +136,7 @@ static int collect_device(void *arg, const struct device *before, const struct d
                        "the TPM of workload %s cannot be challenged without a connection; sign the change by its id, "
                        "or give --skip-tpm-proof",
                        next->id);
+
     e->has_known_key |= !has_new_key(before, next);
     e->proofs[e->proof_count++].device = *next;
     return 0;
@@ -151,6 +155,7 @@ static int check_absent(const struct enrolling *e)
             absent = &e->proofs[i];
         absent_count++;
     }
+
     const bool is_allowed_by_default =
         absent_count < e->new_count && e->options->devices.ek_roots.count == 0 && !e->has_known_key;
     if (absent == NULL || e->options->allows_absent || is_allowed_by_default)
@@ -176,6 +181,7 @@ static int certify_device(void *arg, const struct device *before, const struct d
                 join_device_mark_uncertified(r, next);
             return 0;
         }
+
     if (!has_new_key(before, next))
         return 0;
     if (r != NULL)
@@ -214,6 +220,7 @@ static int enrol_devices(const struct change_session *s, const struct change_sig
     e.proofs = calloc(e.new_count + 1, sizeof(*e.proofs));
     if (e.proofs == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     int rc = prove_and_certify(&e, key);
     free(e.proofs);
     return rc;
@@ -228,19 +235,23 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
     const struct ed25519_signer *key = NULL;
     TRY(change_signing_check_state(s, err));
     TRY(change_session_key(s, &key, err));
+
     const struct change_signer *signer = change_signatures_find(&p->signatures, key->public);
     if (signer == NULL)
         return err_set(err, ERR_USAGE, "change %s does not need your key; give another with --key", p->change->id);
+
     const char *name = change_key_name(p->change->network, signer->key);
     *ret_record = buf_view(&signer->record);
     if (signer->record.len > 0 || p->progress.state == CHANGE_APPLYING || p->progress.state == CHANGE_APPLIED) {
         change_session_say(s, signer->record.len > 0 ? "%s has signed already." : "%s no longer needs to sign.", name);
         return 0;
     }
+
     TRY(change_signing_check_conflicts(s, signer->key, err));
     TRY(check_documents(p->change, s->loader.remote, err));
     TRY(confirm(s, o, is_named, signer->key, err));
     TRY(enrol_devices(s, o, key->public, err));
+
     TRY(change_signatures_sign(&p->signatures, key, err));
     s->has_changed = true;
     p->progress = change_progress_of(&p->signatures, s->loader.shelf);
@@ -276,6 +287,7 @@ static void read_again(struct remote *r, struct pending_change *own)
         is_cancelled = p->progress.state == CHANGE_CANCELLED;
     }
     change_pending_done(&now);
+
     own->progress = change_progress_of(&own->signatures, r->shelf);
     if (is_cancelled)
         own->progress.state = CHANGE_CANCELLED;
@@ -302,6 +314,7 @@ static bool is_settled(struct remote *r, struct pending_change *p, struct err *r
     read_again(r, p);
     if (rc == 0 && (!change_pending_is_open(p) || waits_for_repair(r, p)))
         return true;
+
     if (p->progress.state == CHANGE_APPLIED)
         (void)err_set(ret_why, ERR_BUSY, "it is published, but a majority of the nodes does not serve it yet");
     else if (p->result[0] != '\0' && change_pending_is_open(p))
@@ -324,6 +337,7 @@ static int wait_until_settled(struct remote *r, struct pending_change *p, uint64
         if (now - start_ms >= wait_ms)
             return err_set(err, ERR_UNAVAILABLE, "change %s has all its signatures, but is not finished: %s",
                            p->change->id, why.text);
+
         if (now >= remind_ms && strcmp(why.text, shown.text) != 0) {
             (void)fprintf(stderr, "enfilade: %s\n", why.text);
             remind_ms = now + QUIET_MS;
@@ -339,19 +353,23 @@ int change_signing_await(struct change_session *s, const struct change_signing *
     struct pending_change *p = s->chosen;
     uint64_t wait_ms = 0;
     TRY(wait_ms_of(o, &wait_ms, err));
+
     read_again(s->loader.remote, p);
     change_signing_say_missing(s);
     if (!change_signatures_are_complete(&p->signatures))
         return 0;
+
     change_session_say(s, "The change has all its signatures.%s",
                        wait_ms > 0 ? " Waiting for the signer service." : "");
     if (wait_ms == 0)
         return 0;
+
     TRY(wait_until_settled(s->loader.remote, p, wait_ms, err));
     if (waits_for_repair(s->loader.remote, p)) {
         change_session_say(s, "The new nodes are added. Run `enfilade repair`; the change then removes the old ones.");
         return 0;
     }
+
     if (change_signing_check_state(s, err) != 0) {
         err->code = ERR_STALE;
         return ERR_STALE;

@@ -49,9 +49,11 @@ static bool leads_to_invitation(const struct connecting *c, const struct client_
     struct shelf *shelf = NULL;
     if (shelf_new(existing->network, existing->root_hash, &shelf) != 0)
         return false;
+
     (void)!shelf_restore(shelf, pinned, existing->root, &outcome, &held, NULL);
     for (size_t i = 0; i < sent->notes.count; i++)
         (void)!shelf_restore(shelf, sent->notes.at[i].text, "a node's root", &outcome, &held, NULL);
+
     const bool leads = shelf_find_hash(shelf, DOCUMENT_ROOT, c->invitation.root_hash) != NULL ||
                        shelf_find_hash(shelf, DOCUMENT_ROOT, newest->hash) != NULL;
     shelf_free(shelf);
@@ -87,6 +89,7 @@ static bool is_same_network(const struct connecting *c, const struct client_conf
     if (shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, existing->root_hash) != NULL ||
         follows_pinned_root(c, existing))
         return true;
+
     memcpy(pinned.root_hash, existing->root_hash, HASH_LEN);
     const struct document *newest = shelf_find(c->remote->shelf, DOCUMENT_ROOT, BYTES_NONE);
     bool is_same = remote_open(&(struct remote_source){.invitation = &pinned, .is_quiet = true}, &r, NULL) == 0 &&
@@ -102,6 +105,7 @@ static int check_existing(struct connecting *c, struct err *err)
     struct err why = {0};
     if (c->replaces || access(c->config, F_OK) != 0)
         return 0;
+
     if (config_load(c->config, &c->existing, &why) != 0)
         return err_set(err, ERR_CONFIG, "%s; correct it, %s", why.text, remedy);
     if (!c->existing->is_connected)
@@ -119,6 +123,7 @@ static int choose_name(struct connecting *c, struct err *err)
     const char *name = c->name_option != NULL ? c->name_option : getenv("USER");
     if (c->name_option != NULL)
         TRY(cli_value(text_name(c->name_option, "--name", err), err));
+
     words_copy(c->name, sizeof(c->name), name != NULL ? name : "");
     for (char *at = c->name; *at != '\0'; at++)
         *at = (char)tolower((unsigned char)*at);
@@ -145,11 +150,13 @@ static int make_key(struct connecting *c, struct err *err)
     c->is_encrypted = !c->no_passphrase && terminal_is_there();
     if (ed25519_key_new(&c->new_key) != 0)
         return err_set(err, ERR_INTERNAL, "cannot generate a key");
+
     TRY(path_make_directories(c->directory.text, 0700, err));
     if (c->is_encrypted)
         TRY(user_key_save_encrypted(c->new_key, c->key_path.text, err));
     else
         TRY(ed25519_key_save(c->new_key, c->key_path.text, err));
+
     tell_of_new_key(c);
     c->key.signer = ed25519_key_signer(c->new_key);
     return 0;
@@ -172,8 +179,10 @@ static int choose_key(struct connecting *c, const char **ret_setting, struct err
         *ret_setting = is_uri ? c->key_option : c->key_path.text;
         return user_key_open(c->key_option, &c->key, err);
     }
+
     if (c->existing != NULL && c->existing->key != NULL && !has_deleted_own_key(c))
         return user_key_open(c->existing->key, &c->key, err);
+
     *ret_setting = KEY_FILE;
     c->key_path = path_in(c->directory.text, KEY_FILE);
     if (path_exists(c->directory.text, KEY_FILE))
@@ -188,6 +197,7 @@ static int describe_key(struct connecting *c, struct err *err)
     (void)snprintf(name, sizeof(name), "%s/%s", c->invitation.network, c->name);
     if (note_key_make(name, c->key.signer.public, &vkey) != 0)
         return err_set(err, ERR_INTERNAL, "cannot describe the key");
+
     note_key_text(&vkey, &c->vkey);
     return buf_cstr(&c->vkey) != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
@@ -201,6 +211,8 @@ static int try_login(struct connecting *c, struct err *err)
     struct err why = {0};
     TRY(remote_open(&(struct remote_source){.config = c->config, .opened_key = &c->key}, &r, err));
     int rc = remote_sync(r, &why);
+
+    /* A right counts only if most of the nodes that answered grant it. */
     for (unsigned bit = 1; bit <= LOGIN_BUILDS; bit <<= 1) {
         size_t granting = 0, asked = 0;
         for (size_t i = 0; i < r->count; i++) {
@@ -210,6 +222,7 @@ static int try_login(struct connecting *c, struct err *err)
         if (2 * granting > asked)
             c->rights |= bit;
     }
+
     if (rc != 0 && rc != ERR_REFUSED)
         (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
     remote_close(r);
@@ -251,17 +264,21 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
     (void)snprintf(c->directory.text, sizeof(c->directory.text), "%.*s", (int)parent.len, (const char *)parent.p);
     TRY(invitation_parse(invitation, &c->invitation, err));
     TRY(choose_name(c, err));
+
     TRY(remote_open(&(struct remote_source){.invitation = &c->invitation}, &c->remote, err));
     (void)!remote_sync(c->remote, NULL); /* the first node to answer may be out of date; try_login reports problems */
     TRY(check_existing(c, err));
+
     TRY(choose_key(c, &key_setting, err));
     TRY(describe_key(c, err));
+
     if (c->replaces)
         TRY(set_cache_aside(c, err));
     const struct remote_config config = {
         .path = c->config, .shelf = c->remote->shelf, .key = key_setting, .existing = c->existing};
     TRY(remote_config_write(&config, err));
     c->is_changed = c->new_key != NULL || c->existing == NULL || names_another_key(c->existing, key_setting);
+
     if (c->makes_ca)
         TRY(post_ca(c, err));
     return try_login(c, err);
@@ -283,11 +300,13 @@ static void put_json(const struct connecting *c, struct buf *out)
     json_text(&j, "config", c->config);
     json_text(&j, "name", c->name);
     json_bytes(&j, "key", buf_view(&c->vkey));
+
     if (c->makes_ca)
         json_text(&j, "device_ca", c->ca_fingerprint);
     if (c->new_key != NULL)
         json_flag(&j, "key_encrypted", c->is_encrypted);
     json_flag(&j, "changed", c->is_changed);
+
     json_open(&j, "rights", '[');
     for (size_t i = 0; i < sizeof(right_names) / sizeof(right_names[0]); i++)
         if ((c->rights & right_names[i].right) != 0)
@@ -305,12 +324,14 @@ static int report(const struct connecting *c)
         put_json(c, &out);
         return cli_print(&out);
     }
+
     (void)fprintf(stderr, "enfilade: connected to %s; your configuration is %s\n", c->invitation.network, c->config);
     (void)fputs((c->rights & LOGIN_READ) != 0
                     ? "enfilade: the network already knows your key:\n"
                     : "enfilade: your key has no role yet. Send this to whoever edits network.yaml, and who then adds "
                       "your name to `administrators` or `owners`:\n",
                 stderr);
+
     buf_printf(&out, "holders:\n  - {name: %s, key: %.*s}\n", c->name, (int)c->vkey.len, (const char *)c->vkey.p);
     if (c->makes_ca)
         buf_printf(&out, "device_cas:\n  - {fingerprint: %s}\n", c->ca_fingerprint);
@@ -322,13 +343,16 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct connecting *c = arguments;
     if (c->key_option != NULL && c->no_passphrase)
         return err_set(err, ERR_USAGE, "connect: --no-passphrase is for a new key, and cannot be combined with --key");
+
     c->config = cli_named_config(c->config) != NULL ? cli_named_config(c->config) : cli_user_config();
     if (c->config == NULL)
         return err_set(err, ERR_USAGE, "connect: HOME is not set, so name the file to write with --config");
+
     buf_init(&c->vkey, (size_t)4 * NOTE_NAME_MAX);
     int result = set_up(c, operands.at[0], err);
     if (result == 0)
         result = report(c);
+
     if (c->new_key == NULL)
         user_key_close(&c->key);
     ed25519_key_free(c->new_key);

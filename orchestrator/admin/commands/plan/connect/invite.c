@@ -10,6 +10,7 @@ static int print_invitation(const struct invitation *invitation, bool json)
     struct json j;
     buf_init(&out, (size_t)4 * INVITATION_TEXT_MAX);
     (void)invitation_print(invitation, text);
+
     if (json) {
         json_start(&j, &out);
         json_open(&j, NULL, '{');
@@ -39,6 +40,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct loader documents;
     struct invitation invitation;
     (void)operands;
+
     TRY(loader_open(&source, &documents, err));
     int rc = invitation_from_shelf(documents.shelf, &invitation, err);
     loader_close(&documents);

@@ -74,6 +74,7 @@ static int renew(struct signer *s, bool *ret_has_more, struct err *err)
     *ret_has_more = true;
     if (!merges && !is_status_due(s, shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE)))
         return 0;
+
     int rc =
         status_publish(r, &(struct status_request){.changes = &renewal, .span_ms = s->status_span_ms}, &result, err);
     if (rc == 0) {
@@ -82,6 +83,7 @@ static int renew(struct signer *s, bool *ret_has_more, struct err *err)
                  merges ? "merged statuses that had diverged" : "renewed the status", result.status->version, until);
     }
     document_unref(result.status);
+
     if (merges)
         s->tasks[TASK_RENEWAL].not_before_ms = clock_system_monotonic_ms() + MERGE_MS;
     return rc != 0 ? err_wrap(err, rc, "cannot renew the status") : 0;
@@ -128,6 +130,7 @@ static void log_news(struct logged *last, enum log_level level, int code, const 
     bool is_early = now_ms < last->at_ms + (is_same ? REPEAT_LOG_MS : changed_ms);
     if (code == last->code && (code == 0 ? is_same : is_early))
         return;
+
     *last = (struct logged){.code = code, .at_ms = now_ms};
     words_copy(last->text, sizeof(last->text), text);
     log_line(level, "%s", text);
@@ -140,6 +143,7 @@ static void note_failure(struct task_state *t, const struct err *err, int rc)
     log_news(&t->failure, is_waiting ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, rc, err->text);
     if (is_waiting)
         return;
+
     t->due_ms = now_ms + min_u64((uint64_t)t->failure_count * POLL_MS, RETRY_MS_MAX);
     t->failure_count++;
 }
@@ -152,11 +156,13 @@ static void run_task(struct signer *s, enum task task)
     bool has_more = false;
     if ((tasks[task].needs_lease && !s->lease.is_held) || now_ms < t->due_ms || now_ms < t->not_before_ms)
         return;
+
     int rc = tasks[task].run(s, &has_more, &err);
     if (rc != 0) {
         note_failure(t, &err, rc);
         return;
     }
+
     t->failure_count = 0;
     t->failure.code = 0;
     t->due_ms = has_more ? 0 : now_ms + IDLE_MS;
@@ -176,6 +182,7 @@ static void notice_news(struct signer *s)
             buf_put(&all, r->nodes[i]->view->view.items_digest);
     sha256(buf_view(&all), digest);
     buf_done(&all);
+
     for (size_t i = 0; memcmp(digest, s->seen, HASH_LEN) != 0 && i < TASK_COUNT; i++)
         s->tasks[i].due_ms = 0;
     memcpy(s->seen, digest, HASH_LEN);
@@ -199,6 +206,7 @@ static int check_clock(const struct remote *r, struct err *err)
         uint64_t theirs_ms = r->nodes[i]->view != NULL ? r->nodes[i]->view->view.time_ms : now_ms;
         other_count += (theirs_ms > now_ms ? theirs_ms - now_ms : now_ms - theirs_ms) > CLOCK_SKEW_MS;
     }
+
     if (other_count < r->majority)
         return 0;
     return err_set(err, ERR_CLOCK, "the clock of this host differs from that of most nodes; correct it");
@@ -230,15 +238,18 @@ static void poll_once(struct signer *s)
         set_state(s, err.code, "not signing: ", err.text);
         return;
     }
+
     if (signer_lease_poll(&s->lease, s->remote, &err) != 0)
         set_state(s, err.code, "not signing: ", err.text);
     else if (s->lease.is_held)
         set_state(s, 0, "active as ", s->lease.name);
     else
         set_state(s, 0, s->lease.other[0] != '\0' ? "standby: the lease is with " : "standby", s->lease.other);
+
     notice_news(s);
     for (enum task task = 0; task < TASK_COUNT; task++)
         run_task(s, task);
+
     if (s->lease.is_held && s->tasks[TASK_RENEWAL].failure_count >= FAILURES_BEFORE_RELEASE) {
         log_warn("giving up the lease, so that another signer can renew the status");
         s->tasks[TASK_RENEWAL].failure_count = 0;
@@ -256,17 +267,20 @@ static void serve(struct signer *s)
     (void)sigaddset(&stop, SIGTERM);
     (void)sigaddset(&stop, SIGINT);
     (void)sigprocmask(SIG_BLOCK, &stop, NULL);
+
     notify_ready("starting");
     for (uint64_t wait_ms = 0;;) {
         const struct timespec span = {.tv_sec = (time_t)(wait_ms / 1000), .tv_nsec = (long)(wait_ms % 1000) * 1000000};
         if (sigtimedwait(&stop, NULL, &span) > 0)
             break;
+
         uint64_t start_ms = clock_system_monotonic_ms();
         poll_once(s);
         notify_alive();
         uint64_t spent_ms = clock_system_monotonic_ms() - start_ms;
         wait_ms = spent_ms < POLL_MS ? POLL_MS - spent_ms : 0;
     }
+
     notify_stopping();
     if (s->lease.is_held)
         signer_lease_release(&s->lease, s->remote, 0);
@@ -281,10 +295,12 @@ static int start(struct signer *s, const struct remote_source *source, const cha
     if (s->status_span_ms < STATUS_SPAN_MS_MIN)
         return err_set(err, ERR_USAGE, "--status must be at least %us", STATUS_SPAN_MS_MIN / 1000);
     s->changes.status_span_ms = s->status_span_ms;
+
     TRY(signer_lease_init(&s->lease, err));
     TRY(remote_open(source, &s->remote, err));
     if (s->remote->key == NULL)
         return err_set(err, ERR_USAGE, "the signer needs a status key: give --key, or set `key` in %s", source->config);
+
     serve(s);
     return 0;
 }
@@ -302,6 +318,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     a->source.config = cli_config(a->source.config);
     a->source.is_quiet = true;
+
     warnings_flush();
     log_setup("enfilade-signer", a->json, LOG_LEVEL_INFO);
     int rc = start(&a->signer, &a->source, a->span, err);

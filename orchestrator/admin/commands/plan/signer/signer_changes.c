@@ -64,6 +64,7 @@ static void report(struct signer_changes *c, struct remote *r, const struct pend
     struct err err = {.code = 0};
     if (strcmp(p->result, text) == 0 || (p->result[0] != '\0' && now_ms < c->next_report_ms))
         return;
+
     c->next_report_ms = now_ms + REPORT_MS;
     if (change_pending_report(r, &p->signatures, text, &err) != 0)
         log_debug("%s", err.text);
@@ -77,12 +78,14 @@ static int apply_phase(struct signer_changes *c, struct remote *r, const struct 
     const bool reads_envelopes = change_guard_applies(p->change, phase);
     if (reads_envelopes && c->is_resting)
         return err_set(err, ERR_BUSY, "%s", c->last_check.text);
+
     int rc = change_apply(r, &p->signatures, c->status_span_ms, is_claimed ? CHANGE_SKIP_GUARD : 0, err);
     const uint64_t spent_ms = clock_system_monotonic_ms() - began_ms;
     if (rc == 0) {
         log_phase(p, phase);
         return 0;
     }
+
     if (rc != ERR_STALE && rc != ERR_UNAVAILABLE && rc != ERR_CANCELLED)
         report(c, r, p, err->text);
     (void)err_wrap(err, rc, "change %s", p->change->id);
@@ -103,15 +106,18 @@ static int apply_next(struct signer_changes *c, struct remote *r, const struct c
     int first_rc = 0;
     TRY(change_claim_find(r, pending, &claimed, err));
     c->is_resting = clock_system_monotonic_ms() < c->next_check_ms;
+
     for (size_t n = 0; n < 2 * pending->count; n++) {
         const struct pending_change *p = &pending->at[n % pending->count];
         struct change_progress progress = p == claimed ? change_progress_of(&p->signatures, r->shelf) : p->progress;
         struct err later = {.code = 0};
         if (progress.state != order[n / pending->count] || (claimed != NULL && p != claimed))
             continue;
+
         *ret_has_more = true;
         if (!is_mine(r, is_active, p->change, progress.phases_done))
             continue;
+
         int rc = apply_phase(c, r, p, progress.phases_done, p == claimed, first_rc == 0 ? err : &later);
         if (rc == 0)
             break;
@@ -143,6 +149,7 @@ static bool is_proposed(const struct change_pending *pending, uint64_t now_ms)
         uint64_t created_ms = p->change->created_ms;
         if (created_ms > now_ms + CLOCK_SKEW_MS) /* a wrong clock has dated it, so nobody can sign it */
             continue;
+
         bool is_recent = created_ms + CHANGE_DAY_MS > now_ms;
         if (p->is_from_role && renews_everything(p->change) &&
             (change_pending_is_open(p) || (p->progress.state == CHANGE_CANCELLED && is_recent)))
@@ -159,6 +166,7 @@ static int propose_renewal(struct remote *r, const struct change_pending *pendin
     if (shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->root.is_founding ||
         !change_draft_renewal_is_due(r->shelf, now_ms) || is_proposed(pending, now_ms))
         return 0;
+
     int rc = change_draft_renewal(r->shelf, now_ms, &c, err);
     if (rc == 0)
         rc = change_signatures_init(&signatures, c, err);
@@ -166,6 +174,7 @@ static int propose_renewal(struct remote *r, const struct change_pending *pendin
         rc = change_pending_post(r, &signatures, err);
     if (rc == 0)
         log_warn("documents expire within 60 days; the role holders must run `enfilade change sign %s`", c->id);
+
     change_signatures_done(&signatures);
     change_free(c);
     return rc != 0 ? err_wrap(err, rc, "cannot propose the renewal") : 0;
@@ -175,6 +184,7 @@ static int maintain(struct signer_changes *c, struct remote *r, const struct cha
 {
     TRY(propose_renewal(r, pending, err));
     TRY(signer_items_delete_superseded(r, pending, err));
+
     if (clock_system_monotonic_ms() < c->next_cleanup_ms)
         return 0;
     c->next_cleanup_ms = clock_system_monotonic_ms() + CLEANUP_MS;

@@ -44,6 +44,7 @@ static bool has_known_author(const struct remote *r, const struct remote_items *
     const struct bytes author = item->stored.author;
     if (author.len != ED25519_PUBLIC_LEN)
         return false;
+
     if (change_pending_is_from_role(root, item) || signer_quota_is_owner(r->shelf, author.p))
         return true;
     for (size_t i = 0; i < list->count; i++)
@@ -58,6 +59,7 @@ static int send_copy(struct remote *r, const struct remote_items *list, const st
     const struct message **questions = calloc(r->count, sizeof(const struct message *));
     if (questions == NULL)
         return ERR_NOMEM;
+
     for (size_t i = 0; i < r->count; i++)
         questions[i] = list->has_answered[i] && !item->holders[i] ? &put : NULL;
     (void)remote_ask_each(r, questions, MESSAGE_POSTED, REMOTE_WAIT_MAJORITY); /* a later call sees what is missing */
@@ -87,6 +89,7 @@ int signer_items_resend(struct remote *r, size_t *position, struct err *err)
         const struct remote_item *item = &items.at[(*position)++ % items.count];
         if (!is_incomplete(r, &items, item) || !has_known_author(r, &items, item))
             continue;
+
         count++;
         if (resend(r, item, &why) != 0)
             log_debug("cannot copy an item under %s: %s", item->topic, why.text);
@@ -128,11 +131,13 @@ int signer_items_clean_up(struct signer_cleanup *c, struct remote *r, const stru
         closed_count++;
         if (closed_count <= SIGNER_CLOSED_CHANGES_KEPT)
             continue;
+
         if (is_marked(c, change->id))
             TRY(delete_change(r, change->id, err));
         else if (next.marked_count < SIGNER_DELETED_CHANGES_MAX)
             memcpy(next.marked[next.marked_count++], change->id, sizeof(change->id));
     }
+
     *c = next;
     return 0;
 }

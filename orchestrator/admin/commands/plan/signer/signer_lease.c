@@ -23,6 +23,7 @@ static int find_name(struct signer_lease *l, const struct remote *r, struct err 
         size_t len = strlen(name), max = sizeof(l->name) - 1;
         if (memcmp(role->keys[i].public, r->key->signer.public, ED25519_PUBLIC_LEN) != 0)
             continue;
+
         words_copy(l->name, sizeof(l->name), len > max ? name + len - max : name);
         if (role->threshold != 1)
             return err_set(err, ERR_USAGE, "the status role needs %u signatures, and a signer has one key",
@@ -77,10 +78,12 @@ int signer_lease_poll(struct signer_lease *l, struct remote *r, struct err *err)
     }
     if ((!l->is_held && !is_free(l, r)) || now_ms < l->next_request_ms)
         return 0;
+
     l->is_held = ask(l, r, SIGNER_LEASE_MS) >= r->majority;
     l->next_request_ms = now_ms + EXTEND_MS;
     if (l->is_held)
         return 0;
+
     struct rng rng = rng_system();
     uint8_t jitter = 0; /* two signers that have split the nodes must not collide again */
     (void)rng.fill(rng.arg, &jitter, sizeof(jitter));

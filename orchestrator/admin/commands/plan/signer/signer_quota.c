@@ -35,6 +35,7 @@ static struct owner_pace *find_pace(struct signer_quota *q, const uint8_t owner[
         if (q->paces[i].paid_until_ms < oldest->paid_until_ms)
             oldest = &q->paces[i];
     }
+
     *oldest = (struct owner_pace){.paid_until_ms = 0};
     memcpy(oldest->owner, owner, ED25519_PUBLIC_LEN);
     return oldest;
@@ -73,6 +74,7 @@ int signer_quota_free_rows(const struct document *status, const uint8_t owner[ED
         (void)count_row(&f, &status->status.withdrawals[i]);
     if (status != NULL)
         TRY(revoked_each_in_parts(status, NULL, &(struct revoked_visits){.withdrawal = count_row, .arg = &f}, err));
+
     *ret = min_size(f.own, f.all);
     return 0;
 }
@@ -84,6 +86,7 @@ int signer_quota_count_neighbours(const struct document *status, const struct wi
     *ret = 0;
     if (status == NULL || status->parts == NULL)
         return 0;
+
     TRY(parts_load_shard(status->parts, shard_key, err));
     const struct part *part = status->parts->at[part_number(shard_key, status->parts->count)];
     for (size_t i = 0; i < part->count; i++) {

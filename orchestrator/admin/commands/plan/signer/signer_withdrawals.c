@@ -44,6 +44,7 @@ static int is_stored(struct remote *r, const struct withdrawal *w, bool *ret, st
                                      .secrets_get = {.owner = BYTES_OF(w->owner), .id = BYTES_OF(w->envelope)}};
     if (remote_ask_all(r, &question, MESSAGE_SECRETS, REMOTE_WAIT_MAJORITY) < r->majority)
         return remote_explain(r, "no majority of the nodes sent its list of secrets", err);
+
     *ret = false;
     for (size_t i = 0; i < r->count; i++)
         *ret = *ret || (r->nodes[i]->answer != NULL && r->nodes[i]->answer->secrets.versions.count > 0);
@@ -56,11 +57,13 @@ static int check_new_row(struct batch *b, const struct withdrawal *w, const char
     bool exists = false;
     size_t neighbour_count = 0;
     TRY(is_stored(b->remote, w, &exists, err));
+
     const struct document *status = shelf_last_status(b->remote->shelf);
     if (!is_same_key(b->counted_owner, w->owner))
         TRY(signer_quota_free_rows(status, w->owner, &b->free_rows, err));
     memcpy(b->counted_owner, w->owner, ED25519_PUBLIC_LEN);
     TRY(signer_quota_count_neighbours(status, w, &neighbour_count, err));
+
     if (!exists)
         *ret_refusal = "the nodes have no version of this secret";
     else if (b->free_rows <= b->row_count)
@@ -96,6 +99,7 @@ static void refuse(struct batch *b, const struct remote_item *item, const struct
     (void)snprintf(topic, sizeof(topic), "%s" WITHDRAWAL_TOPIC_REFUSED, item->topic);
     (void)snprintf(body, sizeof(body), "%s %s\n", hash, reason);
     log_warn("refused %s: %s", item->topic, reason);
+
     /* With the owner as its author, the answer does not use the quota that the signer needs for claims. */
     const struct msg_item answer = {.topic = bytes_str(topic),
                                     .body = bytes_str(body),
@@ -103,6 +107,7 @@ static void refuse(struct batch *b, const struct remote_item *item, const struct
                                     .author = BYTES_OF(w->owner)};
     if (remote_items_put(b->remote, &answer, &err) != 0)
         log_debug("%s", err.text);
+
     delete_request(b, item);
 }
 
@@ -112,6 +117,7 @@ static void accept_request(struct batch *b, const struct remote_item *item, cons
     while (i < b->row_count && !(is_same_key(b->rows[i].owner, w->owner) &&
                                  memcmp(b->rows[i].envelope, w->envelope, sizeof(w->envelope)) == 0))
         i++;
+
     if (i == b->row_count)
         b->rows[b->row_count++] = *w;
     else if (w->least_generation > b->rows[i].least_generation)
@@ -144,15 +150,18 @@ static int handle_request(struct batch *b, const struct remote_item *item, struc
         delete_request(b, item);
         return 0;
     }
+
     TRY(revoked_least_generation(shelf_last_status(b->remote->shelf), w.owner, w.envelope, &least, err));
     if (least >= w.least_generation && change_apply_is_stored(b->remote)) {
         delete_request(b, item);
         return 0;
     }
+
     if (w.least_generation > PART_NUMBER_MAX && is_text_long(shelf_last_status(b->remote->shelf)))
         refusal = "the status has no room for more version numbers of 19 digits; ask the operators to compact it";
     else if (least == 0)
         TRY(check_new_row(b, &w, &refusal, err));
+
     if (refusal != NULL)
         refuse(b, item, &w, refusal);
     else if (takes_turn(b, w.owner))
@@ -188,6 +197,7 @@ static int handle_requests(struct batch *b, const struct remote_items *items, bo
             b->has_more = true;
             continue;
         }
+
         b->handled[b->handled_count++] = item;
         TRY(handle_request(b, item, err));
     }
@@ -198,12 +208,14 @@ static int publish(struct batch *b, uint64_t status_span_ms, struct err *err)
 {
     const struct renew_changes changes = {.withdrawals = b->rows, .withdrawal_count = b->row_count, .is_renewal = true};
     TRY(status_publish(b->remote, &(struct status_request){.changes = &changes, .span_ms = status_span_ms}, NULL, err));
+
     for (size_t i = 0; i < b->row_count; i++) {
         char topic[WITHDRAWAL_TOPIC_SIZE];
         withdrawal_request_topic(&b->rows[i], topic);
         log_info("withdrew the versions before %" PRIu64 " of %s", b->rows[i].least_generation,
                  topic + strlen(WITHDRAWAL_TOPIC_PREFIX));
     }
+
     for (size_t i = 0; i < b->accepted_count; i++)
         delete_request(b, b->accepted[i]);
     return 0;
@@ -221,6 +233,7 @@ int signer_withdrawals_poll(struct signer_withdrawals *w, struct remote *r, uint
         rc = handle_requests(&b, &items, false, err);
     if (rc == 0 && b.row_count > 0)
         rc = publish(&b, status_span_ms, err);
+
     remote_items_done(&items);
     w->start += OWNER_BATCH_MAX;
     *ret_has_more = b.has_more;
