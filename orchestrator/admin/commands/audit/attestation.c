@@ -1,4 +1,5 @@
 /* attestation: `enfilade attestation verify` checks an HSM's statements, and `list` checks those of all nodes. */
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/join/attestation_files.h"
@@ -56,15 +57,17 @@ static int verify_files(const struct cli_list *files, const struct cli_list *giv
                         struct err *err)
 {
     uint8_t roots[CLI_LIST_MAX][HASH_LEN];
-    struct buf text;
     for (size_t i = 0; i < given->count; i++)
         TRY(cli_value(text_hex(given->at[i], "--root", roots[i], HASH_LEN, err), err));
-    int rc = attestation_files_read(files, ret, &text, err);
-    buf_done(&text);
-    for (size_t i = 0; rc == 0 && i < ret->count; i++)
+
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(attestation_files_read(files, ret, &text, err));
+
+    /* Anybody can make a certificate chain, so a statement counts only under the vendor's root or a given one. */
+    for (size_t i = 0; i < ret->count; i++)
         if (key_attestation_check_root(&ret->at[i], BYTES(roots, given->count * HASH_LEN), err) != 0)
-            rc = err_wrap(err, ERR_POLICY, "without --root, a statement is not trusted");
-    return rc;
+            return err_wrap(err, ERR_POLICY, "without --root, a statement is not trusted");
+    return 0;
 }
 
 struct verify_arguments {
@@ -123,24 +126,25 @@ struct listing {
 static int verify_node(const struct listing *l, const struct roster_node *n, struct key_statement *ret, struct err *err)
 {
     char name[sizeof(n->name) + 16];
-    struct buf text;
     (void)snprintf(name, sizeof(name), "%s.attestation", n->name);
-    int rc = attestation_source_find(&l->source, n, &text, err);
-    if (rc == 0 && l->directory != NULL)
-        rc = file_write(path_in(l->directory, name).text, buf_view(&text), 0644, err);
-    if (rc == 0)
-        rc = key_attestation_verify(buf_view(&text), n, buf_view(&l->roots), ret, err);
-    buf_done(&text);
-    return rc;
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(attestation_source_find(&l->source, n, &text, err));
+    if (l->directory != NULL)
+        TRY(file_write(path_in(l->directory, name).text, buf_view(&text), 0644, err));
+    return key_attestation_verify(buf_view(&text), n, buf_view(&l->roots), ret, err);
 }
 
 static void list_node(struct listing *l, const struct roster_node *n)
 {
     struct key_statement s = {.vendor = NULL};
     struct err why = {0};
-    int rc = roster_attestation_exists(n) ? verify_node(l, n, &s, &why) : 0;
+    int rc = 0;
+    if (roster_attestation_exists(n))
+        rc = verify_node(l, n, &s, &why);
     const char *state = rc != 0 ? "unverified" : s.vendor != NULL ? "verified" : "none";
-    if (rc != 0 && (l->worst.code == 0 || l->worst.code == ERR_DOCUMENTS || l->worst.code == ERR_POLICY))
+
+    bool may_replace = l->worst.code == 0 || l->worst.code == ERR_DOCUMENTS || l->worst.code == ERR_POLICY;
+    if (rc != 0 && may_replace)
         l->worst = why;
     if (!l->json) {
         buf_printf(&l->o.out, "%-16s %-12s %-12s %s%s%s%s\n", n->name, n->vendor,

@@ -94,10 +94,10 @@ static int take_low(const struct client_node *holder, const char *author, const 
     merkle_range_init(ret);
     if (e->from == 0 || e->entries.count == 0)
         return 0;
-    return pruned_range(e->range.at, e->range.count, e->from, ret)
-               ? 0
-               : err_set(err, ERR_INTEGRITY, "%s returned neither entry 0 of %s nor the hashes of its pruned entries",
-                         holder->node, author);
+    if (!pruned_range(e->range.at, e->range.count, e->from, ret))
+        return err_set(err, ERR_INTEGRITY, "%s returned neither entry 0 of %s nor the hashes of its pruned entries",
+                       holder->node, author);
+    return 0;
 }
 
 /* The first page's checkpoint says how far to read: what comes later does not matter. */
@@ -115,7 +115,8 @@ static int take_first(const struct client_node *holder, const char *author, cons
     }
     io->minimum = low.size;
     io->size = c.size;
-    if (io->range->size <= low.size || io->range->size >= c.size || e->checkpoint.len == 0 || e->entries.count == 0)
+    bool can_resume = io->range->size > low.size && io->range->size < c.size;
+    if (!can_resume || e->checkpoint.len == 0 || e->entries.count == 0)
         *io->range = low;
     return 0;
 }

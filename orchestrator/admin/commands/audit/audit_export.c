@@ -1,4 +1,5 @@
 /* audit_export: `enfilade audit export`, which writes a log's tiles, a policy to verify them with, and a web page. */
+#include "common/base/cleanup.h"
 #include "common/ledger/checkpoint_set.h"
 #include "common/ledger/tiles.h"
 #include "orchestrator/admin/base/admin.h"
@@ -72,7 +73,6 @@ static int make_policy(struct export *x, struct err *err)
 {
     struct loader shelf;
     struct history history;
-    struct buf witnesses;
     buf_init(&x->text, POLICY_FILE_MAX);
     if (loader_open(&(struct loader_source){.config = cli_config(x->given->config)}, &shelf, &x->problem) != 0)
         return 0;
@@ -89,10 +89,10 @@ static int make_policy(struct export *x, struct err *err)
         x->text.len = 0;
         return 0;
     }
+    CLEANUP(buf_done) struct buf witnesses = {0};
     rc = read_file(x, CHECKPOINT_SET_WITNESSES_FILE, &witnesses, err);
     if (rc == 0 || rc == ERR_NOT_FOUND)
         rc = add_witnesses(x, buf_view(&witnesses), err);
-    buf_done(&witnesses);
     if (x->policy.quorum.top.need > 0)
         x->problem.code = 0;
     return rc;
@@ -110,24 +110,24 @@ static int verify_checkpoint(struct export *x, struct bytes note, struct err *er
         return err_set(err, ERR_NOT_FOUND, "the policy has no log %s", x->head.origin);
     TRY(checkpoint_open_any(note, &p->log[i], x->head.origin, &x->head, err));
     TRY(quorum_verify(&p->quorum, note, &x->cosigned, err));
-    return p->quorum.top.need > 0 ? 0 : err_set(err, ERR_QUORUM, "the policy requires no cosignatures (quorum none)");
+    if (p->quorum.top.need == 0)
+        return err_set(err, ERR_QUORUM, "the policy requires no cosignatures (quorum none)");
+    return 0;
 }
 
 static int read_heads(struct export *x, struct err *err)
 {
-    struct buf note;
+    CLEANUP(buf_done) struct buf note = {0};
     struct checkpoint witnessed;
     if (read_file(x, CHECKPOINT_SET_WITNESSED_FILE, &note, NULL) == 0 &&
         checkpoint_peek(buf_view(&note), &witnessed, NULL) == 0)
         x->witnessed_size = witnessed.size;
     buf_done(&note);
-    int rc = read_file(x, "checkpoint", &note, err);
-    if (rc == 0)
-        rc = checkpoint_peek(buf_view(&note), &x->head, err);
-    if (rc == 0 && x->problem.code == 0)
+    TRY(read_file(x, "checkpoint", &note, err));
+    TRY(checkpoint_peek(buf_view(&note), &x->head, err));
+    if (x->problem.code == 0)
         (void)verify_checkpoint(x, buf_view(&note), &x->problem);
-    buf_done(&note);
-    return rc;
+    return 0;
 }
 
 /* Cosignatures that fail under an outdated roster may still be valid. */

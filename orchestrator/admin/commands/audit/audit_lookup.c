@@ -1,5 +1,6 @@
 /* audit_lookup: `enfilade audit lookup`, which finds the walks that asked a token key to sign or decrypt a given
  * input. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
@@ -52,22 +53,21 @@ static int read_digest(const char *hex, struct input *ret, struct err *err)
 
 static int read_file(const char *path, struct input *ret, struct err *err)
 {
-    struct buf text;
-    struct jwe jwe;
-    struct err ignored = {0};
     FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "rbe");
     if (file == NULL)
         return err_set(err, ERR_NOT_FOUND, "%s: %s; to look up a digest, use --digest", path, strerror(errno));
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, JWE_FILE_MAX);
     int rc = hash_stream(file, ret, &text) ? 0 : err_set(err, ERR_USAGE, "%s: %s", path, strerror(errno));
     if (file != stdin)
         (void)fclose(file);
+    struct jwe jwe;
+    struct err ignored = {0};
     ret->is_jwe = rc == 0 && buf_ok(&text) && jwe_read(buf_view(&text), &jwe, &ignored) == 0;
     if (ret->is_jwe) {
         memcpy(ret->point, jwe.sender, EC_POINT_LEN);
         jwe_done(&jwe);
     }
-    buf_done(&text);
     return rc;
 }
 
@@ -100,10 +100,9 @@ static int conclude(const struct walk_history *c, struct json *j, int exit_code)
         return exit_code;
     if (c->stats.unknown_use_count > 0) {
         (void)snprintf(gap.text, sizeof(gap.text),
-                       "Not found, but the input of %" PRIu64
-                       " granted walks is not known here, because their salts are on other hosts or were erased, or "
-                       "because release 0.2 served them. Run this on the host of the key's node with --node NAME, or "
-                       "skip older walks with --since.",
+                       "Not found, but the input of %" PRIu64 " granted walks is not known here, because their salts "
+                       "are on other hosts or were erased, or because release 0.2 served them. Run this on the host of "
+                       "the key's node with --node NAME, or skip older walks with --since.",
                        c->stats.unknown_use_count);
         (void)fprintf(stderr, "enfilade: MISSING: %s\n", gap.text);
         if (j != NULL)

@@ -1,5 +1,6 @@
 /* audit_policy: enfilade audit policy: the C2SP tlog-policy of a log, by the roster in force or by one of those before
  * it. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit_trust.h"
@@ -15,18 +16,16 @@ struct choice { /* one roster, or all of them */
 
 static int print_policy(const struct document *roster, const char *node, enum audit_level level, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, POLICY_FILE_MAX);
-    int rc = audit_trust_roster(roster, node, level, &text, err);
-    if (rc == 0)
-        fwrite(text.p, 1, text.len, stdout);
-    buf_done(&text);
-    return rc;
+    TRY(audit_trust_roster(roster, node, level, &text, err));
+    fwrite(text.p, 1, text.len, stdout);
+    return 0;
 }
 
 /* ---- which roster */
 
-static bool is_twice(const struct rosters *r, size_t i)
+static bool shares_version(const struct rosters *r, size_t i)
 {
     size_t count = 0;
     for (size_t k = 0; k < r->count; k++)
@@ -39,7 +38,7 @@ static int find(const struct rosters *r, uint64_t version, const struct document
     for (size_t i = 0; i < r->count; i++) {
         if (r->at[i]->version != version)
             continue;
-        if (is_twice(r, i))
+        if (shares_version(r, i))
             return err_set(err, ERR_USAGE,
                            "several rosters have version %llu, under different roots; use --out DIR to write the "
                            "policies of all of them",
@@ -60,23 +59,21 @@ static int write_policy(const struct rosters *r, size_t i, const char *node, enu
 {
     const struct document *roster = r->at[i];
     char path[PATH_MAX], hex[2 * HASH_LEN + 1], suffix[16] = "";
-    struct buf text;
     hex_encode(BYTES_OF(roster->hash), hex);
-    if (is_twice(r, i))
+    if (shares_version(r, i))
         (void)snprintf(suffix, sizeof(suffix), "-%.8s", hex);
     int n =
         snprintf(path, sizeof(path), "%s/%s-%llu%s.policy", folder, node, (unsigned long long)roster->version, suffix);
     if (n < 0 || (size_t)n >= sizeof(path))
         return err_set(err, ERR_USAGE, "--out: path too long");
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, POLICY_FILE_MAX);
     buf_printf(&text, "# %s by roster version %llu, SHA-256 %s\n", node, (unsigned long long)roster->version, hex);
-    int rc = audit_trust_roster(roster, node, level, &text, err);
-    if (rc == 0)
-        rc = file_write(path, buf_view(&text), 0644, err);
-    if (rc == 0)
-        printf("%s\n", path);
-    buf_done(&text);
-    return rc;
+    TRY(audit_trust_roster(roster, node, level, &text, err));
+
+    TRY(file_write(path, buf_view(&text), 0644, err));
+    printf("%s\n", path);
+    return 0;
 }
 
 /* One file for each roster that the node's log has mirrors in. */
@@ -94,11 +91,12 @@ static int write_all(const struct rosters *r, const struct choice *c, const char
             return err_set(err, rc, "%s", why.text);
         written += rc == 0;
     }
-    return written > 0 ? 0
-                       : err_set(err, why.code, "%s", why.text[0] != '\0' ? why.text : "no such roster is known here");
+    if (written == 0)
+        return err_set(err, why.code, "%s", why.text[0] != '\0' ? why.text : "no such roster is known here");
+    return 0;
 }
 
-static int tell(const struct rosters *r, const struct audit_given *g, const struct choice *c, struct err *err)
+static int output_chosen(const struct rosters *r, const struct audit_given *g, const struct choice *c, struct err *err)
 {
     const struct document *roster = NULL;
     if (g->out != NULL)
@@ -123,7 +121,6 @@ static int policy_work(const struct audit_given *g, struct loader *shelf, struct
                        struct err *err)
 {
     struct choice c = {.all = g->roster == NULL, .level = AUDIT_CONFIRMED};
-    struct history h;
     if (j != NULL)
         return err_set(err, ERR_USAGE, "audit policy: prints a C2SP tlog-policy, and does not support --json");
     if (g->quorum != NULL && strcmp(g->quorum, "majority") == 0)
@@ -134,15 +131,18 @@ static int policy_work(const struct audit_given *g, struct loader *shelf, struct
         TRY(cli_value(text_u64(g->roster, "--roster", 1, UINT64_MAX, &c.version, err), err));
     if (!name_ok(bytes_str(g->words.at[0])))
         return err_set(err, ERR_USAGE, "audit policy: '%s' is not a valid node name", g->words.at[0]);
-    int rc = history_load(shelf, &h, err);
-    if (rc == 0)
-        rc = c.all && g->out == NULL ? print_newest(&h, g->words.at[0], c.level, err) : tell(&h.rosters, g, &c, err);
-    if (rc == 0 && c.all && h.newer_roster.code != 0) {
+    CLEANUP(history_done) struct history h = {0};
+    TRY(history_load(shelf, &h, err));
+    if (c.all && g->out == NULL)
+        TRY(print_newest(&h, g->words.at[0], c.level, err));
+    else
+        TRY(output_chosen(&h.rosters, g, &c, err));
+
+    if (c.all && h.newer_roster.code != 0) {
         (void)fprintf(stderr, "enfilade: MISSING: %s\n", h.newer_roster.text);
         *ret_exit = EXIT_UNAVAILABLE;
     }
-    history_done(&h);
-    return rc;
+    return 0;
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

@@ -1,5 +1,6 @@
 /* audit_report: enfilade audit report: the walks that the nodes' ledgers tell of, as a page or as JSON. */
 #include "orchestrator/admin/commands/audit/audit_report.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/documents/secret_name.h"
 #include "common/ledger/entry.h"
@@ -8,6 +9,7 @@
 #include "orchestrator/admin/commands/audit/key_input.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include <inttypes.h>
+#include <stdarg.h>
 #include <string.h>
 
 #define PAGE_MAX ((size_t)256 * 1024 * 1024)
@@ -76,7 +78,21 @@ static void put_known(struct json *j, const char *key, const char *text)
         json_text(j, key, text);
 }
 
-static void put_passage(struct json *j, const struct walk_history *c, const struct walk_record *p)
+static void put_builds(struct json *j, const struct walk_record *p)
+{
+    json_open(j, "builds", '[');
+    for (const struct walk_build *b = p->builds; b != NULL; b = b->next) {
+        json_open(j, NULL, '{');
+        json_text(j, "type", b->version > 0 ? "build" : "pcr11");
+        json_text(j, "name", b->name);
+        json_number(j, "version", b->version);
+        json_hex(j, "hash", BYTES_OF(b->hash));
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
+static void put_walk(struct json *j, const struct walk_history *c, const struct walk_record *p)
 {
     json_open(j, NULL, '{');
     json_hex(j, "walk", p->events[0]->has_walk ? BYTES_OF(p->events[0]->walk_id) : BYTES_NONE);
@@ -99,17 +115,7 @@ static void put_passage(struct json *j, const struct walk_history *c, const stru
     put_known(j, "address", p->address);
     put_known(j, "reason", p->reason);
     if (p->builds != NULL)
-        json_open(j, "builds", '[');
-    for (const struct walk_build *b = p->builds; b != NULL; b = b->next) {
-        json_open(j, NULL, '{');
-        json_text(j, "type", b->version > 0 ? "build" : "pcr11");
-        json_text(j, "name", b->name);
-        json_number(j, "version", b->version);
-        json_hex(j, "hash", BYTES_OF(b->hash));
-        json_close(j, '}');
-    }
-    if (p->builds != NULL)
-        json_close(j, ']');
+        put_builds(j, p);
     json_open(j, "approvers", '[');
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
         json_open(j, NULL, '{');
@@ -184,39 +190,54 @@ static const char *names_note(const struct walk_history *c)
     return NULL;
 }
 
-static bool next_gap(const struct walk_history *c, size_t *place, struct gap *ret)
+#define OWN_GAPS_MAX 4
+
+struct gaps {
+    const struct coverage *coverage;
+    size_t position;              /* in the coverage */
+    struct gap own[OWN_GAPS_MAX]; /* those that are not about a log */
+    size_t own_count, own_taken;
+};
+
+__attribute__((format(printf, 3, 4))) static void add_gap(struct gaps *g, bool is_missing, const char *format, ...)
 {
-    const size_t first_own = c->coverage.count + 1;
-    if (*place < first_own && coverage_next_gap(&c->coverage, place, ret))
+    struct gap *gap = &g->own[g->own_count++];
+    gap->is_missing = is_missing;
+
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(gap->text, sizeof(gap->text), format, arguments);
+    va_end(arguments);
+}
+
+static struct gaps list_gaps(const struct walk_history *c)
+{
+    struct gaps g = {.coverage = &c->coverage};
+    if (c->history.newer_inventory.code != 0)
+        add_gap(&g, true, "Names of workloads may be missing. %s.", c->history.newer_inventory.text);
+    if (c->filter.use != NULL && c->stats.unknown_use_count > 0)
+        add_gap(&g, true,
+                "The use of %" PRIu64 " granted walks is not known here, so --use omits them. Run this on the "
+                "host of the key's node with --node NAME.",
+                c->stats.unknown_use_count);
+    if (c->stats.unknown_secret_count > 0)
+        add_gap(&g, true,
+                "The secret of %" PRIu64 " granted walks is not known, because their salts were erased or their "
+                "nodes did not show them. To skip older walks, use --since.",
+                c->stats.unknown_secret_count);
+    if (names_note(c) != NULL)
+        add_gap(&g, false, "%s", names_note(c));
+    return g;
+}
+
+static bool next_gap(struct gaps *g, struct gap *ret)
+{
+    if (coverage_next_gap(g->coverage, &g->position, ret))
         return true;
-    *ret = (struct gap){.is_missing = true};
-    if (*place == first_own && c->history.newer_inventory.code != 0) {
-        *place = first_own + 1;
-        (void)snprintf(ret->text, sizeof(ret->text), "Names of workloads may be missing. %s.",
-                       c->history.newer_inventory.text);
-        return true;
-    }
-    if (*place <= first_own + 1 && c->filter.use != NULL && c->stats.unknown_use_count > 0) {
-        *place = first_own + 2;
-        (void)snprintf(ret->text, sizeof(ret->text),
-                       "The use of %" PRIu64 " granted walks is not known here, so --use omits them. Run this on the "
-                       "host of the key's node with --node NAME.",
-                       c->stats.unknown_use_count);
-        return true;
-    }
-    if (*place <= first_own + 2 && c->stats.unknown_secret_count > 0) {
-        *place = first_own + 3;
-        (void)snprintf(ret->text, sizeof(ret->text),
-                       "The secret of %" PRIu64 " granted walks is not known, because their salts were erased or their "
-                       "nodes did not show them. To skip older walks, use --since.",
-                       c->stats.unknown_secret_count);
-        return true;
-    }
-    if (*place > first_own + 3 || names_note(c) == NULL)
+    if (g->own_taken == g->own_count)
         return false;
-    *place = first_own + 4;
-    ret->is_missing = false;
-    (void)snprintf(ret->text, sizeof(ret->text), "%s", names_note(c));
+
+    *ret = g->own[g->own_taken++];
     return true;
 }
 
@@ -248,7 +269,7 @@ static void put_gaps(const struct walk_history *c, struct buf *out)
 {
     struct gap gap;
     bool is_incomplete = false;
-    for (size_t place = 0; next_gap(c, &place, &gap);) {
+    for (struct gaps gaps = list_gaps(c); next_gap(&gaps, &gap);) {
         if (!gap.is_missing)
             continue;
         buf_str(out, is_incomplete ? "<li>" : "<div class=\"alarm\">This report is INCOMPLETE.<ul><li>");
@@ -264,7 +285,7 @@ static bool put_notes(const struct walk_history *c, struct buf *out)
 {
     struct gap gap;
     size_t before = out->len;
-    for (size_t place = 0; next_gap(c, &place, &gap);) {
+    for (struct gaps gaps = list_gaps(c); next_gap(&gaps, &gap);) {
         if (gap.is_missing)
             continue;
         buf_str(out, "<p class=\"note\">");
@@ -296,7 +317,8 @@ static void put_verdict(const struct walk_history *c, size_t fork_count, struct 
                      "for INVALID SIGNATURE.</p>\n");
     if (fork_count > 0)
         buf_str(out, "<p class=\"alarm\">A node has forked its log: see Evidence of forks, below.</p>\n");
-    bool has_alarm = out->len > before, has_note = put_notes(c, out);
+    bool has_alarm = out->len > before;
+    bool has_note = put_notes(c, out);
     if (has_alarm)
         return;
     buf_str(out, has_note ? "<p>The " : "<p class=\"good\">&check; All ");
@@ -315,37 +337,37 @@ static void put_head(const struct walk_history *c, struct buf *out)
 
 static int write_page(const struct audit_given *g, const struct walk_history *c, struct err *err)
 {
-    struct audit_trust trust;
-    struct buf out, nodes;
+    CLEANUP(audit_trust_done) struct audit_trust trust = {0};
     TRY(audit_trust_history(&c->history, &trust, err));
-    buf_init(&out, PAGE_MAX);
+
+    /* The section on nodes comes last, but the verdict needs its count of forks. */
+    CLEANUP(buf_done) struct buf nodes;
     buf_init(&nodes, PAGE_MAX);
     size_t fork_count = html_nodes(c, &trust, &nodes);
+
+    CLEANUP(buf_done) struct buf out;
+    buf_init(&out, PAGE_MAX);
     put_head(c, &out);
     put_verdict(c, fork_count, &out);
     put_filter(g, &c->filter, &out);
     html_stats(c, &out);
-    int rc = html_walks(c, &out, err);
+    TRY(html_walks(c, &out, err));
     html_changes(&c->changes, &out);
     buf_put(&out, buf_view(&nodes));
     buf_str(&out, "</body></html>\n");
-    if (rc == 0)
-        rc = buf_ok(&out) && buf_ok(&nodes)
-                 ? file_write(g->out, buf_view(&out), 0600, err) /* it names devices and people */
-                 : err_set(err, ERR_USAGE, "the page would be larger than %zu MiB: lower --count", PAGE_MAX >> 20);
-    buf_done(&nodes);
-    buf_done(&out);
-    audit_trust_done(&trust);
-    return rc;
+
+    if (!buf_ok(&out) || !buf_ok(&nodes))
+        return err_set(err, ERR_USAGE, "the page would be larger than %zu MiB: lower --count", PAGE_MAX >> 20);
+    return file_write(g->out, buf_view(&out), 0600, err); /* it names devices and people */
 }
 
 /* ---- the command */
 
-static int tell_gaps(const struct walk_history *c, struct json *j)
+static int print_gaps(const struct walk_history *c, struct json *j)
 {
     struct gap gap;
     int exit_code = EXIT_DONE;
-    for (size_t place = 0; next_gap(c, &place, &gap);) {
+    for (struct gaps gaps = list_gaps(c); next_gap(&gaps, &gap);) {
         (void)fprintf(stderr, "enfilade: %s: %s\n", gap.is_missing ? "MISSING" : "note", gap.text);
         exit_code = gap.is_missing ? EXIT_UNAVAILABLE : exit_code;
         if (gap.is_missing && j != NULL)
@@ -359,10 +381,13 @@ static int judge_logs(const struct walk_history *c, int exit_code)
 {
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         const struct log_source *s = &c->source[i];
-        if (walk_history_is_altered(s) || (s->holder == NULL && s->err.code != ERR_NOT_FOUND && s->err.code != 0))
+        bool is_altered = walk_history_is_altered(s);
+        bool has_failed = s->holder == NULL && s->err.code != ERR_NOT_FOUND && s->err.code != 0;
+        if (is_altered || has_failed)
             (void)fprintf(stderr, "enfilade: the log of %s: %s %s\n", c->coverage.logs[i].name,
-                          walk_history_is_altered(s) ? "ALTERED" : "NOT READ", s->err.text);
-        exit_code = walk_history_is_altered(s) ? EXIT_INTEGRITY : exit_code;
+                          is_altered ? "ALTERED" : "NOT READ", s->err.text);
+        if (is_altered)
+            exit_code = EXIT_INTEGRITY;
     }
     if (c->stats.false_input_count > 0) {
         (void)fprintf(stderr, "enfilade: a node has stored an input for a key that its log entry does not commit to\n");
@@ -401,9 +426,9 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     TRY(walk_history_read(c, err));
     TRY(walk_history_build(c, err));
     walk_history_changes_finish(&c->changes);
-    *ret_exit = judge_logs(c, tell_gaps(c, j));
+    *ret_exit = judge_logs(c, print_gaps(c, j));
     for (size_t i = 0; j != NULL && i < c->walk_record_count; i++)
-        put_passage(j, c, &c->walk_records[i]);
+        put_walk(j, c, &c->walk_records[i]);
     for (size_t i = 0; j != NULL && g->secret != NULL && i < c->changes.count; i++)
         put_change(j, &c->changes.at[i]);
     return 0;
@@ -436,21 +461,21 @@ static int explain_empty_list(const struct walk_history *c, struct err *err)
 static int report_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
-    struct walk_history c = {.shelf = NULL};
     const bool prints_text = g->out == NULL && j == NULL;
     if (prints_text && g->secret == NULL)
         return err_set(err, ERR_USAGE,
                        "audit report: give --out FILE to write the page, or --json to print the walks, "
                        "or --secret NAME to print the history of one secret");
-    int rc = report_gather(g, shelf, &c, j, ret_exit, err);
-    if (rc == 0 && c.walk_record_count == 0)
-        rc = explain_empty_list(&c, err);
-    if (rc == 0 && prints_text)
+    CLEANUP(walk_history_done) struct walk_history c = {0};
+    TRY(report_gather(g, shelf, &c, j, ret_exit, err));
+    if (c.walk_record_count == 0)
+        TRY(explain_empty_list(&c, err));
+
+    if (prints_text)
         report_print(&c);
-    if (rc == 0 && g->out != NULL)
-        rc = write_page(g, &c, err);
-    walk_history_done(&c);
-    return rc;
+    if (g->out != NULL)
+        TRY(write_page(g, &c, err));
+    return 0;
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

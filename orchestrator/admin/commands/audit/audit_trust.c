@@ -1,23 +1,26 @@
 /* audit_trust: logs, mirrors and quorums out of policies or the roster. */
 #include "orchestrator/admin/commands/audit/audit_trust.h"
+#include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "orchestrator/admin/base/admin.h"
 #include <stdlib.h>
 #include <string.h>
 
+static int read_policy(const char *path, struct buf *ret_text, struct policy_file *ret, struct err *err)
+{
+    CLEANUP(buf_done) struct buf file = {0};
+    TRY(file_read(path, POLICY_FILE_MAX, &file, err));
+
+    TRY(normalize_text(buf_view(&file), ret_text, NULL, err));
+    if (ret_text->len > 0 && ret_text->p[ret_text->len - 1] != '\n')
+        buf_str(ret_text, "\n");
+    return policy_file_parse(buf_view(ret_text), ret, err);
+}
+
 int audit_trust_read(const char *path, struct buf *ret_text, struct policy_file *ret, struct err *err)
 {
-    struct buf file;
     *ret_text = (struct buf){0};
-    int rc = file_read(path, POLICY_FILE_MAX, &file, err);
-    if (rc == 0)
-        rc = normalize_text(buf_view(&file), ret_text, NULL, err);
-    if (rc == 0 && ret_text->len > 0 && ret_text->p[ret_text->len - 1] != '\n')
-        buf_str(ret_text, "\n");
-    if (rc == 0)
-        rc = policy_file_parse(buf_view(ret_text), ret, err);
-    rc = cli_value(rc, err);
-    buf_done(&file);
+    int rc = cli_value(read_policy(path, ret_text, ret, err), err);
     return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
 }
 
@@ -33,14 +36,13 @@ static int make_room(struct audit_trust *t, size_t more, struct err *err)
 static int add_policy(struct audit_trust *t, const char *path, struct err *err)
 {
     struct policy_file file = {.log_count = 0};
-    struct buf text;
-    const struct audit_log *known = NULL;
-    int rc = audit_trust_read(path, &text, &file, err);
-    buf_done(&text);
-    TRY(rc);
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(audit_trust_read(path, &text, &file, err));
+
     TRY(make_room(t, file.log_count, err));
     for (size_t i = 0; i < file.log_count; i++) {
-        if (audit_trust_find(t, file.log[i].name, &known, NULL) == 0) /* which of the two should judge? */
+        const struct audit_log *known = NULL;
+        if (audit_trust_find(t, file.log[i].name, &known, NULL) == 0)
             return err_set(err, ERR_USAGE,
                            "%s: this is a second policy for %s; give only the one that applied at the time in question",
                            path, file.log[i].name);
@@ -77,16 +79,22 @@ int audit_trust_roster(const struct document *roster, const char *node, enum aud
     mirrors_policy_for(&n->log, &mirrors, level, ret);
     if (!buf_ok(ret))
         return err_set(err, ERR_NOMEM, "out of memory");
-    return mirrors.count > 0 ? 0 : err_set(err, ERR_QUORUM, "roster version %llu has no mirrors for %s", version, node);
+    if (mirrors.count == 0)
+        return err_set(err, ERR_QUORUM, "roster version %llu has no mirrors for %s", version, node);
+    return 0;
 }
 
 static int load(const struct audit_given *g, const struct loader *shelf, struct audit_trust *ret, struct err *err)
 {
-    const struct document *roster = g->policies.count == 0 ? audit_roster(shelf, err) : NULL;
     *ret = (struct audit_trust){.count = 0};
-    if (g->policies.count == 0 && roster == NULL)
-        return err->code;
-    int rc = roster != NULL ? add_roster(ret, roster, err) : 0;
+    int rc = 0;
+    if (g->policies.count == 0) {
+        const struct document *roster = audit_roster(shelf, err);
+        if (roster == NULL)
+            return err->code;
+        rc = add_roster(ret, roster, err);
+    }
+
     for (size_t i = 0; rc == 0 && i < g->policies.count; i++)
         rc = add_policy(ret, g->policies.at[i], err);
     if (rc != 0)
@@ -96,12 +104,13 @@ static int load(const struct audit_given *g, const struct loader *shelf, struct 
 
 int audit_trust_in_force(const struct audit_given *g, struct loader *shelf, struct audit_trust *ret, struct err *err)
 {
-    struct history h = {.shelf = NULL};
-    int rc = g->policies.count == 0 ? history_load(shelf, &h, err) : 0;
-    if (rc == 0 && h.newer_roster.code != 0)
-        (void)fprintf(stderr, "enfilade: this is checked against an outdated roster: %s\n", h.newer_roster.text);
-    history_done(&h);
-    return rc == 0 ? load(g, shelf, ret, err) : rc;
+    if (g->policies.count == 0) {
+        CLEANUP(history_done) struct history h = {0};
+        TRY(history_load(shelf, &h, err));
+        if (h.newer_roster.code != 0)
+            (void)fprintf(stderr, "enfilade: this is checked against an outdated roster: %s\n", h.newer_roster.text);
+    }
+    return load(g, shelf, ret, err);
 }
 
 int audit_trust_history(const struct history *h, struct audit_trust *ret, struct err *err)

@@ -56,18 +56,20 @@ static int show_some(const struct client_node *n, const char *author, struct sho
     return rc;
 }
 
-static int with_socket(const struct loader *shelf, const char *name, const struct client_node **ret, struct err *err)
+static int find_node(const struct loader *shelf, const char *name, const struct client_node **ret, struct err *err)
 {
     *ret = audit_node(shelf->config, name);
-    if (*ret == NULL || !node_access_exists((*ret)))
-        return err_set(
-            err, ERR_NOT_FOUND,
-            node_access_is_connected()
-                ? "the network has no node '%s'; `audit show NODE --author %s` shows the copy that NODE holds"
-                : "no control socket of '%s' is configured; `audit show NODE --author %s` shows the copy "
-                  "that a configured NODE holds",
-            name, name);
-    return 0;
+    if (*ret != NULL && node_access_exists(*ret))
+        return 0;
+
+    if (node_access_is_connected())
+        return err_set(err, ERR_NOT_FOUND,
+                       "the network has no node '%s'; `audit show NODE --author %s` shows the copy that NODE holds",
+                       name, name);
+    return err_set(err, ERR_NOT_FOUND,
+                   "no control socket of '%s' is configured; `audit show NODE --author %s` shows the copy "
+                   "that a configured NODE holds",
+                   name, name);
 }
 
 static int show_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
@@ -76,7 +78,7 @@ static int show_work(const struct audit_given *g, struct loader *shelf, struct j
     struct showing s = {.json = j, .left = 20};
     size_t count = 1;
     (void)ret_exit;
-    TRY(with_socket(shelf, g->words.at[0], &n, err));
+    TRY(find_node(shelf, g->words.at[0], &n, err));
     if (g->from != NULL)
         TRY(cli_value(text_u64(g->from, "--from", 0, UINT64_MAX, &s.next, err), err));
     if (g->count != NULL)
@@ -127,7 +129,7 @@ static int tail_work(const struct audit_given *g, struct loader *shelf, struct j
     size_t count = 0;
     (void)ret_exit;
     (void)j;
-    TRY(with_socket(shelf, g->words.at[0], &n, err));
+    TRY(find_node(shelf, g->words.at[0], &n, err));
     if (g->count != NULL)
         TRY(cli_value(text_u64(g->count, "--count", 1, 10000, &last, err), err));
     TRY(tail_size(n, &size, err));
@@ -257,12 +259,14 @@ static int put_explain(struct json *j, const struct audit_given *g, const char *
     json_number(j, "entry_index", x->entry_index);
     json_open(j, "factors", '[');
     for (size_t i = 0; i < x->factors.count; i++) {
+        const struct msg_factor_result *f = &x->factors.at[i];
         json_open(j, NULL, '{');
-        json_bytes(j, "name", x->factors.at[i].name);
-        json_flag(j, "met", x->factors.at[i].met != 0);
-        json_bytes(j, "expected", x->factors.at[i].expected);
-        put_message(j, "actual", x->factors.at[i].actual);
-        rc = rc != 0 ? rc : put_components(j, g, &x->factors.at[i], err);
+        json_bytes(j, "name", f->name);
+        json_flag(j, "met", f->met != 0);
+        json_bytes(j, "expected", f->expected);
+        put_message(j, "actual", f->actual);
+        if (rc == 0)
+            rc = put_components(j, g, f, err);
         json_close(j, '}');
     }
     json_close(j, ']');
@@ -289,8 +293,10 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
         if (rc != 0)
             continue;
         found = true;
-        rc = j != NULL ? put_explain(j, g, n->node, &answer->explain, err)
-                       : print_explain(g, n->node, &answer->explain, err);
+        if (j != NULL)
+            rc = put_explain(j, g, n->node, &answer->explain, err);
+        else
+            rc = print_explain(g, n->node, &answer->explain, err);
         message_free(answer);
         TRY(rc);
     }

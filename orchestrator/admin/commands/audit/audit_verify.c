@@ -53,39 +53,49 @@ static void print_failure(FILE *out, const char *node, const struct err *err)
     (void)fprintf(out, "%s: %s: %s\n", node, result, text);
 }
 
-static void tell_verdict(struct verifying *v, const char *node, const struct tiles_report *r, const struct err *err)
+static void put_verdict(struct json *j, const char *node, const struct tiles_report *r, const struct err *err)
+{
+    json_open(j, NULL, '{');
+    json_text(j, "node", node);
+    json_text(j, "result", err_name(err->code));
+    json_number(j, "entries", r->checkpoint.size);
+    json_number(j, "minimum", r->minimum);
+    json_hex(j, "root", BYTES_OF(r->checkpoint.root));
+
+    if (r->resumed > 0)
+        json_number(j, "resumed", r->resumed);
+    if (err->code != 0)
+        json_text(j, "text", err->text);
+    if (r->is_difference) {
+        json_number(j, "level", r->difference.level);
+        json_number(j, "index", r->difference.index);
+        json_hex(j, "stored", BYTES_OF(r->difference.stored));
+        json_hex(j, "recomputed", BYTES_OF(r->difference.recomputed));
+    }
+    json_close(j, '}');
+}
+
+static void print_difference(FILE *out, const char *node, const struct tiles_report *r)
 {
     char stored[2 * HASH_LEN + 1], recomputed[2 * HASH_LEN + 1];
     const struct tiles_difference *d = &r->difference;
     hex_encode(BYTES_OF(d->stored), stored);
     hex_encode(BYTES_OF(d->recomputed), recomputed);
+
+    const char *part = d->level == 0 ? "entry" : "tree node";
+    (void)fprintf(out, "%s: ALTERED: %s %" PRIu64 ": stored hash %s, recomputed %s\n", node,
+                  d->is_root ? "root at size" : part, d->is_root ? r->checkpoint.size : d->index, stored, recomputed);
+}
+
+static void tell_verdict(struct verifying *v, const char *node, const struct tiles_report *r, const struct err *err)
+{
     if (v->json != NULL) {
-        json_open(v->json, NULL, '{');
-        json_text(v->json, "node", node);
-        json_text(v->json, "result", err_name(err->code));
-        json_number(v->json, "entries", r->checkpoint.size);
-        json_number(v->json, "minimum", r->minimum);
-        json_hex(v->json, "root", BYTES_OF(r->checkpoint.root));
-        if (r->resumed > 0)
-            json_number(v->json, "resumed", r->resumed);
-        if (err->code != 0)
-            json_text(v->json, "text", err->text);
-        if (r->is_difference) {
-            json_number(v->json, "level", d->level);
-            json_number(v->json, "index", d->index);
-            json_text(v->json, "stored", stored);
-            json_text(v->json, "recomputed", recomputed);
-        }
-        json_close(v->json, '}');
+        put_verdict(v->json, node, r, err);
     } else if (err->code == 0) {
         (void)fprintf(v->out, "%s: ok, ", node);
         verifying_print_count(v->out, r->checkpoint.size, r->minimum);
     } else if (r->is_difference) {
-        (void)fprintf(v->out, "%s: ALTERED: %s %" PRIu64 ": stored hash %s, recomputed %s\n", node,
-                      d->is_root      ? "root at size"
-                      : d->level == 0 ? "entry"
-                                      : "tree node",
-                      d->is_root ? r->checkpoint.size : d->index, stored, recomputed);
+        print_difference(v->out, node, r);
     } else {
         print_failure(v->out, node, err);
     }
@@ -154,9 +164,10 @@ static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
     tell_verdict(v, log != NULL ? name : folder, r, &err);
     if (rc == 0)
         coverage_mark_read(&v->coverage, name, r->checkpoint.size);
-    if (rc != 0)
-        verifying_worse(v,
-                        rc == ERR_IO || rc == ERR_NOT_FOUND || rc == ERR_CONFIG ? (int)err_exit(rc) : EXIT_INTEGRITY);
+    else if (rc == ERR_IO || rc == ERR_NOT_FOUND || rc == ERR_CONFIG)
+        verifying_worse(v, (int)err_exit(rc));
+    else
+        verifying_worse(v, EXIT_INTEGRITY);
     free(r);
 }
 
@@ -211,7 +222,9 @@ static void verify_logs(struct verifying *v, const struct client_config *config)
         const struct covered_log *log = coverage_find(&v->coverage, bytes_str(config->nodes[i].node));
         const struct message *status = v->coverage.history->nodes[i].status;
         bool is_listed = roster_find(v->roster, bytes_str(config->nodes[i].node)) != NULL;
-        if (log != NULL ? log->author == NULL : is_listed || status != NULL)
+        bool lacks_key = log != NULL && log->author == NULL;
+        bool has_no_log = log == NULL && (is_listed || status != NULL);
+        if (lacks_key || has_no_log)
             continue; /* it has no log, or its key is missing, which is reported as a gap */
         if (continues_after_gap(v, status))
             continue;
@@ -249,8 +262,11 @@ static int verify_nodes(struct verifying *v, const struct history *h, const stru
     size_t len = 0;
     v->silent = calloc(h->shelf->config->node_count + 1, sizeof(*v->silent));
     v->out = open_memstream(&lines, &len);
-    int rc = v->silent != NULL && v->out != NULL ? coverage_init(&v->coverage, h, without, err)
-                                                 : err_set(err, ERR_NOMEM, "out of memory");
+    int rc;
+    if (v->silent == NULL || v->out == NULL)
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    else
+        rc = coverage_init(&v->coverage, h, without, err);
     if (rc == 0) {
         verify_logs(v, h->shelf->config);
         tell_gaps(v);
@@ -292,7 +308,9 @@ static int verify_work(const struct audit_given *g, struct loader *shelf, struct
     verify_state_open(&v.verified, state, g->all);
     for (size_t i = 0; i < g->words.count; i++)
         verify_folder(&v, g->words.at[i], true);
-    int rc = g->words.count == 0 && v.roster != NULL ? verify_nodes(&v, &history, &g->without, err) : 0;
+    int rc = 0;
+    if (g->words.count == 0 && v.roster != NULL)
+        rc = verify_nodes(&v, &history, &g->without, err);
     if (j == NULL)
         tell_skipped(&v.verified);
     audit_trust_done(&v.trust);

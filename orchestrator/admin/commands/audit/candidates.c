@@ -52,9 +52,11 @@ static void add_secret(struct candidates *c, struct bytes owner, struct bytes id
 static void add_document(void *arg, struct document *d)
 {
     struct candidates *c = arg;
-    c->envelope_count += d->type == DOCUMENT_ENVELOPE;
-    if (d->type == DOCUMENT_ENVELOPE)
-        add_secret(c, BYTES_OF(d->envelope.owner), BYTES_OF(d->envelope.id), bytes_str(d->envelope.operation));
+    if (d->type != DOCUMENT_ENVELOPE)
+        return;
+
+    c->envelope_count++;
+    add_secret(c, BYTES_OF(d->envelope.owner), BYTES_OF(d->envelope.id), bytes_str(d->envelope.operation));
 }
 
 static void add_named(struct candidates *c, const uint8_t owner[ED25519_PUBLIC_LEN])
@@ -88,7 +90,9 @@ static int add_device(void *arg, const struct device *d)
             return ERR_NOMEM;
         c->devices.at[c->devices.count] = (struct candidate){bytes_str(id), BYTES(key, HASH_LEN), id};
     }
-    return ++c->devices.count == c->device_max ? ERR_FULL : 0;
+
+    c->devices.count++;
+    return c->devices.count == c->device_max ? ERR_FULL : 0;
 }
 
 /* Skips the parts that an inventory shares with the one before it. */
@@ -112,7 +116,9 @@ static bool add_devices(struct candidates *c, const struct history *h)
     c->device_max = c->devices.count;
     c->devices.at = arena_alloc(&c->memory, c->device_max + 1, sizeof(*c->devices.at));
     c->devices.count = 0;
-    return c->devices.at != NULL && (c->device_max == 0 || each_device(c, h, NULL) != ERR_NOMEM);
+    if (c->devices.at == NULL)
+        return false;
+    return c->device_max == 0 || each_device(c, h, NULL) != ERR_NOMEM;
 }
 
 void candidates_ask(struct candidates *c, const struct client_node *node)
@@ -177,7 +183,8 @@ static int add_found(void *arg, const struct indexed_envelope *e, struct err *er
     enum shelf_outcome outcome;
     const struct document *held = NULL;
     (void)err;
-    c->secrets.count -= c->secrets.count == CANDIDATES_MAX; /* drops the least recently used one */
+    if (c->secrets.count == CANDIDATES_MAX)
+        c->secrets.count--; /* drops the least recently used one */
     add_secret(c, BYTES_OF(found->owner), BYTES_OF(found->id), bytes_str(found->operation));
     if (c->envelope_count < SHELF_ENVELOPES_MAX)
         c->envelope_count += shelf_restore(c->shelf->shelf, e->note, e->path, &outcome, &held, NULL) == 0;

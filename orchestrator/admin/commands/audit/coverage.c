@@ -1,5 +1,6 @@
 /* coverage: keeps the list of logs, and writes the messages about missing ones. */
 #include "orchestrator/admin/commands/audit/coverage.h"
+#include "common/base/minmax.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include <inttypes.h>
@@ -38,11 +39,16 @@ static struct covered_log *add(struct coverage *c, struct bytes name)
 static void add_roster(struct coverage *c, const struct document *roster, uint64_t left_ms)
 {
     for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
-        struct covered_log *log = (n->roles & NODE_HSM) != 0 ? add(c, bytes_str(n->name)) : NULL;
-        if (log != NULL && log->author == NULL) {
+        if ((n->roles & NODE_HSM) == 0)
+            continue;
+        struct covered_log *log = add(c, bytes_str(n->name));
+        if (log == NULL)
+            continue;
+
+        if (log->author == NULL) {
             log->author = n;
             log->left_ms = left_ms;
-        } else if (log != NULL && roster_find(c->history->roster, bytes_str(n->name)) != log->author) {
+        } else if (roster_find(c->history->roster, bytes_str(n->name)) != log->author) {
             log->has_two_keys |= memcmp(log->author->log.public, n->log.public, sizeof(n->log.public)) != 0;
         }
     }
@@ -145,14 +151,18 @@ void coverage_add_entry(struct coverage *c, struct bytes entry)
 {
     struct message *m = NULL;
     /* The first field of an entry is its type, so other entries need not be parsed. */
-    if (entry.len < 2 || entry.p[0] != 0x08 || entry.p[1] != ENTRY_FRONTIER || entry_parse(entry, &m, NULL) != 0)
+    bool is_frontier = entry.len >= 2 && entry.p[0] == 0x08 && entry.p[1] == ENTRY_FRONTIER;
+    if (!is_frontier || entry_parse(entry, &m, NULL) != 0)
         return;
     for (size_t i = 0; i < m->entry.items.count; i++) {
         const struct msg_frontier_item *item = &m->entry.items.at[i];
         struct covered_log *log = add(c, item->node);
-        if (log != NULL && item->size > log->recorded_size &&
-            (log->left_ms != UINT64_MAX || m->entry.time_ms + REPLICATION_MS < c->now_ms))
-            log->recorded_size = item->size;
+        if (log == NULL)
+            continue;
+
+        bool has_left = log->left_ms != UINT64_MAX;
+        if (has_left || m->entry.time_ms + REPLICATION_MS < c->now_ms)
+            log->recorded_size = max_u64(log->recorded_size, item->size);
     }
     message_free(m);
 }
@@ -163,7 +173,7 @@ void coverage_mark_read(struct coverage *c, const char *node, uint64_t size)
     if (log == NULL)
         return;
     log->is_read = true;
-    log->read_size = size > log->read_size ? size : log->read_size;
+    log->read_size = max_u64(log->read_size, size);
 }
 
 /* ---- gaps */
@@ -206,9 +216,8 @@ static bool find_missing(const struct coverage *c, const struct covered_log *log
             name, log->left_ms == UINT64_MAX ? "mirrors it" : "mirrored it before it was removed", name);
     else if (log->read_size < log->recorded_size)
         (void)snprintf(ret->text, sizeof(ret->text),
-                       "The end of the log of %s was not read: it has %" PRIu64
-                       " entries here, but another log records "
-                       "%" PRIu64 ". Run this on the host of another HSM node.",
+                       "The end of the log of %s was not read: it has %" PRIu64 " entries here, but another log "
+                       "records %" PRIu64 ". Run this on the host of another HSM node.",
                        name, log->read_size, log->recorded_size);
     else
         return false;

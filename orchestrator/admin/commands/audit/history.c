@@ -1,5 +1,6 @@
 /* history: asks each node which documents it has, and fetches those that are not known here. */
 #include "orchestrator/admin/commands/audit/history.h"
+#include "common/base/cleanup.h"
 #include "common/dial/root_pages.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts.h"
@@ -21,7 +22,9 @@ typedef void (*take_note)(struct history *h, struct bytes note, const char *sour
 static struct document *open_any(const struct history *h, struct bytes note, enum document_type type)
 {
     struct document *d = NULL;
-    return loader_has_type(note, type) && loader_verify(h->shelf, note, "", &d, NULL) == 0 ? d : NULL;
+    if (!loader_has_type(note, type) || loader_verify(h->shelf, note, "", &d, NULL) != 0)
+        return NULL;
+    return d;
 }
 
 static bool has_hash(struct document *const *all, size_t count, struct bytes hash)
@@ -88,15 +91,15 @@ static void take_roster(struct history *h, struct bytes note, const char *source
 static int add_stored_rosters(struct history *h, struct err *err)
 {
     const struct document *current = shelf_find(h->shelf->shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    struct folder files = {0};
     if (current != NULL)
         TRY(add_roster(h, current->note, "roster", err));
-    int rc = loader_list(h->shelf, DOCUMENT_ROSTER, &files, err);
-    for (size_t i = 0; rc == 0 && i < files.count; i++)
+
+    CLEANUP(folder_done) struct folder files = {0};
+    TRY(loader_list(h->shelf, DOCUMENT_ROSTER, &files, err));
+    for (size_t i = 0; i < files.count; i++)
         if (files.at[i]->claim.type == DOCUMENT_ROSTER)
-            rc = add_roster(h, buf_view(&files.at[i]->note), files.at[i]->path, err);
-    folder_done(&files);
-    return rc;
+            TRY(add_roster(h, buf_view(&files.at[i]->note), files.at[i]->path, err));
+    return 0;
 }
 
 static bool is_earlier(const struct document *a, const struct document *b)
@@ -124,10 +127,12 @@ static void take_inventory(struct history *h, struct bytes note, const char *sou
     if (h->inventory_count == HISTORY_INVENTORIES_MAX || has_note(h->inventories, h->inventory_count, note))
         return;
     struct document *d = open_any(h, note, DOCUMENT_INVENTORY);
-    if (d != NULL && d->parts != NULL && h->shelf->config->documents != NULL)
+    if (d == NULL)
+        return;
+
+    if (d->parts != NULL && h->shelf->config->documents != NULL)
         parts_dirs_add(&d->parts->folders, bytes_str(h->shelf->config->documents));
-    if (d != NULL)
-        h->inventories[h->inventory_count++] = d;
+    h->inventories[h->inventory_count++] = d;
     (void)source;
 }
 
@@ -144,8 +149,9 @@ static void fetch(struct history *h, size_t node, struct msg_document_want *want
     const struct client_node *n = &h->shelf->config->nodes[node];
     const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {wants, count}};
     struct message *answer = NULL;
-    if (count == 0 || h->nodes[node].held == NULL ||
-        node_access_ask(n, &question, MESSAGE_DOCUMENTS, &answer, NULL) != 0)
+    if (count == 0 || h->nodes[node].held == NULL)
+        return;
+    if (node_access_ask(n, &question, MESSAGE_DOCUMENTS, &answer, NULL) != 0)
         return;
     for (size_t i = 0; i < answer->documents.notes.count; i++)
         take(h, answer->documents.notes.at[i].text, n->node);
@@ -195,8 +201,9 @@ static void fetch_past_rosters(struct history *h, size_t node)
         if (page != h->nodes[node].held)
             message_free(page);
         question.history_get.skip += count;
-        if (count == 0 || question.history_get.skip >= ROSTERS_MAX ||
-            node_access_ask(n, &question, MESSAGE_HISTORY, &page, NULL) != 0)
+        if (count == 0 || question.history_get.skip >= ROSTERS_MAX)
+            return;
+        if (node_access_ask(n, &question, MESSAGE_HISTORY, &page, NULL) != 0)
             return;
     }
 }
@@ -240,7 +247,9 @@ static void check_roster(struct history *h, size_t node)
     const struct msg_document_version *roster = listed(h, node, DOCUMENT_ROSTER);
     if (roster == NULL || has_hash(h->rosters.at, h->rosters.count, roster->hash))
         return;
-    if (h->roster == NULL || roster->version >= h->roster->version || (root != NULL && !is_on_shelf(h, root)))
+    bool may_be_newer = h->roster == NULL || roster->version >= h->roster->version;
+    bool has_unknown_root = root != NULL && !is_on_shelf(h, root);
+    if (may_be_newer || has_unknown_root)
         note_newer(h, node, roster, &h->newer_roster);
 }
 
@@ -249,8 +258,10 @@ static void query_node(struct history *h, size_t node)
 {
     const struct client_node *asked = &h->shelf->config->nodes[node];
     struct history_node *n = &h->nodes[node];
-    n->status = node_access_exists(asked) ? node_access_get(asked, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL) : NULL;
-    n->held = n->status != NULL ? node_access_get(asked, MESSAGE_HISTORY_GET, MESSAGE_HISTORY, NULL) : NULL;
+    if (node_access_exists(asked))
+        n->status = node_access_get(asked, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
+    if (n->status != NULL)
+        n->held = node_access_get(asked, MESSAGE_HISTORY_GET, MESSAGE_HISTORY, NULL);
     fetch_roots(h, node, h->shelf->shelf, take_on_shelf);
 }
 
@@ -279,9 +290,9 @@ int history_load(struct loader *shelf, struct history *ret, struct err *err)
     h->roster = shelf_find(shelf->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     for (size_t i = 0; i < node_count; i++)
         check_roster(h, i);
-    return h->roster != NULL
-               ? 0
-               : err_set(err, ERR_DOCUMENTS, "no roster was found among the documents; it is needed for the log keys");
+    if (h->roster == NULL)
+        return err_set(err, ERR_DOCUMENTS, "no roster was found among the documents; it is needed for the log keys");
+    return 0;
 }
 
 static bool has_log(const struct document *roster, const char *node)
@@ -363,11 +374,13 @@ static void read_inventories(struct history *h)
 static void check_inventory(struct history *h, size_t node)
 {
     const struct msg_document_version *v = listed(h, node, DOCUMENT_INVENTORY);
-    for (size_t i = 0; v != NULL && i < h->inventory_count; i++)
+    if (v == NULL)
+        return;
+
+    for (size_t i = 0; i < h->inventory_count; i++)
         if (h->inventories[i]->version > v->version || bytes_equal(BYTES_OF(h->inventories[i]->hash), v->hash))
             return;
-    if (v != NULL)
-        note_newer(h, node, v, &h->newer_inventory);
+    note_newer(h, node, v, &h->newer_inventory);
 }
 
 void history_load_names(struct history *h)

@@ -85,7 +85,10 @@ static void put_mirrors(const struct client_config *config, struct buf *o)
     for (const struct client_node *n = config->nodes; n < config->nodes + config->node_count; n++) {
         struct message question = {.type = MESSAGE_AUDIT_GET}, *answer = NULL;
         struct err err = {0};
-        int rc = node_access_exists(n) ? node_access_ask(n, &question, MESSAGE_AUDIT, &answer, &err) : ERR_NOT_FOUND;
+        if (!node_access_exists(n))
+            continue;
+
+        int rc = node_access_ask(n, &question, MESSAGE_AUDIT, &answer, &err);
         if (rc == 0) {
             problem_count += put_mirror_rows(&rows, n->node, &answer->audit);
         } else if (rc != ERR_NOT_FOUND) {
@@ -96,12 +99,16 @@ static void put_mirrors(const struct client_config *config, struct buf *o)
         }
         message_free(answer);
     }
+    const char *summary = "><summary>The nodes on this host mirror no logs.";
+    if (problem_count > 0)
+        summary = " open><summary class=\"bad\">Not all are connected.";
+    else if (rows.len > 0)
+        summary = "><summary>All are connected.";
+
     buf_printf(o,
                "<h2 id=\"mirrors\">Mirrors</h2>\n<details%s</summary>\n<table class=\"mirrors\"><tr><th>mirror</th>"
                "<th>log of</th><th>state</th><th>entries held</th><th>lag</th><th>cosigned up to</th></tr>\n",
-               problem_count > 0 ? " open><summary class=\"bad\">Not all are connected."
-               : rows.len > 0    ? "><summary>All are connected."
-                                 : "><summary>The nodes on this host mirror no logs.");
+               summary);
     buf_put(o, buf_view(&rows));
     buf_str(o, "</table></details>\n");
     buf_done(&rows);

@@ -1,4 +1,5 @@
 /* html_stats: renders the numbers of walks in total, over time, by week, and by denial code. */
+#include "common/base/minmax.h"
 #include "orchestrator/admin/commands/audit/html.h"
 #include <inttypes.h>
 #include <string.h>
@@ -46,11 +47,11 @@ static void timeline(const struct walk_history *c, struct buf *out)
            walk_history_slot(to_ms, step->ms) - walk_history_slot(from_ms, step->ms) >= COLUMNS_MAX)
         step++;
     uint64_t last = walk_history_slot(to_ms, step->ms), count = last - walk_history_slot(from_ms, step->ms) + 1;
-    count = count < COLUMNS_MAX / 4 ? COLUMNS_MAX / 4 : count > COLUMNS_MAX ? COLUMNS_MAX : count;
+    count = min_u64(max_u64(count, COLUMNS_MAX / 4), COLUMNS_MAX);
     enum html_time form = step->ms < DAY_MS ? HTML_DATE_TIME : HTML_DAY;
     for (uint64_t back = 0; back < count; back++) {
         column[back] = walk_history_counts_at(c->stats.column[step - walk_history_steps], COLUMNS_MAX, last - back);
-        most = column[back].all > most ? column[back].all : most;
+        most = max_u64(most, column[back].all);
     }
     buf_printf(out, "<h2 id=\"time\">Timeline</h2>\n<p class=\"dim\">Walks per %s; the tallest column has ",
                step->name);
@@ -84,15 +85,16 @@ static void weeks(const struct walk_history *c, struct buf *out)
     size_t count = 0;
     const uint64_t last = walk_history_slot(c->stats.to_ms, WEEK_MS);
     for (size_t i = 0; i < WEEKS_MAX; i++)
-        most = c->stats.week[i].all > most ? c->stats.week[i].all : most;
+        most = max_u64(most, c->stats.week[i].all);
     buf_printf(out, "<section><h2 id=\"weeks\">By week</h2>\n%s", head);
     for (uint64_t back = 0; back < WEEKS_MAX && back <= last; back++) {
         const struct outcome_counts t = walk_history_counts_at(c->stats.week, WEEKS_MAX, last - back);
         uint64_t monday_ms = walk_history_slot_begin(t.slot, WEEK_MS);
         if (t.all == 0)
             continue;
-        if (count++ == WEEKS_OPEN)
+        if (count == WEEKS_OPEN)
             buf_printf(out, "</table><details><summary>earlier weeks</summary>%s", head);
+        count++;
         buf_str(out, "<tr><td>");
         html_time(out, HTML_WEEK, monday_ms);
         buf_str(out, "</td><td>");

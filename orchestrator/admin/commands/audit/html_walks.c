@@ -2,6 +2,7 @@
  *
  * The filters work with CSS alone. Each row has a class for each of its values ("d3" for device number 3), and a
  * selected option hides all rows that lack its class. */
+#include "common/base/minmax.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/commands/audit/html.h"
 #include "orchestrator/admin/commands/audit/key_input.h"
@@ -60,7 +61,9 @@ static int by_name(const void *a, const void *b)
 static int by_count(const void *a, const void *b)
 {
     const struct choice *x = a, *y = b;
-    return x->count != y->count ? (x->count > y->count ? -1 : 1) : by_name(a, b);
+    if (x->count != y->count)
+        return x->count > y->count ? -1 : 1;
+    return by_name(a, b);
 }
 
 /* Selects the most frequent names and sorts them alphabetically. `all` has space for l->count items. */
@@ -78,7 +81,7 @@ static void find_choices(struct listing *l, enum kind kind, struct choice *all)
     }
     qsort(all, count, sizeof(*all), by_count);
     l->is_cut = l->is_cut || count > CHOICES_MAX;
-    l->choice_count[kind] = count < CHOICES_MAX ? count : CHOICES_MAX;
+    l->choice_count[kind] = min_size(count, CHOICES_MAX);
     qsort(all, l->choice_count[kind], sizeof(*all), by_name);
     memcpy(l->choice[kind], all, l->choice_count[kind] * sizeof(*all));
 }
@@ -167,10 +170,11 @@ static void put_approvers(const struct walk_record *p, struct buf *out)
         buf_printf(out, "%s%s by <b>", a != p->approvers || p->reason != NULL ? "; " : "",
                    a->has_refused ? "refused" : "approved");
         html_text(out, a->name);
-        buf_printf(out, "</b>%s",
-                   a->is_invalid   ? " <b class=\"bad\">INVALID SIGNATURE</b>"
-                   : a->is_checked ? ""
-                                   : " <span class=\"dim\">(reported by the node, not verified)</span>");
+        buf_str(out, "</b>");
+        if (a->is_invalid)
+            buf_str(out, " <b class=\"bad\">INVALID SIGNATURE</b>");
+        else if (!a->is_checked)
+            buf_str(out, " <span class=\"dim\">(reported by the node, not verified)</span>");
         put_quote(out, " ", a->comment);
     }
     buf_str(out, "</p>");
@@ -328,8 +332,8 @@ int html_walks(const struct walk_history *c, struct buf *out, struct err *err)
         buf_str(out, " are listed. For others, use --count, --until or another filter.</p>\n");
     }
     put_choices(&l);
-    buf_str(out, "<div class=\"list\"><table><tr><th>time</th><th>workload or "
-                 "subject</th><th>secret</th><th>operation</th><th>outcome</th>"
+    buf_str(out, "<div class=\"list\"><table><tr><th>time</th><th>workload or subject</th>"
+                 "<th>secret</th><th>operation</th><th>outcome</th>"
                  "<th>details, walk id, and each node's log entry</th></tr></table>\n");
     for (size_t i = 0; i < l.count;)
         i += put_section(&l, i);

@@ -1,5 +1,6 @@
 /* key_input: recomputes the hashes that lead from a stored chain to an entry. */
 #include "orchestrator/admin/commands/audit/key_input.h"
+#include "common/base/cleanup.h"
 #include "common/walk/link.h"
 #include <string.h>
 
@@ -29,27 +30,30 @@ static int check(const struct msg_key_input *k, const uint8_t link_hash[HASH_LEN
     TRY(link_parse(k->link_body, &link, err));
     bool is_right = memcmp(hash, link_hash, HASH_LEN) == 0 && is_of_walk(k, &link->link_body, walk_id);
     message_free(link);
-    return is_right ? 0 : err_set(err, ERR_INTEGRITY, "the stored input is not the one that the entry commits to");
+
+    if (!is_right)
+        return err_set(err, ERR_INTEGRITY, "the stored input is not the one that the entry commits to");
+    return 0;
 }
+
+DEFINE_CLEANUP_POINTER(struct message, message_free)
+DEFINE_CLEANUP_POINTER(struct document, document_unref)
 
 int key_input_open(struct bytes record, const uint8_t link_hash[HASH_LEN], const uint8_t walk_id[WALK_ID_LEN],
                    struct chain_input *ret, struct err *err)
 {
-    struct message *m = NULL;
-    struct document *chain = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(message_unpack(MESSAGE_KEY_INPUT, record, &m, err));
-    int rc = check(&m->key_input, link_hash, walk_id, err);
-    if (rc == 0)
-        rc = document_parse(m->key_input.chain, "chain", &chain, err);
-    if (rc == 0 && chain->type != DOCUMENT_CHAIN)
-        rc = err_set(err, ERR_FORMAT, "the stored input is not a chain");
-    if (rc == 0) {
-        *ret = chain->chain.input;
-        ret->message = BYTES_NONE; /* it is freed with the chain */
-    }
-    document_unref(chain);
-    message_free(m);
-    return rc;
+    TRY(check(&m->key_input, link_hash, walk_id, err));
+
+    CLEANUP_POINTER(document_unref) struct document *chain = NULL;
+    TRY(document_parse(m->key_input.chain, "chain", &chain, err));
+    if (chain->type != DOCUMENT_CHAIN)
+        return err_set(err, ERR_FORMAT, "the stored input is not a chain");
+
+    *ret = chain->chain.input;
+    ret->message = BYTES_NONE; /* it is freed with the chain */
+    return 0;
 }
 
 struct bytes key_input_bytes(const struct chain_input *input)

@@ -28,9 +28,11 @@ static int create_file(struct temp_file *s, struct err *err)
         return io_error(err);
     (void)unlink(path);
     s->file = fdopen(fd, "w");
-    int rc = s->file != NULL ? 0 : io_error(err);
-    if (rc != 0)
-        (void)close(fd);
+    if (s->file != NULL)
+        return 0;
+
+    int rc = io_error(err);
+    (void)close(fd);
     return rc;
 }
 

@@ -82,7 +82,8 @@ static int read_leaf(void *arg, uint64_t index, struct bytes entry, struct err *
     uint8_t leaf[HASH_LEN];
     if (!r->has_begun) {
         verify_resume_begin(&r->resumed, &r->place, r->copy.minimum);
-        r->place.said = r->resumed.from > 0 ? r->place.said : 0;
+        if (r->resumed.from == 0)
+            r->place.said = 0;
         r->has_begun = true;
     }
     merkle_leaf(entry, leaf);
@@ -254,7 +255,8 @@ void verify_copies(struct verifying *v, const struct client_config *config, cons
     for (size_t i = 0; i < config->node_count; i++) {
         const struct client_node *n = &config->nodes[i];
         const struct roster_node *r = roster_find(v->roster, bytes_str(n->node));
-        if (n != own && node_access_exists(n) && (r == NULL || (r->roles & NODE_MIRROR) != 0))
+        bool may_be_mirror = r == NULL || (r->roles & NODE_MIRROR) != 0;
+        if (n != own && node_access_exists(n) && may_be_mirror)
             verify_copy(v, config, n, &c);
     }
     if (c.first == NULL && c.has_incomplete)

@@ -1,6 +1,7 @@
 /* verify_state: reads and writes the two kinds of files. A missing or unwritable file does not fail the run. */
 #include "orchestrator/admin/commands/audit/verify_state.h"
 #include "common/base/file.h"
+#include "common/base/minmax.h"
 #include "orchestrator/cli/cli.h"
 #include <dirent.h>
 #include <inttypes.h>
@@ -114,9 +115,10 @@ void verify_resume_open(struct verify_resume *r, struct verify_state *v, const s
         checkpoint_open_any(buf_view(&file), log, log->name, &r->head, &err) != 0)
         r->head.size = 0;
     buf_done(&file);
-    if (file_read(r->policy_location_path, PLACE_MAX, &file, &err) != 0 || v->rereads_all ||
-        parse_place(buf_view(&file), &r->since_ms, ret_place) != 0 || r->since_ms > now_ms ||
-        now_ms - r->since_ms > VERIFY_STATE_DAYS * UINT64_C(86400000))
+    bool has_place = file_read(r->policy_location_path, PLACE_MAX, &file, &err) == 0 && !v->rereads_all &&
+                     parse_place(buf_view(&file), &r->since_ms, ret_place) == 0;
+    bool is_recent = r->since_ms <= now_ms && now_ms - r->since_ms <= VERIFY_STATE_DAYS * UINT64_C(86400000);
+    if (!has_place || !is_recent)
         *ret_place = (struct tiles_place){.said = 0};
     buf_done(&file);
 }
@@ -164,7 +166,7 @@ int verify_resume_finish(struct verify_resume *r, struct bytes note, uint64_t mi
                        r->head.size, r->head_path);
     if (r->from > 0) {
         v->skipped += r->from - minimum;
-        v->oldest_ms = r->since_ms < v->oldest_ms ? r->since_ms : v->oldest_ms;
+        v->oldest_ms = min_u64(v->oldest_ms, r->since_ms);
     }
     if (verify_state_is_enabled(v) && checkpoint_peek(note, &c, &ignored) == 0 && c.size > r->head.size)
         (void)!file_write(r->head_path, note, 0600, &ignored);

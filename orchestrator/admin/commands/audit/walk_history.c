@@ -1,5 +1,6 @@
 /* walk_history: reads each log from the first node that has a complete copy, and saves its entries as events. */
 #include "orchestrator/admin/commands/audit/walk_history.h"
+#include "common/base/minmax.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/commands/audit/candidates.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
@@ -31,8 +32,8 @@ static bool is_wanted(const struct walk_history *c, const struct msg_entry *e)
 
 static void widen(struct time_span *s, uint64_t from_ms, uint64_t to_ms)
 {
-    s->from_ms = from_ms < s->from_ms ? from_ms : s->from_ms;
-    s->to_ms = to_ms > s->to_ms ? to_ms : s->to_ms;
+    s->from_ms = min_u64(s->from_ms, from_ms);
+    s->to_ms = max_u64(s->to_ms, to_ms);
 }
 
 static int add_event(struct reading *r, uint64_t index, const struct msg_entry *e, struct bytes entry, struct err *err)
@@ -82,7 +83,9 @@ static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *e
     progress_report("reading the log of", r->walks->coverage.logs[r->node].name, index, r->copy.size);
     coverage_add_entry(&r->walks->coverage, entry);
     TRY(entry_parse(entry, &m, err));
-    int rc = is_wanted(r->walks, &m->entry) ? add_event(r, index, &m->entry, entry, err) : 0;
+    int rc = 0;
+    if (is_wanted(r->walks, &m->entry))
+        rc = add_event(r, index, &m->entry, entry, err);
     r->has_local_error = rc != 0;
     message_free(m);
     return rc;
@@ -105,9 +108,9 @@ static int verify_log(const struct reading *r, struct bytes note, struct err *er
     if (r->range.size < c.size) /* a mirror's checkpoint can be ahead of its entries */
         return err_set(err, ERR_UNAVAILABLE, "incomplete: %" PRIu64 " of %" PRIu64 " entries", r->range.size, c.size);
     merkle_range_root(&r->range, root);
-    return memcmp(root, c.root, HASH_LEN) == 0
-               ? 0
-               : err_set(err, ERR_INTEGRITY, "its entries do not match the root that %s signed", author->name);
+    if (memcmp(root, c.root, HASH_LEN) != 0)
+        return err_set(err, ERR_INTEGRITY, "its entries do not match the root that %s signed", author->name);
+    return 0;
 }
 
 const char *walk_history_batch_text(struct walk_history *c, struct bytes text)

@@ -4,6 +4,7 @@
  * walks may have older entries, and are deferred to the next batch: those that reach into the older half of this
  * batch, and those that lack grants, because a workload may have waited for an approval. The second kind is deferred
  * for up to a day, as far as there is space. The other walks are counted and, if they are new enough, listed. */
+#include "common/base/minmax.h"
 #include "orchestrator/admin/commands/audit/progress.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
 #include <stdlib.h>
@@ -66,10 +67,13 @@ static void choose_deferred(struct walk_history *c)
         struct walk_record *p = &c->found[i];
         bool is_near = p->events[0] >= middle;
         size_t *space = is_near ? &near_space : &far_space;
-        p->is_deferred = p->event_count <= *space &&
-                         (is_near || (p->events[0]->has_walk && p->events[0]->time_ms < oldest->time_ms + DAY_MS &&
-                                      walk_history_lacks_grants(c, p)));
-        *space -= p->is_deferred ? p->event_count : 0;
+        if (p->event_count > *space)
+            continue;
+
+        bool may_have_waited = p->events[0]->has_walk && p->events[0]->time_ms < oldest->time_ms + DAY_MS;
+        p->is_deferred = is_near || (may_have_waited && walk_history_lacks_grants(c, p));
+        if (p->is_deferred)
+            *space -= p->event_count;
     }
 }
 
@@ -111,7 +115,8 @@ static int copy_record(struct walk_history *c, const struct walk_record *p, stru
         events[i] = *p->events[i];
         events[i].walk_record = NULL;
         ret->events[i] = &events[i];
-        ret->denial = p->denial == p->events[i] ? &events[i] : ret->denial;
+        if (p->denial == p->events[i])
+            ret->denial = &events[i];
     }
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
         *texts[i] = copy_text(c, *texts[i]);
@@ -162,12 +167,15 @@ static int finish_batch(struct walk_history *c, struct err *err)
         if (!p->is_wanted || walk_history_is_document(p) || !walk_history_classify(c, p))
             continue;
         walk_history_count(&c->stats, p);
-        if (may_be_listed(c, p, added) && copy_record(c, p, &c->walk_records[c->walk_record_count + added++]) != 0)
+        if (!may_be_listed(c, p, added))
+            continue;
+        if (copy_record(c, p, &c->walk_records[c->walk_record_count + added]) != 0)
             return err_set(err, ERR_NOMEM, "out of memory");
+        added++;
     }
     c->walk_record_count += added;
     qsort(c->walk_records, c->walk_record_count, sizeof(*c->walk_records), walk_history_newest_first);
-    c->walk_record_count = c->walk_record_count < c->most ? c->walk_record_count : c->most;
+    c->walk_record_count = min_size(c->walk_record_count, c->most);
     arena_done(&c->batch_memory);
     return 0;
 }

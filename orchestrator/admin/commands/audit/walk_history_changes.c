@@ -113,7 +113,8 @@ int walk_history_changes_add(struct walk_history *c, const struct walk_record *p
     memcpy(change.document_hash, first->link_hash, HASH_LEN);
     c->stats.false_details_count += p->has_false_details;
     const char *wanted = c->filter.secret;
-    if (change.action == NULL || (wanted != NULL && (change.secret == NULL || strcmp(change.secret, wanted) != 0)))
+    bool is_excluded = wanted != NULL && (change.secret == NULL || strcmp(change.secret, wanted) != 0);
+    if (change.action == NULL || is_excluded)
         return 0;
     return append(c, change, err);
 }

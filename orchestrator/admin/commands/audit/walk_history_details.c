@@ -41,7 +41,8 @@ static void take(struct walk_history *c, const struct log_event *e, const struct
     const bool is_grant = e->type == ENTRY_GRANT || e->type == ENTRY_REISSUE;
     if (p->subject == NULL)
         p->subject = walk_history_batch_text(c, d->subject);
-    if (p->has_details || (!is_grant && (p->is_opened || (p->version != 0 && e != p->events[0]))))
+    bool has_better = p->is_opened || (p->version != 0 && e != p->events[0]);
+    if (p->has_details || (!is_grant && has_better))
         return;
     p->has_details = p->is_opened = is_grant;
     p->secret = walk_history_batch_text(c, d->name);

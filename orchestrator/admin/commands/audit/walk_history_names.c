@@ -53,7 +53,11 @@ static void add_build(struct walk_history *c, struct walk_record *p, const struc
     struct walk_build **at = &p->builds;
     while (*at != NULL && !bytes_equal(b->hash, BYTES_OF((*at)->hash)))
         at = &(*at)->next;
-    if (*at != NULL || (*at = arena_alloc(&c->batch_memory, 1, sizeof(**at))) == NULL)
+    if (*at != NULL)
+        return;
+
+    *at = arena_alloc(&c->batch_memory, 1, sizeof(**at));
+    if (*at == NULL)
         return;
     **at = (struct walk_build){.version = b->version};
     memcpy((*at)->hash, b->hash.p, HASH_LEN);
@@ -85,9 +89,8 @@ static int name_approvers(struct walk_history *c, const struct log_event *e, str
         if (who->is_invalid || notes.len == 0)
             continue;
         who->is_checked = who->is_checked || e->policy != NULL;
-        who->comment = who->comment != NULL
-                           ? who->comment
-                           : walk_history_batch_text(c, bytes_str(unicode_line_decode(a.comment, text)));
+        if (who->comment == NULL)
+            who->comment = walk_history_batch_text(c, bytes_str(unicode_line_decode(a.comment, text)));
         if (e->walk_record->reason == NULL)
             e->walk_record->reason = walk_history_batch_text(c, bytes_str(unicode_line_decode(a.reason, text)));
     }
@@ -260,7 +263,9 @@ static int ask_node(struct naming *n, size_t node, struct err *err)
 static int by_node(const void *a, const void *b)
 {
     const struct log_event *x = *(struct log_event *const *)a, *y = *(struct log_event *const *)b;
-    return x->node != y->node ? (x->node < y->node ? -1 : 1) : by_index(&x->index, b);
+    if (x->node != y->node)
+        return x->node < y->node ? -1 : 1;
+    return by_index(&x->index, b);
 }
 
 int walk_history_resolve_names(struct walk_history *c, struct err *err)

@@ -17,7 +17,9 @@ const char *walk_history_use_name(const struct walk_record *p)
 {
     if (p->has_input)
         return p->input.use != KEY_USE_NONE ? context_use_name(p->input.use) : "open";
-    return !p->has_false_input && p->envelope != NULL && p->envelope->envelope.key.use == KEY_USE_NONE ? "open" : NULL;
+
+    bool has_no_key = p->envelope != NULL && p->envelope->envelope.key.use == KEY_USE_NONE;
+    return has_no_key && !p->has_false_input ? "open" : NULL;
 }
 
 /* ---- grouping */
@@ -64,7 +66,8 @@ void walk_history_group(struct walk_history *c)
             c->found[c->found_count++] = (struct walk_record){.events = &sorted[i]};
         struct walk_record *p = &c->found[c->found_count - 1];
         p->event_count++;
-        p->denial = sorted[i]->type == ENTRY_DENY ? sorted[i] : p->denial;
+        if (sorted[i]->type == ENTRY_DENY)
+            p->denial = sorted[i];
     }
     qsort(c->found, c->found_count, sizeof(*c->found), walk_history_newest_first);
     for (struct walk_record *p = c->found; p < c->found + c->found_count; p++)
@@ -191,7 +194,10 @@ static enum outcome outcome_of(const struct walk_history *c, const struct walk_r
     bool knows_stages = p->envelope != NULL && may_be_newest(c, p);
     if (knows_stages && has_enough_for_any(c, p))
         return OUTCOME_GRANTED;
-    if (knows_stages ? !has_enough(c, p, &p->envelope->envelope, true) : walk_history_lacks_grants(c, p))
+
+    bool lacks_grants =
+        knows_stages ? !has_enough(c, p, &p->envelope->envelope, true) : walk_history_lacks_grants(c, p);
+    if (lacks_grants)
         return p->denial != NULL ? OUTCOME_REFUSED : OUTCOME_UNFINISHED;
     return p->denial == p->events[p->event_count - 1] ? OUTCOME_REFUSED : OUTCOME_GRANTED;
 }
@@ -225,8 +231,10 @@ bool walk_history_may_pass(const struct walk_history *c, const struct walk_recor
     bool has_node = false;
     for (size_t i = 0; i < p->event_count; i++)
         has_node = has_node || matches(f->node, walk_history_node(c, p->events[i]));
-    return has_node && p->events[0]->time_ms >= f->since_ms && p->events[0]->time_ms < f->until_ms &&
-           f->outcome != (p->denial == NULL ? OUTCOME_REFUSED : OUTCOME_UNFINISHED);
+
+    bool is_in_time = p->events[0]->time_ms >= f->since_ms && p->events[0]->time_ms < f->until_ms;
+    enum outcome impossible = p->denial == NULL ? OUTCOME_REFUSED : OUTCOME_UNFINISHED;
+    return has_node && is_in_time && f->outcome != impossible;
 }
 
 bool walk_history_classify(struct walk_history *c, struct walk_record *p)
@@ -244,7 +252,8 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
         c->stats.unknown_secret_count += p->secret == NULL && !p->has_salt && p->outcome == OUTCOME_GRANTED;
         return false;
     }
-    if ((f->use != NULL || f->digest.len > 0) && p->outcome == OUTCOME_GRANTED && walk_history_use_name(p) == NULL)
+    bool needs_use = f->use != NULL || f->digest.len > 0;
+    if (needs_use && p->outcome == OUTCOME_GRANTED && walk_history_use_name(p) == NULL)
         c->stats.unknown_use_count += (p->device == NULL || matches(f->device, p->device)) &&
                                       (p->operation == NULL || matches(f->operation, p->operation));
     return matches(f->device, p->device) && matches(f->operation, p->operation) && matches_use(f, p) &&

@@ -1,4 +1,5 @@
 /* walk_history_stats: counts walks and events in tables of a fixed size. */
+#include "common/base/minmax.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
 
 #define MONDAY_MS (3 * DAY_MS) /* shifts the epoch, a Thursday, to the Monday before it */
@@ -43,7 +44,7 @@ void walk_history_count(struct walk_stats *f, const struct walk_record *p)
 {
     const uint64_t began_ms = p->events[0]->time_ms;
     f->from_ms = f->total.all == 0 || began_ms < f->from_ms ? began_ms : f->from_ms;
-    f->to_ms = began_ms > f->to_ms ? began_ms : f->to_ms;
+    f->to_ms = max_u64(f->to_ms, began_ms);
     counts_add(&f->total, p);
     ring_add(f->week, WEEKS_MAX, walk_history_slot(began_ms, WEEK_MS), p);
     for (size_t i = 0; i < TIME_STEP_COUNT; i++)
@@ -56,7 +57,7 @@ void walk_history_count(struct walk_stats *f, const struct walk_record *p)
         if (e->type != ENTRY_DENY)
             continue;
         r->count = r->count + e->count >= r->count ? r->count + e->count : UINT64_MAX;
-        r->last_ms = e->time_ms > r->last_ms ? e->time_ms : r->last_ms;
+        r->last_ms = max_u64(r->last_ms, e->time_ms);
     }
 }
 
