@@ -24,6 +24,7 @@ static void write_statements_json(const struct key_statements *all, struct json 
         struct buf point;
         buf_init(&point, (size_t)2 * EC_POINT_LEN);
         buf_base64(&point, BYTES_OF(s->point));
+
         json_open(j, NULL, '{');
         json_text(j, "vendor", s->vendor);
         write_device_json(s, j);
@@ -31,6 +32,7 @@ static void write_statements_json(const struct key_statements *all, struct json 
         if (s->point[0] != 0)
             json_bytes(j, "point", buf_view(&point));
         json_close(j, '}');
+
         out->failed |= !buf_ok(&point);
         buf_done(&point);
     }
@@ -83,6 +85,7 @@ static int run_verify(void *arguments, struct operands operands, struct err *err
     struct diagnostics_output o;
     memcpy((void *)files.at, (const void *)operands.at, operands.count * sizeof(files.at[0]));
     TRY(verify_files(&files, &a->roots, &statements, err));
+
     diagnostics_output_begin(&o, a->json);
     if (a->json)
         write_statements_json(&statements, o.json, &o.out);
@@ -127,6 +130,7 @@ static int verify_node(const struct listing *l, const struct roster_node *n, str
 {
     char name[sizeof(n->name) + 16];
     (void)snprintf(name, sizeof(name), "%s.attestation", n->name);
+
     CLEANUP(buf_done) struct buf text = {0};
     TRY(attestation_source_find(&l->source, n, &text, err));
     if (l->directory != NULL)
@@ -146,12 +150,14 @@ static void list_node(struct listing *l, const struct roster_node *n)
     bool may_replace = l->worst.code == 0 || l->worst.code == ERR_DOCUMENTS || l->worst.code == ERR_POLICY;
     if (rc != 0 && may_replace)
         l->worst = why;
+
     if (!l->json) {
         buf_printf(&l->o.out, "%-16s %-12s %-12s %s%s%s%s\n", n->name, n->vendor,
                    roster_attestation_exists(n) ? n->attestation.device : "-", state, rc != 0 ? ": " : "", why.text,
                    s.vendor != NULL && !s.is_vendor_root ? ", under a root that a policy names" : "");
         return;
     }
+
     json_open(l->o.json, NULL, '{');
     json_text(l->o.json, "node", n->name);
     json_text(l->o.json, "vendor", n->vendor);
@@ -170,8 +176,10 @@ static int list_nodes(struct listing *l, const struct loader *loaded, struct err
         return err_set(err, ERR_DOCUMENTS, "no roster among the documents");
     if (l->directory != NULL)
         TRY(path_make_directories(l->directory, 0755, err));
+
     l->source = (struct attestation_source){.config = loaded->config, .remote = loaded->remote};
     attestation_source_roots(loaded->shelf, &l->roots);
+
     if (l->json)
         json_open(l->o.json, "nodes", '[');
     else
@@ -192,13 +200,16 @@ static int run_list(void *arguments, struct operands operands, struct err *err)
     struct loader loaded;
     (void)operands;
     TRY(loader_open(&source, &loaded, err));
+
     diagnostics_output_begin(&l->o, l->json);
     int result = list_nodes(l, &loaded, err);
     if (result == 0)
         result = diagnostics_output_print(&l->o);
+
     loader_close(&loaded);
     buf_done(&l->roots);
     buf_done(&l->o.out);
+
     if (result != EXIT_DONE)
         return result;
     *err = l->worst;

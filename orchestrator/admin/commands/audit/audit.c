@@ -1,4 +1,4 @@
-/* audit: the frame of the audit verbs, and logs read over control sockets. */
+/* audit: runs an audit command, and reads a node's copy of a log. */
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "common/base/clock.h"
 #include "common/ledger/entry.h"
@@ -20,6 +20,7 @@ static int load(const struct audit_given *g, enum audit_needs needs, struct load
 {
     if (needs == AUDIT_NEEDS_TRUST && g->policies.count > 0)
         return 0;
+
     const struct loader_source source = {
         .config = cli_config(g->config), .key = g->key, .is_offline = g->is_offline, .accepts_minority = true};
     if (needs == AUDIT_NEEDS_NODES) {
@@ -28,6 +29,7 @@ static int load(const struct audit_given *g, enum audit_needs needs, struct load
             return 0;
         loader_close(shelf);
     }
+
     TRY(loader_open(&source, shelf, err));
     return node_access_open(shelf, &g->without, err);
 }
@@ -42,15 +44,18 @@ int audit_run(struct audit_given *g, struct operands operands, enum audit_needs 
     buf_init(&b, JSON_MAX);
     json_start(&j, &b);
     json_open(&j, NULL, '[');
+
     int rc = load(g, needs, &shelf, err);
     if (rc == 0 && (!g->json || isatty(STDERR_FILENO)))
         progress_begin();
     if (rc == 0)
         rc = work(g, &shelf, g->json ? &j : NULL, &exit_code, err);
+
     json_close(&j, ']');
     buf_str(&b, "\n");
     node_access_close();
     loader_close(&shelf);
+
     if (rc == 0 && g->json && cli_print(&b) != EXIT_DONE)
         exit_code = EXIT_INTERNAL;
     buf_done(&b);
@@ -80,14 +85,16 @@ static int read_page(const struct client_node *holder, const char *author, uint6
                                .log_get = {.author = bytes_str(author), .from = from, .count = READ_COUNT}};
     if (!node_access_exists(holder))
         return err_set(err, ERR_CONFIG, "no control socket of '%s' is configured", holder->node);
+
     TRY(node_access_ask(holder, &question, MESSAGE_ENTRIES, ret, err));
     if ((*ret)->entries.entries.count == 0 || (*ret)->entries.from == from || from == 0)
         return 0;
+
     message_free(*ret);
     return err_set(err, ERR_INTEGRITY, "%s did not return entry %" PRIu64 " of %s", holder->node, from, author);
 }
 
-/* Where a log begins that was read from 0 on. */
+/* Returns the range of the entries that were pruned. `e` is the answer to a request for entry 0. */
 static int take_low(const struct client_node *holder, const char *author, const struct msg_entries *e,
                     struct merkle_range *ret, struct err *err)
 {
@@ -100,7 +107,7 @@ static int take_low(const struct client_node *holder, const char *author, const 
     return 0;
 }
 
-/* The first page's checkpoint says how far to read: what comes later does not matter. */
+/* The checkpoint of the first page decides how far the log is read. Later entries are ignored. */
 static int take_first(const struct client_node *holder, const char *author, const struct msg_entries *e,
                       struct audit_copy *io, struct err *err)
 {
@@ -109,10 +116,12 @@ static int take_first(const struct client_node *holder, const char *author, cons
     struct bytes text;
     buf_put(&io->note, e->checkpoint);
     TRY(take_low(holder, author, e, &low, err));
+
     if (e->checkpoint.len > 0) {
         TRY(note_text(e->checkpoint, &text, err));
         TRY(checkpoint_parse(text, &c, err));
     }
+
     io->minimum = low.size;
     io->size = c.size;
     bool can_resume = io->range->size > low.size && io->range->size < c.size;
@@ -128,6 +137,7 @@ int audit_read(const struct client_node *holder, const char *author, audit_visit
     buf_init(&io->note, CHECKPOINT_MAX);
     TRY(read_page(holder, author, 0, &m, err));
     int rc = take_first(holder, author, &m->entries, io, err);
+
     uint64_t from = io->range->size;
     for (bool has_page = from == io->minimum; rc == 0 && from < io->size; has_page = false) {
         if (!has_page) {
@@ -135,12 +145,14 @@ int audit_read(const struct client_node *holder, const char *author, audit_visit
             m = NULL;
             TRY(read_page(holder, author, from, &m, err));
         }
+
         size_t count = m->entries.entries.count;
         if (count == 0)
             break;
         for (size_t i = 0; rc == 0 && i < count && from < io->size; i++, from++)
             rc = visit(arg, from, m->entries.entries.at[i].entry, err);
     }
+
     message_free(m);
     return rc;
 }
@@ -195,6 +207,7 @@ void audit_print_entry(const struct msg_entry *e)
         hex_encode(e->walk_id, walk);
     else if (e->type == ENTRY_REPAIR)
         (void)snprintf(walk, sizeof(walk), "batch of %" PRIu64, e->count);
+
     printf("%8" PRIu64 "  %s  %-8s  %-12s  %s", e->index, time, entry_type_name(e->type),
            e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "-", walk);
     for (size_t i = 0; i < e->builds.count; i++)

@@ -57,12 +57,18 @@ static int add_witnesses(struct export *x, struct bytes lines, struct err *err)
     TRY(policy_file_parse(buf_view(&x->text), &x->policy, err));
     size_t mirror_count = x->policy.quorum.witness_count;
     const char *quorum = mirror_count > 0 ? MIRRORS_QUORUM : "quorum none\n";
+
     x->text.len -= strlen(quorum);
     buf_put(&x->text, lines);
     buf_str(&x->text, quorum);
+
     TRY(policy_file_parse(buf_view(&x->text), &x->policy, err));
+
+    /* The node supplies these lines. A log key among them would make the exported policy trust a key that no roster
+     * has. */
     if (x->policy.log_count != 1)
         return err_set(err, ERR_FORMAT, "the node's list of witnesses contains a log");
+
     if (requires_witness(x) && x->policy.quorum.witness_count > mirror_count)
         require_witness(x, mirror_count, strlen(quorum));
     return policy_file_parse(buf_view(&x->text), &x->policy, err);
@@ -76,6 +82,7 @@ static int make_policy(struct export *x, struct err *err)
     buf_init(&x->text, POLICY_FILE_MAX);
     if (loader_open(&(struct loader_source){.config = cli_config(x->given->config)}, &shelf, &x->problem) != 0)
         return 0;
+
     int rc = history_load(&shelf, &history, &x->problem);
     if (rc == 0) {
         const struct document *roster = history_roster_of(&history, x->node);
@@ -85,10 +92,12 @@ static int make_policy(struct export *x, struct err *err)
     }
     history_done(&history);
     loader_close(&shelf);
+
     if (rc != 0 && rc != ERR_QUORUM) {
         x->text.len = 0;
         return 0;
     }
+
     CLEANUP(buf_done) struct buf witnesses = {0};
     rc = read_file(x, CHECKPOINT_SET_WITNESSES_FILE, &witnesses, err);
     if (rc == 0 || rc == ERR_NOT_FOUND)
@@ -108,6 +117,7 @@ static int verify_checkpoint(struct export *x, struct bytes note, struct err *er
         i++;
     if (i == p->log_count)
         return err_set(err, ERR_NOT_FOUND, "the policy has no log %s", x->head.origin);
+
     TRY(checkpoint_open_any(note, &p->log[i], x->head.origin, &x->head, err));
     TRY(quorum_verify(&p->quorum, note, &x->cosigned, err));
     if (p->quorum.top.need == 0)
@@ -123,6 +133,7 @@ static int read_heads(struct export *x, struct err *err)
         checkpoint_peek(buf_view(&note), &witnessed, NULL) == 0)
         x->witnessed_size = witnessed.size;
     buf_done(&note);
+
     TRY(read_file(x, "checkpoint", &note, err));
     TRY(checkpoint_peek(buf_view(&note), &x->head, err));
     if (x->problem.code == 0)
@@ -141,6 +152,7 @@ static void print_result(const struct export *x, struct json *j)
     const char *why = is_unchecked(x) ? x->newer_roster.text : x->problem.text;
     if (x->problem.code == 0 && x->newer_roster.code != 0)
         (void)fprintf(stderr, "enfilade: the exported policy may be outdated: %s\n", x->newer_roster.text);
+
     if (j != NULL) {
         json_open(j, NULL, '{');
         json_text(j, "log", x->head.origin);
@@ -153,6 +165,7 @@ static void print_result(const struct export *x, struct json *j)
         json_close(j, '}');
         return;
     }
+
     printf("%s: %" PRIu64 " entries of %s, ", x->directory, x->head.size, x->head.origin);
     if (x->problem.code == 0)
         printf("confirmed by %u cosignatures", x->cosigned);
@@ -177,16 +190,20 @@ static int export_all(struct export *x, const struct client_node *n, struct err 
         return err_set(err, ERR_USAGE, "audit export: --policy can be given only once");
     if (policies->count == 1)
         TRY(audit_trust_read(policies->at[0], &x->text, &x->policy, err));
+
     TRY(ledger_export(n, x->directory, x->given->until, err));
     if (policies->count == 0)
         TRY(make_policy(x, err));
+
     if (x->text.len > 0)
         TRY(tiles_put(x->directory, "policy", buf_view(&x->text), err));
+
     TRY(tiles_put(x->directory, "reasons.js", bytes_str(reasons), err));
     TRY(tiles_put(x->directory, "tlog.js", asset_tlog_js(), err));
     TRY(tiles_put(x->directory, "page.js", asset_page_js(), err));
     TRY(tiles_put(x->directory, "page.css", asset_page_css(), err));
     TRY(tiles_put(x->directory, "index.html", asset_index_html(), err));
+
     return read_heads(x, err);
 }
 
@@ -196,10 +213,12 @@ static int export_work(const struct audit_given *g, struct loader *shelf, struct
     const struct client_node *n = audit_node(shelf->config, g->words.at[0]);
     if (n == NULL)
         return err_set(err, ERR_NOT_FOUND, "no node '%s' is configured", g->words.at[0]);
+
     struct export x = {.given = g, .node = n->node, .directory = g->words.at[1]};
     int rc = export_all(&x, n, err);
     if (rc == 0)
         print_result(&x, j);
+
     bool is_required = g->policies.count > 0 || (g->until != NULL && strcmp(g->until, "signed") != 0);
     if ((x.problem.code != 0 && is_required) || is_unchecked(&x))
         *ret_exit = EXIT_UNAVAILABLE;

@@ -28,6 +28,7 @@ static bool hash_stream(FILE *file, struct input *ret, struct buf *text)
     bool is_ok = true;
     for (size_t i = 0; i < HASH_COUNT; i++)
         is_ok = is_ok && hashes[i] != NULL && EVP_DigestInit_ex(hashes[i], kinds[i], NULL) == 1;
+
     while (is_ok && !feof(file)) {
         size_t len = fread(piece, 1, sizeof(piece), file);
         buf_put(text, BYTES(piece, len));
@@ -35,6 +36,7 @@ static bool hash_stream(FILE *file, struct input *ret, struct buf *text)
         for (size_t i = 0; i < HASH_COUNT; i++)
             is_ok = is_ok && EVP_DigestUpdate(hashes[i], piece, len) == 1;
     }
+
     for (size_t i = 0; i < HASH_COUNT; i++) {
         is_ok = is_ok && EVP_DigestFinal_ex(hashes[i], ret->digests[i], &ret->digest_lens[i]) == 1;
         EVP_MD_CTX_free(hashes[i]);
@@ -56,11 +58,13 @@ static int read_file(const char *path, struct input *ret, struct err *err)
     FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "rbe");
     if (file == NULL)
         return err_set(err, ERR_NOT_FOUND, "%s: %s; to look up a digest, use --digest", path, strerror(errno));
+
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, JWE_FILE_MAX);
     int rc = hash_stream(file, ret, &text) ? 0 : err_set(err, ERR_USAGE, "%s: %s", path, strerror(errno));
     if (file != stdin)
         (void)fclose(file);
+
     struct jwe jwe;
     struct err ignored = {0};
     ret->is_jwe = rc == 0 && buf_ok(&text) && jwe_read(buf_view(&text), &jwe, &ignored) == 0;
@@ -76,6 +80,7 @@ static void print_walk(const struct walk_history *c, const struct walk_record *p
     char time[CLOCK_TEXT_LEN + 1], walk[2 * WALK_ID_LEN + 1];
     clock_text(p->events[0]->time_ms, time);
     hex_encode(BYTES_OF(p->events[0]->walk_id), walk);
+
     printf("%s  %s  %s  workload %s, operation %s, walk %s, entries", time, walk_history_use_name(p),
            walk_history_outcome_name(p->outcome), p->device != NULL ? p->device : "not known",
            p->operation != NULL ? p->operation : "not known", walk);
@@ -98,6 +103,7 @@ static int conclude(const struct walk_history *c, struct json *j, int exit_code)
     struct gap gap = {.is_missing = true};
     if (c->stats.total.count[OUTCOME_GRANTED] > 0)
         return exit_code;
+
     if (c->stats.unknown_use_count > 0) {
         (void)snprintf(gap.text, sizeof(gap.text),
                        "Not found, but the input of %" PRIu64 " granted walks is not known here, because their salts "
@@ -109,6 +115,7 @@ static int conclude(const struct walk_history *c, struct json *j, int exit_code)
             report_put_gap(j, &gap);
         return exit_code != EXIT_DONE ? exit_code : EXIT_UNAVAILABLE;
     }
+
     if (exit_code == EXIT_DONE)
         (void)fprintf(stderr, "enfilade: no granted walk has signed or decrypted this%s\n",
                       is_pruned(c) ? "; older entries were pruned and could not be searched" : "");
@@ -121,14 +128,17 @@ static int lookup_work(const struct audit_given *g, struct loader *shelf, struct
     struct input input = {.is_jwe = false};
     if ((g->digest != NULL) == (g->words.count > 0))
         return err_set(err, ERR_USAGE, "audit lookup: name one file, or give --digest HEX");
+
     if (g->digest != NULL)
         TRY(read_digest(g->digest, &input, err));
     else
         TRY(read_file(g->words.at[0], &input, err));
+
     struct walk_history c = {.filter = {.digest = BYTES(input.digests[0], input.digest_lens[0]),
                                         .point = input.is_jwe ? BYTES_OF(input.point) : BYTES_NONE,
                                         .longer = {BYTES(input.digests[1], input.digest_lens[1]),
                                                    BYTES(input.digests[2], input.digest_lens[2])}}};
+
     int rc = report_gather(g, shelf, &c, j, ret_exit, err);
     for (size_t i = 0; rc == 0 && j == NULL && i < c.walk_record_count; i++)
         print_walk(&c, &c.walk_records[i]);

@@ -46,6 +46,7 @@ static int find(const struct rosters *r, uint64_t version, const struct document
         *ret = r->at[i];
         return 0;
     }
+
     return err_set(
         err, ERR_NOT_FOUND,
         "roster version %llu was not found in the state directory, among the documents, or at a configured node",
@@ -62,10 +63,12 @@ static int write_policy(const struct rosters *r, size_t i, const char *node, enu
     hex_encode(BYTES_OF(roster->hash), hex);
     if (shares_version(r, i))
         (void)snprintf(suffix, sizeof(suffix), "-%.8s", hex);
+
     int n =
         snprintf(path, sizeof(path), "%s/%s-%llu%s.policy", folder, node, (unsigned long long)roster->version, suffix);
     if (n < 0 || (size_t)n >= sizeof(path))
         return err_set(err, ERR_USAGE, "--out: path too long");
+
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, POLICY_FILE_MAX);
     buf_printf(&text, "# %s by roster version %llu, SHA-256 %s\n", node, (unsigned long long)roster->version, hex);
@@ -76,13 +79,14 @@ static int write_policy(const struct rosters *r, size_t i, const char *node, enu
     return 0;
 }
 
-/* One file for each roster that the node's log has mirrors in. */
+/* Writes one file for each roster in which the node's log has mirrors. */
 static int write_all(const struct rosters *r, const struct choice *c, const char *node, const char *folder,
                      struct err *err)
 {
     struct err why = {.code = ERR_NOT_FOUND};
     size_t written = 0;
     TRY(file_make_folder(folder, 0755, err));
+
     for (size_t i = 0; i < r->count; i++) {
         if (!c->all && r->at[i]->version != c->version)
             continue;
@@ -91,6 +95,7 @@ static int write_all(const struct rosters *r, const struct choice *c, const char
             return err_set(err, rc, "%s", why.text);
         written += rc == 0;
     }
+
     if (written == 0)
         return err_set(err, why.code, "%s", why.text[0] != '\0' ? why.text : "no such roster is known here");
     return 0;
@@ -105,7 +110,7 @@ static int output_chosen(const struct rosters *r, const struct audit_given *g, c
     return print_policy(roster, g->words.at[0], c->level, err);
 }
 
-/* Of a removed node: by the last roster that had it. */
+/* For a removed node, this uses the last roster that listed it. */
 static int print_newest(const struct history *h, const char *node, enum audit_level level, struct err *err)
 {
     const struct document *roster = history_roster_of(h, node);
@@ -123,14 +128,17 @@ static int policy_work(const struct audit_given *g, struct loader *shelf, struct
     struct choice c = {.all = g->roster == NULL, .level = AUDIT_CONFIRMED};
     if (j != NULL)
         return err_set(err, ERR_USAGE, "audit policy: prints a C2SP tlog-policy, and does not support --json");
+
     if (g->quorum != NULL && strcmp(g->quorum, "majority") == 0)
         c.level = AUDIT_MAJORITY;
     else if (g->quorum != NULL && strcmp(g->quorum, "confirmed") != 0)
         return err_set(err, ERR_USAGE, "--quorum: '%s' is not one of confirmed, majority", g->quorum);
+
     if (g->roster != NULL)
         TRY(cli_value(text_u64(g->roster, "--roster", 1, UINT64_MAX, &c.version, err), err));
     if (!name_ok(bytes_str(g->words.at[0])))
         return err_set(err, ERR_USAGE, "audit policy: '%s' is not a valid node name", g->words.at[0]);
+
     CLEANUP(history_done) struct history h = {0};
     TRY(history_load(shelf, &h, err));
     if (c.all && g->out == NULL)

@@ -1,4 +1,4 @@
-/* audit_report: enfilade audit report: the walks that the nodes' ledgers tell of, as a page or as JSON. */
+/* audit_report: `enfilade audit report`, which shows the walks that the nodes' logs record, as a page or as JSON. */
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
@@ -19,18 +19,20 @@
 
 /* ---- options */
 
-/* A day is all of it: is_end says which of its ends is meant. */
+/* Reads a time, a date or an age. A date means the start of that day, or with is_end the start of the next. */
 static int read_moment(const char *text, const char *option, bool is_end, uint64_t *ret_ms, struct err *err)
 {
     char moment[CLOCK_TEXT_LEN + 1];
     uint64_t span_ms = 0, now_ms = cli_now_s_ms();
     if (text == NULL || clock_parse(text, ret_ms) == 0)
         return 0;
+
     (void)snprintf(moment, sizeof(moment), "%.10sT00:00:00Z", text);
     if (strlen(text) == DAY_LEN && clock_parse(moment, ret_ms) == 0) {
         *ret_ms += is_end ? DAY_MS : 0;
         return 0;
     }
+
     if (cli_span(text, option, &span_ms, err) != 0)
         return err_set(
             err, ERR_USAGE,
@@ -49,6 +51,7 @@ static int read_filter(const struct audit_given *g, struct walk_history_filter *
     ret->secret = g->secret;
     ret->outcome = OUTCOME_COUNT;
     ret->use = g->use;
+
     if (g->secret != NULL && !secret_name_is_valid(g->secret))
         return err_set(err, ERR_USAGE, "--secret: '%s' is not a secret's name: %s", g->secret,
                        secret_name_fault(g->secret).text);
@@ -58,10 +61,12 @@ static int read_filter(const struct audit_given *g, struct walk_history_filter *
                        g->operation, g->operation);
     if (g->use != NULL && strcmp(g->use, "open") != 0 && strcmp(g->use, "sign") != 0 && strcmp(g->use, "decrypt") != 0)
         return err_set(err, ERR_USAGE, "--use: '%s' is not open, sign or decrypt", g->use);
+
     TRY(read_moment(g->since, "--since", false, &ret->since_ms, err));
     TRY(read_moment(g->until, "--until", true, &ret->until_ms, err));
     if (ret->since_ms >= ret->until_ms)
         return err_set(err, ERR_USAGE, "audit report: --since must be earlier than --until");
+
     for (enum outcome o = 0; g->outcome != NULL && o < OUTCOME_COUNT; o++)
         if (strcmp(g->outcome, walk_history_outcome_name(o)) == 0)
             ret->outcome = o;
@@ -98,6 +103,7 @@ static void put_walk(struct json *j, const struct walk_history *c, const struct 
     json_hex(j, "walk", p->events[0]->has_walk ? BYTES_OF(p->events[0]->walk_id) : BYTES_NONE);
     json_number(j, "time_ms", p->events[0]->time_ms);
     json_text(j, "outcome", walk_history_outcome_name(p->outcome));
+
     put_known(j, "device", p->device);
     put_known(j, "operation", p->operation);
     put_known(j, "secret", p->secret);
@@ -106,16 +112,19 @@ static void put_walk(struct json *j, const struct walk_history *c, const struct 
     put_known(j, "subject", p->subject);
     if (p->has_false_details)
         json_flag(j, "false_details", true);
+
     put_known(j, "use", walk_history_use_name(p));
     if (p->input.use != KEY_USE_NONE)
         json_hex(j, "input", key_input_bytes(&p->input));
     if (p->has_false_input)
         json_flag(j, "false_input", true);
+
     put_known(j, "text", p->message);
     put_known(j, "address", p->address);
     put_known(j, "reason", p->reason);
     if (p->builds != NULL)
         put_builds(j, p);
+
     json_open(j, "approvers", '[');
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
         json_open(j, NULL, '{');
@@ -126,6 +135,7 @@ static void put_walk(struct json *j, const struct walk_history *c, const struct 
         json_close(j, '}');
     }
     json_close(j, ']');
+
     json_open(j, "entries", '[');
     for (size_t i = 0; i < p->event_count; i++) {
         const struct log_event *e = p->events[i];
@@ -249,18 +259,21 @@ static void put_filter(const struct audit_given *g, const struct walk_history_fi
                                     {"node", g->node},     {"outcome", g->outcome}, {"use", g->use}};
     const char *lead = "<p class=\"filter\">Only walks";
     size_t before = out->len;
+
     for (int is_end = 0; is_end <= 1; is_end++)
         if ((is_end ? g->until : g->since) != NULL) {
             buf_printf(out, "%s %s <b>", out->len == before ? lead : ",", is_end ? "before" : "since");
             html_time(out, HTML_DATE_TIME, is_end ? f->until_ms : f->since_ms);
             buf_str(out, "</b>");
         }
+
     for (size_t i = 0; i < sizeof(given) / sizeof(given[0]); i++)
         if (given[i][1] != NULL) {
             buf_printf(out, "%s with %s <b>", out->len == before ? lead : ",", given[i][0]);
             html_text(out, given[i][1]);
             buf_str(out, "</b>");
         }
+
     if (out->len > before)
         buf_str(out, ".</p>\n");
 }
@@ -277,10 +290,11 @@ static void put_gaps(const struct walk_history *c, struct buf *out)
         buf_str(out, "</li>\n");
         is_incomplete = true;
     }
+
     buf_str(out, is_incomplete ? "</ul></div>\n" : "");
 }
 
-/* Is there one? */
+/* Returns true if it wrote a note. */
 static bool put_notes(const struct walk_history *c, struct buf *out)
 {
     struct gap gap;
@@ -295,7 +309,7 @@ static bool put_notes(const struct walk_history *c, struct buf *out)
     return out->len > before;
 }
 
-/* What nobody should have to scroll for. */
+/* Writes the alarms and notes that stand at the top of the page. */
 static void put_verdict(const struct walk_history *c, size_t fork_count, struct buf *out)
 {
     uint64_t entry_count = 0;
@@ -307,6 +321,7 @@ static void put_verdict(const struct walk_history *c, size_t fork_count, struct 
             buf_printf(out, "<p class=\"alarm\">A copy of the log of %s was altered: see Nodes, below.</p>\n",
                        c->coverage.logs[i].name);
     }
+
     if (c->stats.false_input_count > 0)
         buf_str(out, "<p class=\"alarm\">A node has stored an input for a key that does not match its log. Search this "
                      "page for FALSE INPUT.</p>\n");
@@ -317,10 +332,12 @@ static void put_verdict(const struct walk_history *c, size_t fork_count, struct 
                      "for INVALID SIGNATURE.</p>\n");
     if (fork_count > 0)
         buf_str(out, "<p class=\"alarm\">A node has forked its log: see Evidence of forks, below.</p>\n");
+
     bool has_alarm = out->len > before;
     bool has_note = put_notes(c, out);
     if (has_alarm)
         return;
+
     buf_str(out, has_note ? "<p>The " : "<p class=\"good\">&check; All ");
     html_number(out, entry_count);
     buf_str(out, has_note ? " entries that were read" : " entries");
@@ -376,7 +393,7 @@ static int print_gaps(const struct walk_history *c, struct json *j)
     return exit_code;
 }
 
-/* What is wrong with a log, and a list that is cut, is said on stderr. */
+/* Reports altered or unread logs, false records and shortened lists on stderr. Returns the new exit code. */
 static int judge_logs(const struct walk_history *c, int exit_code)
 {
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
@@ -389,6 +406,7 @@ static int judge_logs(const struct walk_history *c, int exit_code)
         if (is_altered)
             exit_code = EXIT_INTEGRITY;
     }
+
     if (c->stats.false_input_count > 0) {
         (void)fprintf(stderr, "enfilade: a node has stored an input for a key that its log entry does not commit to\n");
         exit_code = EXIT_INTEGRITY;
@@ -401,6 +419,7 @@ static int judge_logs(const struct walk_history *c, int exit_code)
         (void)fprintf(stderr, "enfilade: an entry names an approver whose signature does not verify\n");
         exit_code = EXIT_INTEGRITY;
     }
+
     if (c->changes.is_cut)
         (void)fprintf(stderr, "enfilade: only the newest puts and removals are listed; see --until\n");
     if (c->stats.total.all > c->most)
@@ -418,14 +437,17 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     TRY(read_filter(g, &c->filter, err));
     c->most = (size_t)most;
     c->shelf = shelf;
+
     TRY(history_load(shelf, &c->history, err));
     history_load_names(&c->history);
     TRY(coverage_init(&c->coverage, &c->history, &g->without, err));
     c->has_details = c->history.status != NULL && c->history.status->status.level >= LEVEL_OWNER_RECORDS;
+
     TRY(walk_history_changes_begin(c, err));
     TRY(walk_history_read(c, err));
     TRY(walk_history_build(c, err));
     walk_history_changes_finish(&c->changes);
+
     *ret_exit = judge_logs(c, print_gaps(c, j));
     for (size_t i = 0; j != NULL && i < c->walk_record_count; i++)
         put_walk(j, c, &c->walk_records[i]);
@@ -440,6 +462,7 @@ static bool is_of_other_owner(const struct walk_history *c)
     const uint8_t *user = node_access_owner();
     if (user == NULL || root == NULL || c->filter.secret == NULL)
         return false;
+
     const struct root_owner *owner = secret_name_owner(root->root.owners, root->root.owner_count, c->filter.secret);
     return owner != NULL && memcmp(owner->key.public, user, ED25519_PUBLIC_LEN) != 0;
 }
@@ -450,6 +473,7 @@ static int explain_empty_list(const struct walk_history *c, struct err *err)
     const struct walk_history_filter *f = &c->filter;
     if (is_of_other_owner(c))
         return err_set(err, ERR_REFUSED, "'%s' belongs to another owner; ask that owner or an auditor", f->secret);
+
     if (f->operation != NULL)
         (void)fprintf(stderr, "enfilade: no walk matches --operation %s. If that is a secret's name, use --secret\n",
                       f->operation);
@@ -466,6 +490,7 @@ static int report_work(const struct audit_given *g, struct loader *shelf, struct
         return err_set(err, ERR_USAGE,
                        "audit report: give --out FILE to write the page, or --json to print the walks, "
                        "or --secret NAME to print the history of one secret");
+
     CLEANUP(walk_history_done) struct walk_history c = {0};
     TRY(report_gather(g, shelf, &c, j, ret_exit, err));
     if (c.walk_record_count == 0)

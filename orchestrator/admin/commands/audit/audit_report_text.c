@@ -26,6 +26,7 @@ static void print_walk(const struct walk_record *p)
     if (p->version != 0)
         (void)snprintf(version, sizeof(version), "%" PRIu64, p->version);
     print_start(p->events[0]->time_ms, walk_history_outcome_name(p->outcome), version);
+
     if (p->device != NULL)
         printf("  workload %s", p->device);
     if (p->subject != NULL)
@@ -38,6 +39,7 @@ static void print_walk(const struct walk_record *p)
     }
     if (p->device == NULL && p->subject == NULL && p->builds == NULL)
         printf("  not known");
+
     if (p->outcome == OUTCOME_REFUSED && p->denial != NULL)
         printf("  (%s)", err_name(err_from_wire((unsigned)p->denial->code)));
     printf("\n");
@@ -49,6 +51,8 @@ void report_print(const struct walk_history *c)
     size_t printed = 0;
     if (c->walk_record_count + changes->count > 0)
         printf("%-*s  %-10s  %-7s  WHO\n", (int)CLOCK_TEXT_LEN, "TIME", "EVENT", "VERSION");
+
+    /* Both lists are sorted, so they are merged by time. */
     for (size_t i = 0; i < c->walk_record_count; i++) {
         const struct walk_record *p = &c->walk_records[i];
         while (printed < changes->count && changes->at[printed].time_ms > p->events[0]->time_ms)

@@ -1,4 +1,4 @@
-/* audit_trust: logs, mirrors and quorums out of policies or the roster. */
+/* audit_trust: takes the log keys, mirrors and quorums from policy files or from rosters. */
 #include "orchestrator/admin/commands/audit/audit_trust.h"
 #include "common/base/cleanup.h"
 #include "common/base/normalize.h"
@@ -51,7 +51,7 @@ static int add_policy(struct audit_trust *t, const char *path, struct err *err)
     return 0;
 }
 
-/* The logs that t does not have yet. */
+/* Adds the logs that t does not have yet. */
 static int add_roster(struct audit_trust *t, const struct document *roster, struct err *err)
 {
     TRY(make_room(t, roster->roster.count, err));
@@ -60,6 +60,7 @@ static int add_roster(struct audit_trust *t, const struct document *roster, stru
         const struct audit_log *known = NULL;
         if ((n->roles & NODE_HSM) == 0 || audit_trust_find(t, n->log.name, &known, NULL) == 0)
             continue;
+
         mirrors.count = roster_mirrors(roster, bytes_str(n->name), mirrors.key);
         t->logs[t->count] = (struct audit_log){.log = n->log};
         quorum_of_mirrors(&mirrors, &t->logs[t->count++].quorum);
@@ -75,6 +76,7 @@ int audit_trust_roster(const struct document *roster, const char *node, enum aud
     struct mirrors mirrors;
     if (n == NULL || (n->roles & NODE_HSM) == 0)
         return err_set(err, ERR_NOT_FOUND, "roster version %llu has no log of %s", version, node);
+
     mirrors.count = roster_mirrors(roster, bytes_str(node), mirrors.key);
     mirrors_policy_for(&n->log, &mirrors, level, ret);
     if (!buf_ok(ret))
@@ -130,6 +132,7 @@ int audit_trust_gather(const struct audit_given *g, struct loader *shelf, struct
     *ret_history = (struct history){.shelf = NULL};
     if (g->policies.count > 0)
         return load(g, shelf, ret, err);
+
     int rc = history_load(shelf, ret_history, err);
     if (rc == 0)
         rc = audit_trust_history(ret_history, ret, err);

@@ -26,17 +26,19 @@ static int show_one(void *arg, uint64_t index, struct bytes entry, struct err *e
     struct showing *s = arg;
     struct message *e = NULL;
     TRY(entry_parse(entry, &e, err));
+
     if (s->json != NULL)
         audit_put_entry(s->json, &e->entry);
     else
         audit_print_entry(&e->entry);
     message_free(e);
+
     s->next = index + 1;
     s->left--;
     return 0;
 }
 
-/* One answer's worth from s->next on; *ret_count: how many entries came. */
+/* Shows the entries of one answer, from s->next on. *ret_count is how many the node returned. */
 static int show_some(const struct client_node *n, const char *author, struct showing *s, size_t *ret_count,
                      struct err *err)
 {
@@ -49,6 +51,7 @@ static int show_some(const struct client_node *n, const char *author, struct sho
                        "%s does not hold these entries of the log of %s; `audit status --pairs` lists what it holds",
                        n->node, author);
     TRY(rc);
+
     *ret_count = answer->entries.entries.count;
     for (size_t i = 0; rc == 0 && i < *ret_count && s->left > 0; i++)
         rc = show_one(s, answer->entries.from + i, answer->entries.entries.at[i].entry, err);
@@ -78,11 +81,13 @@ static int show_work(const struct audit_given *g, struct loader *shelf, struct j
     struct showing s = {.json = j, .left = 20};
     size_t count = 1;
     (void)ret_exit;
+
     TRY(find_node(shelf, g->words.at[0], &n, err));
     if (g->from != NULL)
         TRY(cli_value(text_u64(g->from, "--from", 0, UINT64_MAX, &s.next, err), err));
     if (g->count != NULL)
         TRY(cli_value(text_u64(g->count, "--count", 1, 10000, &s.left, err), err));
+
     while (s.left > 0 && count > 0)
         TRY(show_some(n, g->author != NULL ? g->author : n->node, &s, &count, err));
     return 0;
@@ -129,11 +134,14 @@ static int tail_work(const struct audit_given *g, struct loader *shelf, struct j
     size_t count = 0;
     (void)ret_exit;
     (void)j;
+
     TRY(find_node(shelf, g->words.at[0], &n, err));
     if (g->count != NULL)
         TRY(cli_value(text_u64(g->count, "--count", 1, 10000, &last, err), err));
+
     TRY(tail_size(n, &size, err));
     s.next = size > last ? size - last : 0;
+
     for (;;) {
         s.left = 1000;
         TRY(show_some(n, n->node, &s, &count, err));
@@ -231,6 +239,7 @@ static int print_explain(const struct audit_given *g, const char *node, const st
     print_message(x->text);
     printf("\n  workload %.*s, from %.*s, stage %" PRIu64 " slot %" PRIu64 "\n", AUDIT_STR(x->device),
            AUDIT_STR(x->address), x->stage, x->slot);
+
     for (size_t i = 0; i < x->factors.count; i++) {
         const struct msg_factor_result *f = &x->factors.at[i];
         printf("  factor %.*s: %s; expected %.*s, got ", AUDIT_STR(f->name), f->met != 0 ? "met" : "NOT MET",
@@ -257,6 +266,7 @@ static int put_explain(struct json *j, const struct audit_given *g, const char *
     json_number(j, "stage", x->stage);
     json_number(j, "slot", x->slot);
     json_number(j, "entry_index", x->entry_index);
+
     json_open(j, "factors", '[');
     for (size_t i = 0; i < x->factors.count; i++) {
         const struct msg_factor_result *f = &x->factors.at[i];
@@ -282,16 +292,19 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
     bool found = false, asked = false;
     (void)ret_exit;
     TRY(cli_value(text_hex(g->words.at[0], "ID", id, sizeof(id), err), err));
+
     for (size_t i = 0; i < c->node_count; i++) {
         const struct client_node *n = &c->nodes[i];
         struct message question = {.type = MESSAGE_EXPLAIN_GET, .explain_get = {.denial_id = BYTES_OF(id)}};
         struct message *answer = NULL;
         if (!node_access_exists(n) || (g->node != NULL && strcmp(g->node, n->node) != 0))
             continue;
+
         int rc = node_access_ask(n, &question, MESSAGE_EXPLAIN, &answer, err);
         asked = asked || rc == 0 || rc == ERR_NOT_FOUND;
         if (rc != 0)
             continue;
+
         found = true;
         if (j != NULL)
             rc = put_explain(j, g, n->node, &answer->explain, err);
@@ -300,6 +313,7 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
         message_free(answer);
         TRY(rc);
     }
+
     if (found)
         return 0;
     if (node_access_was_refused())
@@ -308,6 +322,7 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
         return err_set(err, ERR_NOT_FOUND,
                        "no node that answers has a record of that denial for one of your secrets; an auditor can see "
                        "the others");
+
     if (node_access_is_connected())
         return err_set(err, asked ? ERR_NOT_FOUND : ERR_UNAVAILABLE, "%s",
                        asked ? "no node that answers has a record of that denial" : "no node answers");

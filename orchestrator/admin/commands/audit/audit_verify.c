@@ -1,4 +1,5 @@
-/* audit_verify: enfilade audit verify: exported ledgers recomputed, and the nodes' own logs before their copies. */
+/* audit_verify: `enfilade audit verify`, which recomputes exported logs, or the nodes' own logs and then their copies.
+ */
 #include "common/base/clock.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/admin.h"
@@ -12,7 +13,7 @@
 
 /* ---- one exported ledger */
 
-/* Whose log a folder holds: its checkpoint's origin. buf_done(ret_note), also after an error. */
+/* Finds the log that the directory's checkpoint names. Call buf_done(ret_note) afterwards, also after an error. */
 static int log_owner(const struct verifying *v, const char *folder, struct buf *ret_note, const struct audit_log **ret,
                      struct err *err)
 {
@@ -21,8 +22,10 @@ static int log_owner(const struct verifying *v, const char *folder, struct buf *
     int n = snprintf(path, sizeof(path), "%s/checkpoint", folder);
     if (n < 0 || (size_t)n >= sizeof(path))
         return err_set(err, ERR_USAGE, "path too long");
+
     TRY(file_read(path, NOTE_MAX, ret_note, err)); /* longer than any checkpoint: an altered one is judged */
     TRY(checkpoint_peek(buf_view(ret_note), &c, err));
+
     if (audit_trust_find(&v->trust, c.origin, ret, NULL) == 0)
         return 0;
     return err_set(err, ERR_NOT_FOUND, "%s: no %s has the log %s", folder,
@@ -48,6 +51,7 @@ static void print_failure(FILE *out, const char *node, const struct err *err)
         result = "NOT CONFIRMED";
     else if (err->code == ERR_UNAVAILABLE)
         result = "NOT READ";
+
     while (strncmp(text, node, len) == 0 && strncmp(text + len, ": ", 2) == 0)
         text += len + 2;
     (void)fprintf(out, "%s: %s: %s\n", node, result, text);
@@ -117,7 +121,7 @@ static void on_place(void *arg, const struct tiles_place *place, bool is_first)
     progress_report("verifying", f->name, place->range.size, f->report->checkpoint.size);
 }
 
-/* is_kept false: the folder is gone after this run. */
+/* Without is_kept, the directory is deleted after this run, so no progress is saved. */
 static int verify_tiles(struct verifying *v, const char *folder, bool is_kept, const struct audit_log *log,
                         struct bytes note, struct tiles_report *ret, struct err *err)
 {
@@ -127,11 +131,13 @@ static int verify_tiles(struct verifying *v, const char *folder, bool is_kept, c
     struct tiles_place from;
     is_kept = is_kept && realpath(folder, path) != NULL;
     verify_resume_open(&f.resumed, is_kept ? &v->verified : &nothing, &log->log, is_kept ? path : "", &from);
+
     int rc = tiles_resume(folder, &log->log, &from, on_place, &f, ret, err);
     if (rc == 0 && (log->demanded || verify_state_is_enabled(f.resumed.verified)))
         rc = check_same(note, &ret->checkpoint, err);
     if (rc == 0)
         rc = verify_resume_finish(&f.resumed, note, ret->minimum, err);
+
     if (rc != 0)
         verify_resume_forget(&f.resumed);
     return rc;
@@ -150,6 +156,7 @@ static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
         verifying_worse(v, EXIT_INTERNAL);
         return;
     }
+
     int rc = log_owner(v, folder, &note, &log, &err);
     if (rc == 0)
         rc = verify_tiles(v, folder, is_kept, log, buf_view(&note), r, &err);
@@ -158,10 +165,12 @@ static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
     buf_done(&note);
     if (rc != 0 && err.code == 0)
         err_set(&err, rc, "%s", err_advice_text(rc));
+
     node = bytes_str(log != NULL ? log->log.name : "");
     (void)checkpoint_origin_split(node, &network, &node);
     (void)snprintf(name, sizeof(name), "%.*s", AUDIT_STR(node));
     tell_verdict(v, log != NULL ? name : folder, r, &err);
+
     if (rc == 0)
         coverage_mark_read(&v->coverage, name, r->checkpoint.size);
     else if (rc == ERR_IO || rc == ERR_NOT_FOUND || rc == ERR_CONFIG)
@@ -171,17 +180,19 @@ static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
     free(r);
 }
 
-/* An export cannot be resumed, so a long log is read from its running node. If that finds anything amiss, the export
- * follows: it names the entry. */
+/* An export cannot be resumed, so a long log is read from its running node. Returns false if that is not possible or
+ * finds a fault. The caller then exports the log, which shows the altered entry. */
 static bool verify_long(struct verifying *v, const struct client_node *n, const struct roster_node *author)
 {
     const struct err none = {0};
     struct tiles_report report;
     if (author == NULL || !node_access_exists(n) || !verify_state_is_enabled(&v->verified) || v->verified.rereads_all)
         return false;
+
     struct message *status = node_access_get(n, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
     bool is_long = status != NULL && status->status.tree_size >= VERIFY_STATE_LONG;
     message_free(status);
+
     if (!is_long || !verify_running(v, n, author, &report))
         return false;
     tell_verdict(v, n->node, &report, &none);
@@ -193,12 +204,14 @@ static void verify_node(struct verifying *v, const struct client_node *n)
     const char *tmp = getenv("TMPDIR");
     char folder[PATH_MAX];
     struct err err = {0};
+
     snprintf(folder, sizeof(folder), "%.4000s/enfilade-audit-XXXXXX", tmp != NULL ? tmp : "/tmp");
     if (mkdtemp(folder) == NULL) {
         fprintf(stderr, "enfilade: cannot create a temporary directory for the export of %s\n", n->node);
         verifying_worse(v, EXIT_INTERNAL);
         return;
     }
+
     if (ledger_export(n, folder, "signed", &err) == 0) {
         verify_folder(v, folder, false);
     } else if (err.code != ERR_NOT_FOUND || n->config != NULL) { /* pruned: its copy is read below */
@@ -209,7 +222,7 @@ static void verify_node(struct verifying *v, const struct client_node *n)
     cli_remove_folder(folder);
 }
 
-/* Such a log has no tiles, and is verified through its copies alone. */
+/* A log that continues after a restore has no tiles, and is verified only through its copies. */
 static bool continues_after_gap(const struct verifying *v, const struct message *status)
 {
     const uint64_t index = restore_floor_log_index(restore_floor_of(v->roster->version));
@@ -225,12 +238,14 @@ static void verify_logs(struct verifying *v, const struct client_config *config)
         bool lacks_key = log != NULL && log->author == NULL;
         bool has_no_log = log == NULL && (is_listed || status != NULL);
         if (lacks_key || has_no_log)
-            continue; /* it has no log, or its key is missing, which is reported as a gap */
+            continue; /* a missing key is reported as a gap */
+
         if (continues_after_gap(v, status))
             continue;
         if (!verify_long(v, &config->nodes[i], log != NULL ? log->author : NULL))
             verify_node(v, &config->nodes[i]);
     }
+
     for (size_t i = 0; i < v->coverage.keyed_count; i++)
         verify_copies(v, config, v->coverage.logs[i].author);
 }
@@ -271,10 +286,12 @@ static int verify_nodes(struct verifying *v, const struct history *h, const stru
         verify_logs(v, h->shelf->config);
         tell_gaps(v);
     }
+
     if (v->out != NULL && fclose(v->out) != 0)
         rc = err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
         (void)fwrite(lines, 1, len, stdout);
+
     coverage_done(&v->coverage);
     free(lines);
     free(v->silent);
@@ -302,10 +319,12 @@ static int verify_work(const struct audit_given *g, struct loader *shelf, struct
         return err_set(err, ERR_USAGE, "audit verify: --policy applies to exported directories; name one");
     if (g->without.count > 0 && g->words.count > 0)
         return err_set(err, ERR_USAGE, "audit verify: --without does not apply to exported directories");
+
     TRY(audit_trust_gather(g, shelf, &history, &v.trust, err));
     v.roster = history.roster;
     const char *state = g->state != NULL || shelf->config == NULL ? g->state : shelf->config->state;
     verify_state_open(&v.verified, state, g->all);
+
     for (size_t i = 0; i < g->words.count; i++)
         verify_folder(&v, g->words.at[i], true);
     int rc = 0;
@@ -313,6 +332,7 @@ static int verify_work(const struct audit_given *g, struct loader *shelf, struct
         rc = verify_nodes(&v, &history, &g->without, err);
     if (j == NULL)
         tell_skipped(&v.verified);
+
     audit_trust_done(&v.trust);
     history_done(&history);
     *ret_exit = v.exit_code;

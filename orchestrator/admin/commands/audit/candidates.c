@@ -43,6 +43,7 @@ static void add_secret(struct candidates *c, struct bytes owner, struct bytes id
             return;
     if (all->count == CANDIDATES_MAX || owner.len != ED25519_PUBLIC_LEN || id.len != ENVELOPE_ID_LEN)
         return;
+
     struct candidate one = {BYTES(copy_bytes(c, owner), owner.len), BYTES(copy_bytes(c, id), id.len),
                             copy_bytes(c, operation)};
     if (one.a.p != NULL && one.b.p != NULL)
@@ -113,6 +114,7 @@ static bool add_devices(struct candidates *c, const struct history *h)
     struct err why = {.code = 0};
     if (each_device(c, h, &why) != 0)
         (void)fprintf(stderr, "enfilade: some workloads cannot be identified: %s\n", why.text);
+
     c->device_max = c->devices.count;
     c->devices.at = arena_alloc(&c->memory, c->device_max + 1, sizeof(*c->devices.at));
     c->devices.count = 0;
@@ -140,6 +142,7 @@ bool candidates_match(const char *label, struct bytes salt, struct bytes a, stru
     th_add(t, a);
     th_add(t, b);
     th_finish(t, tried);
+
     return memcmp(tried, hash, HASH_LEN) == 0;
 }
 
@@ -150,6 +153,7 @@ static const struct candidate *find_match(struct candidate_list *all, struct byt
         const struct candidate one = all->at[i];
         if (!candidates_match(all->label, salt, one.a, one.b, hash))
             continue;
+
         memmove(&all->at[1], &all->at[0], i * sizeof(one));
         all->at[0] = one;
         return &all->at[0];
@@ -183,6 +187,7 @@ static int add_found(void *arg, const struct indexed_envelope *e, struct err *er
     enum shelf_outcome outcome;
     const struct document *held = NULL;
     (void)err;
+
     if (c->secrets.count == CANDIDATES_MAX)
         c->secrets.count--; /* drops the least recently used one */
     add_secret(c, BYTES_OF(found->owner), BYTES_OF(found->id), bytes_str(found->operation));
@@ -198,9 +203,11 @@ const struct candidate *candidates_secret(struct candidates *c, struct bytes sal
     struct err why = {.code = 0};
     if (known != NULL || c->name != NULL)
         return known;
+
     if (!c->has_bulk && envelope_index_add(&c->bulk, c->shelf, 0, &why) != 0)
         (void)fprintf(stderr, "enfilade: some secrets cannot be identified: %s\n", why.text);
     c->has_bulk = c->bulk.is_quiet = true; /* the report prints its own progress */
+
     bool is_found = envelope_index_each(&c->bulk, NULL, header_matches, add_found, &trial, &why) > 0;
     return is_found ? find_match(&c->secrets, salt, hash) : NULL;
 }
@@ -212,6 +219,7 @@ struct candidates *candidates_new(const struct history *h, const char *name)
     struct candidates *c = calloc(1, sizeof(*c));
     if (c == NULL)
         return NULL;
+
     c->shelf = shelf;
     c->name = name;
     c->devices.label = "commit-subject";
@@ -221,6 +229,7 @@ struct candidates *candidates_new(const struct history *h, const char *name)
         candidates_free(c);
         return NULL;
     }
+
     shelf_each(shelf->shelf, name != NULL ? add_owners : add_document, c);
     for (size_t i = 0; name == NULL && i < config->operation_count; i++) {
         const struct client_operation *o = &config->operations[i];

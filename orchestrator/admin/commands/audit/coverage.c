@@ -28,6 +28,7 @@ static struct covered_log *add(struct coverage *c, struct bytes name)
         c->is_full = true;
         return NULL;
     }
+
     log = &c->logs[c->count++];
     memcpy(log->name, name.p, name.len);
     log->left_ms = c->unlisted_left_ms;
@@ -98,10 +99,12 @@ static void add_known_to(struct coverage *c, const struct client_node *n, const 
     if (reported->status == NULL)
         return;
     c->may_hold_more = c->may_hold_more || reported->held == NULL;
+
     if (bytes_is(reported->status->status.role, "hsm"))
         add_held(c, reported->status->status.node);
     for (size_t i = 0; reported->held != NULL && i < reported->held->history.logs.count; i++)
         add_held(c, reported->held->history.logs.at[i].node);
+
     struct message *m = node_access_get(n, MESSAGE_AUDIT_GET, MESSAGE_AUDIT, NULL);
     for (size_t i = 0; m != NULL && i < m->audit.peers.count; i++) {
         const struct msg_audit_peer *peer = &m->audit.peers.at[i];
@@ -119,17 +122,21 @@ int coverage_init(struct coverage *c, const struct history *h, const struct cli_
     c->logs = calloc(COVERAGE_LOGS_MAX, sizeof(*c->logs));
     if (c->logs == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     add_roster(c, h->roster, UINT64_MAX);
     for (size_t i = h->rosters.count; i-- > 0;)
         add_roster(c, h->rosters.at[i], i + 1 < h->rosters.count ? h->rosters.at[i + 1]->issued_ms : UINT64_MAX);
     c->keyed_count = c->count;
+
     c->unlisted_left_ms = find_unlisted_left_ms(h);
     if (c->unlisted_left_ms != 0)
         add_revoked(c);
     else
         c->unlisted_left_ms = UINT64_MAX;
+
     for (size_t i = 0; i < config->node_count; i++)
         add_known_to(c, &config->nodes[i], &h->nodes[i]);
+
     /* An author that answers on this host supplies its newest entries itself. */
     for (size_t i = 0; i < config->node_count; i++) {
         struct covered_log *log = coverage_find(c, bytes_str(config->nodes[i].node));
@@ -154,6 +161,7 @@ void coverage_add_entry(struct coverage *c, struct bytes entry)
     bool is_frontier = entry.len >= 2 && entry.p[0] == 0x08 && entry.p[1] == ENTRY_FRONTIER;
     if (!is_frontier || entry_parse(entry, &m, NULL) != 0)
         return;
+
     for (size_t i = 0; i < m->entry.items.count; i++) {
         const struct msg_frontier_item *item = &m->entry.items.at[i];
         struct covered_log *log = add(c, item->node);
@@ -235,6 +243,7 @@ static bool find_gap(const struct coverage *c, const struct covered_log *log, st
                            log->disconnected_from, log->name, log->name, log->read_size);
         return log->disconnected_from != NULL;
     }
+
     if (is_excluded(c, log))
         (void)snprintf(ret->text, sizeof(ret->text), "The log of %s is not covered, as --without allows.", log->name);
     else if (!log->is_read && is_past_retention(c, log))
@@ -251,6 +260,7 @@ bool coverage_next_gap(const struct coverage *c, size_t *position, struct gap *r
     while (*position < c->count)
         if (find_gap(c, &c->logs[(*position)++], ret))
             return true;
+
     if ((*position)++ > c->count || !c->is_full)
         return false;
     *ret = (struct gap){.is_missing = true};

@@ -41,6 +41,7 @@ static bool has_note(struct document *const *all, size_t count, struct bytes not
     uint8_t hash[HASH_LEN];
     if (note_text(note, &text, NULL) != 0)
         return false;
+
     sha256(text, hash);
     return has_hash(all, count, BYTES_OF(hash));
 }
@@ -66,10 +67,12 @@ static int add_roster(struct history *h, struct bytes note, const char *source, 
     const struct loader first = {.shelf = h->first_roots};
     if (first.shelf == NULL || loader_verify(&first, note, source, &d, NULL) != 0)
         TRY(loader_verify(h->shelf, note, source, &d, err));
+
     if (has_hash(r->at, r->count, BYTES_OF(d->hash))) {
         document_unref(d);
         return 0;
     }
+
     struct document **grown = (struct document **)realloc((void *)r->at, (r->count + 1) * sizeof(struct document *));
     if (grown == NULL) {
         document_unref(d);
@@ -118,6 +121,7 @@ static void take_status(struct history *h, struct bytes note, const char *source
         document_unref(d);
         return;
     }
+
     document_unref(h->status);
     h->status = d;
 }
@@ -126,6 +130,7 @@ static void take_inventory(struct history *h, struct bytes note, const char *sou
 {
     if (h->inventory_count == HISTORY_INVENTORIES_MAX || has_note(h->inventories, h->inventory_count, note))
         return;
+
     struct document *d = open_any(h, note, DOCUMENT_INVENTORY);
     if (d == NULL)
         return;
@@ -153,6 +158,7 @@ static void fetch(struct history *h, size_t node, struct msg_document_want *want
         return;
     if (node_access_ask(n, &question, MESSAGE_DOCUMENTS, &answer, NULL) != 0)
         return;
+
     for (size_t i = 0; i < answer->documents.notes.count; i++)
         take(h, answer->documents.notes.at[i].text, n->node);
     message_free(answer);
@@ -180,6 +186,7 @@ static int fetch_first_roots(struct history *h, struct err *err)
     uint8_t hash[HASH_LEN];
     if (remote == NULL || !remote_config_first_root(remote->config_path, hash))
         return 0;
+
     if (shelf_new(remote->network, hash, &h->first_roots) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     for (size_t i = 0; i < h->shelf->config->node_count; i++) {
@@ -200,6 +207,7 @@ static void fetch_past_rosters(struct history *h, size_t node)
             take_roster(h, page->history.rosters.at[i].text, n->node);
         if (page != h->nodes[node].held)
             message_free(page);
+
         question.history_get.skip += count;
         if (count == 0 || question.history_get.skip >= ROSTERS_MAX)
             return;
@@ -247,6 +255,7 @@ static void check_roster(struct history *h, size_t node)
     const struct msg_document_version *roster = listed(h, node, DOCUMENT_ROSTER);
     if (roster == NULL || has_hash(h->rosters.at, h->rosters.count, roster->hash))
         return;
+
     bool may_be_newer = h->roster == NULL || roster->version >= h->roster->version;
     bool has_unknown_root = root != NULL && !is_on_shelf(h, root);
     if (may_be_newer || has_unknown_root)
@@ -272,10 +281,12 @@ int history_load(struct loader *shelf, struct history *ret, struct err *err)
     *h = (struct history){.shelf = shelf, .nodes = calloc(node_count + 1, sizeof(*h->nodes))};
     if (h->nodes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     if (shelf_last_status(shelf->shelf) != NULL)
         take_status(h, shelf_last_status(shelf->shelf)->note, "");
     for (size_t i = 0; i < node_count; i++)
         query_node(h, i);
+
     TRY(fetch_first_roots(h, err));
     TRY(add_stored_rosters(h, err));
     for (size_t i = 0; i < node_count; i++) {
@@ -283,11 +294,13 @@ int history_load(struct loader *shelf, struct history *ret, struct err *err)
         fetch_newest(h, i, DOCUMENT_STATUS, take_status);
         fetch_past_rosters(h, i);
     }
+
     if (h->rosters.count > 1)
         qsort((void *)h->rosters.at, h->rosters.count, sizeof(struct document *), by_issue);
     for (size_t i = h->rosters.count; i-- > 0;)
         take_on_shelf(h, h->rosters.at[i]->note, "roster"); /* the shelf decides which one is current */
     h->roster = shelf_find(shelf->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+
     for (size_t i = 0; i < node_count; i++)
         check_roster(h, i);
     if (h->roster == NULL)
@@ -322,6 +335,7 @@ static void fetch_parts(struct history *h, size_t node, const struct parts *part
         for (size_t i = 0; i < count; i++)
             wants[i] = (struct msg_document_want){bytes_str(document_type_name(DOCUMENT_INVENTORY)),
                                                   bytes_str(PARTS_WANT), BYTES(hashes[i], HASH_LEN)};
+
         before = parts->count + parts->held;
         fetch(h, node, wants, count, take_part);
     }
@@ -333,6 +347,7 @@ static void fetch_inventory(struct history *h, size_t node)
     const size_t before = h->inventory_count;
     if (v == NULL || has_hash(h->inventories, h->inventory_count, v->hash))
         return;
+
     fetch_newest(h, node, DOCUMENT_INVENTORY, take_inventory);
     if (h->inventory_count > before)
         fetch_parts(h, node, h->inventories[h->inventory_count - 1]->parts);
@@ -365,6 +380,7 @@ static void read_inventories(struct history *h)
     if (held != NULL && h->inventory_count < HISTORY_INVENTORIES_MAX &&
         !has_hash(h->inventories, h->inventory_count, BYTES_OF(held->hash)))
         h->inventories[h->inventory_count++] = document_ref(held);
+
     if (loader_list(h->shelf, DOCUMENT_INVENTORY, &folder, NULL) == 0)
         for (size_t i = folder.count; i-- > 0;)
             take_inventory(h, buf_view(&folder.at[i]->note), folder.at[i]->path);
@@ -389,6 +405,7 @@ void history_load_names(struct history *h)
         fetch_inventory(h, i);
         fetch_secrets(h, i);
     }
+
     read_inventories(h);
     for (size_t i = 0; i < h->shelf->config->node_count; i++)
         check_inventory(h, i);
@@ -402,6 +419,7 @@ void history_done(struct history *h)
     }
     for (size_t i = 0; i < h->inventory_count; i++)
         document_unref(h->inventories[i]);
+
     free(h->nodes);
     shelf_free(h->first_roots);
     document_unref(h->status);

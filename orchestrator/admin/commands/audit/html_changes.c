@@ -23,11 +23,13 @@ void html_changes(const struct secret_changes *s, struct buf *out)
 {
     if (s->count == 0)
         return;
+
     buf_str(out, "<h2 id=\"changes\">Puts and removals</h2>\n");
     if (s->count > ROWS_MAX)
         buf_printf(out,
                    "<p class=\"unfinished\">Only the newest %u are listed. For others, use --secret or --until.</p>\n",
                    ROWS_MAX);
+
     buf_str(out, "<table class=\"changes\"><tr><th>time</th><th>secret</th><th>action</th><th>signed by</th></tr>\n");
     for (size_t i = 0; i < s->count && i < ROWS_MAX; i++)
         put_row(&s->at[i], out);

@@ -40,6 +40,7 @@ static void put_logs(const struct walk_history *c, struct buf *o)
         buf_str(o, ": <span class=\"granted\">grants</span>, <span class=\"refused\">denials</span>, and other entries "
                    "in grey, such as starts and new documents.</p>\n");
     }
+
     buf_str(o, "<table class=\"lanes\">\n");
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         const struct log_source *s = &c->source[i];
@@ -50,6 +51,7 @@ static void put_logs(const struct walk_history *c, struct buf *o)
             put_timeline(s, o);
         buf_printf(o, "%s</td></tr>\n", c->coverage.logs[i].left_ms != UINT64_MAX ? "; removed from the roster" : "");
     }
+
     for (size_t i = c->coverage.keyed_count; i < c->coverage.count; i++)
         buf_printf(o, "<tr><td>%s</td><td><span class=\"bad\">not read: its key is not known</span></td></tr>\n",
                    c->coverage.logs[i].name);
@@ -66,6 +68,7 @@ static size_t put_mirror_rows(struct buf *o, const char *node, const struct msg_
         const struct msg_audit_peer *v = &a->peers.at[i];
         uint64_t lag = v->size > v->held ? v->size - v->held : 0;
         bool is_ok = bytes_is(v->state, "connected") || bytes_is(v->state, "gone");
+
         buf_printf(o, "<tr><td>%s</td><td>", node);
         html_bytes(o, v->node);
         buf_printf(o, "</td><td class=\"%s\">", is_ok ? "good" : "bad");
@@ -82,6 +85,7 @@ static void put_mirrors(const struct client_config *config, struct buf *o)
     struct buf rows;
     size_t problem_count = 0;
     buf_init(&rows, o->max);
+
     for (const struct client_node *n = config->nodes; n < config->nodes + config->node_count; n++) {
         struct message question = {.type = MESSAGE_AUDIT_GET}, *answer = NULL;
         struct err err = {0};
@@ -99,6 +103,7 @@ static void put_mirrors(const struct client_config *config, struct buf *o)
         }
         message_free(answer);
     }
+
     const char *summary = "><summary>The nodes on this host mirror no logs.";
     if (problem_count > 0)
         summary = " open><summary class=\"bad\">Not all are connected.";
@@ -125,6 +130,7 @@ static void fork_row(struct buf *o, const struct audit_trust *trust, struct byte
         rc = audit_trust_node(trust, author, &log, &err);
     if (rc == 0)
         rc = fork_verify(fork, &log->log, &f, &err);
+
     buf_printf(o, "<tr><td>%s</td><td class=\"bad\">", holder);
     if (rc != 0) {
         html_text(o, err.text);
@@ -151,6 +157,7 @@ static size_t put_forks(const struct client_config *config, const struct audit_t
         struct err err = {0};
         if (!node_access_exists(n) || node_access_ask(n, &question, MESSAGE_FORKS, &answer, &err) != 0)
             continue;
+
         for (size_t k = 0; k < answer->forks.forks.count; k++) {
             if (count++ == 0)
                 buf_str(o, "<tr><th>reported by</th><th>forked node</th><th>proof</th></tr>\n");
@@ -158,6 +165,7 @@ static size_t put_forks(const struct client_config *config, const struct audit_t
         }
         message_free(answer);
     }
+
     buf_printf(o, "</table>\n<p class=\"%s\">%s</p>\n", count > 0 ? "bad" : "good",
                count > 0 ? "A node that has forked its log stays frozen." : "None is known.");
     return count;

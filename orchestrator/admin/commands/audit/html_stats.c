@@ -43,20 +43,25 @@ static void timeline(const struct walk_history *c, struct buf *out)
     uint64_t from_ms = c->stats.from_ms, to_ms = c->stats.to_ms, most = 1;
     const struct time_step *step = walk_history_steps;
     struct outcome_counts column[COLUMNS_MAX] = {0};
+
+    /* Choose the finest resolution at which all walks fit into the columns. */
     while (step + 1 < walk_history_steps + TIME_STEP_COUNT &&
            walk_history_slot(to_ms, step->ms) - walk_history_slot(from_ms, step->ms) >= COLUMNS_MAX)
         step++;
     uint64_t last = walk_history_slot(to_ms, step->ms), count = last - walk_history_slot(from_ms, step->ms) + 1;
     count = min_u64(max_u64(count, COLUMNS_MAX / 4), COLUMNS_MAX);
     enum html_time form = step->ms < DAY_MS ? HTML_DATE_TIME : HTML_DAY;
+
     for (uint64_t back = 0; back < count; back++) {
         column[back] = walk_history_counts_at(c->stats.column[step - walk_history_steps], COLUMNS_MAX, last - back);
         most = max_u64(most, column[back].all);
     }
+
     buf_printf(out, "<h2 id=\"time\">Timeline</h2>\n<p class=\"dim\">Walks per %s; the tallest column has ",
                step->name);
     html_number(out, most);
     buf_str(out, ".</p>\n<div class=\"columns\">");
+
     for (uint64_t back = count; back-- > 0;) {
         const struct outcome_counts *t = &column[back];
         buf_str(out, "<div title=\"");
@@ -66,6 +71,7 @@ static void timeline(const struct walk_history *c, struct buf *out)
         bars(out, t, "height", most);
         buf_str(out, "</div>");
     }
+
     buf_str(out, "</div>\n<p class=\"axis\">");
     for (uint64_t part = 0; part <= 2; part++) {
         buf_str(out, "<span>");
@@ -86,6 +92,7 @@ static void weeks(const struct walk_history *c, struct buf *out)
     const uint64_t last = walk_history_slot(c->stats.to_ms, WEEK_MS);
     for (size_t i = 0; i < WEEKS_MAX; i++)
         most = max_u64(most, c->stats.week[i].all);
+
     buf_printf(out, "<section><h2 id=\"weeks\">By week</h2>\n%s", head);
     for (uint64_t back = 0; back < WEEKS_MAX && back <= last; back++) {
         const struct outcome_counts t = walk_history_counts_at(c->stats.week, WEEKS_MAX, last - back);
@@ -95,6 +102,7 @@ static void weeks(const struct walk_history *c, struct buf *out)
         if (count == WEEKS_OPEN)
             buf_printf(out, "</table><details><summary>earlier weeks</summary>%s", head);
         count++;
+
         buf_str(out, "<tr><td>");
         html_time(out, HTML_WEEK, monday_ms);
         buf_str(out, "</td><td>");
@@ -106,6 +114,7 @@ static void weeks(const struct walk_history *c, struct buf *out)
         bars(out, &t, "width", most);
         buf_str(out, "</div></td></tr>\n");
     }
+
     buf_printf(out, "</table>%s</section>\n", count > WEEKS_OPEN ? "</details>" : "");
 }
 
@@ -116,6 +125,8 @@ static void reasons(const struct walk_history *c, struct buf *out)
     struct denial_stats all[CODES_MAX];
     memcpy(all, c->stats.reason, sizeof(all));
     buf_str(out, "<section><h2 id=\"denials\">Denials</h2>\n");
+
+    /* Each round prints the most frequent code that is left. */
     for (bool is_first = true;; is_first = false) {
         unsigned top = 0;
         for (unsigned code = 1; code < CODES_MAX; code++)
@@ -124,6 +135,7 @@ static void reasons(const struct walk_history *c, struct buf *out)
             buf_printf(out, "%s</section>\n", is_first ? "<p class=\"dim\">None.</p>" : "</table>");
             return;
         }
+
         if (is_first)
             buf_str(out, "<table><tr><th class=\"n\">count</th><th>code</th><th>meaning</th><th>last</th></tr>\n");
         buf_str(out, "<tr>");

@@ -73,12 +73,14 @@ static void find_choices(struct listing *l, enum kind kind, struct choice *all)
     for (size_t i = 0; i < l->count; i++)
         all[i] = (struct choice){name_of(&l->walks->walk_records[i], kind), 1};
     qsort(all, l->count, sizeof(*all), by_name);
+
     for (size_t i = 0; i < l->count; i++) {
         if (count > 0 && by_name(&all[count - 1], &all[i]) == 0)
             all[count - 1].count++;
         else
             all[count++] = all[i];
     }
+
     qsort(all, count, sizeof(*all), by_count);
     l->is_cut = l->is_cut || count > CHOICES_MAX;
     l->choice_count[kind] = min_size(count, CHOICES_MAX);
@@ -94,6 +96,7 @@ static void put_choices(const struct listing *l)
         for (size_t i = 0; i < l->choice_count[k]; i++)
             buf_printf(out, ".choices:has(#%c%zu:checked)+.list .w:not(.%c%zu){display:none}\n", kinds[k].letter, i,
                        kinds[k].letter, i);
+
     buf_str(out, "</style><section><div class=\"choices\">");
     for (enum kind k = 0; k < KIND_COUNT; k++) {
         buf_printf(out, "<label>%s <select id=\"%s\"><option>all</option>", kinds[k].name, kinds[k].name);
@@ -106,6 +109,7 @@ static void put_choices(const struct listing *l)
         }
         buf_str(out, "</select></label>\n");
     }
+
     if (l->is_cut)
         buf_printf(out, "<span class=\"dim\">Only the %u most frequent values are offered.</span>", CHOICES_MAX);
     buf_str(out, "</div>\n");
@@ -201,6 +205,7 @@ static void put_input(const struct walk_record *p, struct buf *out)
     if (!p->has_input && p->envelope != NULL && p->envelope->envelope.key.use != KEY_USE_NONE)
         buf_printf(out, "<p>The envelope names a key to <b>%s</b> with. Its input is not known.</p>",
                    context_use_name(p->envelope->envelope.key.use));
+
     if (p->input.use == KEY_USE_NONE)
         return;
     if (p->input.use == KEY_USE_SIGN)
@@ -219,12 +224,14 @@ static void put_entries(const struct walk_history *c, const struct walk_record *
         buf_hex(out, BYTES_OF(p->events[0]->walk_id));
         buf_str(out, "</code> ");
     }
+
     for (size_t i = 0; i < p->event_count; i++) {
         const struct log_event *e = p->events[i];
         buf_printf(out, "%s%s %" PRIu64 " <span class=\"%s\">%s%s%s</span>", i > 0 ? " &rarr; " : "",
                    walk_history_node(c, e), e->index, e->type == ENTRY_DENY ? "bad" : "good", entry_type_name(e->type),
                    e->code != 0 ? " " : "", e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "");
     }
+
     if (p->address != NULL) {
         buf_str(out, ", requested from ");
         html_text(out, p->address);
@@ -243,10 +250,12 @@ static void put_row(const struct listing *l, const struct walk_record *p)
     buf_str(out, " </time>");
     html_time(out, HTML_CLOCK, p->events[0]->time_ms);
     buf_str(out, "</td>");
+
     put_name(out, reader_of(p));
     put_secret(p, out);
     put_name(out, p->operation);
     buf_printf(out, "<td class=\"%s\">%s</td><td>", outcome, outcome);
+
     if (p->has_false_details)
         buf_str(out, "<p class=\"bad\"><b>FALSE DETAILS</b>: what a node has stored does not match the logs.</p>");
     if (p->device != NULL && p->subject != NULL) {
@@ -254,11 +263,13 @@ static void put_row(const struct listing *l, const struct walk_record *p)
         html_text(out, p->subject);
         buf_str(out, "</code></p>");
     }
+
     put_input(p, out);
     if (p->denial != NULL)
         put_denial(l->walks, p, out);
     if (p->outcome == OUTCOME_UNFINISHED)
         buf_str(out, "<p>No node refused, but the workload got too few shares to open the secret.</p>");
+
     for (const struct walk_build *b = p->builds; b != NULL; b = b->next)
         put_build(b, out);
     if (p->approvers != NULL)
@@ -297,6 +308,7 @@ static size_t put_section(const struct listing *l, size_t first)
     size_t count = 0;
     for (; count < SECTION_MAX && first + count < l->count && day_of(&p[count]) == day_of(p); count++)
         tally[p[count].outcome]++;
+
     buf_printf(out, "<details%s><summary><b>", first < OPEN_ROWS ? " open" : "");
     html_time(out, HTML_LONG_DAY, p->events[0]->time_ms);
     buf_str(out, "</b><span class=\"dim\">");
@@ -306,6 +318,7 @@ static size_t put_section(const struct listing *l, size_t first)
     buf_str(out, "</span><span class=\"tally\">");
     html_tally(out, tally);
     buf_str(out, "</span></summary>\n<table>\n");
+
     for (size_t i = 0; i < count; i++)
         put_row(l, &p[i]);
     buf_str(out, "</table></details>\n");
@@ -320,23 +333,27 @@ int html_walks(const struct walk_history *c, struct buf *out, struct err *err)
         buf_str(out, "<p class=\"dim\">None.</p>\n");
         return 0;
     }
+
     struct choice *all = calloc(l.count, sizeof(*all));
     if (all == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     for (enum kind k = 0; k < KIND_COUNT; k++)
         find_choices(&l, k, all);
     free(all);
+
     if (l.count < c->stats.total.all) {
         buf_str(out, "<p class=\"unfinished\">Only the newest ");
         html_number(out, l.count);
         buf_str(out, " are listed. For others, use --count, --until or another filter.</p>\n");
     }
+
     put_choices(&l);
     buf_str(out, "<div class=\"list\"><table><tr><th>time</th><th>workload or subject</th>"
                  "<th>secret</th><th>operation</th><th>outcome</th>"
                  "<th>details, walk id, and each node's log entry</th></tr></table>\n");
     for (size_t i = 0; i < l.count;)
         i += put_section(&l, i);
+
     buf_str(out,
             "</div></section>\n<p class=\"dim\">Names, uses and inputs come from the salts stored by the nodes "
             "that were asked. A workload that is not enrolled is shown by its token's subject or its build.</p>\n");

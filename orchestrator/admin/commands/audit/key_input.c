@@ -11,12 +11,15 @@ static bool is_of_walk(const struct msg_key_input *k, const struct msg_link_body
     uint8_t sid[HASH_LEN], computed[WALK_ID_LEN];
     if (k->device_key.len != HASH_LEN || k->client_nonce.len != NONCE_LEN)
         return false;
+
     memcpy(f.eid, link->eid.p, HASH_LEN);
     memcpy(f.client_key_hash, k->device_key.p, HASH_LEN);
     memcpy(f.client_nonce, k->client_nonce.p, NONCE_LEN);
     sha256(k->chain, f.chain_hash);
     context_sid(&f, sid);
     context_walk_id(sid, computed);
+
+    /* The walk's id depends on the chain, so a node cannot show a chain with another input. */
     return bytes_equal(link->chain_hash, BYTES_OF(f.chain_hash)) && bytes_equal(link->sid, BYTES_OF(sid)) &&
            memcmp(computed, walk_id, WALK_ID_LEN) == 0;
 }

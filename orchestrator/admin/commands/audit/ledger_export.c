@@ -1,4 +1,4 @@
-/* ledger_export: by program, or entry by entry over the control socket. */
+/* ledger_export: exports a log by running enfilade-node, or by fetching its entries from the running node. */
 #include "orchestrator/admin/commands/audit/ledger_export.h"
 #include "common/base/subprocess.h"
 #include "common/ledger/checkpoint_set.h"
@@ -49,6 +49,7 @@ static int fetch_page(struct fetching *f, uint64_t from)
     struct message question = {.type = MESSAGE_ENTRIES_GET, .entries_get = {.from = from, .count = FETCH_COUNT}};
     message_free(f->page);
     f->page = NULL;
+
     TRY(node_access_ask(f->node, &question, MESSAGE_ENTRIES, &f->page, &f->err));
     if (f->page->entries.from != from || f->page->entries.entries.count == 0)
         return err_set(&f->err, ERR_INTEGRITY, "the node did not return entry %llu", (unsigned long long)from);
@@ -63,13 +64,14 @@ static int read_entry(void *arg, uint64_t index, struct bytes *ret_view)
     if (f->page == NULL || index - f->page->entries.from >= f->page->entries.entries.count)
         TRY(fetch_page(f, index));
     *ret_view = f->page->entries.entries.at[index - f->page->entries.from].entry;
+
     merkle_leaf(*ret_view, leaf);
     merkle_range_append(&f->range, leaf, on_node, f);
     progress_report("exporting", f->node->node, index, f->size);
     return f->err.code;
 }
 
-/* A node of release 0.1 knows no HeadsGet: it gives its newest signed checkpoint with its entries. */
+/* A node of release 0.1 does not know HeadsGet, and sends its newest signed checkpoint with its entries. */
 static int fetch_newest(void *arg, struct checkpoint_set *ret, struct err *err)
 {
     const struct client_node *node = *(const struct client_node **)arg;
@@ -77,6 +79,7 @@ static int fetch_newest(void *arg, struct checkpoint_set *ret, struct err *err)
     struct message *answer = NULL;
     TRY(node_access_ask(node, &question, MESSAGE_ENTRIES, &answer, err));
     uint64_t minimum = answer->entries.from;
+
     struct message *heads = node_access_get(node, MESSAGE_HEADS_GET, MESSAGE_HEADS, NULL);
     buf_put(&ret->note[CHECKPOINT_SET_SIGNED], answer->entries.checkpoint);
     if (heads != NULL) {
@@ -86,6 +89,7 @@ static int fetch_newest(void *arg, struct checkpoint_set *ret, struct err *err)
     }
     message_free(heads);
     message_free(answer);
+
     if (minimum > 0)
         return err_set(err, ERR_NOT_FOUND,
                        "the log is pruned below entry %llu: only enfilade-node export can export it; name the node's "
@@ -104,6 +108,7 @@ static int export_running(const struct client_node *node, const char *folder, en
     struct checkpoint_set newest;
     struct checkpoint head = {.size = 0};
     struct bytes note = BYTES_NONE;
+
     checkpoint_set_init(&newest);
     int rc = checkpoint_set_choose(&source, until, &newest, &note, &head, err);
     f.size = head.size;
@@ -113,6 +118,7 @@ static int export_running(const struct client_node *node, const char *folder, en
         rc = err_set(err, f.err.code, "%s", f.err.text);
     if (rc == 0)
         rc = checkpoint_set_write(&newest, folder, head.size, err);
+
     for (unsigned i = 0; i < TILE_LEVELS; i++)
         leaves_done(&f.level[i]);
     message_free(f.page);
@@ -128,7 +134,7 @@ static int export_stored(const char *config, const char *folder, const char *unt
     return subprocess_run(words, NULL, err);
 }
 
-/* Then it alone may open its store, not even root. */
+/* A node that runs as another user is the only one that may open its store. Not even root may do that. */
 static bool runs_as_another(const struct client_node *node)
 {
     struct stat st;
@@ -143,13 +149,17 @@ int ledger_export(const struct client_node *node, const char *folder, const char
     if (node->config == NULL && !node_access_exists(node))
         return err_set(err, ERR_CONFIG, "client.yaml names neither a control socket nor a node.yaml for %s",
                        node->node);
+
     TRY(tiles_make_folder(folder, err));
+
+    /* Try each way in turn, until one works. */
     if (runs_as_another(node) && export_running(node, folder, kind, NULL) == 0)
         return 0;
     if (node->config != NULL && export_stored(node->config, folder, until, &stored) == 0)
         return 0;
     if (node_access_exists(node) && export_running(node, folder, kind, &running) == 0)
         return 0;
+
     if (running.code == ERR_INTEGRITY || (running.code == ERR_NOT_FOUND && node->config == NULL))
         return err_set(err, running.code, "%s", running.text);
     return err_set(err, ERR_UNAVAILABLE, "%s: %s%s%s", node->node, stored.text,

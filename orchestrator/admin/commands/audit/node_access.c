@@ -31,6 +31,7 @@ int node_access_open(struct loader *l, const struct cli_list *without, struct er
         return 0;
     if (l->sync_error.code == ERR_REFUSED)
         return err_set(err, ERR_REFUSED, "%s", l->sync_error.text);
+
     const size_t most = c->node_count + r->count + 1;
     struct client_node *nodes = realloc(c->nodes, most * sizeof(*nodes));
     if (nodes != NULL) {
@@ -39,6 +40,7 @@ int node_access_open(struct loader *l, const struct cli_list *without, struct er
     }
     if (session.failures == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < r->count; i++) {
         if (!r->nodes[i]->is_voter || is_listed(c, without, r->nodes[i]->name))
             continue;
@@ -46,6 +48,7 @@ int node_access_open(struct loader *l, const struct cli_list *without, struct er
         *n = (struct client_node){.control = NULL};
         memcpy(n->node, r->nodes[i]->name, sizeof(n->node));
     }
+
     session.remote = r;
     session.config = c;
     return 0;
@@ -88,10 +91,12 @@ int node_access_ask(const struct client_node *n, const struct message *question,
         return control_ask(n->control, question, expected, ret_answer, err);
     if (!node_access_exists(n))
         return err_set(err, ERR_CONFIG, "no control socket of '%s' is configured", n->node);
+
     struct err *failure = &session.failures[n - session.config->nodes], why = *failure;
     int rc = why.code;
     if (rc == 0)
         rc = remote_ask(session.remote, remote_find(session.remote, n->node), question, expected, ret_answer, &why);
+
     if (rc == ERR_UNAVAILABLE || rc == ERR_DEADLINE)
         *failure = why;
     session.was_refused = session.was_refused || rc == ERR_REFUSED;

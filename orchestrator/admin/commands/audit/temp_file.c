@@ -26,6 +26,7 @@ static int create_file(struct temp_file *s, struct err *err)
     int fd = mkostemp(path, O_CLOEXEC);
     if (fd < 0)
         return io_error(err);
+
     (void)unlink(path);
     s->file = fdopen(fd, "w");
     if (s->file != NULL)
@@ -40,6 +41,7 @@ int temp_file_append(struct temp_file *s, struct bytes data, struct err *err)
 {
     if (s->file == NULL)
         TRY(create_file(s, err));
+
     s->has_failed = s->has_failed || fwrite(data.p, 1, data.len, s->file) != data.len;
     if (s->has_failed)
         return io_error(err);

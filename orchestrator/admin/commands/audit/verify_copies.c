@@ -47,6 +47,7 @@ static void compare_before(struct reading *r)
     struct copies *c = r->copies;
     struct merkle_range first = c->base;
     r->has_met = true;
+
     while (first.size < r->place.range.size)
         merkle_range_append(&first, c->leaves.at[first.size - c->base.size], NULL, NULL);
     r->differs_before = memcmp(first.hash, r->place.range.hash, (size_t)first.count * HASH_LEN) != 0;
@@ -58,8 +59,10 @@ static int compare_leaf(struct reading *r, uint64_t index, const uint8_t leaf[HA
     struct copies *c = r->copies;
     if (c->leaf_count == 0)
         c->base = r->place.range;
+
     if (index < c->base.size || index - c->base.size > c->leaf_count || r->differs)
         return 0; /* the root covers it */
+
     if (!r->has_met)
         compare_before(r);
     if (index - c->base.size == c->leaf_count) { /* further than any copy before */
@@ -67,6 +70,7 @@ static int compare_leaf(struct reading *r, uint64_t index, const uint8_t leaf[HA
         memcpy(c->leaves.at[c->leaf_count++], leaf, HASH_LEN);
         return 0;
     }
+
     memcpy(r->there, c->leaves.at[index - c->base.size], HASH_LEN);
     r->differs = memcmp(r->there, leaf, HASH_LEN) != 0;
     if (r->differs) {
@@ -86,12 +90,14 @@ static int read_leaf(void *arg, uint64_t index, struct bytes entry, struct err *
             r->place.said = 0;
         r->has_begun = true;
     }
+
     merkle_leaf(entry, leaf);
     coverage_add_entry(r->copies->coverage, entry);
     if (!r->copies->is_alone)
         TRY(compare_leaf(r, index, leaf, err));
     merkle_range_append(&r->place.range, leaf, NULL, NULL);
     TRY(pruned_said(entry, &r->place.said, err));
+
     if (r->copy.note.len > 0 && !r->differs && !r->differs_before)
         verify_resume_step(&r->resumed, &r->place, r->copy.size);
     progress_report("verifying", r->name, index, r->copy.size);
@@ -111,18 +117,22 @@ static int check_copy(struct reading *r, struct err *err)
         return err_set(err, ERR_INTEGRITY, "entry %" PRIu64 " differs from the copy at %s: leaf hash %s here, %s there",
                        r->index, o->first, b, a);
     }
+
     if (note.len > 0)
         TRY(checkpoint_open(note, &o->author->log, &c, err));
     r->signed_size = c.size;
     r->incomplete = note.len > 0 ? r->place.range.size < c.size : r->place.range.size > 0;
     if (r->incomplete || note.len == 0)
         return 0;
+
     merkle_range_root(&r->place.range, root);
     hex_encode(BYTES_OF(c.root), a);
     hex_encode(BYTES_OF(root), b);
     if (memcmp(root, c.root, HASH_LEN) != 0)
         return err_set(err, ERR_INTEGRITY, "root at size %" PRIu64 ": signed %s, recomputed %s%s", c.size, a, b,
                        o->verified->skipped > 0 || r->resumed.from > 0 ? "; --all names the entry" : "");
+
+    /* Without this check, a node could hide its older entries by claiming that they were pruned. */
     if (r->copy.minimum > r->place.said)
         return err_set(err, ERR_INTEGRITY,
                        "entries 0 to %" PRIu64 " are missing, and no PRUNE entry of this log accounts for them",
@@ -141,16 +151,20 @@ static int read_copy(struct copies *c, const struct client_node *holder, struct 
     (void)snprintf(r->name, sizeof(r->name), "%s%s%s", c->author->name, c->is_alone ? "" : " at ",
                    c->is_alone ? "" : holder->node);
     verify_resume_open(&r->resumed, c->verified, &c->author->log, r->name, &r->place);
+
     int rc = audit_read(holder, c->author->name, read_leaf, r, &r->copy, err);
     if (rc == 0)
         rc = check_copy(r, err);
     buf_done(&r->copy.note);
+
     if (rc != 0 && err_exit(rc) == EXIT_INTEGRITY)
         verify_resume_forget(&r->resumed);
+
     if (rc != 0 || r->incomplete)
         c->leaf_count = count;
     else if (c->first == NULL && r->place.range.size > 0)
         c->first = holder->node;
+
     if (rc == 0 && !r->incomplete && r->signed_size > 0)
         coverage_mark_read(c->coverage, c->author->name, r->signed_size);
     return rc;
@@ -164,6 +178,7 @@ bool verify_running(struct verifying *v, const struct client_node *node, const s
     struct err err = {0};
     if (read_copy(&c, node, &r, &err) != 0 || r.incomplete || r.signed_size == 0)
         return false;
+
     *ret =
         (struct tiles_report){.checkpoint.size = r.signed_size, .minimum = r.copy.minimum, .resumed = r.resumed.from};
     merkle_range_root(&r.place.range, ret->checkpoint.root);
@@ -233,14 +248,17 @@ static void verify_copy(struct verifying *v, const struct client_config *config,
     bool *silent = &v->silent[holder - config->nodes];
     if (*silent)
         return;
+
     struct reading r;
     struct err err = {0};
     int rc = read_with_retries(c, holder, &r, &err);
+
     *silent = rc != 0 && rc != ERR_NOT_FOUND && err_exit(rc) != EXIT_INTEGRITY;
     if (*silent)
         print_unreachable(v, holder->node, &err);
     else if (rc != ERR_NOT_FOUND) /* ERR_NOT_FOUND: a configuration server, or a node with no copy yet */
         print_copy(v, holder->node, &r, &err);
+
     if (rc != 0 && rc != ERR_NOT_FOUND)
         verifying_worse(v, (int)err_exit(rc));
 }
@@ -252,6 +270,7 @@ void verify_copies(struct verifying *v, const struct client_config *config, cons
     const struct client_node *own = audit_node(config, author->name);
     if (own != NULL && node_access_exists(own))
         verify_copy(v, config, own, &c);
+
     for (size_t i = 0; i < config->node_count; i++) {
         const struct client_node *n = &config->nodes[i];
         const struct roster_node *r = roster_find(v->roster, bytes_str(n->node));
@@ -259,6 +278,7 @@ void verify_copies(struct verifying *v, const struct client_config *config, cons
         if (n != own && node_access_exists(n) && may_be_mirror)
             verify_copy(v, config, n, &c);
     }
+
     if (c.first == NULL && c.has_incomplete)
         verifying_worse(v, EXIT_UNAVAILABLE); /* no node returned a complete copy */
     leaves_done(&c.leaves);

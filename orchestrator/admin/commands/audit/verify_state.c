@@ -24,6 +24,7 @@ static void delete_places(const struct verify_state *v)
     DIR *directory = opendir(v->directory);
     if (directory == NULL)
         return;
+
     for (const struct dirent *e; (e = readdir(directory)) != NULL;) {
         const char *dot = strrchr(e->d_name, '.');
         if (dot != NULL && strcmp(dot, PLACE) == 0)
@@ -38,6 +39,7 @@ void verify_state_open(struct verify_state *v, const char *state, bool rereads_a
     *v = (struct verify_state){.rereads_all = rereads_all, .oldest_ms = UINT64_MAX};
     if (state == NULL || strlen(state) + sizeof("/verified") > sizeof(v->directory))
         return;
+
     (void)snprintf(v->directory, sizeof(v->directory), "%s/verified", state);
     if (file_make_folder(state, 0700, &err) == 0)
         (void)!file_make_folder(v->directory, 0700, &err); /* a failure is reported at the first write */
@@ -52,6 +54,7 @@ static void save_place(struct verify_resume *r, const struct tiles_place *p)
     struct buf b;
     struct err err = {0};
     uint8_t sum[HASH_LEN];
+
     buf_init(&b, PLACE_MAX);
     buf_u8(&b, PLACE_VERSION);
     buf_u64be(&b, r->since_ms);
@@ -59,8 +62,10 @@ static void save_place(struct verify_resume *r, const struct tiles_place *p)
     buf_put(&b, BYTES_OF(p->files));
     buf_u64be(&b, p->range.size);
     buf_put(&b, BYTES(p->range.hash, (size_t)p->range.count * HASH_LEN));
+
     sha256(buf_view(&b), sum);
     buf_put(&b, BYTES_OF(sum));
+
     if (buf_ok(&b) && file_write(r->policy_location_path, buf_view(&b), 0600, &err) != 0 && !r->verified->has_warned) {
         (void)fprintf(stderr, "enfilade: the next run cannot resume: %s\n", err.text);
         r->verified->has_warned = true;
@@ -80,10 +85,12 @@ static int parse_place(struct bytes file, uint64_t *ret_since_ms, struct tiles_p
     TRY(cursor_u64be(&c, &ret->range.size));
     ret->range.count = (unsigned)__builtin_popcountll(ret->range.size);
     TRY(cursor_take(&c, (size_t)ret->range.count * HASH_LEN, &hashes));
+
     sha256(BYTES(file.p, file.len - c.left.len), sum);
     if (version != PLACE_VERSION || !bytes_equal(c.left, BYTES_OF(sum)) || ret->range.size % TILE_HASHES != 0 ||
         ret->range.size >= MERKLE_SIZE_MAX / 2)
         return ERR_FORMAT;
+
     memcpy(ret->files, files.p, HASH_LEN);
     memcpy(ret->range.hash, hashes.p, hashes.len);
     return 0;
@@ -107,14 +114,17 @@ void verify_resume_open(struct verify_resume *r, struct verify_state *v, const s
     *ret_place = (struct tiles_place){.said = 0};
     if (!verify_state_is_enabled(v))
         return;
+
     name_of(BYTES_OF(log->public), log_name);
     name_of(bytes_str(copy), copy_name);
     (void)snprintf(r->head_path, PATH_MAX, "%s/%s.checkpoint", v->directory, log_name);
     (void)snprintf(r->policy_location_path, PATH_MAX, "%s/%s-%s" PLACE, v->directory, log_name, copy_name);
+
     if (file_read(r->head_path, CHECKPOINT_ANY_MAX, &file, &err) != 0 ||
         checkpoint_open_any(buf_view(&file), log, log->name, &r->head, &err) != 0)
         r->head.size = 0;
     buf_done(&file);
+
     bool has_place = file_read(r->policy_location_path, PLACE_MAX, &file, &err) == 0 && !v->rereads_all &&
                      parse_place(buf_view(&file), &r->since_ms, ret_place) == 0;
     bool is_recent = r->since_ms <= now_ms && now_ms - r->since_ms <= VERIFY_STATE_DAYS * UINT64_C(86400000);
@@ -149,6 +159,7 @@ void verify_resume_step(struct verify_resume *r, const struct tiles_place *place
     compare_head(r, &place->range);
     if (!verify_state_is_enabled(r->verified) || r->contradicts || size < VERIFY_STATE_LONG)
         return;
+
     uint64_t last = (size - VERIFY_STATE_TAIL) / TILE_HASHES * TILE_HASHES;
     if (at == last || (at < last && at % PLACE_EVERY == 0))
         save_place(r, place);
@@ -164,10 +175,12 @@ int verify_resume_finish(struct verify_resume *r, struct bytes note, uint64_t mi
                        "its first %" PRIu64 " entries differ from those that were verified earlier, and both versions "
                        "are signed: the log was rewritten. The earlier checkpoint is %s",
                        r->head.size, r->head_path);
+
     if (r->from > 0) {
         v->skipped += r->from - minimum;
         v->oldest_ms = min_u64(v->oldest_ms, r->since_ms);
     }
+
     if (verify_state_is_enabled(v) && checkpoint_peek(note, &c, &ignored) == 0 && c.size > r->head.size)
         (void)!file_write(r->head_path, note, 0600, &ignored);
     return 0;

@@ -41,12 +41,14 @@ static int add_event(struct reading *r, uint64_t index, const struct msg_entry *
     struct walk_history *c = r->walks;
     struct log_event v;
     memset(&v, 0, sizeof(v)); /* its padding is written to the file too */
+
     v.node = r->node;
     v.index = index;
     v.time_ms = e->time_ms;
     v.type = e->type;
     v.code = e->code;
     v.count = e->count > 0 ? e->count : 1;
+
     v.has_walk = e->walk_id.len == WALK_ID_LEN;
     if (v.has_walk)
         memcpy(v.walk_id, e->walk_id.p, WALK_ID_LEN);
@@ -58,13 +60,17 @@ static int add_event(struct reading *r, uint64_t index, const struct msg_entry *
     }
     if (e->link_hash.len == HASH_LEN)
         memcpy(v.link_hash, e->link_hash.p, HASH_LEN);
+
+    /* The entries that different nodes have logged for one document are grouped like those of a walk. */
     if (e->type == ENTRY_DOCUMENT && e->document_hash.len == HASH_LEN && c->changes.are_wanted) {
         v.has_walk = true;
         memcpy(v.walk_id, e->document_hash.p, WALK_ID_LEN);
         memcpy(v.link_hash, e->document_hash.p, HASH_LEN);
     }
+
     if (v.time_ms >= c->filter.since_ms && v.time_ms < c->filter.until_ms)
         widen(&r->span, v.time_ms, v.time_ms);
+
     if (e->approvers.count > 0 || e->builds.count > 0) {
         v.entry_at = c->entries.len;
         v.entry_len = entry.len;
@@ -82,6 +88,7 @@ static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *e
     merkle_range_append(&r->range, leaf, NULL, NULL);
     progress_report("reading the log of", r->walks->coverage.logs[r->node].name, index, r->copy.size);
     coverage_add_entry(&r->walks->coverage, entry);
+
     TRY(entry_parse(entry, &m, err));
     int rc = 0;
     if (is_wanted(r->walks, &m->entry))
@@ -104,9 +111,11 @@ static int verify_log(const struct reading *r, struct bytes note, struct err *er
     uint8_t root[HASH_LEN];
     if (note.len == 0)
         return err_set(err, ERR_UNAVAILABLE, "that node has no signed checkpoint of it");
+
     TRY(checkpoint_open(note, &author->log, &c, err));
     if (r->range.size < c.size) /* a mirror's checkpoint can be ahead of its entries */
         return err_set(err, ERR_UNAVAILABLE, "incomplete: %" PRIu64 " of %" PRIu64 " entries", r->range.size, c.size);
+
     merkle_range_root(&r->range, root);
     if (memcmp(root, c.root, HASH_LEN) != 0)
         return err_set(err, ERR_INTEGRITY, "its entries do not match the root that %s signed", author->name);
@@ -137,11 +146,13 @@ static int read_log(struct walk_history *c, size_t node, const struct client_nod
     struct err why = {0};
     if (s->holder != NULL || holder == NULL || !node_access_exists(holder))
         return 0;
+
     s->at = c->event_file.len;
     int rc = audit_read(holder, c->coverage.logs[node].name, on_entry, &r, &r.copy, &why);
     if (rc == 0)
         rc = verify_log(&r, buf_view(&r.copy.note), &why);
     buf_done(&r.copy.note);
+
     if (rc == 0) {
         s->holder = holder->node;
         s->size = r.range.size;
@@ -151,8 +162,11 @@ static int read_log(struct walk_history *c, size_t node, const struct client_nod
         widen(&c->span, r.span.from_ms, r.span.to_ms);
         return 0;
     }
+
     if (r.has_local_error)
         return err_set(err, rc, "%s", why.text);
+
+    /* Discard the events of this copy. Keep the first error, unless a later one shows that a copy was altered. */
     temp_file_truncate(&c->event_file, s->at);
     if (s->err.code == 0 || (is_altered(rc) && !is_altered(s->err.code))) {
         s->err = why;
@@ -168,6 +182,7 @@ int walk_history_read(struct walk_history *c, struct err *err)
     c->source = arena_alloc(&c->memory, c->coverage.keyed_count + 1, sizeof(*c->source));
     if (c->source == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         const struct client_node *own = audit_node(config, c->coverage.logs[i].name);
         TRY(read_log(c, i, own, err));

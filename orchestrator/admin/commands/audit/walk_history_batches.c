@@ -32,6 +32,7 @@ static int refill(struct batches *b, size_t node, struct err *err)
     struct queue *q = &b->queue[node];
     if (q->count > 0 || q->unread == 0)
         return 0;
+
     q->count = q->unread < AHEAD ? (size_t)q->unread : AHEAD;
     q->unread -= q->count;
     return temp_file_read(&c->event_file, c->source[node].at + q->unread * sizeof(struct log_event), q->at,
@@ -50,6 +51,7 @@ static int take_newest(struct batches *b, struct err *err)
     }
     if (newest == NULL)
         return err_set(err, ERR_INTERNAL, "fewer events than were counted");
+
     b->queue[newest->node].count--;
     walk_history_mark(c, newest);
     if (newest->has_walk || newest->type == ENTRY_DENY)
@@ -111,6 +113,7 @@ static int copy_record(struct walk_history *c, const struct walk_record *p, stru
     ret->events = (struct log_event **)arena_alloc(&c->memory, p->event_count, sizeof(struct log_event *));
     if (events == NULL || ret->events == NULL)
         return ERR_NOMEM;
+
     for (size_t i = 0; i < p->event_count; i++) {
         events[i] = *p->events[i];
         events[i].walk_record = NULL;
@@ -118,6 +121,7 @@ static int copy_record(struct walk_history *c, const struct walk_record *p, stru
         if (p->denial == p->events[i])
             ret->denial = &events[i];
     }
+
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
         *texts[i] = copy_text(c, *texts[i]);
     for (struct walk_build **at = &ret->builds; *at != NULL; at = &(*at)->next) {
@@ -127,6 +131,7 @@ static int copy_record(struct walk_history *c, const struct walk_record *p, stru
         *copy = **at;
         *at = copy;
     }
+
     for (struct walk_approver **at = &ret->approvers; *at != NULL; at = &(*at)->next) {
         struct walk_approver *copy = arena_alloc(&c->memory, 1, sizeof(*copy));
         if (copy == NULL)
@@ -161,11 +166,13 @@ static int finish_batch(struct walk_history *c, struct err *err)
     size_t added = 0;
     choose_named(c);
     TRY(walk_history_resolve_names(c, err));
+
     for (struct walk_record *p = c->found; p < c->found + c->found_count; p++) {
         if (p->wants_names && walk_history_is_document(p))
             TRY(walk_history_changes_add(c, p, err));
         if (!p->is_wanted || walk_history_is_document(p) || !walk_history_classify(c, p))
             continue;
+
         walk_history_count(&c->stats, p);
         if (!may_be_listed(c, p, added))
             continue;
@@ -173,6 +180,7 @@ static int finish_batch(struct walk_history *c, struct err *err)
             return err_set(err, ERR_NOMEM, "out of memory");
         added++;
     }
+
     c->walk_record_count += added;
     qsort(c->walk_records, c->walk_record_count, sizeof(*c->walk_records), walk_history_newest_first);
     c->walk_record_count = min_size(c->walk_record_count, c->most);
@@ -186,6 +194,7 @@ static int take_all(struct batches *b, struct err *err)
     while (b->taken < b->all) {
         while (b->taken < b->all && c->event_count < WALK_HISTORY_BATCH)
             TRY(take_newest(b, err));
+
         walk_history_group(c);
         if (b->taken < b->all)
             choose_deferred(c);
@@ -202,13 +211,16 @@ int walk_history_build(struct walk_history *c, struct err *err)
     c->events = calloc(WALK_HISTORY_BATCH, sizeof(*c->events));
     c->by_walk = (struct log_event **)calloc(WALK_HISTORY_BATCH, sizeof(struct log_event *));
     c->found = calloc(WALK_HISTORY_BATCH, sizeof(*c->found));
+
     for (size_t i = 0; b.queue != NULL && i < c->coverage.keyed_count; i++) {
         b.queue[i].unread = c->source[i].count;
         b.all += c->source[i].count;
     }
+
     bool has_memory =
         b.queue != NULL && c->walk_records != NULL && c->events != NULL && c->by_walk != NULL && c->found != NULL;
     int rc = has_memory ? take_all(&b, err) : err_set(err, ERR_NOMEM, "out of memory");
+
     free(b.queue);
     free(c->events);
     free((void *)c->by_walk);

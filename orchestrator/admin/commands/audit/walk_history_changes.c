@@ -20,16 +20,19 @@ int walk_history_changes_begin(struct walk_history *c, struct err *err)
     s->are_wanted = !selects_walks && (c->has_details || f->secret != NULL);
     if (f->secret == NULL)
         return 0;
+
     c->candidates = candidates_new(&c->history, f->secret);
     if (c->candidates == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     if (!s->are_wanted || c->shelf->remote == NULL)
         return 0;
+
     size_t count = 0;
     const struct candidate *named = candidates_named(c->candidates, &count);
     s->held = calloc(count + 1, sizeof(*s->held));
     if (s->held == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (; s->held_count < count; s->held_count++) {
         const struct candidate *secret = &named[s->held_count];
         struct err why = {.code = 0};
@@ -84,14 +87,17 @@ static int append(struct walk_history *c, struct secret_change change, struct er
     s->is_cut = s->count == SECRET_CHANGES_MAX;
     if (s->is_cut)
         return 0;
+
     if (s->at == NULL)
         s->at = calloc(SECRET_CHANGES_MAX, sizeof(*s->at));
     shelf_each(c->shelf->shelf, find_signer, &signer);
+
     change.action = keep_name(c, change.action, BYTES_NONE);
     change.secret = keep_name(c, change.secret, BYTES_OF(change.id));
     change.signer = keep_name(c, signer.name, BYTES_OF(change.owner));
     if (s->at == NULL || change.action == NULL || change.secret == NULL || change.signer == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     s->at[s->count++] = change;
     return 0;
 }
@@ -103,14 +109,17 @@ int walk_history_changes_add(struct walk_history *c, const struct walk_record *p
     const struct envelope *e = d != NULL ? &d->envelope : NULL;
     struct secret_change change = {
         .time_ms = first->time_ms, .version = p->version, .action = p->action, .secret = p->secret};
+
     if (e != NULL) {
         change.version = e->generation;
         change.action = e->origin == e->generation ? "put" : "reseal";
         change.secret = e->secret_name;
     }
+
     memcpy(change.owner, e != NULL ? e->owner : p->owner, sizeof(change.owner));
     memcpy(change.id, e != NULL ? e->id : p->id, sizeof(change.id));
     memcpy(change.document_hash, first->link_hash, HASH_LEN);
+
     c->stats.false_details_count += p->has_false_details;
     const char *wanted = c->filter.secret;
     bool is_excluded = wanted != NULL && (change.secret == NULL || strcmp(change.secret, wanted) != 0);
@@ -148,11 +157,13 @@ void walk_history_changes_finish(struct secret_changes *s)
     size_t kept = 1;
     if (s->count == 0)
         return;
+
     qsort(s->at, s->count, sizeof(*s->at), by_identity_and_age);
     for (size_t i = 1; i < s->count; i++)
         if (compare_identities(&s->at[kept - 1], &s->at[i]) != 0)
             s->at[kept++] = s->at[i];
     s->count = kept;
+
     qsort(s->at, s->count, sizeof(*s->at), newest_first);
 }
 

@@ -13,6 +13,7 @@ static bool is_name_of_id(const struct walk_history *c, const struct msg_entry_d
         return true;
     if (d->name.len > SECRET_NAME_MAX)
         return false;
+
     memcpy(name, d->name.p, d->name.len);
     secret_name_id(network, d->owner.p, name, id);
     return bytes_equal(d->id, BYTES_OF(id));
@@ -26,9 +27,12 @@ static bool fits_entry(const struct walk_history *c, const struct log_event *e, 
         return false;
     if (e->type != ENTRY_GRANT && e->type != ENTRY_REISSUE)
         return true;
+
     /* The walk's id depends on the generation, so all its nodes must have seen the same one. */
     if (p->has_details && p->version != d->version)
         return false;
+
+    /* The entry commits to the secret and the device, so a node cannot report others. */
     return candidates_match("commit-secret", salt, d->owner, d->id, e->secret) &&
            candidates_match("commit-subject", salt, d->device, d->device_key, e->subject);
 }
@@ -44,6 +48,7 @@ static void take(struct walk_history *c, const struct log_event *e, const struct
     bool has_better = p->is_opened || (p->version != 0 && e != p->events[0]);
     if (p->has_details || (!is_grant && has_better))
         return;
+
     p->has_details = p->is_opened = is_grant;
     p->secret = walk_history_batch_text(c, d->name);
     p->version = d->version;
@@ -52,6 +57,7 @@ static void take(struct walk_history *c, const struct log_event *e, const struct
     p->action = walk_history_batch_text(c, d->action);
     memcpy(p->owner, d->owner.p, sizeof(p->owner));
     memcpy(p->id, d->id.p, sizeof(p->id));
+
     if (is_grant)
         p->envelope = shelf_find_envelope(c->shelf->shelf, p->owner, p->id);
 }
@@ -65,11 +71,13 @@ int walk_history_take_details(struct walk_history *c, const struct log_event *e,
     int rc = message_unpack(MESSAGE_ENTRY_DETAILS, row->details, &m, NULL);
     if (rc == ERR_NOMEM)
         return err_set(err, rc, "out of memory");
+
     if (rc == 0 && fits_entry(c, e, row->salt, &m->entry_details))
         take(c, e, &m->entry_details);
     else
         p->has_false_details = true;
     message_free(m);
+
     /* The envelope shows the walk's use and outcome. If it is not on the shelf, the candidates can still find it. */
     if (p->has_details && !had_details && p->envelope == NULL &&
         candidates_secret(c->candidates, row->salt, e->secret) != NULL)

@@ -31,6 +31,7 @@ static struct walk_approver *approver_of(struct walk_history *c, const struct lo
         at = &(*at)->next;
     if (*at != NULL)
         return *at;
+
     const char *kept = walk_history_batch_text(c, name);
     *at = kept != NULL ? arena_alloc(&c->batch_memory, 1, sizeof(**at)) : NULL;
     if (*at != NULL)
@@ -59,6 +60,7 @@ static void add_build(struct walk_history *c, struct walk_record *p, const struc
     *at = arena_alloc(&c->batch_memory, 1, sizeof(**at));
     if (*at == NULL)
         return;
+
     **at = (struct walk_build){.version = b->version};
     memcpy((*at)->hash, b->hash.p, HASH_LEN);
     if (b->name.len > 0)
@@ -72,10 +74,12 @@ static int name_approvers(struct walk_history *c, const struct log_event *e, str
     uint8_t entry[ENTRY_MAX];
     if (e->entry_len == 0 || e->entry_len > sizeof(entry))
         return 0;
+
     TRY(temp_file_read(&c->entries, e->entry_at, entry, e->entry_len, err));
     TRY(entry_parse(BYTES(entry, e->entry_len), &m, err));
     for (size_t i = 0; i < m->entry.builds.count; i++)
         add_build(c, e->walk_record, &m->entry.builds.at[i]);
+
     for (size_t i = 0; i < m->entry.approvers.count; i++) {
         struct walk_approver *who = approver_of(c, e, m->entry.approvers.at[i].name);
         struct approval a;
@@ -83,9 +87,12 @@ static int name_approvers(struct walk_history *c, const struct log_event *e, str
         struct err why = {0};
         if (who == NULL)
             continue;
+
+        /* A node could name anybody, so the approver must be in the policy and must have signed. */
         if ((e->policy != NULL && !is_approver(&e->policy->policy, &m->entry.approvers.at[i])) ||
             (notes.len > 0 && approval_proves(notes, &m->entry, i, &a, &why) != 0))
             who->is_invalid = true;
+
         if (who->is_invalid || notes.len == 0)
             continue;
         who->is_checked = who->is_checked || e->policy != NULL;
@@ -119,6 +126,7 @@ static int take_input(const struct log_event *e, struct bytes record, struct err
     struct err why = {0};
     if (record.len == 0 || !p->wants_names)
         return 0;
+
     int rc = key_input_open(record, e->link_hash, e->walk_id, &p->input, &why);
     if (rc == ERR_NOMEM)
         return err_set(err, rc, "out of memory");
@@ -132,17 +140,20 @@ static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *
     const struct log_event *e = event_at(n, salt->index);
     if (e == NULL)
         return 0;
+
     struct walk_record *p = e->walk_record;
     TRY(name_approvers(n->walks, e, salt->approvals, err));
     TRY(take_input(e, salt->input, err));
     p->has_salt = p->has_salt || e->type == ENTRY_GRANT;
     if (p->wants_names && salt->details.len > 0)
         TRY(walk_history_take_details(n->walks, e, salt, err));
+
     if (!p->wants_names || p->is_opened || salt->salt.len == 0)
         return 0;
     const struct candidate *secret = candidates_secret(n->walks->candidates, salt->salt, e->secret);
     if (secret == NULL && n->walks->filter.secret != NULL)
         return 0;
+
     const struct candidate *device = candidates_device(n->walks->candidates, salt->salt, e->subject);
     p->is_opened = device != NULL || secret != NULL; /* otherwise this salt may be wrong, so another node's is tried */
     if (device != NULL)
@@ -171,12 +182,14 @@ static int read_salts(struct naming *n, const struct client_node *node, bool wit
         secret_name_id(c->shelf->config->network, node_access_owner(), c->filter.secret, own_id);
         question.salts_get.secret_id = BYTES_OF(own_id);
     }
+
     int rc = 0;
     for (size_t next = 0, before = SIZE_MAX; rc == 0 && next != before && next < n->count;) {
         struct message *answer = NULL;
         question.salts_get.from = n->events[next]->index;
         if (node_access_ask(node, &question, MESSAGE_SALTS, &answer, NULL) != 0)
             return 0;
+
         before = next;
         for (size_t i = 0; rc == 0 && i < answer->salts.salts.count; i++) {
             const struct msg_salt *salt = &answer->salts.salts.at[i];
@@ -199,6 +212,7 @@ static const char *message_of(struct walk_history *c, const struct msg_explain *
         if (f->met == 0)
             buf_printf(&message, "%s%.*s: expected %.*s, got %.*s", message.len > 0 ? "; " : "", AUDIT_STR(f->name),
                        AUDIT_STR(f->expected), AUDIT_STR(f->actual));
+
     const char *kept = walk_history_batch_text(c, buf_view(&message));
     buf_done(&message);
     return kept;
@@ -209,6 +223,7 @@ static void take_record(struct naming *n, const struct msg_explain *x)
     const struct log_event *e = event_at(n, x->entry_index);
     if (e == NULL || e != e->walk_record->denial || e->code != x->code || e->walk_record->message != NULL)
         return;
+
     struct walk_record *p = e->walk_record;
     p->message = message_of(n->walks, x);
     p->address = walk_history_batch_text(n->walks, x->address);
@@ -224,6 +239,7 @@ static bool read_records(struct naming *n, const struct client_node *node, uint8
     bool has_moved = false;
     if (node_access_ask(node, &question, MESSAGE_DENIALS, &answer, NULL) != 0)
         return false;
+
     for (size_t i = 0; i < answer->denials.records.count; i++) {
         struct message *m = NULL;
         if (message_unpack(MESSAGE_EXPLAIN, answer->denials.records.at[i].text, &m, NULL) != 0)
@@ -248,11 +264,14 @@ static int ask_node(struct naming *n, size_t node, struct err *err)
     bool has_denial = false;
     if (own == NULL || !node_access_exists(own))
         return 0;
+
     if (!c->source[node].is_asked && c->filter.secret == NULL)
         candidates_ask(c->candidates, own);
     c->source[node].is_asked = true;
+
     /* A node that does not support History runs an older release, which would refuse a request for inputs. */
     TRY(read_salts(n, own, c->history.nodes[own - c->shelf->config->nodes].held != NULL, err));
+
     for (size_t i = 0; i < n->count; i++)
         has_denial = has_denial || (n->events[i]->type == ENTRY_DENY && n->events[i]->walk_record->wants_names);
     while (has_denial && read_records(n, own, after))
@@ -277,12 +296,15 @@ int walk_history_resolve_names(struct walk_history *c, struct err *err)
         c->candidates = candidates_new(&c->history, NULL);
     if (all == NULL || c->candidates == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (struct log_event *e = c->events; e < c->events + c->event_count; e++)
         if (e->walk_record->wants_names || (e->walk_record->is_wanted && e->entry_len > 0))
             all[count++] = e;
     qsort((void *)all, count, sizeof(struct log_event *), by_node);
+
     for (size_t i = 0; i < count; i++)
         TRY(name_approvers(c, all[i], BYTES_NONE, err));
+
     for (size_t first = 0, end = 0; first < count; first = end) {
         while (end < count && all[end]->node == all[first]->node)
             end++;

@@ -60,6 +60,7 @@ void walk_history_group(struct walk_history *c)
     for (size_t i = 0; i < c->event_count; i++)
         sorted[i] = &c->events[i];
     qsort((void *)sorted, c->event_count, sizeof(struct log_event *), by_walk);
+
     c->found_count = 0;
     for (size_t i = 0; i < c->event_count; i++) {
         if (i == 0 || !is_same_walk(sorted[i - 1], sorted[i]))
@@ -69,6 +70,7 @@ void walk_history_group(struct walk_history *c)
         if (sorted[i]->type == ENTRY_DENY)
             p->denial = sorted[i];
     }
+
     qsort(c->found, c->found_count, sizeof(*c->found), walk_history_newest_first);
     for (struct walk_record *p = c->found; p < c->found + c->found_count; p++)
         for (size_t i = 0; i < p->event_count; i++)
@@ -92,6 +94,7 @@ static bool has_granted(const struct walk_history *c, const struct walk_record *
         first--;
     for (size_t i = 0; i < most && end < c->by_walk + c->event_count && is_beside(*end, p->events[0]); i++)
         end++;
+
     for (; first < end; first++)
         if ((*first)->type == ENTRY_GRANT && strcmp(walk_history_node(c, *first), node) == 0)
             return true;
@@ -135,6 +138,7 @@ bool walk_history_lacks_grants(const struct walk_history *c, const struct walk_r
         count += may_hide(&c->coverage.logs[i], p);
     for (size_t i = 0; i < p->event_count; i++)
         count += p->events[i]->type == ENTRY_GRANT;
+
     for (size_t i = 0; policy != NULL && i < policy->policy.template_count; i++) {
         const struct policy_template *t = &policy->policy.templates[i];
         size_t need = 0;
@@ -220,6 +224,7 @@ static bool matches_use(const struct walk_history_filter *f, const struct walk_r
     for (size_t i = 0; i < 2 && input.len > 0; i++) /* a P-256 key signs the first 32 bytes of a longer digest */
         if (input.len <= f->longer[i].len && bytes_equal(input, BYTES(f->longer[i].p, input.len)))
             return true;
+
     if (f->digest.len > 0)
         return input.len > 0 && (bytes_equal(input, f->digest) || bytes_equal(input, f->point));
     return matches(f->use, walk_history_use_name(p));
@@ -241,21 +246,25 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
 {
     const struct walk_history_filter *f = &c->filter;
     const struct document *policy = p->events[0]->policy;
+
     if (p->operation == NULL && policy != NULL && policy->policy.operation_count == 1)
         p->operation = policy->policy.operations[0];
     p->outcome = outcome_of(c, p);
-    c->stats.false_input_count +=
-        /* counted regardless of the filter, because it may be the walk that the user is looking for */
-        p->has_false_input;
+
+    /* These are counted regardless of the filter, because this may be the walk that the user is looking for. */
+    c->stats.false_input_count += p->has_false_input;
     c->stats.false_details_count += p->has_false_details;
+
     if (f->secret != NULL && (p->secret == NULL || strcmp(p->secret, f->secret) != 0)) {
         c->stats.unknown_secret_count += p->secret == NULL && !p->has_salt && p->outcome == OUTCOME_GRANTED;
         return false;
     }
+
     bool needs_use = f->use != NULL || f->digest.len > 0;
     if (needs_use && p->outcome == OUTCOME_GRANTED && walk_history_use_name(p) == NULL)
         c->stats.unknown_use_count += (p->device == NULL || matches(f->device, p->device)) &&
                                       (p->operation == NULL || matches(f->operation, p->operation));
+
     return matches(f->device, p->device) && matches(f->operation, p->operation) && matches_use(f, p) &&
            (f->outcome == OUTCOME_COUNT || f->outcome == p->outcome);
 }

@@ -45,10 +45,12 @@ void walk_history_count(struct walk_stats *f, const struct walk_record *p)
     const uint64_t began_ms = p->events[0]->time_ms;
     f->from_ms = f->total.all == 0 || began_ms < f->from_ms ? began_ms : f->from_ms;
     f->to_ms = max_u64(f->to_ms, began_ms);
+
     counts_add(&f->total, p);
     ring_add(f->week, WEEKS_MAX, walk_history_slot(began_ms, WEEK_MS), p);
     for (size_t i = 0; i < TIME_STEP_COUNT; i++)
         ring_add(f->column[i], COLUMNS_MAX, walk_history_slot(began_ms, walk_history_steps[i].ms), p);
+
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next)
         f->invalid_approval_count += a->is_invalid;
     for (size_t i = 0; i < p->event_count; i++) {
@@ -65,6 +67,7 @@ void walk_history_mark(struct walk_history *c, const struct log_event *e)
 {
     if (e->time_ms < c->span.from_ms || e->time_ms > c->span.to_ms)
         return;
+
     double part = (double)(e->time_ms - c->span.from_ms) / (double)(c->span.to_ms - c->span.from_ms + 1);
     enum mark mark = MARK_OTHER;
     if (e->type == ENTRY_DENY)
