@@ -1,4 +1,5 @@
 /* admit: `node admit` and `node remove` check a change to the roster and publish it. */
+#include "common/base/cleanup.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/roster_successors.h"
 #include "common/walk/derive.h"
@@ -46,12 +47,9 @@ static int count_envelope(void *arg, const struct indexed_envelope *e, struct er
 
 static int count_envelopes(const struct roster_change *a, struct sealed_to *l, struct err *err)
 {
-    struct envelope_index envelopes = {.is_quiet = a->command->json};
-    int rc = envelope_index_add(&envelopes, a->documents, ENVELOPE_INDEX_SHELF, err);
-    if (rc == 0)
-        rc = envelope_index_each(&envelopes, a->shelf, NULL, count_envelope, l, err);
-    envelope_index_done(&envelopes);
-    return rc;
+    CLEANUP(envelope_index_done) struct envelope_index envelopes = {.is_quiet = a->command->json};
+    TRY(envelope_index_add(&envelopes, a->documents, ENVELOPE_INDEX_SHELF, err));
+    return envelope_index_each(&envelopes, a->shelf, NULL, count_envelope, l, err);
 }
 
 /* *ret_removed is the name, or NULL if the node was already removed. */
@@ -177,15 +175,17 @@ static int admit(struct roster_change *a, struct err *err)
         added = &entry.node;
     if (o->replace != NULL)
         TRY(check_removed(a, o->replace, &removed, err));
-    if (added != NULL)
-        TRY(removed != NULL ? replace(a, added, removed, err) : roster_change_publish(a, added, NULL, err));
+    if (added != NULL && removed != NULL)
+        TRY(replace(a, added, removed, err));
+    else if (added != NULL)
+        TRY(roster_change_publish(a, added, NULL, err));
     TRY(roster_change_publish_status(a, err));
     const struct node_command_result result = {
         .node = entry.node.name, .state = "admitted", .fingerprint = fingerprint};
     if (shelf_last_status(a->shelf) == NULL)
         return node_command_finish(o, result, err,
-                                   "sign a status (`enfilade document status`), then run `enfilade node "
-                                   "start` on its host");
+                                   "sign a status (`enfilade document status`), "
+                                   "then run `enfilade node start` on its host");
     if (removed != NULL && roster_entry_current(a->shelf, removed) != NULL)
         return finish_first_half(a, result, err);
     return node_command_finish(o, result, err, "%srun `enfilade node start` on its host%s", distribution(a),

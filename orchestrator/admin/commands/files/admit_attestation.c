@@ -1,5 +1,6 @@
 /* admit_attestation: trusts the vendors' roots, and those that a policy of the network names. */
 #include "orchestrator/admin/commands/files/admit_attestation.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/join/roster_entry.h"
 #include <limits.h>
@@ -24,20 +25,19 @@ static int find_text(const struct roster_change *a, const struct roster_node *n,
 static int verify(const struct roster_change *a, const struct roster_node *n, struct err *err)
 {
     struct key_statement s = {.is_vendor_root = false};
-    struct buf text = {0}, roots;
+    CLEANUP(buf_done) struct buf text = {0}, roots;
     attestation_source_roots(a->shelf, &roots);
-    int rc = find_text(a, n, &text, err);
-    if (rc == 0)
-        rc = key_attestation_verify(buf_view(&text), n, buf_view(&roots), &s, err);
-    if (rc == 0)
-        rc = a->command->network != NULL ? loader_each_directory(a->command->network, save_in, &text, err)
-                                         : save_in(&text, a->documents->directory, err);
-    if (rc == 0)
-        node_command_progress(a->command, "the keys of %s were generated in %s %s, and cannot be exported%s", n->name,
-                              n->vendor, s.device, s.is_vendor_root ? "" : ", according to a root that a policy names");
-    buf_done(&text);
-    buf_done(&roots);
-    return rc;
+    TRY(find_text(a, n, &text, err));
+    TRY(key_attestation_verify(buf_view(&text), n, buf_view(&roots), &s, err));
+
+    if (a->command->network != NULL)
+        TRY(loader_each_directory(a->command->network, save_in, &text, err));
+    else
+        TRY(save_in(&text, a->documents->directory, err));
+
+    node_command_progress(a->command, "the keys of %s were generated in %s %s, and cannot be exported%s", n->name,
+                          n->vendor, s.device, s.is_vendor_root ? "" : ", according to a root that a policy names");
+    return 0;
 }
 
 int admit_attestation_check(const struct roster_change *a, const struct roster_node *n, struct err *err)

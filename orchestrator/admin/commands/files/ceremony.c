@@ -20,7 +20,9 @@ int ceremony_path(const struct ceremony *c, char ret[PATH_MAX], struct err *err,
     va_start(args, format);
     int n = vsnprintf(ret + head, (size_t)(PATH_MAX - head), format, args);
     va_end(args);
-    return n >= 0 && n < PATH_MAX - head ? 0 : err_set(err, ERR_USAGE, "the directory's path is too long");
+    if (n < 0 || n >= PATH_MAX - head)
+        return err_set(err, ERR_USAGE, "the directory's path is too long");
+    return 0;
 }
 
 int ceremony_folder(const struct ceremony *c, const char *name, struct err *err)
@@ -107,18 +109,24 @@ void ceremony_close(struct ceremony *c)
 
 int ceremony_open_keys(struct ceremony *c, struct err *err)
 {
-    return c->ring.count > 0 ? 0 : keyring_open(path_in(c->folder, "keys").text, &c->ring, err);
+    if (c->ring.count > 0)
+        return 0;
+    return keyring_open(path_in(c->folder, "keys").text, &c->ring, err);
 }
 
 int ceremony_issue(struct ceremony *c, struct buf *text, struct err *err)
 {
-    const struct document *held;
     struct buf missing;
     TRY(ceremony_open_keys(c, err));
     TRY(issuing_sign(&c->documents, &c->ring, text, &missing, err));
-    int rc = missing.len == 0 ? issuing_publish(&c->documents, NULL, buf_view(text), &held, err)
-                              : err_set(err, ERR_NOT_FOUND, "%s/keys lacks the key of %.*s", c->folder,
-                                        (int)missing.len, (const char *)missing.p);
+
+    const struct document *held;
+    int rc;
+    if (missing.len == 0)
+        rc = issuing_publish(&c->documents, NULL, buf_view(text), &held, err);
+    else
+        rc = err_set(err, ERR_NOT_FOUND, "%s/keys lacks the key of %.*s", c->folder, (int)missing.len,
+                     (const char *)missing.p);
     buf_done(&missing);
     return rc;
 }
@@ -126,13 +134,13 @@ int ceremony_issue(struct ceremony *c, struct buf *text, struct err *err)
 /* DIR/config may have lost the newest status, or be older than what the nodes were given. */
 static int recall_status(struct ceremony *c, bool first, struct err *err)
 {
-    int rc = loader_add_statuses(&c->documents, NULL, err);
-    if (rc == 0 && !first && shelf_last_status(c->shelf) == NULL)
-        rc = err_set(err, ERR_USAGE,
-                     "%s has no status: copy the newest one into %s/config. --first starts over and forgets all "
-                     "revocations and halts",
-                     c->folder, c->folder);
-    return rc;
+    TRY(loader_add_statuses(&c->documents, NULL, err));
+    if (!first && shelf_last_status(c->shelf) == NULL)
+        return err_set(err, ERR_USAGE,
+                       "%s has no status: copy the newest one into %s/config. --first starts over and forgets all "
+                       "revocations and halts",
+                       c->folder, c->folder);
+    return 0;
 }
 
 int ceremony_status(struct ceremony *c, const struct renew_changes *changes, uint64_t span_ms, struct err *err)
@@ -142,7 +150,8 @@ int ceremony_status(struct ceremony *c, const struct renew_changes *changes, uin
     TRY(renew_status(&c->documents, changes, now_ms(), span_ms, &text, err));
     int rc = ceremony_issue(c, &text, err);
     buf_done(&text);
-    return rc == 0 ? issuing_serve_active(&c->documents, err) : rc;
+    TRY(rc);
+    return issuing_serve_active(&c->documents, err);
 }
 
 int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct err *err)
@@ -159,5 +168,6 @@ int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct
     parts_unref(parts);
     int rc = ceremony_issue(c, &text, err);
     buf_done(&text);
-    return rc == 0 ? ceremony_status(c, &after, STATUS_SPAN_MS, err) : rc;
+    TRY(rc);
+    return ceremony_status(c, &after, STATUS_SPAN_MS, err);
 }

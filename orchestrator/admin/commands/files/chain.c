@@ -1,6 +1,7 @@
 /* chain: enfilade chain: show, generate and check attestation chain definitions. */
 #include "common/admission/generate.h"
 #include "common/admission/preference.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/loader.h"
@@ -86,6 +87,18 @@ struct request {
     struct buf explanation;
 };
 
+static int check_admissible(const struct shelf *s, struct document *d, struct err *err)
+{
+    struct chain_world w = world(s, shelf_find_hash(s, DOCUMENT_POLICY, d->chain.policy_hash),
+                                 shelf_find_hash(s, DOCUMENT_ENVELOPE, d->chain.envelope_hash));
+    if (w.policy == NULL || w.envelope == NULL || w.roster == NULL || w.status == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the policy, envelope, roster or status for this chain is missing");
+
+    TRY(chain_check(&w, d, now_ms(), err));
+    puts("admissible");
+    return 0;
+}
+
 static int chain_judge(void *arguments, struct operands operands, struct err *err)
 {
     const struct request *r = arguments;
@@ -93,15 +106,8 @@ static int chain_judge(void *arguments, struct operands operands, struct err *er
     struct loader shelf = {0};
     TRY(load_chain(operands.at[0], &d, err));
     int rc = load_documents(r->config, &r->files, &shelf, err);
-    if (rc == 0) {
-        struct chain_world w = world(shelf.shelf, shelf_find_hash(shelf.shelf, DOCUMENT_POLICY, d->chain.policy_hash),
-                                     shelf_find_hash(shelf.shelf, DOCUMENT_ENVELOPE, d->chain.envelope_hash));
-        rc = w.policy == NULL || w.envelope == NULL || w.roster == NULL || w.status == NULL
-                 ? err_set(err, ERR_DOCUMENTS, "the policy, envelope, roster or status for this chain is missing")
-                 : chain_check(&w, d, now_ms(), err);
-    }
     if (rc == 0)
-        puts("admissible");
+        rc = check_admissible(shelf.shelf, d, err);
     document_unref(d);
     loader_close(&shelf);
     return rc;
@@ -133,11 +139,12 @@ static void on_document(void *arg, struct document *d)
 {
     struct search *s = arg;
     const struct client_operation *e = s->expected;
-    bool expected = d->type == DOCUMENT_ENVELOPE &&
-                    (e == NULL || (memcmp(d->envelope.id, e->envelope, ENVELOPE_ID_LEN) == 0 &&
-                                   memcmp(d->envelope.owner, e->owner.public, ED25519_PUBLIC_LEN) == 0));
-    if (expected && strcmp(d->envelope.operation, s->operation) == 0 &&
-        (s->found == NULL || d->version > s->found->version))
+    if (d->type != DOCUMENT_ENVELOPE || strcmp(d->envelope.operation, s->operation) != 0)
+        return;
+
+    bool is_expected = e == NULL || (memcmp(d->envelope.id, e->envelope, ENVELOPE_ID_LEN) == 0 &&
+                                     memcmp(d->envelope.owner, e->owner.public, ED25519_PUBLIC_LEN) == 0);
+    if (is_expected && (s->found == NULL || d->version > s->found->version))
         s->found = d;
 }
 
@@ -211,12 +218,9 @@ static int generate(struct loader *s, struct request *r, struct buf *text, struc
 
 static int generate_offline(struct request *r, struct buf *text, struct err *err)
 {
-    struct loader shelf = {0};
-    int rc = load_documents(r->config, &r->files, &shelf, err);
-    if (rc == 0)
-        rc = generate(&shelf, r, text, err);
-    loader_close(&shelf);
-    return rc;
+    CLEANUP(loader_close) struct loader shelf = {0};
+    TRY(load_documents(r->config, &r->files, &shelf, err));
+    return generate(&shelf, r, text, err);
 }
 
 /* With a client configuration and configuration servers: what an opener would get, its chain printed. */
@@ -262,7 +266,11 @@ static int chain_make(void *arguments, struct operands operands, struct err *err
     buf_init(&text, CHAIN_MAX);
     buf_init(&r->explanation, CHAIN_MAX);
     bool online = !r->offline && r->files.count == 0 && r->lifetime == NULL && r->avoid.count == 0;
-    int rc = online ? generate_online(r, &text, err) : generate_offline(r, &text, err);
+    int rc;
+    if (online)
+        rc = generate_online(r, &text, err);
+    else
+        rc = generate_offline(r, &text, err);
     if (r->explain && r->explanation.len > 0)
         fprintf(stderr, "%.*s", (int)r->explanation.len, (const char *)r->explanation.p);
     buf_done(&r->explanation);

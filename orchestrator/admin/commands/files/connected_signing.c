@@ -51,11 +51,13 @@ int connected_signing_publish(struct loader *l, const struct publication_note *n
     struct publication_options own = *options;
     own.ret_lacks_signatures = &lacks_signatures;
     int rc = publication_send(l, note, 1, &own, &why);
-    if (rc == 0 || !lacks_signatures)
-        return rc == 0 ? 0 : err_set(err, rc, "%s is signed, but: %s", note->source, why.text);
+    if (rc == 0)
+        return 0;
+    if (!lacks_signatures)
+        return err_set(err, rc, "%s is signed, but: %s", note->source, why.text);
     (void)fprintf(stderr,
-                  "enfilade: not published yet: %s\nenfilade: the last holder's `enfilade document sign` "
-                  "publishes it\n",
+                  "enfilade: not published yet: %s\n"
+                  "enfilade: the last holder's `enfilade document sign` publishes it\n",
                   why.text);
     return 0;
 }

@@ -15,7 +15,9 @@ int current_inventory_open(struct loader_source source, struct loader *ret, cons
     TRY(loader_open(&source, ret, err));
     const struct document *inventory = shelf_find(ret->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
     *ret_path = inventory != NULL ? loader_path_of(ret, inventory, NULL) : NULL;
-    return *ret_path != NULL ? 0 : err_set(err, ERR_DOCUMENTS, "%s has no inventory", ret->directory);
+    if (*ret_path == NULL)
+        return err_set(err, ERR_DOCUMENTS, "%s has no inventory", ret->directory);
+    return 0;
 }
 
 /* A connected network renews its documents once a year, and a shorter inventory would expire before that. */

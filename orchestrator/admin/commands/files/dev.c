@@ -243,7 +243,8 @@ static int run_start(void *arguments, struct operands operands, struct err *err)
     int rc = start_network(operands.at[0], &lock, &directory, err);
     if (lock >= 0)
         (void)close(lock);
-    return rc == 0 ? print_settings(directory.text, json) : rc;
+    TRY(rc);
+    return print_settings(directory.text, json);
 }
 
 static int run_stop(void *arguments, struct operands operands, struct err *err)

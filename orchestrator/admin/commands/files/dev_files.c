@@ -1,5 +1,6 @@
 /* dev_files: creates the network with the code of `network init`, and two connected configurations for it. */
 #include "orchestrator/admin/commands/files/dev_files.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
@@ -44,7 +45,9 @@ static int check_directory(const char *directory, bool creates, struct err *err)
     if (chmod(".", 0700) != 0)
         return file_fault(directory, errno, "changed", err);
     int fd = open(HOST_DEV_MARK, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return fd >= 0 && close(fd) == 0 ? 0 : file_fault(directory, errno, "written", err);
+    if (fd < 0 || close(fd) != 0)
+        return file_fault(directory, errno, "written", err);
+    return 0;
 }
 
 int dev_files_enter(const char *directory, bool creates, int *ret_lock, struct err *err)
@@ -113,9 +116,13 @@ static int create_network(struct err *err)
     if (chdir("new") != 0)
         return file_fault("new", errno, "opened", err);
     int rc = create_in_current(err);
-    if (chdir("..") != 0 || (rc == 0 && rename("new", "net") != 0))
+    if (chdir("..") != 0)
         return file_fault("net", errno, "made", err);
-    return rc;
+    TRY(rc);
+
+    if (rename("new", "net") != 0)
+        return file_fault("net", errno, "made", err);
+    return 0;
 }
 
 /* ---- the configurations */
@@ -123,19 +130,18 @@ static int create_network(struct err *err)
 static int write_client(const struct shelf *shelf, struct err *err)
 {
     const struct root *root = &shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
-    struct buf more;
     if (root->owner_count == 0)
         return err_set(err, ERR_CONFIG, "the root names no owner, so " DEV_FILES_CLIENT " cannot be written");
+    CLEANUP(buf_done) struct buf more;
     buf_init(&more, CONFIG_FILE_MAX);
     buf_str(&more, "state: state\nowners:\n  - owner: ");
     note_key_text(&root->owners[0].key, &more);
     buf_str(&more, "\ndevice:\n  certificate: " DEVICE ".pem\n  key: " DEVICE ".key\n");
     const struct remote_config c = {DEV_FILES_CLIENT, shelf, "net/keys/owner-owner.pem", .extra = buf_cstr(&more)};
-    int rc = c.extra != NULL ? file_make_folder("state", 0700, err) : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0)
-        rc = remote_config_write(&c, err);
-    buf_done(&more);
-    return rc;
+    if (c.extra == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    TRY(file_make_folder("state", 0700, err));
+    return remote_config_write(&c, err);
 }
 
 static int write_configurations(struct err *err)
@@ -161,5 +167,8 @@ int dev_files_create(struct err *err)
         TRY(create_network(err));
     else /* the workload's certificate lasts one year */
         TRY(enroll_renew("net/ca/device-ca.pem", "net/ca/device-ca.key", DEVICE ".pem", NULL, DEVICE ".pem", err));
-    return path_exists(".", DEV_FILES_SIGNER) && path_exists(".", DEV_FILES_CLIENT) ? 0 : write_configurations(err);
+
+    if (path_exists(".", DEV_FILES_SIGNER) && path_exists(".", DEV_FILES_CLIENT))
+        return 0;
+    return write_configurations(err);
 }

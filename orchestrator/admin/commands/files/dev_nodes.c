@@ -94,7 +94,9 @@ static int start_listed(struct dev_node *n, struct err *err)
     if (h->is_hsm)
         TRY(keep_running(n, HOST_TOKEND, err));
     TRY(keep_running(n, HOST_NODE, err));
-    return host_has(h, HOST_STATUS_KEY) ? keep_running(n, HOST_SIGNER, err) : 0;
+    if (host_has(h, HOST_STATUS_KEY))
+        TRY(keep_running(n, HOST_SIGNER, err));
+    return 0;
 }
 
 /* The first roster comes from a cache, which may be older than the removal of this node. */

@@ -1,4 +1,5 @@
 /* device: enrolment on one machine or by files between device and operator; renewal. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
@@ -84,36 +85,39 @@ static int prove_and_name(const struct given *g, struct device *d, struct err *e
 static int enrol_one(const struct given *g, struct ceremony *c, const struct document *old, const struct device *d,
                      const char *out, struct err *err)
 {
-    struct buf row;
+    CLEANUP(buf_done) struct buf row;
     buf_init(&row, 2 * sizeof(*d));
     device_pack(d, &row);
+    if (!buf_ok(&row))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
     const struct device_changes changes = {.enrolled = buf_view(&row)};
-    int rc = !buf_ok(&row) ? err_set(err, ERR_NOMEM, "out of memory")
-             : c != NULL   ? ceremony_inventory(c, changes, err)
-                           : device_bulk_write_next(old, g->inventory, changes, out, err);
-    buf_done(&row);
-    return rc;
+    if (c != NULL)
+        return ceremony_inventory(c, changes, err);
+    return device_bulk_write_next(old, g->inventory, changes, out, err);
+}
+
+static int enrol_in_network(const struct given *g, struct ceremony *c, struct device *d, struct err *err)
+{
+    char folder[PATH_MAX], ca_cert[PATH_MAX], ca_key[PATH_MAX];
+    TRY(ceremony_folder(c, "devices", err));
+    TRY(ceremony_path(c, folder, err, "devices/%s", g->id));
+    TRY(ceremony_path(c, ca_cert, err, "ca/device-ca.pem"));
+    TRY(ceremony_path(c, ca_key, err, "ca/device-ca.key"));
+
+    const struct document *inventory = shelf_find(c->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    TRY(device_identity(folder, ca_cert, ca_key, g->id, inventory, d->key_hash, err));
+    return enrol_one(g, c, NULL, d, NULL, err);
 }
 
 static int local_network(const struct given *g, struct err *err)
 {
-    struct ceremony c;
     struct device d = {.chip_id_len = 0};
-    char folder[PATH_MAX], ca_cert[PATH_MAX], ca_key[PATH_MAX];
-    TRY(prove_and_name(g, &d, err)); /* takes a while: before the folder is locked */
+    TRY(prove_and_name(g, &d, err)); /* this is slow, so it runs before the directory is locked */
+
+    struct ceremony c;
     TRY(ceremony_open(g->network, &c, err));
-    int rc = ceremony_folder(&c, "devices", err);
-    if (rc == 0)
-        rc = ceremony_path(&c, folder, err, "devices/%s", g->id);
-    if (rc == 0)
-        rc = ceremony_path(&c, ca_cert, err, "ca/device-ca.pem");
-    if (rc == 0)
-        rc = ceremony_path(&c, ca_key, err, "ca/device-ca.key");
-    if (rc == 0)
-        rc = device_identity(folder, ca_cert, ca_key, g->id, shelf_find(c.shelf, DOCUMENT_INVENTORY, BYTES_NONE),
-                             d.key_hash, err);
-    if (rc == 0)
-        rc = enrol_one(g, &c, NULL, &d, NULL, err);
+    int rc = enrol_in_network(g, &c, &d, err);
     ceremony_close(&c);
     return rc;
 }
@@ -145,7 +149,9 @@ static int enroll_local(void *arguments, struct operands operands, struct err *e
         return cli_usage("device enroll local: give --id, and either --network or all of --out, --ca-cert, --ca-key "
                          "and --inventory");
     silence_tpm_library();
-    return files ? local_files(g, err) : local_network(g, err);
+    if (files)
+        return local_files(g, err);
+    return local_network(g, err);
 }
 
 static const struct command_option local_options[] = {
@@ -176,6 +182,18 @@ const struct command command_device_enroll_local = {
 
 /* ---- step by step */
 
+/* The caller frees *ret_key, also after an error. */
+static int write_request(const struct given *g, struct enroll_file *f, void **ret_key, struct err *err)
+{
+    TRY(cli_value(text_name(g->id, "--id", err), err));
+    TRY(tpm_proof_request(&g->tpm, f, err));
+
+    TRY(identity_key_new(ret_key));
+    TRY(identity_spki(*ret_key, &f->spki));
+    TRY(identity_key_save(*ret_key, g->key, err));
+    return enroll_file_write(f, "request", g->out, 0644, err);
+}
+
 static int make_request(void *arguments, struct operands operands, struct err *err)
 {
     const struct given *g = arguments;
@@ -187,17 +205,7 @@ static int make_request(void *arguments, struct operands operands, struct err *e
     silence_tpm_library();
     enroll_file_init(&f);
     words_copy(f.id, sizeof(f.id), g->id);
-    int rc = cli_value(text_name(g->id, "--id", err), err);
-    if (rc == 0)
-        rc = tpm_proof_request(&g->tpm, &f, err);
-    if (rc == 0)
-        rc = identity_key_new(&key);
-    if (rc == 0)
-        rc = identity_spki(key, &f.spki);
-    if (rc == 0)
-        rc = identity_key_save(key, g->key, err);
-    if (rc == 0)
-        rc = enroll_file_write(&f, "request", g->out, 0644, err);
+    int rc = write_request(g, &f, &key, err);
     if (rc != 0 && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
     identity_key_free(key);
@@ -340,7 +348,8 @@ static int accept_files(const struct given *g, const char *request_path, const s
     TRY(enroll_inventory(g->inventory, &old, err));
     int rc = enrol_one(g, NULL, old, &d, g->inventory_out, err);
     document_unref(old);
-    return rc == 0 ? enroll_certify(g->ca_cert, g->ca_key, d.id, buf_view(&request->spki), g->certificate, err) : rc;
+    TRY(rc);
+    return enroll_certify(g->ca_cert, g->ca_key, d.id, buf_view(&request->spki), g->certificate, err);
 }
 
 static int enroll_accept(void *arguments, struct operands operands, struct err *err)
@@ -425,7 +434,10 @@ static int renew(void *arguments, struct operands operands, struct err *err)
                    g->ca_key == NULL && g->out == NULL && g->inventory == NULL;
     if (!files && !network)
         return cli_usage("device renew: give --id and --network, or CERTIFICATE, --ca-cert and --ca-key");
-    return files ? renew_file(g, operands.at[0], err) : renew_in_network(g, err);
+
+    if (files)
+        return renew_file(g, operands.at[0], err);
+    return renew_in_network(g, err);
 }
 
 static const struct command_option renew_options[] = {

@@ -1,5 +1,6 @@
 /* device_bulk: enfilade device enroll many, device list, device compact. */
 #include "orchestrator/admin/commands/files/device_bulk.h"
+#include "common/base/cleanup.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/parts_files.h"
@@ -124,7 +125,9 @@ static bool has_one_target(const struct given *g)
         return loader_is_connected(cli_config(g->config), NULL);
     if (g->config != NULL || g->is_offline)
         return false;
-    return g->network != NULL ? g->inventory == NULL && g->out == NULL : g->out != NULL || g->only_reads;
+    if (g->network != NULL)
+        return g->inventory == NULL && g->out == NULL;
+    return g->out != NULL || g->only_reads;
 }
 
 /* ---- enroll many */
@@ -229,34 +232,42 @@ static int put_sorted(struct bytes rows, const struct document *status, bool jso
     qsort(all, count, sizeof(*all), by_id);
     for (size_t i = 0; i < count; i++) {
         bool is_revoked = revoked_check_device(status, part_row_value(all[i], DEVICE_ID), NULL) != 0;
-        (json ? put_json : put_text)(all[i], is_revoked, out);
+        if (json)
+            put_json(all[i], is_revoked, out);
+        else
+            put_text(all[i], is_revoked, out);
         buf_str(out, "\n");
     }
     free(all);
     return 0;
 }
 
+static int put_list(const struct given *g, struct start *s, struct buf *out, struct err *err)
+{
+    TRY(start_open(g, s, err));
+    if (s->status != NULL)
+        TRY(parts_load_all(s->status->parts, err));
+
+    CLEANUP(buf_done) struct buf rows;
+    buf_init(&rows, PARTS_PACKED_MAX);
+    TRY(devices_each(s->inventory, pack, &rows, err));
+    if (!buf_ok(&rows))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return put_sorted(buf_view(&rows), s->status, g->json, out, err);
+}
+
 static int list(void *arguments, struct operands operands, struct err *err)
 {
     struct given *g = arguments;
     struct start s = {.inventory = NULL};
-    struct buf rows, out;
+    struct buf out;
     (void)operands;
     g->only_reads = true;
     if (!has_one_target(g))
         return cli_usage("device list: give either --network or --inventory");
-    buf_init(&rows, PARTS_PACKED_MAX);
     buf_init(&out, 2 * PARTS_PACKED_MAX);
-    int rc = start_open(g, &s, err);
-    if (rc == 0 && s.status != NULL)
-        rc = parts_load_all(s.status->parts, err);
-    if (rc == 0)
-        rc = devices_each(s.inventory, pack, &rows, err);
-    if (rc == 0)
-        rc = buf_ok(&rows) ? put_sorted(buf_view(&rows), s.status, g->json, &out, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
+    int rc = put_list(g, &s, &out, err);
     start_close(&s);
-    buf_done(&rows);
     if (rc == 0)
         return cli_print(&out);
     buf_done(&out);
@@ -342,9 +353,8 @@ const struct command command_device_compact = {
     COMMAND_OPTIONS(struct given, compact_options),
     .description =
         "A workload that is not in the inventory cannot be revoked, and a valid certificate would still pass the "
-        "stages "
-        "that have no `device` factor. A workload therefore stays if --issued has no certificate for it. The id of a "
-        "removed workload can be used again. At level 2, a long inventory is also split into parts.\n\n"
+        "stages that have no `device` factor. A workload therefore stays if --issued has no certificate for it. The id "
+        "of a removed workload can be used again. At level 2, a long inventory is also split into parts.\n\n"
         "The root role must sign the result too. Afterwards, `enfilade document status --compact` drops the "
         "revocations of the removed workloads. With --network, this happens automatically.",
     .example = "enfilade device compact --network net --issued net/devices",

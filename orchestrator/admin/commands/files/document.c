@@ -146,8 +146,11 @@ static int show_since(const struct document *d, const char *path, const char *si
         return err->code;
     parts_search_near(d->parts, path);
     bool is_comparable = old->type == d->type && (d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS);
-    int rc = is_comparable ? parts_diff_print(old->parts, d->parts, SIZE_MAX, stdout, err)
-                           : err_set(err, ERR_USAGE, "--since compares two inventories, or two statuses");
+    int rc;
+    if (is_comparable)
+        rc = parts_diff_print(old->parts, d->parts, SIZE_MAX, stdout, err);
+    else
+        rc = err_set(err, ERR_USAGE, "--since compares two inventories, or two statuses");
     document_unref(old);
     return rc;
 }
@@ -216,12 +219,11 @@ const struct command command_document_show = {
 
 static int make_vkey(const struct ed25519_signer *key, const char *name, struct note_key *ret, struct err *err)
 {
-    return note_key_make(name, key->public, ret) == 0
-               ? 0
-               : err_set(err, ERR_USAGE,
-                         "--name: '%s' cannot be the name of a key: 1 to %d printable characters without "
-                         "spaces and '+'",
-                         name, NOTE_NAME_MAX);
+    if (note_key_make(name, key->public, ret) != 0)
+        return err_set(err, ERR_USAGE,
+                       "--name: '%s' cannot be the name of a key: 1 to %d printable characters without spaces and '+'",
+                       name, NOTE_NAME_MAX);
+    return 0;
 }
 
 /* Returns the exit code. */
@@ -251,10 +253,13 @@ static int make_key(void *arguments, struct operands operands, struct err *err)
         return err_set(err, ERR_INTERNAL, "cannot generate a key");
     const struct ed25519_signer signer = ed25519_key_signer(key);
     int rc = make_vkey(&signer, a->name, &vkey, err);
-    if (rc == 0)
-        rc = a->encrypts ? user_key_save_encrypted(key, out, err) : ed25519_key_save(key, out, err);
+    if (rc == 0 && a->encrypts)
+        rc = user_key_save_encrypted(key, out, err);
+    else if (rc == 0)
+        rc = ed25519_key_save(key, out, err);
     ed25519_key_free(key);
-    return rc == 0 ? print_vkey(&vkey) : rc;
+    TRY(rc);
+    return print_vkey(&vkey);
 }
 
 static const struct command_option key_options[] = {
@@ -285,7 +290,8 @@ static int show_vkey(void *arguments, struct operands operands, struct err *err)
     TRY(user_key_open(a->key, &key, err));
     int rc = make_vkey(&key.signer, a->name, &vkey, err);
     user_key_close(&key);
-    return rc == 0 ? print_vkey(&vkey) : rc;
+    TRY(rc);
+    return print_vkey(&vkey);
 }
 
 static const struct command_option vkey_options[] = {
@@ -412,7 +418,8 @@ static int sign_and_publish(struct signing *g, struct loader *l, struct err *err
     if (g->out == NULL && g->document->draft_positions.len > 0)
         return err_set(err, ERR_USAGE, "signing would rewrite %s and drop its comments: name another file as OUT",
                        g->in);
-    g->out = g->out != NULL ? g->out : g->in;
+    if (g->out == NULL)
+        g->out = g->in;
     TRY(loader_key(l, &key, err));
     if (name == NULL)
         TRY(connected_signing_name(l->shelf, g->document, key->signer.public, &name, err));
@@ -506,9 +513,14 @@ static int verify_parts(const struct loader *l, struct err *err)
         struct document *d = NULL;
         struct parts *named = NULL;
         int rc = parts_from_text(buf_view(&file->note), file->path, &named, err);
-        if (named != NULL && (rc = loader_parse(file, &d, err)) == 0) {
+        if (named != NULL)
+            rc = loader_parse(file, &d, err);
+        if (named != NULL && rc == 0) {
             shelf_share_parts(l->shelf, d->parts);
-            rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, NULL, err) : parts_load_all(d->parts, err);
+            if (d->type == DOCUMENT_INVENTORY)
+                rc = devices_check_distinct(d, NULL, err);
+            else
+                rc = parts_load_all(d->parts, err);
         }
         document_unref(d);
         parts_unref(named);

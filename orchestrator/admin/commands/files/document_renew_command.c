@@ -59,10 +59,15 @@ static int default_out(const struct arguments *g, const struct document *d, char
 {
     const char *slash = strrchr(g->file, '/');
     int folder = slash != NULL ? (int)(slash - g->file) + 1 : 0;
-    int n = d->type == DOCUMENT_ROOT
-                ? snprintf(ret, PATH_MAX, "%.*sroot-%llu.note", folder, g->file, (unsigned long long)d->version + 1)
-                : snprintf(ret, PATH_MAX, "%s", g->file);
-    return n > 0 && n < PATH_MAX ? 0 : err_set(err, ERR_USAGE, "%s: path too long", g->file);
+    int n;
+    if (d->type == DOCUMENT_ROOT)
+        n = snprintf(ret, PATH_MAX, "%.*sroot-%llu.note", folder, g->file, (unsigned long long)d->version + 1);
+    else
+        n = snprintf(ret, PATH_MAX, "%s", g->file);
+
+    if (n <= 0 || n >= PATH_MAX)
+        return err_set(err, ERR_USAGE, "%s: path too long", g->file);
+    return 0;
 }
 
 /* The cache gets the new version from the publication. Any other file is updated as it would be without nodes. */
@@ -106,25 +111,31 @@ static int write_next(const struct arguments *g, struct loader *l, const struct 
     return 0;
 }
 
+static int sign_and_write(const struct arguments *g, struct loader *l, const struct document *d,
+                          const struct required_signers *who, struct buf *note, struct err *err)
+{
+    TRY(network_precheck_text(buf_view(note), now_ms(), err));
+    TRY(signing_add_all(note, &g->keys, &g->names, who, err));
+    if (d->type == DOCUMENT_ENVELOPE)
+        TRY(repair_record_copy_lines(d->note, note, err));
+    if (g->is_cached)
+        TRY(next_version_check_consent(d, buf_view(note), err));
+
+    struct buf missing;
+    TRY(next_version_missing_signers(who, buf_view(note), &missing, err));
+    int rc = write_next(g, l, d, buf_view(note), &missing, err);
+    buf_done(&missing);
+    return rc;
+}
+
 static int renew_opened(const struct arguments *g, struct loader *l, const struct document *d, struct err *err)
 {
     struct required_signers who;
-    struct buf note, missing;
+    struct buf note;
     TRY(next_version_signers(l->shelf, d, &who, err));
     TRY(next_version_text(l->shelf, d, now_ms(), g->span_ms, &note, err));
-    int rc = network_precheck_text(buf_view(&note), now_ms(), err);
-    if (rc == 0)
-        rc = signing_add_all(&note, &g->keys, &g->names, &who, err);
-    if (rc == 0 && d->type == DOCUMENT_ENVELOPE)
-        rc = repair_record_copy_lines(d->note, &note, err);
-    if (rc == 0 && g->is_cached)
-        rc = next_version_check_consent(d, buf_view(&note), err);
-    if (rc == 0)
-        rc = next_version_missing_signers(&who, buf_view(&note), &missing, err);
-    if (rc == 0) {
-        rc = write_next(g, l, d, buf_view(&note), &missing, err);
-        buf_done(&missing);
-    }
+
+    int rc = sign_and_write(g, l, d, &who, &note, err);
     buf_done(&note);
     return rc;
 }
@@ -189,7 +200,8 @@ static int fetch_own_envelope(const struct loader *l, const char *hex, struct do
     int rc = remote_envelopes_get(l->remote, l->remote->key->signer.public, id, 0, ret, err);
     if (rc == ERR_NOT_FOUND)
         return err_set(err, rc, "your key owns no envelope %s: its owner must run this command", hex);
-    return rc != 0 ? rc : shelf_restore(l->shelf, (*ret)->note, "the envelope", &outcome, &held, err);
+    TRY(rc);
+    return shelf_restore(l->shelf, (*ret)->note, "the envelope", &outcome, &held, err);
 }
 
 /* `named` has the file that the user gave, if there is one. */
@@ -251,7 +263,11 @@ static int renew_named(struct arguments *g, struct err *err)
     TRY(loader_open(&source, &named, err));
     bool is_own =
         named.files.count == 0 || loader_is_connected(cli_config(g->config), named.files.at[0]->claim.network);
-    int rc = is_own ? renew_connected(g, &named.files, err) : renew_file(g, err);
+    int rc;
+    if (is_own)
+        rc = renew_connected(g, &named.files, err);
+    else
+        rc = renew_file(g, err);
     loader_close(&named);
     return rc;
 }
@@ -278,7 +294,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
     bool has_file_options = g->keys.count > 0 || g->names.count > 0 || g->expires != NULL || g->out != NULL ||
                             g->config != NULL || g->is_offline;
     bool has_signer = g->keys.count > 0 || g->out != NULL || loader_is_connected(cli_config(g->config), NULL);
-    if (g->network != NULL ? operands.count != 0 || has_file_options : operands.count != 1 || !has_signer)
+    bool names_network = g->network != NULL && operands.count == 0 && !has_file_options;
+    bool names_file = g->network == NULL && operands.count == 1 && has_signer;
+    if (!names_network && !names_file)
         return cli_usage("document renew: give one file and --key, or only --network");
     g->file = operands.at[0];
     if (g->expires != NULL)

@@ -38,10 +38,14 @@ static int offer_newer(struct ceremony *c, const struct document_claim *claim, c
         fprintf(stderr, "enfilade: warning: envelope %s replaces nothing: no earlier generation was found\n",
                 claim->name);
     int rc = publication_offer(c->shelf, note, ret_held, err);
-    bool other =
-        envelope && claim->version == version &&
-        (rc == ERR_EQUIVOCATION || (rc == 0 && shelf_find(c->shelf, claim->type, bytes_str(claim->name)) != *ret_held));
-    return other ? err_wrap(err, not_newer(claim, version, err), "%s", note->source) : rc;
+    if (!envelope || claim->version != version)
+        return rc;
+
+    bool is_other_secret =
+        rc == ERR_EQUIVOCATION || (rc == 0 && shelf_find(c->shelf, claim->type, bytes_str(claim->name)) != *ret_held);
+    if (is_other_secret)
+        return err_wrap(err, not_newer(claim, version, err), "%s", note->source);
+    return rc;
 }
 
 /* Signed documents must hold under what is there already; chains are put there as they are. ret: what to publish. */

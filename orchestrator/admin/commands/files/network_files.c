@@ -1,5 +1,6 @@
 /* network_files: sets up each node as `node join` does, and writes client.yaml. */
 #include "orchestrator/admin/commands/files/network_files.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/host/host_config.h"
@@ -111,8 +112,9 @@ static void put_nodes(struct buf *b, const struct spec *s)
     for (size_t i = 0; i < s->node_count; i++) {
         if (s->nodes[i].hsm)
             continue;
-        if (servers++ == 0)
+        if (servers == 0)
             buf_str(b, "config_servers:\n");
+        servers++;
         buf_printf(b, "  - {node: %s, address: \"%s\"}\n", s->nodes[i].name, s->nodes[i].address);
     }
     buf_str(b, "nodes:                     # on this host: for status and audit\n");
@@ -126,7 +128,7 @@ int network_client_config(const struct ceremony *c, const struct spec *s, const 
                           const struct note_key *owner, const char *device, const struct tpm_proof_options *tpm,
                           struct err *err)
 {
-    struct buf b;
+    CLEANUP(buf_done) struct buf b;
     buf_init(&b, FILE_MAX);
     buf_printf(&b,
                "# Client configuration of this workload; deploy/manual/reference/configuration.md explains every "
@@ -143,8 +145,8 @@ int network_client_config(const struct ceremony *c, const struct spec *s, const 
         buf_printf(&b, "attester:\n  kind: tpm2\n  device: \"%s\"\n", tpm->tcti);
     if (tpm->tcti != NULL && tpm->ak != NULL)
         buf_printf(&b, "  key: %s\n", tpm->ak);
-    int rc = buf_ok(&b) ? file_write(path_in(c->folder, "client/client.yaml").text, buf_view(&b), 0644, err)
-                        : err_set(err, ERR_TOO_LONG, "client.yaml: too long");
-    buf_done(&b);
-    return rc;
+
+    if (!buf_ok(&b))
+        return err_set(err, ERR_TOO_LONG, "client.yaml: too long");
+    return file_write(path_in(c->folder, "client/client.yaml").text, buf_view(&b), 0644, err);
 }

@@ -1,7 +1,9 @@
 /* network_init: enfilade network init: a whole test network, keys first, documents last. */
 #include "orchestrator/admin/commands/files/network_init.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/minmax.h"
 #include "common/base/normalize.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/write.h"
@@ -81,28 +83,29 @@ static int make_role_keys(struct init *in, struct err *err)
     return 0;
 }
 
-static int make_device_ca(struct init *in, struct err *err)
+static int write_device_ca(struct init *in, void *key, struct err *err)
 {
     char path[PATH_MAX], name[NAME_MAX_LEN + 16];
-    struct buf pem;
-    void *key = NULL;
-    buf_init(&pem, 64 * 1024);
+    TRY(ceremony_path(&in->c, path, err, "ca/device-ca.key"));
+    TRY(identity_key_save(key, path, err));
+
     snprintf(name, sizeof(name), "%.40s-device-ca", in->c.network);
+    TRY(identity_self_signed(key, name, in->now_ms - 600000, in->now_ms + CA_MS, &in->ca, err));
+
+    CLEANUP(buf_done) struct buf pem;
+    buf_init(&pem, 64 * 1024);
+    TRY(identity_cert_to_pem(buf_view(&in->ca), &pem));
+    TRY(ceremony_path(&in->c, path, err, "ca/device-ca.pem"));
+    return file_write(path, buf_view(&pem), 0644, err);
+}
+
+static int make_device_ca(struct init *in, struct err *err)
+{
+    void *key = NULL;
     int rc = identity_key_new(&key);
     if (rc == 0)
-        rc = ceremony_path(&in->c, path, err, "ca/device-ca.key");
-    if (rc == 0)
-        rc = identity_key_save(key, path, err);
-    if (rc == 0)
-        rc = identity_self_signed(key, name, in->now_ms - 600000, in->now_ms + CA_MS, &in->ca, err);
-    if (rc == 0)
-        rc = identity_cert_to_pem(buf_view(&in->ca), &pem);
-    if (rc == 0)
-        rc = ceremony_path(&in->c, path, err, "ca/device-ca.pem");
-    if (rc == 0)
-        rc = file_write(path, buf_view(&pem), 0644, err);
+        rc = write_device_ca(in, key, err);
     identity_key_free(key);
-    buf_done(&pem);
     return rc;
 }
 
@@ -263,45 +266,46 @@ static void put_default_policy(const struct spec *s, struct buf *out)
     buf_str(out, default_tail);
 }
 
+static int fill_template(struct init *in, struct values *v, struct buf *ret_text, struct err *err)
+{
+    if (v == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    TRY(fill_values(in, v, err));
+
+    CLEANUP(buf_done) struct buf file, plain = {0};
+    buf_init(&file, POLICY_FILE_MAX);
+    if (in->spec.policy[0] != '\0')
+        TRY(file_read(in->spec.policy, POLICY_FILE_MAX, &file, err));
+    else
+        put_default_policy(&in->spec, &file);
+
+    TRY(normalize_text(buf_view(&file), &plain, NULL, err));
+    return template_fill(buf_view(&plain), &v->list, ret_text, err);
+}
+
 static int fill_policy(struct init *in, struct buf *ret_text, struct err *err)
 {
-    struct buf file, plain = {0};
     struct values *v = calloc(1, sizeof(*v));
-    buf_init(&file, POLICY_FILE_MAX);
-    int rc = v != NULL ? fill_values(in, v, err) : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0 && in->spec.policy[0] != '\0')
-        rc = file_read(in->spec.policy, POLICY_FILE_MAX, &file, err);
-    else if (rc == 0)
-        put_default_policy(&in->spec, &file);
-    if (rc == 0)
-        rc = normalize_text(buf_view(&file), &plain, NULL, err);
-    if (rc == 0)
-        rc = template_fill(buf_view(&plain), &v->list, ret_text, err);
+    int rc = fill_template(in, v, ret_text, err);
+
     for (size_t i = 0; v != NULL && i < in->spec.owner_count; i++)
         buf_done(&v->owner[i]);
     free(v);
-    buf_done(&file);
-    buf_done(&plain);
     return rc != 0 ? err_wrap(err, cli_value(rc, err), "policy") : 0;
 }
 
 /* Signed by the policy role and by all owners: we hold their keys. */
 static int issue_policy(struct init *in, struct document **ret, struct err *err)
 {
-    struct buf filled, text = {0};
+    CLEANUP(buf_done) struct buf filled, text = {0};
+    buf_init(&filled, DOCUMENT_MAX);
+    TRY(fill_policy(in, &filled, err));
+
     char said[USER_TEXT_NOTICE_MAX];
     const char *source = in->spec.policy[0] != '\0' ? in->spec.policy : "policy";
-    buf_init(&filled, DOCUMENT_MAX);
-    int rc = fill_policy(in, &filled, err);
-    if (rc == 0)
-        rc = precheck_read(buf_view(&filled), source, &text, said, ret, err);
-    if (rc == 0)
-        rc = precheck_document(*ret, source, err);
-    if (rc == 0)
-        rc = ceremony_issue(&in->c, &text, err);
-    buf_done(&filled);
-    buf_done(&text);
-    return rc;
+    TRY(precheck_read(buf_view(&filled), source, &text, said, ret, err));
+    TRY(precheck_document(*ret, source, err));
+    return ceremony_issue(&in->c, &text, err);
 }
 
 static int issue_documents(struct init *in, struct document **ret_policy, struct err *err)
@@ -320,7 +324,7 @@ static int write_client(struct init *in, const struct document *policy, struct e
 {
     struct network_operation operations[16] = {0};
     struct rng rng = rng_system();
-    size_t count = policy->policy.operation_count < 16 ? policy->policy.operation_count : 16;
+    size_t count = min_size(policy->policy.operation_count, 16);
     for (size_t i = 0; i < count; i++) {
         operations[i].name = policy->policy.operations[i];
         TRY(rng.fill(rng.arg, operations[i].envelope, ENVELOPE_ID_LEN));

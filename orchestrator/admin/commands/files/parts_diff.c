@@ -1,5 +1,6 @@
 /* parts_diff: looks up each row of a changed part in the other version. */
 #include "orchestrator/admin/commands/files/parts_diff.h"
+#include "common/base/cleanup.h"
 
 #define ROW_TEXT_MAX 1024u
 
@@ -20,17 +21,20 @@ static int print_if_changed(void *arg, const struct part_row *row)
     for (unsigned i = 0; i < (c->list == PART_DEVICES ? (unsigned)DEVICE_COLUMNS : (unsigned)REVOKED_COLUMNS); i++)
         values[i] = part_row_value(row, i);
     TRY(parts_find(c->other, part_row_shard_key(c->list, row), values, &there, c->err));
-    if ((there != NULL && bytes_equal(part_row_bytes(c->list, there), part_row_bytes(c->list, row))) ||
-        c->count++ >= c->max)
+    if (there != NULL && bytes_equal(part_row_bytes(c->list, there), part_row_bytes(c->list, row)))
         return 0;
-    struct buf text;
+
+    c->count++;
+    if (c->count > c->max)
+        return 0;
+
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, ROW_TEXT_MAX);
     part_write_row(c->list, row, &text);
-    int rc = buf_ok(&text) ? 0 : err_set(c->err, ERR_NOMEM, "out of memory");
-    if (rc == 0)
-        fprintf(c->out, "%c %.*s", c->sign, (int)text.len, (const char *)text.p);
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(c->err, ERR_NOMEM, "out of memory");
+    fprintf(c->out, "%c %.*s", c->sign, (int)text.len, (const char *)text.p);
+    return 0;
 }
 
 int parts_diff_print(struct parts *before, struct parts *after, size_t max, FILE *out, struct err *err)

@@ -1,4 +1,5 @@
 /* record_command: `enfilade document record`, which signs an owner's record from files. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/secret_state.h"
@@ -23,16 +24,16 @@ struct job {
 
 static int read_document(const char *path, enum document_type type, struct document **ret, struct err *err)
 {
-    struct buf file = {0};
-    int rc = file_read(path, NOTE_MAX, &file, err);
-    if (rc == 0 && type == DOCUMENT_RECORD) /* it has its owner's key */
-        rc = document_open(buf_view(&file), (struct document_trust){0}, path, ret, err);
-    else if (rc == 0)
-        rc = document_parse_note(buf_view(&file), path, ret, err);
-    buf_done(&file);
-    if (rc == 0 && (*ret)->type != type)
+    CLEANUP(buf_done) struct buf file = {0};
+    TRY(file_read(path, NOTE_MAX, &file, err));
+    if (type == DOCUMENT_RECORD) /* it has its owner's key */
+        TRY(document_open(buf_view(&file), (struct document_trust){0}, path, ret, err));
+    else
+        TRY(document_parse_note(buf_view(&file), path, ret, err));
+
+    if ((*ret)->type != type)
         return err_set(err, ERR_USAGE, "%s: this is no %s", path, document_type_name(type));
-    return rc;
+    return 0;
 }
 
 static int compare_generations(const void *x, const void *y)

@@ -1,4 +1,5 @@
 /* renew_command: `enfilade renew` renews expiring documents with the keys on this host. */
+#include "common/base/minmax.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/renew_due.h"
@@ -74,7 +75,7 @@ static int renew_forever(const struct arguments *a, uint64_t every_ms)
         uint64_t next_ms = every_ms;
         if (renew_round(a, &err) != 0) {
             (void)cli_fail(&err, false);
-            next_ms = every_ms < RETRY_MS ? every_ms : RETRY_MS;
+            next_ms = min_u64(every_ms, RETRY_MS);
         }
         if (!wait_ms(&set, next_ms))
             return EXIT_DONE;
@@ -87,7 +88,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
     uint64_t every_ms = 0;
     (void)operands;
     bool has_keys = a->keys != NULL || (a->network == NULL && loader_is_connected(cli_config(a->config), NULL));
-    if ((a->network != NULL) == has_keys || (a->network != NULL && (a->config != NULL || a->is_offline)))
+    bool has_config = a->config != NULL || a->is_offline;
+    if ((a->network != NULL) == has_keys || (a->network != NULL && has_config))
         return cli_usage("renew: give --keys with --config, or only --network");
     a->status_ms = STATUS_SPAN_MS;
     if (a->status != NULL)

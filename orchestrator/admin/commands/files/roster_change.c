@@ -1,5 +1,6 @@
 /* roster_change: publishes the revocation, the roster and the status in an order that is safe to interrupt. */
 #include "orchestrator/admin/commands/files/roster_change.h"
+#include "common/base/cleanup.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/roster_successors.h"
@@ -50,12 +51,15 @@ static int open_network(struct roster_change *a, const char *directory, struct e
 
 int roster_change_open(const struct node_command *o, struct roster_change *ret, struct err *err)
 {
-
     *ret = (struct roster_change){.command = o};
     bool has_keys = o->keys != NULL || (o->network == NULL && loader_is_connected(cli_config(o->config), NULL));
-    if ((o->network != NULL) == has_keys || (o->network != NULL && (o->config != NULL || o->is_offline)))
+    bool has_config = o->config != NULL || o->is_offline;
+    if ((o->network != NULL) == has_keys || (o->network != NULL && has_config))
         return err_set(err, ERR_USAGE, "give --keys with --config, or only --network");
-    return o->network != NULL ? open_network(ret, o->network, err) : open_configured(ret, err);
+
+    if (o->network != NULL)
+        return open_network(ret, o->network, err);
+    return open_configured(ret, err);
 }
 
 void roster_change_close(struct roster_change *a)
@@ -73,9 +77,11 @@ static int sign(const struct roster_change *a, enum document_type type, struct b
     TRY(next_version_signers(a->shelf, &(struct document){.type = type}, &who, err));
     TRY(keyring_sign(&a->ring, &who, note, err));
     TRY(next_version_missing_signers(&who, buf_view(note), &missing, err));
-    int rc = missing.len == 0 ? 0
-                              : err_set(err, ERR_UNAVAILABLE, "the next %s needs the signature of %.*s",
-                                        document_type_name(type), (int)missing.len, (const char *)missing.p);
+
+    int rc = 0;
+    if (missing.len > 0)
+        rc = err_set(err, ERR_UNAVAILABLE, "the next %s needs the signature of %.*s", document_type_name(type),
+                     (int)missing.len, (const char *)missing.p);
     buf_done(&missing);
     return rc;
 }
@@ -88,8 +94,10 @@ static int publish(struct roster_change *a, struct bytes note, struct err *err)
         return publication_send(&a->configured, &(struct publication_note){note, "the next version"}, 1,
                                 &(struct publication_options){.is_checked = true, .is_quiet = a->command->json}, err);
     TRY(shelf_offer(a->shelf, note, "the next version", now_ms(), &outcome, &d, err));
-    TRY(a->command->network != NULL ? issuing_distribute(a->documents, d->note, err)
-                                    : document_files_add(a->documents, d, a->documents->directory, err));
+    if (a->command->network != NULL)
+        TRY(issuing_distribute(a->documents, d->note, err));
+    else
+        TRY(document_files_add(a->documents, d, a->documents->directory, err));
     node_command_progress(a->command, "%s %" PRIu64 " is in %s", document_type_name(d->type), d->version,
                           a->documents->directory);
     return 0;
@@ -112,10 +120,8 @@ static int send_status(struct roster_change *a, const struct renew_changes *chan
 
 static int issue_status(struct roster_change *a, const char *revoked, struct err *err)
 {
-    const struct renew_changes changes = {.revoke_nodes = {revoked},
-                                          .revoke_node_count = revoked != NULL,
-
-                                          .is_roster_checked = a->is_roster_checked};
+    const struct renew_changes changes = {
+        .revoke_nodes = {revoked}, .revoke_node_count = revoked != NULL, .is_roster_checked = a->is_roster_checked};
     const struct document *last = shelf_last_status(a->shelf);
     uint64_t span_ms = last->expires_ms - last->issued_ms;
     struct err why = {0};
@@ -126,11 +132,12 @@ static int issue_status(struct roster_change *a, const char *revoked, struct err
         return send_status(a, &changes, span_ms, err);
     TRY(renew_status(a->documents, &changes, now_ms(), span_ms, &note, err));
     int rc = sign(a, DOCUMENT_STATUS, &note, &why);
-    rc = rc == 0
-             ? publish(a, buf_view(&note), err)
-             : err_set(err, rc, "%s: have its holder run `enfilade document status%s%s%s`, then run this command again",
-                       why.text, revoked != NULL ? " --revoke-node " : "", revoked != NULL ? revoked : "",
-                       revoked == NULL && a->command->allow_outage ? " --" GUARD_OPTION : "");
+    if (rc == 0)
+        rc = publish(a, buf_view(&note), err);
+    else
+        rc = err_set(err, rc, "%s: have its holder run `enfilade document status%s%s%s`, then run this command again",
+                     why.text, revoked != NULL ? " --revoke-node " : "", revoked != NULL ? revoked : "",
+                     revoked == NULL && a->command->allow_outage ? " --" GUARD_OPTION : "");
     buf_done(&note);
     return rc;
 }
@@ -169,9 +176,10 @@ static int check_newest(const struct roster_change *a, const struct document *la
     int rc = next_version_text(a->shelf, last, now_ms(), 0, &text, err);
     if (rc == 0)
         buf_done(&text);
-    return rc == ERR_STALE ? err_set(err, rc, "the status names another roster than %s has: copy that one there",
-                                     a->documents->directory)
-                           : rc;
+    if (rc == ERR_STALE)
+        return err_set(err, rc, "the status names another roster than %s has: copy that one there",
+                       a->documents->directory);
+    return rc;
 }
 
 /* Accepts the draft only if it equals `next` apart from its dates, so that no other text gets signed. */
@@ -194,8 +202,10 @@ static int sign_roster(struct roster_change *a, const struct document *next, str
 {
     const struct path draft = path_in(a->documents->directory, DRAFT);
     struct err why = {0};
-    TRY(path_exists(a->documents->directory, DRAFT) ? read_draft(draft.text, *next, ret_note, err)
-                                                    : document_write(next, ret_note, err));
+    if (path_exists(a->documents->directory, DRAFT))
+        TRY(read_draft(draft.text, *next, ret_note, err));
+    else
+        TRY(document_write(next, ret_note, err));
     int rc = sign(a, DOCUMENT_ROSTER, ret_note, &why);
     if (rc != ERR_UNAVAILABLE)
         return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
@@ -208,17 +218,13 @@ static int sign_roster(struct roster_change *a, const struct document *next, str
 
 static int issue_roster(struct roster_change *a, const struct document *next, const char *removed, struct err *err)
 {
-    struct buf note = {0};
-    int rc = sign_roster(a, next, &note, err);
-    if (rc == 0)
-        rc = retire_name(a, removed, err);
-    if (rc == 0)
-        rc = publish(a, buf_view(&note), err);
-    if (rc == 0)
-        (void)remove(path_in(a->documents->directory, DRAFT).text);
-    a->is_roster_checked = rc == 0;
-    buf_done(&note);
-    return rc;
+    CLEANUP(buf_done) struct buf note = {0};
+    TRY(sign_roster(a, next, &note, err));
+    TRY(retire_name(a, removed, err));
+    TRY(publish(a, buf_view(&note), err));
+
+    (void)remove(path_in(a->documents->directory, DRAFT).text);
+    return 0;
 }
 
 static int name_successor(const struct roster_change *a, const struct roster *last, const struct roster_node *added,
@@ -280,7 +286,9 @@ static int find_outage(const struct roster_change *a, const struct document *nex
         .down_count = a->command->down.count,
         .replaced = a->command->replace,
         .is_quiet = a->command->json};
-    return status != NULL ? guard_check(&change, ret, err) : 0;
+    if (status == NULL)
+        return 0;
+    return guard_check(&change, ret, err);
 }
 
 static int check_outage(const struct roster_change *a, const struct document *next, const char *removed,
@@ -325,6 +333,7 @@ int roster_change_publish(struct roster_change *a, const struct roster_node *add
     if (rc == 0) {
         active_versions_save(a->documents, shelf_last_status(a->shelf));
         rc = issue_roster(a, &next, removed, err);
+        a->is_roster_checked = rc == 0;
     }
     arena_done(&next.memory);
     return rc;

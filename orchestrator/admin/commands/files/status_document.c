@@ -111,43 +111,45 @@ static bool is_among(const char *path, const char *documents)
     return realpath(folder, a) != NULL && realpath(documents, b) != NULL && strcmp(a, b) == 0;
 }
 
-static int sign_status(const struct given *g, const struct loader *l, uint64_t span_ms, struct err *err)
-{
-    struct shelf *s = l->shelf;
-    struct buf note;
-    const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
-    TRY(level_check_nodes(l->config, s, &g->changes, err));
-    TRY(renew_status(l, &g->changes, now_ms(), span_ms, &note, err));
-    const struct role_keys *role = &root->root.role[ROLE_ROOT];
-    const struct required_signers who = {.keys = role->keys, .count = role->count};
-    const struct role_keys *status = &root->root.role[ROLE_STATUS];
-    int rc = signing_add(&note, g->key, g->name,
-                         &(struct required_signers){.keys = status->keys, .count = status->count}, err);
-    if (rc == 0)
-        rc = signing_add_all(&note, &g->root_keys, &g->root_names, &who, err);
-    if (rc == 0)
-        rc = check_signer(g, &root->root.role[ROLE_STATUS], buf_view(&note), err);
-    if (rc == 0)
-        rc = check_note(g, s, buf_view(&note), err);
-    if (rc == 0 && is_among(g->out, l->directory))
-        rc = document_files_keep_baseline(s, DOCUMENT_STATUS, l->directory, err);
-    if (rc == 0)
-        rc = document_files_copy_parts(s, buf_view(&note), NULL, g->out, err);
-    if (rc == 0)
-        rc = file_write(g->out, buf_view(&note), 0644, err);
-    if (rc == 0 && is_among(g->out, l->directory))
-        active_versions_serve(l, l->directory);
-    buf_done(&note);
-    return rc;
-}
-
-/* ---- with a connected configuration */
-
 static int write_out(const struct given *g, const struct shelf *s, struct bytes note, struct err *err)
 {
     TRY(document_files_copy_parts(s, note, NULL, g->out, err));
     return file_write(g->out, note, 0644, err);
 }
+
+static int sign_and_write(const struct given *g, const struct loader *l, const struct root *root, struct buf *note,
+                          struct err *err)
+{
+    const struct role_keys *status = &root->role[ROLE_STATUS], *role = &root->role[ROLE_ROOT];
+    const struct required_signers who = {.keys = role->keys, .count = role->count};
+    TRY(signing_add(note, g->key, g->name, &(struct required_signers){.keys = status->keys, .count = status->count},
+                    err));
+    TRY(signing_add_all(note, &g->root_keys, &g->root_names, &who, err));
+
+    TRY(check_signer(g, status, buf_view(note), err));
+    TRY(check_note(g, l->shelf, buf_view(note), err));
+
+    if (is_among(g->out, l->directory))
+        TRY(document_files_keep_baseline(l->shelf, DOCUMENT_STATUS, l->directory, err));
+    TRY(write_out(g, l->shelf, buf_view(note), err));
+    if (is_among(g->out, l->directory))
+        active_versions_serve(l, l->directory);
+    return 0;
+}
+
+static int sign_status(const struct given *g, const struct loader *l, uint64_t span_ms, struct err *err)
+{
+    const struct document *root = shelf_find(l->shelf, DOCUMENT_ROOT, BYTES_NONE);
+    struct buf note;
+    TRY(level_check_nodes(l->config, l->shelf, &g->changes, err));
+    TRY(renew_status(l, &g->changes, now_ms(), span_ms, &note, err));
+
+    int rc = sign_and_write(g, l, &root->root, &note, err);
+    buf_done(&note);
+    return rc;
+}
+
+/* ---- with a connected configuration */
 
 static int write_incomplete(void *given, const struct loader *l, struct bytes note, struct err *err)
 {
@@ -227,22 +229,29 @@ static int by_config(struct given *g, uint64_t span_ms, struct err *err)
                                          .skips_bad_envelopes = true};
     struct loader documents;
     TRY(loader_open(&source, &documents, err));
-    int rc = (documents.remote != NULL ? sign_for_nodes : sign_in_directory)(g, &documents, span_ms, err);
+    int rc;
+    if (documents.remote != NULL)
+        rc = sign_for_nodes(g, &documents, span_ms, err);
+    else
+        rc = sign_in_directory(g, &documents, span_ms, err);
     loader_close(&documents);
     return rc;
+}
+
+static int sign_in_network(struct given *g, struct ceremony *c, uint64_t span_ms, struct err *err)
+{
+    TRY(add_revocations(g, c->shelf, err));
+    TRY(level_check_nodes(NULL, c->shelf, &g->changes, err));
+    if (g->changes.withdraw_older)
+        TRY(withdrawal_report_print(&c->documents, err));
+    return ceremony_status(c, &g->changes, span_ms, err);
 }
 
 static int by_network(struct given *g, uint64_t span_ms, struct err *err)
 {
     struct ceremony c;
     TRY(ceremony_open(g->network, &c, err));
-    int rc = add_revocations(g, c.shelf, err);
-    if (rc == 0)
-        rc = level_check_nodes(NULL, c.shelf, &g->changes, err);
-    if (rc == 0 && g->changes.withdraw_older)
-        rc = withdrawal_report_print(&c.documents, err);
-    if (rc == 0)
-        rc = ceremony_status(&c, &g->changes, span_ms, err);
+    int rc = sign_in_network(g, &c, span_ms, err);
     ceremony_close(&c);
     return rc;
 }
@@ -252,13 +261,17 @@ static int read_and_sign(struct given *g, uint64_t span_ms, struct err *err)
     struct buf rows = {0};
     struct issued_archive expired = {.records = {0}};
     size_t count;
-    int rc = g->table != NULL ? device_table_read(g->table, false, &rows, &count, err) : 0;
+    int rc = 0;
+    if (g->table != NULL)
+        rc = device_table_read(g->table, false, &rows, &count, err);
     if (rc == 0 && g->issued != NULL)
         rc = issued_archive_read(&expired, g->issued, DOCUMENT_ENVELOPE, now_ms(), err);
     g->changes.revoke_rows = buf_view(&rows);
     g->changes.expired = &expired;
-    if (rc == 0)
-        rc = g->network != NULL ? by_network(g, span_ms, err) : by_config(g, span_ms, err);
+    if (rc == 0 && g->network != NULL)
+        rc = by_network(g, span_ms, err);
+    else if (rc == 0)
+        rc = by_config(g, span_ms, err);
     g->changes.expired = NULL;
     issued_archive_done(&expired);
     buf_done(&rows);

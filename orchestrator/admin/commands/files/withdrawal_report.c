@@ -26,9 +26,10 @@ static int on_envelope(void *arg, const struct indexed_envelope *e, struct err *
     struct visit_stats *t = arg;
     const struct document *d = e->document;
     (void)err;
-    if (t->new_count++ < SHOWN_MAX)
+    if (t->new_count < SHOWN_MAX)
         (void)fprintf(stderr, "enfilade: withdrawing envelope %s (operation %s) before version %" PRIu64 "\n", d->name,
                       d->envelope.operation, d->version);
+    t->new_count++;
     return 0;
 }
 
