@@ -38,6 +38,7 @@ static int count_envelope(void *arg, const struct indexed_envelope *e, struct er
     const struct envelope *sealed = &e->document->envelope;
     bool is_member = false;
     (void)err;
+
     for (size_t i = 0; i < sealed->stage_count; i++)
         for (size_t k = 0; k < sealed->stages[i].count; k++)
             is_member = is_member || strcmp(sealed->stages[i].members[k].node, l->node) == 0;
@@ -59,6 +60,7 @@ static int check_removed(const struct roster_change *a, const char *name, const 
     *ret_removed = NULL;
     if (roster_entry_current(a->shelf, name) == NULL)
         return is_revoked(a->shelf, name) ? 0 : err_set(err, ERR_NOT_FOUND, "the roster has no node %s", name);
+
     TRY(count_envelopes(a, &sealed, err));
     node_command_progress(a->command, "envelopes here that are sealed to %s: %zu", name, sealed.count);
     *ret_removed = name;
@@ -72,9 +74,11 @@ static int check_level(const struct roster_change *a, const struct roster_node *
         return err_set(err, ERR_USAGE,
                        "%s has next keys: raise the network first, with `enfilade document status --level %u`", n->name,
                        LEVEL_ROTATION);
+
     if (n->profile != DERIVE_PROFILE_HOST || shelf_last_status(a->shelf) == NULL ||
         shelf_level(a->shelf) >= LEVEL_SHARES)
         return 0;
+
     return err_set(err, ERR_USAGE,
                    "%s has profile %u: raise the network first, with `enfilade document status --level %u`", n->name,
                    (unsigned)n->profile, LEVEL_SHARES);
@@ -88,6 +92,7 @@ static int check_added(const struct roster_change *a, const struct roster_node *
     const struct document *roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     char fields[ROSTER_ENTRY_CHANGES_MAX] = " node";
     *ret_added = NULL;
+
     TRY(roster_entry_check_name(a->shelf, n, err));
     if (listed != NULL && !roster_entry_differs(listed, n, fields))
         return 0;
@@ -96,6 +101,7 @@ static int check_added(const struct roster_change *a, const struct roster_node *
     TRY(check_level(a, n, err));
     TRY(admit_attestation_check(a, n, err));
     TRY(fork_guard_check_replaced(a->command, a->configured.remote, listed, n, err));
+
     node_command_progress(a->command, "%s at %s, region %s, operator %s, vendor %s: new%s", n->name, n->addresses[0],
                           n->region, n->operator_, n->vendor, fields);
     *ret_added = n;
@@ -108,6 +114,7 @@ static int finish_first_half(const struct roster_change *a, struct node_command_
     const struct node_command *o = a->command;
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
     size_t count = roster_mirrors(shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE), bytes_str(result.node), mirrors);
+
     if (committee_quorum(count) == count)
         return node_command_finish(o, result, err,
                                    "first run `enfilade node remove %s` here, or %s would wait for it; then "
@@ -128,6 +135,7 @@ static int replace(struct roster_change *a, const struct roster_node *added, con
     int rc = roster_change_publish(a, added, removed, err);
     if (rc != ERR_THRESHOLD)
         return rc;
+
     TRY(roster_change_would_interrupt(a, added, NULL, &interrupts, err));
     if (interrupts) {
         node_command_progress(a->command, "%s is removed first, so that the quorums hold until %s serves", removed,
@@ -150,6 +158,7 @@ static int name_successor(struct roster_change *a, const struct roster_node *lis
     if (lacks_line(a, o->word))
         TRY(roster_change_publish(a, listed, NULL, err));
     TRY(roster_change_publish_status(a, err));
+
     return node_command_finish(o, (struct node_command_result){.node = o->word, .state = "admitted"}, err,
                                "%srun `enfilade repair --replace %s=%s`", distribution(a), o->succeeds, o->word);
 }
@@ -162,24 +171,29 @@ static int admit(struct roster_change *a, struct err *err)
     char fingerprint[2 * HASH_LEN + 1];
     struct roster_entry entry;
     const struct roster_node *listed = roster_entry_current(a->shelf, o->word);
+
     if (o->succeeds != NULL && o->replace != NULL)
         return err_set(err, ERR_USAGE, "--replace already names the successor, so leave out --succeeds");
     if (o->succeeds != NULL && listed != NULL)
         return name_successor(a, listed, err);
+
     TRY(roster_entry_read(o->word, a->network, &entry, err));
     TRY(roster_entry_write(&entry, a->network, NULL, fingerprint, err));
     if (bytes_is(bytes_str(o->replace), entry.node.name))
         return err_set(err, ERR_USAGE, "%s cannot replace itself: join under a new name", o->replace);
+
     TRY(check_added(a, &entry.node, &added, err));
     if (lacks_line(a, entry.node.name))
         added = &entry.node;
     if (o->replace != NULL)
         TRY(check_removed(a, o->replace, &removed, err));
+
     if (added != NULL && removed != NULL)
         TRY(replace(a, added, removed, err));
     else if (added != NULL)
         TRY(roster_change_publish(a, added, NULL, err));
     TRY(roster_change_publish_status(a, err));
+
     const struct node_command_result result = {
         .node = entry.node.name, .state = "admitted", .fingerprint = fingerprint};
     if (shelf_last_status(a->shelf) == NULL)
@@ -210,6 +224,7 @@ static int change_roster(struct node_command *o, const char *word,
 {
     struct roster_change a;
     o->word = word;
+
     int rc = roster_change_open(o, &a, err);
     if (rc == 0)
         rc = change(&a, err);

@@ -15,6 +15,7 @@ static int find_text(const struct roster_change *a, const struct roster_node *n,
 {
     char path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s" ROSTER_ENTRY_ATTESTATION, a->command->word);
+
     if (path_is_file(path))
         return file_read(path, ROSTER_ATTESTATION_MAX, ret, err);
     if (roster_attestation_load(a->documents->directory, n, ret, NULL) == 0)
@@ -46,8 +47,10 @@ int admit_attestation_check(const struct roster_change *a, const struct roster_n
     const struct roster_node *listed = roster_entry_current(a->shelf, n->name);
     if (listed != NULL && roster_attestation_exists(listed) && !roster_attestation_exists(n))
         node_command_progress(a->command, "warning: this entry removes the key attestation of %s", n->name);
+
     if (!roster_attestation_is_new(listed, n))
         return 0;
+
     TRY(verify(a, n, err));
     for (size_t i = 0; roster != NULL && i < roster->roster.count; i++)
         if (roster_attestation_shares_device(n, &roster->roster.nodes[i]))

@@ -1,4 +1,4 @@
-/* ceremony: keys, signatures and folders of a test network. */
+/* ceremony: manages the keys, signatures and directories of a test network. */
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "common/base/file.h"
 #include "common/documents/shelf_parts.h"
@@ -17,6 +17,7 @@ int ceremony_path(const struct ceremony *c, char ret[PATH_MAX], struct err *err,
     int head = snprintf(ret, PATH_MAX, "%s/", c->folder);
     if (head < 0 || head >= PATH_MAX)
         return err_set(err, ERR_USAGE, "the directory's path is too long");
+
     va_start(args, format);
     int n = vsnprintf(ret + head, (size_t)(PATH_MAX - head), format, args);
     va_end(args);
@@ -48,12 +49,14 @@ int ceremony_key_new(const struct ceremony *c, const char *role, struct note_key
     uint8_t public[ED25519_PUBLIC_LEN];
     struct ed25519_key *key = NULL;
     TRY(ceremony_path(c, path, err, "keys/%s.pem", role));
+
     int rc = ed25519_key_new(&key);
     if (rc != 0)
         return err_set(err, rc, "cannot generate a key");
     rc = ed25519_key_save(key, path, err);
     ed25519_key_public(key, public);
     ed25519_key_free(key);
+
     key_name(c, role, name);
     if (rc == 0 && note_key_make(name, public, ret_vkey) != 0)
         rc = err_set(err, ERR_FORMAT, "'%s' cannot be the name of a key", name);
@@ -89,11 +92,13 @@ int ceremony_open(const char *folder, struct ceremony *ret, struct err *err)
     int rc = ceremony_lock(ret, err);
     if (rc != 0)
         return err_wrap(err, rc, "%s is not a network made by `enfilade network init`", folder);
+
     rc = loader_open(&(struct loader_source){.mode = LOADER_STRICT, .network = folder}, &ret->documents, err);
     if (rc != 0) {
         ceremony_close(ret);
         return rc;
     }
+
     ret->shelf = ret->documents.shelf;
     memcpy(ret->network, shelf_find(ret->shelf, DOCUMENT_ROOT, BYTES_NONE)->network, sizeof(ret->network));
     return 0;
@@ -148,6 +153,7 @@ int ceremony_status(struct ceremony *c, const struct renew_changes *changes, uin
     struct buf text;
     TRY(recall_status(c, changes->first, err));
     TRY(renew_status(&c->documents, changes, now_ms(), span_ms, &text, err));
+
     int rc = ceremony_issue(c, &text, err);
     buf_done(&text);
     TRY(rc);
@@ -162,10 +168,12 @@ int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct
     struct buf text;
     if (old == NULL)
         return err_set(err, ERR_DOCUMENTS, "%s/config has no inventory: copy the newest one there", c->folder);
+
     changes.level = shelf_level(c->shelf);
     TRY(next_inventory(old, &changes, now_ms(), INVENTORY_SPAN_MS, &text, &parts, err));
     shelf_preload_parts(c->shelf, parts);
     parts_unref(parts);
+
     int rc = ceremony_issue(c, &text, err);
     buf_done(&text);
     TRY(rc);

@@ -1,4 +1,4 @@
-/* chain: enfilade chain: show, generate and check attestation chain definitions. */
+/* chain: `enfilade chain`, which shows, generates and checks chains. */
 #include "common/admission/generate.h"
 #include "common/admission/preference.h"
 #include "common/base/cleanup.h"
@@ -30,12 +30,14 @@ static void print_chain(const struct document *d)
     hex_encode(BYTES_OF(d->hash), hex);
     clock_text(d->expires_ms, until);
     printf("chain for %s in %s, until %s\nhash %s\n", c->operation, d->network, until, hex);
+
     if (c->template[0] != '\0')
         printf("template %s%s%s\n", c->template, c->class[0] != '\0' ? ", class " : "", c->class);
     if (c->lineup == LINEUP_JUDGED)
         puts("not all of these nodes may be combined: each node checks the ones that were used");
     if (preference_allows_any_order(d))
         puts("workloads that get it from a configuration server ask the members of a stage in any order");
+
     for (size_t i = 0; i < c->stage_count; i++) {
         printf("stage %zu %s: %u of", i + 1, c->stages[i].name, c->stages[i].need);
         for (size_t j = 0; j < c->stages[i].count; j++)
@@ -105,9 +107,11 @@ static int chain_judge(void *arguments, struct operands operands, struct err *er
     struct document *d = NULL;
     struct loader shelf = {0};
     TRY(load_chain(operands.at[0], &d, err));
+
     int rc = load_documents(r->config, &r->files, &shelf, err);
     if (rc == 0)
         rc = check_admissible(shelf.shelf, d, err);
+
     document_unref(d);
     loader_close(&shelf);
     return rc;
@@ -148,7 +152,7 @@ static void on_document(void *arg, struct document *d)
         s->found = d;
 }
 
-/* Those of client.yaml, changed by the options. */
+/* Takes the needs from client.yaml, and applies the options to them. */
 static int take_needs(const struct request *r, const struct client_operation *known, struct needs *ret, struct err *err)
 {
     *ret = known != NULL ? known->needs : (struct needs){.latency_ms = 0};
@@ -157,7 +161,8 @@ static int take_needs(const struct request *r, const struct client_operation *kn
     return 0;
 }
 
-/* Else all workloads that get this chain from a configuration server would ask its first members. */
+/* Allows any order of the members. Otherwise all workloads that get this chain from a configuration server would ask
+ * its first members. */
 static int leave_open(const struct client_config *config, const struct chain_request *wish, struct buf *text)
 {
     if (preference_is_none(wish) && (config == NULL || !config->keeps_order))
@@ -194,6 +199,7 @@ static int generate(struct loader *s, struct request *r, struct buf *text, struc
                                  .hints = hints,
                                  .hint_count = avoid->count,
                                  .explanation = &r->explanation};
+
     TRY(cli_span(r->lifetime != NULL ? r->lifetime : "1h", "lifetime", &wish.lifetime_ms, err));
     TRY(take_needs(r, known, &needs, err));
     for (size_t i = 0; i < avoid->count; i++) {
@@ -201,9 +207,11 @@ static int generate(struct loader *s, struct request *r, struct buf *text, struc
         snprintf(hints[i].node, sizeof(hints[i].node), "%s", avoid->at[i]);
         hints[i].down = true;
     }
+
     shelf_each(s->shelf, on_document, &search);
     if (search.found == NULL)
         return err_set(err, ERR_DOCUMENTS, "no envelope for operation '%s' was found", operation);
+
     const char *policy = search.found->envelope.policy_name;
     struct chain_world w = world(s->shelf, shelf_policy_in_force(s->shelf, bytes_str(policy)), search.found);
     if (w.roster == NULL || w.status == NULL)
@@ -211,6 +219,7 @@ static int generate(struct loader *s, struct request *r, struct buf *text, struc
     if (w.policy == NULL)
         return err_set(err, ERR_DOCUMENTS, "policy %s is not active, or the version that the status names is missing",
                        policy);
+
     warn_of_unknown_names(&needs, avoid, w.roster);
     TRY(chain_choose(&w, &wish, text, err));
     return leave_open(s->config, &wish, text);
@@ -223,7 +232,7 @@ static int generate_offline(struct request *r, struct buf *text, struct err *err
     return generate(&shelf, r, text, err);
 }
 
-/* With a client configuration and configuration servers: what an opener would get, its chain printed. */
+/* Returns the chain that a workload with this configuration would get. */
 static int generate_online(struct request *r, struct buf *text, struct err *err)
 {
     struct enf *e = NULL;
@@ -232,6 +241,7 @@ static int generate_online(struct request *r, struct buf *text, struct err *err)
     struct node_hints health = {.count = 0};
     TRY(open_new(cli_config(r->config), &e, err));
     notices_observe(&e->notices, warnings_on_notice, NULL);
+
     int rc = open_order_init(e, r->operation, &order, err);
     if (rc == 0)
         rc = take_needs(r, &order.wanted, &order.needs, err);
@@ -247,10 +257,12 @@ static int generate_online(struct request *r, struct buf *text, struct err *err)
                                          .explanation = &r->explanation};
         rc = gather_documents(&s, order.wanted.name, NULL, &p, err);
     }
+
     if (rc == 0)
         buf_put(text, p.chain->text);
     if (rc == 0 && p.is_generated)
         rc = leave_open(e->config, &(struct chain_request){.needs = &order.needs}, text);
+
     gather_result_done(&p);
     open_free(e);
     return rc;
@@ -263,6 +275,7 @@ static int chain_make(void *arguments, struct operands operands, struct err *err
     (void)operands;
     if (r->operation == NULL)
         return cli_usage("chain generate: --operation is needed");
+
     buf_init(&text, CHAIN_MAX);
     buf_init(&r->explanation, CHAIN_MAX);
     bool online = !r->offline && r->files.count == 0 && r->lifetime == NULL && r->avoid.count == 0;
@@ -274,6 +287,7 @@ static int chain_make(void *arguments, struct operands operands, struct err *err
     if (r->explain && r->explanation.len > 0)
         fprintf(stderr, "%.*s", (int)r->explanation.len, (const char *)r->explanation.p);
     buf_done(&r->explanation);
+
     if (rc == 0 && r->out == NULL)
         return cli_print(&text);
     if (rc == 0)

@@ -15,6 +15,7 @@ int connected_signing_name(const struct shelf *s, const struct document *d, cons
 {
     struct required_signers who;
     TRY(next_version_signers(s, d, &who, err));
+
     const char *name = signing_find_name(who.keys, who.count, key);
     if (name == NULL)
         name = signing_find_name(who.owners, who.owner_count, key);
@@ -22,6 +23,7 @@ int connected_signing_name(const struct shelf *s, const struct document *d, cons
         name = find_in_role(&d->root, ROLE_ROOT, key);
     if (name == NULL && d->type != DOCUMENT_POLICY && d->type != DOCUMENT_ENVELOPE)
         name = find_in_role(&shelf_find(s, DOCUMENT_ROOT, BYTES_NONE)->root, ROLE_ROOT, key);
+
     *ret_name = name;
     if (name != NULL)
         return 0;
@@ -35,6 +37,7 @@ int connected_signing_check(const struct shelf *s, const struct document *d, boo
     const struct document *current = d->type != DOCUMENT_ENVELOPE ? shelf_find(s, d->type, bytes_str(d->name)) : NULL;
     if (d->type == DOCUMENT_STATUS && !has_signature)
         return err_set(err, ERR_USAGE, "begin a status with `enfilade document status`, which reserves its version");
+
     if (current == NULL || d->version > current->version || shelf_find_hash(s, d->type, d->hash) != NULL)
         return 0;
     return err_set(err, ERR_STALE,
@@ -50,11 +53,13 @@ int connected_signing_publish(struct loader *l, const struct publication_note *n
     bool lacks_signatures = false;
     struct publication_options own = *options;
     own.ret_lacks_signatures = &lacks_signatures;
+
     int rc = publication_send(l, note, 1, &own, &why);
     if (rc == 0)
         return 0;
     if (!lacks_signatures)
         return err_set(err, rc, "%s is signed, but: %s", note->source, why.text);
+
     (void)fprintf(stderr,
                   "enfilade: not published yet: %s\n"
                   "enfilade: the last holder's `enfilade document sign` publishes it\n",

@@ -1,4 +1,4 @@
-/* current_inventory: the inventory's way from the nodes to a `device` command and back. */
+/* current_inventory: fetches the inventory from the nodes for a `device` command, and publishes the next one. */
 #include "orchestrator/admin/commands/files/current_inventory.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
@@ -13,6 +13,7 @@ int current_inventory_open(struct loader_source source, struct loader *ret, cons
     source.mode = LOADER_WITH_EXPIRED;
     source.skips_bad_envelopes = true;
     TRY(loader_open(&source, ret, err));
+
     const struct document *inventory = shelf_find(ret->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
     *ret_path = inventory != NULL ? loader_path_of(ret, inventory, NULL) : NULL;
     if (*ret_path == NULL)
@@ -33,10 +34,12 @@ static int sign_and_publish(struct loader *l, const struct document *old, struct
     const char *name = NULL;
     bool lacks_signatures = false;
     struct err why = {0};
+
     TRY(loader_key(l, &key, err));
     if (connected_signing_name(l->shelf, old, key->signer.public, &name, NULL) != 0)
         return err_set(err, ERR_USAGE, "your key may not sign the inventory: " CARRY);
     TRY(signing_add_by(note, &key->signer, name, err));
+
     int rc = publication_send(l, &(struct publication_note){buf_view(note), "the next inventory"}, 1,
                               &(struct publication_options){.ret_lacks_signatures = &lacks_signatures}, &why);
     if (lacks_signatures)
@@ -51,10 +54,12 @@ int current_inventory_publish(struct loader *l, struct device_changes changes, s
     struct buf note;
     if (l->remote == NULL)
         return err_set(err, ERR_USAGE, "nothing can be published with --offline: " CARRY);
+
     changes.level = shelf_level(l->shelf);
     TRY(next_inventory(old, &changes, now_ms(), current_inventory_span_ms(old, changes.level), &note, &parts, err));
     shelf_preload_parts(l->shelf, parts);
     parts_unref(parts);
+
     int rc = sign_and_publish(l, old, &note, err);
     buf_done(&note);
     return rc;

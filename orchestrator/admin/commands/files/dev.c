@@ -36,6 +36,7 @@ static int stop_matching(const char *pattern, bool spares_tokends, size_t *count
     size_t kept = 0;
     if (glob(pattern, 0, NULL, &found) != 0)
         return 0;
+
     const char **files = calloc(found.gl_pathc, sizeof(*files));
     for (size_t i = 0; files != NULL && i < found.gl_pathc; i++) {
         if (spares_tokends && is_tokend(found.gl_pathv[i]))
@@ -43,11 +44,13 @@ static int stop_matching(const char *pattern, bool spares_tokends, size_t *count
         files[kept++] = found.gl_pathv[i];
         *count += background_is_running(found.gl_pathv[i]);
     }
+
     int rc = files != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
     if (!background_stop(files, kept, SIGTERM, STOP_MS) && !background_stop(files, kept, SIGKILL, STOP_MS))
         rc = err_set(err, ERR_UNAVAILABLE, "some programs do not exit; if they run in a container, stop them there");
     for (size_t i = 0; rc == 0 && i < kept; i++)
         (void)unlink(files[i]);
+
     free((void *)files);
     globfree(&found);
     return rc;
@@ -89,6 +92,7 @@ static int check_tokens(struct starting *s, struct err *err)
         const struct remote_node *n = s->remote->nodes[i];
         if (n->answer == NULL || (n->roles & NODE_HSM) == 0)
             continue;
+
         if (!bytes_is(n->answer->status.token, "ok"))
             return err_set(err, ERR_UNAVAILABLE, "the token of %s is not available", n->name);
         if (!bytes_is(n->answer->status.ledger, "ready"))
@@ -101,15 +105,18 @@ static int check_serving(struct starting *s, struct err *err)
 {
     struct remote *r = s->remote;
     size_t leased = 0;
+
     TRY(remote_sync(r, err));
     TRY(shelf_fresh(r->shelf, clock_system_now_ms(), err));
     TRY(ask_nodes(s, MESSAGE_VIEW_GET, MESSAGE_VIEW, err));
+
     for (size_t i = 0; i < r->count; i++) {
         const struct message *m = r->nodes[i]->answer;
         if (m != NULL && m->view.is_catching_up != 0)
             return err_set(err, ERR_UNAVAILABLE, "%s is catching up", r->nodes[i]->name);
         leased += m != NULL && m->view.signer.len > 0;
     }
+
     if (leased < r->majority)
         return err_set(err, ERR_UNAVAILABLE, "the status signer is not active");
     return check_tokens(s, err);
@@ -121,11 +128,13 @@ static int start_missing(struct starting *s, struct err *err)
     const char *const config = "../" DEV_FILES_SIGNER;
     const struct user_command signer = {
         .words = {cli_program("enfilade", path), "signer", "--config", config}, .directory = "net", .out = SIGNER_LOG};
+
     TRY(dev_nodes_start(&s->nodes, s->remote, err));
     if (background_is_running(SIGNER_PID))
         return 0;
     if (s->has_started_signer)
         return background_explain_exit("the signer", SIGNER_LOG, ERR_UNAVAILABLE, err);
+
     s->has_started_signer = true;
     return user_start(USER_SELF, &signer, SIGNER_PID, err);
 }
@@ -146,6 +155,7 @@ static int await_serving(struct starting *s, struct err *err)
 {
     const uint64_t end_ms = clock_system_monotonic_ms() + START_MS;
     struct err why = {0};
+
     TRY(start_missing(s, err));
     while (check_serving(s, &why) != 0) {
         if (clock_system_monotonic_ms() >= end_ms)
@@ -153,6 +163,7 @@ static int await_serving(struct starting *s, struct err *err)
         (void)usleep(ROUND_US);
         TRY(start_missing(s, err));
     }
+
     warn_of_absent(s);
     return start_missing(s, err);
 }
@@ -165,6 +176,7 @@ static int start_programs(struct err *err)
         rc = remote_open(&(struct remote_source){.config = DEV_FILES_CLIENT, .is_quiet = true}, &s.remote, err);
     if (rc == 0)
         rc = await_serving(&s, err);
+
     remote_close(s.remote);
     dev_nodes_close(&s.nodes);
     return rc;
@@ -185,10 +197,12 @@ static int check_installed(struct err *err)
 static int start_network(const char *directory, int *ret_lock, struct path *ret_directory, struct err *err)
 {
     size_t count = 0;
+
     TRY(check_installed(err));
     TRY(dev_files_enter(directory, true, ret_lock, err));
     if (getcwd(ret_directory->text, sizeof(ret_directory->text) - sizeof("/" DEV_FILES_CLIENT)) == NULL)
         return file_fault(directory, errno, "opened", err);
+
     int rc = dev_files_create(err);
     if (rc == 0)
         rc = start_programs(err);
@@ -211,6 +225,7 @@ static int print_settings(const char *directory, bool json)
     const struct path config = path_in(directory, DEV_FILES_CLIENT);
     struct buf out;
     struct json j;
+
     buf_init(&out, (size_t)16 * PATH_MAX);
     if (json) {
         json_start(&j, &out);
@@ -223,6 +238,7 @@ static int print_settings(const char *directory, bool json)
         put_quoted(config.text, &out);
     }
     buf_str(&out, "\n");
+
     if (!json && isatty(STDOUT_FILENO))
         (void)fprintf(stderr, "enfilade: the network is running; to use it in this shell, run the following line\n");
     return cli_print(&out);
@@ -240,6 +256,7 @@ static int run_start(void *arguments, struct operands operands, struct err *err)
     struct path directory;
     int lock = -1;
     (void)signal(SIGCHLD, SIG_DFL); /* a caller that ignores it would hide how the programs exit */
+
     int rc = start_network(operands.at[0], &lock, &directory, err);
     if (lock >= 0)
         (void)close(lock);
@@ -257,6 +274,7 @@ static int run_stop(void *arguments, struct operands operands, struct err *err)
     if (lock >= 0)
         (void)close(lock);
     TRY(rc);
+
     if (((const struct arguments *)arguments)->json)
         (void)printf("{\"stopped\": %zu}\n", count);
     else

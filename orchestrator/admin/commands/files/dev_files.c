@@ -34,6 +34,7 @@ static int check_directory(const char *directory, bool creates, struct err *err)
     if (!is_marked && !path_is_empty_directory("."))
         return err_set(err, ERR_USAGE, "%s is not empty and has no development network; name a new directory",
                        directory);
+
     if (stat(".", &st) != 0 || st.st_uid != geteuid())
         return err_set(err, ERR_USAGE, "%s belongs to another user; run this as that user, or name a new directory",
                        directory);
@@ -42,6 +43,7 @@ static int check_directory(const char *directory, bool creates, struct err *err)
                        directory);
     if (is_marked)
         return 0;
+
     if (chmod(".", 0700) != 0)
         return file_fault(directory, errno, "changed", err);
     int fd = open(HOST_DEV_MARK, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -54,10 +56,12 @@ int dev_files_enter(const char *directory, bool creates, int *ret_lock, struct e
 {
     if (directory[0] == '\0')
         return err_set(err, ERR_USAGE, "name the directory of the network");
+
     if (creates)
         TRY(path_make_directories(directory, 0700, err));
     if (chdir(directory) != 0)
         return file_fault(directory, errno, "opened", err);
+
     TRY(path_lock(".", LOCK_EX, ret_lock, err));
     return check_directory(directory, creates, err);
 }
@@ -82,6 +86,7 @@ static int choose_addresses(struct spec *s, struct err *err)
         uint8_t random[2];
         TRY(rng.fill(rng.arg, random, sizeof(random)));
         const unsigned b = 128u + random[0] % 127u, c = random[1];
+
         bool are_free = true;
         for (unsigned i = 0; i < s->node_count; i++) {
             struct spec_node *n = &s->nodes[i];
@@ -90,6 +95,7 @@ static int choose_addresses(struct spec *s, struct err *err)
             (void)snprintf(n->gossip, sizeof(n->gossip), "127.%u.%u.%u:7700", b, c, FIRST_HOST + i);
             memcpy(n->listen, n->address, sizeof(n->listen));
         }
+
         if (are_free)
             return 0;
     }
@@ -111,10 +117,12 @@ static int create_network(struct err *err)
     if (access(HOST_CONFIG_SOFTHSM, R_OK) != 0)
         return err_set(err, ERR_CONFIG, "%s is missing; install the package softhsm2", HOST_CONFIG_SOFTHSM);
     (void)fprintf(stderr, "enfilade: creating a network of four HSM nodes with software tokens\n");
+
     cli_remove_folder("new"); /* from an interrupted start */
     TRY(file_make_folder("new", 0700, err));
     if (chdir("new") != 0)
         return file_fault("new", errno, "opened", err);
+
     int rc = create_in_current(err);
     if (chdir("..") != 0)
         return file_fault("net", errno, "made", err);
@@ -132,12 +140,14 @@ static int write_client(const struct shelf *shelf, struct err *err)
     const struct root *root = &shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
     if (root->owner_count == 0)
         return err_set(err, ERR_CONFIG, "the root names no owner, so " DEV_FILES_CLIENT " cannot be written");
+
     CLEANUP(buf_done) struct buf more;
     buf_init(&more, CONFIG_FILE_MAX);
     buf_str(&more, "state: state\nowners:\n  - owner: ");
     note_key_text(&root->owners[0].key, &more);
     buf_str(&more, "\ndevice:\n  certificate: " DEVICE ".pem\n  key: " DEVICE ".key\n");
     const struct remote_config c = {DEV_FILES_CLIENT, shelf, "net/keys/owner-owner.pem", .extra = buf_cstr(&more)};
+
     if (c.extra == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     TRY(file_make_folder("state", 0700, err));
@@ -149,6 +159,7 @@ static int write_configurations(struct err *err)
     struct loader l;
     int rc = 0;
     TRY(loader_open(&(struct loader_source){.mode = LOADER_STRICT, .network = "net"}, &l, err));
+
     if (!path_exists(".", DEV_FILES_SIGNER))
         rc = remote_config_write(&(struct remote_config){DEV_FILES_SIGNER, l.shelf, .key = "../net/keys/status.pem"},
                                  err);
@@ -163,6 +174,7 @@ int dev_files_create(struct err *err)
     if (!path_exists(".", ".gitignore"))
         TRY(file_write(".gitignore", bytes_str("# This directory contains private keys.\n*\n"), 0644, err));
     TRY(file_make_folder("run", 0700, err));
+
     if (!path_exists(".", "net"))
         TRY(create_network(err));
     else /* the workload's certificate lasts one year */

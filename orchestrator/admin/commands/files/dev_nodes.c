@@ -19,6 +19,7 @@ static int open_node(const char *directory, struct host *h, struct err *err)
     TRY(host_config_read(h, "node.yaml", err));
     if (host_has(h, "operator.yaml"))
         return 0;
+
     TRY(host_read_documents(h, err));
     return host_config_write_operator(h, err);
 }
@@ -28,6 +29,7 @@ int dev_nodes_open(struct dev_nodes *ret, struct err *err)
     glob_t found = {0};
     if (glob("net/nodes/*/node.yaml", 0, NULL, &found) != 0)
         return err_set(err, ERR_CONFIG, "net/nodes has no node; delete the directory to start over");
+
     ret->at = calloc(found.gl_pathc, sizeof(*ret->at));
     int rc = ret->at != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
     for (; rc == 0 && ret->count < found.gl_pathc; ret->count++)
@@ -61,6 +63,7 @@ static bool is_listed(const struct host *h, const struct remote *r)
     struct roster_entry pending;
     if (listed == NULL || known == NULL || !known->is_voter)
         return false;
+
     if (roster_entry_read(path_in(h->etc.text, HOST_PENDING).text, h->network, &pending, &(struct err){0}) == 0)
         return !roster_entry_differs(listed, &pending.node, fields);
     return has_identity(h, listed);
@@ -80,6 +83,7 @@ static int keep_running(struct dev_node *n, enum host_program program, struct er
         return 0;
     if (n->has_started[program] && host_background_check(&n->host, program, err) != 0)
         return err->code = ERR_UNAVAILABLE;
+
     n->has_started[program] = true;
     return host_background_start(&n->host, program, err);
 }
@@ -91,6 +95,7 @@ static int start_listed(struct dev_node *n, struct err *err)
         int rc = keep_running(n, HOST_WAITER, err);
         return host_has(h, HOST_PENDING) ? rc : 0;
     }
+
     if (h->is_hsm)
         TRY(keep_running(n, HOST_TOKEND, err));
     TRY(keep_running(n, HOST_NODE, err));
@@ -115,6 +120,7 @@ int dev_nodes_start(struct dev_nodes *nodes, const struct remote *r, struct err 
     for (size_t i = 0; i < nodes->count; i++)
         if (!is_listed(&nodes->at[i].host, r))
             TRY(stop_unlisted(&nodes->at[i], err));
+
     for (size_t i = 0; i < nodes->count; i++)
         if (is_listed(&nodes->at[i].host, r))
             TRY(start_listed(&nodes->at[i], err));

@@ -1,4 +1,4 @@
-/* device: enrolment on one machine or by files between device and operator; renewal. */
+/* device: enrols a workload on one machine or through files, and renews its certificate. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/net/identity.h"
@@ -49,7 +49,7 @@ static void silence_tpm_library(void)
 
 /* ---- local */
 
-/* Key and certificate in `folder`, kept when they are there. */
+/* Creates the key and the certificate in `folder`, unless the certificate exists. */
 static int device_identity(const char *folder, const char *ca_cert, const char *ca_key, const char *id,
                            const struct document *inventory, uint8_t key_hash[HASH_LEN], struct err *err)
 {
@@ -59,9 +59,11 @@ static int device_identity(const char *folder, const char *ca_cert, const char *
     int b = snprintf(key, sizeof(key), "%s/device.key", folder);
     if (a < 0 || b < 0 || (size_t)a >= sizeof(certificate) || (size_t)b >= sizeof(key))
         return err_set(err, ERR_USAGE, "path too long");
+
     TRY(file_make_folder(folder, 0700, err));
     if (stat(certificate, &st) == 0)
         return enroll_key_hash(certificate, key_hash, err);
+
     struct device known;
     int rc = devices_by_id(inventory, bytes_str(id), &known, err);
     if (rc == ERR_DOCUMENTS)
@@ -81,7 +83,7 @@ static int prove_and_name(const struct given *g, struct device *d, struct err *e
     return tpm_proof_local(&g->tpm, d, err);
 }
 
-/* In the network c or, without one, as the text that follows `old`, in the file `out`. */
+/* Enrols d in the network c. Without one, it writes the inventory that follows `old` to the file `out`. */
 static int enrol_one(const struct given *g, struct ceremony *c, const struct document *old, const struct device *d,
                      const char *out, struct err *err)
 {
@@ -130,6 +132,7 @@ static int local_files(const struct given *g, struct err *err)
     int n = snprintf(out, sizeof(out), "%s/inventory.yaml", g->out);
     if (n < 0 || (size_t)n >= sizeof(out))
         return err_set(err, ERR_USAGE, "path too long");
+
     TRY(prove_and_name(g, &d, err));
     TRY(enroll_inventory(g->inventory, &old, err));
     int rc = device_identity(g->out, g->ca_cert, g->ca_key, g->id, old, d.key_hash, err);
@@ -148,6 +151,7 @@ static int enroll_local(void *arguments, struct operands operands, struct err *e
     if (g->id == NULL || (g->network != NULL ? files : !all))
         return cli_usage("device enroll local: give --id, and either --network or all of --out, --ca-cert, --ca-key "
                          "and --inventory");
+
     silence_tpm_library();
     if (files)
         return local_files(g, err);
@@ -202,12 +206,14 @@ static int make_request(void *arguments, struct operands operands, struct err *e
     (void)operands;
     if (g->id == NULL || g->tpm.tcti == NULL || g->key == NULL || g->out == NULL)
         return cli_usage("device enroll request: give --id, --tcti, --key and --out");
+
     silence_tpm_library();
     enroll_file_init(&f);
     words_copy(f.id, sizeof(f.id), g->id);
     int rc = write_request(g, &f, &key, err);
     if (rc != 0 && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
+
     identity_key_free(key);
     enroll_file_done(&f);
     return rc;
@@ -239,10 +245,12 @@ static int make_challenge(void *arguments, struct operands operands, struct err 
     struct secret *secret = NULL;
     if (g->out == NULL || g->secret == NULL)
         return cli_usage("device enroll challenge: give --out and --secret");
+
     silence_tpm_library();
     enroll_file_init(&request);
     enroll_file_init(&out);
     enroll_file_init(&kept);
+
     int rc = enroll_file_read(operands.at[0], "request", &request, err);
     if (rc == 0)
         rc = tpm_proof_challenge(&g->tpm, &request, &out, &secret, err);
@@ -255,6 +263,7 @@ static int make_challenge(void *arguments, struct operands operands, struct err 
     }
     if (rc == 0)
         rc = enroll_file_write(&kept, "secret", g->secret, 0600, err);
+
     secret_free(secret);
     enroll_file_done(&request);
     enroll_file_done(&out);
@@ -290,9 +299,11 @@ static int make_answer(void *arguments, struct operands operands, struct err *er
     struct secret *secret = NULL;
     if (g->tpm.tcti == NULL || g->out == NULL)
         return cli_usage("device enroll answer: give --tcti and --out");
+
     silence_tpm_library();
     enroll_file_init(&challenge);
     enroll_file_init(&out);
+
     int rc = enroll_file_read(operands.at[0], "challenge", &challenge, err);
     if (rc == 0)
         rc = tpm_proof_answer(&g->tpm, &challenge, &secret, err);
@@ -301,6 +312,7 @@ static int make_answer(void *arguments, struct operands operands, struct err *er
         buf_put(&out.secret, secret_borrow(secret));
         rc = enroll_file_write(&out, "answer", g->out, 0600, err);
     }
+
     secret_free(secret);
     enroll_file_done(&challenge);
     enroll_file_done(&out);
@@ -331,20 +343,26 @@ static int accept_files(const struct given *g, const char *request_path, const s
 {
     struct device d = {.chip_id_len = 0};
     struct document *old = NULL;
+
+    /* Otherwise a workload could prove one TPM and then enrol the keys of another request. */
     if (!bytes_equal(BYTES_OF(request->hash), buf_view(&kept->request)))
         return err_set(err, ERR_EVIDENCE, "%s is not the request that was challenged: accept that one, or start again",
                        request_path);
+
+    /* Only the TPM that has the request's keys could decrypt the challenge and learn this secret. */
     bool same = strcmp(request->id, answer->id) == 0 && strcmp(request->id, kept->id) == 0 && kept->secret.len == 32 &&
                 bytes_equal(buf_view(&answer->secret), buf_view(&kept->secret));
     if (!same)
         return err_set(err, ERR_EVIDENCE, "the answer does not prove that this TPM holds the keys of the request");
     if (g->tpm.roots.count > 0)
         TRY(tpm_proof_check_vendor(&g->tpm, request, err));
+
     memcpy(d.id, request->id, sizeof(d.id));
     sha256(buf_view(&request->spki), d.key_hash);
     sha256(buf_view(&request->ak), d.ak_hash);
     sha256(buf_view(&request->ek), d.ek_hash);
     TRY(chip_option_read(g->chip, &d, err));
+
     TRY(enroll_inventory(g->inventory, &old, err));
     int rc = enrol_one(g, NULL, old, &d, g->inventory_out, err);
     document_unref(old);
@@ -360,10 +378,12 @@ static int enroll_accept(void *arguments, struct operands operands, struct err *
         g->inventory == NULL || g->inventory_out == NULL)
         return cli_usage(
             "device enroll accept: give --secret, --ca-cert, --ca-key, --certificate, --inventory and --inventory-out");
+
     silence_tpm_library();
     enroll_file_init(&request);
     enroll_file_init(&answer);
     enroll_file_init(&kept);
+
     int rc = enroll_file_read(operands.at[0], "request", &request, err);
     if (rc == 0)
         rc = enroll_file_read(operands.at[1], "answer", &answer, err);
@@ -371,6 +391,7 @@ static int enroll_accept(void *arguments, struct operands operands, struct err *
         rc = enroll_file_read(g->secret, "secret", &kept, err);
     if (rc == 0)
         rc = accept_files(g, operands.at[0], &request, &answer, &kept, err);
+
     enroll_file_done(&request);
     enroll_file_done(&answer);
     enroll_file_done(&kept);
@@ -432,6 +453,7 @@ static int renew(void *arguments, struct operands operands, struct err *err)
     bool files = operands.count == 1 && g->ca_cert != NULL && g->ca_key != NULL && g->id == NULL && g->network == NULL;
     bool network = operands.count == 0 && g->id != NULL && g->network != NULL && g->ca_cert == NULL &&
                    g->ca_key == NULL && g->out == NULL && g->inventory == NULL;
+
     if (!files && !network)
         return cli_usage("device renew: give --id and --network, or CERTIFICATE, --ca-cert and --ca-key");
 

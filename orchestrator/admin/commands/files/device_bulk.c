@@ -50,6 +50,7 @@ static struct document *status_beside(const char *path, const char *network)
     struct document *d = NULL;
     if (loader_open(&(struct loader_source){.mode = LOADER_UNVERIFIED, .beside = path}, &found, NULL) != 0)
         return NULL;
+
     for (size_t i = found.files.count; d == NULL && i-- > 0;)
         if (strcmp(found.files.at[i]->claim.network, network) == 0)
             (void)!loader_parse(found.files.at[i], &d, NULL);
@@ -63,6 +64,7 @@ static int start_open(const struct given *g, struct start *s, struct err *err)
                                          .is_offline = g->is_offline,
                                          .suggests_offline = true,
                                          .accepts_minority = g->only_reads};
+
     s->path = g->inventory;
     if (g->network == NULL && g->inventory == NULL)
         TRY(current_inventory_open(source, &s->connected, &s->path, err));
@@ -71,6 +73,7 @@ static int start_open(const struct given *g, struct start *s, struct err *err)
         s->status = status_beside(s->path, s->inventory->network);
         return 0;
     }
+
     TRY(secret_setup(err));
     TRY(ceremony_open(g->network, &s->ceremony, err));
     struct document *inventory = shelf_find(s->ceremony.shelf, DOCUMENT_INVENTORY, BYTES_NONE);
@@ -100,11 +103,13 @@ int device_bulk_write_next(const struct document *old, const char *old_path, str
     /* An inventory that was copied elsewhere may belong to a connected network, so its lifetime is not shortened. */
     const uint64_t span_ms = current_inventory_span_ms(old, status != NULL ? changes.level : LEVEL_NEWEST);
     document_unref(status);
+
     TRY(next_inventory(old, &changes, now_ms(), span_ms, &text, &parts, err));
     parts_search_near(parts, old_path);
     int rc = document_files_save_parts(parts, out, err);
     if (rc == 0)
         rc = file_write(out, buf_view(&text), 0644, err);
+
     parts_unref(parts);
     buf_done(&text);
     return rc;
@@ -140,6 +145,7 @@ static int enroll_many(void *arguments, struct operands operands, struct err *er
     size_t count = 0;
     if (!has_one_target(g))
         return cli_usage("device enroll many: give either --network or both --inventory and --out");
+
     int rc = device_table_read(operands.at[0], true, &rows, &count, err);
     if (rc == 0) {
         fprintf(stderr, "enfilade: enrolling %zu workload%s\n", count, count == 1 ? "" : "s");
@@ -147,6 +153,7 @@ static int enroll_many(void *arguments, struct operands operands, struct err *er
     }
     if (rc == 0)
         rc = make_next(g, &s, (struct device_changes){.enrolled = buf_view(&rows), .has_new_keys = g->new_keys}, err);
+
     start_close(&s);
     buf_done(&rows);
     return rc;
@@ -227,9 +234,11 @@ static int put_sorted(struct bytes rows, const struct document *status, bool jso
     size_t count = 0;
     if (all == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     while ((row = part_row_next(PART_DEVICES, &rows)) != NULL)
         all[count++] = row;
     qsort(all, count, sizeof(*all), by_id);
+
     for (size_t i = 0; i < count; i++) {
         bool is_revoked = revoked_check_device(status, part_row_value(all[i], DEVICE_ID), NULL) != 0;
         if (json)
@@ -265,6 +274,7 @@ static int list(void *arguments, struct operands operands, struct err *err)
     g->only_reads = true;
     if (!has_one_target(g))
         return cli_usage("device list: give either --network or --inventory");
+
     buf_init(&out, 2 * PARTS_PACKED_MAX);
     int rc = put_list(g, &s, &out, err);
     start_close(&s);
@@ -300,6 +310,7 @@ static bool leaves(void *arg, const struct device *d)
     struct compaction *s = arg;
     if (revoked_check_device(s->status, bytes_str(d->id), NULL) != ERR_REVOKED)
         return false;
+
     bool is_expired = issued_archive_key_expired(&s->expired, d->key_hash);
     s->removed_count += is_expired;
     s->kept_count += !is_expired;
@@ -310,17 +321,20 @@ static int compact(const struct given *g, struct start *s, struct compaction *co
 {
     char own[PATH_MAX];
     TRY(start_open(g, s, err));
+
     if (s->status == NULL)
         return err_set(
             err, ERR_USAGE,
             "the inventory's directory has no status document, which is needed to know the revoked workloads");
     compaction->status = s->status;
     TRY(parts_load_all(s->status->parts, err));
+
     if (g->issued == NULL && g->network != NULL)
         TRY(ceremony_path(&s->ceremony, own, err, "devices"));
     if (g->issued != NULL || g->network != NULL)
         TRY(issued_archive_read(&compaction->expired, g->issued != NULL ? g->issued : own, DOCUMENT_INVENTORY, now_ms(),
                                 err));
+
     TRY(make_next(g, s, (struct device_changes){.leaves = leaves, .arg = compaction}, err));
     fprintf(stderr, "enfilade: revoked workloads removed: %zu; kept because a certificate may still be valid: %zu\n",
             compaction->removed_count, compaction->kept_count);
@@ -335,6 +349,7 @@ static int run_compact(void *arguments, struct operands operands, struct err *er
     (void)operands;
     if (!has_one_target(g))
         return cli_usage("device compact: give --network, or --inventory and --out");
+
     int rc = compact(g, &s, &compaction, err);
     issued_archive_done(&compaction.expired);
     start_close(&s);

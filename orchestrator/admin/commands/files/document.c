@@ -1,4 +1,4 @@
-/* document: enfilade document: sign, show and verify what people sign. */
+/* document: `enfilade document`, which shows, signs and verifies documents, and creates keys. */
 #include "common/documents/document.h"
 #include "common/base/clock.h"
 #include "common/base/unicode_line.h"
@@ -23,7 +23,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define ROWS_SHOWN_MAX 20u /* to a signer: so many that left, and as many that came */
+#define ROWS_SHOWN_MAX 20u /* a signer sees this many removed rows, and as many added ones */
 
 /* The text of a note or a bare text. */
 static struct bytes text_of(struct bytes file)
@@ -57,12 +57,14 @@ static void each_signer(struct bytes file, void (*visit)(void *arg, struct bytes
     struct bytes text = text_of(file);
     if (text.len == file.len)
         return;
+
     struct cursor c = {BYTES(file.p + text.len, file.len - text.len)};
     struct bytes line;
     while (cursor_line(&c, &line) == 0) {
         static const char dash[] = "\xe2\x80\x94 ";
         if (line.len < sizeof(dash) || memcmp(line.p, dash, sizeof(dash) - 1) != 0)
             continue;
+
         struct bytes name = BYTES(line.p + sizeof(dash) - 1, line.len - (sizeof(dash) - 1));
         const uint8_t *space = memchr(name.p, ' ', name.len);
         name.len = space != NULL ? (size_t)(space - name.p) : name.len;
@@ -88,6 +90,7 @@ static void print_repairs(struct bytes file)
         puts("# an owner objects to repairs (not verified)");
     if (!repair_record_is_in_note(file) || document_parse_note(file, "", &d, NULL) != 0)
         return;
+
     for (size_t i = 0; d->type == DOCUMENT_ENVELOPE && i < d->envelope.repairs.count; i++) {
         const struct repair_record *r = &d->envelope.repairs.records[i];
         if (r->kind == REPAIR_SHARE)
@@ -110,25 +113,29 @@ static int show_json(const struct document *d, struct bytes file)
     buf_init(&b, 4 * 1024 * 1024);
     json_start(&j, &b);
     json_open(&j, NULL, '{');
+
     json_text(&j, "type", document_type_name(d->type));
     json_text(&j, "network", d->network);
     json_text(&j, "name", d->name);
     json_number(&j, "version", d->version);
     json_hex(&j, "hash", BYTES_OF(d->hash));
+
     clock_text(d->issued_ms, time);
     json_text(&j, "issued", time);
     clock_text(d->expires_ms, time);
     json_text(&j, "expires", time);
+
     json_open(&j, "signers", '[');
     each_signer(file, put_signer, &j);
     json_close(&j, ']');
+
     json_bytes(&j, "text", d->text);
     json_close(&j, '}');
     buf_str(&b, "\n");
     return cli_print(&b);
 }
 
-/* Unverified, or NULL. */
+/* Reads a document without verifying it. Returns NULL after an error. */
 static struct document *read_quietly(const char *path, struct err *err)
 {
     struct buf file;
@@ -144,6 +151,7 @@ static int show_since(const struct document *d, const char *path, const char *si
     struct document *old = read_quietly(since, err);
     if (old == NULL)
         return err->code;
+
     parts_search_near(d->parts, path);
     bool is_comparable = old->type == d->type && (d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS);
     int rc;
@@ -165,6 +173,7 @@ static int show_document(const struct showing *a, const struct document *d, cons
 {
     char hex[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(d->hash), hex);
+
     if (a->since != NULL)
         return show_since(d, path, a->since, err);
     if (a->json)
@@ -173,6 +182,7 @@ static int show_document(const struct showing *a, const struct document *d, cons
         puts(hex);
         return 0;
     }
+
     fwrite(d->text.p, 1, d->text.len, stdout);
     printf("# %s%s%s, version %" PRIu64 ", hash %s\n", document_type_name(d->type), d->name[0] != '\0' ? " " : "",
            d->name, d->version, hex);
@@ -189,6 +199,7 @@ static int show(void *arguments, struct operands operands, struct err *err)
     struct document *d = NULL;
     if (a->since != NULL && (a->json || a->hash_only))
         return cli_usage("document show: --since cannot be combined with --json or --hash");
+
     int result = cli_read_typed(operands.at[0], &file, &d, err);
     if (result == 0)
         result = show_document(a, d, operands.at[0], buf_view(&file), err);
@@ -247,10 +258,12 @@ static int make_key(void *arguments, struct operands operands, struct err *err)
     const char *out = operands.at[0];
     struct ed25519_key *key = NULL;
     struct note_key vkey;
+
     if (a->name == NULL)
         return cli_usage("document key: --name is required");
     if (ed25519_key_new(&key) != 0)
         return err_set(err, ERR_INTERNAL, "cannot generate a key");
+
     const struct ed25519_signer signer = ed25519_key_signer(key);
     int rc = make_vkey(&signer, a->name, &vkey, err);
     if (rc == 0 && a->encrypts)
@@ -287,6 +300,7 @@ static int show_vkey(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     if (a->name == NULL || a->key == NULL)
         return cli_usage("document vkey: --name and --key are required");
+
     TRY(user_key_open(a->key, &key, err));
     int rc = make_vkey(&key.signer, a->name, &vkey, err);
     user_key_close(&key);
@@ -309,7 +323,8 @@ const struct command command_document_vkey = {
     .run = show_vkey,
 };
 
-/* Signers work offline too: without client.yaml less is known. Only one that was named can refuse. */
+/* Checks the policy's names against the network. A signer may have no client.yaml, so a mismatch is an error only if
+ * --config was given, and a warning otherwise. */
 static int fit_network(const struct document *policy, const char *source, const char *config, struct err *err)
 {
     struct loader s;
@@ -319,6 +334,7 @@ static int fit_network(const struct document *policy, const char *source, const 
     const struct shelf *own = is_open && strcmp(s.config->network, policy->network) == 0 ? s.shelf : NULL;
     const struct document *roster = own != NULL ? shelf_find(own, DOCUMENT_ROSTER, BYTES_NONE) : NULL;
     const struct document *root = own != NULL ? shelf_find(own, DOCUMENT_ROOT, BYTES_NONE) : NULL;
+
     int rc = precheck_names(policy, source, roster != NULL ? &roster->roster : NULL, root != NULL ? &root->root : NULL,
                             &why);
     if (rc != 0 && config != NULL) {
@@ -328,6 +344,7 @@ static int fit_network(const struct document *policy, const char *source, const 
             fprintf(stderr, "enfilade: warning: %s\n", why.text);
         fault_tolerance_print(policy, own);
     }
+
     if (is_open)
         loader_close(&s);
     return config != NULL ? rc : 0;
@@ -347,6 +364,7 @@ static struct document *find_before(const struct document *d, const char *out, c
     if (precedes(old, d))
         return old;
     document_unref(old);
+
     if (loader_open(&(struct loader_source){.config = cli_config(config), .is_offline = true}, &s, &why) != 0)
         return NULL;
     old = shelf_find(s.shelf, d->type, BYTES_NONE);
@@ -355,12 +373,13 @@ static struct document *find_before(const struct document *d, const char *out, c
     return old;
 }
 
-/* Of its parts the text has only a hash, which nobody can read. */
+/* The text has only hashes of its parts, so the signer is shown the rows that changed. */
 static void say_changes(const struct document *d, const char *in, const char *out, const char *config)
 {
     struct err why = {0};
     struct document *old = find_before(d, out, config);
     parts_search_near(d->parts, in);
+
     if (old != NULL && (d->parts != NULL || old->parts != NULL)) {
         fprintf(stderr, "enfilade: since version %" PRIu64 ":\n", old->version);
         if (parts_diff_print(old->parts, d->parts, ROWS_SHOWN_MAX, stderr, &why) != 0)
@@ -386,12 +405,15 @@ static int sign_by(struct signing *g, const struct ed25519_signer *signer, const
     struct note_key vkey;
     TRY(make_vkey(signer, name, &vkey, err)); /* says what is wrong with the name */
     TRY(note_sign_by(buf_view(&g->file), name, signer, &g->note, err));
+
     if (d->type == DOCUMENT_POLICY)
         TRY(fit_network(d, g->in, g->config, err));
     if (d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS)
         say_changes(d, g->in, g->out, g->config);
+
     TRY(document_files_copy_parts(NULL, d->text, g->in, g->out, err));
     TRY(file_write(g->out, buf_view(&g->note), 0644, err));
+
     if (d->draft_positions.len > 0)
         fwrite(d->text.p, 1, d->text.len, stderr);
     print_approval_texts(d, stderr);
@@ -405,6 +427,7 @@ static int sign_alone(struct signing *g, struct err *err)
         return err_set(err, ERR_USAGE,
                        "document sign: --key, --name, IN and OUT are required, because no connected "
                        "configuration belongs to this document's network (see --help)");
+
     TRY(user_key_open(g->key, &key, err));
     int rc = sign_by(g, &key.signer, g->name, err);
     user_key_close(&key);
@@ -420,14 +443,17 @@ static int sign_and_publish(struct signing *g, struct loader *l, struct err *err
                        g->in);
     if (g->out == NULL)
         g->out = g->in;
+
     TRY(loader_key(l, &key, err));
     if (name == NULL)
         TRY(connected_signing_name(l->shelf, g->document, key->signer.public, &name, err));
+
     if (l->remote != NULL)
         TRY(connected_signing_check(l->shelf, g->document, text_of(buf_view(&g->file)).len != g->file.len, err));
     const struct document *roster = shelf_find(l->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (g->document->type == DOCUMENT_ROSTER && roster != NULL)
         TRY(remote_rosters_check_log_keys(l->remote, roster, g->document, err));
+
     TRY(sign_by(g, &key->signer, name, err));
     if (l->remote == NULL || g->no_publish)
         return 0;
@@ -444,10 +470,12 @@ static int sign_file(struct signing *g, struct err *err)
                                          .suggests_offline = true,
                                          .skips_bad_envelopes = true};
     struct loader documents;
+
     TRY(cli_read_typed(g->in, &g->file, &g->document, err));
     if (g->document->type == DOCUMENT_CHAIN)
         return err_set(err, ERR_USAGE, "%s: chains are not signed", g->in);
     TRY(precheck_document(g->document, g->in, err));
+
     if (g->document->type > DOCUMENT_STATUS || !loader_is_connected(source.config, g->document->network))
         return sign_alone(g, err);
     TRY(loader_open(&source, &documents, err));
@@ -464,6 +492,7 @@ static int sign(void *arguments, struct operands operands, struct err *err)
     bool is_explicit = g->out != NULL && g->key != NULL && g->name != NULL;
     if (!is_explicit && !loader_is_connected(cli_config(g->config), NULL))
         return cli_usage("document sign: --key, --name, IN and OUT are required");
+
     buf_init(&g->note, NOTE_MAX);
     int rc = sign_file(g, err);
     document_unref(g->document);
@@ -505,7 +534,7 @@ const struct command command_document_sign = {
 
 /* ---- verify */
 
-/* The parts that these files name. */
+/* Verifies the parts that these files name. */
 static int verify_parts(const struct loader *l, struct err *err)
 {
     for (size_t i = 0; i < l->files.count; i++) {
@@ -522,6 +551,7 @@ static int verify_parts(const struct loader *l, struct err *err)
             else
                 rc = parts_load_all(d->parts, err);
         }
+
         document_unref(d);
         parts_unref(named);
         if (rc != 0)
@@ -540,6 +570,7 @@ static int verify(void *arguments, struct operands operands, struct err *err)
     const struct loader_source source = {
         .config = a->config, .accepts_minority = true, .paths = operands.at, .path_count = operands.count};
     struct loader documents;
+
     TRY(loader_open(&source, &documents, err));
     int rc = verify_parts(&documents, err);
     for (size_t i = 0; rc == 0 && i < operands.count; i++)

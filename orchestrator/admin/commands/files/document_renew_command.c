@@ -41,13 +41,16 @@ static int open_file(const struct loader *l, const struct folder_file *file, str
     uint8_t hash[HASH_LEN];
     TRY(note_text(note, &text, err));
     sha256(text, hash);
+
     struct document *held = shelf_find_hash(l->shelf, file->claim.type, hash);
     if (held != NULL) {
         *ret = document_ref(held);
         return 0;
     }
+
     if (file->claim.type != DOCUMENT_ENVELOPE && loader_verify(l, note, file->path, ret, NULL) == 0)
         return 0;
+
     enum shelf_outcome outcome;
     const struct document *none = NULL;
     TRY(shelf_restore(l->shelf, note, file->path, &outcome, &none, err)); /* explains why it was refused */
@@ -77,6 +80,7 @@ static int publish_next(const struct arguments *g, struct loader *l, struct byte
     TRY(publication_send(l, &(struct publication_note){note, g->file}, 1, &(struct publication_options){0}, err));
     if (g->out == NULL && g->is_cached)
         return 0;
+
     TRY(document_files_copy_parts(l->shelf, note, g->file, out, err));
     return file_write(out, note, 0644, err);
 }
@@ -87,14 +91,17 @@ static int write_next(const struct arguments *g, struct loader *l, const struct 
     char out[PATH_MAX];
     const struct document *next;
     enum shelf_outcome outcome;
+
     TRY(default_out(g, d, out, err));
     if (g->out != NULL)
         words_copy(out, sizeof(out), g->out);
+
     if (missing->len > 0 && g->out == NULL)
         return err_set(err, ERR_USAGE,
                        "%s was not changed: the next version also needs the signature of %.*s. Give their --key as "
                        "well, or write the partly signed note with --out",
                        g->file, (int)missing->len, (const char *)missing->p);
+
     if (missing->len == 0 && l->remote != NULL)
         return publish_next(g, l, note, out, err);
     TRY(document_files_copy_parts(l->shelf, note, g->file, out, err));
@@ -103,6 +110,7 @@ static int write_next(const struct arguments *g, struct loader *l, const struct 
                 (int)missing->len, (const char *)missing->p);
         return file_write(out, note, 0644, err);
     }
+
     TRY(shelf_offer(l->shelf, note, out, now_ms(), &outcome, &next, err));
     if (g->out == NULL)
         TRY(document_files_keep_baseline(l->shelf, d->type, l->directory, err));
@@ -145,6 +153,7 @@ static int renew_file(const struct arguments *g, struct err *err)
     const struct loader_source source = {.mode = LOADER_WITH_EXPIRED, .beside = g->file, .config = g->config};
     struct loader documents;
     struct document *d = NULL;
+
     TRY(loader_open(&source, &documents, err));
     int rc = open_file(&documents, documents.named, &d, err);
     if (rc == 0)
@@ -170,9 +179,11 @@ static enum document_type parse_word(const struct shelf *shelf, const char *word
     size_t len = strlen(word), type_len = strcspn(word, "-.");
     if (len > strlen(suffix) && strcmp(word + len - strlen(suffix), suffix) == 0)
         len -= strlen(suffix);
+
     enum document_type type = document_type_from(BYTES(word, type_len));
     bool is_single = type == DOCUMENT_ROOT || type == DOCUMENT_ROSTER || type == DOCUMENT_INVENTORY;
     bool has_name = (type == DOCUMENT_POLICY || type == DOCUMENT_ENVELOPE) && word[type_len] == '-';
+
     ret_name[0] = '\0';
     if (is_single && len == type_len)
         return type;
@@ -184,6 +195,7 @@ static enum document_type parse_word(const struct shelf *shelf, const char *word
             return type;
         }
     }
+
     words_copy(ret_name, sizeof(name_text), word);
     return DOCUMENT_POLICY;
 }
@@ -197,6 +209,7 @@ static int fetch_own_envelope(const struct loader *l, const char *hex, struct do
         return err_set(err, ERR_USAGE, "'%s' is not the id of an envelope", hex);
     if (l->remote == NULL || l->remote->key == NULL)
         return err_set(err, ERR_USAGE, "renewing an envelope by its id needs the nodes and its owner's key");
+
     int rc = remote_envelopes_get(l->remote, l->remote->key->signer.public, id, 0, ret, err);
     if (rc == ERR_NOT_FOUND)
         return err_set(err, rc, "your key owns no envelope %s: its owner must run this command", hex);
@@ -217,11 +230,13 @@ static int find_document(struct arguments *g, const struct loader *l, const stru
         }
         return open_file(l, named->at[0], ret, err);
     }
+
     name_text name;
     enum document_type type = parse_word(l->shelf, g->file, name);
     g->is_cached = true;
     if (type == DOCUMENT_ENVELOPE)
         return fetch_own_envelope(l, name, ret, err);
+
     struct document *d = shelf_find(l->shelf, type, bytes_str(name));
     const char *path = d != NULL ? loader_path_of(l, d, l->directory) : NULL;
     if (path == NULL)
@@ -241,9 +256,11 @@ static int renew_connected(struct arguments *g, const struct folder *named, stru
                                          .skips_bad_envelopes = true};
     struct loader documents;
     struct document *d = NULL;
+
     TRY(loader_open(&source, &documents, err));
     if (g->keys.count == 0 && documents.config->key != NULL)
         g->keys.at[g->keys.count++] = documents.config->key;
+
     int rc = find_document(g, &documents, named, &d, err);
     if (rc == 0)
         rc = renew_opened(g, &documents, d, err);
@@ -258,9 +275,11 @@ static int renew_named(struct arguments *g, struct err *err)
     const struct loader_source source = {
         .mode = LOADER_UNVERIFIED, .paths = &g->file, .path_count = path_is_file(g->file), .keeps_envelopes = true};
     struct loader named;
+
     if (!loader_is_connected(cli_config(g->config), NULL))
         return renew_file(g, err);
     TRY(loader_open(&source, &named, err));
+
     bool is_own =
         named.files.count == 0 || loader_is_connected(cli_config(g->config), named.files.at[0]->claim.network);
     int rc;
@@ -281,6 +300,7 @@ static int renew_network(struct ceremony *c, struct err *err)
     struct renewal r = {.documents = &c->documents, .ring = &c->ring};
     TRY(ceremony_open_keys(c, err));
     TRY(renew_due_documents(&r, err));
+
     TRY(ceremony_status(c, &none, STATUS_SPAN_MS, err));
     renew_due_print("renewed", shelf_find(c->shelf, DOCUMENT_STATUS, BYTES_NONE));
     ceremony_unlock(c);
@@ -298,11 +318,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
     bool names_file = g->network == NULL && operands.count == 1 && has_signer;
     if (!names_network && !names_file)
         return cli_usage("document renew: give one file and --key, or only --network");
+
     g->file = operands.at[0];
     if (g->expires != NULL)
         TRY(cli_span(g->expires, "expires", &g->span_ms, err));
     if (g->network == NULL)
         return renew_named(g, err);
+
     TRY(ceremony_open(g->network, &c, err));
     int rc = renew_network(&c, err);
     ceremony_close(&c);

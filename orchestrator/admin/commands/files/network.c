@@ -1,4 +1,4 @@
-/* network: enfilade network publish. */
+/* network: `enfilade network publish`. */
 #include "common/documents/folder.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
@@ -24,19 +24,22 @@ static int not_newer(const struct document_claim *claim, uint64_t held, struct e
                    envelope ? "seal it with --generation" : "issue version", (unsigned long long)held + 1);
 }
 
-/* The shelf keeps older policies and envelopes beside newer ones; the folder has one file for all, and a secret is lost
- * with its envelope. Under one generation it takes the same secret alone, with other dates. */
+/* The shelf keeps older policies and envelopes beside newer ones, but the directory has one file for all versions, and
+ * a secret is lost with its envelope. So an older version is refused, and so is another secret of the same generation.
+ */
 static int offer_newer(struct ceremony *c, const struct document_claim *claim, const struct publication_note *note,
                        const struct document **ret_held, struct err *err)
 {
     const struct document *there = shelf_find(c->shelf, claim->type, bytes_str(claim->name));
     bool envelope = claim->type == DOCUMENT_ENVELOPE;
     uint64_t version = there != NULL && (envelope || claim->type == DOCUMENT_POLICY) ? there->version : 0;
+
     if (claim->version < version)
         return err_wrap(err, not_newer(claim, version, err), "%s", note->source);
     if (envelope && there == NULL && claim->version > 1)
         fprintf(stderr, "enfilade: warning: envelope %s replaces nothing: no earlier generation was found\n",
                 claim->name);
+
     int rc = publication_offer(c->shelf, note, ret_held, err);
     if (!envelope || claim->version != version)
         return rc;
@@ -48,7 +51,7 @@ static int offer_newer(struct ceremony *c, const struct document_claim *claim, c
     return rc;
 }
 
-/* Signed documents must hold under what is there already; chains are put there as they are. ret: what to publish. */
+/* Verifies a signed document against the current ones. A chain is taken as it is. *ret is what to publish. */
 static int take_file(struct ceremony *c, const char *path, struct buf *ret, struct err *err)
 {
     struct document_claim claim;
@@ -58,16 +61,18 @@ static int take_file(struct ceremony *c, const char *path, struct buf *ret, stru
         rc = document_peek(buf_view(ret), &claim, err);
     if (rc != 0)
         return err_wrap(err, rc, "%s", path);
+
     if (claim.type == DOCUMENT_CHAIN)
         return 0;
     TRY(offer_newer(c, &claim, &(struct publication_note){buf_view(ret), path}, &held, err));
+
     buf_done(ret);
     buf_init(ret, NOTE_MAX);
     buf_put(ret, held->note); /* NOLINT(clang-analyzer-core.NullDereference): err_wrap never returns 0 */
     return buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
-/* A root that gives a role other keys ends what the old ones signed: without its successor nobody could go on. */
+/* A root that gives a role other keys invalidates what the old keys signed, so a successor must come with it. */
 static int check_holds(const struct shelf *shelf, const struct document_claim *d, const char *path, struct err *err)
 {
     if (d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_CHAIN ||
@@ -107,12 +112,16 @@ static int check_outage(const struct publication *p, struct err *err)
     struct guard_report r;
     if (p->status == NULL)
         return 0;
+
     const struct status_entry *named = active_versions_entry(&status->status, DOCUMENT_ROSTER, "");
     bool stops = guard_root_stops_more(s, p->status, status);
     bool has_other_roster = roster != p->roster && roster != NULL && named != NULL && named->version < roster->version;
+
     int rc = guard_check(&change, &r, err);
     if (rc == 0)
         rc = guard_report_refuse(&r, p->allows_outage || (stops && !has_other_roster), false, err);
+
+    /* A status that revokes, halts or withdraws must not wait for the files that the guard has refused. */
     if (rc != 0 && stops && issuing_distribute(&p->ceremony.documents, status->note, err) == 0)
         (void)err_set(err, rc,
                       "the status was published, because it revokes, halts or withdraws; the other files were not: %s. "
@@ -137,7 +146,7 @@ static void warn_of_unsigned(const struct shelf *s, struct bytes note)
                           d->policy.owners[i].name, d->name);
 }
 
-/* All of them or none. */
+/* Checks all files before it writes the first one. */
 static int publish_files(struct publication *p, const char *const *files, size_t count, struct buf *notes,
                          struct err *err)
 {
@@ -151,11 +160,13 @@ static int publish_files(struct publication *p, const char *const *files, size_t
     for (size_t i = 0; i < count; i++)
         TRY(take_file(c, files[i], &notes[i], err));
     TRY(check_folder(c, err));
+
     for (size_t i = 0; i < count; i++) {
         struct document_claim claim;
         TRY(document_peek(buf_view(&notes[i]), &claim, err));
         TRY(check_holds(c->shelf, &claim, files[i], err));
     }
+
     TRY(check_outage(p, err));
     for (size_t i = 0; i < count; i++) {
         TRY(issuing_distribute(&c->documents, buf_view(&notes[i]), err));
@@ -178,15 +189,18 @@ static int run(void *arguments, struct operands operands, struct err *err)
         const struct publication_options how = {.allows_outage = a->allows_outage};
         return publication_send_files(cli_config(a->config), a->key, operands.at, count, &how, err);
     }
+
     if (count < 2 || a->config != NULL || a->key != NULL)
         return cli_usage(
             "network publish: name the network's directory and the files, or run `enfilade connect` first");
+
     struct buf *notes = calloc(count, sizeof(*notes));
     if (notes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     int rc = ceremony_open(operands.at[0], &p.ceremony, err);
     if (rc == 0)
         rc = publish_files(&p, operands.at + 1, count - 1, notes, err);
+
     for (size_t i = 0; i < count; i++)
         buf_done(&notes[i]);
     free(notes);

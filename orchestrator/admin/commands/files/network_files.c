@@ -20,9 +20,11 @@ static int write_tokend(const struct host *h, const struct spec_node *n, const s
     struct buf settings = {0};
     if (o->run_dir != NULL)
         snprintf(token.socket.text, sizeof(token.socket.text), "%s/%s-tokend.sock", o->run_dir, n->name);
+
     if (n->token[0] != '\0')
         TRY(config_edit_read(n->token, &settings, err));
     token.settings = buf_view(&settings);
+
     int rc = host_config_create_token(h, &token, err);
     buf_done(&settings);
     return rc;
@@ -32,6 +34,7 @@ static int make_keys(struct host *h, const struct spec_node *n, const struct net
 {
     if (n->hsm)
         TRY(write_tokend(h, n, o, err));
+
     int rc = host_keys_make(h, err);
     if (rc == 0 && n->hsm && o->post_quantum) {
         rc = host_keys_mlkem(h, false, h->me.mlkem, err);
@@ -67,15 +70,18 @@ int network_node_keys(const struct ceremony *c, const struct spec_node *n, const
                                          .listen = strcmp(n->listen, n->address) != 0 ? n->listen : NULL,
                                          .existing = n->token[0] != '\0',
                                          .json = true}; /* it prints no progress */
+
     TRY(ceremony_path(c, folder, err, "nodes/%s", n->name));
     TRY(host_locate(&ret->command, folder, true, h, err));
     TRY(file_make_folder(h->documents.text, 0700, err));
+
     words_copy(h->network, sizeof(h->network), c->network);
     words_copy(h->name, sizeof(h->name), n->name);
     h->is_hsm = n->hsm;
     h->tokend = o->tokend;
     h->token_user.directory = "."; /* --tokend may be relative */
     fill_entry(n, &h->me);
+
     int rc = make_keys(h, n, o, err);
     return rc != 0 ? err_wrap(err, rc, "node %s", n->name) : 0;
 }
@@ -117,6 +123,7 @@ static void put_nodes(struct buf *b, const struct spec *s)
         servers++;
         buf_printf(b, "  - {node: %s, address: \"%s\"}\n", s->nodes[i].name, s->nodes[i].address);
     }
+
     buf_str(b, "nodes:                     # on this host: for status and audit\n");
     for (size_t i = 0; i < s->node_count; i++)
         buf_printf(b, "  - {node: %s, control: ../nodes/%s/state/control, config: ../nodes/%s/node.yaml}\n",
@@ -136,11 +143,13 @@ int network_client_config(const struct ceremony *c, const struct spec *s, const 
                c->network);
     buf_hex(&b, BYTES(root_hash, HASH_LEN));
     buf_str(&b, "\ndocuments: documents\nstate: state\npayload: payload\n");
+
     put_operations(&b, operations, operation_count, owner);
     put_nodes(&b, s);
     if (device[0] != '\0')
         buf_printf(&b, "device:\n  certificate: ../devices/%s/device.pem\n  key: ../devices/%s/device.key\n", device,
                    device);
+
     if (tpm->tcti != NULL)
         buf_printf(&b, "attester:\n  kind: tpm2\n  device: \"%s\"\n", tpm->tcti);
     if (tpm->tcti != NULL && tpm->ak != NULL)

@@ -1,4 +1,4 @@
-/* network_init: enfilade network init: a whole test network, keys first, documents last. */
+/* network_init: `enfilade network init`, which creates the keys of a test network and then its documents. */
 #include "orchestrator/admin/commands/files/network_init.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
@@ -75,6 +75,7 @@ static int make_role_keys(struct init *in, struct err *err)
         TRY(ceremony_key_new(&in->c, root_names[i], &in->role[ROLE_ROOT][i], err));
     for (int r = ROLE_ROSTER; r < ROLE_COUNT; r++)
         TRY(ceremony_key_new(&in->c, role_name((enum role)r), &in->role[r][0], err));
+
     for (size_t i = 0; i < in->spec.owner_count; i++) {
         char name[NAME_MAX_LEN + 8];
         snprintf(name, sizeof(name), "owner-%s", in->spec.owners[i]);
@@ -114,11 +115,13 @@ static int make_devices(struct init *in, struct err *err)
     char folder[NAME_MAX_LEN + 16], ca[PATH_MAX], ca_key[PATH_MAX], certificate[PATH_MAX], key[PATH_MAX];
     TRY(ceremony_path(&in->c, ca, err, "ca/device-ca.pem"));
     TRY(ceremony_path(&in->c, ca_key, err, "ca/device-ca.key"));
+
     for (size_t i = 0; i < in->spec.device_count; i++) {
         struct device *d = &in->devices[i];
         memcpy(d->id, in->spec.devices[i], sizeof(d->id));
         snprintf(folder, sizeof(folder), "devices/%s", d->id);
         TRY(ceremony_folder(&in->c, folder, err));
+
         TRY(ceremony_path(&in->c, certificate, err, "%s/device.pem", folder));
         TRY(ceremony_path(&in->c, key, err, "%s/device.key", folder));
         TRY(enroll_new_key(ca, ca_key, d->id, certificate, key, d->key_hash, err));
@@ -161,6 +164,7 @@ static int issue_document(struct init *in, const struct document *d, struct err 
     TRY(document_write(d, &text, err));
     if (d->type == DOCUMENT_ROOT)
         sha256(buf_view(&text), in->root_hash);
+
     int rc = ceremony_issue(&in->c, &text, err);
     buf_done(&text);
     return rc;
@@ -185,6 +189,7 @@ static int issue_root(struct init *in, struct err *err)
     struct certificate ca = {in->ca.p, in->ca.len};
     struct document d = new_document(in, DOCUMENT_ROOT, ROOT_MS);
     struct root_owner owners[SPEC_NAMES_MAX];
+
     d.root.owners = owners;
     d.root.owner_count = list_owners(in, owners);
     d.root.auditors = in->owners;
@@ -196,6 +201,7 @@ static int issue_root(struct init *in, struct err *err)
         d.root.role[r] = (struct role_keys){.threshold = r == ROLE_ROOT ? CEREMONY_ROOT_THRESHOLD : 1,
                                             .keys = in->role[r],
                                             .count = r == ROLE_ROOT ? CEREMONY_ROOT_KEYS : 1};
+
     TRY(ceremony_begin(&in->c, err));
     return issue_document(in, &d, err);
 }
@@ -232,6 +238,7 @@ static int fill_values(struct init *in, struct values *v, struct err *err)
     TRY(template_add(&v->list, "network", in->c.network, err));
     TRY(template_add(&v->list, "issued", v->issued, err));
     TRY(template_add(&v->list, "expires", v->expires, err));
+
     for (size_t i = 0; i < in->spec.owner_count; i++) {
         snprintf(v->owner_name[i], sizeof(v->owner_name[i]), "owner:%s", in->spec.owners[i]);
         buf_init(&v->owner[i], 1024);
@@ -241,15 +248,18 @@ static int fill_values(struct init *in, struct values *v, struct err *err)
             return err_set(err, ERR_NOMEM, "out of memory");
         TRY(template_add(&v->list, v->owner_name[i], text, err));
     }
+
     const size_t own_count = v->list.count;
     for (size_t i = 0; i < in->set->count; i++) {
         if (strlen(in->set->at[i]) >= sizeof(v->set[i]))
             return err_set(err, ERR_USAGE, "--set: NAME=VALUE may have at most %zu bytes", sizeof(v->set[i]) - 1);
         words_copy(v->set[i], sizeof(v->set[i]), in->set->at[i]);
+
         char *equals = strchr(v->set[i], '=');
         if (equals == NULL)
             return err_set(err, ERR_USAGE, "--set: '%s' is not NAME=VALUE", in->set->at[i]);
         *equals = '\0';
+
         for (size_t k = 0; k < own_count; k++)
             if (strcmp(v->list.at[k].name, v->set[i]) == 0)
                 warnings_add("--set %s has no effect, because the command sets that name itself", v->set[i]);
@@ -294,7 +304,7 @@ static int fill_policy(struct init *in, struct buf *ret_text, struct err *err)
     return rc != 0 ? err_wrap(err, cli_value(rc, err), "policy") : 0;
 }
 
-/* Signed by the policy role and by all owners: we hold their keys. */
+/* The policy role and all owners sign it, because their keys are all here. */
 static int issue_policy(struct init *in, struct document **ret, struct err *err)
 {
     CLEANUP(buf_done) struct buf filled, text = {0};
@@ -329,6 +339,7 @@ static int write_client(struct init *in, const struct document *policy, struct e
         operations[i].name = policy->policy.operations[i];
         TRY(rng.fill(rng.arg, operations[i].envelope, ENVELOPE_ID_LEN));
     }
+
     const struct note_key *owner = &in->owners[0];
     return network_client_config(&in->c, &in->spec, in->root_hash, operations, count, owner,
                                  in->spec.device_count > 0 ? in->spec.devices[0] : "", &in->tpm, err);
@@ -343,12 +354,13 @@ static int make_folders(struct init *in, struct err *err)
     TRY(ceremony_lock(&in->c, err));
     if (!path_is_empty_directory(in->c.folder))
         return err_set(err, ERR_USAGE, "%s is not empty: init never overwrites anything", in->c.folder);
+
     for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++)
         TRY(ceremony_folder(&in->c, folders[i], err));
     return 0;
 }
 
-/* What failed can be given again, with its mistake corrected. */
+/* Empties the directory after a failure, so that the command can be run again. */
 static void remove_all(struct init *in)
 {
     char path[PATH_MAX];
@@ -364,6 +376,7 @@ static int fill_folder(struct init *in, struct err *err)
     TRY(make_device_ca(in, err));
     TRY(make_devices(in, err));
     TRY(make_nodes(in, err));
+
     int rc = issue_documents(in, &policy, err);
     for (size_t i = 0; rc == 0 && i < in->spec.node_count; i++)
         rc = network_node_config(&in->hosts[i], in->root_hash, err);
@@ -390,6 +403,7 @@ static int create(const char *directory, const struct spec *s, const struct netw
     struct init *in = calloc(1, sizeof(*in));
     if (in == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     in->c.folder = directory;
     in->spec = *s;
     in->options = *o;
@@ -398,9 +412,11 @@ static int create(const char *directory, const struct spec *s, const struct netw
     in->now_ms = cli_now_s_ms();
     buf_init(&in->ca, 64 * 1024);
     words_copy(in->c.network, sizeof(in->c.network), in->spec.network);
+
     int rc = make_all(in, err);
     if (rc != 0 && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
+
     buf_done(&in->ca);
     ceremony_close(&in->c);
     free(in);
@@ -428,12 +444,14 @@ static int run(void *arguments, struct operands operands, struct err *err)
         how.module = HOST_CONFIG_SOFTHSM;
     if (how.post_quantum)
         TRY(mlkem_require(err));
+
     if (a->from != NULL)
         TRY(spec_load(a->from, &spec, err));
     else
         spec_default(&spec);
     if (a->level != NULL)
         TRY(cli_value(text_u64(a->level, "--level", LEVEL_FIRST, LEVEL_NEWEST, &spec.level, err), err));
+
     return create(operands.at[0], &spec, &how, &a->set, &a->tpm, err);
 }
 

@@ -20,6 +20,7 @@ static int print_if_changed(void *arg, const struct part_row *row)
     const struct part_row *there = NULL;
     for (unsigned i = 0; i < (c->list == PART_DEVICES ? (unsigned)DEVICE_COLUMNS : (unsigned)REVOKED_COLUMNS); i++)
         values[i] = part_row_value(row, i);
+
     TRY(parts_find(c->other, part_row_shard_key(c->list, row), values, &there, c->err));
     if (there != NULL && bytes_equal(part_row_bytes(c->list, there), part_row_bytes(c->list, row)))
         return 0;
@@ -41,11 +42,13 @@ int parts_diff_print(struct parts *before, struct parts *after, size_t max, FILE
 {
     if (before == NULL && after == NULL)
         return 0;
+
     enum part_list list = after != NULL ? after->list : before->list;
     struct comparing removed = {.list = list, .other = after, .sign = '-', .max = max, .out = out, .err = err};
     struct comparing added = {.list = list, .other = before, .sign = '+', .max = max, .out = out, .err = err};
     TRY(parts_each(before, after, print_if_changed, &removed, err));
     TRY(parts_each(after, before, print_if_changed, &added, err));
+
     fprintf(out, "# rows of its parts: %zu removed, %zu added%s\n", removed.count, added.count,
             removed.count > max || added.count > max ? "; `enfilade document show --since` prints all" : "");
     return 0;

@@ -52,6 +52,7 @@ static int read_files(struct job *j, struct operands paths, struct err *err)
             return err_set(err, ERR_USAGE, "%s: belongs to another secret than %s", paths.at[i], paths.at[0]);
     }
     qsort(j->envelopes, j->count, sizeof(struct document *), compare_generations);
+
     if (access(j->out, F_OK) != 0)
         return j->restores ? err_set(err, ERR_USAGE, "%s: there is no record to undo", j->out) : 0;
     TRY(read_document(j->out, DOCUMENT_RECORD, &j->previous, err));
@@ -72,11 +73,13 @@ static int make_record(struct job *j, struct err *err)
     const struct envelope *e = &newest->envelope;
     struct owner_record *o = &j->next.record;
     uint64_t number = newest->version + 1, before = 0;
+
     if (j->before != NULL)
         TRY(cli_value(text_u64(j->before, "--before", 1, newest->version, &before, err), err));
     if (j->previous != NULL)
         raise_to(&number, j->previous->version + 1);
     owner_record_begin(newest->network, e->owner, e->id, e->secret_name, j->previous, number, cli_now_s_ms(), &j->next);
+
     raise_to(&o->bounds.withdrawn_below, before);
     raise_to(&o->bounds.removed_below, j->removes ? newest->version + 1 : 0);
     if (j->restores)
@@ -84,6 +87,7 @@ static int make_record(struct job *j, struct err *err)
     if (j->previous != NULL && (j->restores || memcmp(&o->bounds, &o->undo, sizeof(o->undo)) == 0))
         o->undo = j->previous->record.undo; /* so that repeating a command changes nothing */
     o->destroys = j->destroys;
+
     secret_state_lock(&j->next, j->envelopes, j->count);
     (void)!secret_state_check_unapproved(j->previous, &j->next, j->envelopes, j->count, &j->approval);
     return 0;
@@ -95,9 +99,11 @@ static int sign_record(struct job *j, struct operands paths, struct err *err)
     struct buf note = {0};
     TRY(read_files(j, paths, err));
     TRY(make_record(j, err));
+
     TRY(user_key_open(j->key, &key, err));
     int rc = owner_record_sign(&j->next, &key.signer, &note, err);
     user_key_close(&key);
+
     if (rc == 0)
         rc = file_write(j->out, buf_view(&note), 0644, err);
     buf_done(&note);
@@ -122,6 +128,7 @@ static int print_result(const struct job *j)
         if (j->approval.code != 0)
             buf_printf(&out, "The policy role must sign it too, because %s.\n", j->approval.text);
     }
+
     int exit_code = cli_print(&out);
     buf_done(&out);
     return exit_code;
@@ -135,9 +142,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return cli_usage("document record: --key and --out are required");
     if (closes == j->restores)
         return cli_usage("document record: give either --restore, or any of --remove, --before and --destroy");
+
     int result = sign_record(j, operands, err);
     if (result == 0)
         result = print_result(j);
+
     for (size_t i = 0; i < j->count; i++)
         document_unref(j->envelopes[i]);
     document_unref(j->previous);

@@ -38,9 +38,11 @@ static int renew_round(const struct arguments *a, struct err *err)
                                          .locks = true};
     struct loader documents;
     struct keyring ring;
+
     TRY(loader_open(&source, &documents, err));
     if (documents.skipped.code != 0)
         loader_print_skipped(&documents.skipped);
+
     int rc = keyring_open_for(&documents, a->network != NULL ? path_in(a->network, "keys").text : a->keys, &ring, err);
     if (rc == 0)
         rc = renew_loaded(a, &documents, &ring, err);
@@ -70,6 +72,7 @@ static int renew_forever(const struct arguments *a, uint64_t every_ms)
     (void)sigaddset(&set, SIGINT);
     (void)sigaddset(&set, SIGHUP);
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
+
     for (;;) {
         struct err err = {0};
         uint64_t next_ms = every_ms;
@@ -91,9 +94,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
     bool has_config = a->config != NULL || a->is_offline;
     if ((a->network != NULL) == has_keys || (a->network != NULL && has_config))
         return cli_usage("renew: give --keys with --config, or only --network");
+
     a->status_ms = STATUS_SPAN_MS;
     if (a->status != NULL)
         TRY(cli_span(a->status, "status", &a->status_ms, err));
+
     if (a->every == NULL)
         return renew_round(a, err);
     TRY(cli_span(a->every, "every", &every_ms, err));

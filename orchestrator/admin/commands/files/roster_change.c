@@ -32,6 +32,7 @@ static int open_configured(struct roster_change *a, struct err *err)
                                          .suggests_offline = true,
                                          .locks = true};
     TRY(loader_open(&source, &a->configured, err));
+
     a->documents = &a->configured;
     a->shelf = a->documents->shelf;
     words_copy(a->network, sizeof(a->network), a->configured.config->network);
@@ -93,11 +94,13 @@ static int publish(struct roster_change *a, struct bytes note, struct err *err)
     if (a->configured.remote != NULL)
         return publication_send(&a->configured, &(struct publication_note){note, "the next version"}, 1,
                                 &(struct publication_options){.is_checked = true, .is_quiet = a->command->json}, err);
+
     TRY(shelf_offer(a->shelf, note, "the next version", now_ms(), &outcome, &d, err));
     if (a->command->network != NULL)
         TRY(issuing_distribute(a->documents, d->note, err));
     else
         TRY(document_files_add(a->documents, d, a->documents->directory, err));
+
     node_command_progress(a->command, "%s %" PRIu64 " is in %s", document_type_name(d->type), d->version,
                           a->documents->directory);
     return 0;
@@ -111,6 +114,7 @@ static int send_status(struct roster_change *a, const struct renew_changes *chan
                                            .span_ms = span_ms,
                                            .wait =
                                                changes->revoke_node_count > 0 ? REMOTE_WAIT_ALL : REMOTE_WAIT_MAJORITY};
+
     TRY(status_publish(a->configured.remote, &request, NULL, err));
     TRY(loader_refresh(&a->configured, false, err));
     a->shelf = a->configured.shelf;
@@ -126,10 +130,12 @@ static int issue_status(struct roster_change *a, const char *revoked, struct err
     uint64_t span_ms = last->expires_ms - last->issued_ms;
     struct err why = {0};
     struct buf note;
+
     if (a->command->network != NULL)
         return ceremony_status(&a->ceremony, &changes, span_ms, err);
     if (a->configured.remote != NULL && keyring_has_role(&a->ring, a->shelf, ROLE_STATUS))
         return send_status(a, &changes, span_ms, err);
+
     TRY(renew_status(a->documents, &changes, now_ms(), span_ms, &note, err));
     int rc = sign(a, DOCUMENT_STATUS, &note, &why);
     if (rc == 0)
@@ -148,6 +154,7 @@ int roster_change_publish_status(struct roster_change *a, struct err *err)
                           *roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (status == NULL || roster == NULL)
         return 0;
+
     for (size_t i = 0; i < status->status.document_count; i++)
         if (status_entry_names(&status->status.documents[i], roster))
             return 0;
@@ -173,6 +180,7 @@ static int check_newest(const struct roster_change *a, const struct document *la
         return err_set(err, ERR_CONFIG, "%s has no usable roster: copy the newest one there", a->documents->directory);
     if (last == NULL)
         return 0;
+
     int rc = next_version_text(a->shelf, last, now_ms(), 0, &text, err);
     if (rc == 0)
         buf_done(&text);
@@ -188,6 +196,7 @@ static int read_draft(const char *path, struct document next, struct buf *ret_no
     struct document *draft = NULL;
     struct buf text = {0};
     TRY(cli_read_typed(path, ret_note, &draft, err));
+
     next.expires_ms = draft->issued_ms + (next.expires_ms - next.issued_ms);
     next.issued_ms = draft->issued_ms;
     int rc = document_write(&next, &text, err);
@@ -206,9 +215,11 @@ static int sign_roster(struct roster_change *a, const struct document *next, str
         TRY(read_draft(draft.text, *next, ret_note, err));
     else
         TRY(document_write(next, ret_note, err));
+
     int rc = sign(a, DOCUMENT_ROSTER, ret_note, &why);
     if (rc != ERR_UNAVAILABLE)
         return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
+
     if (a->configured.remote != NULL)
         return err_set(err, rc, "%s: make this change with `enfilade plan`, which collects the signatures", why.text);
     TRY(file_write(draft.text, buf_view(ret_note), 0644, err));
@@ -235,6 +246,7 @@ static int name_successor(const struct roster_change *a, const struct roster *la
     const char *replaced = a->command->replace != NULL ? a->command->replace : a->command->succeeds;
     if (added != NULL && a->command->succeeds != NULL)
         TRY(roster_successors_check(last, &next->roster, shelf_last_status(a->shelf), replaced, added->name, err));
+
     if (shelf_level(a->shelf) < LEVEL_SUCCESSORS)
         return 0;
     if (added != NULL && replaced != NULL) {
@@ -255,18 +267,22 @@ static int draft_roster(const struct roster_change *a, const struct roster_node 
     const struct document *last = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     *ret = (struct document){.type = DOCUMENT_ROSTER, .issued_ms = cli_now_s_ms()};
     TRY(check_newest(a, last, err));
+
     if (last == NULL)
         last = &none;
     ret->version = last->version + 1;
     ret->expires_ms = ret->issued_ms + (last->expires_ms - last->issued_ms);
     words_copy(ret->network, sizeof(ret->network), a->network);
     TRY(next_roster_init(&last->roster, 1, &ret->memory, &ret->roster, err));
+
     if (added != NULL)
         next_roster_edit(&ret->roster, added->name, added, &ret->roster);
     if (removed != NULL)
         next_roster_edit(&ret->roster, removed, NULL, &ret->roster);
+
     TRY(former_nodes_inherit(&last->roster, &ret->roster, &ret->memory, err));
     TRY(name_successor(a, &last->roster, added, ret, err));
+
     TRY(remote_rosters_check_log_keys(a->configured.remote, last, ret, err));
     TRY(network_precheck(ret, now_ms(), err));
     return succession_roster_for(last, ret, audit_levels_have(audit_levels_in_force(a->shelf), AUDIT_MAJORITY), err);
@@ -300,11 +316,13 @@ static int check_outage(const struct roster_change *a, const struct document *ne
     bool is_allowed = o->allow_outage || (o->lose_secrets && r.count == r.closed_count);
     if (rc == 0)
         rc = guard_report_refuse(&r, is_allowed, o->json, err);
+
     if (rc == ERR_USAGE && removed != NULL && r.closed_count > 0 && !o->lose_secrets)
         (void)err_set(err, rc,
                       "without %s, %zu of the envelopes here would never open again: run `enfilade reseal` or `repair` "
                       "while it serves, or restore its backup. --lose-secrets accepts their loss. The first: %s",
                       removed, r.closed_count, r.first);
+
     guard_report_done(&r);
     return rc;
 }

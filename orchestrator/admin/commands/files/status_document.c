@@ -1,4 +1,4 @@
-/* status_document: enfilade document status: the next status document, signed. */
+/* status_document: `enfilade document status`, which signs the next status. */
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/commands/files/withdrawal_report.h"
 #include "orchestrator/admin/guard/guard_report.h"
@@ -48,8 +48,8 @@ static void find_changed(void *arg, struct document *d)
         *ret = d;
 }
 
-/* No status is at hand. A new network has none yet; one that has been at work had one, and what it revoked would be
- * forgotten. Only inventories are changed before anything is in force: each device enrolled makes the next version. */
+/* Without a last status, only a new network may get one. Otherwise its revocations would be forgotten. Inventories do
+ * not count, because each enrolment makes a new version even before the first status. */
 static int check_new(const struct shelf *s, const struct err *left, struct err *err)
 {
     static const char remedy[] = "copy the newest status from any node or configuration server; --first starts over "
@@ -57,6 +57,7 @@ static int check_new(const struct shelf *s, const struct err *left, struct err *
     const struct document *changed = NULL;
     if (left->code != 0)
         return err_set(err, ERR_USAGE, "the last status cannot be used (%.400s): %s", left->text, remedy);
+
     shelf_each(s, find_changed, &changed);
     if (changed != NULL)
         return err_set(err, ERR_USAGE,
@@ -68,8 +69,8 @@ static int check_new(const struct shelf *s, const struct err *left, struct err *
 
 /* ---- the next one */
 
-/* Would somebody who holds what is here take it? What it lacks may come later by `document sign`, unless root keys were
- * given: then this should have been all. */
+/* Checks that the status is valid under the documents here. Missing signatures can be added later with `document sign`,
+ * so they are an error only if root keys were given. */
 static int check_note(const struct given *g, struct shelf *s, struct bytes note, struct err *err)
 {
     enum shelf_outcome outcome;
@@ -78,30 +79,33 @@ static int check_note(const struct given *g, struct shelf *s, struct bytes note,
     int rc = shelf_offer(s, note, g->out, now_ms(), &outcome, &d, &why);
     if (rc == 0)
         return 0;
+
     if (g->root_keys.count > 0 && !g->changes.first)
         return err_set(err, ERR_USAGE, "%s; nothing was written", why.text);
     fprintf(stderr, "enfilade: this status is not valid yet: %s\n", why.text);
     return 0;
 }
 
-/* A status that no key of its role has signed is of no use, and must not take the place of one that is. */
+/* A status that no key of its role has signed is useless, and must not overwrite an existing file. */
 static int check_signer(const struct given *g, const struct role_keys *role, struct bytes note, struct err *err)
 {
     struct stat st;
     struct bytes text;
     if (stat(g->out, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size == 0)
         return 0;
+
     for (size_t i = 0; i < role->count; i++) {
         bool is_signed = false;
         if (note_verify(note, &role->keys[i], 1, &is_signed, &text, NULL) == 0 && is_signed)
             return 0;
     }
+
     return err_set(err, ERR_USAGE,
                    "%s is not a status key under this name in the newest root, which lists %s; %s was not overwritten",
                    g->key, role->keys[0].name, g->out);
 }
 
-/* Is `path` in the folder of documents, from where it is handed on? */
+/* Is `path` in the documents directory, from which it is served? */
 static bool is_among(const char *path, const char *documents)
 {
     char folder[PATH_MAX] = ".", a[PATH_MAX], b[PATH_MAX];
@@ -158,6 +162,7 @@ static int write_incomplete(void *given, const struct loader *l, struct bytes no
         return err_set(err, ERR_USAGE,
                        "this status needs more signatures, so nothing was published: give each --root-key, or write "
                        "it with --out and have the other holders run `enfilade document sign` on that file");
+
     TRY(write_out(g, l->shelf, note, err));
     fprintf(stderr,
             "enfilade: %s is not published yet: `enfilade document sign` publishes it with the last signature\n",
@@ -176,15 +181,18 @@ static int publish_status(struct given *g, const struct loader *l, uint64_t span
                                            .on_incomplete = write_incomplete,
                                            .arg = g};
     struct status_result result;
+
     if (g->changes.first)
         return err_set(err, ERR_USAGE, "running nodes refuse a status that starts over; --first needs --offline");
     TRY(level_check_nodes(l->config, l->shelf, &g->changes, err));
+
     int rc = status_publish(l->remote, &request, &result, err);
     if (rc == 0 && result.status != NULL)
         fprintf(stderr, "enfilade: published status %llu; %zu of %zu nodes have it\n",
                 (unsigned long long)result.status->version, result.outcome.stored_count, result.outcome.voter_count);
     else if (result.status != NULL)
         fputs("enfilade: some nodes lack the new status; run this command again until it succeeds\n", stderr);
+
     if (result.status != NULL && g->out != NULL) {
         int written = write_out(g, l->remote->shelf, result.status->note, rc == 0 ? err : NULL);
         rc = rc != 0 ? rc : written;
@@ -203,9 +211,11 @@ static int sign_in_directory(struct given *g, struct loader *l, uint64_t span_ms
         return err_set(err, ERR_USAGE, "document status: give %s (see --help)",
                        l->config->is_connected ? "--out with --offline, and --key unless client.yaml has one"
                                                : "--network, or --key, --name and --out");
+
     TRY(loader_add_statuses(l, g->out, err));
     if (!g->changes.first && shelf_last_status(l->shelf) == NULL)
         TRY(check_new(l->shelf, &l->skipped, err));
+
     TRY(add_revocations(g, l->shelf, err));
     if (g->changes.withdraw_older)
         TRY(withdrawal_report_print(l, err));
@@ -228,6 +238,7 @@ static int by_config(struct given *g, uint64_t span_ms, struct err *err)
                                          .suggests_offline = true,
                                          .skips_bad_envelopes = true};
     struct loader documents;
+
     TRY(loader_open(&source, &documents, err));
     int rc;
     if (documents.remote != NULL)
@@ -266,12 +277,14 @@ static int read_and_sign(struct given *g, uint64_t span_ms, struct err *err)
         rc = device_table_read(g->table, false, &rows, &count, err);
     if (rc == 0 && g->issued != NULL)
         rc = issued_archive_read(&expired, g->issued, DOCUMENT_ENVELOPE, now_ms(), err);
+
     g->changes.revoke_rows = buf_view(&rows);
     g->changes.expired = &expired;
     if (rc == 0 && g->network != NULL)
         rc = by_network(g, span_ms, err);
     else if (rc == 0)
         rc = by_config(g, span_ms, err);
+
     g->changes.expired = NULL;
     issued_archive_done(&expired);
     buf_done(&rows);
@@ -291,9 +304,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return cli_usage("document status: --offline cannot be combined with --network");
     if (g->issued != NULL && !c->compacts)
         return cli_usage("document status: --issued requires --compact");
+
     c->halt_node_count = copy_list(c->halt_nodes, &g->halt_nodes);
     c->halt_policy_count = copy_list(c->halt_policies, &g->halt_policies);
     c->lifted_withdrawal_count = copy_list(c->lifted_withdrawals, &g->lifted);
+
     if (g->level != NULL)
         TRY(cli_value(text_u64(g->level, "--level", LEVEL_FIRST, LEVEL_NEWEST, &level, err), err));
     c->level = (unsigned)level;

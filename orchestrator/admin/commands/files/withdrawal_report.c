@@ -37,6 +37,7 @@ int withdrawal_report_print(const struct loader *l, struct err *err)
 {
     struct visit_stats t = {.status = shelf_last_status(l->shelf)};
     TRY(envelope_index_each_of(l, has_unwithdrawn_generations, on_envelope, &t, err));
+
     if (t.new_count > SHOWN_MAX)
         (void)fprintf(stderr, "enfilade: and the older versions of %zu more\n", t.new_count - SHOWN_MAX);
     if (t.new_count == 0)
