@@ -1,5 +1,6 @@
 /* answer: signs an approver's answer and sends it to the members of the stage. */
 #include "orchestrator/admin/commands/approve/answer.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/commands/approve/display.h"
 #include "orchestrator/cli/cli.h"
 #include <string.h>
@@ -27,21 +28,22 @@ void answer_draft(const struct inbox_item *m, bool is_yes, const char *comment, 
 
 static int sign(const struct user_key *user_key, const struct approver *me, struct approval *a, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, APPROVAL_MAX);
     approval_text(a, &text);
     a->signer = me->key;
-    int rc = buf_ok(&text) ? user_key_sign(user_key, buf_view(&text), a->signature, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return user_key_sign(user_key, buf_view(&text), a->signature, err);
 }
 
 /* One member is enough for a yes, because the workload shows it to the others. A no must reach so many members that
  * the rest cannot complete the stage. */
 static size_t members_needed(const struct inbox_item *m, enum approval_kind kind)
 {
-    return kind == APPROVAL_YES ? 1 : kind == APPROVAL_NO ? m->member_count - m->c.need + 1 : m->member_count;
+    if (kind == APPROVAL_YES)
+        return 1;
+    return kind == APPROVAL_NO ? m->member_count - m->c.need + 1 : m->member_count;
 }
 
 static void print_result(const struct inbox_item *m, const struct approval *a, struct board_node *const *to,
@@ -82,13 +84,17 @@ int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_ye
     answer_draft(m, is_yes, comment, &a);
     TRY(sign(r->user_key, m->me, &a, err));
     TRY(board_client_update(r, false, err)); /* the connections may have closed while the user was deciding */
-    for (size_t i = 0; i < m->member_count; i++)
-        count += (to[count] = board_client_find(r, m->members[i].node)) != NULL;
+    for (size_t i = 0; i < m->member_count; i++) {
+        to[count] = board_client_find(r, m->members[i].node);
+        if (to[count] != NULL)
+            count++;
+    }
     size_t taken = board_client_post(r, &a, to, count);
     for (size_t i = 0; i < count; i++) {
         if (to[i]->why.code != 0 && !as_json)
             (void)fprintf(stderr, "enfilade: %s did not store the answer: %s\n", to[i]->node, to[i]->why.text);
-        code = err_exit(to[i]->why.code) == EXIT_DENIED && to[i]->why.code != 0 ? to[i]->why.code : code;
+        if (to[i]->why.code != 0 && err_exit(to[i]->why.code) == EXIT_DENIED)
+            code = to[i]->why.code;
     }
     if (taken > 0)
         print_result(m, &a, to, count, as_json);

@@ -126,9 +126,8 @@ static int confirm_and_submit(struct approve_run *d, const struct inbox_item *m,
     char line[16];
     if (is_interactive(d)) {
         display_print(m);
-        const char *question = is_yes                      ? "Approve it? [y/N] "
-                               : inbox_item_is_standing(m) ? "Withdraw it? [y/N] "
-                                                           : "Refuse it? [y/N] ";
+        const char *refusal = inbox_item_is_standing(m) ? "Withdraw it? [y/N] " : "Refuse it? [y/N] ";
+        const char *question = is_yes ? "Approve it? [y/N] " : refusal;
         if (!terminal_ask(question, line, sizeof(line)) || (strcmp(line, "y") != 0 && strcmp(line, "yes") != 0))
             return err_set(err, ERR_CANCELLED, "nothing was signed");
     }
@@ -143,7 +142,10 @@ static int find_mine(struct approve_run *d, struct inbox_item **ret, struct err 
     if (rc != 0 && !d->as_json)
         print_warnings(d);
     TRY(rc);
-    return (*ret)->me != NULL ? 0 : err_set(err, ERR_APPROVALS, "%s: %s", (*ret)->id, (*ret)->obstacle);
+
+    if ((*ret)->me == NULL)
+        return err_set(err, ERR_APPROVALS, "%s: %s", (*ret)->id, (*ret)->obstacle);
+    return 0;
 }
 
 static bool has_signed(const struct inbox_item *m)
@@ -244,8 +246,9 @@ static bool ask_about(struct approve_run *d, const struct inbox_item *m)
         return false;
     if (m->until_ms <= now_ms())
         err_set(&err, ERR_EXPIRED, "the request expired before you answered");
-    if (err.code != 0 || answer_submit(&d->client, m, is_yes, is_yes ? d->options.comment : words, false, &err) != 0)
-        (void)cli_fail(&err, false);
+    else if (answer_submit(&d->client, m, is_yes, is_yes ? d->options.comment : words, false, &err) == 0)
+        return true;
+    (void)cli_fail(&err, false);
     return true;
 }
 
@@ -273,7 +276,10 @@ static bool present(struct approve_run *d, struct inbox_item *m)
         (void)printf("%s\n", is_interactive(d) ? "\a" : "");
         display_print(m);
     }
-    return fflush(stdout) == 0 && ferror(stdout) == 0 && (!is_interactive(d) || ask_about(d, m));
+
+    if (fflush(stdout) != 0 || ferror(stdout) != 0)
+        return false;
+    return !is_interactive(d) || ask_about(d, m);
 }
 
 /* Reconnects to unreachable nodes. It stops only if every node refuses the user's key. */

@@ -1,5 +1,7 @@
 /* board_client: one connection for each node, on which we send Watch, receive Boards, and make occasional requests. */
 #include "orchestrator/admin/commands/approve/board_client.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "orchestrator/base/loop.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,7 +34,7 @@ static void on_close(void *arg, const struct err *why)
     message_free(s->newer);
     s->newer = NULL;
     s->due_ms = loop_now_ms(s->client->loop) + s->pause_ms;
-    s->pause_ms = 2 * s->pause_ms < PAUSE_MAX_MS ? 2 * s->pause_ms : PAUSE_MAX_MS;
+    s->pause_ms = min_u64(2 * s->pause_ms, PAUSE_MAX_MS);
     s->client->is_quiet = false;
     answered(s);
 }
@@ -83,12 +85,16 @@ static int code_of(uint64_t wire)
 
 static void on_deny(struct board_node *s, int code)
 {
+    const char *text = err_advice_text(code);
+    if (code == ERR_APPROVALS)
+        text = "no active policy lists your key as an approver";
+    else if (code == ERR_REVOKED)
+        text = "your approver key, or the workload in your client.yaml, is revoked";
+    else if (code == ERR_EXPIRED)
+        text = "its clock differs too much from this host's";
+
     struct err why = {0};
-    err_set(&why, code, "%s",
-            code == ERR_APPROVALS ? "no active policy lists your key as an approver"
-            : code == ERR_REVOKED ? "your approver key, or the workload in your client.yaml, is revoked"
-            : code == ERR_EXPIRED ? "its clock differs too much from this host's"
-                                  : err_advice_text(code));
+    err_set(&why, code, "%s", text);
     on_close(s, &why);
 }
 
@@ -144,17 +150,19 @@ static int renew_pass(struct board_client *r, struct tls_context *tls, struct er
 {
     uint8_t key_hash[HASH_LEN];
     uint64_t ends_ms = (now_ms() + PASS_MS) / 1000 * 1000;
-    struct buf text;
     if (r->pass_ends_ms > now_ms() + PASS_RENEW_MS)
         return 0;
     tls_own_key_hash(tls, key_hash);
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, APPROVAL_MAX);
     approval_pass(r->config->network, key_hash, ends_ms, &text);
-    int rc = buf_ok(&text) ? user_key_sign(r->user_key, buf_view(&text), r->pass, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&text);
-    r->pass_ends_ms = rc == 0 ? ends_ms : 0;
-    return rc;
+
+    r->pass_ends_ms = 0;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    TRY(user_key_sign(r->user_key, buf_view(&text), r->pass, err));
+    r->pass_ends_ms = ends_ms;
+    return 0;
 }
 
 struct board_node *board_client_find(const struct board_client *r, const char *node)
@@ -168,8 +176,12 @@ struct board_node *board_client_find(const struct board_client *r, const char *n
 static struct board_node *node_for(struct board_client *r, const struct roster_node *node)
 {
     struct board_node *s = board_client_find(r, node->name);
-    if (s != NULL || r->count == BOARD_CLIENT_NODES_MAX || (s = calloc(1, sizeof(*s))) == NULL)
+    if (s != NULL || r->count == BOARD_CLIENT_NODES_MAX)
         return s;
+
+    s = calloc(1, sizeof(*s));
+    if (s == NULL)
+        return NULL;
     *s = (struct board_node){.client = r, .pause_ms = PAUSE_MIN_MS};
     memcpy(s->node, node->name, sizeof(s->node));
     r->nodes[r->count++] = s;
@@ -185,7 +197,10 @@ static void dial_all(struct board_client *r, struct tls_context *tls, bool respe
         const struct dial_target to = {
             .node = &roster->nodes[i], .source = r->config->source, .proxy = r->config->proxy};
         bool is_revoked = status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(to.node->name));
-        struct board_node *s = (to.node->roles & NODE_HSM) != 0 && !is_revoked ? node_for(r, to.node) : NULL;
+        if ((to.node->roles & NODE_HSM) == 0 || is_revoked)
+            continue;
+
+        struct board_node *s = node_for(r, to.node);
         struct err err = {0};
         if (s == NULL || s->dial != NULL || (respects_backoff && s->due_ms > loop_now_ms(r->loop)))
             continue;
@@ -230,7 +245,9 @@ int board_client_update(struct board_client *r, bool respects_backoff, struct er
         connected += s->board != NULL;
     }
     r->is_quiet = true;
-    return connected > 0 ? 0 : explain_no_node(r, err);
+    if (connected == 0)
+        return explain_no_node(r, err);
+    return 0;
 }
 
 void board_client_wait(struct board_client *r)

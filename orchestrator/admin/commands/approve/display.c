@@ -18,8 +18,10 @@ const char *display_source_address(const struct inbox_item *m)
         size_t same = 0;
         for (size_t k = 0; k < m->member_count; k++)
             same += m->members[k].shows && strcmp(m->members[k].from, m->members[i].from) == 0;
-        best = same > most ? m->members[i].from : best;
-        most = same > most ? same : most;
+        if (same > most) {
+            best = m->members[i].from;
+            most = same;
+        }
     }
     return best;
 }
@@ -76,16 +78,19 @@ static void print_quote(const char *name, const char *words)
 
 static void print_until(uint64_t until_ms)
 {
-    char text[CLOCK_TEXT_LEN + 1];
+    static const struct {
+        uint64_t below_s, length_s;
+        const char *name;
+    } units[] = {{120, 1, "s"}, {7200, 60, "min"}, {172800, 3600, "h"}, {UINT64_MAX, 86400, "days"}};
     uint64_t now = now_ms(), s = until_ms > now ? (until_ms - now + 500) / 1000 : 0;
-    uint64_t unit = s < 120 ? 1 : s < 7200 ? 60 : s < 172800 ? 3600 : 86400;
+    size_t i = 0;
+    while (s >= units[i].below_s)
+        i++;
+
+    char text[CLOCK_TEXT_LEN + 1];
     clock_text(until_ms, text);
     label("until");
-    (void)printf("%s, in %" PRIu64 " %s\n", text, (s + unit / 2) / unit,
-                 unit == 1      ? "s"
-                 : unit == 60   ? "min"
-                 : unit == 3600 ? "h"
-                                : "days");
+    (void)printf("%s, in %" PRIu64 " %s\n", text, (s + units[i].length_s / 2) / units[i].length_s, units[i].name);
 }
 
 static void print_request(const struct inbox_item *m)
@@ -154,7 +159,10 @@ void display_print(const struct inbox_item *m)
         label(i == 0 ? "and" : "");
         (void)puts(m->others[i].name[0] != '\0' ? m->others[i].name : secret);
     }
-    (inbox_item_is_standing(m) ? print_standing : print_request)(m);
+    if (inbox_item_is_standing(m))
+        print_standing(m);
+    else
+        print_request(m);
     print_until(m->until_ms);
     label("approved");
     (void)printf("%u of %u from %s", m->tally.count, m->c.terms->count, m->c.terms->of);

@@ -1,5 +1,6 @@
 /* inbox: fetches documents, verifies notes and requests, and merges what the members report. */
 #include "orchestrator/admin/commands/approve/inbox.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
@@ -88,8 +89,12 @@ static void fetch(struct board_node *s, bool with_network)
     find_missing(s, &w);
     if (with_network || w.count > 0)
         board_client_fetch(s, network, sizeof(network) / sizeof(network[0]));
-    for (size_t i = 0; i < FETCHES_MAX && (find_missing(s, &w), w.count > 0); i++)
+    for (size_t i = 0; i < FETCHES_MAX; i++) {
+        find_missing(s, &w);
+        if (w.count == 0)
+            break;
         board_client_fetch(s, w.at, w.count);
+    }
     for (size_t i = 0; i < s->board->board.requests.count; i++)
         fetch_parts(s, &s->board->board.requests.at[i]);
 }
@@ -123,7 +128,10 @@ static const struct approval *add_note(struct inbox *d, const struct shelf *shel
     for (size_t i = 0; i < d->note_count; i++)
         if (memcmp(d->notes[i]->signature, a.signature, sizeof(a.signature)) == 0)
             return d->notes[i];
-    if (d->note_count == INBOX_NOTES_MAX || (d->notes[d->note_count] = malloc(sizeof(a))) == NULL)
+    if (d->note_count == INBOX_NOTES_MAX)
+        return NULL;
+    d->notes[d->note_count] = malloc(sizeof(a));
+    if (d->notes[d->note_count] == NULL)
         return NULL;
     *d->notes[d->note_count] = a;
     return d->notes[d->note_count++];
@@ -224,7 +232,10 @@ static struct inbox_item *find_or_add(struct inbox *d, struct inbox_item *new, c
             strcmp(a->reason, b->reason) == 0)
             return member_of(d->items[i], node) != NULL ? d->items[i] : NULL;
     }
-    if (d->count == INBOX_MAX || (d->items[d->count] = malloc(sizeof(*new))) == NULL)
+    if (d->count == INBOX_MAX)
+        return NULL;
+    d->items[d->count] = malloc(sizeof(*new));
+    if (d->items[d->count] == NULL)
         return NULL;
     *d->items[d->count] = *new;
     document_ref(new->policy);
@@ -260,7 +271,7 @@ static int read_request(const struct shelf *shelf, const struct msg_request *req
         struct document *envelopes[CHAIN_ENVELOPES_MAX];
         const struct chain_stage *stage = &chain->chain.stages[request->stage - 1];
         ret->policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
-        ret->until_ms = request->until_ms < chain->expires_ms ? request->until_ms : chain->expires_ms;
+        ret->until_ms = min_u64(request->until_ms, chain->expires_ms);
         for (; ret->member_count < stage->count; ret->member_count++)
             memcpy(ret->members[ret->member_count].node, stage->members[ret->member_count].node, sizeof(name_text));
         rc = list_secrets(shelf, &chain->chain, envelopes, ret, err);
@@ -275,8 +286,11 @@ static void add_request(struct inbox *d, const struct board_node *s, const struc
 {
     struct inbox_item new = {.member_count = 0}, *m = NULL;
     struct err why = {0};
-    if (read_request(shelf_of(s->client), request, &new, &why) == 0 && (m = find_or_add(d, &new, s->node)) == NULL)
-        err_set(&why, ERR_STAGE, "that node is not a member of its stage, or there are too many requests");
+    if (read_request(shelf_of(s->client), request, &new, &why) == 0) {
+        m = find_or_add(d, &new, s->node);
+        if (m == NULL)
+            err_set(&why, ERR_STAGE, "that node is not a member of its stage, or there are too many requests");
+    }
     if (m == NULL) {
         err_set(&d->skipped, why.code, "skipped a request from %s: %s", s->node, why.text);
         return;
@@ -286,7 +300,7 @@ static void add_request(struct inbox *d, const struct board_node *s, const struc
     (void)snprintf(member->from, sizeof(member->from), "%.*s", (int)request->from.len,
                    request->from.len > 0 ? (const char *)request->from.p : "");
     /* Take the latest, so that one member cannot make it expire. */
-    m->until_ms = new.until_ms > m->until_ms ? new.until_ms : m->until_ms;
+    m->until_ms = max_u64(m->until_ms, new.until_ms);
     m->is_awaited = m->is_awaited || request->is_awaited != 0;
 }
 
@@ -304,7 +318,10 @@ static void add_standing(struct inbox *d, const struct board_node *s, const stru
     }
     for (; new.member_count < a->share_count; new.member_count++)
         memcpy(new.members[new.member_count].node, a->shares[new.member_count].node, sizeof(name_text));
-    struct inbox_item *m = new.c.terms != NULL ? find_or_add(d, &new, s->node) : NULL;
+    if (new.c.terms == NULL)
+        return;
+
+    struct inbox_item *m = find_or_add(d, &new, s->node);
     if (m == NULL)
         return;
     struct inbox_member *member = member_of(m, s->node);
@@ -375,10 +392,14 @@ int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
     bool is_due = d->fetched_ms == 0 || now - d->fetched_ms > REFETCH_MS || d->skipped.code != 0;
     size_t asked = 0;
     inbox_done(d);
-    d->fetched_ms = is_due ? now : d->fetched_ms;
-    for (size_t i = 0; i < r->count; i++)
-        if (r->nodes[i]->board != NULL)
-            fetch(r->nodes[i], (is_due && asked++ < SOURCES) || shelf_fresh(shelf_of(r), now_ms(), NULL) != 0);
+    if (is_due)
+        d->fetched_ms = now;
+    for (size_t i = 0; i < r->count; i++) {
+        if (r->nodes[i]->board == NULL)
+            continue;
+        fetch(r->nodes[i], (is_due && asked < SOURCES) || shelf_fresh(shelf_of(r), now_ms(), NULL) != 0);
+        asked++;
+    }
     for (size_t i = 0; i < r->count && !d->is_for_draft; i++)
         fetch_envelopes_of_standing(r->nodes[i]);
     TRY(shelf_fresh(shelf_of(r), now_ms(), err));
@@ -405,13 +426,19 @@ void inbox_done(struct inbox *d)
 int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, struct err *err)
 {
     size_t found = 0;
-    for (size_t i = 0; id[0] != '\0' && i < d->count; i++)
-        if (strncmp(d->items[i]->id, id, strlen(id)) == 0 && found++ == 0)
+    for (size_t i = 0; id[0] != '\0' && i < d->count; i++) {
+        if (strncmp(d->items[i]->id, id, strlen(id)) != 0)
+            continue;
+        if (found == 0)
             *ret = d->items[i];
+        found++;
+    }
     if (found == 0)
         return err_set(err, ERR_NOT_FOUND,
                        "no request with the id %.32s is waiting for you: it may have expired; `enfilade approve` lists "
                        "the current ones",
                        id);
-    return found == 1 ? 0 : err_set(err, ERR_USAGE, "%zu ids begin with %s: give a longer prefix", found, id);
+    if (found > 1)
+        return err_set(err, ERR_USAGE, "%zu ids begin with %s: give a longer prefix", found, id);
+    return 0;
 }

@@ -125,8 +125,9 @@ static int read_devices(const struct cli_list *devices, const struct shelf *shel
         const char *id = devices->at[a->device_count];
         struct device device;
         int rc = devices_by_id(inventory, bytes_str(id), &device, err);
-        if (rc != 0)
-            return rc == ERR_NOT_FOUND ? err_set(err, rc, "--workload: the inventory has no '%.70s'", id) : rc;
+        if (rc == ERR_NOT_FOUND)
+            return err_set(err, rc, "--workload: the inventory has no '%.70s'", id);
+        TRY(rc);
         memcpy(a->devices[a->device_count], device.id, sizeof(name_text));
     }
     return 0;
@@ -197,7 +198,8 @@ int standing_draft(const struct standing_options *w, struct board_client *r, str
     ret->c.need = stage->need;
     ret->until_ms = a->expires_ms;
     ret->me = approver_by_key(ret->c.terms->set, r->user_key->signer.public);
-    return ret->me != NULL ? 0
-                           : err_set(err, ERR_APPROVALS, "you are not in the group %s, which approves at stage %s",
-                                     ret->c.terms->of, stage->name);
+    if (ret->me == NULL)
+        return err_set(err, ERR_APPROVALS, "you are not in the group %s, which approves at stage %s", ret->c.terms->of,
+                       stage->name);
+    return 0;
 }
