@@ -15,12 +15,14 @@ void answer_draft(const struct inbox_item *m, bool is_yes, const char *comment, 
     *ret = m->c.asked;
     if (inbox_item_is_standing(m) && is_yes)
         return;
+
     ret->issued_ms = cli_now_s_ms();
     (void)snprintf(ret->comment, sizeof(ret->comment), "%s", comment != NULL ? comment : "");
     if (inbox_item_is_standing(m)) {
         ret->kind = APPROVAL_WITHDRAWAL;
         return;
     }
+
     ret->kind = is_yes ? APPROVAL_YES : APPROVAL_NO;
     ret->expires_ms = ret->issued_ms + m->c.terms->within_ms;
     (void)snprintf(ret->from, sizeof(ret->from), "%s", display_source_address(m));
@@ -52,6 +54,7 @@ static void print_result(const struct inbox_item *m, const struct approval *a, s
     struct buf out;
     struct json j;
     buf_init(&out, APPROVAL_MAX);
+
     if (as_json) {
         json_start(&j, &out);
         json_open(&j, NULL, '{');
@@ -60,11 +63,13 @@ static void print_result(const struct inbox_item *m, const struct approval *a, s
         json_open(&j, "nodes", '[');
     } else
         buf_printf(&out, "%s %s; stored by", m->id, past_tense[a->kind]);
+
     for (size_t i = 0; i < count; i++)
         if (to[i]->why.code == 0 && as_json)
             json_text(&j, NULL, to[i]->node);
         else if (to[i]->why.code == 0)
             buf_printf(&out, " %s", to[i]->node);
+
     if (as_json) {
         json_close(&j, ']');
         json_close(&j, '}');
@@ -81,14 +86,17 @@ int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_ye
     size_t count = 0;
     int code = ERR_UNAVAILABLE;
     char hash[2 * HASH_LEN + 1];
+
     answer_draft(m, is_yes, comment, &a);
     TRY(sign(r->user_key, m->me, &a, err));
+
     TRY(board_client_update(r, false, err)); /* the connections may have closed while the user was deciding */
     for (size_t i = 0; i < m->member_count; i++) {
         to[count] = board_client_find(r, m->members[i].node);
         if (to[count] != NULL)
             count++;
     }
+
     size_t taken = board_client_post(r, &a, to, count);
     for (size_t i = 0; i < count; i++) {
         if (to[i]->why.code != 0 && !as_json)
@@ -96,10 +104,12 @@ int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_ye
         if (to[i]->why.code != 0 && err_exit(to[i]->why.code) == EXIT_DENIED)
             code = to[i]->why.code;
     }
+
     if (taken > 0)
         print_result(m, &a, to, count, as_json);
     if (taken >= members_needed(m, a.kind))
         return 0;
+
     hex_encode(BYTES_OF(a.subject), hash);
     if (a.kind == APPROVAL_WITHDRAWAL)
         return err_set(err, code,

@@ -53,12 +53,14 @@ static void print_json(struct inbox_item *const *items, size_t count, bool as_li
     struct json j;
     buf_init(&out, JSON_MAX);
     json_start(&j, &out);
+
     if (as_list)
         json_open(&j, NULL, '[');
     for (size_t i = 0; i < count; i++)
         display_json(items[i], &j);
     if (as_list)
         json_close(&j, ']');
+
     buf_str(&out, "\n");
     (void)cli_print(&out);
 }
@@ -72,11 +74,13 @@ static int do_list(struct approve_run *d, struct err *err)
         print_json(d->inbox.items, d->inbox.count, true);
         return 0;
     }
+
     for (size_t i = 0; i < d->inbox.count; i++) {
         display_print(d->inbox.items[i]);
         (void)puts("");
         mine += d->inbox.items[i]->obstacle == NULL;
     }
+
     (void)puts(mine == 0 ? "No request is waiting for you."
                          : "Answer with `enfilade approve yes ID`, or `enfilade approve no ID --comment TEXT`.");
     return 0;
@@ -101,10 +105,12 @@ static int do_show(struct approve_run *d, struct err *err)
         print_json(&m, 1, false);
         return 0;
     }
+
     answer_draft(m, true, d->options.comment, &a);
     buf_init(&text, (size_t)2 * APPROVAL_MAX + DISPLAY_NAMES_MAX);
     approval_text(&a, &text);
     hex_encode(BYTES_OF(a.subject), hash);
+
     if (inbox_item_is_standing(m))
         buf_printf(&text, "\n# hash %s\n", hash);
     if (m->other_count > 0) {
@@ -112,6 +118,7 @@ static int do_show(struct approve_run *d, struct err *err)
         display_secret_names(m, names);
         buf_printf(&text, "# the session opens: %s\n", names);
     }
+
     put_decoded("text", a.text, &text);
     put_decoded("reason", a.reason, &text);
     put_decoded("comment", a.comment, &text);
@@ -138,6 +145,7 @@ static int find_mine(struct approve_run *d, struct inbox_item **ret, struct err 
 {
     if (!is_interactive(d) && strlen(d->id) != APPROVAL_SHORT_ID_LEN)
         return err_set(err, ERR_USAGE, "without a terminal, give the full id of %u characters", APPROVAL_SHORT_ID_LEN);
+
     int rc = inbox_find(&d->inbox, d->id, ret, err);
     if (rc != 0 && !d->as_json)
         print_warnings(d);
@@ -239,11 +247,13 @@ static bool ask_about(struct approve_run *d, const struct inbox_item *m)
     approval_string words = "";
     if (!terminal_ask("Approve it? [y]es, [n]o, Enter to leave it to others: ", line, sizeof(line)))
         return false;
+
     bool is_yes = strcmp(line, "y") == 0 || strcmp(line, "yes") == 0;
     if (!is_yes && strcmp(line, "n") != 0 && strcmp(line, "no") != 0)
         return true;
     if (!is_yes && !ask_for_comment(words))
         return false;
+
     if (m->until_ms <= now_ms())
         err_set(&err, ERR_EXPIRED, "the request expired before you answered");
     else if (answer_submit(&d->client, m, is_yes, is_yes ? d->options.comment : words, false, &err) == 0)
@@ -260,6 +270,7 @@ static void print_new_warnings(const struct approve_run *d, const struct err *fa
     write_warnings(d, &warnings);
     if (failure->code != 0)
         buf_printf(&warnings, "enfilade: %s; still trying\n", failure->text);
+
     sha256(buf_view(&warnings), hash);
     if (warnings.len > 0 && memcmp(hash, seen->warnings, HASH_LEN) != 0)
         (void)fwrite(warnings.p, 1, warnings.len, stderr);
@@ -289,6 +300,7 @@ static int do_watch(struct approve_run *d, struct err *err)
     struct err failure = {0};
     warnings_flush();
     (void)fputs("enfilade: watching for requests; press Ctrl-C to stop\n", stderr);
+
     while (failure.code != ERR_APPROVALS && failure.code != ERR_REVOKED && err_exit(failure.code) != EXIT_USAGE) {
         struct inbox_item *m = failure.code == 0 ? next_unseen(&d->inbox, &seen) : NULL;
         print_new_warnings(d, &failure, &seen);
@@ -296,6 +308,7 @@ static int do_watch(struct approve_run *d, struct err *err)
             board_client_wait(&d->client);
         else if (!present(d, m))
             return 0;
+
         failure = (struct err){0};
         (void)!refresh(d, m == NULL, &failure);
     }
@@ -322,13 +335,16 @@ static int open_inbox(struct approve_run *d, struct err *err)
     struct board_client *r = &d->client;
     TRY(read_options(d, err));
     TRY(config_load(cli_config(d->config_path), &d->config, err));
+
     if (d->key_source.key == NULL && d->key_source.module == NULL)
         d->key_source.key = d->config->key;
     TRY(user_key_open_source(&d->key_source, &d->user_key, err));
+
     r->config = d->config;
     r->user_key = &d->user_key;
     if (loop_new(&r->loop) != 0)
         return err_set(err, ERR_NOMEM, "no event loop");
+
     TRY(depot_open(d->config, r->loop, true, &r->depot, err));
     depot_save_no_envelopes(r->depot);
     return refresh(d, false, err);
@@ -340,6 +356,7 @@ static int with_inbox(struct approve_run *d, struct operands operands, action ac
     int rc = open_inbox(d, err);
     if (rc == 0)
         rc = act(d, err);
+
     inbox_done(&d->inbox);
     board_client_close(&d->client);
     if (d->client.depot != NULL)
@@ -397,12 +414,14 @@ int approve_key(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     if (d->name == NULL)
         return err_set(err, ERR_USAGE, "approve key needs --name NAME");
+
     TRY(read_options(d, err));
     TRY(user_key_open_source(&d->key_source, &d->user_key, err));
     bool is_valid = strlen(d->name) <= NAME_MAX_LEN && note_key_make(d->name, d->user_key.signer.public, &key) == 0;
     user_key_close(&d->user_key);
     if (!is_valid)
         return err_set(err, ERR_USAGE, "--name: at most %d ASCII characters, without spaces and '+'", NAME_MAX_LEN);
+
     buf_init(&out, APPROVAL_MAX);
     note_key_text(&key, &out);
     buf_str(&out, "\n");

@@ -33,6 +33,7 @@ static void on_close(void *arg, const struct err *why)
     s->dial = NULL;
     message_free(s->newer);
     s->newer = NULL;
+
     s->due_ms = loop_now_ms(s->client->loop) + s->pause_ms;
     s->pause_ms = min_u64(2 * s->pause_ms, PAUSE_MAX_MS);
     s->client->is_quiet = false;
@@ -60,6 +61,7 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
         ask(s, &m, MESSAGE_BOARD);
         return;
     }
+
     err_set(&err, ERR_VERSION, "its software release does not support approvals");
     on_close(s, &err);
 }
@@ -104,6 +106,7 @@ static void on_message(void *arg, struct message *m)
     conn_deadline(dial_conn(s->dial), SILENCE_MS, "waiting for updates");
     if (m->type == s->awaited)
         answered(s);
+
     if (m->type == MESSAGE_BOARD) {
         message_free(s->newer);
         s->newer = m;
@@ -111,6 +114,7 @@ static void on_message(void *arg, struct message *m)
         s->client->is_quiet = false;
         return;
     }
+
     if (m->type == MESSAGE_DOCUMENTS)
         take_documents(s, &m->documents);
     else if (m->type == MESSAGE_DENY)
@@ -132,11 +136,13 @@ static void await_answers(struct board_client *r, bool reports_slow)
     uint64_t from_ms = loop_now_ms(r->loop);
     if (loop_run_while(r->loop, &r->is_asking, from_ms + SLOW_MS))
         return;
+
     for (size_t i = 0; reports_slow && i < r->count; i++)
         if (r->nodes[i]->awaited != 0)
             (void)fprintf(stderr, "enfilade: waiting for %s\n", r->nodes[i]->node);
     if (loop_run_while(r->loop, &r->is_asking, from_ms + ANSWER_MS))
         return;
+
     err_set(&late, ERR_DEADLINE, "no answer in %u s", ANSWER_MS / 1000);
     for (size_t i = 0; i < r->count; i++)
         if (r->nodes[i]->awaited != 0)
@@ -152,6 +158,7 @@ static int renew_pass(struct board_client *r, struct tls_context *tls, struct er
     uint64_t ends_ms = (now_ms() + PASS_MS) / 1000 * 1000;
     if (r->pass_ends_ms > now_ms() + PASS_RENEW_MS)
         return 0;
+
     tls_own_key_hash(tls, key_hash);
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, APPROVAL_MAX);
@@ -204,6 +211,7 @@ static void dial_all(struct board_client *r, struct tls_context *tls, bool respe
         struct err err = {0};
         if (s == NULL || s->dial != NULL || (respects_backoff && s->due_ms > loop_now_ms(r->loop)))
             continue;
+
         if (dial_start(r->loop, tls, &to, &events, s, &s->dial, &err) != 0) {
             on_close(s, &err);
             continue;
@@ -230,11 +238,13 @@ int board_client_update(struct board_client *r, bool respects_backoff, struct er
 {
     struct tls_context *tls = NULL;
     size_t connected = 0;
+
     loop_pause(r->loop, 1); /* handle what arrived while the user was deciding */
     TRY(depot_tls(r->depot, &tls, err));
     TRY(renew_pass(r, tls, err));
     dial_all(r, tls, respects_backoff);
     await_answers(r, !respects_backoff);
+
     for (size_t i = 0; i < r->count; i++) {
         struct board_node *s = r->nodes[i];
         if (s->newer != NULL || s->dial == NULL) {
@@ -244,6 +254,7 @@ int board_client_update(struct board_client *r, bool respects_backoff, struct er
         }
         connected += s->board != NULL;
     }
+
     r->is_quiet = true;
     if (connected == 0)
         return explain_no_node(r, err);
@@ -304,12 +315,14 @@ size_t board_client_post(struct board_client *r, const struct approval *a, struc
     buf_init(&note, APPROVAL_MAX);
     approval_note(a, &note);
     const struct message m = {.type = MESSAGE_POST, .post = {buf_view(&note)}};
+
     for (size_t i = 0; i < count; i++)
         if (to[i]->dial != NULL) {
             to[i]->why = (struct err){0};
             ask(to[i], &m, MESSAGE_POSTED);
         }
     buf_done(&note);
+
     await_answers(r, true);
     for (size_t i = 0; i < count; i++)
         taken += to[i]->why.code == 0;

@@ -37,6 +37,7 @@ static size_t width_of(uint32_t c)
     static locale_t utf8;
     if (utf8 == (locale_t)0)
         utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+
     locale_t before = uselocale(utf8);
     int width = wcwidth((wchar_t)c);
     (void)uselocale(before);
@@ -99,6 +100,7 @@ static void print_request(const struct inbox_item *m)
     print_quote("its key", a->input);
     label("who");
     (void)printf("%s%s\n", a->device[0] != '\0' ? "workload " : "a workload that is not enrolled", a->device);
+
     label("from");
     (void)printf("%s\n", display_source_address(m));
     for (size_t i = 0; i < m->member_count; i++)
@@ -106,6 +108,7 @@ static void print_request(const struct inbox_item *m)
             label("");
             (void)printf("but %s sees it at %s\n", m->members[i].node, m->members[i].from);
         }
+
     print_quote("it says", a->reason);
     label("shown by");
     for (size_t i = 0; i < m->member_count; i++)
@@ -126,6 +129,7 @@ static void print_standing(const struct inbox_item *m)
         (void)printf("%s%s", i == 0 ? "workload " : ", ", a->devices[i]);
     (void)puts(a->device_count == 0 ? "any workload that meets the policy" : "");
     print_quote("for", a->comment);
+
     label("uses");
     (void)printf("at most %" PRIu64, a->uses);
     for (size_t i = 0; i < m->member_count; i++)
@@ -144,12 +148,14 @@ void display_print(const struct inbox_item *m)
     unicode_line_text text;
     hex_encode(BYTES_OF(a->secret), secret);
     (void)printf("%s %s\n", inbox_item_is_standing(m) ? "standing approval" : "request", m->id);
+
     label("what");
     (void)printf("%s\n", unicode_line_show(a->text, text));
     label("");
     (void)printf("operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
     label("");
     (void)printf("secret %s in %s\n", secret, a->network);
+
     if (m->secret_name[0] != '\0') {
         label("name");
         (void)puts(m->secret_name);
@@ -159,16 +165,19 @@ void display_print(const struct inbox_item *m)
         label(i == 0 ? "and" : "");
         (void)puts(m->others[i].name[0] != '\0' ? m->others[i].name : secret);
     }
+
     if (inbox_item_is_standing(m))
         print_standing(m);
     else
         print_request(m);
     print_until(m->until_ms);
+
     label("approved");
     (void)printf("%u of %u from %s", m->tally.count, m->c.terms->count, m->c.terms->of);
     for (size_t i = 0; i < m->tally.count; i++)
         (void)printf("%s%s", i == 0 ? ": " : ", ", m->tally.yes[i]->signer.name);
     (void)puts("");
+
     if (m->tally.no != NULL) {
         label(inbox_item_is_standing(m) ? "withdrawn" : "refused");
         (void)printf("by %s\n", m->tally.no->signer.name);
@@ -248,6 +257,7 @@ static void json_kind(const struct inbox_item *m, struct json *j)
         json_flag(j, "awaited", m->is_awaited);
         return;
     }
+
     json_decoded(j, "comment", a->comment);
     json_number(j, "uses", a->uses);
     json_open(j, "devices", '[');
@@ -261,28 +271,33 @@ void display_json(const struct inbox_item *m, struct json *j)
     const struct approval *a = &m->c.asked;
     char until[CLOCK_TEXT_LEN + 1];
     clock_text(m->until_ms, until);
+
     json_open(j, NULL, '{');
     json_text(j, "id", m->id);
     json_kind(m, j);
     json_decoded(j, "text", a->text);
     json_text(j, "operation", a->operation);
     json_hex(j, "secret", BYTES_OF(a->secret));
+
     char names[DISPLAY_NAMES_MAX];
     display_secret_names(m, names);
     if (names[0] != '\0')
         json_text(j, "secret_name", names);
     if (m->other_count > 0)
         json_other_secrets(m, j);
+
     json_text(j, "policy", a->policy);
     json_text(j, "stage", a->stage);
     json_text(j, "until", until);
     json_number(j, "need", m->c.terms->count);
+
     json_open(j, "approved_by", '[');
     for (size_t i = 0; i < m->tally.count; i++)
         json_text(j, NULL, m->tally.yes[i]->signer.name);
     json_close(j, ']');
     if (m->tally.no != NULL)
         json_text(j, "ended_by", m->tally.no->signer.name);
+
     json_flag(j, "waits_for_you", m->obstacle == NULL);
     json_members(m, j);
     json_close(j, '}');

@@ -34,6 +34,7 @@ static void want(struct missing *w, const struct shelf *shelf, enum document_typ
             return;
     if (w->count == FETCH_WANTS_MAX || shelf_find_hash(shelf, type, hash) != NULL)
         return;
+
     memcpy(w->hash[w->count], hash, HASH_LEN);
     w->at[w->count] =
         (struct msg_document_want){.type = bytes_str(document_type_name(type)), .hash = BYTES_OF(w->hash[w->count])};
@@ -48,6 +49,7 @@ static void find_missing(const struct board_node *s, struct missing *ret)
     ret->count = 0;
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
         want(ret, shelf, status->status.documents[i].type, status->status.documents[i].hash);
+
     for (size_t i = 0; i < s->board->board.requests.count; i++) {
         struct document *chain = NULL;
         if (document_parse(s->board->board.requests.at[i].chain, "chain", &chain, NULL) == 0 &&
@@ -68,6 +70,7 @@ static void fetch_parts(struct board_node *s, const struct msg_request *request)
     struct document *chain = NULL;
     if (request->device_key.len != HASH_LEN || document_parse(request->chain, "chain", &chain, NULL) != 0)
         return;
+
     for (size_t i = 0; chain->type == DOCUMENT_CHAIN && i < chain_envelope_count(&chain->chain); i++) {
         const struct document *envelope =
             shelf_find_hash(shelf_of(s->client), DOCUMENT_ENVELOPE, chain_envelope_hash(&chain->chain, i));
@@ -75,6 +78,7 @@ static void fetch_parts(struct board_node *s, const struct msg_request *request)
             depot_parts_add_envelope(&needs, envelope->envelope.id);
     }
     document_unref(chain);
+
     memcpy(needs.device_key, request->device_key.p, HASH_LEN);
     board_client_fetch_parts(s, &needs);
 }
@@ -86,6 +90,7 @@ static void fetch(struct board_node *s, bool with_network)
         {.type = bytes_str("inventory")}, {.type = bytes_str("inventory"), .name = bytes_str(SHELF_BASELINE)},
         {.type = bytes_str("status")},    {.type = bytes_str("status"), .name = bytes_str(SHELF_BASELINE)}};
     struct missing w;
+
     find_missing(s, &w);
     if (with_network || w.count > 0)
         board_client_fetch(s, network, sizeof(network) / sizeof(network[0]));
@@ -95,6 +100,7 @@ static void fetch(struct board_node *s, bool with_network)
             break;
         board_client_fetch(s, w.at, w.count);
     }
+
     for (size_t i = 0; i < s->board->board.requests.count; i++)
         fetch_parts(s, &s->board->board.requests.at[i]);
 }
@@ -125,9 +131,11 @@ static const struct approval *add_note(struct inbox *d, const struct shelf *shel
     struct approval a;
     if (!open_note(shelf, note, &a))
         return NULL;
+
     for (size_t i = 0; i < d->note_count; i++)
         if (memcmp(d->notes[i]->signature, a.signature, sizeof(a.signature)) == 0)
             return d->notes[i];
+
     if (d->note_count == INBOX_NOTES_MAX)
         return NULL;
     d->notes[d->note_count] = malloc(sizeof(a));
@@ -144,6 +152,8 @@ static void copy_name(const struct shelf *shelf, const struct document *envelope
     const struct root *root = &shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
     if (envelope == NULL || envelope->envelope.secret_name[0] == '\0')
         return;
+
+    /* Any owner can seal under any name, so the name is shown only if the root gives it to this owner. */
     const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, envelope->envelope.secret_name);
     if (owner != NULL && memcmp(owner->key.public, envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
         memcpy(ret, envelope->envelope.secret_name, SECRET_NAME_MAX + 1);
@@ -189,6 +199,7 @@ static void fetch_envelopes_of_standing(struct board_node *s)
         if (!open_note(shelf_of(s->client), s->board->board.notes.at[i].text, &a) || a.kind != APPROVAL_STANDING ||
             envelope_of(shelf_of(s->client), &a) != NULL)
             continue;
+
         hex_encode(BYTES_OF(a.secret), ids[count]);
         wants[count] = (struct msg_document_want){.type = bytes_str("envelope"), .name = bytes_str(ids[count])};
         count++;
@@ -225,6 +236,7 @@ static struct inbox_item *find_or_add(struct inbox *d, struct inbox_item *new, c
 {
     if (member_of(new, node) == NULL)
         return NULL;
+
     approval_short_id(&new->c.asked, new->id);
     for (size_t i = 0; i < d->count; i++) {
         const struct approval *a = &d->items[i]->c.asked, *b = &new->c.asked;
@@ -232,6 +244,7 @@ static struct inbox_item *find_or_add(struct inbox *d, struct inbox_item *new, c
             strcmp(a->reason, b->reason) == 0)
             return member_of(d->items[i], node) != NULL ? d->items[i] : NULL;
     }
+
     if (d->count == INBOX_MAX)
         return NULL;
     d->items[d->count] = malloc(sizeof(*new));
@@ -252,9 +265,12 @@ static int check_request(const struct shelf *shelf, const struct msg_request *re
     struct device device = {.id = ""};
     size_t refused = 0;
     TRY(chain_check_all(&world, envelopes, chain, now_ms(), &refused, err));
+
     int rc = devices_by_key(inventory, request->device_key.p, &device, err);
     if (rc == ERR_DOCUMENTS)
         return rc;
+
+    /* Without this check, a node could show a request under the name of another workload. */
     if (inventory == NULL || strcmp(m->c.asked.device, device.id) != 0)
         return err_set(err, ERR_DEVICE, "the inventory does not list its key as workload '%s'", m->c.asked.device);
     return rc == 0 ? revoked_check_device(world.status, bytes_str(device.id), err) : 0;
@@ -274,6 +290,7 @@ static int read_request(const struct shelf *shelf, const struct msg_request *req
         ret->until_ms = min_u64(request->until_ms, chain->expires_ms);
         for (; ret->member_count < stage->count; ret->member_count++)
             memcpy(ret->members[ret->member_count].node, stage->members[ret->member_count].node, sizeof(name_text));
+
         rc = list_secrets(shelf, &chain->chain, envelopes, ret, err);
         if (rc == 0 && !mutant("DOCKET"))
             rc = check_request(shelf, request, chain, envelopes, ret, err);
@@ -295,10 +312,12 @@ static void add_request(struct inbox *d, const struct board_node *s, const struc
         err_set(&d->skipped, why.code, "skipped a request from %s: %s", s->node, why.text);
         return;
     }
+
     struct inbox_member *member = member_of(m, s->node);
     member->shows = true;
     (void)snprintf(member->from, sizeof(member->from), "%.*s", (int)request->from.len,
                    request->from.len > 0 ? (const char *)request->from.p : "");
+
     /* Take the latest, so that one member cannot make it expire. */
     m->until_ms = max_u64(m->until_ms, new.until_ms);
     m->is_awaited = m->is_awaited || request->is_awaited != 0;
@@ -309,6 +328,7 @@ static void add_standing(struct inbox *d, const struct board_node *s, const stru
     struct inbox_item new = {.c.asked = *a, .until_ms = a->expires_ms, .is_awaited = true};
     new.policy = shelf_policy_in_force(shelf_of(s->client), bytes_str(a->policy));
     inbox_item_set_secret_name(&new, shelf_of(s->client), envelope_of(shelf_of(s->client), a));
+
     for (size_t i = 0; i < new.policy->policy.stage_count &&new.c.terms == NULL; i++) {
         const struct policy_stage *stage = &new.policy->policy.stages[i];
         const struct approvals_terms *terms = approvals_in(&stage->factors);
@@ -316,6 +336,7 @@ static void add_standing(struct inbox *d, const struct board_node *s, const stru
             strcmp(terms->text, a->text) == 0)
             new.c.terms = terms;
     }
+
     for (; new.member_count < a->share_count; new.member_count++)
         memcpy(new.members[new.member_count].node, a->shares[new.member_count].node, sizeof(name_text));
     if (new.c.terms == NULL)
@@ -324,6 +345,7 @@ static void add_standing(struct inbox *d, const struct board_node *s, const stru
     struct inbox_item *m = find_or_add(d, &new, s->node);
     if (m == NULL)
         return;
+
     struct inbox_member *member = member_of(m, s->node);
     member->shows = true;
     for (size_t i = 0; i < s->board->board.uses.count; i++)
@@ -352,9 +374,11 @@ static const char *find_obstacle(const struct inbox_item *m, const struct docume
         return inbox_item_is_standing(m) ? "it has been withdrawn" : "it has been refused";
     if (inbox_item_is_standing(m) && status_revokes(status, REVOKED_STANDING, BYTES_OF(m->c.asked.hash)))
         return "the status document revokes it";
+
     for (size_t i = 0; i < m->tally.count; i++)
         if (strcmp(m->tally.yes[i]->signer.name, m->me->key.name) == 0)
             return "you have approved it";
+
     if (m->tally.count >= m->c.terms->count)
         return "it has all its approvals";
     if (!inbox_item_is_standing(m) && approver_is_requester(m->c.terms->set, m->me, m->c.asked.device))
@@ -370,6 +394,7 @@ static void count_approvals(const struct inbox *d, const struct board_client *r,
             add_to_standing(m, status, d->notes[i]);
         else if (d->notes[i]->kind != APPROVAL_STANDING)
             approval_tally_add(&m->c, status, now_ms(), d->notes[i], &m->tally);
+
     m->me = approver_by_key(m->c.terms->set, r->user_key->signer.public);
     m->obstacle = find_obstacle(m, status);
 }
@@ -394,6 +419,7 @@ int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
     inbox_done(d);
     if (is_due)
         d->fetched_ms = now;
+
     for (size_t i = 0; i < r->count; i++) {
         if (r->nodes[i]->board == NULL)
             continue;
@@ -403,6 +429,7 @@ int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
     for (size_t i = 0; i < r->count && !d->is_for_draft; i++)
         fetch_envelopes_of_standing(r->nodes[i]);
     TRY(shelf_fresh(shelf_of(r), now_ms(), err));
+
     for (size_t i = 0; i < r->count; i++)
         if (r->nodes[i]->board != NULL)
             add_board(d, r->nodes[i]);
@@ -433,6 +460,7 @@ int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, s
             *ret = d->items[i];
         found++;
     }
+
     if (found == 0)
         return err_set(err, ERR_NOT_FOUND,
                        "no request with the id %.32s is waiting for you: it may have expired; `enfilade approve` lists "

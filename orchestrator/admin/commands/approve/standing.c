@@ -21,6 +21,7 @@ static void match_envelope(void *arg, struct document *d)
         return;
     if (s->operation != NULL && strcmp(d->envelope.operation, s->operation) != 0)
         return;
+
     s->are_several = s->are_several || (s->found != NULL && strcmp(s->found->name, d->name) != 0);
     if (s->found == NULL || d->version > s->found->version)
         s->found = d;
@@ -31,6 +32,7 @@ static int read_secret(const char *text, const struct shelf *shelf, uint8_t ret_
     const struct document *root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE);
     if (text_hex(text, "--secret", ret_id, ENVELOPE_ID_LEN, NULL) == 0)
         return 0;
+
     if (!secret_name_is_valid(text))
         return err_set(err, ERR_USAGE, "--secret: the name is not valid: %s", secret_name_fault(text).text);
     const struct root_owner *owner = secret_name_owner(root->root.owners, root->root.owner_count, text);
@@ -51,6 +53,7 @@ static int find_envelope(const struct standing_options *w, struct board_client *
         TRY(read_secret(w->secret, depot_shelf(r->depot), id, err));
     if (w->secret != NULL || known != NULL)
         hex_encode(BYTES(w->secret != NULL ? id : known->envelope, ENVELOPE_ID_LEN), s.id);
+
     struct msg_document_want want = {.type = bytes_str("envelope"), .name = bytes_str(s.id)};
     size_t next = 0;
     do {
@@ -58,6 +61,7 @@ static int find_envelope(const struct standing_options *w, struct board_client *
             board_client_fetch(r->nodes[next], &want, 1);
         shelf_each(depot_shelf(r->depot), match_envelope, &s);
     } while (s.found == NULL && ++next < r->count);
+
     if (s.found == NULL && w->operation == NULL)
         return err_set(err, ERR_NOT_FOUND, "--secret: no node has a secret %.128s; check its name", w->secret);
     if (s.found == NULL || s.are_several)
@@ -81,6 +85,7 @@ static int find_stage(const struct standing_options *w, const struct document *e
             const char *name = sharing->stages[k].name;
             if (terms == NULL || terms->standing_uses == 0 || (w->stage != NULL && strcmp(w->stage, name) != 0))
                 continue;
+
             if (*ret != NULL && strcmp((*ret)->name, name) != 0)
                 return err_set(err, ERR_USAGE, "stages %s and %s both require approvals: select one with --stage",
                                (*ret)->name, name);
@@ -90,6 +95,7 @@ static int find_stage(const struct standing_options *w, const struct document *e
             }
         }
     }
+
     if (*ret == NULL)
         return err_set(
             err, ERR_USAGE,
@@ -104,12 +110,14 @@ static int read_limits(const struct standing_options *w, const struct approvals_
     uint64_t span_ms = 0;
     TRY(cli_value(text_u64(w->uses, "--uses (within the policy's limit)", 1, terms->standing_uses, &a->uses, err),
                   err));
+
     a->issued_ms = cli_now_s_ms();
     if (clock_parse(w->until, &a->expires_ms) != 0) {
         if (cli_span(w->until, "until", &span_ms, NULL) != 0)
             return err_set(err, ERR_USAGE, "--until: a time like 2027-01-08T17:00:00Z, or a duration like 4d");
         a->expires_ms = a->issued_ms + span_ms;
     }
+
     if (a->expires_ms <= a->issued_ms || a->expires_ms - a->issued_ms > terms->standing_lifetime_ms)
         return err_set(err, ERR_USAGE, "--until: the policy allows a time in the next %" PRIu64 " s",
                        terms->standing_lifetime_ms / 1000);
@@ -152,12 +160,14 @@ static int divide(const struct cli_list *nodes, const struct board_client *r, co
         if (nodes->count > 0 ? is_listed(nodes, stage->members[i].node) : s != NULL && s->board != NULL)
             memcpy(a->shares[count++].node, stage->members[i].node, sizeof(name_text));
     }
+
     if (nodes->count > 0 && (count != nodes->count || count < stage->need))
         return err_set(err, ERR_USAGE, "--node: name at least %u different members of stage %s", stage->need,
                        stage->name);
     if (count < stage->need)
         return err_set(err, ERR_UNAVAILABLE, "only %zu members of stage %s answer, and it needs %u", count, stage->name,
                        stage->need);
+
     uint64_t units = a->uses * stage->need;
     for (; a->share_count < count && a->share_count < units; a->share_count++)
         a->shares[a->share_count].uses = units / count + (a->share_count < units % count);
@@ -175,12 +185,14 @@ int standing_draft(const struct standing_options *w, struct board_client *r, str
         .policy = shelf_policy_in_force(depot_shelf(r->depot), bytes_str(envelope->envelope.policy_name)),
         .c.asked.kind = APPROVAL_STANDING};
     inbox_item_set_secret_name(ret, depot_shelf(r->depot), envelope);
+
     TRY(find_stage(w, envelope, ret, &stage, err));
     TRY(read_limits(w, ret->c.terms, a, err));
     for (size_t i = 0; w->devices.count > 0 && i < r->count; i++)
         board_client_fetch_parts(r->nodes[i], &(struct depot_parts){.needs_all = true});
     TRY(read_devices(&w->devices, depot_shelf(r->depot), a, err));
     TRY(divide(&w->nodes, r, stage, a, err));
+
     memcpy(a->network, envelope->network, sizeof(a->network));
     memcpy(a->policy, envelope->envelope.policy_name, sizeof(a->policy));
     memcpy(a->operation, envelope->envelope.operation, sizeof(a->operation));
@@ -190,11 +202,13 @@ int standing_draft(const struct standing_options *w, struct board_client *r, str
     (void)snprintf(a->comment, sizeof(a->comment), "%s", w->comment);
     for (; ret->member_count < a->share_count; ret->member_count++)
         memcpy(ret->members[ret->member_count].node, a->shares[ret->member_count].node, sizeof(name_text));
+
     buf_init(&text, APPROVAL_MAX);
     approval_text(a, &text);
     sha256(buf_view(&text), a->subject);
     buf_done(&text);
     approval_short_id(a, ret->id);
+
     ret->c.need = stage->need;
     ret->until_ms = a->expires_ms;
     ret->me = approver_by_key(ret->c.terms->set, r->user_key->signer.public);
