@@ -3,6 +3,7 @@
  * An answer is checked by parsing the policy that would result, with sample values for the questions that are still
  * open. This file therefore contains no policy rules. */
 #include "common/admission/guest.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
 #include "orchestrator/admin/base/precheck.h"
@@ -258,7 +259,7 @@ static void write_policy(const struct answers *a, bool has_dates, struct buf *ou
         buf_printf(out, "repair_wait_s: %s\n", a->at[REPAIR_WAIT]);
     if (has(a, APPROVERS)) {
         buf_str(out, "approvers:\n  - name: people\n    people:\n");
-        for (struct bytes key; (key = next_word(&people)).len > 0;)
+        for (struct bytes key = next_word(&people); key.len > 0; key = next_word(&people))
             buf_printf(out,
                        "      - {key: \"%.*s\"} # with devices: [ID], approvers cannot approve their own requests\n",
                        (int)key.len, (const char *)key.p);
@@ -273,23 +274,17 @@ static void write_policy(const struct answers *a, bool has_dates, struct buf *ou
 
 static int add_evidence(const char *path, struct buf *out, struct err *err)
 {
-    struct buf file, text = {.p = NULL};
-    int rc = file_read(path, DOCUMENT_MAX, &file, err);
-    if (rc == 0)
-        rc = cli_value(normalize_text(buf_view(&file), &text, NULL, err), err);
-    if (rc == 0 && (text.len == 0 || memmem(text.p, text.len, "evidence:", 9) == NULL))
-        rc = err_set(err, ERR_USAGE, "%s has no factor `evidence:`; `enfilade policy reference` prints one", path);
+    CLEANUP(buf_done) struct buf file = {0}, text = {0};
+    TRY(file_read(path, DOCUMENT_MAX, &file, err));
+    TRY(cli_value(normalize_text(buf_view(&file), &text, NULL, err), err));
+    if (text.len == 0 || memmem(text.p, text.len, "evidence:", 9) == NULL)
+        return err_set(err, ERR_USAGE, "%s has no factor `evidence:`; `enfilade policy reference` prints one", path);
 
-    if (rc == 0) {
-        buf_str(&text, "\n");
-        write_evidence(buf_view(&text), out);
-    }
-    if (rc == 0 && !(buf_ok(&text) && buf_ok(out)))
-        rc = err_set(err, ERR_USAGE, "%s makes the policy too long", path);
-
-    buf_done(&file);
-    buf_done(&text);
-    return rc;
+    buf_str(&text, "\n");
+    write_evidence(buf_view(&text), out);
+    if (!buf_ok(&text) || !buf_ok(out))
+        return err_set(err, ERR_USAGE, "%s makes the policy too long", path);
+    return 0;
 }
 
 static int read_evidence(struct answers *a, struct err *err)
@@ -382,7 +377,11 @@ static int ask(struct answers *a, int question, struct err *err)
         while (len > 0 && strchr(" \t\r\n", line[len - 1]) != NULL)
             line[--len] = '\0';
         const char *answer = len > 0 ? line + strspn(line, " \t") : default_answer;
-        int rc = answer != NULL ? take(a, question, answer, err) : err_set(err, ERR_USAGE, "this needs an answer");
+        int rc;
+        if (answer != NULL)
+            rc = take(a, question, answer, err);
+        else
+            rc = err_set(err, ERR_USAGE, "this needs an answer");
         if (rc == 0 || !isatty(STDIN_FILENO))
             return rc;
         fprintf(stderr, "  %s\n", err->text);
@@ -413,12 +412,13 @@ static int interview(struct answers *a, const char *const *given, bool takes_def
     for (int i = 0; i < QUESTION_COUNT; i++) {
         const struct question *q = &questions[i];
         bool applies = q->with == NETWORK || has(a, q->with);
-        bool is_asked =
-            given[i] == NULL && applies && (a->defaults[i] == NULL || !takes_defaults) && (i < VOUCHERS || has_person);
+        bool takes_default = a->defaults[i] != NULL && takes_defaults;
+        bool is_asked = given[i] == NULL && applies && !takes_default && (i < VOUCHERS || has_person);
         int rc = 0;
-        if (given[i] != NULL)
-            rc = applies ? take(a, i, given[i], err)
-                         : err_set(err, ERR_USAGE, "this option requires --%s", options[q->with].name);
+        if (given[i] != NULL && applies)
+            rc = take(a, i, given[i], err);
+        else if (given[i] != NULL)
+            rc = err_set(err, ERR_USAGE, "this option requires --%s", options[q->with].name);
         else if (is_asked)
             rc = ask(a, i, err);
         has_person |= is_asked && isatty(STDIN_FILENO);
@@ -480,11 +480,10 @@ const struct command command_policy_new = {
     .description = "The command asks questions, and each option answers one of them in advance. Separate list items "
                    "with commas or spaces. Answer \"none\" to omit a condition.\n\n"
                    "On a connected machine, the defaults come from the network: its name, your key if you are an owner "
-                   "or else that of the only owner, "
-                   "the operation open, and `repair: allowed`. The stages are chosen so that no operator can open a "
-                   "secret alone and any one node may fail. "
-                   "The command warns if the roster is too small for that. The policy is then a file for `enfilade "
-                   "plan`. With --network, it also has the version and dates that `enfilade document sign` needs.",
+                   "or else that of the only owner, the operation open, and `repair: allowed`. The stages are chosen "
+                   "so that no operator can open a secret alone and any one node may fail. The command warns if the "
+                   "roster is too small for that. The policy is then a file for `enfilade plan`. With --network, it "
+                   "also has the version and dates that `enfilade document sign` needs.",
     .example = "enfilade policy new --defaults --name shop --workloads 'web-*' --out shop.yaml",
     .run = run,
 };

@@ -1,4 +1,5 @@
 /* object: `enfilade policy object`, with which an owner stops the repairs of their secrets under one policy. */
+#include "common/base/cleanup.h"
 #include "common/documents/objection.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/remote/remote_publish.h"
@@ -9,17 +10,15 @@
 static int send_objection(struct loader *l, const struct document *policy, struct err *err)
 {
     const struct user_key *key = NULL;
-    struct buf note;
     TRY(loader_key(l, &key, err));
+
+    CLEANUP(buf_done) struct buf note;
     buf_init(&note, NOTE_MAX);
-    int rc = objection_sign(policy, &key->signer, &note, err);
-    if (rc == 0) {
-        const struct bytes view = buf_view(&note);
-        rc = remote_publish(l->remote, &(struct remote_batch){.notes = &view, .count = 1, .wait = REMOTE_WAIT_ALL},
-                            NULL, err);
-    }
-    buf_done(&note);
-    return rc;
+    TRY(objection_sign(policy, &key->signer, &note, err));
+
+    const struct bytes view = buf_view(&note);
+    return remote_publish(l->remote, &(struct remote_batch){.notes = &view, .count = 1, .wait = REMOTE_WAIT_ALL}, NULL,
+                          err);
 }
 
 static int object(struct loader *l, const char *name, uint64_t *ret_version, struct err *err)

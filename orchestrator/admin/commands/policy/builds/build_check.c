@@ -122,7 +122,9 @@ static void check_factor(void *arg, const struct reference *want)
     if (c->err->code != 0 || want->known != c->format || strcmp(want->builds->name, c->name) != 0)
         return;
     int rc = check_pins(c, want, c->err);
-    c->err->code = rc != 0 ? rc : check_statements(c, want, c->err);
+    if (rc == 0)
+        rc = check_statements(c, want, c->err);
+    c->err->code = rc;
 }
 
 static int check(struct checking *c, struct err *err)
@@ -161,7 +163,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
     c->name = operands.at[0];
     int rc = check(c, err);
     remote_close(c->remote);
-    return rc != 0 ? rc : report(c);
+    TRY(rc);
+    return report(c);
 }
 
 static const struct command_option options[] = {

@@ -1,8 +1,8 @@
 /* build_file: verifies the statement first, so that a damaged file is reported once and not by every node. */
 #include "orchestrator/admin/commands/policy/builds/build_file.h"
 #include "common/base/normalize.h"
+#include "common/base/prefix.h"
 #include "common/evidence/build_statement.h"
-#include <string.h>
 
 /* Removes empty lines around the note, and restores its last newline. */
 static struct bytes trim(struct buf *text)
@@ -29,7 +29,6 @@ static int wrap(struct bytes note, struct buf *file, struct err *err)
 
 int build_file_wrap(const char *path, struct buf *file, struct err *err)
 {
-    static const char start[] = "enfilade: build/";
     struct buf normal = {.p = NULL}, text;
     int rc = 0;
     if (file->len == 0 || file->len > 8 * BUILD_STATEMENT_MAX)
@@ -38,7 +37,7 @@ int build_file_wrap(const char *path, struct buf *file, struct err *err)
     if (normalize_text(buf_view(file), &normal, NULL, NULL) == 0)
         buf_put(&text, buf_view(&normal));
     struct bytes note = trim(&text);
-    if (note.len >= strlen(start) && memcmp(note.p, start, strlen(start)) == 0)
+    if (bytes_start_with(note, "enfilade: build/"))
         rc = wrap(note, file, err);
     buf_done(&normal);
     buf_done(&text);

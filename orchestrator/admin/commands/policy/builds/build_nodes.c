@@ -1,5 +1,6 @@
 /* build_nodes: uses the messages for collateral, and verifies every statement that a node returns. */
 #include "orchestrator/admin/commands/policy/builds/build_nodes.h"
+#include "common/base/minmax.h"
 #include "common/collateral/collateral_file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/remote/remote_collateral.h"
@@ -110,7 +111,7 @@ int build_nodes_each(const struct build_series *s, build_visit visit, void *arg,
             names[count++].name = name;
     }
     for (size_t i = 0; i < count && rc == 0; i += COLLATERAL_BATCH_MAX) {
-        const size_t batch_count = count - i < COLLATERAL_BATCH_MAX ? count - i : COLLATERAL_BATCH_MAX;
+        const size_t batch_count = min_size(count - i, COLLATERAL_BATCH_MAX);
         const struct message batch = {.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names + i, batch_count}}};
         rc = visit_batch(s, &batch, visit, arg, err);
     }

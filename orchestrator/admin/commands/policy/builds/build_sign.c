@@ -1,4 +1,5 @@
 /* build_sign: `enfilade build sign`, which signs a statement and publishes it. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/collateral/collateral_builds.h"
 #include "orchestrator/admin/base/admin.h"
@@ -97,15 +98,14 @@ static void warn_without_policies(const struct build_statement *b)
 static int write_note(struct signing *s, const struct user_key *key, struct err *err)
 {
     uint8_t signature[ED25519_SIGNATURE_LEN];
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, BUILD_STATEMENT_MAX);
     build_statement_write(&s->statement, &text);
-    int rc = buf_ok(&text) ? user_key_sign(key, buf_view(&text), signature, err)
-                           : err_set(err, ERR_USAGE, "the values do not fit into one statement");
-    if (rc == 0)
-        rc = note_add(buf_view(&text), &s->statement.signer, signature, &s->note, err);
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_USAGE, "the values do not fit into one statement");
+
+    TRY(user_key_sign(key, buf_view(&text), signature, err));
+    return note_add(buf_view(&text), &s->statement.signer, signature, &s->note, err);
 }
 
 static int sign(struct signing *s, struct err *err)
@@ -142,9 +142,9 @@ static int sign_build(struct signing *s, struct operands operands, struct err *e
     TRY(open_network(s, err));
     s->has_policies = s->remote != NULL && remote_sync(s->remote, NULL) == 0; /* publishing reports each failure */
     int rc = sign_and_publish(s, err);
-    return rc != ERR_REFUSED
-               ? rc
-               : err_wrap(err, rc, "no current policy lists this key in `builds.signers`, or it is revoked");
+    if (rc == ERR_REFUSED)
+        return err_wrap(err, rc, "no current policy lists this key in `builds.signers`, or it is revoked");
+    return rc;
 }
 
 static int report(const struct signing *s)

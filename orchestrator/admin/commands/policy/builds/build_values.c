@@ -1,5 +1,6 @@
 /* build_values: checks each value as a line of a statement, and then sorts the lines. */
 #include "orchestrator/admin/commands/policy/builds/build_values.h"
+#include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
@@ -90,22 +91,21 @@ static int add_factor(struct lines *l, const struct expectation *w, struct err *
 
 static int add_reference(struct lines *l, const char *path, struct bytes file, struct err *err)
 {
-    struct expectation w = {.policy = NULL};
-    struct buf text = {0};
     if (file.len > NOTE_MAX || boot_image_is_binary(file))
         return err_set(err, ERR_USAGE,
                        "%s: neither a unified kernel image nor the output of `enfilade policy reference`", path);
-    int rc = normalize_text(file, &text, NULL, err);
-    if (rc == 0 && text.len > 0 && memmem(text.p, text.len, "enfilade: ", 10) != NULL)
-        rc =
-            err_set(err, ERR_USAGE, "%s: this is a whole policy; give the output of `enfilade policy reference`", path);
-    if (rc == 0)
-        rc = expectation_parse(&w, buf_view(&text), path, err);
-    if (rc == 0 && add_factor(l, &w, err) != 0)
-        rc = err_wrap(err, cli_value(err->code, err), "%s", path);
-    expectation_done(&w);
-    buf_done(&text);
-    return rc;
+
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(normalize_text(file, &text, NULL, err));
+    if (text.len > 0 && memmem(text.p, text.len, "enfilade: ", 10) != NULL)
+        return err_set(err, ERR_USAGE, "%s: this is a whole policy; give the output of `enfilade policy reference`",
+                       path);
+
+    CLEANUP(expectation_done) struct expectation w = {.policy = NULL};
+    TRY(expectation_parse(&w, buf_view(&text), path, err));
+    if (add_factor(l, &w, err) != 0)
+        return err_wrap(err, cli_value(err->code, err), "%s", path);
+    return 0;
 }
 
 static int add_boot(struct lines *l, const struct boot_values *values, struct err *err)
@@ -122,16 +122,14 @@ static int add_boot(struct lines *l, const struct boot_values *values, struct er
 /* The file is read only once, because it may be a pipe. */
 static int add_file(struct lines *l, const char *path, const struct boot_image_options *boot, struct err *err)
 {
-    struct boot_values values;
-    struct buf file;
+    CLEANUP(buf_done) struct buf file = {0};
     TRY(file_read(path, BOOT_IMAGE_MAX, &file, err));
-    int rc = boot_image_values(path, buf_view(&file), l->format, boot, &values, err);
-    if (rc == 0 && values.count > 0)
-        rc = add_boot(l, &values, err);
-    else if (rc == 0)
-        rc = add_reference(l, path, buf_view(&file), err);
-    buf_done(&file);
-    return rc;
+
+    struct boot_values values;
+    TRY(boot_image_values(path, buf_view(&file), l->format, boot, &values, err));
+    if (values.count > 0)
+        return add_boot(l, &values, err);
+    return add_reference(l, path, buf_view(&file), err);
 }
 
 static int compare_lines(const void *a, const void *b)

@@ -16,8 +16,11 @@ static int at_node(collateral_action action, const struct collateral_job *job)
         json_open(job->json, NULL, '{');
         json_text(job->json, "node", job->node);
     }
-    int rc = job->socket != NULL || job->remote != NULL ? action(job, &err)
-                                                        : err_set(&err, ERR_CONFIG, "no control socket is configured");
+    int rc;
+    if (job->socket != NULL || job->remote != NULL)
+        rc = action(job, &err);
+    else
+        rc = err_set(&err, ERR_CONFIG, "no control socket is configured");
     if (rc == ERR_CLOSED)
         (void)err_wrap(&err, rc, "the node is not running, or its software release does not support collateral");
     if (rc != 0 && job->json != NULL) {
@@ -44,12 +47,18 @@ static int at_nodes(collateral_action action, struct collateral_job job, const s
         json_open(&j, NULL, '[');
         job.json = &j;
     }
-    int exit_code = c == NULL ? at_node(action, &job) : EXIT_DONE;
+    int exit_code = EXIT_DONE;
+    if (c == NULL)
+        exit_code = at_node(action, &job);
     for (size_t i = 0; c != NULL && i < (job.remote != NULL ? job.remote->count : c->node_count); i++) {
+        if (job.remote != NULL && !job.remote->nodes[i]->is_voter)
+            continue;
+
         job.node = job.remote != NULL ? job.remote->nodes[i]->name : c->nodes[i].node;
         job.socket = job.remote != NULL ? NULL : c->nodes[i].control;
-        int code = job.remote == NULL || job.remote->nodes[i]->is_voter ? at_node(action, &job) : EXIT_DONE;
-        exit_code = exit_code != EXIT_DONE ? exit_code : code;
+        int code = at_node(action, &job);
+        if (exit_code == EXIT_DONE)
+            exit_code = code;
     }
     if (!json)
         return exit_code;

@@ -53,8 +53,9 @@ static void count(const struct collateral_job *job, const struct msg_collateral_
     t->older += code == ERR_STALE;
     if (code == 0 || code == ERR_STALE)
         return;
-    if (t->refused++ == 0)
+    if (t->refused == 0)
         t->first_refusal = code;
+    t->refused++;
     if (t->refused <= NAMED_MAX)
         report_refusal(job, t->items, code, o->text);
 }

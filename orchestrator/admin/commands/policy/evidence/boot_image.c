@@ -1,5 +1,6 @@
 /* boot_image: recognises the kind of file, and reads the boot loaders. */
 #include "orchestrator/admin/commands/policy/evidence/boot_image.h"
+#include "common/base/cleanup.h"
 #include "common/base/yaml.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/uki.h"
@@ -85,7 +86,9 @@ int boot_image_values(const char *path, struct bytes file, const struct evidence
     TRY(boot_image_needed_in(o, &needed_in, err));
     *ret = (struct boot_values){.digest_len = rule != NULL ? rule->len : HASH_LEN};
     bool is_image = is_program(path, file);
-    int rc = is_image ? 0 : name_file(uki_read_measure(file, needed_in, ret, err), path, err);
+    int rc = 0;
+    if (!is_image)
+        rc = name_file(uki_read_measure(file, needed_in, ret, err), path, err);
     if (rc == ERR_NOT_FOUND && o->needed_in.count + o->loaders.count > 0)
         return err_set(err, ERR_USAGE, "%s: --needed-in and --loader do not apply, because it is " OTHER_KIND, path);
     if (rc != 0)
@@ -104,12 +107,10 @@ int boot_image_values(const char *path, struct bytes file, const struct evidence
 int boot_image_read(const char *path, const struct evidence_format *format, const struct boot_image_options *o,
                     struct boot_values *ret, struct err *err)
 {
-    struct buf file = {0};
-    int rc = file_read(path, BOOT_IMAGE_MAX, &file, err);
-    if (rc == 0)
-        rc = boot_image_values(path, buf_view(&file), format, o, ret, err);
-    if (rc == 0 && ret->count == 0)
-        rc = err_set(err, ERR_USAGE, "%s: " OTHER_KIND, path);
-    buf_done(&file);
-    return rc;
+    CLEANUP(buf_done) struct buf file = {0};
+    TRY(file_read(path, BOOT_IMAGE_MAX, &file, err));
+    TRY(boot_image_values(path, buf_view(&file), format, o, ret, err));
+    if (ret->count == 0)
+        return err_set(err, ERR_USAGE, "%s: " OTHER_KIND, path);
+    return 0;
 }

@@ -1,5 +1,6 @@
 /* expectation: reads policies and single factors, and runs enfilade-manifest. */
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
+#include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "common/base/subprocess.h"
 #include "common/factors/tree.h"
@@ -51,7 +52,8 @@ int expectation_parse(struct expectation *w, struct bytes factor, const char *so
     }
     yaml_free(schema, raw);
     w->all = (struct factor){.kind = FACTOR_ALL, .children = w->children, .child_count = list.all_count};
-    return rc != 0 ? rc : evidence_check_usable(&w->all, err);
+    TRY(rc);
+    return evidence_check_usable(&w->all, err);
 }
 
 static int read_policy(struct expectation *w, const char *path, struct err *err)
@@ -71,17 +73,13 @@ static int read_policy(struct expectation *w, const char *path, struct err *err)
 
 int expectation_read(struct expectation *w, const char *path, struct err *err)
 {
-    struct buf file, text = {.p = NULL};
-    int rc = file_read(path, NOTE_MAX, &file, err);
-    if (rc == 0)
-        rc = normalize_text(buf_view(&file), &text, NULL, err);
-    if (rc == 0 && text.len > 0 && memmem(text.p, text.len, "enfilade: ", 10) != NULL)
-        rc = read_policy(w, path, err);
-    else if (rc == 0)
-        rc = expectation_parse(w, buf_view(&text), path, err);
-    buf_done(&file);
-    buf_done(&text);
-    return rc;
+    CLEANUP(buf_done) struct buf file = {0}, text = {0};
+    TRY(file_read(path, NOTE_MAX, &file, err));
+    TRY(normalize_text(buf_view(&file), &text, NULL, err));
+
+    if (text.len > 0 && memmem(text.p, text.len, "enfilade: ", 10) != NULL)
+        return read_policy(w, path, err);
+    return expectation_parse(w, buf_view(&text), path, err);
 }
 
 void expectation_done(struct expectation *w)

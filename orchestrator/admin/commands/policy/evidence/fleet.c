@@ -189,7 +189,9 @@ static int merge_phases(const struct fleet *f, const char *key, json_t *to)
     if ((f->needed_in & NEEDED_IN_SYSTEM) != 0)
         buf_str(f->notes,
                 "  # unless the command line has roothash=, any disk that this image boots gets the secret\n");
-    return fits || f->needed_in == 0 ? 0 : refuse_too_many(f);
+    if (!fits && f->needed_in != 0)
+        return refuse_too_many(f);
+    return 0;
 }
 
 static int merge_register(const struct fleet *f, const struct claim_rule *rule, unsigned number, json_t *to)
@@ -205,8 +207,8 @@ static int merge_register(const struct fleet *f, const struct claim_rule *rule, 
     /* Physical machines differ in firmware. A cloud's VMs do not, and Google's PCR 0 shows that a VM is confidential.
      */
     bool is_cloud = platform != PLATFORM_UNKNOWN && platform != PLATFORM_OWN;
-    if (is_pcr && number == 0 && f->count == 1 && !is_cloud &&
-        !is_zero(json_string_value(value_at(f, 0, rule->key, "4"))))
+    bool is_single_machine = f->count == 1 && !is_cloud;
+    if (is_pcr && number == 0 && is_single_machine && !is_zero(json_string_value(value_at(f, 0, rule->key, "4"))))
         why = "it can change with the size of the memory. To keep it, give samples of two machines";
     if (is_pcr && number == BOOT_PHASES_PCR && having == 0 && f->needed_in != 0)
         return err_set(f->err, ERR_USAGE, "--needed-in: the samples have no PCR 11");
@@ -223,7 +225,9 @@ static int merge_register(const struct fleet *f, const struct claim_rule *rule, 
     }
     if (!drops)
         (void)json_object_set_new(to, index, all_values(f, rule->key, index));
-    return is_pcr && number == BOOT_PHASES_PCR ? merge_phases(f, rule->key, to) : 0;
+    if (is_pcr && number == BOOT_PHASES_PCR)
+        return merge_phases(f, rule->key, to);
+    return 0;
 }
 
 static int merge_registers(const struct fleet *f, const struct claim_rule *rule, json_t *to)

@@ -193,8 +193,8 @@ static int of_samples(struct request *r, struct err *err)
             return rc == ERR_FORMAT ? ERR_USAGE : rc;
         if (!is_alike(first, s))
             return err_set(err, ERR_USAGE,
-                           "%s and %s differ in platform or formats: write a factor for each, and "
-                           "combine those with `any`",
+                           "%s and %s differ in platform or formats: write a factor for each, and combine those with "
+                           "`any`",
                            first->path, s->path);
     }
     buf_str(&r->out, first->count > 1 ? "all:\n" : "");
@@ -320,7 +320,8 @@ static int write_reference(struct request *r, struct err *err)
     int rc = sample_open(r->samples, path, &r->options, err);
     if (rc == ERR_FORMAT)
         return of_measurement(r, err);
-    return rc == 0 ? of_samples(r, err) : rc;
+    TRY(rc);
+    return of_samples(r, err);
 }
 
 static int check_allowed(const struct request *r, struct err *err)

@@ -104,15 +104,19 @@ static int add_tpm(struct sample *s, const char *directory, const struct sample_
 {
     const struct evidence_format *f = s->pieces[0].file.format;
     struct sample_piece *tpm = &s->pieces[1];
-    int rc = directory != NULL && (is_format(f, "snp") || is_format(f, "tdx")) ? open_tpm(tpm, directory, o, err) : 0;
+    int rc = 0;
+    if (directory != NULL && (is_format(f, "snp") || is_format(f, "tdx")))
+        rc = open_tpm(tpm, directory, o, err);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
     s->platform = platform_of(&s->pieces[0]);
-    s->platform = s->platform != PLATFORM_UNKNOWN ? s->platform : platform_of(tpm);
+    if (s->platform == PLATFORM_UNKNOWN)
+        s->platform = platform_of(tpm);
     if (s->platform != PLATFORM_UNKNOWN && o->platform != PLATFORM_UNKNOWN && s->platform != o->platform)
         return err_set(err, ERR_USAGE, "--platform %s: %s is from %s", platform_names[o->platform], s->path,
                        platform_names[s->platform]);
-    s->platform = s->platform != PLATFORM_UNKNOWN ? s->platform : o->platform;
+    if (s->platform == PLATFORM_UNKNOWN)
+        s->platform = o->platform;
     rc = sample_check_alone(f, s->platform, err);
     bool adds = tpm->file.format != NULL && (rc != 0 || claims_at(&tpm->claims, "gce_project") != NULL);
     s->count = adds ? 2 : 1;
@@ -138,7 +142,10 @@ int sample_open(struct sample *s, const char *path, const struct sample_options 
     if (rc == ERR_USAGE && first->file.folder == NULL)
         return ERR_FORMAT;
     bool is_whole = rc == ERR_USAGE;
-    TRY(is_whole ? open_main(first, path, o, err) : rc);
+    if (is_whole)
+        rc = open_main(first, path, o, err);
+    TRY(rc);
+
     const struct evidence_format *f = first->file.format;
     if (o->format != NULL && o->format != f)
         return err_set(err, ERR_USAGE, "%s is of format %s, not %s", path, f->name, o->format->name);

@@ -1,5 +1,6 @@
 /* verify: verifies one piece of evidence as a node would, and prints the verdict as JSON. */
 #include "orchestrator/admin/commands/policy/evidence/verify.h"
+#include "common/base/cleanup.h"
 #include "common/evidence/kit/jose.h"
 #include "common/evidence/suggest.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
@@ -100,7 +101,10 @@ static int prepare(struct verify_command *t, const char *folder)
         TRY(read_items(t));
     if (t->overrides.no_collateral)
         t->q.collateral = (struct collateral){.find = NULL};
-    return t->trust_given ? evidence_file_trust(&t->x, t->err) : 0;
+
+    if (t->trust_given)
+        TRY(evidence_file_trust(&t->x, t->err));
+    return 0;
 }
 
 static int note(struct verify_command *t, enum check passed, enum check failed, const struct explanation *found)
@@ -142,27 +146,28 @@ static int check_tree(struct verify_command *t, const struct factor *f)
 
 static int check_manifest(struct verify_command *t, const char *path)
 {
-    struct expectation w = {.policy = NULL};
-    struct explanation found = {"", ""};
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, SUGGEST_MAX);
     int rc = expectation_from_manifests(LIST_OF(path), t->q.now_ms, &text, t->err);
     if (rc == 0 || rc == ERR_EVIDENCE)
         rc = verification_record(&t->q, CHECK_MANIFEST, rc);
-    if (rc == 0)
-        rc = expectation_parse(&w, buf_view(&text), path, t->err);
-    if (rc == 0)
-        rc = note(t, CHECK_MEASUREMENT, match_values(&w.references[0], &t->q.claims, &found), &found);
-    expectation_done(&w);
-    buf_done(&text);
-    return rc;
+    TRY(rc);
+
+    CLEANUP(expectation_done) struct expectation w = {.policy = NULL};
+    struct explanation found = {"", ""};
+    TRY(expectation_parse(&w, buf_view(&text), path, t->err));
+    return note(t, CHECK_MEASUREMENT, match_values(&w.references[0], &t->q.claims, &found), &found);
 }
 
 static int check_all(struct verify_command *t, const char *folder)
 {
     const char **path;
     TRY(prepare(t, folder));
-    TRY(t->policy != NULL ? check_tree(t, &t->wanted.all) : check_against(t, NULL));
+    if (t->policy != NULL)
+        TRY(check_tree(t, &t->wanted.all));
+    else
+        TRY(check_against(t, NULL));
+
     TRY(evidence_file_list(&t->x, t->x.format->manifests, &path, t->err));
     for (; *path != NULL; path++)
         TRY(check_manifest(t, *path));

@@ -1,4 +1,5 @@
 /* issuer: `enfilade issuer publish`, which signs the keys of an issuer of tokens and sends them to the nodes. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/collateral/collateral_issuers.h"
 #include "orchestrator/admin/base/admin.h"
@@ -44,8 +45,11 @@ static int read_keys(struct publication *p, struct err *err)
 {
     struct buf file;
     int rc = file_read(p->jwks, JWKS_MAX, &file, err);
-    if (rc == 0 && (rc = jwks_read(&p->q, buf_view(&file), &p->keys, &p->skipped)) != 0)
-        (void)err_wrap(err, rc, "%s", p->jwks);
+    if (rc == 0) {
+        rc = jwks_read(&p->q, buf_view(&file), &p->keys, &p->skipped);
+        if (rc != 0)
+            (void)err_wrap(err, rc, "%s", p->jwks);
+    }
     buf_done(&file);
     for (size_t i = 0; rc == 0 && i < p->skipped.count; i++)
         (void)fprintf(stderr, "enfilade: warning: %s: key %zu is skipped: %s\n", p->jwks, p->skipped.at[i].number,
@@ -86,26 +90,23 @@ static void drop_algorithms(struct issuer_keys *k)
 
 static int sign(struct publication *p, struct err *err)
 {
-    struct buf text;
     p->keys.issued_ms = clock_system_now_ms();
     p->keys.expires_ms = (p->keys.issued_ms + p->valid_ms) / 1000 * 1000;
+
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, ISSUER_KEYS_NOTE_MAX);
     issuer_keys_write(&p->keys, &text);
-    int rc = buf_ok(&text) ? note_sign_by(buf_view(&text), p->keys.signer.name, &p->remote->key->signer, &p->note, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return note_sign_by(buf_view(&text), p->keys.signer.name, &p->remote->key->signer, &p->note, err);
 }
 
 static int save(const struct piece *item, const char *path, struct err *err)
 {
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
     buf_init(&file, 2 * ISSUER_KEYS_NOTE_MAX);
-    int rc = piece_pack(item, &file, err);
-    if (rc == 0)
-        rc = file_write(path, buf_view(&file), 0644, err);
-    buf_done(&file);
-    return rc;
+    TRY(piece_pack(item, &file, err));
+    return file_write(path, buf_view(&file), 0644, err);
 }
 
 static int publish(struct publication *p, struct err *err)

@@ -1,5 +1,6 @@
 /* jwks: converts each JWK to a SubjectPublicKeyInfo. */
 #include "orchestrator/admin/commands/policy/issuer/jwks.h"
+#include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "common/evidence/kit/jose.h"
 #include "common/evidence/kit/x509.h"
@@ -14,14 +15,13 @@ static void release(void *json)
 
 static int parse(struct verification *q, struct bytes file, const json_t **ret_keys)
 {
-    struct buf normal;
-    json_error_t fault;
+    CLEANUP(buf_done) struct buf normal = {0};
     int rc = normalize_text(file, &normal, NULL, q->err);
-    json_t *set =
-        rc == 0 ? json_loadb(normal.len > 0 ? (char *)normal.p : "", normal.len, JSON_REJECT_DUPLICATES, &fault) : NULL;
-    buf_done(&normal);
     if (rc != 0)
         return rc == ERR_NOMEM ? rc : err_wrap(q->err, ERR_CONFIG, "not JSON");
+
+    json_error_t fault;
+    json_t *set = json_loadb(normal.len > 0 ? (char *)normal.p : "", normal.len, JSON_REJECT_DUPLICATES, &fault);
     if (set == NULL)
         return err_set(q->err, ERR_CONFIG, "line %d, column %d: not valid JSON", fault.line, fault.column);
     if (json_object_get(verification_own(q, set, release), "jwks_uri") != NULL)
