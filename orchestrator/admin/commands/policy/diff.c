@@ -9,6 +9,7 @@ static int report(const struct document *was, const struct document *now, const 
         verdict = "weaker";
     else if (r->count[TOPIC_UNKNOWN] > 0)
         verdict = "cannot tell";
+
     struct diagnostics_output o;
     diagnostics_output_begin(&o, json);
     if (json) {
@@ -22,6 +23,7 @@ static int report(const struct document *was, const struct document *now, const 
                    verdict);
         diagnostics_write(r, &o.out);
     }
+
     int code = diagnostics_output_print(&o);
     return code == EXIT_DONE && r->count[TOPIC_WEAKER] + r->count[TOPIC_UNKNOWN] > 0 ? EXIT_DENIED : code;
 }

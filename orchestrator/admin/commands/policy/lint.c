@@ -10,6 +10,7 @@ static void write_text(const struct policy_context *s, const struct diagnostics 
     else
         buf_printf(out, "policy %s, version %" PRIu64, s->policy->name, s->policy->version);
     buf_printf(out, ": %zu warning%s", r->warning_count, description_plural(r->warning_count));
+
     if (s->roster == NULL)
         buf_str(out, "; no nodes are known: give --config or --spec for more checks\n");
     else if (s->envelope_count == 0)
@@ -36,6 +37,7 @@ static int report(const struct policy_context *s, const char *path, bool is_stri
     struct diagnostics r = {.first = NULL};
     struct diagnostics_output o;
     lint_policy(s, path, &r);
+
     diagnostics_output_begin(&o, json);
     if (json)
         write_json(s, &r, o.json);
@@ -43,6 +45,7 @@ static int report(const struct policy_context *s, const char *path, bool is_stri
         write_text(s, &r, &o.out);
     int code = diagnostics_output_print(&o);
     diagnostics_done(&r);
+
     if (code == EXIT_DONE && r.count[TOPIC_SIGNING] > 0)
         return EXIT_USAGE;
     return code == EXIT_DONE && is_strict && r.warning_count > 0 ? EXIT_DENIED : code;

@@ -167,6 +167,7 @@ static void write_evidence(struct bytes text, struct buf *out)
 {
     struct cursor c = {text};
     struct bytes line;
+
     for (bool is_first = true; cursor_line(&c, &line) == 0;) {
         if (line.len == 0 || bytes_is(line, "---") || (is_first && line.p[0] == '#'))
             continue;
@@ -181,6 +182,7 @@ static void write_factors(const struct answers *a, bool is_first, bool is_last, 
     const char *hours = a->at[HOURS];
     size_t from_len = strcspn(hours, "-");
     buf_str(out, "    factors:\n      all:\n");
+
     if (has(a, DEVICES))
         write_list("        - device_name: {patterns: ", a->at[DEVICES], "}", out);
     else if (!a->admits_guests || a->evidence.len == 0)
@@ -189,6 +191,7 @@ static void write_factors(const struct answers *a, bool is_first, bool is_last, 
         buf_printf(out, "        - vouched: {count: %s, ", a->at[VOUCHES]);
         write_list("by: ", a->at[strcmp(a->at[VOUCHERS], "owners") == 0 ? OWNERS : VOUCHERS], "}", out);
     }
+
     buf_put(out, buf_view(&a->evidence));
     if (has(a, NETWORKS))
         write_list("        - network: {cidrs: ", a->at[NETWORKS], "}", out);
@@ -199,6 +202,7 @@ static void write_factors(const struct answers *a, bool is_first, bool is_last, 
             buf_printf(out, "zone: \"%s\", ", a->at[ZONE]);
         write_list("days: ", a->at[DAYS], "}", out);
     }
+
     if (is_first && has(a, PER_DAY))
         buf_printf(out, "        - quota: {count: %s, window_s: 86400, per: device}\n", a->at[PER_DAY]);
     if (is_last && has(a, APPROVERS))
@@ -220,10 +224,12 @@ static void write_given_stages(const struct answers *a, struct buf *out)
 {
     static const char *const names[] = {"gate", "vault", "final"};
     const char *needs = a->at[NEEDS];
+
     buf_str(out, "stages:\n");
     struct bytes need = next_word(&needs);
     for (size_t i = 0; need.len > 0; i++) {
         struct bytes next = next_word(&needs);
+
         if (i < sizeof(names) / sizeof(names[0]))
             buf_printf(out, "  - name: %s\n", names[i]);
         else
@@ -242,21 +248,25 @@ static void write_policy(const struct answers *a, bool has_dates, struct buf *ou
     char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1];
     const char *people = a->at[APPROVERS];
     uint64_t now = cli_now_s_ms();
+
     clock_text(now, issued);
     clock_text(now + LIFE_MS, expires);
     buf_init(out, DOCUMENT_MAX);
+
     buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\n", a->at[NETWORK], a->at[NAME]);
     if (has_dates)
         buf_printf(out, "version: 1\nissued: %s\nexpires: %s\n", issued, expires);
     write_list("operations: ", a->at[OPERATIONS], "", out);
     write_list("owners: ", a->at[OWNERS], "", out);
     buf_str(out, "chain_lifetime_s: 86400\n");
+
     if (has(a, REPAIR))
         buf_printf(out, "repair: %s\n", a->at[REPAIR]);
     if (has(a, REPAIR_OPERATORS))
         write_list("repair_operators: ", a->at[REPAIR_OPERATORS], "", out);
     if (has(a, REPAIR_WAIT))
         buf_printf(out, "repair_wait_s: %s\n", a->at[REPAIR_WAIT]);
+
     if (has(a, APPROVERS)) {
         buf_str(out, "approvers:\n  - name: people\n    people:\n");
         for (struct bytes key = next_word(&people); key.len > 0; key = next_word(&people))
@@ -264,6 +274,7 @@ static void write_policy(const struct answers *a, bool has_dates, struct buf *ou
                        "      - {key: \"%.*s\"} # with devices: [ID], approvers cannot approve their own requests\n",
                        (int)key.len, (const char *)key.p);
     }
+
     if (has_fitted_stages(a))
         write_fitted_stages(a, out);
     else
@@ -344,9 +355,11 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     if (strlen(answer) >= ANSWER_MAX || answer[strcspn(answer, "\"\\\n#{}")] != '\0')
         return err_set(err, ERR_USAGE, "an answer must have fewer than %d characters, and must not contain \" \\ # { }",
                        ANSWER_MAX);
+
     words_copy(a->at[question], ANSWER_MAX, answer);
     if (question == EVIDENCE)
         TRY(read_evidence(a, err));
+
     write_policy(a, true, &draft);
     int rc = precheck_read(buf_view(&draft), SOURCE, &text, said, &d, &why);
     if (rc == 0)
@@ -354,6 +367,7 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     if (rc == 0 && a->admits_guests && a->evidence.len > 0 && guest_check_policy(d, NULL) != 0)
         rc =
             err_set(&why, ERR_USAGE, "only an enrolled workload can meet this, so it cannot be combined with --guests");
+
     document_unref(d);
     buf_done(&draft);
     buf_done(&text);
@@ -370,12 +384,15 @@ static int ask(struct answers *a, int question, struct err *err)
             fprintf(stderr, "%s [%s]: ", words, default_answer);
         else
             fprintf(stderr, "%s: ", words);
+
         if (fgets(line, sizeof(line), stdin) == NULL)
             return err_set(err, ERR_USAGE, "no answer; give this option%s",
                            default_answer != NULL ? ", or --defaults" : "");
+
         size_t len = strlen(line);
         while (len > 0 && strchr(" \t\r\n", line[len - 1]) != NULL)
             line[--len] = '\0';
+
         const char *answer = len > 0 ? line + strspn(line, " \t") : default_answer;
         int rc;
         if (answer != NULL)
@@ -399,6 +416,7 @@ static void set_defaults(struct answers *a)
         a->defaults[NEEDS] = a->network.needs;
         a->defaults[REPAIR] = "allowed";
     }
+
     for (int i = 0; i < QUESTION_COUNT; i++) {
         const char *sample = i == OWNERS ? SAMPLE_KEY : "example";
         words_copy(a->at[i], ANSWER_MAX, a->defaults[i] != NULL ? a->defaults[i] : sample);
@@ -414,6 +432,7 @@ static int interview(struct answers *a, const char *const *given, bool takes_def
         bool applies = q->with == NETWORK || has(a, q->with);
         bool takes_default = a->defaults[i] != NULL && takes_defaults;
         bool is_asked = given[i] == NULL && applies && !takes_default && (i < VOUCHERS || has_person);
+
         int rc = 0;
         if (given[i] != NULL && applies)
             rc = take(a, i, given[i], err);
@@ -421,6 +440,7 @@ static int interview(struct answers *a, const char *const *given, bool takes_def
             rc = err_set(err, ERR_USAGE, "this option requires --%s", options[q->with].name);
         else if (is_asked)
             rc = ask(a, i, err);
+
         has_person |= is_asked && isatty(STDIN_FILENO);
         if (rc != 0)
             return err_wrap(err, rc, "--%s", options[i].name);
@@ -437,6 +457,7 @@ static int deliver(const struct answers *a, const char *path, struct err *err)
         fprintf(stderr,
                 "enfilade: warning: policy %s admits the workloads of all owners; name yours with --workloads\n",
                 a->at[NAME]);
+
     write_policy(a, !a->is_for_plan, &text);
     if (path == NULL)
         return cli_print(&text);
@@ -455,19 +476,23 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct stat st;
     (void)operands;
     given[EVIDENCE] = select_evidence_files(&a->evidence_files, &answers.evidence_files);
+
     if (a->admits_guests) {
         if (given[EVIDENCE] == NULL || strcmp(given[EVIDENCE], "none") == 0 || given[DEVICES] != NULL)
             return err_set(err, ERR_USAGE, "--guests needs --evidence FILE, and cannot be combined with --workloads");
         given[DEVICES] = "none";
     }
+
     if (a->out != NULL && stat(a->out, &st) == 0 && S_ISREG(st.st_mode))
         return err_set(err, ERR_USAGE, "--out: %s exists; name another file", a->out);
     TRY(new_defaults_load(a->config, given[NETWORK], given[OWNERS], &answers.network, err));
     if (answers.network.is_owner_named)
         given[OWNERS] = answers.network.owner;
+
     /* Scripts for earlier releases had to give the network's name, and may sign the result with `document sign`. */
     answers.is_for_plan =
         answers.network.is_connected && given[NETWORK] == NULL && (a->takes_defaults || isatty(STDIN_FILENO));
+
     int result = interview(&answers, given, a->takes_defaults, err);
     if (result == 0)
         result = deliver(&answers, a->out, err);

@@ -45,10 +45,12 @@ static int read_network(const struct loader *l, const char *owners, struct new_d
     struct new_defaults d = {.is_connected = true};
     if (root == NULL || roster == NULL)
         return err_set(err, ERR_DOCUMENTS, "the network's root or roster is missing");
+
     TRY(policy_shape_choose(roster, shelf_last_status(l->shelf), &d.shape, err));
     (void)snprintf(d.needs, sizeof(d.needs), d.shape.stage_count > 1 ? "%u,%u" : "%u", d.shape.needs[0],
                    d.shape.needs[1]);
     words_copy(d.name, sizeof(d.name), root->network);
+
     const struct note_key *owner = owner_of_prefix(&root->root, owners);
     d.is_owner_named = owner != NULL;
     d.has_several_owners = root->root.owner_count > 0 && default_owner(&root->root, NULL) == NULL;
@@ -72,10 +74,12 @@ int new_defaults_load(const char *config, const char *network, const char *owner
                            config, network != NULL ? network : "a network");
         return 0;
     }
+
     int rc = loader_open(&source, &l, err);
     if (rc == 0)
         rc = read_network(&l, owners, ret, err);
     loader_close(&l);
+
     if (rc == 0 || network == NULL || owners == NULL)
         return rc;
     (void)fprintf(stderr, "enfilade: warning: the policy is not fitted to the roster: %s\n", err->text);

@@ -30,6 +30,7 @@ static int object(struct loader *l, const char *name, uint64_t *ret_version, str
         return err_set(err, ERR_NOT_FOUND, "the network has no active policy %s", name);
     if (!policy->policy.repair.is_allowed)
         return err_set(err, ERR_USAGE, "policy %s does not allow repair, so there is nothing to object to", name);
+
     *ret_version = policy->version;
     /* A later version that the owner has signed already would end the objection as soon as it became active. */
     struct document *newest = document_ref(shelf_find(l->shelf, DOCUMENT_POLICY, bytes_str(name)));

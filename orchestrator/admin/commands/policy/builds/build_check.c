@@ -56,6 +56,7 @@ static void add_match(void *arg, const struct build_statement *b, const struct n
     const char *state = build_nodes_state(m->checking->remote, b);
     if (b->format != m->checking->format || strcmp(b->name, m->terms->name) != 0 || !lists_image(m, b))
         return;
+
     if (strcmp(state, "valid") != 0)
         (void)err_set(&m->why, ERR_EVIDENCE, "the statement of %s for version %" PRIu64 " is %s", signer->name,
                       b->version, state);
@@ -72,11 +73,14 @@ static int check_statements(struct checking *c, const struct reference *want, st
     (void)err_set(&m.why, ERR_EVIDENCE,
                   "no statement lists its values. Run `enfilade build sign` with the same --from, --loader and "
                   "--needed-in");
+
     for (size_t i = 0; i < t->signer_count; i++) {
         name_text series;
         build_statement_series(t->name, want->format, t->signers[i].public, series);
         TRY(build_nodes_each(&(struct build_series){c->remote, c->node, series, &t->signers[i]}, add_match, &m, err));
     }
+
+    /* One version must have enough signers. Statements for different versions do not add up. */
     for (size_t i = 0; i < m.count; i++) {
         unsigned signers = 0;
         for (size_t k = 0; k < m.count; k++)
@@ -98,6 +102,7 @@ static bool meets_pin(const struct boot_values *image, const struct value_list *
     for (size_t i = 0; i < image->count; i++) {
         if (image->at[i].index != pin->index)
             continue;
+
         is_computed = true;
         for (size_t k = 0; k < pin->count; k++)
             if (bytes_equal(pin->decoded[k], BYTES(image->at[i].value, image->digest_len)))
@@ -132,9 +137,11 @@ static int check(struct checking *c, struct err *err)
     TRY(cli_value(text_name(c->name, "NAME", err), err));
     if (c->file == NULL)
         return err_set(err, ERR_USAGE, "build check: give the image with --from");
+
     TRY(expectation_format(c->format_name != NULL ? c->format_name : "tpm2", &c->format, err));
     TRY(boot_image_read(c->file, c->format, &c->boot, &c->image, err));
     TRY(build_nodes_open(cli_config(c->config), c->node_name, &c->remote, &c->node, err));
+
     *err = (struct err){.code = 0};
     c->err = err;
     collateral_builds_each(c->remote->shelf, check_factor, c);

@@ -10,6 +10,7 @@ static struct bytes trim(struct buf *text)
     while (text->len > 0 && text->p[text->len - 1] == '\n')
         text->len--;
     buf_str(text, "\n");
+
     struct bytes note = buf_view(text);
     while (note.len > 1 && note.p[0] == '\n')
         note = BYTES(note.p + 1, note.len - 1);
@@ -22,6 +23,7 @@ static int wrap(struct bytes note, struct buf *file, struct err *err)
     struct build_statement s;
     TRY(build_statement_peek(note, &s, err));
     TRY(build_statement_verify(&s, err));
+
     piece_add(&item, BUILD_ITEM_PART, note);
     file->len = 0;
     return piece_pack(&item, file, err);
@@ -33,12 +35,14 @@ int build_file_wrap(const char *path, struct buf *file, struct err *err)
     int rc = 0;
     if (file->len == 0 || file->len > 8 * BUILD_STATEMENT_MAX)
         return 0;
+
     buf_init(&text, 16 * BUILD_STATEMENT_MAX);
     if (normalize_text(buf_view(file), &normal, NULL, NULL) == 0)
         buf_put(&text, buf_view(&normal));
     struct bytes note = trim(&text);
     if (bytes_start_with(note, "enfilade: build/"))
         rc = wrap(note, file, err);
+
     buf_done(&normal);
     buf_done(&text);
     return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);

@@ -24,6 +24,7 @@ static void put_statement(void *arg, const struct build_statement *b, const stru
     char issued[CLOCK_TEXT_LEN + 1];
     uint8_t hash[HASH_LEN];
     sha256(b->text, hash);
+
     if (l->json == NULL) {
         clock_text(b->issued_ms, issued);
         buf_printf(&l->out, "%s@%-6" PRIu64 " %-8s %-7s %s  ", b->name, b->version, b->format->name,
@@ -32,6 +33,7 @@ static void put_statement(void *arg, const struct build_statement *b, const stru
         buf_printf(&l->out, "  %s\n", signer->name);
         return;
     }
+
     json_open(l->json, NULL, '{');
     json_text(l->json, "name", b->name);
     json_number(l->json, "version", b->version);
@@ -57,6 +59,7 @@ static void put_factor(void *arg, const struct reference *want)
         bool is_listed = l->listed.len > 0 && memmem(l->listed.p, l->listed.len, series, BUILD_SERIES_LEN) != NULL;
         if (is_excluded || is_listed)
             continue;
+
         buf_str(&l->listed, series);
         l->err->code = build_nodes_each(&(struct build_series){l->remote, l->node, series, &t->signers[i]},
                                         put_statement, l, l->err);
@@ -84,10 +87,12 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct listing l = {.name = operands.at[0], .json = a->json ? &j : NULL, .err = err};
     buf_init(&l.out, OUTPUT_MAX);
     buf_init(&l.listed, OUTPUT_MAX);
+
     if (a->json) {
         json_start(&j, &l.out);
         json_open(&j, NULL, '[');
     }
+
     int result = list(&l, cli_config(a->config), a->node);
     if (a->json) {
         json_close(&j, ']');
@@ -97,6 +102,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     }
     if (result == 0)
         result = cli_print(&l.out);
+
     buf_done(&l.out);
     buf_done(&l.listed);
     remote_close(l.remote);

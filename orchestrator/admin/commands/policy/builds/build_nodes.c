@@ -29,6 +29,7 @@ int build_nodes_find_same(struct remote *r, const struct build_statement *s, str
     const struct message question = {.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{&wanted, 1}}};
     if (remote_ask_all(r, &question, MESSAGE_COLLATERAL, REMOTE_WAIT_MAJORITY) <= r->voter_count / 2)
         return remote_explain(r, "too few nodes say whether this version exists already", err);
+
     for (size_t i = 0; i < r->count; i++) {
         const struct message *answer = r->nodes[i]->answer;
         if (answer != NULL && answer->collateral.items.count == 1 &&
@@ -36,6 +37,8 @@ int build_nodes_find_same(struct remote *r, const struct build_statement *s, str
             held.issued_ms > newest.issued_ms)
             newest = held;
     }
+
+    /* Other values for a published version would lock out the machines that run the first image. */
     if (newest.issued_ms != 0 && !bytes_equal(newest.values, s->values))
         return err_set(err, ERR_EQUIVOCATION,
                        "this key has already published %s %" PRIu64 " with other measurements; use a higher version",
@@ -72,6 +75,7 @@ int build_nodes_open(const char *config, const char *node, struct remote **ret, 
     TRY(remote_open(&(struct remote_source){.config = config}, ret, err));
     struct remote *r = *ret;
     TRY(remote_sync(r, err));
+
     for (size_t i = 0; i < r->count; i++) {
         if (node != NULL ? strcmp(node, r->nodes[i]->name) == 0 : r->nodes[i]->view != NULL) {
             *ret_node = r->nodes[i];
@@ -105,11 +109,13 @@ int build_nodes_each(const struct build_series *s, build_visit visit, void *arg,
     size_t count = 0;
     int rc = 0;
     TRY(remote_ask(s->remote, s->node, &question, MESSAGE_COLLATERAL_LIST, &page, err));
+
     for (size_t i = 0; i < page->collateral_list.labels.count && count < BUILD_SERIES_MAX; i++) {
         struct bytes name = page->collateral_list.labels.at[i].name;
         if (name.len > BUILD_SERIES_LEN && memcmp(name.p, s->name, BUILD_SERIES_LEN) == 0)
             names[count++].name = name;
     }
+
     for (size_t i = 0; i < count && rc == 0; i += COLLATERAL_BATCH_MAX) {
         const size_t batch_count = min_size(count - i, COLLATERAL_BATCH_MAX);
         const struct message batch = {.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names + i, batch_count}}};
@@ -124,6 +130,7 @@ const char *build_nodes_state(const struct remote *r, const struct build_stateme
     const struct document *status = shelf_last_status(r->shelf);
     uint8_t id[HASH_LEN];
     build_statement_id(b->name, b->version, id);
+
     if (status_revokes(status, REVOKED_BUILD, BYTES_OF(id)) ||
         status_revokes(status, REVOKED_APPROVER, BYTES_OF(b->signer.public)))
         return "revoked";

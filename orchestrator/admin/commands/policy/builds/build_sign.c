@@ -34,8 +34,10 @@ static int describe(struct signing *s, struct operands operands, struct err *err
     TRY(cli_value(text_u64(operands.at[1], "VERSION", 1, INT64_MAX, &b->version, err), err));
     if (s->expires != NULL)
         TRY(cli_span(s->expires, "expires", &span_ms, err));
+
     TRY(expectation_format(s->format, &b->format, err));
     TRY(build_values_collect(&s->values, &s->files, &s->boot, &b->format, &s->lines, err));
+
     (void)snprintf(b->name, sizeof(b->name), "%s", operands.at[0]);
     b->values = buf_view(&s->lines);
     b->issued_ms = cli_now_s_ms();
@@ -52,10 +54,12 @@ static int open_network(struct signing *s, struct err *err)
             return err_set(err, ERR_USAGE, "the configuration has no key: give --key");
         return 0;
     }
+
     TRY(secret_setup(err));
     TRY(user_key_open(s->key, &s->own_key, err));
     if (s->network != NULL)
         return cli_value(text_name(s->network, "--network", err), err);
+
     TRY(invitation_parse(s->invitation, &invitation, err));
     return remote_open(&(struct remote_source){.invitation = &invitation, .opened_key = &s->own_key}, &s->remote, err);
 }
@@ -75,11 +79,13 @@ static void warn_if_useless(void *statement, const struct reference *want)
     const struct build_terms *t = want->builds;
     if (want->known != b->format || strcmp(t->name, b->name) != 0 || !build_terms_name_signer(t, b->signer.public))
         return;
+
     if (b->version < t->least_version)
         (void)fprintf(stderr, "enfilade: warning: a policy requires version %" PRIu64 " or higher\n", t->least_version);
     for (size_t i = 0; i < t->measure_count; i++)
         if (!build_statement_lists(b, t->measures[i].key, NULL))
             (void)fprintf(stderr, "enfilade: warning: a policy also requires a value for %s\n", t->measures[i].key);
+
     const struct claim_rule *rule = boot_image_rule(b->format);
     if (rule != NULL && reads_pcr(want, rule, 11) && !(reads_pcr(want, rule, 12) && reads_pcr(want, rule, 13)))
         (void)fprintf(stderr, "enfilade: warning: a policy admits this build with any addition to its command line or "
@@ -116,6 +122,7 @@ static int sign(struct signing *s, struct err *err)
         s->remote != NULL ? collateral_builds_signer(s->remote->shelf, b->name, key->signer.public) : NULL;
     (void)snprintf(b->network, sizeof(b->network), "%s", s->remote != NULL ? s->remote->network : s->network);
     TRY(note_key_make(listed != NULL ? listed->name : UNNAMED_SIGNER, key->signer.public, &b->signer));
+
     if (s->remote != NULL)
         TRY(build_nodes_find_same(s->remote, b, &s->note, err));
     if (s->note.len == 0)
@@ -128,10 +135,12 @@ static int sign_and_publish(struct signing *s, struct err *err)
     TRY(sign(s, err));
     if (!s->has_policies)
         warn_without_policies(&s->statement);
+
     if (s->out != NULL)
         TRY(file_write(s->out, buf_view(&s->note), 0644, err));
     if (s->remote == NULL)
         return 0;
+
     collateral_builds_each(s->remote->shelf, warn_if_useless, &s->statement);
     return build_nodes_publish(s->remote, buf_view(&s->note), &s->stored_count, err);
 }
@@ -179,11 +188,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return err_set(err, ERR_USAGE, "build sign: --invitation and --network require --key");
     if (s->network != NULL && s->out == NULL)
         return err_set(err, ERR_USAGE, "build sign: --network publishes nothing, so it requires --out");
+
     buf_init(&s->lines, BUILD_STATEMENT_MAX);
     buf_init(&s->note, BUILD_STATEMENT_MAX);
     int result = sign_build(s, operands, err);
     if (result == 0)
         result = report(s);
+
     remote_close(s->remote);
     user_key_close(&s->own_key);
     buf_done(&s->lines);

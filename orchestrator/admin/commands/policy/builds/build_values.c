@@ -24,9 +24,11 @@ static int add_line(struct lines *l, struct bytes key, const char *hex, struct e
     char line[LINE_SIZE];
     if (snprintf(line, sizeof(line), "%.*s: %s", (int)key.len, (const char *)key.p, hex) >= (int)sizeof(line))
         return err_set(err, ERR_FORMAT, "the value is too long");
+
     for (char *c = line; *c != '\0'; c++)
         *c = (char)tolower((unsigned char)*c);
     TRY(build_statement_check_value(l->format, bytes_str(line), err));
+
     for (size_t i = 0; i < l->count; i++)
         if (strcmp(l->at[i], line) == 0)
             return 0;
@@ -82,6 +84,7 @@ static int add_factor(struct lines *l, const struct expectation *w, struct err *
         return err_set(err, ERR_USAGE, "it has several factors: choose one with --format");
     if (want == NULL)
         return err_set(err, ERR_USAGE, "it must have exactly one factor of the format %s", l->format->name);
+
     l->format = want->known;
     for (size_t i = 0; l->format->rules[i].key != NULL; i++)
         if (build_measure_is_possible(&l->format->rules[i]))
@@ -144,15 +147,18 @@ int build_values_collect(const struct cli_list *values, const struct cli_list *f
     struct lines l = {.format = *format};
     if (files->count == 0 && boot->needed_in.count + boot->loaders.count > 0)
         return err_set(err, ERR_USAGE, "--needed-in and --loader require an image in --from");
+
     for (size_t i = 0; i < files->count; i++)
         TRY(add_file(&l, files->at[i], boot, err));
     if (l.format == NULL)
         return err_set(err, ERR_USAGE, "give the measurements with --from FILE, or with --format and --value");
+
     for (size_t i = 0; i < values->count; i++)
         if (add_argument(&l, values->at[i], err) != 0)
             return err_wrap(err, cli_value(err->code, err), "--value");
     if (l.count == 0)
         return err_set(err, ERR_USAGE, "there is no measurement to sign: give --value KEY=HEX");
+
     qsort(l.at, l.count, sizeof(l.at[0]), compare_lines);
     for (size_t i = 0; i < l.count; i++)
         buf_printf(out, "%s\n", l.at[i]);

@@ -16,6 +16,7 @@ static int at_node(collateral_action action, const struct collateral_job *job)
         json_open(job->json, NULL, '{');
         json_text(job->json, "node", job->node);
     }
+
     int rc;
     if (job->socket != NULL || job->remote != NULL)
         rc = action(job, &err);
@@ -23,6 +24,7 @@ static int at_node(collateral_action action, const struct collateral_job *job)
         rc = err_set(&err, ERR_CONFIG, "no control socket is configured");
     if (rc == ERR_CLOSED)
         (void)err_wrap(&err, rc, "the node is not running, or its software release does not support collateral");
+
     if (rc != 0 && job->json != NULL) {
         json_text(job->json, "error", err_name(rc));
         json_text(job->json, "text", err.text);
@@ -31,6 +33,7 @@ static int at_node(collateral_action action, const struct collateral_job *job)
         bool is_named = strncmp(err.text, job->node, len) == 0 && err.text[len] == ':';
         fprintf(stderr, "enfilade: %s%s%s\n", is_named ? "" : job->node, is_named ? "" : ": ", err.text);
     }
+
     if (job->json != NULL)
         json_close(job->json, '}');
     return rc != 0 ? (int)err_exit(rc) : EXIT_DONE;
@@ -47,6 +50,7 @@ static int at_nodes(collateral_action action, struct collateral_job job, const s
         json_open(&j, NULL, '[');
         job.json = &j;
     }
+
     int exit_code = EXIT_DONE;
     if (c == NULL)
         exit_code = at_node(action, &job);
@@ -60,6 +64,7 @@ static int at_nodes(collateral_action action, struct collateral_job job, const s
         if (exit_code == EXIT_DONE)
             exit_code = code;
     }
+
     if (!json)
         return exit_code;
     json_close(&j, ']');
@@ -77,6 +82,7 @@ static int load_nodes(const char *path, bool needs_no_key, struct client_config 
         (void)!remote_sync(*ret_remote, NULL); /* only for the roster; each node's failure is reported below */
         return 0;
     }
+
     if ((*ret)->node_count == 0)
         return err_set(err, ERR_CONFIG, "%s has no `nodes`: list them, or give --control SOCKET", path);
     return 0;
@@ -99,6 +105,7 @@ static int run(const struct arguments *a, collateral_action action, struct colla
         result = build_nodes_check_file(job.remote, job.file, err);
     if (result == 0)
         result = at_nodes(action, job, c, a->json);
+
     remote_close(job.remote);
     config_free(c);
     return result;

@@ -16,6 +16,7 @@ int import_read(const char *path, struct buf *ret, struct err *err)
     struct err why = {0};
     TRY(file_read(path, COLLATERAL_SET_BYTES_MAX, ret, err));
     TRY(build_file_wrap(path, ret, err));
+
     struct cursor file = {buf_view(ret)};
     int rc = ret->len > 0 ? 0 : err_set(&why, ERR_FORMAT, "it is empty");
     while (rc == 0 && file.left.len > 0) {
@@ -23,6 +24,7 @@ int import_read(const char *path, struct buf *ret, struct err *err)
         rc = collateral_file_next_batch(&file, &batch, &why);
         message_free(batch);
     }
+
     if (rc != 0)
         return err_set(
             err, rc == ERR_NOMEM ? rc : ERR_USAGE,
@@ -53,6 +55,7 @@ static void count(const struct collateral_job *job, const struct msg_collateral_
     t->older += code == ERR_STALE;
     if (code == 0 || code == ERR_STALE)
         return;
+
     if (t->refused == 0)
         t->first_refusal = code;
     t->refused++;
@@ -69,6 +72,7 @@ static int send_all(const struct collateral_job *job, struct visit_stats *t, str
         int rc = collateral_ask(job, &m, MESSAGE_COLLATERAL_TAKEN, &answer, err);
         message_free(batch);
         TRY(rc);
+
         for (size_t i = 0; i < answer->collateral_taken.outcomes.count; i++)
             count(job, &answer->collateral_taken.outcomes.at[i], t);
         message_free(answer);
@@ -81,6 +85,7 @@ int import_into(const struct collateral_job *job, struct err *err)
     struct visit_stats t = {0};
     if (job->json != NULL)
         json_open(job->json, "refusals", '[');
+
     int rc = send_all(job, &t, err);
     if (job->json != NULL) {
         json_close(job->json, ']');
@@ -91,6 +96,7 @@ int import_into(const struct collateral_job *job, struct err *err)
     } else if (t.items > 0) {
         printf("%s: %zu new, %zu known, %zu older, %zu refused\n", job->node, t.fresh, t.known, t.older, t.refused);
     }
+
     if (rc == 0 && t.refused > 0)
         return err_set(err, t.first_refusal, "%zu of %zu items were refused", t.refused, t.items);
     return rc;

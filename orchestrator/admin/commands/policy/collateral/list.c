@@ -17,6 +17,7 @@ static void print_item(const struct collateral_job *job, const struct msg_collat
                to, l->serial, (int)l->name.len, (const char *)l->name.p);
         return;
     }
+
     json_open(job->json, NULL, '{');
     json_bytes(job->json, "name", l->name);
     json_number(job->json, "serial", l->serial);
@@ -35,6 +36,7 @@ static int print_all(const struct collateral_job *job, size_t *total, struct err
         question.collateral_list_get = (struct msg_collateral_list_get){.after = bytes_str(after)};
         TRY(collateral_ask(job, &question, MESSAGE_COLLATERAL_LIST, &page, err));
         count = *total < LABELS_MAX ? page->collateral_list.labels.count : 0;
+
         for (size_t i = 0; i < count; i++) {
             const struct msg_collateral_label *l = &page->collateral_list.labels.at[i];
             print_item(job, l);

@@ -10,6 +10,7 @@ static int take_sample(const struct collateral_job *job, const struct msg_piece 
     TRY(piece_view(m, &sample, err));
     buf_init(&name, 4 * COLLATERAL_MISSING_BYTES_MAX);
     buf_printable(&name, piece_part(&sample, COLLATERAL_MISSING_PART));
+
     if (job->json != NULL)
         json_bytes(job->json, NULL, buf_view(&name));
     else
@@ -28,6 +29,7 @@ static int take_page(const struct collateral_job *job, unsigned first, size_t *t
         (void)snprintf(texts[i], sizeof(texts[i]), COLLATERAL_MISSING_NAME "%u", first + i);
         names[i].name = bytes_str(texts[i]);
     }
+
     TRY(collateral_ask(job, &question, MESSAGE_COLLATERAL, &page, err));
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < page->collateral.items.count && i < COLLATERAL_MISSING_PAGE; i++, ++*total)
@@ -42,6 +44,7 @@ int missing_list(const struct collateral_job *job, struct err *err)
     int rc = 0;
     if (job->json != NULL)
         json_open(job->json, "missing", '[');
+
     for (unsigned first = 0; rc == 0 && first < COLLATERAL_MISSING_MAX; first += COLLATERAL_MISSING_PAGE)
         rc = take_page(job, first, &total, err);
     if (job->json != NULL)

@@ -29,6 +29,7 @@ int boot_image_needed_in(const struct boot_image_options *o, unsigned *ret, stru
         else
             return err_set(err, ERR_USAGE, "--needed-in: must be initramfs or system");
     }
+
     *ret = needed_in != 0 ? needed_in : NEEDED_IN_INITRAMFS;
     return 0;
 }
@@ -63,16 +64,19 @@ static int of_image(const char *path, struct bytes file, const struct cli_list *
     struct buf files[UKI_LOADERS_MAX] = {0};
     if (loaders->count > UKI_LOADERS_MAX)
         return err_set(err, ERR_USAGE, "--loader: give at most %u programs", UKI_LOADERS_MAX);
+
     int rc = name_file(pe_image_read(file, &boot.image, err), path, err);
     for (size_t i = 0; rc == 0 && i < loaders->count; i++)
         rc = read_loader(loaders->at[i], &files[i], &boot.loaders[i], err);
     if (rc == 0)
         rc = name_file(uki_predict(&boot, to, err), path, err);
+
     if (rc == 0 && (needed_in & NEEDED_IN_SYSTEM) != 0 && !uki_has_verity_root(&boot.image))
         (void)fprintf(stderr,
                       "enfilade: warning: %s has no roothash= in its command line, so any disk that it boots gets the "
                       "secret. Use a dm-verity root, or --needed-in initramfs\n",
                       path);
+
     for (size_t i = 0; i < loaders->count; i++)
         buf_done(&files[i]);
     return rc;
@@ -85,6 +89,7 @@ int boot_image_values(const char *path, struct bytes file, const struct evidence
     unsigned needed_in = 0;
     TRY(boot_image_needed_in(o, &needed_in, err));
     *ret = (struct boot_values){.digest_len = rule != NULL ? rule->len : HASH_LEN};
+
     bool is_image = is_program(path, file);
     int rc = 0;
     if (!is_image)
@@ -93,6 +98,7 @@ int boot_image_values(const char *path, struct bytes file, const struct evidence
         return err_set(err, ERR_USAGE, "%s: --needed-in and --loader do not apply, because it is " OTHER_KIND, path);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
+
     if (rule == NULL)
         return err_set(err, ERR_USAGE, "%s: the values of a boot are a TPM's PCRs: give --format tpm2 or nitrotpm",
                        path);

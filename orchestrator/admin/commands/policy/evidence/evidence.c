@@ -12,6 +12,7 @@ static void show_value(const char *name, json_t *value, int depth, struct buf *o
     size_t start = out->len;
     buf_printf(out, "%*s", 2 * depth, "");
     buf_printable(out, bytes_str(name));
+
     if (!json_is_object(value) && !is_list) {
         char *text = json_dumps(value, JSON_ENCODE_ANY);
         buf_printf(out, "%*s ", out->len - start < 24 ? (int)(24 - (out->len - start)) : 0, "");
@@ -19,6 +20,7 @@ static void show_value(const char *name, json_t *value, int depth, struct buf *o
         free(text);
     }
     buf_str(out, "\n");
+
     for (void *at = json_object_iter(value); at != NULL; at = json_object_iter_next(value, at))
         show_value(json_object_iter_key(at), json_object_iter_value(at), depth + 1, out);
     for (size_t i = 0; is_list && i < json_array_size(value); i++)
@@ -49,6 +51,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct evidence_file x = {.format = NULL};
     struct verification q = evidence_file_inquiry(&x, cli_now_s_ms(), err);
     json_t *log = NULL;
+
     int result = evidence_file_open(&x, operands.at[0], NULL, err);
     if (result == 0 && evidence_verify(x.format, &q) == ERR_NOMEM)
         result = ERR_NOMEM;
@@ -58,6 +61,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         result = verify_print(json_pack("{sO*}", "event_log", log), x.format, &q.claims) ? EXIT_DONE : EXIT_INTERNAL;
     else if (result == 0)
         result = show_text(x.format, &q.claims, log);
+
     json_decref(log);
     claims_done(&q.claims);
     evidence_file_close(&x);

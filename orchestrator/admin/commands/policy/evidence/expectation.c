@@ -43,6 +43,7 @@ int expectation_parse(struct expectation *w, struct bytes factor, const char *so
     int rc = 0;
     factors_fields_init();
     TRY(yaml_load(factor, source, schema, &raw, err));
+
     const struct raw_all list = schema == &all_value ? *(struct raw_all *)raw : (struct raw_all){raw, 1};
     for (size_t i = 0; rc == 0 && i < list.all_count; i++) {
         if (schema == &all_value)
@@ -51,6 +52,7 @@ int expectation_parse(struct expectation *w, struct bytes factor, const char *so
         w->children[i] = (struct factor){.kind = FACTOR_LEAF, .type = &evidence_factor, .terms = &w->references[i]};
     }
     yaml_free(schema, raw);
+
     w->all = (struct factor){.kind = FACTOR_ALL, .children = w->children, .child_count = list.all_count};
     TRY(rc);
     return evidence_check_usable(&w->all, err);
@@ -64,6 +66,7 @@ static int read_policy(struct expectation *w, const char *path, struct err *err)
     TRY(rc);
     if (w->policy->type != DOCUMENT_POLICY)
         return err_set(err, ERR_CONFIG, "%s is not a policy", path);
+
     const struct policy *p = &w->policy->policy;
     for (size_t i = 0; i < p->stage_count; i++)
         w->children[i] = p->stages[i].factors;
@@ -95,6 +98,7 @@ int expectation_from_manifests(const char *const *paths, uint64_t now_ms, struct
     (void)snprintf(seconds, sizeof(seconds), "%" PRIu64, now_ms / 1000);
     for (size_t i = 0; i < CLI_LIST_MAX && paths[i] != NULL; i++)
         argv[2 + i] = paths[i];
+
     int status = 0;
     if (subprocess_capture((struct subprocess_options){.words = argv}, out, &status, NULL) != 0 || !WIFEXITED(status))
         return err_set(err, ERR_CONFIG, "%s cannot be run: is it installed?", argv[0]);
@@ -111,6 +115,7 @@ int expectation_format(const char *name, const struct evidence_format **ret, str
     *ret = evidence_find(bytes_str(name));
     if (*ret != NULL || name == NULL)
         return 0;
+
     buf_init(&names, 1024);
     evidence_names(&names);
     (void)err_set(err, ERR_USAGE, "--format: '%s' is not one of %.*s", name, (int)names.len, (const char *)names.p);

@@ -155,6 +155,7 @@ static bool add_phases(const struct fleet *f, size_t sample, const char *own, js
         bytes_is_zero(BYTES_OF(start)) ||
         boot_phases_add(&values, start, f->needed_in != 0 ? f->needed_in : NEEDED_IN_INITRAMFS, false) != 0)
         return false;
+
     for (size_t i = 0; i < values.count; i++) {
         char hex[2 * HASH512_LEN + 1];
         hex_encode(BYTES(values.at[i].value, values.digest_len), hex);
@@ -175,12 +176,14 @@ static int merge_phases(const struct fleet *f, const char *key, json_t *to)
     for (size_t i = 0; i < f->count; i++)
         if (!add_phases(f, i, json_string_value(value_at(f, i, key, "11")), values))
             unknown = f->samples[i].path;
+
     bool fits = json_array_size(values) <= FLEET_MAX;
     if (f->needed_in == 0 && fits && unknown == NULL)
         buf_str(f->notes, "  # PCR 11 lists the sample's own phase and the initramfs: choose with --needed-in\n");
     if (fits)
         (void)json_object_set(to, "11", values);
     json_decref(values);
+
     if (f->needed_in != 0 && unknown != NULL)
         return err_set(f->err, ERR_USAGE,
                        "--needed-in: %s has no event log that leads to its PCR 11. Boot a unified kernel image and run "
@@ -200,16 +203,19 @@ static int merge_register(const struct fleet *f, const struct claim_rule *rule, 
     char index[16], name[64];
     (void)snprintf(index, sizeof(index), "%u", number);
     (void)snprintf(name, sizeof(name), "%s %u", rule->text, number);
+
     size_t having = count_having(f, rule->key, index), other = first_different(f, rule->key, index);
     bool is_pcr = boot_pcrs_is_rule(rule);
     const char *value = json_string_value(value_at(f, 0, rule->key, index));
     const char *why = is_pcr ? why_unsuitable(number, value, platform) : NULL;
+
     /* Physical machines differ in firmware. A cloud's VMs do not, and Google's PCR 0 shows that a VM is confidential.
      */
     bool is_cloud = platform != PLATFORM_UNKNOWN && platform != PLATFORM_OWN;
     bool is_single_machine = f->count == 1 && !is_cloud;
     if (is_pcr && number == 0 && is_single_machine && !is_zero(json_string_value(value_at(f, 0, rule->key, "4"))))
         why = "it can change with the size of the memory. To keep it, give samples of two machines";
+
     if (is_pcr && number == BOOT_PHASES_PCR && having == 0 && f->needed_in != 0)
         return err_set(f->err, ERR_USAGE, "--needed-in: the samples have no PCR 11");
     if (having > 0 && why != NULL && why[0] != '\0')
@@ -218,6 +224,7 @@ static int merge_register(const struct fleet *f, const struct claim_rule *rule, 
         return 0;
     if (having < f->count)
         return refuse_missing(f, name);
+
     bool drops = other != 0 && is_pcr && (FIRMWARE_CODE_PCRS & PCR(number)) != 0 && !is_cloud;
     if (other != 0) {
         note_difference(f, name, other, drops ? "it measures firmware, and is left out" : "each value is listed");
@@ -255,11 +262,13 @@ static int merge_rule(const struct fleet *f, const struct claim_rule *rule, json
         (void)json_object_set(to, rule->key, value_at(f, 0, rule->key, NULL));
         return 0;
     }
+
     bool is_list =
         rule->kind == RULE_HEX || rule->kind == RULE_TEXT || rule->kind == RULE_KEYS || rule->kind == RULE_ROOTS;
     if (!is_list && rule->kind != RULE_LEAST)
         return err_set(f->err, ERR_USAGE, "the samples differ in %s, for which one factor has no alternatives",
                        rule->key);
+
     note_difference(f, rule->key, other, is_list ? "each value is listed" : "the lowest value is used");
     if (strncmp(rule->key, "rtmr", 4) == 0)
         note_components(f, other, (unsigned)strtoul(rule->key + 4, NULL, 10));
@@ -290,6 +299,7 @@ int fleet_values(const struct sample *samples, size_t count, size_t piece, unsig
         .samples = samples, .count = count, .piece = piece, .needed_in = needed_in, .notes = notes, .err = err};
     json_t *merged = json_object();
     int rc = 0;
+
     for (size_t i = 0; i < count; i++)
         f.values[i] = values_of(&samples[i].pieces[piece], samples[i].platform);
     for (const struct claim_rule *rule = samples->pieces[piece].file.format->rules; rc == 0 && rule->key != NULL;
@@ -297,6 +307,7 @@ int fleet_values(const struct sample *samples, size_t count, size_t piece, unsig
         rc = merge_rule(&f, rule, merged);
     for (size_t i = 0; i < count; i++)
         json_decref(f.values[i]);
+
     if (rc != 0) {
         json_decref(merged);
         return rc;
@@ -325,6 +336,7 @@ int fleet_of_images(json_t *const *images, size_t count, json_t **ret, struct er
         if (!has_keys_of(images[0], images[i]))
             return refuse_missing(&f, "each measurement");
     }
+
     json_t *merged = json_object();
     bool fits = true;
     for (void *at = json_object_iter(images[0]); at != NULL; at = json_object_iter_next(images[0], at)) {
@@ -338,6 +350,7 @@ int fleet_of_images(json_t *const *images, size_t count, json_t **ret, struct er
         }
         (void)json_object_set_new(merged, key, value);
     }
+
     if (!fits) {
         json_decref(merged);
         return refuse_too_many(&f);

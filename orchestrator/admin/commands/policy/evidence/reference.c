@@ -90,10 +90,12 @@ static int write_factor(struct request *r, struct factor_text *t, json_t *values
     bool is_named = false;
     for (const struct claim_rule *rule = t->format->rules; rule->key != NULL; rule++)
         is_named |= (rule->flags & RULE_IDENTIFIES) != 0 && json_object_get(values, rule->key) != NULL;
+
     suggest_write(t->format, values, &t->text);
     json_decref(values);
     write_allowed(r, t->format, &t->text);
     write_warnings(r, t);
+
     if (t->piece > 0 && (t->lacks_boot_pcr || !is_named))
         return err_set(err, ERR_USAGE,
                        "%s: the virtual TPM shows no measurement of the boot in PCR 4 or 7, so other "
@@ -124,11 +126,13 @@ static void write_hints(const struct request *r, const struct claims *c, struct 
         if (caveat->check == CHECK_COLLATERAL || caveat == &caveat_unknown_key ||
             (can_allow && is_among(r->allow.at, r->allow.count, caveat->name)))
             continue;
+
         (void)snprintf(line, sizeof(line),
                        can_allow ? "  # refused without allow: [%s]: %s\n" : "  # always refused (%s): %s\n",
                        caveat->name, caveat->words);
         write_once(line, &t->text);
     }
+
     for (const struct claim_rule *rule = t->format->rules; rule->key != NULL; rule++) {
         struct explanation found = {"", ""};
         if (rule->check == CHECK_TIME || match_default(rule, c, &found))
@@ -147,12 +151,14 @@ static int of_piece(struct request *r, struct factor_text *t, struct err *err)
         if (s->pieces[t->piece].unverified.code != 0)
             (void)fprintf(stderr, "enfilade: %s: these values are not verified: %s\n", s->pieces[t->piece].path.text,
                           s->pieces[t->piece].unverified.text);
+
     int rc = fleet_values(r->samples, r->sample_count, t->piece, r->needed_in, &notes, &values, err);
     if (rc == 0)
         rc = write_factor(r, t, values, err);
     buf_put(&t->text, buf_view(&notes));
     t->text.failed |= !buf_ok(&notes);
     buf_done(&notes);
+
     for (size_t i = 0; i < r->sample_count; i++)
         write_hints(r, &r->samples[i].pieces[t->piece].claims, t);
     return rc;
@@ -186,6 +192,7 @@ static int of_samples(struct request *r, struct err *err)
         return err_set(err, ERR_USAGE, "--loader applies only to an image; a sample shows its loaders by itself");
     if (r->needed_in != 0 && boot_image_rule(first->pieces[first->count - 1].file.format) == NULL)
         return err_set(err, ERR_USAGE, "--needed-in applies only to the PCRs of a TPM, and %s has none", first->path);
+
     for (r->sample_count = 1; r->sample_count < r->from.count; r->sample_count++) {
         struct sample *s = &r->samples[r->sample_count];
         rc = sample_open(s, r->from.at[r->sample_count], &r->options, err);
@@ -197,6 +204,7 @@ static int of_samples(struct request *r, struct err *err)
                            "`any`",
                            first->path, s->path);
     }
+
     buf_str(&r->out, first->count > 1 ? "all:\n" : "");
     for (size_t i = 0; rc == 0 && i < first->count; i++) {
         struct factor_text t = {.format = first->pieces[i].file.format, .piece = i};
@@ -204,6 +212,7 @@ static int of_samples(struct request *r, struct err *err)
         rc = of_piece(r, &t, err);
         take_text(r, &t);
     }
+
     if (first->platform != PLATFORM_UNKNOWN && first->platform != PLATFORM_OWN)
         buf_str(&r->out,
                 "# These values do not cover the disk, unless the kernel's command line pins it with dm-verity.\n"
@@ -217,6 +226,7 @@ static int check_text(const char *path, struct bytes text, struct err *err)
     json_error_t fault;
     if (text.len == 0 || memchr(text.p, '{', text.len) == NULL || memchr(text.p, 0, text.len) != NULL)
         return 0;
+
     json_t *json = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, &fault);
     if (json == NULL)
         return err_set(err, ERR_USAGE, "%s: line %d: not JSON: %s", path, fault.line, fault.text);
@@ -250,15 +260,18 @@ static int read_image(struct request *r, size_t index, json_t **ret, struct err 
                      r->from.at[index]);
     buf_done(&file);
     TRY(rc);
+
     if (boot.count > 0 && (boot_image_rule(r->options.format)->flags & RULE_IDENTIFIES) == 0)
         return err_set(err, ERR_USAGE,
                        "%s: a factor of format %s needs more than the PCRs of an image: give a sample of `enfilade "
                        "device evidence`",
                        r->from.at[index], r->options.format->name);
+
     if (boot.count > 0) {
         *ret = values_of_boot(r->options.format, &boot);
         return 0;
     }
+
     TRY(evidence_file_read(&r->samples[index].pieces[0].file, r->from.at[index], &text, err));
     TRY(check_text(r->from.at[index], text, err));
     *ret = suggest_of_text(r->options.format, text);
@@ -275,6 +288,7 @@ static int of_measurement(struct request *r, struct err *err)
             err, ERR_USAGE,
             "%s: not evidence of a known format; a computed measurement needs --format, and an image --format tpm2",
             path);
+
     int rc = sample_check_alone(t.format, r->options.platform, err);
     for (size_t i = 0; rc == 0 && i < r->from.count; i++)
         rc = read_image(r, i, &images[i], err);
@@ -283,6 +297,7 @@ static int of_measurement(struct request *r, struct err *err)
     for (size_t i = 0; i < r->from.count; i++)
         json_decref(images[i]);
     TRY(rc);
+
     buf_init(&t.text, SUGGEST_MAX);
     rc = write_factor(r, &t, values, err);
     take_text(r, &t);
@@ -295,6 +310,7 @@ static int read_options(struct request *r, struct err *err)
     if (r->boot.needed_in.count > 0)
         TRY(boot_image_needed_in(&r->boot, &r->needed_in, err));
     TRY(expectation_time(r->at, &r->options.now_ms, err));
+
     for (enum platform p = PLATFORM_AWS; r->platform != NULL && p < PLATFORM_COUNT; p++)
         if (strcmp(r->platform, platform_names[p]) == 0)
             r->options.platform = p;
@@ -312,11 +328,13 @@ static int write_reference(struct request *r, struct err *err)
         write_allowed(r, evidence_find(bytes_str("nvidia")), &r->out);
         return 0;
     }
+
     if (r->from.count > FLEET_MAX)
         return err_set(err, ERR_USAGE, "--from: give at most %d samples", FLEET_MAX);
     r->samples = calloc(FLEET_MAX, sizeof(*r->samples));
     if (r->samples == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     int rc = sample_open(r->samples, path, &r->options, err);
     if (rc == ERR_FORMAT)
         return of_measurement(r, err);
@@ -339,12 +357,14 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     if (r->from.count == 0)
         return err_set(err, ERR_USAGE, "policy reference needs --from FILE");
+
     buf_init(&r->out, SUGGEST_MAX);
     int result = write_reference(r, err);
     if (result == 0)
         result = check_allowed(r, err);
     if (result == 0)
         result = cli_print(&r->out);
+
     buf_done(&r->out);
     for (size_t i = 0; r->samples != NULL && i < FLEET_MAX; i++)
         sample_close(&r->samples[i]);

@@ -25,11 +25,13 @@ static int open_piece(struct sample_piece *p, struct path path, const struct sam
     TRY(evidence_file_open(&p->file, p->path.text, NULL, err));
     if (o->trust_given)
         TRY(evidence_file_trust(&p->file, err));
+
     struct verification q = evidence_file_inquiry(&p->file, o->now_ms, &p->unverified);
     p->unverified.code = evidence_verify(p->file.format, &q);
     p->claims = q.claims;
     if (p->unverified.code == ERR_NOMEM)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     if (path_exists(p->path.text, BOOT_LOG_FILE) &&
         boot_log_open_for(&p->log, p->path.text, p->file.format, &p->claims, &unusable) != 0)
         (void)fprintf(stderr, "enfilade: the event log is not used: %s\n", unusable.text);
@@ -62,6 +64,7 @@ static int open_main(struct sample_piece *p, const char *directory, const struct
                            directory, found->name, (*f)->name);
         found = *f;
     }
+
     if (found != NULL)
         return open_piece(p, path_in(directory, found->name), o, err);
     int rc = open_tpm(p, directory, o, err);
@@ -92,6 +95,7 @@ int sample_check_alone(const struct evidence_format *f, enum platform platform, 
 {
     if (!is_format(f, "snp") || (platform != PLATFORM_AWS && platform != PLATFORM_GOOGLE))
         return 0;
+
     bool is_aws = platform == PLATFORM_AWS;
     return err_set(err, ERR_USAGE,
                    "on %s the SEV-SNP measurement covers only the firmware, so any customer's VM would pass. Enable "
@@ -109,6 +113,7 @@ static int add_tpm(struct sample *s, const char *directory, const struct sample_
         rc = open_tpm(tpm, directory, o, err);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
+
     s->platform = platform_of(&s->pieces[0]);
     if (s->platform == PLATFORM_UNKNOWN)
         s->platform = platform_of(tpm);
@@ -117,6 +122,7 @@ static int add_tpm(struct sample *s, const char *directory, const struct sample_
                        platform_names[s->platform]);
     if (s->platform == PLATFORM_UNKNOWN)
         s->platform = o->platform;
+
     rc = sample_check_alone(f, s->platform, err);
     bool adds = tpm->file.format != NULL && (rc != 0 || claims_at(&tpm->claims, "gce_project") != NULL);
     s->count = adds ? 2 : 1;
@@ -141,6 +147,7 @@ int sample_open(struct sample *s, const char *path, const struct sample_options 
     int rc = open_piece(first, whole, o, err);
     if (rc == ERR_USAGE && first->file.folder == NULL)
         return ERR_FORMAT;
+
     bool is_whole = rc == ERR_USAGE;
     if (is_whole)
         rc = open_main(first, path, o, err);
@@ -149,6 +156,7 @@ int sample_open(struct sample *s, const char *path, const struct sample_options 
     const struct evidence_format *f = first->file.format;
     if (o->format != NULL && o->format != f)
         return err_set(err, ERR_USAGE, "%s is of format %s, not %s", path, f->name, o->format->name);
+
     if (is_whole) {
         mention_accessories(path, f);
         return add_tpm(s, path, o, err);

@@ -44,10 +44,12 @@ static json_t *register_of(const struct boot_log *now, const struct boot_log *be
     boot_log_register_name(now, index, name);
     if (event_log_replay(&now->log, index, value) == 0)
         hex_encode(BYTES(value, now->log.digest_len), hex);
+
     json_t *matches = claim != NULL ? json_boolean(boot_log_yields(now, index, claim)) : json_null();
     json_t *one = json_pack("{sssisssososo*}", "register", name, "index", (int)index, "replayed", hex, "matches",
                             matches, "events", events_of(&now->log, index), "changes",
                             before != NULL ? changes_of(before, now, index) : NULL);
+
     if (json_array_size(json_object_get(one, "events")) + json_array_size(json_object_get(one, "changes")) > 0)
         return one;
     json_decref(one);
@@ -62,6 +64,7 @@ int show_log_read(const struct evidence_file *x, const struct claims *c, struct 
     *ret = NULL;
     if (paths.log == NULL && (x->folder == NULL || !path_exists(x->folder, BOOT_LOG_FILE)))
         return is_asked ? err_set(err, ERR_USAGE, "--compare: the evidence has no event log; give --event-log") : 0;
+
     int rc = boot_log_open_for(&now, paths.log != NULL ? paths.log : x->folder, x->format, c, err);
     if (rc == 0 && paths.before != NULL)
         rc = boot_log_open_for(&before, paths.before, x->format, c, err);
@@ -69,6 +72,7 @@ int show_log_read(const struct evidence_file *x, const struct claims *c, struct 
         *ret = json_array();
     for (unsigned i = 0; rc == 0 && i < EVENT_LOG_REGISTERS; i++)
         (void)json_array_append_new(*ret, register_of(&now, paths.before != NULL ? &before : NULL, c, i));
+
     boot_log_close(&now);
     boot_log_close(&before);
     if (rc != 0 && !is_asked)
@@ -88,6 +92,7 @@ static void write_register(const json_t *one, struct buf *out)
     const char *state = json_is_true(matches) ? "the log matches the evidence" : "the evidence has no value for it";
     if (json_is_false(matches))
         state = "the log DOES NOT MATCH the evidence: it is from another boot, or the register was extended later";
+
     buf_printf(out, "  %s: %s\n", text_of(one, "register"), state);
     for (size_t i = 0; i < json_array_size(changes); i++)
         buf_printf(out, "    %s\n", json_string_value(json_array_get(changes, i)));

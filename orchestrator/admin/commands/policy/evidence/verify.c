@@ -52,6 +52,7 @@ static int read_items(struct verify_command *t)
     if (rc == 0)
         rc = message_unpack(MESSAGE_PIECES, buf_view(&file), &t->items, t->err);
     buf_done(&file);
+
     for (size_t i = 0; rc == 0 && i < t->items->pieces.pieces.count; i++) {
         struct err why = {0};
         if (!is_genuine(t, i, &(struct piece){.count = 0}, &(struct collateral_label){.name = ""}, &why))
@@ -66,6 +67,7 @@ static int read_nonce(struct verify_command *t)
     t->nonce = jose_hex(&t->x.owner, t->nonce_hex);
     if (t->nonce.len == 0)
         return err_set(t->err, ERR_USAGE, "--nonce: must be bytes in hex");
+
     uint8_t *field = verification_alloc(&t->x.owner, 64);
     if (field != NULL && t->x.format->binding == BY_FIELD && t->nonce.len < 64)
         t->nonce = BYTES(memcpy(field, t->nonce.p, t->nonce.len), 64);
@@ -91,6 +93,7 @@ static int prepare(struct verify_command *t, const char *folder)
     TRY(expectation_format(t->format, &f, t->err));
     TRY(expectation_time(t->at, &t->q.now_ms, t->err));
     TRY(evidence_file_open(&t->x, folder, f, t->err));
+
     if (t->vmpl != NULL)
         TRY(text_u64(t->vmpl, "--allow-vmpl", 0, 3, &t->overrides.vmpl, t->err));
     if (t->nonce_hex != NULL)
@@ -99,6 +102,7 @@ static int prepare(struct verify_command *t, const char *folder)
         TRY(read_policy(t));
     if (t->collateral != NULL)
         TRY(read_items(t));
+
     if (t->overrides.no_collateral)
         t->q.collateral = (struct collateral){.find = NULL};
 
@@ -121,9 +125,11 @@ static int check_against(struct verify_command *t, const struct reference *want)
     claims_done(&t->q.claims);
     t->q.wanted = want;
     TRY(evidence_verify(t->x.format, &t->q));
+
     if (t->nonce.len > 0)
         TRY(REQUIRE(&t->q, NONCE, claims_check_nonce(&t->q.claims, t->nonce) == 0,
                     "it is bound to another nonce, or to none"));
+
     enum check failed = match_claims(t->x.format, want, &t->q.claims, &t->overrides, &found);
     return note(t, want != NULL ? CHECK_POLICY : CHECK_DEBUG, failed, &found);
 }
@@ -180,6 +186,7 @@ bool verify_print(json_t *head, const struct evidence_format *f, const struct cl
     bool ok = true;
     for (size_t i = 0; i < c->caveat_count; i++)
         ok &= json_array_append_new(caveats, json_string(c->caveats[i]->name)) == 0;
+
     ok &= json_object_update_new(
               head, json_pack("{sssosO}", "format", f->name, "caveats", caveats, "claims", c->fields)) == 0;
     ok = ok && json_dumpf(head, stdout, JSON_ENSURE_ASCII | JSON_INDENT(2)) == 0 && putchar('\n') != EOF;
@@ -194,6 +201,7 @@ static int print_verdict(const struct verify_command *t, bool accepts)
     for (enum check k = CHECK_FORMAT; k < CHECK_COUNT; k++)
         if (k == c->failed || (c->passed >> k & 1) != 0)
             (void)json_object_set_new(checks, check_code(k), json_boolean(k != c->failed));
+
     json_t *head = json_pack("{ssssso?so}", "verdict", accepts ? "accept" : "reject", "reason", check_code(c->failed),
                              "text", json_string(accepts ? "" : t->err->text), "checks", checks);
     if (!verify_print(head, t->x.format, c))
@@ -207,11 +215,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (t->format == NULL || t->at == NULL)
         return err_set(err, ERR_USAGE, "evidence verify needs --format and --at");
     t->err = err;
+
     int result = check_all(t, operands.at[0]);
     if (result == 0 || t->q.claims.failed != CHECK_NONE)
         result = print_verdict(t, result == 0);
     else
         result = err->code = result == ERR_NOMEM ? ERR_NOMEM : ERR_USAGE;
+
     claims_done(&t->q.claims);
     message_free(t->items);
     expectation_done(&t->wanted);

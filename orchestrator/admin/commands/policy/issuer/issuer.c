@@ -31,11 +31,13 @@ static int read_options(struct publication *p, struct err *err)
     TRY(cli_span(p->valid != NULL ? p->valid : VALID_DEFAULT, "--valid", &p->valid_ms, err));
     if (p->valid_ms < 2000 || p->valid_ms > ISSUER_KEYS_LIFETIME_MAX_MS)
         return err_set(err, ERR_USAGE, "--valid: must be from 2s to 366d");
+
     bool is_plain = p->issuer[0] != '\0' && strlen(p->issuer) <= SCALAR_MAX;
     for (const char *c = p->issuer; *c != '\0'; c++)
         is_plain = is_plain && *c > ' ' && *c <= '~';
     if (!is_plain)
         return err_set(err, ERR_USAGE, "--issuer: must be at most %u ASCII characters without spaces", SCALAR_MAX);
+
     memcpy(p->keys.name, p->name, strlen(p->name) + 1);
     p->keys.issuer = bytes_str(p->issuer);
     return 0;
@@ -51,6 +53,7 @@ static int read_keys(struct publication *p, struct err *err)
             (void)err_wrap(err, rc, "%s", p->jwks);
     }
     buf_done(&file);
+
     for (size_t i = 0; rc == 0 && i < p->skipped.count; i++)
         (void)fprintf(stderr, "enfilade: warning: %s: key %zu is skipped: %s\n", p->jwks, p->skipped.at[i].number,
                       p->skipped.at[i].why);
@@ -62,12 +65,14 @@ static int find_signer(struct publication *p, struct err *err)
     TRY(remote_open(&(struct remote_source){.config = cli_config(p->config), .key = p->key}, &p->remote, err));
     if (p->remote->key == NULL)
         return err_set(err, ERR_USAGE, "the configuration names no key: give --key");
+
     TRY(remote_sync(p->remote, err));
     const struct note_key *signer = collateral_issuers_signer(p->remote->shelf, p->name, p->remote->key->signer.public);
     if (signer == NULL)
         return err_set(err, ERR_POLICY,
                        "no policy in force lists your key as a signer of the issuer keys %s, or the key is revoked",
                        p->name);
+
     p->keys.signer = *signer;
     memcpy(p->keys.network, p->remote->network, sizeof(name_text));
     return collateral_issuers_check_issuer(p->remote->shelf, &p->keys, err);
@@ -115,9 +120,11 @@ static int publish(struct publication *p, struct err *err)
     TRY(read_options(p, err));
     TRY(read_keys(p, err));
     TRY(find_signer(p, err));
+
     if (shelf_level(p->remote->shelf) < LEVEL_ISSUER_ALG)
         drop_algorithms(&p->keys);
     TRY(sign(p, err));
+
     piece_add(&item, ISSUER_KEYS_PART, buf_view(&p->note));
     if (p->out != NULL)
         TRY(save(&item, p->out, err));
@@ -136,11 +143,13 @@ static int print_result(const struct publication *p)
                    p->keys.count, p->keys.count == 1 ? "" : "s", p->name, p->stored_count, expires);
         return diagnostics_output_print(&o);
     }
+
     json_text(o.json, "name", p->name);
     json_text(o.json, "issuer", p->issuer);
     json_text(o.json, "signer", p->keys.signer.name);
     json_number(o.json, "expires_ms", p->keys.expires_ms);
     json_number(o.json, "nodes", p->stored_count);
+
     json_open(o.json, "keys", '[');
     for (size_t i = 0; i < p->keys.count; i++) {
         json_open(o.json, NULL, '{');
@@ -151,6 +160,7 @@ static int print_result(const struct publication *p)
         json_close(o.json, '}');
     }
     json_close(o.json, ']');
+
     json_open(o.json, "skipped", '[');
     for (size_t i = 0; i < p->skipped.count; i++) {
         json_open(o.json, NULL, '{');
@@ -168,11 +178,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     if (p->name == NULL || p->issuer == NULL || p->jwks == NULL)
         return err_set(err, ERR_USAGE, "issuer publish needs --name, --issuer and --jwks");
+
     p->q.err = err;
     buf_init(&p->note, ISSUER_KEYS_NOTE_MAX);
     int result = publish(p, err);
     if (result == 0)
         result = print_result(p);
+
     buf_done(&p->note);
     remote_close(p->remote);
     verification_release(&p->q);

@@ -26,6 +26,7 @@ static int parse(struct verification *q, struct bytes file, const json_t **ret_k
         return err_set(q->err, ERR_CONFIG, "line %d, column %d: not valid JSON", fault.line, fault.column);
     if (json_object_get(verification_own(q, set, release), "jwks_uri") != NULL)
         return err_set(q->err, ERR_CONFIG, "this is the issuer's configuration: download its jwks_uri instead");
+
     *ret_keys = q->is_out_of_memory ? NULL : json_object_get(set, "keys");
     return json_is_array(*ret_keys) ? 0 : err_set(q->err, ERR_CONFIG, "not a JSON Web Key Set: it has no list `keys`");
 }
@@ -56,6 +57,7 @@ static EVP_PKEY *key_of_certificate(struct verification *q, const json_t *x5c)
     size_t len = 0;
     if (der == NULL || base64_decode(text, der, text.len, &len) != 0)
         return NULL;
+
     const uint8_t *at = der;
     X509 *certificate = d2i_X509(NULL, &at, (long)len);
     EVP_PKEY *key = certificate != NULL ? X509_get_pubkey(certificate) : NULL;
@@ -71,6 +73,7 @@ static EVP_PKEY *key_of(struct verification *q, const json_t *jwk)
         return key_own(q, key_rsa(rsa_number(q, jwk, "n"), rsa_number(q, jwk, "e")));
     if (!has_text(jwk, "kty", "OKP") || !has_text(jwk, "crv", "Ed25519"))
         return jose_key(q, jwk);
+
     struct bytes x = jose_base64url(q, bytes_str(jose_text(jwk, "x")));
     return x.len > 0 ? key_own(q, EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, x.p, x.len)) : NULL;
 }
@@ -84,6 +87,7 @@ static const char *const *algorithms_of(const EVP_PKEY *key)
         size_t coordinate_len;
         const char *names[2];
     } curves[] = {{32, {"ES256"}}, {48, {"ES384"}}, {66, {"ES512"}}};
+
     if (key == NULL)
         return NULL;
     if (EVP_PKEY_is_a(key, "RSA"))
@@ -146,6 +150,7 @@ static int add_key(struct verification *q, const json_t *jwk, size_t number, str
     struct buf text;
     if (json_object_get(jwk, "d") != NULL || json_object_get(jwk, "k") != NULL || json_object_get(jwk, "priv") != NULL)
         return err_set(q->err, ERR_CONFIG, "it is a private key: give only the issuer's public keys");
+
     EVP_PKEY *key = key_of(q, jwk);
     const char *why = why_unusable(jwk, key);
     if (why != NULL && skipped->count == JWKS_SKIPPED_MAX)
@@ -154,6 +159,7 @@ static int add_key(struct verification *q, const json_t *jwk, size_t number, str
         skipped->at[skipped->count++] = (struct jwks_skip){number, why};
         return 0;
     }
+
     if (to->count == ISSUER_KEYS_MAX)
         return err_set(q->err, ERR_CONFIG, "a set may have at most %u keys", ISSUER_KEYS_MAX);
     buf_init(&text, ISSUER_KEYS_NOTE_MAX);
@@ -171,11 +177,13 @@ int jwks_read(struct verification *q, struct bytes file, struct issuer_keys *to,
     to->count = 0;
     ret_skipped->count = 0;
     TRY(parse(q, file, &keys));
+
     for (size_t i = 0; i < json_array_size(keys); i++) {
         int rc = add_key(q, json_array_get(keys, i), i + 1, to, ret_skipped);
         if (rc != 0)
             return err_wrap(q->err, rc, "key %zu", i + 1);
     }
+
     if (to->count == 0 && ret_skipped->count > 0)
         return err_set(q->err, ERR_CONFIG, "it has no signing key that nodes can use: key 1: %s",
                        ret_skipped->at[0].why);
