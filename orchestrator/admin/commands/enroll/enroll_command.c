@@ -1,4 +1,5 @@
 /* enroll_command: `enfilade enroll`, which asks to add this machine as a workload and waits until it is enrolled. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/config_edit.h"
@@ -109,22 +110,18 @@ static int print_request(const struct enrolment *e, struct bytes body, struct er
 static int post_request(struct enrolment *e, struct err *err)
 {
     struct remote *r = e->link.remote;
-    struct buf body;
-    int rc = join_workload_write(&e->me.workload, r->network, &body, err);
-    if (rc == 0)
-        rc = join_workload_add_check(&e->me.row, &body, err);
-    if (rc == 0)
-        rc = join_items_put(r, join_items_topic(e->me.row.key_hash, "keys"), buf_view(&body), JOIN_ITEMS_LONG_MS, err);
-    if (rc == 0)
-        rc = join_items_put_request(r, buf_view(&body), err);
-    if (rc == 0 && !e->has_posted)
-        rc = print_request(e, buf_view(&body), err);
-    if (rc == 0) {
-        join_link_posted(&e->link);
-        e->has_posted = true;
-    }
-    buf_done(&body);
-    return rc;
+    CLEANUP(buf_done) struct buf body = {0};
+    TRY(join_workload_write(&e->me.workload, r->network, &body, err));
+    TRY(join_workload_add_check(&e->me.row, &body, err));
+
+    TRY(join_items_put(r, join_items_topic(e->me.row.key_hash, "keys"), buf_view(&body), JOIN_ITEMS_LONG_MS, err));
+    TRY(join_items_put_request(r, buf_view(&body), err));
+    if (!e->has_posted)
+        TRY(print_request(e, buf_view(&body), err));
+
+    join_link_posted(&e->link);
+    e->has_posted = true;
+    return 0;
 }
 
 /* ---- challenges */
@@ -276,7 +273,10 @@ static int configure_image(struct enrolment *e, struct err *err)
 {
     char hash[2 * HASH_LEN + 1];
     struct invitation invitation;
-    TRY(e->options.is_guest ? check_guest_options(&e->options, err) : check_image_options(&e->options, err));
+    if (e->options.is_guest)
+        TRY(check_guest_options(&e->options, err));
+    else
+        TRY(check_image_options(&e->options, err));
     TRY(enrollee_open(&e->options, &e->me, err));
     config_edit_state(e->me.config_path.text, e->me.certificate.text, e->me.key.text, e->files_before);
     TRY(choose_invitation(e, &invitation, err));
@@ -343,7 +343,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (e->wait != NULL && strcmp(e->wait, "0") != 0)
         TRY(cli_span(e->wait, "wait", &e->wait_ms, err));
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
-    int rc = e->options.for_image != NULL || e->options.is_guest ? configure_image(e, err) : enrol(e, err);
+    int rc;
+    if (e->options.for_image != NULL || e->options.is_guest)
+        rc = configure_image(e, err);
+    else
+        rc = enrol(e, err);
     join_link_close(&e->link);
     enrollee_close(&e->me);
     return rc;

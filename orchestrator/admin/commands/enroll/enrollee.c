@@ -66,7 +66,9 @@ int enrollee_open(const struct enrollee_options *o, struct enrollee *ret, struct
     ret->certificate = path_in(directory, CONFIG_DEVICE_CERTIFICATE);
     ret->documents = path_in(directory, CONFIG_DOCUMENTS); /* a node on this host has `documents` */
     TRY(path_lock(directory, LOCK_EX | LOCK_NB, &ret->lock, err));
-    return path_exists(directory, "client.yaml") ? read_config(ret, err) : 0;
+    if (path_exists(directory, "client.yaml"))
+        TRY(read_config(ret, err));
+    return 0;
 }
 
 void enrollee_close(struct enrollee *e)
@@ -155,8 +157,8 @@ static int read_pcrs(struct enrollee *e, struct err *err)
 static int read_tpm(struct enrollee *e, struct err *err)
 {
     const struct tpm_proof_options *o = &e->options->tpm;
-    if (o->tcti == NULL &&
-        (o->ak != NULL || o->ek != NULL || o->ek_cert != NULL || o->software || e->options->pcrs != NULL))
+    bool has_tpm_options = o->ak != NULL || o->ek != NULL || o->ek_cert != NULL || o->software;
+    if (o->tcti == NULL && (has_tpm_options || e->options->pcrs != NULL))
         return err_set(err, ERR_USAGE, "the TPM options require --tcti");
     if (o->tcti == NULL)
         return 0;

@@ -27,7 +27,9 @@ static int save_root(const struct enrollee *e, const struct document *root, stru
     const bool is_saved =
         file_read(ret->text, NOTE_MAX, &saved, NULL) == 0 && bytes_equal(buf_view(&saved), root->note);
     buf_done(&saved);
-    return is_saved ? 0 : file_write(ret->text, root->note, 0644, err);
+    if (is_saved)
+        return 0;
+    return file_write(ret->text, root->note, 0644, err);
 }
 
 /* ---- is it enrolled? */
