@@ -53,6 +53,7 @@ static int print_rows(const struct enrolment *e, const char *const rows[][2], si
     struct json j;
     buf_init(&out, OUTPUT_MAX);
     json_start(&j, &out);
+
     if (e->json) {
         json_open(&j, NULL, '{');
         for (size_t i = 0; i < count; i++)
@@ -65,6 +66,7 @@ static int print_rows(const struct enrolment *e, const char *const rows[][2], si
             buf_printf(&out, "%-12s %s\n", rows[i][0], rows[i][1]);
         buf_str(&out, more);
     }
+
     if (cli_print(&out) == EXIT_DONE && fflush(stdout) == 0)
         return 0;
     return err_set(err, ERR_IO, "the result could not be printed");
@@ -82,11 +84,13 @@ static int choose_invitation(const struct enrolment *e, struct invitation *ret, 
     if (c != NULL && e->invitation != NULL && strcmp(c->network, ret->network) != 0)
         return err_set(err, ERR_USAGE, "%s is for network %s: name another directory with --dir",
                        e->me.config_path.text, c->network);
+
     for (size_t i = 0; c != NULL && i < c->server_count && ret->address_count < INVITATION_ADDRESSES_MAX; i++)
         if (c->servers[i].address[0] != '\0')
             memcpy(ret->addresses[ret->address_count++], c->servers[i].address, sizeof(ret->addresses[0]));
     if (ret->address_count == 0)
         return err_set(err, ERR_USAGE, "enroll needs an INVITATION, which the network's operator gives you");
+
     if (c != NULL) {
         memcpy(ret->network, c->network, sizeof(ret->network));
         memcpy(ret->root_hash, c->root_hash, HASH_LEN);
@@ -99,6 +103,7 @@ static int print_request(const struct enrolment *e, struct bytes body, struct er
     char fingerprint[JOIN_FINGERPRINT_LEN + 1], key[2 * HASH_LEN + 1], lines[256];
     hex_encode(BYTES_OF(e->me.row.key_hash), key); /* holders compare it with `enfilade change show` */
     join_request_fingerprint(body, fingerprint);
+
     const char *next = e->wait_ms > 0 ? "have it added to the network file; this command waits for that change"
                                       : "have it added to the network file, and run this command without --wait 0";
     const char *const rows[][2] = {
@@ -135,12 +140,14 @@ static int answer(struct enrolment *e, struct bytes credential, struct err *err)
     enroll_file_init(&challenge);
     buf_put(&challenge.ek, buf_view(&e->me.workload.keys.ek));
     buf_put(&challenge.blob, credential);
+
     int rc = tpm_proof_answer(&e->options.tpm, &challenge, &secret, err);
     if (rc == 0)
         rc = join_workload_answer(secret, r->network, &e->me.row, proof, err);
     if (rc == 0)
         rc = join_items_put(r, join_items_topic(e->me.row.key_hash, "answer"), BYTES_OF(proof), JOIN_ITEMS_SHORT_MS,
                             err);
+
     secret_free(secret);
     enroll_file_done(&challenge);
     return rc;
@@ -156,11 +163,13 @@ static bool handle_challenge(void *arg, struct bytes credential)
     for (size_t i = 0; i < e->challenge_count && i < CHALLENGES_MAX; i++)
         if (memcmp(e->challenges[i], hash, HASH_LEN) == 0)
             return false;
+
     int rc = answer(e, credential, &why);
     if (rc == 0 || rc == ERR_EVIDENCE || rc == ERR_FORMAT)
         memcpy(e->challenges[e->challenge_count++ % CHALLENGES_MAX], hash, HASH_LEN);
     if (rc != 0)
         (void)err_wrap(&why, rc, "a challenge was not answered");
+
     if (!e->json)
         (void)fprintf(stderr, "enfilade: %s\n", rc == 0 ? "answered a challenge to the TPM" : why.text);
     return false;
@@ -199,6 +208,7 @@ static int check_enrolled(struct enrolment *e, bool *ret, struct err *why, struc
         (void)err_set(why, ERR_DEVICE, "it has no certificate from a device CA of the network yet");
         return 0;
     }
+
     TRY(s.rc);
     int rc = enrollee_check_enrolled(&e->me, e->link.remote, why);
     if (rc == ERR_REVOKED)
@@ -216,18 +226,21 @@ static int await_enrolment(struct enrolment *e, bool *ret_is_enrolled, struct er
             TRY(check_enrolled(e, ret_is_enrolled, &why, err));
         if (*ret_is_enrolled)
             return 0;
+
         if (!e->has_posted)
             TRY(post_request(e, err));
         else if (join_link_is_post_due(&e->link))
             (void)post_request(e, &ignored);
         if (e->wait_ms == 0)
             return 0;
+
         if (e->options.tpm.tcti != NULL)
             (void)!join_items_find(e->link.remote, join_items_topic(e->me.row.key_hash, "challenge"), handle_challenge,
                                    e, &ignored);
         if (clock_system_monotonic_ms() - e->link.opened_ms >= e->wait_ms)
             return err_set(err, ERR_DEADLINE, "%s is not enrolled: %s. Run this command again to continue",
                            e->me.row.id, why.text);
+
         (void)err_wrap(&why, why.code, "waiting for %s to be enrolled", e->me.row.id);
         report(e, why.text);
         join_link_pause(&e->link);
@@ -240,6 +253,7 @@ static int print_result(const struct enrolment *e, struct err *err)
     hex_encode(BYTES_OF(newest_root(e)->hash), hash);
     if (e->options.dir != NULL)
         (void)snprintf(next, sizeof(next), "run `enfilade secret get NAME --config %s`", e->me.config_path.text);
+
     const char *const rows[][2] = {{"workload", e->me.row.id},
                                    {"state", "enrolled"},
                                    {"config", e->me.config_path.text},
@@ -277,14 +291,17 @@ static int configure_image(struct enrolment *e, struct err *err)
         TRY(check_guest_options(&e->options, err));
     else
         TRY(check_image_options(&e->options, err));
+
     TRY(enrollee_open(&e->options, &e->me, err));
     config_edit_state(e->me.config_path.text, e->me.certificate.text, e->me.key.text, e->files_before);
     TRY(choose_invitation(e, &invitation, err));
     TRY(join_link_open(&invitation, &e->link, err));
     TRY(join_link_refresh(&e->link, err)); /* a minority could hide a newer root */
+
     if (newest_root(e)->root.owner_count == 0)
         return err_set(err, ERR_CONFIG, "the network has no owners yet, so the image could open no secret: add one");
     TRY(enrollee_write_config(&e->me, e->link.remote, err));
+
     hex_encode(BYTES_OF(newest_root(e)->hash), hash);
     const char *const rows[][2] = {{"config", e->me.config_path.text}, {"root_hash", hash}};
     return print_rows(e, rows, sizeof(rows) / sizeof(rows[0]), "", err);
@@ -320,6 +337,7 @@ static int enrol(struct enrolment *e, struct err *err)
     TRY(choose_invitation(e, &invitation, err));
     TRY(enrollee_read_keys(&e->me, err));
     TRY(open_link(e, invitation, err));
+
     bool is_enrolled = false;
     TRY(await_enrolment(e, &is_enrolled, err));
     if (!is_enrolled)
@@ -342,6 +360,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     e->wait_ms = e->wait == NULL ? UINT64_MAX : 0;
     if (e->wait != NULL && strcmp(e->wait, "0") != 0)
         TRY(cli_span(e->wait, "wait", &e->wait_ms, err));
+
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
     int rc;
     if (e->options.for_image != NULL || e->options.is_guest)

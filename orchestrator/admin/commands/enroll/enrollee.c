@@ -25,6 +25,7 @@ static int read_config(struct enrollee *e, struct err *err)
 {
     TRY(config_load(e->config_path.text, &e->config, err));
     const struct client_config *c = e->config;
+
     if (c->is_connected)
         return err_set(err, ERR_USAGE, "%s belongs to a person, not to a workload: name another directory with --dir",
                        e->config_path.text);
@@ -36,6 +37,7 @@ static int read_config(struct enrollee *e, struct err *err)
                        e->config_path.text);
     if (e->options->for_image != NULL)
         return 0;
+
     if (c->host != NULL)
         TRY(file_make_folder(c->host, 0700, err));
     if (c->device_key != NULL) {
@@ -52,19 +54,23 @@ int enrollee_open(const struct enrollee_options *o, struct enrollee *ret, struct
     const char *directory = o->dir != NULL ? o->dir : INSTALLED;
     *ret = (struct enrollee){.options = o, .lock = -1};
     join_workload_init(&ret->workload);
+
     if (o->dir == NULL && getuid() != 0)
         return err_set(err, ERR_USAGE, "run this as root, or name a directory with --dir");
     if (o->tpm.tcti != NULL && o->tpm.tcti[strcspn(o->tpm.tcti, "\"\\\n")] != '\0')
         return err_set(err, ERR_USAGE, "--tcti must not contain quotes, backslashes or line breaks");
+
     const bool is_private = o->dir != NULL && o->for_image == NULL && !o->is_guest;
     TRY(file_make_folder(directory, is_private ? 0700 : 0755, err));
     if (realpath(directory, ret->directory.text) == NULL)
         return file_fault(directory, errno, "opened", err);
     directory = ret->directory.text;
+
     ret->config_path = path_in(directory, "client.yaml");
     ret->key = path_in(directory, CONFIG_DEVICE_KEY);
     ret->certificate = path_in(directory, CONFIG_DEVICE_CERTIFICATE);
     ret->documents = path_in(directory, CONFIG_DOCUMENTS); /* a node on this host has `documents` */
+
     TRY(path_lock(directory, LOCK_EX | LOCK_NB, &ret->lock, err));
     if (path_exists(directory, "client.yaml"))
         TRY(read_config(ret, err));
@@ -89,6 +95,7 @@ static int choose_name(struct enrollee *e, struct err *err)
     if (identity_cert_load(e->certificate.text, &der, NULL) != 0 || certificate_name(buf_view(&der), certified) != 0)
         certified[0] = '\0';
     buf_done(&der);
+
     if (given == NULL && certified[0] == '\0')
         return err_set(err, ERR_USAGE, "give this workload a name with --name");
     if (given != NULL && certified[0] != '\0' && strcmp(given, certified) != 0)
@@ -96,6 +103,7 @@ static int choose_name(struct enrollee *e, struct err *err)
                        "this machine already has a certificate for another name. To enrol it again as %s, remove %s "
                        "and %s",
                        given, e->certificate.text, e->key.text);
+
     TRY(cli_value(text_name(given != NULL ? given : certified, "--name", err), err));
     words_copy(e->workload.keys.id, sizeof(e->workload.keys.id), given != NULL ? given : certified);
     return 0;
@@ -108,6 +116,7 @@ static int parse_pcrs(const char *text, uint32_t *ret_mask, struct err *err)
         unsigned long index = strtoul(at, &end, 10);
         if (index >= JOIN_WORKLOAD_PCR_COUNT || (*end != ',' && *end != '\0'))
             break;
+
         *ret_mask |= PCR(index);
         if (*end == '\0')
             return 0;
@@ -127,6 +136,7 @@ static int copy_pcrs(const struct tpm_quote *q, uint32_t required, struct buf *o
             return err_set(err, ERR_EVIDENCE, "the TPM returned too few PCRs");
         if ((required & PCR(i)) == 0 && bytes_is_zero(value))
             continue;
+
         if (i == 11 && !bytes_is_zero(value)) /* a unified kernel image, for which zeros mean that nothing was added */
             required |= ADDITION_PCRS;
         buf_u8(out, (uint8_t)i);
@@ -145,6 +155,7 @@ static int read_pcrs(struct enrollee *e, struct err *err)
     if (o->pcrs != NULL)
         TRY(parse_pcrs(o->pcrs, &required, err));
     const struct registers wanted = {.bank = {o->pcrs != NULL ? required : required | KERNEL_PCRS | ADDITION_PCRS}};
+
     TRY(tpm_open(o->tpm.tcti, o->tpm.ak, &tpm, err));
     int rc = tpm_quote(tpm, bind, wanted, &quote, err);
     if (rc == 0)
@@ -171,11 +182,13 @@ int enrollee_read_keys(struct enrollee *e, struct err *err)
     void *key = NULL;
     TRY(choose_name(e, err));
     TRY(read_tpm(e, err));
+
     TRY(enroll_load_or_make_key(e->key.text, &key, err));
     int rc = identity_spki(key, &e->workload.keys.spki);
     identity_key_free(key);
     if (rc != 0)
         return err_set(err, rc, "%s", err_advice_text(rc));
+
     join_workload_row(&e->workload, &e->row);
     return 0;
 }
@@ -190,6 +203,7 @@ bool enrollee_accepts_certificate(const struct enrollee *e, const struct documen
     if (identity_cert_key_hash(der, key_hash) != 0 || memcmp(key_hash, e->row.key_hash, HASH_LEN) != 0 ||
         certificate_name(der, name) != 0 || strcmp(name, e->row.id) != 0)
         return false;
+
     for (size_t i = 0; i < root->root.device_ca_count; i++) {
         const struct certificate *ca = &root->root.device_cas[i];
         if (certificate_check_device(BYTES(ca->der, ca->len), der, &ignored) == 0)

@@ -23,6 +23,7 @@ static int save_root(const struct enrollee *e, const struct document *root, stru
     (void)snprintf(name, sizeof(name), "root-%" PRIu64 "-%s.note", root->version, mark);
     *ret = path_in(e->documents.text, name);
     TRY(file_make_folder(e->documents.text, 0755, err));
+
     struct buf saved;
     const bool is_saved =
         file_read(ret->text, NOTE_MAX, &saved, NULL) == 0 && bytes_equal(buf_view(&saved), root->note);
@@ -49,6 +50,7 @@ static int check_listed(const struct enrollee *e, const struct shelf *s, struct 
     struct device listed;
     if (revoked_check_device(status, bytes_str(e->row.id), err) == ERR_REVOKED) /* such a device gets no inventory */
         return ERR_REVOKED;
+
     if (inventory != NULL) /* nor does one that it does not list */
         TRY(shelf_fresh(s, now_ms(), err));
     if (inventory == NULL || !is_named_by(status, inventory) ||
@@ -79,10 +81,12 @@ static int ask_nodes(const struct enrollee *e, const struct remote *r, struct de
     int rc = err_set(err, ERR_UNAVAILABLE, "no node answers");
     (void)depot_need_inventory(d);
     TRY(depot_offer(d, shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE)->note, "the roster", err));
+
     for (size_t i = 0; rc != 0 && rc != ERR_REVOKED && i < r->count; i++) {
         struct client_server at = {.address = ""};
         if (r->nodes[i]->err.code != 0)
             continue;
+
         words_copy(at.node, sizeof(at.node), r->nodes[i]->name);
         rc = depot_fetch_now(d, wants, sizeof(wants) / sizeof(wants[0]), &at, loop_now_ms(loop) + FETCH_MS, err);
         if (rc == 0)
@@ -107,9 +111,11 @@ int enrollee_check_enrolled(struct enrollee *e, const struct remote *r, struct e
     uv_loop_t *loop = NULL;
     words_copy(c.network, sizeof(c.network), r->network);
     memcpy(c.root_hash, root->hash, HASH_LEN);
+
     TRY(save_root(e, root, &root_file, err));
     if (loop_new(&loop) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     int rc = depot_open_workload(&c, loop, NULL, &d, err);
     if (rc == 0)
         rc = ask_nodes(e, r, d, loop, err);
@@ -201,11 +207,13 @@ int enrollee_write_config(const struct enrollee *e, const struct remote *r, stru
     char hash[2 * HASH_LEN + 1];
     struct path root_file;
     struct buf text;
+
     TRY(save_root(e, root, &root_file, err));
     if (!is_for_image && !e->options->is_guest)
         TRY(save_documents(e, r->shelf, err));
     if (!is_for_image && e->config != NULL && e->config->host != NULL)
         return 0;
+
     if (e->config != NULL) {
         TRY(config_edit_read(e->config_path.text, &text, err));
     } else {
@@ -215,11 +223,13 @@ int enrollee_write_config(const struct enrollee *e, const struct remote *r, stru
                    "enfilade: client/v1\nnetwork: %s\n",
                    r->network);
     }
+
     if (is_for_image)
         set_host(e, &text);
     else if (!e->options->is_guest)
         set_device(e, &text);
     set_attester(e, &text);
+
     hex_encode(BYTES_OF(root->hash), hash);
     config_edit_set(&text, "root", "\"%s\"", path_from(e->directory.text, &root_file));
     config_edit_set(&text, "root_hash", "%s", hash);
