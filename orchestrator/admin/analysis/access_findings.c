@@ -129,7 +129,11 @@ static void try_size(const struct search *s, size_t size, struct access_groups *
             group.persons[i] = s->persons[chosen[i]];
         const struct access_way *way =
             access_ways_find(&(struct access_question){s->access, s->envelope, &group}, s->effect);
-        if (way == NULL || found->total++ >= ACCESS_GROUPS_MAX)
+        if (way == NULL)
+            continue;
+
+        found->total++;
+        if (found->total > ACCESS_GROUPS_MAX)
             continue;
         found->at[found->count].group = group;
         found->at[found->count++].way = way;

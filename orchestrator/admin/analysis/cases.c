@@ -200,7 +200,9 @@ static int read_case_device(struct reading *g, struct hypothetical *to)
     to->has_ca = ca == NULL || ca[0] != '\0';
     if (!to->has_ca && to->device.id[0] != '\0')
         return read_fail(&g->r, ERR_FORMAT, "ca", "an enrolled workload has a CA; for a guest write device: \"\" too");
-    return ca != NULL && to->has_ca ? read_hex(&g->r, "ca", ca, to->ca, HASH_LEN) : 0;
+    if (ca != NULL && to->has_ca)
+        TRY(read_hex(&g->r, "ca", ca, to->ca, HASH_LEN));
+    return 0;
 }
 
 static int read_pieces(struct reading *g, struct hypothetical *to)
@@ -279,7 +281,9 @@ static int read_templates(struct reading *g, struct test_case *c)
         return read_fail(&g->r, ERR_FORMAT, "class", "the policy does not define this name");
     c->templates = t != NULL ? 1u << (t - p->templates) : (1u << p->template_count) - 1;
     c->templates &= class != NULL ? class->templates : ~0u;
-    return c->templates != 0 ? 0 : read_fail(&g->r, ERR_FORMAT, "class", "this class may not use that template");
+    if (c->templates == 0)
+        return read_fail(&g->r, ERR_FORMAT, "class", "this class may not use that template");
+    return 0;
 }
 
 static int read_expected(struct reading *g, struct test_case *c)
@@ -298,7 +302,8 @@ static int read_expected(struct reading *g, struct test_case *c)
     if (!has_stage)
         return read_fail(&g->r, ERR_FORMAT, "stage", "the policy does not define this name");
     for (size_t i = 0; own->reason != NULL && i < sizeof(reasons) / sizeof(reasons[0]); i++)
-        c->reason = strcmp(own->reason, err_name(reasons[i])) == 0 ? reasons[i] : c->reason;
+        if (strcmp(own->reason, err_name(reasons[i])) == 0)
+            c->reason = reasons[i];
     if (own->reason != NULL && c->reason == 0)
         return read_fail(&g->r, ERR_FORMAT, "reason", "must be one of device, network, time, evidence, approvals");
     return read_templates(g, c);

@@ -1,5 +1,6 @@
 /* diff: prepares two versions of a policy for diff_rules and diff_envelopes. */
 #include "orchestrator/admin/analysis/diff.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/analysis/diff_inside.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/base/time_zones.h"
@@ -9,14 +10,14 @@ static int as_renewed(const struct document *was, const char *path, const struct
                       struct err *err)
 {
     struct span when = time_zones_span(now);
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, DOCUMENT_MAX);
     buf_put(&text, was->text);
-    int rc = buf_ok(&text) ? time_zones_write(&text, path, &when, err) : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0)
-        rc = document_parse(buf_view(&text), path, ret, err);
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    TRY(time_zones_write(&text, path, &when, err));
+    return document_parse(buf_view(&text), path, ret, err);
 }
 
 int diff_each(const struct document *was, const struct document *now, diff_visit visit, void *arg, struct err *err)
@@ -58,13 +59,11 @@ static int compare(struct diff *d, struct policy_context *s, const char *old_pat
 
 int diff_files(struct diff *d, struct policy_context *s, const char *old_path, const char *new_path, struct err *err)
 {
-    struct buf file;
     TRY(policy_context_read_policy(s, old_path, NULL, &d->was, err));
-    int rc = policy_context_read_policy(s, new_path, &file, &d->now, err);
-    if (rc == 0)
-        rc = compare(d, s, old_path, new_path, buf_view(&file), err);
-    buf_done(&file);
-    return rc;
+
+    CLEANUP(buf_done) struct buf file = {0};
+    TRY(policy_context_read_policy(s, new_path, &file, &d->now, err));
+    return compare(d, s, old_path, new_path, buf_view(&file), err);
 }
 
 void diff_done(struct diff *d)

@@ -51,9 +51,10 @@ static int check_sharing(const struct policy_context *s, const struct envelope_s
         return err_set(why, ERR_CHAIN, "it is sealed for other %s", t == NULL ? "templates" : "stages");
     for (size_t i = 0; i < t->stage_count; i++)
         TRY(check_stage(s, &t->stages[i], &sharing->stages[i], why));
-    return s->roster != NULL && !lint_can_walk(s, t, sharing)
-               ? err_set(why, ERR_CHAIN, "no choice of its members is as diverse as the policy requires")
-               : 0;
+
+    if (s->roster != NULL && !lint_can_walk(s, t, sharing))
+        return err_set(why, ERR_CHAIN, "no choice of its members is as diverse as the policy requires");
+    return 0;
 }
 
 static void report_envelope(const struct policy_context *s, const struct envelope_group *kind, struct bytes file,

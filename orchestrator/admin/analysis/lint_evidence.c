@@ -71,8 +71,12 @@ static int count_chip(void *chips, const struct device *d)
 {
     struct chips *c = chips;
     c->untied += d->chip_id_len == 0;
-    if (d->chip_id_len > 0 && !chip_is_possible(d->chip_id_len) && c->impossible++ < 3)
+    if (d->chip_id_len == 0 || chip_is_possible(d->chip_id_len))
+        return 0;
+
+    if (c->impossible < 3)
         description_add(&c->names, ", ", "%s", d->id);
+    c->impossible++;
     return 0;
 }
 

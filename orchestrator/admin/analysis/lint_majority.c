@@ -54,8 +54,11 @@ bool lint_majority_committees(const struct roster *all, struct diagnostics *r)
     size_t count = 0;
     for (const struct roster_node *n = all->nodes; n < all->nodes + all->count; n++) {
         const char *region = (n->roles & NODE_HSM) != 0 ? find_vital_region(all, n) : NULL;
-        if (region != NULL && count++ < 3)
+        if (region == NULL)
+            continue;
+        if (count < 3)
             description_add(&which, ", ", "%s without %s", n->name, region);
+        count++;
     }
     if (count > 0)
         diagnostics_warn(r, TOPIC_FAILURE, "committee", "",

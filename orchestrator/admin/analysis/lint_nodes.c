@@ -84,7 +84,8 @@ static bool fill_stage(const struct question *q, size_t index, const struct enve
     for (size_t i = 0; i < all->count && count < NODES_MAX; i++) {
         const struct roster_node *n = &all->nodes[(i + index * all->count / q->template->stage_count) % all->count];
         bool is_admitted = (sealed != NULL && q->is_alone) || rules_filters(stage, n, NULL) == 0;
-        if ((n->roles & NODE_HSM) != 0 && is_admitted && is_available(q, n) && (sealed == NULL || is_member(sealed, n)))
+        bool may_serve = (n->roles & NODE_HSM) != 0 && is_admitted && is_available(q, n);
+        if (may_serve && (sealed == NULL || is_member(sealed, n)))
             some[count++] = n;
     }
     take_varied(some, count, to);
@@ -151,7 +152,9 @@ static enum answer has_lineup(const struct question *q, const struct envelope_sh
     if (available < needed)
         return ANSWER_NO;
     int rc = member_set_find(&pool, offers, &none, &found, NULL);
-    return rc == 0 ? ANSWER_YES : rc == ERR_UNAVAILABLE && is_whole ? ANSWER_NO : ANSWER_UNKNOWN;
+    if (rc == 0)
+        return ANSWER_YES;
+    return rc == ERR_UNAVAILABLE && is_whole ? ANSWER_NO : ANSWER_UNKNOWN;
 }
 
 bool lint_can_walk(const struct policy_context *s, const struct policy_template *t,
@@ -260,12 +263,12 @@ static void report_template(const struct policy_context *s, const struct policy_
     bool has_alone = false, has_failure = false;
     struct visit_stats now = evaluate(&q);
     bool is_blocked = now.count[ANSWER_NO] > 0 || !can_confirm(&q, audit_of(t));
-    if (is_blocked)
-        diagnostics_warn(r, TOPIC_FAILURE, "shut", "", "even with no node lost there are too few %s%s",
-                         now.count[ANSWER_NO] > 0 ? "members for " : "mirrors to confirm an entry",
-                         now.count[ANSWER_NO] == 0 ? ""
-                         : now.is_sealed           ? now.which[ANSWER_NO].text
-                                                   : "any secret");
+    if (now.count[ANSWER_NO] > 0)
+        diagnostics_warn(r, TOPIC_FAILURE, "shut", "", "even with no node lost there are too few members for %s",
+                         now.is_sealed ? now.which[ANSWER_NO].text : "any secret");
+    else if (is_blocked)
+        diagnostics_warn(r, TOPIC_FAILURE, "shut", "",
+                         "even with no node lost there are too few mirrors to confirm an entry");
     for (unsigned by = 0; by <= BY_NAME; by++) {
         for (size_t i = 0; i < s->roster->count; i++) {
             bool is_tight = false;

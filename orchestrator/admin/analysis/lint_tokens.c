@@ -49,10 +49,10 @@ static bool restricts_pod_or_node(const struct reference *want)
 
 static void report_missing_claims(const struct reference *want, struct diagnostics *r)
 {
-    if (lists_issuer(want, CONFIDENTIAL_SPACE) &&
-        (!restricts(want, LIST_OF("swname")) || !restricts(want, LIST_OF("dbgstat")) ||
-         !(restricts(want, LIST_OF("submods", "container", "image_digest")) ||
-           restricts(want, LIST_OF("submods", "container", "image_signatures", "key_id")))))
+    bool restricts_image = restricts(want, LIST_OF("submods", "container", "image_digest")) ||
+                           restricts(want, LIST_OF("submods", "container", "image_signatures", "key_id"));
+    bool restricts_vm = restricts(want, LIST_OF("swname")) && restricts(want, LIST_OF("dbgstat"));
+    if (lists_issuer(want, CONFIDENTIAL_SPACE) && !(restricts_vm && restricts_image))
         diagnostics_warn(r, TOPIC_FACTORS, "token-claims", "confidential-space",
                          "any container or debug VM in the project passes: add `claims` for swname, dbgstat and the "
                          "container's image_digest");

@@ -3,6 +3,7 @@
 #include "orchestrator/admin/analysis/members.h"
 #include "common/admission/post_quantum.h"
 #include "common/admission/rules.h"
+#include "common/base/minmax.h"
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/base/words.h"
 #include <stdio.h>
@@ -166,8 +167,10 @@ static bool try_add(struct search *s, size_t stage, const struct candidate *c)
 {
     const struct policy_stage *rules = &s->template->stages[stage];
     size_t count = s->count[stage];
-    if (count == SLOT_MAX || (count < rules->need && !c->is_up && !s->ignores_outages) || !admits(s, stage, c) ||
-        !fits_with_others(s, stage, c->node))
+    bool needs_up = count < rules->need && !s->ignores_outages;
+    if (count == SLOT_MAX || (needs_up && !c->is_up))
+        return false;
+    if (!admits(s, stage, c) || !fits_with_others(s, stage, c->node))
         return false;
     s->chosen[stage][count] = c->node;
     if (rules_diverse(rules, s->chosen[stage], count + 1, rules->need, NULL) != 0)
@@ -235,22 +238,17 @@ static bool fill_from(struct search *s, size_t position) /* NOLINT(misc-no-recur
     return false;
 }
 
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* If any members survive a loss, some 2 * need of them do, so larger stages are not tried. */
 static bool search_with(struct search *s, unsigned spread, size_t spares)
 {
     size_t total = 0;
     for (size_t i = 0; i < s->template->stage_count; i++) {
-        const size_t need = s->template->stages[i].need, limit = smaller(s->admitted[i], SLOT_MAX);
+        const size_t need = s->template->stages[i].need, limit = min_size(s->admitted[i], SLOT_MAX);
         if (limit < need)
             return false;
-        s->least[i] = s->most[i] = smaller(need + spares, limit);
+        s->least[i] = s->most[i] = min_size(need + spares, limit);
         if ((spread & s->can_spread[i]) != 0 && need > spares)
-            s->most[i] = smaller(2 * need, limit);
+            s->most[i] = min_size(2 * need, limit);
         s->count[i] = 0;
         total += s->least[i];
     }

@@ -1,5 +1,6 @@
 /* policy_context: reads policies and drafts; collects roster, root, inventory, status and envelopes. */
 #include "orchestrator/admin/analysis/policy_context.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
@@ -40,14 +41,15 @@ static int add_placeholder_keys(struct filling *d, const char *text, const char 
         const char *name = at + strlen(begin);
         struct bytes whole = BYTES(at + 1, strcspn(at + 1, "@\n"));
         struct note_key key = {.name = ""};
-        struct buf vkey;
         (void)snprintf(key.name, sizeof(name_text), "%.*s", (int)strcspn(name, "@\n"), name);
         sha256(whole, key.public);
+
+        CLEANUP(buf_done) struct buf vkey;
         buf_init(&vkey, 1024);
         note_key_text(&key, &vkey);
-        int rc = buf_ok(&vkey) ? add_value(d, whole, buf_view(&vkey), err) : err_set(err, ERR_NOMEM, "out of memory");
-        buf_done(&vkey);
-        TRY(rc);
+        if (!buf_ok(&vkey))
+            return err_set(err, ERR_NOMEM, "out of memory");
+        TRY(add_value(d, whole, buf_view(&vkey), err));
     }
     return 0;
 }
@@ -133,16 +135,20 @@ static int parse(struct policy_context *s, struct bytes file, const char *path, 
     struct policy_draft draft;
     char said[USER_TEXT_NOTICE_MAX];
     s->has_assumed_version = policy_draft_read(file, path, &draft, &(struct err){.code = 0}) == 0 && !draft.is_complete;
-    int rc = s->has_assumed_version ? policy_draft_document(&draft, path, s->last_version + 1, s->now_ms, ret, err)
-                                    : precheck_read(file, path, ret_text, said, ret, err);
+    int rc;
+    if (s->has_assumed_version)
+        rc = policy_draft_document(&draft, path, s->last_version + 1, s->now_ms, ret, err);
+    else
+        rc = precheck_read(file, path, ret_text, said, ret, err);
     policy_draft_done(&draft);
-    if (rc == 0 && s->has_assumed_version) {
+    TRY(rc);
+
+    if (s->has_assumed_version) {
         buf_init(ret_text, DOCUMENT_MAX);
         buf_put(ret_text, (*ret)->text);
     }
-    if (rc == 0)
-        s->last_version = (*ret)->version;
-    return rc;
+    s->last_version = (*ret)->version;
+    return 0;
 }
 
 int policy_context_read_policy(struct policy_context *s, const char *path, struct buf *ret_file, struct document **ret,
@@ -152,7 +158,12 @@ int policy_context_read_policy(struct policy_context *s, const char *path, struc
     struct document *d = NULL;
     if (s->now_ms == 0)
         s->now_ms = cli_now_s_ms();
-    int rc = is_policy_name(path) ? read_in_force(s, path, &file, err) : file_read(path, NOTE_MAX, &file, err);
+
+    int rc;
+    if (is_policy_name(path))
+        rc = read_in_force(s, path, &file, err);
+    else
+        rc = file_read(path, NOTE_MAX, &file, err);
     if (rc == 0 && fill_draft(s, &file, err) != 0)
         rc = err_wrap(err, err->code, "%s", path);
     if (rc == 0)
@@ -282,22 +293,26 @@ static int add_documents(struct policy_context *s, struct err *err)
 {
     const struct loader_source source = {
         .mode = LOADER_UNVERIFIED, .paths = s->documents.at, .path_count = s->documents.count};
-    struct loader named;
-    int rc = loader_open(&source, &named, err);
-    for (size_t i = 0; rc == 0 && i < s->documents.count; i++)
-        rc = envelope_index_add_path(&s->envelopes, s->documents.at[i], err);
-    for (size_t i = 0; rc == 0 && i < named.files.count; i++)
-        rc = add_file(s, named.files.at[i], err);
-    loader_close(&named);
-    return rc;
+    CLEANUP(loader_close) struct loader named = {0};
+    TRY(loader_open(&source, &named, err));
+
+    for (size_t i = 0; i < s->documents.count; i++)
+        TRY(envelope_index_add_path(&s->envelopes, s->documents.at[i], err));
+    for (size_t i = 0; i < named.files.count; i++)
+        TRY(add_file(s, named.files.at[i], err));
+    return 0;
 }
 
 static int add_spec(struct policy_context *s, struct err *err)
 {
     struct spec *spec = calloc(1, sizeof(*spec));
     s->planned.nodes = calloc(SPEC_NODES_MAX, sizeof(*s->planned.nodes));
-    int rc = spec != NULL && s->planned.nodes != NULL ? spec_load(s->spec, spec, err)
-                                                      : err_set(err, ERR_NOMEM, "out of memory");
+    int rc;
+    if (spec == NULL || s->planned.nodes == NULL)
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    else
+        rc = spec_load(s->spec, spec, err);
+
     for (size_t i = 0; rc == 0 && i < spec->node_count; i++) {
         const struct spec_node *from = &spec->nodes[i];
         struct roster_node *n = &s->planned.nodes[s->planned.count++];
@@ -326,9 +341,12 @@ int policy_context_load(struct policy_context *s, const struct document *policy,
         (void)!add_config(s, &(struct err){.code = 0});
     TRY(add_documents(s, err));
     TRY(envelope_index_each(&s->envelopes, NULL, NULL, keep_envelope, s, err));
-    if (s->spec != NULL)
+    if (s->spec != NULL) {
         TRY(add_spec(s, err));
-    s->roster = s->spec != NULL ? &s->planned : s->roster_document != NULL ? &s->roster_document->roster : NULL;
+        s->roster = &s->planned;
+    } else {
+        s->roster = s->roster_document != NULL ? &s->roster_document->roster : NULL;
+    }
     return 0;
 }
 

@@ -42,7 +42,8 @@ static int read_text(struct bytes text, struct policy_draft *d, struct err *err)
     if (rc == 0)
         rc = read_head(buf_view(&whole.text), policy_end_is_marked(text), d, err);
     draft_done(&whole);
-    return rc == 0 ? policy_body_convert(text, &d->body, err) : rc;
+    TRY(rc);
+    return policy_body_convert(text, &d->body, err);
 }
 
 int policy_draft_read(struct bytes file, const char *source, struct policy_draft *ret, struct err *err)
@@ -125,7 +126,9 @@ int policy_draft_document(const struct policy_draft *d, const char *source, uint
         *ret = policy;
     else
         document_unref(policy);
-    return rc == ERR_FORMAT ? err->code = ERR_CONFIG : rc;
+    if (rc == ERR_FORMAT)
+        rc = err->code = ERR_CONFIG;
+    return rc;
 }
 
 void policy_draft_write(const struct document *policy, struct buf *out)
