@@ -37,6 +37,7 @@ static enum name_use use_of(const struct access_network *n, const struct device_
         return NAME_TAKES_TPM;
     if (revoked_check_device(n->status, bytes_str(p->head), NULL) == ERR_REVOKED)
         return NAME_FIXED;
+
     if (n->inventory == NULL || !devices_in_index(n->inventory, &n->ids, p->head, &d))
         return NAME_TAKES_TPM;
     if (!bytes_is_zero(BYTES_OF(d.ak_hash)))
@@ -104,10 +105,12 @@ static bool can_show(const struct access *a, const struct access_powers *h, cons
         return has_enrolled_tpm;
     if (want->known->is_enrolled)
         return !gives_rule(want, RULE_TEXT, "gce_project");
+
     if (h->has_issuer && want->known->subject == OF_CALLER)
         return true;
     if (issuer != NULL && access_count_signers(a, h->group, issuer->signers, issuer->count) >= issuer->threshold)
         return true;
+
     return want->known->subject == OF_ACCESSORY || reference_allows(want, &caveat_debug) ||
            (h->has_verifier && gives_rule(want, RULE_KEYS, NULL));
 }

@@ -32,6 +32,7 @@ static void add(struct access_findings *f, const char *who, const struct access_
         f->has_more = true;
         return;
     }
+
     if (known == NULL)
         f->at[f->count++] = added;
     f->at[index].policy_count += strcmp(f->at[index].last_policy, policy) != 0;
@@ -56,6 +57,7 @@ void access_findings_add(struct access_findings *f, const struct access *a, cons
     const struct access_way *unnamed = access_ways_find(&q, ACCESS_READS);
     if (unnamed != NULL)
         add(f, unnamed->holder, unnamed, a->policy->name);
+
     group.count = 1;
     for (size_t i = 0; i < a->people.count; i++) {
         group.persons[0] = i;
@@ -90,6 +92,7 @@ static bool matters(const struct access *a, const struct envelope *envelope, siz
     for (size_t i = person; i < a->people.count; i++)
         if (a->people.at[i].person == person && a->people.at[i].key != NULL)
             return true;
+
     for (size_t i = 0; i < envelope->recovery.count; i++)
         if (access_group_has_name(&alone, envelope->recovery.shares[i].name))
             return true;
@@ -104,6 +107,7 @@ static bool advance(size_t *chosen, size_t size, size_t count)
         i--;
     if (i == 0)
         return false;
+
     chosen[i - 1]++;
     for (; i < size; i++)
         chosen[i] = chosen[i - 1] + 1;
@@ -124,6 +128,7 @@ static void try_size(const struct search *s, size_t size, struct access_groups *
     size_t chosen[ACCESS_GROUP_MAX] = {0};
     for (size_t i = 0; i < size; i++)
         chosen[i] = i;
+
     do {
         for (size_t i = 0; i < size; i++)
             group.persons[i] = s->persons[chosen[i]];
@@ -148,6 +153,7 @@ void access_findings_smallest(const struct access *a, const struct envelope *env
     for (size_t i = 0; i < a->people.count; i++)
         if (a->people.at[i].person == i && matters(a, envelope, i))
             s.persons[s.count++] = (uint16_t)i;
+
     *ret = (struct access_groups){.count = 0};
     for (size_t size = 1; ret->total == 0 && size <= s.count && size <= ACCESS_GROUP_MAX; size++) {
         combinations = combinations * (s.count - size + 1) / size;

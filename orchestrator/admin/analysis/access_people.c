@@ -31,6 +31,7 @@ static void add(struct access_people *p, const char *name, const uint8_t *key)
         p->is_full = true;
         return;
     }
+
     const size_t added = p->count++;
     p->at[added] = (struct access_entry){name, key, added};
     for (size_t i = 0; i < added; i++)
@@ -57,6 +58,7 @@ static void add_signers(struct access_people *p, const struct policy_stage *stag
             const struct vouched_terms *t = leaves[i]->terms;
             add_keys(p, t->signers, t->signer_count);
         }
+
         if (evidence_of(leaves[i]) == NULL)
             continue;
         const struct reference *want = leaves[i]->terms;
@@ -73,6 +75,7 @@ static void add_policy(struct access_people *p, const struct policy *policy)
     for (size_t i = 0; i < policy->approver_set_count; i++)
         for (size_t k = 0; k < policy->approver_sets[i].count; k++)
             add_keys(p, &policy->approver_sets[i].people[k].key, 1);
+
     for (size_t i = 0; i < policy->stage_count; i++)
         add_signers(p, &policy->stages[i]);
     for (size_t i = 0; i < policy->recovery.count; i++)
@@ -92,9 +95,11 @@ int access_people_open(const struct document *root, const struct roster *roster,
                        struct access_people *ret, struct err *err)
 {
     *ret = (struct access_people){.network = root != NULL ? root->network : policy->network};
+
     ret->at = calloc(ACCESS_ENTRIES_MAX, sizeof(*ret->at));
     if (ret->at == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (enum role role = 0; root != NULL && role < ROLE_COUNT; role++)
         if (role != ROLE_STATUS)
             add_keys(ret, root->root.role[role].keys, root->root.role[role].count);
@@ -103,6 +108,7 @@ int access_people_open(const struct document *root, const struct roster *roster,
         add(ret, roster->nodes[i].operator_, NULL);
     for (size_t i = 0; root != NULL && i < root->root.role[ROLE_STATUS].count; i++)
         add_status_key(ret, roster, &root->root.role[ROLE_STATUS].keys[i]);
+
     if (ret->is_full)
         return err_set(err, ERR_FULL, "policy %s concerns more than %u keys", policy->name, ACCESS_ENTRIES_MAX);
     return 0;

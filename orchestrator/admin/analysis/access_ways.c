@@ -168,6 +168,7 @@ static bool opens_sharing(const struct access_question *q, const struct envelope
                                          .has_inventory = has_role(q, ROLE_INVENTORY),
                                          .has_root = has_role(q, ROLE_ROOT),
                                          .group = q->group};
+
     bool uses_shares = false;
     for (size_t i = 0; i < sharing->stage_count; i++) {
         if (count_shares(q, &sharing->stages[i]).own >= sharing->stages[i].need)
@@ -192,6 +193,7 @@ static bool by_recovery(const struct access_question *q)
     unsigned count = 0;
     if (q->envelope != NULL)
         return q->envelope->recovery.count > 0 && count_recovery_shares(q) >= q->envelope->recovery.need;
+
     for (size_t i = 0; i < all->count; i++)
         count += access_group_has_name(q->group, all->keys[i].name);
     return all->count > 0 && count >= all->need;
@@ -220,6 +222,7 @@ static bool by_erasing(const struct access_question *q)
     bool opens = false;
     if (e == NULL || (e->recovery.count > 0 && e->recovery.count - count_recovery_shares(q) >= e->recovery.need))
         return false;
+
     for (const struct envelope_sharing *s = e->sharings; s < e->sharings + e->sharing_count; s++) {
         bool opens_now = true, opens_afterwards = true;
         for (const struct envelope_stage *stage = s->stages; stage < s->stages + s->stage_count; stage++) {
@@ -227,6 +230,7 @@ static bool by_erasing(const struct access_question *q)
             opens_now &= count.own + count.others >= stage->need;
             opens_afterwards &= count.others >= stage->need;
         }
+
         if (opens_afterwards)
             return false;
         opens |= opens_now;

@@ -24,6 +24,7 @@ static void compare(void *arg, const struct reference *other)
     struct search *s = arg;
     if (build_terms_exceed(s->terms, other->builds) != NULL)
         return;
+
     s->is_covered = true;
     if (s->first_equal == NULL && build_terms_exceed(other->builds, s->terms) == NULL)
         s->first_equal = other->builds;
@@ -62,6 +63,7 @@ static void lint_signers(const struct findings *f, const struct build_terms *t)
     describe_signers(t, &text);
     (t->threshold > 1 ? diagnostics_note : diagnostics_warn)(f->r, TOPIC_ALONE, "build-signers", t->name, "%s",
                                                              text.text);
+
     for (size_t i = 0; f->status != NULL && i < t->signer_count; i++)
         if (status_revokes(f->status, REVOKED_APPROVER, BYTES_OF(t->signers[i].public)))
             diagnostics_warn(f->r, TOPIC_FACTORS, "revoked", t->signers[i].name,
@@ -82,10 +84,12 @@ static void lint_factor(void *arg, const struct reference *want)
     const struct build_terms *t = want->builds;
     if (look_up(f->policy, t).first_equal != t)
         return;
+
     if (t->signer_count > 0)
         lint_signers(f, t);
     if (t->pcr11_key_count == 0)
         return;
+
     diagnostics_warn(f->r, TOPIC_ALONE, "pcr11-keys", "", "%s", pcr11_words);
     if (!reads_loader(want))
         diagnostics_note(f->r, TOPIC_FACTORS, "pcr11-secure-boot", "",
@@ -105,6 +109,7 @@ static void diff_factor(void *arg, const struct reference *want)
     struct description text = {""};
     if (look_up(f->policy, t).first_equal != t || look_up(f->was, t).is_covered)
         return;
+
     if (t->signer_count > 0) {
         describe_signers(t, &text);
         diagnostics_note(f->r, TOPIC_CHANGED, "build-signers", t->name, "%s", text.text);

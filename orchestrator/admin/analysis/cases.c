@@ -135,9 +135,11 @@ static bool weekday_parse(const char *text, struct time_terms *ret)
         ret->days |= (unsigned)(strncasecmp(text, days[i], 4) == 0) << i;
     if (ret->days == 0 || strspn(text + 4, "0123456789") != 2 || text[6] != ':' || strspn(text + 7, "0123456789") != 2)
         return false;
+
     unsigned long hour = strtoul(text + 4, NULL, 10), minute = strtoul(text + 7, NULL, 10);
     ret->from_minute = (unsigned)(hour * 60 + minute);
     ret->to_minute = ret->from_minute + 1;
+
     if (hour > 23 || minute > 59 || (text[9] != '\0' && (text[9] != ' ' || !zone_name_ok(text + 10))))
         return false;
     if (text[9] != '\0' && strcmp(text + 10, "UTC") != 0)
@@ -155,6 +157,7 @@ static int read_weekday(struct reading *g, const char *text, uint64_t *ret_ms)
         return read_fail(&g->r, ERR_FORMAT, "time", "must be like \"tue 09:30 Europe/Berlin\" or 2027-03-28T01:00:00Z");
     if (t.zone_name[0] != '\0' && time_zones_table(t.zone_name, when, &table, &why) != 0)
         return read_fail(&g->r, ERR_FORMAT, "time", "%.200s", why.text);
+
     t.zone = t.zone_name[0] != '\0' ? &table.zone : NULL;
     for (*ret_ms = g->policy->issued_ms; *ret_ms < when.until_ms; *ret_ms = time_next_edge(&t, *ret_ms))
         if (time_holds(&t, *ret_ms))
@@ -168,6 +171,7 @@ static int read_case_time(struct reading *g, struct hypothetical *to)
     struct span when = time_zones_span(g->policy);
     if (text == NULL)
         return find_leaf(&g->policy->policy, is_time) != NULL ? missing(g, "time") : 0;
+
     if (clock_parse(text, &to->at_ms) != 0)
         return read_weekday(g, text, &to->at_ms);
     if ((to->at_ms < when.from_ms || to->at_ms >= when.until_ms) && find_leaf(&g->policy->policy, is_zoned) != NULL)
@@ -192,10 +196,12 @@ static int read_case_device(struct reading *g, struct hypothetical *to)
     const char *id = source_of(g, g->own->device != NULL)->device;
     if (id != NULL && id[0] != '\0')
         TRY(read_name(&g->r, "device", id, to->device.id));
+
     const char *spiffe_id = source_of(g, g->own->spiffe_id != NULL)->spiffe_id;
     if (spiffe_id != NULL && spiffe_id[0] != '\0' && spiffe_id_of(spiffe_id) == NULL)
         return read_fail(&g->r, ERR_FORMAT, "spiffe_id", "must be like spiffe://example.org/web");
     (void)snprintf(to->spiffe_id, sizeof(to->spiffe_id), "%s", spiffe_id != NULL ? spiffe_id : "");
+
     const char *ca = source_of(g, g->own->ca != NULL)->ca;
     to->has_ca = ca == NULL || ca[0] != '\0';
     if (!to->has_ca && to->device.id[0] != '\0')
@@ -210,6 +216,7 @@ static int read_pieces(struct reading *g, struct hypothetical *to)
     const struct raw_case *from = source_of(g, g->usual->shows_count == 0 || has_list(g, "shows", g->own->shows_count));
     char place[sizeof(g->r.at)];
     memcpy(place, g->r.at, sizeof(place));
+
     for (size_t i = 0; i < from->shows_count; i++) {
         struct reference piece = {.known = NULL};
         reader_at(&g->r, "%s.shows[%zu]", place, i);
@@ -237,6 +244,7 @@ static int read_approvers(struct reading *g, struct hypothetical *to)
             for (size_t j = 0; j < set->count && to->approver_count < HYPOTHETICAL_APPROVERS_MAX; j++)
                 if (strcmp(set->people[j].key.name, from->approvers[i]) == 0)
                     to->approvers[to->approver_count++] = &set->people[j];
+
         if (to->approver_count == before)
             return read_fail(&g->r, ERR_FORMAT, "approvers", "the policy has no approver '%.64s'", from->approvers[i]);
     }
@@ -279,6 +287,7 @@ static int read_templates(struct reading *g, struct test_case *c)
         return read_fail(&g->r, ERR_FORMAT, "template", "the policy does not define this name");
     if (g->own->class != NULL && class == NULL)
         return read_fail(&g->r, ERR_FORMAT, "class", "the policy does not define this name");
+
     c->templates = t != NULL ? 1u << (t - p->templates) : (1u << p->template_count) - 1;
     c->templates &= class != NULL ? class->templates : ~0u;
     if (c->templates == 0)
@@ -295,12 +304,15 @@ static int read_expected(struct reading *g, struct test_case *c)
     c->name = own->name;
     c->stage = own->stage;
     c->is_released = own->expect == EXPECT_RELEASED;
+
     if (c->is_released && (own->stage != NULL || own->reason != NULL))
         return read_fail(&g->r, ERR_FORMAT, "expect", "stage and reason are only valid with refused");
+
     for (size_t i = 0; !has_stage && i < p->stage_count; i++)
         has_stage = strcmp(p->stages[i].name, own->stage) == 0;
     if (!has_stage)
         return read_fail(&g->r, ERR_FORMAT, "stage", "the policy does not define this name");
+
     for (size_t i = 0; own->reason != NULL && i < sizeof(reasons) / sizeof(reasons[0]); i++)
         if (strcmp(own->reason, err_name(reasons[i])) == 0)
             c->reason = reasons[i];
@@ -324,6 +336,7 @@ static int read_cases(struct reading *g, const struct raw_file *raw, cases_visit
 {
     if (strcmp(raw->enfilade, "cases/v1") != 0)
         return read_fail(&g->r, ERR_FORMAT, "enfilade", "must be cases/v1");
+
     g->usual = &raw->usual;
     for (; g->index < raw->cases_count; g->index++) {
         struct test_case c = {.name = NULL};
@@ -348,10 +361,12 @@ int cases_each(const char *path, const struct document *policy, cases_visit visi
         rc = yaml_load(buf_view(&file), path, &file_value, &raw, err);
     struct reading g = {.r = {.text = buf_view(&file), .source = path, .err = err, .memory = &memory},
                         .policy = policy};
+
     if (rc == 0)
         rc = read_cases(&g, raw, visit, arg);
     if (rc == ERR_FORMAT)
         rc = err->code = ERR_CONFIG;
+
     yaml_free(&file_value, raw);
     arena_done(&memory);
     buf_done(&file);

@@ -28,6 +28,7 @@ static void evaluate_stage(struct cases_run *run, const struct policy_stage *sta
         if (!leaf->met && code != 0 && v->code == 0)
             description_add(&v->why, "; ", "%s: wanted %s, got %s", leaf->name, leaf->expected, leaf->actual);
     }
+
     if (v->code == 0 && code != 0) {
         v->code = code;
         v->stage = stage;
@@ -44,6 +45,7 @@ static struct verdict evaluate_template(struct cases_run *run, const struct poli
         v.stage = t->stages;
         description_add(&v.why, "", "%s", why.text);
     }
+
     for (size_t i = 0; i < t->stage_count; i++) /* the first refusal counts */
         evaluate_stage(run, &t->stages[i], workload, &v);
     return v;
@@ -70,6 +72,7 @@ static void write_text(struct buf *out, const struct test_case *c, const struct 
         buf_printf(out, " under %s", v->template->name);
     if (v->stage != NULL)
         buf_printf(out, " at %s (%s)", v->stage->name, err_name(v->code));
+
     if (!has_passed)
         buf_printf(out, "\n     expected: %s%s%s%s%s", c->is_released ? "released" : "refused",
                    c->stage != NULL ? " at " : "", c->stage != NULL ? c->stage : "", c->reason != 0 ? " for " : "",
@@ -99,6 +102,7 @@ static void on_case(void *arg, struct test_case *c)
     bool has_reason = c->reason == 0 || c->reason == v.code;
     bool has_stage = c->stage == NULL || (v.stage != NULL && strcmp(c->stage, v.stage->name) == 0);
     bool has_passed = c->is_released == (v.code == 0) && has_reason && has_stage;
+
     run->count++;
     run->failed_count += !has_passed;
     if (run->json != NULL)
@@ -123,6 +127,7 @@ void cases_run_find_untested(const struct cases_run *run, struct diagnostics *r)
             for (size_t i = 0; i < count; i++)
                 if ((run->seen_failing[r->stage - p->stages] >> i & 1) == 0 && quota_of(leaves[i]) == NULL)
                     description_add_factor(&words, "; ", leaves[i]);
+
             if (words.text[0] != '\0')
                 diagnostics_note(r, TOPIC_UNTESTED, "untested", "", "%s", words.text);
         }

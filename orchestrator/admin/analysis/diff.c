@@ -28,14 +28,17 @@ int diff_each(const struct document *was, const struct document *now, diff_visit
     struct buf text;
     TRY(as_renewed(was, was->name, now, &renewed, err));
     diff_rules(renewed, now, &r);
+
     buf_init(&text, DIAGNOSTICS_OUTPUT_MAX);
     diagnostics_write(&r, &text);
     int rc = buf_ok(&text) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+
     /* Headings are not indented. diff_rules warns only of what is weaker or may be, and a warning starts with "  ! ".
      */
     for (struct cursor c = {buf_view(&text)}; rc == 0 && cursor_line(&c, &line) == 0;)
         if (line.len > 4 && line.p[0] == ' ')
             visit(arg, line.p[2] == '!', BYTES(line.p + 4, line.len - 4));
+
     buf_done(&text);
     diagnostics_done(&r);
     document_unref(renewed);
@@ -48,10 +51,12 @@ static int compare(struct diff *d, struct policy_context *s, const char *old_pat
     struct err why = {.code = 0};
     TRY(policy_context_load(s, d->now, err));
     TRY(as_renewed(d->was, old_path, d->now, &d->renewed, err));
+
     if (time_zones_check(d->was, old_path, &why) != 0)
         diagnostics_warn(&d->findings, TOPIC_UNKNOWN, "zones", "", "%s", why.text);
     if (precheck_document(d->now, new_path, &why) != 0)
         diagnostics_warn(&d->findings, TOPIC_SIGNING, "unsound", "", "%s", why.text);
+
     diff_rules(d->renewed, d->now, &d->findings);
     diff_envelopes(s, d->was, new_file, &d->findings);
     return 0;

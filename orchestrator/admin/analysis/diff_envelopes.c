@@ -33,6 +33,7 @@ static int check_stage(const struct policy_context *s, const struct policy_stage
     if (sealed->need < wanted->need)
         return err_set(why, ERR_CHAIN, "its stage %s needs %u, but the policy requires %u", sealed->name, sealed->need,
                        wanted->need);
+
     for (size_t i = 0; i < sealed->count; i++) {
         const struct roster_node *n = NULL;
         admitted +=
@@ -49,6 +50,7 @@ static int check_sharing(const struct policy_context *s, const struct envelope_s
     const struct policy_template *t = policy_template(&s->policy->policy, sharing->template);
     if (t == NULL || t->stage_count != sharing->stage_count)
         return err_set(why, ERR_CHAIN, "it is sealed for other %s", t == NULL ? "templates" : "stages");
+
     for (size_t i = 0; i < t->stage_count; i++)
         TRY(check_stage(s, &t->stages[i], &sharing->stages[i], why));
 
@@ -67,11 +69,13 @@ static void report_envelope(const struct policy_context *s, const struct envelop
     struct err why = {.code = 0};
     struct description who = {""};
     size_t fitting = 0;
+
     description_add(&who, "", "%s (%s)", e->secret_name[0] != '\0' ? e->secret_name : d->name, e->operation);
     if (kind->count > 1)
         description_add(&who, ", ", "and %zu more like it,", kind->count - 1);
     for (size_t i = 0; i < e->sharing_count; i++)
         fitting += check_sharing(s, &e->sharings[i], &why) == 0;
+
     if (owner == NULL ||
         !precheck_filter_allows((struct trait_filter){p->operations, p->operation_count}, e->operation)) {
         diagnostics_warn(r, TOPIC_ENVELOPES, "shut", d->name, "%s no longer opens: its %s is not listed", who.text,
@@ -82,11 +86,13 @@ static void report_envelope(const struct policy_context *s, const struct envelop
         diagnostics_warn(r, TOPIC_ENVELOPES, "shut", d->name, "%s no longer opens: %s", who.text, why.text);
         return;
     }
+
     if (fitting < e->sharing_count)
         diagnostics_warn(r, TOPIC_ENVELOPES, "reseal", d->name, "%s must be put again%s: %s", who.text,
                          fitting > 0 ? " to open under every template" : "", why.text);
     if (fitting == 0)
         return;
+
     if (memcmp(e->policy_hash, s->policy->hash, HASH_LEN) == 0 || has_signed(file, owner))
         diagnostics_note(r, TOPIC_ENVELOPES, "opens", d->name, "%s opens under the new version", who.text);
     else
@@ -100,12 +106,14 @@ void diff_envelopes(const struct policy_context *s, const struct document *was, 
     const struct policy *old = &was->policy;
     for (size_t i = 0; i < s->group_count; i++)
         report_envelope(s, &s->groups[i], file, r);
+
     if (old->post_quantum == POST_QUANTUM_UNSET && s->policy->policy.post_quantum != POST_QUANTUM_UNSET)
         lint_quantum(s, r);
     else
         lint_quantum_envelopes(s, r);
     recovery_findings_envelopes(s, r);
     policy_context_warn_unchecked(s, TOPIC_ENVELOPES, r);
+
     if (s->envelope_count > 0 || memcmp(was->hash, s->policy->hash, HASH_LEN) == 0)
         return;
     diagnostics_note(r, TOPIC_ENVELOPES, "none", "", "no envelopes are known: name their directory with --documents");

@@ -25,7 +25,7 @@ struct pass {
     bool is_forward; /* b is the new version */
 };
 
-/* b allows it, a does not. */
+/* Reports something that b allows and a does not. */
 static void allows(const struct pass *p, const char *code, const char *what, const char *name)
 {
     const char *blank = name[0] != '\0' ? " " : "";
@@ -35,7 +35,7 @@ static void allows(const struct pass *p, const char *code, const char *what, con
         diagnostics_note(p->r, TOPIC_STRICTER, code, name, "no longer allows %s%s%s", what, blank, name);
 }
 
-/* a demands it, b does not. */
+/* Reports something that a requires and b does not. */
 static void drops(const struct pass *p, const char *code, const char *what)
 {
     if (p->is_forward)
@@ -72,6 +72,7 @@ static void compare_trees(const struct pass *p, const struct factor *a, const st
         else
             diagnostics_note(p->r, TOPIC_STRICTER, "factors", "", "now refuses, for example, %s", who.text);
     }
+
     if (more == ANSWER_UNKNOWN)
         report_unknown(p, "factors",
                        "its factors could not be proven as strict as before, and no example shows that they are not");
@@ -86,6 +87,7 @@ static void compare_quota(const struct pass *p, const struct factor *old, const 
     size_t count = factors_leaves(b, leaves);
     bool has_other = false;
     struct description text = {""};
+
     for (size_t i = 0; i < count; i++) {
         const struct quota_terms *q = quota_of(leaves[i]);
         has_other |= q != NULL;
@@ -94,6 +96,7 @@ static void compare_quota(const struct pass *p, const struct factor *old, const 
             return;
         }
     }
+
     description_add_factor(&text, "", old);
     if (has_other && p->is_forward)
         diagnostics_warn(p->r, TOPIC_UNKNOWN, "quota", "", "\"%s\" is gone; the other quotas count differently",
@@ -111,6 +114,7 @@ static void compare_approvals(const struct pass *p, const struct approvals_terms
     loosens(p, b->standing_uses > a->standing_uses, "standing.uses", a->standing_uses, b->standing_uses);
     loosens(p, b->standing_lifetime_ms > a->standing_lifetime_ms, "standing.lifetime_s", a->standing_lifetime_ms / 1000,
             b->standing_lifetime_ms / 1000);
+
     if (strcmp(a->text, b->text) != 0)
         report_unknown(p, "text", "approvers will read another text");
 }
@@ -141,12 +145,14 @@ static void compare_stages(const struct pass *p, const struct policy_stage *a, c
     static const char *const least_keys[TRAIT_COUNT] = {"min_regions", "min_operators", "min_vendors"};
     const struct factor *leaves[FACTOR_LEAVES_MAX];
     size_t count = factors_leaves(&a->factors, leaves);
+
     loosens(p, b->need < a->need, "need", a->need, b->need);
     for (enum trait t = 0; t < TRAIT_COUNT; t++) {
         compare_filter(p, t, precheck_filter(a, t), precheck_filter(b, t));
         loosens(p, rules_min_distinct(b, t) < rules_min_distinct(a, t), least_keys[t], rules_min_distinct(a, t),
                 rules_min_distinct(b, t));
     }
+
     compare_audit(p, a->audit, b->audit);
     if (a->shares == SHARES_IN_TOKEN && b->shares != a->shares)
         drops(p, "shares", "shares: in_token");
@@ -154,6 +160,7 @@ static void compare_stages(const struct pass *p, const struct policy_stage *a, c
         drops(p, "hsm_keys", "hsm_keys: attested");
     if (a->order == ORDER_IN_TURN && b->order != a->order)
         drops(p, "order", "order: in_turn");
+
     compare_trees(p, &a->factors, &b->factors);
     compare_approvals(p, approvals_in(&a->factors), approvals_in(&b->factors));
     for (size_t i = 0; i < count; i++)
@@ -204,18 +211,21 @@ static void compare_templates(const struct pass *p, const struct policy_template
             note_lost_quota(p, p->r->stage);
             continue;
         }
+
         if (same < last)
             report_unknown(p, "stages", "it has moved before a stage that it used to follow");
         last = same;
         compare_stages(p, p->r->stage, same);
     }
     p->r->stage = NULL;
+
     for (enum trait t = 0; t < TRAIT_COUNT; t++) {
         struct description text = {""};
         description_add(&text, "", "a distinct %s of each member", trait_name(t));
         if ((a->distinct & ~b->distinct & 1u << t) != 0)
             drops(p, "distinct", text.text);
     }
+
     for (size_t i = 0; i < a->apart_count; i++)
         compare_apart(p, a, &a->apart[i], b);
 }
@@ -236,6 +246,7 @@ static void compare_template_lists(const struct pass *p, const struct policy *a,
             allows(p, "template", "this template", "");
         if (same == NULL)
             continue;
+
         if (same < last)
             report_unknown(p, "templates", "it now counts as stronger than a template that it used to precede");
         last = same;
@@ -254,6 +265,7 @@ static void compare_class(const struct pass *p, const struct policy *a, const st
     if (same == NULL)
         diagnostics_note(p->r, TOPIC_CHANGED, "class", class->name, "class %s is %s", class->name,
                          p->is_forward ? "new" : "gone");
+
     for (size_t i = 0; same != NULL && i < b->template_count; i++) {
         const struct policy_template *t = policy_template(a, b->templates[i].name);
         if ((class->templates >> i & 1) != 0 && (t == NULL || (same->templates >> (t - a->templates) & 1) == 0))
@@ -273,6 +285,7 @@ static void compare_hsm_roots(const struct pass *p, struct bytes a, struct bytes
         size_t j = 0;
         while (j < a.len && memcmp(a.p + j, b.p + i, HASH_LEN) != 0)
             j += HASH_LEN;
+
         hex_encode(BYTES(b.p + i, HASH_LEN), root);
         if (j == a.len)
             allows(p, "hsm_roots", "key attestations under the root", root);
@@ -287,6 +300,7 @@ static void compare_repair(const struct pass *p, const struct policy_repair *a, 
         diagnostics_note(p->r, TOPIC_CHANGED, "upgrade", "",
                          "upgrade all workloads of releases 0.1 and 0.2 first, if you have any: they cannot read a "
                          "policy that allows repair");
+
     if (!a->is_allowed || !b->is_allowed)
         return;
     if (a->operator_count > 0 && b->operator_count == 0)
@@ -310,22 +324,27 @@ static void compare_policies(const struct pass *p, const struct document *from, 
         if (j == a->owner_count)
             allows(p, "owner", "envelopes of a key named", b->owners[i].name);
     }
+
     loosens(p, b->chain_lifetime_ms > a->chain_lifetime_ms, "chain_lifetime_s", a->chain_lifetime_ms / 1000,
             b->chain_lifetime_ms / 1000);
     loosens(p, days_of(to) > days_of(from), "days-valid", days_of(from), days_of(to));
+
     if (guest_check_policy(to, NULL) == 0 && guest_check_policy(from, NULL) != 0)
         allows(p, "guests", "workloads without a device CA's certificate", "");
     if (b->quotes == QUOTES_PER_WALK && a->quotes != QUOTES_PER_WALK)
         allows(p, "quotes", "one quote for the whole walk, so that later stages accept a measurement from its start",
                "");
+
     if (a->post_quantum != POST_QUANTUM_UNSET && b->post_quantum == POST_QUANTUM_UNSET)
         drops(p, "post_quantum", "post-quantum sealing of new values, and OpenSSL 3.5 at owners, nodes and workloads");
     if (a->post_quantum == POST_QUANTUM_REQUIRED && b->post_quantum != POST_QUANTUM_REQUIRED)
         allows(p, "classical", "envelopes that were sealed classically", "");
+
     compare_repair(p, &a->repair, &b->repair);
     loosens(p, b->recovery_window_ms < a->recovery_window_ms, "recovery_window_s", a->recovery_window_ms / 1000,
             b->recovery_window_ms / 1000);
     compare_hsm_roots(p, a->hsm_roots, b->hsm_roots);
+
     compare_template_lists(p, a, b);
     for (size_t i = 0; i < b->class_count; i++)
         compare_class(p, a, b, &b->classes[i]);
@@ -336,6 +355,7 @@ static void compare_end_dates(const struct document *was, const struct document 
     char before[CLOCK_TEXT_LEN + 1], after[CLOCK_TEXT_LEN + 1];
     if (policy_end_ms(was) == policy_end_ms(now))
         return;
+
     clock_text(was->expires_ms, before);
     clock_text(now->expires_ms, after);
     if (policy_end_ms(now) == 0)
@@ -355,6 +375,7 @@ void diff_rules(const struct document *was, const struct document *now, struct d
     else if (now->version <= was->version)
         diagnostics_note(r, TOPIC_CHANGED, "version", "", "nodes accept it only with a version above %" PRIu64,
                          was->version);
+
     compare_end_dates(was, now, r);
     compare_policies(&forward, was, now);
     compare_policies(&back, now, was);

@@ -13,6 +13,7 @@ void lint_policy(const struct policy_context *s, const char *source, struct diag
         diagnostics_warn(r, TOPIC_SIGNING, "unsound", "", "%s", why.text);
     if (precheck_names(s->policy, source, s->roster, s->root != NULL ? &s->root->root : NULL, &why) != 0)
         diagnostics_warn(r, TOPIC_SIGNING, "dangling", "", "%s", why.text);
+
     if (is_sound) {
         lint_factors(s, r);
         lint_roles(s, r);

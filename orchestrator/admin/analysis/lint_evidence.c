@@ -32,6 +32,7 @@ void lint_evidence(const struct reference *want, struct diagnostics *r)
         if (reference_allows(want, *c))
             diagnostics_warn(r, TOPIC_FACTORS, "caveat", (*c)->name, "%s evidence passes although %s", want->format,
                              (*c)->words);
+
     boot_pcrs_check(want, warn, r);
     if (admits_unverified_root(want))
         diagnostics_warn(r, TOPIC_FACTORS, "no-verity", want->format,
@@ -52,6 +53,7 @@ void lint_guests(const struct policy_context *s, const struct policy_template *t
 {
     if (guest_check_policy(s->policy, NULL) != 0 || !lint_template_is_passable(t, is_met_by_other_software, NULL))
         return;
+
     const struct factor *leaves[FACTOR_LEAVES_MAX];
     size_t count = factors_leaves(&t->stages[0].factors, leaves);
     for (size_t i = 0; i < count; i++) {
@@ -111,14 +113,17 @@ void lint_chips(const struct policy_context *s, struct diagnostics *r)
     struct chips c = {.untied = 0};
     if (s->inventory == NULL || !compares_chips(&s->policy->policy))
         return;
+
     if (devices_each(s->inventory, count_chip, &c, NULL) != 0)
         diagnostics_note(r, TOPIC_FACTORS, "chips-unknown", "",
                          "a part of the inventory is missing, so its chips were not checked");
+
     if (c.untied > 0) /* the person who enrolled such a device could keep its key and use its vouchers */
         (asks_vouchers(&s->policy->policy) ? diagnostics_warn : diagnostics_note)(
             r, TOPIC_FACTORS, "no-chip", "",
             "workloads without a `chip` in the inventory: %zu. Their keys pass with another machine's evidence",
             c.untied);
+
     if (c.impossible > 0)
         diagnostics_warn(r, TOPIC_FACTORS, "impossible-chip", "",
                          "workloads whose `chip` is not valid in any evidence format: %zu (%s). It is ignored below "

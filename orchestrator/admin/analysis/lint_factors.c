@@ -48,8 +48,11 @@ static struct way easiest(const struct factor *f, struct span when)
         return (struct way){.effort = UINT_MAX};
     if (f->kind == FACTOR_LEAF)
         return (struct way){effort_of(f), {f}, 1};
+
     for (size_t i = 0; i < f->child_count; i++)
         ways[i] = easiest(&f->children[i], when);
+
+    /* Add up the children that the factor needs, beginning with the easiest. */
     for (size_t i = 0; i < f->child_count; i++) {
         size_t easier = 0;
         for (size_t j = 0; j < f->child_count; j++)
@@ -76,12 +79,14 @@ static struct cost report_easiest(const struct policy_context *s, const struct p
         struct description text = {""};
         for (size_t i = 0; i < way.count; i++)
             description_add_factor(&text, "; ", way.leaves[i]);
+
         diagnostics_note(r, TOPIC_WEAKEST, "way", "", "%u node%s for %s", r->stage->need,
                          r->stage->need == 1 ? " asks" : "s ask", text.text);
         sum.nodes += r->stage->need;
         sum.effort += way.effort;
     }
     r->stage = NULL;
+
     diagnostics_note(r, TOPIC_WEAKEST, "nodes", "",
                      "an attacker who meets none of these factors must compromise %u node%s", sum.nodes,
                      description_plural(sum.nodes));
@@ -134,11 +139,13 @@ static void report_approvers(const struct policy *p, const struct policy_templat
     bool asks = false;
     for (size_t i = 0; i < t->stage_count; i++)
         asks |= approvals_in(&t->stages[i].factors) != NULL;
+
     if (lint_template_is_passable(t, is_not_of, &approvals_factor)) {
         if (asks)
             diagnostics_note(r, TOPIC_WEAKEST, "no-approval", "", "a workload can pass without any approval");
         return;
     }
+
     for (size_t set = 0; set < p->approver_set_count; set++) {
         for (size_t i = 0; i < p->approver_sets[set].count; i++) {
             const struct note_key *who = &p->approver_sets[set].people[i].key;
@@ -160,6 +167,7 @@ static void report_gaps(const struct policy_context *s, const struct policy_temp
     if (lint_template_is_passable(t, is_not_of, &evidence_factor))
         diagnostics_warn(r, TOPIC_WEAKEST, "no-evidence", "",
                          "a workload can pass without evidence: no stage checks which software uses its key");
+
     if (guest_check_policy(s->policy, NULL) == 0)
         diagnostics_note(r, TOPIC_WEAKEST, "guests", "",
                          "workloads that are not enrolled are admitted on their evidence alone");
@@ -167,6 +175,7 @@ static void report_gaps(const struct policy_context *s, const struct policy_temp
         diagnostics_warn(
             r, TOPIC_WEAKEST, "not-enrolled", "",
             "a workload that is not in the inventory can pass with a device CA's certificate, and cannot be revoked");
+
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
         is_confirmed |= r->stage->audit != AUDIT_LOCAL;
         if (lint_stage_is_passable(r->stage, is_met_by_anyone, NULL))
@@ -174,6 +183,7 @@ static void report_gaps(const struct policy_context *s, const struct policy_temp
                              "a caller can pass it without proving its identity or its software");
     }
     r->stage = NULL;
+
     if (!is_confirmed)
         diagnostics_warn(
             r, TOPIC_FACTORS, "unconfirmed", "",
@@ -232,6 +242,7 @@ static void report_tree(const struct policy_context *s, const struct factor *f, 
                          draft_line(s->policy, path));
         return;
     }
+
     for (size_t i = 0; i < f->child_count; i++)
         report_tree(s, &f->children[i], r);
     if (evidence_of(f) != NULL)
@@ -247,6 +258,7 @@ static void report_approver(const struct policy_context *s, const struct approve
     if (s->status != NULL && status_revokes(s->status, REVOKED_APPROVER, BYTES_OF(who->key.public)))
         diagnostics_warn(r, TOPIC_FACTORS, "revoked", who->key.name,
                          "approver %s is revoked: there are fewer approvers than the policy lists", who->key.name);
+
     /* A mistyped id would let a person approve their own request. */
     for (size_t i = 0; s->inventory != NULL && i < who->device_count; i++)
         if (devices_by_id(s->inventory, bytes_str(who->devices[i]), &(struct device){.id = ""}, NULL) == ERR_NOT_FOUND)
@@ -267,6 +279,7 @@ void lint_factors(const struct policy_context *s, struct diagnostics *r)
                 "it %s than %s, which is listed before it: secrets put for that template also open under this one",
                 own.nodes < before.nodes ? "needs fewer nodes" : "seems to ask for less", t[-1].name);
         before = own;
+
         report_gaps(s, t, r);
         lint_guests(s, t, r);
         report_approvers(p, t, r);
@@ -276,6 +289,7 @@ void lint_factors(const struct policy_context *s, struct diagnostics *r)
             report_tree(s, &r->stage->factors, r);
         r->stage = NULL;
     }
+
     r->template = NULL;
     if (p->quotes == QUOTES_PER_WALK)
         diagnostics_warn(
@@ -283,6 +297,7 @@ void lint_factors(const struct policy_context *s, struct diagnostics *r)
             "one quote serves the whole walk: a later stage accepts a measurement from before the first, up to "
             "30 s old, and misses a change of the workload in between. Remove `quotes: per_walk` to "
             "measure at each stage");
+
     lint_chips(s, r);
     for (size_t i = 0; i < p->approver_set_count; i++)
         for (size_t j = 0; j < p->approver_sets[i].count; j++)

@@ -20,6 +20,7 @@ void lint_majority_liars(const struct roster *all, struct diagnostics *r)
                          "lying mirrors: one if W is even, and none if it is odd");
         return;
     }
+
     size_t mirrors = count > COMMITTEE_MAX ? COMMITTEE_MAX : count - 1; /* a node does not mirror itself */
     unsigned liars = committee_liars_tolerated(AUDIT_MAJORITY, mirrors);
     diagnostics_note(r, TOPIC_FACTORS, "majority", "",
@@ -35,6 +36,7 @@ static const char *find_vital_region(const struct roster *all, const struct rost
     for (uint32_t i = 0; i < all->count; i++)
         if ((all->nodes[i].roles & NODE_MIRROR) != 0)
             committee_offer(&c, bytes_str(all->nodes[i].name), bytes_str(all->nodes[i].operator_), i);
+
     for (size_t i = 0; i < c.count; i++) {
         const char *region = all->nodes[c.seat[i].member].region;
         unsigned left = 0;
@@ -50,6 +52,7 @@ bool lint_majority_committees(const struct roster *all, struct diagnostics *r)
 {
     if (count_mirrors(all) <= COMMITTEE_MAX + 1)
         return false;
+
     struct description which = {""};
     size_t count = 0;
     for (const struct roster_node *n = all->nodes; n < all->nodes + all->count; n++) {
@@ -60,6 +63,7 @@ bool lint_majority_committees(const struct roster *all, struct diagnostics *r)
             description_add(&which, ", ", "%s without %s", n->name, region);
         count++;
     }
+
     if (count > 0)
         diagnostics_warn(r, TOPIC_FAILURE, "committee", "",
                          "%zu of the nodes have half of their mirrors in one other region, and reach no majority "

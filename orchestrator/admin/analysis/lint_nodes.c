@@ -63,6 +63,7 @@ static void take_varied(const struct roster_node **some, size_t count, struct me
         size_t best = 0;
         for (size_t i = 1; i < count; i++)
             best = shared[i] < shared[best] ? i : best;
+
         to->node[to->count++] = some[best];
         shared[best] = SLOT_MAX * TRAIT_COUNT; /* more than any other can reach */
         for (size_t i = 0; i < count; i++)
@@ -81,6 +82,7 @@ static bool fill_stage(const struct question *q, size_t index, const struct enve
     const struct roster_node *some[NODES_MAX];
     size_t count = 0;
     to->need = sealed != NULL ? sealed->need : stage->need;
+
     for (size_t i = 0; i < all->count && count < NODES_MAX; i++) {
         const struct roster_node *n = &all->nodes[(i + index * all->count / q->template->stage_count) % all->count];
         bool is_admitted = (sealed != NULL && q->is_alone) || rules_filters(stage, n, NULL) == 0;
@@ -88,6 +90,7 @@ static bool fill_stage(const struct question *q, size_t index, const struct enve
         if (may_serve && (sealed == NULL || is_member(sealed, n)))
             some[count++] = n;
     }
+
     take_varied(some, count, to);
     return count <= SLOT_MAX;
 }
@@ -112,6 +115,7 @@ static bool can_confirm(const struct question *q, enum audit_level level)
         mirrors += (n->roles & NODE_MIRROR) != 0;
         available += (n->roles & NODE_MIRROR) != 0 && is_available(q, n);
     }
+
     if (mirrors > COMMITTEE_MAX + 1)
         return true;
     /* A node does not mirror itself. */
@@ -137,6 +141,7 @@ static enum answer has_lineup(const struct question *q, const struct envelope_sh
     struct member_set found;
     size_t needed = 0, available = 0;
     bool is_whole = true;
+
     for (size_t i = 0; i < pool.stage_count; i++) {
         is_whole &= fill_stage(q, i, sharing != NULL ? &sharing->stages[i] : NULL, &pool.stages[i]);
         if (pool.stages[i].count < pool.stages[i].need)
@@ -146,11 +151,13 @@ static enum answer has_lineup(const struct question *q, const struct envelope_sh
         *ret_tight |= pool.stages[i].count == pool.stages[i].need;
         needed += pool.stages[i].need;
     }
+
     for (size_t i = 0; i < q->context->roster->count; i++)
         available +=
             (q->context->roster->nodes[i].roles & NODE_HSM) != 0 && is_available(q, &q->context->roster->nodes[i]);
     if (available < needed)
         return ANSWER_NO;
+
     int rc = member_set_find(&pool, offers, &none, &found, NULL);
     if (rc == 0)
         return ANSWER_YES;
@@ -180,6 +187,7 @@ static struct visit_stats evaluate(const struct question *q)
             continue;
         enum answer a = has_lineup(q, sharing, &t.is_tight);
         t.count[a] += q->context->groups[i].count;
+
         if (named[a] < 3) {
             if (d->envelope.secret_name[0] != '\0')
                 description_add(&t.which[a], ", ", "secret %s", d->envelope.secret_name);
@@ -189,6 +197,7 @@ static struct visit_stats evaluate(const struct question *q)
         }
         t.is_sealed = true;
     }
+
     for (size_t a = 0; a < 3; a++)
         if (t.count[a] > named[a])
             description_add(&t.which[a], " ", "and %zu more", t.count[a] - named[a]);
@@ -221,6 +230,7 @@ static bool report_loss(const struct question *q, bool *ret_tight, struct diagno
     const char *kind = kind_of(q->node_group), *name = q->node_group.value;
     struct visit_stats t = evaluate(q);
     *ret_tight = t.is_tight && t.is_sealed;
+
     if (t.count[ANSWER_NO] > 0)
         diagnostics_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few members are left for %s", kind, name,
                          t.is_sealed ? t.which[ANSWER_NO].text : "any secret");
@@ -263,12 +273,14 @@ static void report_template(const struct policy_context *s, const struct policy_
     bool has_alone = false, has_failure = false;
     struct visit_stats now = evaluate(&q);
     bool is_blocked = now.count[ANSWER_NO] > 0 || !can_confirm(&q, audit_of(t));
+
     if (now.count[ANSWER_NO] > 0)
         diagnostics_warn(r, TOPIC_FAILURE, "shut", "", "even with no node lost there are too few members for %s",
                          now.is_sealed ? now.which[ANSWER_NO].text : "any secret");
     else if (is_blocked)
         diagnostics_warn(r, TOPIC_FAILURE, "shut", "",
                          "even with no node lost there are too few mirrors to confirm an entry");
+
     for (unsigned by = 0; by <= BY_NAME; by++) {
         for (size_t i = 0; i < s->roster->count; i++) {
             bool is_tight = false;
@@ -282,6 +294,7 @@ static void report_template(const struct policy_context *s, const struct policy_
                 description_add(&lost[blocks ? 0 : is_tight ? 1 : 2], ", ", "%s", q.node_group.value);
         }
     }
+
     has_failure |= uses_majority(t) && lint_majority_committees(s->roster, r);
     if (!has_alone)
         diagnostics_note(r, TOPIC_ALONE, "none", "", "no single node, operator, region or vendor");
@@ -301,6 +314,7 @@ static void report_filters(const struct policy_template *t, enum trait trait, st
         diagnostics_note(r, TOPIC_ALONE, kind, "", "any %s that has enough of a secret's members in every stage", kind);
         return;
     }
+
     struct trait_filter some = precheck_filter(&t->stages[first], trait);
     for (size_t i = 0; i < some.count; i++) {
         bool is_everywhere = true;
@@ -322,10 +336,12 @@ static void report_attestations(const struct policy_context *s, struct diagnosti
     for (size_t i = 0; is_required && s->roster != NULL && i < s->roster->count; i++)
         if ((s->roster->nodes[i].roles & NODE_HSM) != 0 && !roster_attestation_exists(&s->roster->nodes[i]))
             description_add(&lacking, ", ", "%s", s->roster->nodes[i].name);
+
     if (lacking.text[0] != '\0')
         diagnostics_note(r, TOPIC_FAILURE, "unattested", "",
                          "these nodes have no key attestation, and cannot serve where the policy requires one: %s",
                          lacking.text);
+
     for (size_t at = 0; is_required && at < p->hsm_roots.len; at += HASH_LEN) {
         char root[2 * HASH_LEN + 1];
         hex_encode(BYTES(p->hsm_roots.p + at, HASH_LEN), root);
@@ -345,9 +361,11 @@ void lint_nodes(const struct policy_context *s, struct diagnostics *r)
         for (enum trait trait = 0; s->roster == NULL && trait < TRAIT_COUNT; trait++)
             report_filters(r->template, trait, r);
     }
+
     r->template = NULL;
     report_attestations(s, r);
     policy_context_warn_unchecked(s, TOPIC_FAILURE, r);
+
     if (s->roster != NULL && s->envelope_count == 0) {
         struct tolerance l = {.bears = 0};
         tolerance_add_policy(&l, s->policy, &(struct document){.roster = *s->roster});

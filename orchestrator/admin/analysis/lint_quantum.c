@@ -25,6 +25,7 @@ void lint_quantum_envelopes(const struct policy_context *s, struct diagnostics *
         description_add(&who, "", "%s", e->secret_name[0] != '\0' ? e->secret_name : d->name);
         if (s->groups[i].count > 1)
             description_add(&who, ", ", "and %zu more like it,", s->groups[i].count - 1);
+
         if (e->key.use != KEY_USE_NONE)
             diagnostics_warn(r, TOPIC_QUANTUM, "classical-key", d->name,
                              "%s is a P-256 key in a token, which stays classical however it is sealed", who.text);
@@ -46,6 +47,7 @@ void lint_quantum(const struct policy_context *s, struct diagnostics *r)
                          "`post_quantum` prevents that for new values");
         return;
     }
+
     diagnostics_note(r, TOPIC_QUANTUM, "hybrid", "",
                      "new envelopes and all walks use ML-KEM-768 too, so owners, nodes and workloads need OpenSSL 3.5");
     diagnostics_note(r, TOPIC_QUANTUM, "stays-classical", "",
@@ -54,6 +56,7 @@ void lint_quantum(const struct policy_context *s, struct diagnostics *r)
     if (rule == POST_QUANTUM_TRANSITION)
         diagnostics_warn(r, TOPIC_QUANTUM, "transition", "",
                          "classical envelopes still open: change their values, and then set `post_quantum: required`");
+
     if (s->roster != NULL)
         report_nodes(s->roster, r);
     lint_quantum_envelopes(s, r);

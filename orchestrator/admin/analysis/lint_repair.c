@@ -15,6 +15,7 @@ static void explain(const struct policy_repair *repair, struct diagnostics *r)
         "repair is allowed: the operators of `need` members of a stage can together give a share to a node "
         "of %s. It applies only to owners who have signed this version",
         repair->operator_count > 0 ? who.text : "any operator");
+
     if (repair->wait_ms > 0)
         diagnostics_note(r, TOPIC_LOST, "repair-wait", "",
                          "a repair waits %" PRIu64 " s after the operators' consent, so that owners can run `enfilade "
@@ -48,6 +49,7 @@ static void check_stage(const struct policy_repair *repair, const struct policy_
     for (size_t i = 0; i < repair->operator_count; i++)
         has_operator |= precheck_filter_allows((struct trait_filter){stage->operators, stage->operator_count},
                                                repair->operators[i]);
+
     if (!has_operator)
         diagnostics_warn(r, TOPIC_LOST, "repair-impossible", "",
                          "no node can be a successor, because the stage allows none of the repair_operators");
@@ -62,6 +64,7 @@ void lint_repair(const struct policy_context *s, struct diagnostics *r)
     const struct policy *p = &s->policy->policy;
     if (!p->repair.is_allowed)
         return;
+
     r->template = NULL;
     r->stage = NULL;
     explain(&p->repair, r);
@@ -69,6 +72,7 @@ void lint_repair(const struct policy_context *s, struct diagnostics *r)
         diagnostics_note(r, TOPIC_LOST, "repair-upgrade", "",
                          "upgrade all workloads of this policy first: releases 0.1 and 0.2 cannot read it");
     check_operators(&p->repair, s->roster, r);
+
     for (size_t t = 0; t < p->template_count; t++) {
         r->template = &p->templates[t];
         for (size_t i = 0; i < r->template->stage_count; i++) {
@@ -76,6 +80,7 @@ void lint_repair(const struct policy_context *s, struct diagnostics *r)
             check_stage(&p->repair, r->stage, r);
         }
     }
+
     r->template = NULL;
     r->stage = NULL;
 }

@@ -31,6 +31,7 @@ static void report_signers(const struct access *a, const struct policy_template 
                              "%s, but only together with the person who enrols workloads", key->name);
         }
     }
+
     if (reported.count == 0 &&
         access_passes(a, t, (struct access_powers){.has_ca = true, .has_inventory = true, .has_all_vouchers = true}))
         diagnostics_note(r, TOPIC_ALONE, "vouchers", "",
@@ -48,6 +49,7 @@ static void report_enrolment(const struct access *a, const struct policy_templat
             r);
     else
         report_signers(a, t, r);
+
     if (access_passes(a, t, (struct access_powers){.has_ca = true, .has_root = true}))
         report_role(a, ROLE_ROOT, "root",
                     "the signers of the root: they appoint the inventory's signers and the device CAs, and can give a "
@@ -69,6 +71,7 @@ static void report_unvouched_stages(const struct policy_template *t, struct diag
     bool has_vouchers = false;
     for (size_t s = 0; s < t->stage_count; s++)
         has_vouchers |= vouched_is_asked(&t->stages[s].factors);
+
     for (r->stage = t->stages; has_vouchers && r->stage < t->stages + t->stage_count; r->stage++)
         if (asks_for_evidence(&r->stage->factors) && !vouched_is_asked(&r->stage->factors))
             diagnostics_warn(r, TOPIC_FACTORS, "unvouched", "",
@@ -87,6 +90,7 @@ static void report_template(const struct access *a, const struct policy_template
     else if (access_passes(a, t, (struct access_powers){.has_verifier = true}))
         diagnostics_warn(r, TOPIC_ALONE, "role", "verifier",
                          "the holder of a key that an evidence factor lists in `keys`: they can sign any evidence");
+
     report_enrolment(a, t, r);
     report_unvouched_stages(t, r);
 }
@@ -107,6 +111,7 @@ static void report_people(const struct policy_context *s, const struct access *a
     access_findings_add(&found, a, NULL);
     for (size_t i = 0; i < s->group_count; i++)
         access_findings_add(&found, a, &s->groups[i].envelope->envelope);
+
     for (const struct access_finding *f = found.at; f < found.at + found.count; f++)
         diagnostics_note(r, TOPIC_ALONE, "person", f->who, "%s. %s", access_findings_describe(f).text, f->way->fix);
     if (found.count == 0)
@@ -120,6 +125,7 @@ static void report_policy(const struct policy_context *s, const struct access *a
         r->template = t;
         report_template(a, t, r);
     }
+
     r->template = NULL;
     report_other_roles(r);
     if (s->root != NULL)
@@ -131,11 +137,13 @@ void lint_roles(const struct policy_context *s, struct diagnostics *r)
     struct access_network n = {.root = s->root, .inventory = s->inventory, .status = s->status, .roster = s->roster};
     struct access a;
     struct err why = {0};
+
     access_network_open(&n);
     if (access_open(&n, s->policy, &a, &why) == 0)
         report_policy(s, &a, r);
     else
         diagnostics_warn(r, TOPIC_ALONE, "unknown", "", "cannot tell for the signers: %s", why.text);
+
     access_close(&a);
     access_network_close(&n);
 }

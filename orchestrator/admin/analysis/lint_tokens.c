@@ -56,19 +56,23 @@ static void report_missing_claims(const struct reference *want, struct diagnosti
         diagnostics_warn(r, TOPIC_FACTORS, "token-claims", "confidential-space",
                          "any container or debug VM in the project passes: add `claims` for swname, dbgstat and the "
                          "container's image_digest");
+
     if (lists_issuer(want, CONFIDENTIAL_SPACE) && !requires_confidential_vm(want))
         diagnostics_warn(r, TOPIC_FACTORS, "token-hwmodel", "confidential-space",
                          "a Shielded VM passes, whose memory is not encrypted: add `claims` for hwmodel, with only "
                          "GCP_AMD_SEV, GCP_AMD_SEV_ES or GCP_INTEL_TDX");
+
     if (restricts_pod_or_node(want))
         diagnostics_warn(r, TOPIC_FACTORS, "token-claims", "kubernetes",
                          "a pod that requests its own token chooses the pod and node that the token names: give each "
                          "workload its own service account instead");
+
     if (lists_issuer(want, GITHUB_ACTIONS) && !restricts(want, LIST_OF("repository_id")) &&
         !restricts(want, LIST_OF("repository_owner_id")))
         diagnostics_warn(r, TOPIC_FACTORS, "token-claims", "github",
                          "a stranger can register the name of a deleted or renamed GitHub account: add `claims` for "
                          "repository_id");
+
     if (restricts(want, LIST_OF("x-ms-sevsnpvm-hostdata")) && !restricts(want, LIST_OF("x-ms-sevsnpvm-is-debuggable")))
         diagnostics_warn(r, TOPIC_FACTORS, "token-claims", "azure",
                          "a VM that its host can debug passes: add `claims` for x-ms-sevsnpvm-is-debuggable");
@@ -81,6 +85,7 @@ static void report_subjects(const struct token_rule *subject, struct diagnostics
         size_t separators = 0;
         for (const char *c = pattern; star != NULL && c < star; c++)
             separators += *c == ':' || *c == '/';
+
         bool is_in_a_word = star != NULL && isalnum((unsigned char)star[-1]); /* no subject begins with a star */
         if (star != NULL && (is_in_a_word || separators < 2 || strncmp(pattern, "system:serviceaccount:*", 23) == 0))
             diagnostics_warn(r, TOPIC_FACTORS, "token-subject", pattern,
@@ -95,10 +100,12 @@ static void report_signers(const struct issuer_signers *s, const struct document
     struct description names = {""};
     for (size_t i = 0; i < s->count; i++)
         description_add(&names, ", ", "%s", s->signers[i].name);
+
     (s->threshold > 1 ? diagnostics_note : diagnostics_warn)(
         r, TOPIC_FACTORS, "issuer-signers", s->name,
         "%u of the signers of the issuer keys %s can publish a key of their own, and then forge any token: %s",
         s->threshold, s->name, names.text);
+
     for (size_t i = 0; status != NULL && i < s->count; i++)
         if (status_revokes(status, REVOKED_APPROVER, BYTES_OF(s->signers[i].public)))
             diagnostics_warn(r, TOPIC_FACTORS, "revoked", s->signers[i].name,
@@ -140,10 +147,12 @@ void lint_tokens(const struct policy_template *t, const struct document *status,
             has_token = true;
             report_token(leaves[i]->terms, status, r);
         }
+
         if (has_spiffe && lint_stage_is_passable(r->stage, is_not_a_ca, NULL))
             diagnostics_warn(r, TOPIC_FACTORS, "spiffe-ca", "",
                              "every device CA can issue a certificate with any SPIFFE id: add `device_ca`");
     }
+
     r->stage = NULL;
     if (has_token && lint_template_is_passable(t, needs_no_hardware, NULL))
         diagnostics_warn(r, TOPIC_WEAKEST, "token-only", "",

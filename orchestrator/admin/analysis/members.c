@@ -127,6 +127,7 @@ static size_t list_candidates(const struct members_request *r, struct candidate 
             continue;
         if (post_quantum_applies(&r->policy->policy, NULL) && node->mlkem.len == 0)
             continue;
+
         ret[count] = (struct candidate){.node = node,
                                         .is_up = r->is_up == NULL || r->is_up[i],
                                         .is_attested = r->is_attested != NULL && r->is_attested[i],
@@ -134,6 +135,7 @@ static size_t list_candidates(const struct members_request *r, struct candidate 
                                         .may_be_earlier = !is_holder(r, node)};
         members_rank(&r->policy->policy, node, ret[count++].rank);
     }
+
     qsort(ret, count, sizeof(*ret), compare_candidates);
     count = keep_one_per_device(ret, count);
     find_twins(ret, count);
@@ -172,6 +174,7 @@ static bool try_add(struct search *s, size_t stage, const struct candidate *c)
         return false;
     if (!admits(s, stage, c) || !fits_with_others(s, stage, c->node))
         return false;
+
     s->chosen[stage][count] = c->node;
     if (rules_diverse(rules, s->chosen[stage], count + 1, rules->need, NULL) != 0)
         return false;
@@ -196,6 +199,7 @@ static bool keeps_spread(const struct search *s, size_t stage, const struct rost
         size_t size = 1;
         if ((s->spread & s->can_spread[stage] & 1u << trait) == 0)
             continue;
+
         for (size_t k = 0; k < s->count[stage]; k++)
             size += is_alike(s->chosen[stage][k], node, trait);
         if (size > spares)
@@ -213,10 +217,12 @@ static bool fill_stage(struct search *s, size_t position, size_t from) /* NOLINT
     size_t stage = s->order[position];
     if (s->count[stage] == s->target[stage])
         return fill_from(s, position + 1);
+
     for (size_t i = from; i < s->candidate_count && s->steps_left > 0; i++) {
         const struct candidate *c = &s->candidates[i];
         if (c->twin != NULL && !is_chosen(s, c->twin))
             continue;
+
         s->steps_left--;
         if (!keeps_spread(s, stage, c->node) || !try_add(s, stage, c))
             continue;
@@ -246,12 +252,14 @@ static bool search_with(struct search *s, unsigned spread, size_t spares)
         const size_t need = s->template->stages[i].need, limit = min_size(s->admitted[i], SLOT_MAX);
         if (limit < need)
             return false;
+
         s->least[i] = s->most[i] = min_size(need + spares, limit);
         if ((spread & s->can_spread[i]) != 0 && need > spares)
             s->most[i] = min_size(2 * need, limit);
         s->count[i] = 0;
         total += s->least[i];
     }
+
     s->spread = spread;
     s->steps_left = spread != 0 ? SPREAD_STEPS_MAX : STEPS_MAX;
     return total <= s->candidate_count && fill_from(s, 0);
@@ -266,6 +274,7 @@ static bool can_spread(const struct search *s, size_t stage, enum trait trait)
         if (!admits(s, stage, &s->candidates[i]))
             continue;
         tried++;
+
         for (size_t k = 0; k < s->candidate_count; k++)
             others +=
                 admits(s, stage, &s->candidates[k]) && !is_alike(s->candidates[i].node, s->candidates[k].node, trait);
@@ -283,6 +292,7 @@ static void survey_stages(struct search *s)
             s->admitted[i] += admits(s, i, &s->candidates[k]);
         for (enum trait trait = 0; trait < TRAIT_COUNT; trait++)
             s->can_spread[i] |= (unsigned)can_spread(s, i, trait) << trait;
+
         for (; at > 0 && s->admitted[s->order[at - 1]] > s->admitted[i]; at--)
             s->order[at] = s->order[at - 1];
         s->order[at] = i;
@@ -298,6 +308,7 @@ static bool search_best(struct search *s)
             first = BY_REGION;
             second = BY_OPERATOR;
         }
+
     const unsigned spreads[] = {first | second, first, second, 0};
     for (size_t i = 0; i < sizeof(spreads) / sizeof(spreads[0]); i++)
         for (size_t spares = MEMBERS_SPARES_MAX; spares > 0; spares--)
@@ -321,6 +332,7 @@ static int explain_failure(struct search *s, struct err *err)
     if (search_with(s, 0, 0))
         return err_set(err, ERR_UNAVAILABLE,
                        "too few nodes are up to open a new secret; `enfilade network status` shows which are down");
+
     for (size_t i = 0; i < s->template->stage_count; i++) {
         const struct policy_stage *stage = &s->template->stages[i];
         if (s->admitted[i] < stage->need)
@@ -329,6 +341,7 @@ static int explain_failure(struct search *s, struct err *err)
                            stage->hsm_keys == HSM_KEYS_ATTESTED ? "; see `enfilade attestation list`" : "");
         needed += stage->need;
     }
+
     if (needed > s->candidate_count)
         return err_set(err, ERR_POLICY, "its stages need %zu different HSM nodes, and only %zu are in service", needed,
                        s->candidate_count);
@@ -343,6 +356,7 @@ static int choose_for(struct search *s, struct seal_stage *ret, struct err *err)
     if (!search_best(s))
         return explain_failure(s, err);
     add_remaining_spares(s);
+
     for (size_t i = 0; i < s->template->stage_count; i++) {
         ret[i] = (struct seal_stage){.need = s->template->stages[i].need, .count = s->count[i]};
         words_copy(ret[i].name, sizeof(ret[i].name), s->template->stages[i].name);
@@ -360,6 +374,7 @@ static int choose_for_templates(const struct members_request *r, struct seal_sta
     struct candidate *candidates = calloc(r->roster->roster.count + 1, sizeof(*candidates));
     if (candidates == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     size_t candidate_count = list_candidates(r, candidates), count = 0;
     int rc = 0;
     for (size_t i = r->weakest; rc == 0 && i < p->template_count; i++) {
@@ -372,6 +387,7 @@ static int choose_for_templates(const struct members_request *r, struct seal_sta
             (void)err_wrap(err, rc, "only nodes with an ML-KEM key count (see `enfilade node post-quantum`)");
         count += t->stage_count;
     }
+
     free(candidates);
     if (rc == 0)
         *ret_count = count;
@@ -397,6 +413,7 @@ int members_choose(const struct members_request *r, struct seal_stage ret[STAGES
     size_t count = 0;
     all_up.is_up = NULL;
     TRY(choose_for_templates(&all_up, ret, &count, err));
+
     if (r->is_up != NULL && !has_enough_up(r, ret, count))
         return choose_for_templates(r, ret, ret_count, err);
     *ret_count = count;

@@ -8,6 +8,7 @@ static bool is_dropped(struct bytes line, bool was_dropped)
     static const char *const keys[] = {"version", "issued", "expires", "zones"};
     if (line.len == 0 || line.p[0] == ' ' || line.p[0] == '-')
         return was_dropped;
+
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         size_t len = strlen(keys[i]);
         if (line.len > len && memcmp(line.p, keys[i], len) == 0 && (line.p[len] == ':' || line.p[len] == ' '))
@@ -26,6 +27,7 @@ static void copy_body(struct bytes text, struct bytes places, struct buf *out, s
         drops = is_dropped(line, drops);
         if (drops)
             continue;
+
         buf_put(out, BYTES(line.p, line.len + 1));
         if (has_position && out_places != NULL)
             buf_put(out_places, position);
@@ -43,9 +45,11 @@ int policy_body_convert(struct bytes text, struct draft *ret, struct err *err)
     int rc = draft_convert(text, &whole, err);
     buf_init(&ret->text, whole.text.max);
     buf_init(&ret->places, whole.places.max);
+
     if (rc == 0)
         copy_body(buf_view(&whole.text), buf_view(&whole.places), &ret->text, &ret->places);
     draft_done(&whole);
+
     if (rc == 0 && !(buf_ok(&ret->text) && buf_ok(&ret->places)))
         return err_set(err, ERR_NOMEM, "out of memory");
     return rc;

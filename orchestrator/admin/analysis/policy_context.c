@@ -29,6 +29,7 @@ static int add_value(struct filling *d, struct bytes name, struct bytes value, s
     char *both = arena_alloc(&d->memory, 1, name.len + value.len + 2);
     if (both == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     memcpy(both, name.p, name.len);
     memcpy(both + name.len + 1, value.p, value.len);
     return template_add(&d->values, both, both + name.len + 1, err);
@@ -63,11 +64,13 @@ static int add_values(struct filling *d, const struct policy_context *s, const c
             return err_set(err, ERR_USAGE, "--set: '%s' is not NAME=VALUE", given);
         TRY(add_value(d, BYTES(given, (size_t)(equals - given)), bytes_str(equals + 1), err));
     }
+
     TRY(template_add(&d->values, "network", DRAFT_NETWORK, err));
     clock_text(s->now_ms, time);
     TRY(add_value(d, bytes_str("issued"), bytes_str(time), err));
     clock_text(s->now_ms + DRAFT_LIFE_MS, time);
     TRY(add_value(d, bytes_str("expires"), bytes_str(time), err));
+
     TRY(add_placeholder_keys(d, text, "@owner:", err));
     return add_placeholder_keys(d, text, "@approver:", err);
 }
@@ -80,6 +83,7 @@ static bool is_draft(const char *text)
     char said[USER_TEXT_NOTICE_MAX];
     if (text == NULL || (strstr(text, "@network@") == NULL && strstr(text, "@issued@") == NULL))
         return false;
+
     int rc = user_text_parse(bytes_str(text), "", &file, said, &d, &(struct err){.code = 0});
     document_unref(d);
     buf_done(&file);
@@ -93,12 +97,14 @@ static int fill_draft(const struct policy_context *s, struct buf *file, struct e
     struct buf plain;
     const char *text = normalize_text(buf_view(file), &plain, NULL, NULL) == 0 ? buf_cstr(&plain) : NULL;
     int rc = 0;
+
     if (is_draft(text)) {
         file->len = 0;
         rc = add_values(&d, s, text, err);
         if (rc == 0)
             rc = template_fill(buf_view(&plain), &d.values, file, err);
     }
+
     arena_done(&d.memory);
     buf_done(&plain);
     return rc;
@@ -111,6 +117,7 @@ static int read_in_force(const struct policy_context *s, const char *name, struc
     struct loader l;
     int rc = loader_open(&(struct loader_source){.config = cli_config(s->config), .accepts_minority = true}, &l, err);
     const struct document *policy = rc == 0 ? shelf_policy_in_force(l.shelf, bytes_str(name)) : NULL;
+
     buf_init(ret_file, NOTE_MAX);
     if (rc != 0)
         rc = err_wrap(err, rc, "there is no file %s, and the network's policies cannot be read", name);
@@ -118,6 +125,7 @@ static int read_in_force(const struct policy_context *s, const char *name, struc
         rc = err_set(err, ERR_CONFIG, "there is no file %s, and no policy of that name is in force", name);
     else
         buf_put(ret_file, policy->note);
+
     loader_close(&l);
     return rc;
 }
@@ -141,6 +149,7 @@ static int parse(struct policy_context *s, struct bytes file, const char *path, 
     else
         rc = precheck_read(file, path, ret_text, said, ret, err);
     policy_draft_done(&draft);
+
     TRY(rc);
 
     if (s->has_assumed_version) {
@@ -170,11 +179,13 @@ int policy_context_read_policy(struct policy_context *s, const char *path, struc
         rc = parse(s, buf_view(&file), path, &text, &d, err);
     if (rc == 0 && d->type != DOCUMENT_POLICY)
         rc = err_set(err, ERR_USAGE, "%s is not a policy: its type is %s", path, document_type_name(d->type));
+
     buf_done(&file);
     if (ret_file != NULL)
         *ret_file = text;
     else
         buf_done(&text);
+
     if (rc == 0)
         *ret = d;
     else
@@ -205,6 +216,7 @@ static void shape_of(const struct envelope *e, uint8_t ret[HASH_LEN])
     buf_put(&words, BYTES_OF(e->owner));
     buf_put(&words, BYTES_OF(e->policy_hash));
     buf_printf(&words, "%d %zu ", e->key.use != KEY_USE_NONE, e->recovery.count);
+
     for (size_t i = 0; i < e->stage_count; i++) {
         const struct envelope_stage *stage = &e->stages[i];
         buf_printf(&words, "%s/%s %u %zu ", envelope_template_of(e, i), stage->name, stage->need, stage->count);
@@ -214,6 +226,7 @@ static void shape_of(const struct envelope *e, uint8_t ret[HASH_LEN])
             buf_put(&words, BYTES_OF(m->seal));
         }
     }
+
     sha256(buf_ok(&words) ? buf_view(&words) : BYTES_OF(e->id), ret); /* without memory it is like no other */
     buf_done(&words);
 }
@@ -230,6 +243,7 @@ static int keep_envelope(void *arg, const struct indexed_envelope *e, struct err
     struct envelope_group own = {.count = 1};
     if (e->path != NULL && !is_wanted(s, e->document->network))
         return of_other_network(s, e->path, e->document->network, err);
+
     shape_of(&e->document->envelope, own.shape);
     size_t i = s->group_count < POLICY_CONTEXT_GROUPS_MAX / 4 ? s->group_count : 0;
     while (i < s->group_count && memcmp(s->groups[i].shape, own.shape, HASH_LEN) != 0)
@@ -238,11 +252,13 @@ static int keep_envelope(void *arg, const struct indexed_envelope *e, struct err
         s->unchecked_count++;
         return 0;
     }
+
     s->envelope_count++;
     if (i < s->group_count) {
         s->groups[i].count++;
         return 0;
     }
+
     own.envelope = document_ref(e->document);
     s->groups[s->group_count++] = own;
     return 0;
@@ -283,6 +299,7 @@ static int add_file(struct policy_context *s, const struct folder_file *file, st
         return 0;
     if (!is_wanted(s, file->claim.network))
         return of_other_network(s, file->path, file->claim.network, err);
+
     TRY(loader_parse(file, &d, err));
     keep(s, d);
     document_unref(d);
@@ -335,12 +352,15 @@ int policy_context_load(struct policy_context *s, const struct document *policy,
     s->groups = calloc(POLICY_CONTEXT_GROUPS_MAX, sizeof(*s->groups));
     if (s->groups == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     if (s->config != NULL)
         TRY(add_config(s, err));
     else if (s->spec == NULL && s->documents.count == 0)
         (void)!add_config(s, &(struct err){.code = 0});
+
     TRY(add_documents(s, err));
     TRY(envelope_index_each(&s->envelopes, NULL, NULL, keep_envelope, s, err));
+
     if (s->spec != NULL) {
         TRY(add_spec(s, err));
         s->roster = &s->planned;

@@ -27,6 +27,7 @@ static int read_head(struct bytes signed_form, bool is_marked, struct policy_dra
                                         {"name", d->name, sizeof(d->name)},
                                         {"expires", d->end, sizeof(d->end)}};
     TRY(yaml_claims(signed_form, claims, sizeof(claims) / sizeof(claims[0]), err));
+
     const bool has_version = yaml_has(signed_form, "version"), has_issued = yaml_has(signed_form, "issued");
     const bool has_expires = yaml_has(signed_form, "expires");
     d->is_complete = has_version && has_issued && has_expires;
@@ -58,6 +59,7 @@ int policy_draft_read(struct bytes file, const char *source, struct policy_draft
         rc = read_text(is_note ? signed_text : buf_view(&plain), ret, err);
     }
     buf_done(&plain);
+
     if (rc == ERR_NOT_FOUND)
         return err_set(err, ERR_CONFIG, "%s is not a policy; its first line must be `enfilade: policy/v1`", source);
     return rc == 0 ? 0 : err_wrap(err, rc == ERR_NOMEM ? rc : ERR_CONFIG, "%s", source);
@@ -78,6 +80,7 @@ static int write_dates(const struct policy_draft *d, const char *source, uint64_
     if (d->has_end && (clock_parse(d->end, &expires_ms) != 0 || expires_ms == 0))
         return err_set(err, ERR_CONFIG, "%s: expires: '%s' must be a time with its zone, like 2030-01-15T00:00:00Z",
                        source, d->end);
+
     clock_text(expires_ms > now_ms ? now_ms : expires_ms - 1000, issued);
     clock_text(expires_ms, expires);
     buf_printf(out, "issued: %s\nexpires: %s%s\n", issued, expires, d->has_end ? POLICY_END_MARK : "");
@@ -92,16 +95,19 @@ static int write_text(const struct policy_draft *d, const char *source, uint64_t
     const size_t head_count = 1u + (d->network[0] != '\0') + (d->name[0] != '\0');
     struct cursor lines = {buf_view(&d->body.text)}, places = {buf_view(&d->body.places)};
     struct bytes line, place;
+
     for (size_t i = 0; i < head_count && cursor_line(&lines, &line) == 0; i++) {
         buf_put(&out->text, BYTES(line.p, line.len + 1));
         if (cursor_take(&places, sizeof(*added), &place) == 0)
             buf_put(&out->places, place);
     }
+
     buf_printf(&out->text, "version: %" PRIu64 "\n", version);
     TRY(write_dates(d, source, now_ms, &out->text, err));
     buf_put(&out->places, BYTES_OF(added));
     buf_put(&out->text, lines.left);
     buf_put(&out->places, places.left);
+
     if (!buf_ok(&out->text) || !buf_ok(&out->places))
         return err_set(err, ERR_CONFIG, "%s is too long", source);
     return time_zones_write(&out->text, source, NULL, err);
@@ -114,6 +120,7 @@ int policy_draft_document(const struct policy_draft *d, const char *source, uint
     struct document *policy = NULL;
     buf_init(&next.text, DOCUMENT_MAX);
     buf_init(&next.places, d->body.places.max);
+
     int rc = write_text(d, source, version, now_ms, &next, err);
     if (rc == 0)
         rc = document_parse(buf_view(&next.text), source, &policy, err);
@@ -122,6 +129,7 @@ int policy_draft_document(const struct policy_draft *d, const char *source, uint
     else
         draft_locate(buf_view(&next.places), err);
     draft_done(&next);
+
     if (rc == 0)
         *ret = policy;
     else

@@ -37,10 +37,12 @@ static int try_shape(struct members_request request, struct seal_stage *members,
         .stages = stages, .stage_count = shape->stage_count, .apart = &apart, .apart_count = has_apart(shape)};
     const struct document policy = {.policy = {.templates = &template, .template_count = 1}};
     size_t count = 0;
+
     for (size_t i = 0; i < shape->stage_count; i++)
         stages[i] = (struct policy_stage){.need = shape->needs[i], .min_operators = min_operators(shape, i)};
     request.policy = &policy;
     TRY(members_choose(&request, members, &count, &(struct err){0}));
+
     shape->survives_node = shape->survives_operator = true;
     for (const struct seal_stage *s = members; s < members + count; s++) {
         shape->survives_node &= s->count > s->need;
@@ -60,6 +62,7 @@ static void add_audit(const struct roster *roster, struct policy_shape *shape)
     size_t mirrors = 0;
     for (size_t i = 0; i < roster->count; i++)
         mirrors += (roster->nodes[i].roles & NODE_MIRROR) != 0;
+
     shape->is_confirmed = mirrors > 1;
     if (!shape->is_confirmed || mirrors > COMMITTEE_MAX)
         return;
@@ -76,6 +79,7 @@ int policy_shape_choose(const struct document *roster, const struct document *st
     struct policy_shape best = one_node;
     unsigned best_score = 0;
     int rc = members != NULL ? 0 : ERR_NOMEM;
+
     for (size_t i = 0; rc != ERR_NOMEM && i < sizeof(shapes) / sizeof(shapes[0]); i++) {
         struct policy_shape shape = shapes[i];
         rc = try_shape(request, members, &shape);
@@ -85,6 +89,7 @@ int policy_shape_choose(const struct document *roster, const struct document *st
         }
     }
     free(members);
+
     if (rc == ERR_NOMEM)
         return err_set(err, ERR_NOMEM, "out of memory");
     add_audit(&roster->roster, &best);

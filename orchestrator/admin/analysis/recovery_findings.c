@@ -21,6 +21,7 @@ void recovery_findings_lint(const struct policy *p, struct diagnostics *r)
         diagnostics_warn(r, TOPIC_ALONE, "recovery", all->keys[i].name,
                          "the holder of recovery key %s, " BYPASS ". Raise the `need` of `recovery`",
                          all->keys[i].name);
+
     if (all->need > 1)
         diagnostics_note(r, TOPIC_ALONE, "recovery", "", "any %u of the recovery keys %s together, " BYPASS, all->need,
                          names_of(all).text);
@@ -50,6 +51,7 @@ void recovery_findings_diff(const struct policy *was, const struct policy *now, 
         diagnostics_note(r, TOPIC_STRICTER, "recovery-need", "",
                          "recovery needs %u keys instead of %u, but only for what is put from now on", b->need,
                          a->need);
+
     for (size_t i = 0; a->count > 0 && i < b->count; i++)
         if (!has_key(a, &b->keys[i]))
             diagnostics_warn(r, TOPIC_WEAKER, "recovery-key", b->keys[i].name,
@@ -59,6 +61,7 @@ void recovery_findings_diff(const struct policy *was, const struct policy *now, 
             diagnostics_note(r, TOPIC_STRICTER, "recovery-key", a->keys[i].name,
                              "no longer seals to the recovery key %s, which keeps its shares of earlier envelopes",
                              a->keys[i].name);
+
     if (a->count == 0 && b->count > 0)
         diagnostics_note(r, TOPIC_CHANGED, "recovery", "",
                          "existing secrets can be recovered only after their owners put or reseal them, and nodes "
@@ -75,6 +78,7 @@ void recovery_findings_envelopes(const struct policy_context *s, struct diagnost
                         d->envelope.operation);
         if (s->groups[i].count > 1)
             description_add(&who, ", ", "and %zu more like it,", s->groups[i].count - 1);
+
         if (state == RECOVERY_MISSING)
             diagnostics_warn(r, TOPIC_ENVELOPES, "recovery-missing", d->name,
                              "%s cannot be recovered until its owner stores or reseals it", who.text);

@@ -41,6 +41,7 @@ static void add_member(struct counting *c, const struct roster_node *node)
     m->node = node;
     if (c->audit != AUDIT_LOCAL)
         m->mirror_count = roster_mirrors(c->q->roster, bytes_str(node->name), mirrors);
+
     for (size_t i = 0; i < m->mirror_count; i++) {
         const struct roster_node *n = roster->nodes;
         while (n < roster->nodes + roster->count && strcmp(n->mirror.name, mirrors[i].name) != 0)
@@ -88,10 +89,12 @@ static void count_nodes(const struct counting *c, struct tolerance *t)
 {
     const size_t copy_count = c->q->copy_count;
     tolerance_add_envelope(t, c->q->envelope, is_usable, c);
+
     if (copy_count > 0 && t->bears >= (int)copy_count) {
         t->bears = (int)copy_count - 1;
         (void)snprintf(t->why, sizeof(t->why), "%zu nodes have the large value", copy_count);
     }
+
     for (const struct member *m = c->members; m < c->members + c->member_count; m++)
         tolerance_add_mirrors(t, c->audit, m->mirror_count, m->serving_count);
 }
@@ -107,6 +110,7 @@ static void find_critical(struct counting *c, enum trait trait, struct critical_
             first++;
         if (first < i || opens(c, true))
             continue;
+
         *loses_shares |= !opens(c, false);
         if (ret->count < CRITICAL_NAMES_MAX)
             words_copy(ret->at[ret->count++], sizeof(name_text), c->lost);
@@ -120,6 +124,7 @@ int secret_tolerance_count(const struct secret_tolerance_question *q, struct sec
     c.members = calloc(e->stage_count * SLOT_MAX + 1, sizeof(*c.members));
     if (c.members == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
         for (size_t i = 0; i < s->count; i++) {
             const struct roster_node *node = roster_find(q->roster, bytes_str(s->members[i].node));
@@ -128,6 +133,7 @@ int secret_tolerance_count(const struct secret_tolerance_question *q, struct sec
         }
     if (payload_is_on_nodes(e))
         payload_holders_find(q->roster, NULL, e->payload_hash, &c.copies);
+
     *ret = (struct secret_tolerance){.loses_shares = false};
     count_nodes(&c, &ret->nodes);
     find_critical(&c, TRAIT_REGION, &ret->regions, &ret->loses_shares);
@@ -151,11 +157,13 @@ void secret_tolerance_write(const struct secret_tolerance *t, struct buf *out)
         buf_printf(out, "It %s: %s.\n", failures == 0 ? "tolerates 0 node failures" : "cannot be opened", t->nodes.why);
         return;
     }
+
     buf_printf(out, "It tolerates %d node failure%s.\n", failures, failures == 1 ? "" : "s");
     if (t->regions.count + t->operators.count == 0) {
         buf_str(out, "It survives the loss of any one region or operator.\n");
         return;
     }
+
     buf_str(out, t->loses_shares ? "It does not open without "
                                  : "Its shares survive the loss of any one region or operator, but too few mirrors are "
                                    "left to open it without ");
