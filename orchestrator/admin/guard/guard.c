@@ -106,8 +106,11 @@ static int find_policies(struct checking *k, struct err *err)
         const struct document *last = p->versions[k->last];
         p->is_new = last != NULL && memcmp(was->hash, last->hash, HASH_LEN) != 0;
         k->has_new_policy = k->has_new_policy || p->is_new;
-        p->has_envelope = p->is_new ? calloc(last->policy.owner_count + 1, sizeof(bool)) : NULL;
-        if (p->is_new && p->has_envelope == NULL)
+        if (!p->is_new)
+            continue;
+
+        p->has_envelope = calloc(last->policy.owner_count + 1, sizeof(bool));
+        if (p->has_envelope == NULL)
             return err_set(err, ERR_NOMEM, "out of memory");
     }
     return 0;
@@ -138,9 +141,8 @@ static void check_absent_owners(struct checking *k, const struct compared_policy
             continue;
         k->report->blames[p - k->policies] = true;
         guard_report_add(k->report, GUARD_NETWORK,
-                         "owner %s has not signed version %" PRIu64
-                         " of policy %s, which closes every secret that this "
-                         "owner sealed under an earlier one; have the owner sign it (`enfilade document sign`)",
+                         "owner %s has not signed version %" PRIu64 " of policy %s, which closes every secret that "
+                         "this owner sealed under an earlier one; have the owner sign it (`enfilade document sign`)",
                          after->owners[i].name, next->version, after->name);
     }
 }
@@ -312,7 +314,9 @@ static int check_version(void *arg, const struct document *envelope, bool is_rem
     struct guard_version v = {
         .envelope = effective, .owner = find_owner(k, &effective->envelope), .is_removed = is_removed};
     const bool is_wanted = k->question->seal == NULL || has_share_under(&effective->envelope, k->question->seal);
-    int rc = is_wanted ? judge(k, &v, err) : 0;
+    int rc = 0;
+    if (is_wanted)
+        rc = judge(k, &v, err);
     document_unref(effective);
     return rc;
 }

@@ -26,10 +26,16 @@ void guard_report_add(struct guard_report *r, enum guard_finding kind, const cha
     va_start(ap, format);
     (void)vsnprintf(line, sizeof(line), format, ap);
     va_end(ap);
-    if (kind != GUARD_REMOVED && r->count++ == 0)
-        (void)snprintf(r->first, sizeof(r->first), "%.*s", (int)sizeof(r->first) - 1, line);
-    if (r->lines[kind].count++ < GUARD_NAMED_MAX)
+
+    if (kind != GUARD_REMOVED) {
+        if (r->count == 0)
+            (void)snprintf(r->first, sizeof(r->first), "%.*s", (int)sizeof(r->first) - 1, line);
+        r->count++;
+    }
+
+    if (r->lines[kind].count < GUARD_NAMED_MAX)
         buf_printf(&r->lines[kind].text, "%s\n", line);
+    r->lines[kind].count++;
 }
 
 void guard_report_set_unknown(struct guard_report *r, const struct err *why)
@@ -72,8 +78,7 @@ static const char *remedy(const struct guard_report *r)
     if (r->closed_count > 0)
         return "First have the owners sign, or run `enfilade reseal` and withdraw the older versions";
     return "First start or remove (`enfilade node remove`) the nodes that are down; only adding a third HSM node "
-           "always "
-           "causes a short outage";
+           "always causes a short outage";
 }
 
 int guard_report_refuse(const struct guard_report *r, bool is_allowed, bool is_quiet, struct err *err)

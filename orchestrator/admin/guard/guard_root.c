@@ -24,7 +24,10 @@ int guard_root_check(const struct shelf *s, const struct document *status, bool 
         if (!is_halted && !shelf_binds(s, e->type) && shelf_find(s, e->type, bytes_str(e->name)) == NULL)
             return lacks_successor(document_type_name(e->type), e->name, err);
     }
-    return with_status && shelf_find(s, DOCUMENT_STATUS, BYTES_NONE) == NULL ? lacks_successor("status", "", err) : 0;
+
+    if (with_status && shelf_find(s, DOCUMENT_STATUS, BYTES_NONE) == NULL)
+        return lacks_successor("status", "", err);
+    return 0;
 }
 
 /* Read backwards, a status that revokes, halts or withdraws more takes something back. */

@@ -1,6 +1,8 @@
 /* guard_versions: fetches the versions in portions. It reads no cache, where a damaged file could hide one. */
 #include "orchestrator/admin/guard/guard_versions.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "proto/level.h"
@@ -37,12 +39,10 @@ static int verify_file(void *arg, const struct indexed_envelope *e, struct err *
 
 static int each_file(struct guard_versions v, struct err *err)
 {
+    CLEANUP(envelope_index_done)
     struct envelope_index index = {.is_quiet = v.is_quiet, .verify = verify_file, .visits_older = true};
-    int rc = envelope_index_add(&index, v.documents, ENVELOPE_INDEX_SHELF | ENVELOPE_INDEX_DIRECTORY, err);
-    if (rc == 0)
-        rc = envelope_index_each(&index, NULL, NULL, visit_file, &v, err);
-    envelope_index_done(&index);
-    return rc;
+    TRY(envelope_index_add(&index, v.documents, ENVELOPE_INDEX_SHELF | ENVELOPE_INDEX_DIRECTORY, err));
+    return envelope_index_each(&index, NULL, NULL, visit_file, &v, err);
 }
 
 /* ---- from the nodes */
@@ -80,7 +80,7 @@ static int each_listed(const struct guard_versions *v, const struct remote_envel
     uint64_t progress_ms = clock_system_monotonic_ms() + PROGRESS_MS;
     int rc = 0;
     for (size_t first = 0; rc == 0 && first < list->count; first += PORTION_MAX) {
-        const size_t count = list->count - first < PORTION_MAX ? list->count - first : PORTION_MAX;
+        const size_t count = min_size(list->count - first, PORTION_MAX);
         struct portion p = {.count = 0};
         rc = remote_batches_fetch(v->documents->remote, list->at + first, count, keep, &p, err);
         qsort((void *)p.at, p.count, sizeof(struct document *), by_renewal);
@@ -140,8 +140,10 @@ int guard_versions_each(const struct guard_versions *v, struct err *err)
         has_older_node = has_older_node || (r->nodes[i]->level > 0 && r->nodes[i]->level < LEVEL_OWNER_RECORDS);
         may_read = may_read || (r->nodes[i]->rights & LOGIN_READ) != 0;
     }
-    if (rc == 0)
-        rc = has_older_node ? each_by_secret(v, &list, err) : each_listed(v, &list, err);
+    if (rc == 0 && has_older_node)
+        rc = each_by_secret(v, &list, err);
+    else if (rc == 0)
+        rc = each_listed(v, &list, err);
     remote_envelopes_done(&list);
     if (rc == 0 && !v->is_quiet)
         (void)!remote_envelopes_sync(r, NULL); /* for later commands with --offline */
