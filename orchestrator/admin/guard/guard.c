@@ -60,6 +60,7 @@ static int find_serving(struct checking *k, struct err *err)
         const struct impact_state state = k->during[phases];
         if (state.roster == NULL)
             continue;
+
         const struct document *before = phases > 0 ? k->during[phases - 1].roster : state.roster;
         k->during[phases].nodes = k->nodes[phases][0] = guard_nodes_during(&nodes, before, state.roster, state.status);
         k->settled[phases].nodes = k->nodes[phases][1] =
@@ -67,6 +68,7 @@ static int find_serving(struct checking *k, struct err *err)
         if (k->nodes[phases][0] == NULL || k->nodes[phases][1] == NULL)
             rc = err_set(err, ERR_NOMEM, "out of memory");
     }
+
     guard_nodes_done(&nodes);
     return rc;
 }
@@ -101,8 +103,10 @@ static int find_policies(struct checking *k, struct err *err)
         struct compared_policy *p = &k->policies[i];
         if (is->type != DOCUMENT_POLICY || was == NULL)
             continue;
+
         p->name = is->name;
         find_versions(k, p);
+
         const struct document *last = p->versions[k->last];
         p->is_new = last != NULL && memcmp(was->hash, last->hash, HASH_LEN) != 0;
         k->has_new_policy = k->has_new_policy || p->is_new;
@@ -133,12 +137,14 @@ static void check_absent_owners(struct checking *k, const struct compared_policy
     bool has_any = false;
     for (size_t i = 0; i < after->owner_count; i++)
         has_any = has_any || p->has_envelope[i];
+
     for (size_t i = 0; i < after->owner_count; i++) {
         const struct note_key *was = impact_owner(before, after->owners[i].public);
         bool had_signed = before != NULL && was != NULL && before->policy.owner_signed[was - before->policy.owners];
         bool may_have_secrets = before == NULL || had_signed || (was != NULL && !has_any);
         if (after->owner_signed[i] || p->has_envelope[i] || !may_have_secrets)
             continue;
+
         k->report->blames[p - k->policies] = true;
         guard_report_add(k->report, GUARD_NETWORK,
                          "owner %s has not signed version %" PRIu64 " of policy %s, which closes every secret that "
@@ -158,10 +164,12 @@ static void check_quorums(struct checking *k, size_t phases)
     for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
         if (p->name != NULL)
             levels |= audit_levels_of_policy(p->versions[phases]);
+
     buf_init(&silent, ERR_TEXT_MAX / 4);
     for (size_t i = 0; i < r->count; i++)
         if ((r->nodes[i].roles & NODE_MIRROR) != 0 && !after->nodes[i].serves)
             buf_printf(&silent, "%s %s", silent.len == 0 ? "; not serving:" : "", r->nodes[i].name);
+
     for (size_t i = 0; i < r->count; i++) {
         unsigned need = impact_broken_quorum(&k->settled[phases - 1], after, i, levels);
         if (need > 0)
@@ -190,6 +198,7 @@ static int verify_envelope(void *arg, const struct indexed_envelope *e, struct e
     const struct note_key *owner = find_owner(arg, &e->document->envelope);
     struct bytes text;
     bool is_signed = false;
+
     if (owner == NULL && p != NULL && p->versions[0] == NULL)
         return 0; /* the active version may list this owner */
     if (owner != NULL && note_verify(e->note, owner, 1, &is_signed, &text, NULL) == 0 && is_signed)
@@ -225,9 +234,11 @@ static enum impact_effect worst_effect(struct checking *k, const struct compared
         const bool is_repaired = repaired != envelope && phases > q->repair_phase;
         struct impact_policies policies = {NULL, NULL};
         struct err why = {0};
-        if (p !=
-            NULL) /* A destroyed key does not come back, so it is no excuse that the policy closes the secret now. */
+
+        /* A destroyed key does not come back, so it is no excuse that the policy closes the secret now. */
+        if (p != NULL)
             policies = (struct impact_policies){q->seal == NULL ? p->versions[0] : NULL, p->versions[phases]};
+
         enum impact_effect effect = impact_on_secret(&k->settled[is_repaired ? q->repair_phase : 0], &k->during[phases],
                                                      policies, is_repaired ? repaired : envelope, &why);
         if (halts_policy(k->during[phases].status, name) && !halts_policy(k->during[0].status, name) &&
@@ -235,6 +246,7 @@ static enum impact_effect worst_effect(struct checking *k, const struct compared
             effect = IMPACT_CLOSED;
             (void)err_set(&why, ERR_HALTED, "its policy %s is halted", name);
         }
+
         if (effect > worst) {
             worst = effect;
             *ret_why = why;
@@ -264,26 +276,32 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
     const bool has_expired = secret_kind_expiry_ms(&d->envelope, d->expires_ms) <= now_ms();
     struct compared_policy *p = has_expired ? NULL : find_policy(k, &d->envelope);
     const bool has_new_policy = p != NULL && p->is_new;
+
     if (has_new_policy) {
         const struct document *policy = p->versions[k->last];
         const struct note_key *owner = impact_owner(policy, d->envelope.owner);
         if (owner != NULL)
             p->has_envelope[owner - policy->policy.owners] = true;
     }
+
     if (!has_new_policy && !k->has_new_nodes && !stops_more(k))
         return 0;
+
     if (q->predict_repair != NULL && p != NULL && p->versions[q->repair_phase] != NULL && !v->is_removed) {
         const struct impact_state *then = &k->settled[q->repair_phase];
         const struct chain_world w = {p->versions[q->repair_phase], d, then->roster, then->status};
         TRY(q->predict_repair(q->arg, v, &w, &repaired, err));
     }
+
     v->effect = worst_effect(k, p, d, repaired, &v->why);
     if (v->is_removed && v->effect == IMPACT_OUTAGE)
         v->effect = IMPACT_NONE; /* it can still be restored once the nodes serve */
+
     if (v->effect != IMPACT_NONE)
         report_version(k, v);
     if (v->effect != IMPACT_NONE && has_new_policy && !v->is_removed)
         k->report->blames[p - k->policies] = true;
+
     if (q->on_version != NULL) {
         const struct impact_state *end = &k->settled[k->last];
         v->bears_before = impact_bears(&(struct impact_state){k->settled[0].roster, k->settled[0].status, NULL}, d);
@@ -311,6 +329,7 @@ static int check_version(void *arg, const struct document *envelope, bool is_rem
     struct document *effective = NULL;
     if (repair_apply(envelope, now->roster, now->status, &effective) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     struct guard_version v = {
         .envelope = effective, .owner = find_owner(k, &effective->envelope), .is_removed = is_removed};
     const bool is_wanted = k->question->seal == NULL || has_share_under(&effective->envelope, k->question->seal);
@@ -333,6 +352,7 @@ static int check_versions(struct checking *k, struct err *err)
                                             .visit = check_version,
                                             .arg = k};
     struct err why = {0};
+
     k->report->is_offline = q->documents->remote == NULL;
     why.code = guard_versions_each(&versions, &why);
     if (why.code == ERR_NOMEM)
@@ -348,9 +368,11 @@ static int run(struct checking *k, struct err *err)
     TRY(find_policies(k, err));
     if (!k->has_new_nodes && !k->has_new_policy && !stops_more(k))
         return 0;
+
     if (k->has_new_nodes || (k->question->documents->remote != NULL && k->during[k->last].roster != NULL))
         TRY(find_serving(k, err));
     TRY(check_versions(k, err));
+
     for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
         if (p->is_new)
             check_absent_owners(k, p);
@@ -367,10 +389,12 @@ int guard_check(const struct guard_question *q, struct guard_report *ret, struct
     struct checking *k = calloc(1, sizeof(*k));
     if (k == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     k->question = q;
     k->report = ret;
     k->last = q->phase_count;
     int rc = run(k, err);
+
     for (size_t phases = 0; phases <= k->last; phases++) {
         for (size_t i = 0; i < ENTRIES_MAX; i++)
             document_unref(k->policies[i].loaded[phases]);

@@ -58,6 +58,7 @@ static int ask_for_statuses(struct remote *r, struct err *err)
     const struct message **questions = (const struct message **)calloc(r->count + 1, sizeof(void *));
     if (questions == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < r->count; i++)
         questions[i] = r->nodes[i]->is_voter ? &question : NULL;
     (void)remote_ask_within(r, questions, MESSAGE_STATUS, ASK_MS);
@@ -88,6 +89,8 @@ static int ask_all(const struct guard_question *q, struct guard_nodes *nodes, st
     struct remote *r = q->documents->remote;
     if (r != NULL)
         TRY(ask_for_statuses(r, err));
+
+    /* Anybody can write a change, so the addresses of an untrusted one are never contacted. */
     for (size_t i = 0; i < nodes->count; i++) {
         const struct roster_node *entry = nodes->at[i].entry;
         const struct remote_node *connection = find_connection(r, entry);
@@ -98,6 +101,7 @@ static int ask_all(const struct guard_question *q, struct guard_nodes *nodes, st
         else if (!q->is_untrusted && (entry->roles & NODE_HSM) != 0)
             probes[i].node = entry;
     }
+
     TRY(node_probe_run(q->documents->config, probes, nodes->count, ASK_MS, err));
     *ret_has_answer = r != NULL;
     for (size_t i = 0; i < nodes->count; i++) {
@@ -114,19 +118,25 @@ int guard_nodes_ask(const struct guard_question *q, struct guard_nodes *ret, str
     assert(last != NULL);
     const size_t most = first->roster.count + last->roster.count + 1;
     bool has_answer = false;
+
     *ret = (struct guard_nodes){.at = calloc(most, sizeof(*ret->at))};
     struct node_probe *probes = ret->at != NULL ? calloc(most, sizeof(*probes)) : NULL;
     if (probes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < first->roster.count; i++)
         ret->at[ret->count++].entry = &first->roster.nodes[i];
     for (const struct roster_node *n = last->roster.nodes; n < last->roster.nodes + last->roster.count; n++)
         if (!q->is_untrusted && !is_same_server(n, roster_find(first, bytes_str(n->name))))
             ret->at[ret->count++].entry = n;
+
     int rc = ask_all(q, ret, probes, &has_answer, err);
     free(probes);
     if (rc != 0 || has_answer)
         return rc;
+
+    /* Without any answer, the current nodes are assumed to work, unless they are named as down or are being
+     * replaced. */
     ret->count = first->roster.count;
     for (struct guard_node *n = ret->at; n < ret->at + ret->count; n++)
         n->works = !is_named_down(q, n->entry->name) && !bytes_is(bytes_str(q->replaced), n->entry->name);
@@ -150,6 +160,7 @@ bool guard_nodes_serves(const struct guard_nodes *nodes, const struct document *
             return false;
     if (status_revokes(status, REVOKED_NODE, bytes_str(node->name)))
         return false;
+
     for (size_t i = 0; i < nodes->count; i++)
         if (known == NULL ? strcmp(nodes->at[i].entry->name, node->name) == 0
                           : is_same_server(node, nodes->at[i].entry))
@@ -165,6 +176,7 @@ struct impact_node *guard_nodes_during(const struct guard_nodes *nodes, const st
     struct impact_node *all = calloc(roster->roster.count + 1, sizeof(*all));
     if (all == NULL)
         return NULL;
+
     for (size_t i = 0; i < roster->roster.count; i++)
         all[i].serves = guard_nodes_serves(nodes, before, status, &roster->roster.nodes[i]);
     impact_count_mirrors(roster, all);

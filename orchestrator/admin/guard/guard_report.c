@@ -87,6 +87,7 @@ int guard_report_refuse(const struct guard_report *r, bool is_allowed, bool is_q
         guard_report_warn(r);
     if (r->count == 0)
         return 0;
+
     if (!is_quiet && (is_allowed || r->count > 1)) {
         (void)fprintf(stderr, "enfilade: %s:\n", is_allowed ? "warning: this outage was allowed" : "with this change");
         guard_report_print(r);

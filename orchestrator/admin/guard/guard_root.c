@@ -18,6 +18,7 @@ int guard_root_check(const struct shelf *s, const struct document *status, bool 
         status != NULL ? active_versions_entry(&status->status, DOCUMENT_ROOT, "") : NULL;
     if (root == NULL || named == NULL || named->version >= root->version)
         return 0;
+
     for (size_t i = 0; i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         bool is_halted = e->type == DOCUMENT_POLICY && status_halts(status, BYTES_NONE, bytes_str(e->name));

@@ -83,6 +83,8 @@ static int each_listed(const struct guard_versions *v, const struct remote_envel
         const size_t count = min_size(list->count - first, PORTION_MAX);
         struct portion p = {.count = 0};
         rc = remote_batches_fetch(v->documents->remote, list->at + first, count, keep, &p, err);
+
+        /* Of several renewals of one version, only the newest is visited. */
         qsort((void *)p.at, p.count, sizeof(struct document *), by_renewal);
         for (size_t i = 0; rc == 0 && i < p.count; i++)
             if (i == 0 || by_version(p.at[i - 1], p.at[i]) != 0)
@@ -90,6 +92,7 @@ static int each_listed(const struct guard_versions *v, const struct remote_envel
                            err);
         for (size_t i = 0; i < p.count; i++)
             document_unref(p.at[i]);
+
         if (v->is_quiet || clock_system_monotonic_ms() < progress_ms)
             continue;
         progress_ms = clock_system_monotonic_ms() + PROGRESS_MS;
@@ -118,12 +121,14 @@ static int each_by_secret(const struct guard_versions *v, struct remote_envelope
             list->at[kept++] = e;
             continue;
         }
+
         int rc = remote_envelopes_list_all(v->documents->remote, e.owner, e.id, &all, NULL, err);
         if (rc == 0)
             rc = each_listed(v, &all, err);
         remote_envelopes_done(&all);
         TRY(rc);
     }
+
     list->count = kept;
     return each_listed(v, list, err);
 }
@@ -135,16 +140,19 @@ int guard_versions_each(const struct guard_versions *v, struct err *err)
     bool has_older_node = false, may_read = false;
     if (r == NULL)
         return each_file(*v, err);
+
     int rc = remote_envelopes_list_all(r, NULL, NULL, &list, NULL, err);
     for (size_t i = 0; i < r->count; i++) {
         has_older_node = has_older_node || (r->nodes[i]->level > 0 && r->nodes[i]->level < LEVEL_OWNER_RECORDS);
         may_read = may_read || (r->nodes[i]->rights & LOGIN_READ) != 0;
     }
+
     if (rc == 0 && has_older_node)
         rc = each_by_secret(v, &list, err);
     else if (rc == 0)
         rc = each_listed(v, &list, err);
     remote_envelopes_done(&list);
+
     if (rc == 0 && !v->is_quiet)
         (void)!remote_envelopes_sync(r, NULL); /* for later commands with --offline */
     if (rc != 0 && !may_read)
