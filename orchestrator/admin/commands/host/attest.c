@@ -1,4 +1,5 @@
 /* attest: `node attest` adds the statements of the node's HSM to its entry. The node keeps running. */
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/commands/host/entry_hand_out.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
@@ -12,12 +13,12 @@ static int read_statements(struct host *h, struct buf *ret_text, struct err *err
 {
     struct roster_node *n = &h->me.node;
     struct key_statements s = {.count = 0};
-    struct err why = {0};
     TRY(attestation_files_read(&h->command->files, &s, ret_text, err));
     if (strcmp(n->vendor, s.at[0].vendor) != 0)
         return err_set(err, ERR_USAGE, "the statements are from a %s, but the vendor of %s is %s: add --vendor %s",
                        s.at[0].vendor, n->name, n->vendor, s.at[0].vendor);
     TRY(key_attestation_match(&s, n, err));
+    struct err why = {0};
     if (key_attestation_check_root(&s.at[0], BYTES_NONE, &why) != 0) /* its signers and owners decide about that */
         node_command_progress(h->command, "warning: %s", why.text);
     words_copy(n->attestation.device, sizeof(n->attestation.device), s.at[0].device);
@@ -29,12 +30,13 @@ static int save(struct host *h, struct bytes text, struct err *err)
 {
     TRY(user_make_directory(USER_SELF, path_in(h->documents.text, ROSTER_ATTESTATION_DIR).text, 0755, err));
     TRY(roster_attestation_save(h->documents.text, text, err));
-    return host_has(h, HOST_PENDING) ? host_save_entry(h, err) : 0; /* a new pending entry would hold up `node start` */
+    if (host_has(h, HOST_PENDING)) /* a new pending entry would hold up `node start` */
+        TRY(host_save_entry(h, err));
+    return 0;
 }
 
 static int attest_run(struct host *h, struct err *err)
 {
-    struct buf text;
     TRY(host_config_read(h, "node.yaml", err));
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, which has no HSM", h->name);
@@ -43,11 +45,9 @@ static int attest_run(struct host *h, struct err *err)
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     host_keys_add_next(h);
     TRY(roster_entry_apply_options(&h->me, h->command, err));
-    int rc = read_statements(h, &text, err);
-    if (rc == 0)
-        rc = save(h, buf_view(&text), err);
-    buf_done(&text);
-    TRY(rc);
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(read_statements(h, &text, err));
+    TRY(save(h, buf_view(&text), err));
     return entry_hand_out(h, (struct node_command_result){.node = h->name, .state = "attested"},
                           "see `enfilade attestation list`", err);
 }

@@ -1,6 +1,7 @@
 /* backup: `node backup` and `node move` save everything that another host needs to become this node.
  *
  * Only a move includes the store, because any other copy of it is outdated by the next log entry. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/documents/backup_keys.h"
@@ -39,7 +40,9 @@ static int begin(const char *to, struct err *err)
                        path_exists(to, BACKUP_SUMS) ? "holds a finished backup" : "is not empty");
     for (size_t i = 0; i < FILE_COUNT; i++)
         (void)remove(path_in(to, files[i]).text);
-    return path_exists(to, UNFINISHED) ? 0 : file_write_private(path_in(to, UNFINISHED).text, bytes_str("\n"), err);
+    if (path_exists(to, UNFINISHED))
+        return 0;
+    return file_write_private(path_in(to, UNFINISHED).text, bytes_str("\n"), err);
 }
 
 static int finish(const char *to, struct err *err)
@@ -72,24 +75,23 @@ static int pack(const struct user *u, const char *directory, const char *what, s
 static int save_softhsm_conf(const struct host *h, const char *path, const char *to, struct path *ret_tokens,
                              struct err *err)
 {
-    struct buf text, rest;
-    int rc = user_read(&h->token_user, path, &text, err);
-    buf_init(&rest, text.len + 1);
+    CLEANUP(buf_done) struct buf text = {0};
     ret_tokens->text[0] = '\0';
-    for (char *left = rc == 0 ? buf_cstr(&text) : NULL; left != NULL;) {
+    TRY(user_read(&h->token_user, path, &text, err));
+
+    CLEANUP(buf_done) struct buf rest;
+    buf_init(&rest, text.len + 1);
+    for (char *left = buf_cstr(&text); left != NULL;) {
         const char *line = strsep(&left, "\r\n");
-        if (sscanf(line, " directories.tokendir = %4095[^#]", ret_tokens->text) != 1 && line[0] != '\0')
+        const bool names_tokens = sscanf(line, " directories.tokendir = %4095[^#]", ret_tokens->text) == 1;
+        if (!names_tokens && line[0] != '\0')
             buf_printf(&rest, "%s\n", line);
     }
     for (size_t len = strlen(ret_tokens->text); len > 0 && ret_tokens->text[len - 1] == ' ';)
         ret_tokens->text[--len] = '\0';
-    if (rc == 0 && (ret_tokens->text[0] == '\0' || !buf_ok(&rest)))
-        rc = err_set(err, ERR_CONFIG, "%s names no directories.tokendir", path);
-    if (rc == 0)
-        rc = file_write(path_in(to, "softhsm2.conf").text, buf_view(&rest), 0600, err);
-    buf_done(&text);
-    buf_done(&rest);
-    return rc;
+    if (ret_tokens->text[0] == '\0' || !buf_ok(&rest))
+        return err_set(err, ERR_CONFIG, "%s names no directories.tokendir", path);
+    return file_write(path_in(to, "softhsm2.conf").text, buf_view(&rest), 0600, err);
 }
 
 static int save_pins(const struct host *h, const struct host_token *t, const char *to, struct err *err)
@@ -106,14 +108,14 @@ static int save_pins(const struct host *h, const struct host_token *t, const cha
 static int save_token(const struct host *h, const char *to, struct err *err)
 {
     struct host_token token;
-    struct path tokens;
-    int lock = -1; /* enfilade-tokend's lock, so that the PIN and the tokens match */
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     TRY(path_copy(path_in(h->etc.text, "tokend.yaml").text, path_in(to, "tokend.yaml").text, err));
     if (token.softhsm.text[0] == '\0')
         return save_pins(h, &token, to, err);
+    struct path tokens;
     TRY(save_softhsm_conf(h, token.softhsm.text, to, &tokens, err));
     tokens = host_dev_from_config(h, tokens);
+    int lock = -1; /* enfilade-tokend's lock, so that the PIN and the tokens match */
     TRY(path_lock(tokens.text, LOCK_SH | LOCK_NB, &lock, err));
     int rc = save_pins(h, &token, to, err);
     if (rc == 0)
@@ -140,12 +142,10 @@ static int save_public_keys(struct host *h, const char *to, struct err *err)
         return 0;
     host_keys_add_next(h);
 
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, BACKUP_KEYS_MAX);
     backup_keys_write(&h->me.node, &text);
-    int rc = file_write(path_in(to, BACKUP_KEYS).text, buf_view(&text), 0600, err);
-    buf_done(&text);
-    return rc;
+    return file_write(path_in(to, BACKUP_KEYS).text, buf_view(&text), 0600, err);
 }
 
 /* The node reports what these files say. The backup itself is complete without them, so a failure only warns. */

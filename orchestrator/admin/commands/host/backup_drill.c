@@ -73,7 +73,8 @@ static void compare_keys(const struct host *saved, const char *directory, struct
     struct host here;
     struct loader cache = {.shelf = NULL};
     const struct roster_node *present = &here.me.node;
-    if (read_entry_on_host(saved, &here, &(struct err){0}) != 0) {
+    const bool is_on_host = read_entry_on_host(saved, &here, &(struct err){0}) == 0;
+    if (!is_on_host) {
         present = find_cached_entry(saved, &cache);
         buf_printf(&d->notices, "this is not the host of %s, so its keys were %s\n", saved->name,
                    present != NULL ? "compared with the roster that this machine fetched last"

@@ -14,8 +14,6 @@ static bool lacks_fingerprint(const char *party)
 
 static int show_listed(const struct host *h, const char *name, struct err *err)
 {
-    uint8_t hash[HASH_LEN], fingerprint[PARTY_FINGERPRINT_LEN];
-    char hex[2 * PARTY_FINGERPRINT_LEN + 1];
     if (!lacks_fingerprint(name))
         return 0;
     if (!name_ok(bytes_str(name)))
@@ -25,6 +23,8 @@ static int show_listed(const struct host *h, const char *name, struct err *err)
         node_command_progress(h->command, "the roster on this host has no HSM node %s", name);
         return 0;
     }
+    uint8_t hash[HASH_LEN], fingerprint[PARTY_FINGERPRINT_LEN];
+    char hex[2 * PARTY_FINGERPRINT_LEN + 1];
     sha256(n->mlkem, hash);
     context_party(bytes_str(h->network), bytes_str(name), roster_keys_newest_seal(n),
                   n->mlkem.len > 0 ? BYTES_OF(hash) : BYTES_NONE, fingerprint);
@@ -42,7 +42,11 @@ static int require_fingerprints(struct host *h, struct err *err)
         lacks_any |= lacks_fingerprint(helpers->at[i]);
     if (!lacks_any)
         return 0;
-    TRY(host_network_is_used(h) ? host_network_fetch(h, err) : host_read_documents(h, err));
+    if (host_network_is_used(h))
+        TRY(host_network_fetch(h, err));
+    else
+        TRY(host_read_documents(h, err));
+
     TRY(show_listed(h, h->command->consent.successor, err));
     for (size_t i = 0; i < helpers->count; i++)
         TRY(show_listed(h, helpers->at[i], err));
@@ -53,14 +57,14 @@ static int require_fingerprints(struct host *h, struct err *err)
 
 static int consent_run(struct host *h, struct err *err)
 {
-    const struct node_command *o = h->command;
-    const struct path config = path_in(h->etc.text, "tokend.yaml");
-    char program[CLI_PROGRAM_MAX];
-    struct user_command c = {.words = {cli_program("enfilade-tokend", program), "consent"}, .prints = true};
     TRY(host_config_read(h, "node.yaml", err));
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, and holds no shares", h->name);
     TRY(require_fingerprints(h, err));
+    const struct node_command *o = h->command;
+    const struct path config = path_in(h->etc.text, "tokend.yaml");
+    char program[CLI_PROGRAM_MAX];
+    struct user_command c = {.words = {cli_program("enfilade-tokend", program), "consent"}, .prints = true};
     user_command_add_option(&c, "--config", config.text);
     user_command_add_option(&c, "--replace", o->replace);
     user_command_add_option(&c, "--successor", o->consent.successor);

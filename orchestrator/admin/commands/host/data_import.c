@@ -1,6 +1,7 @@
 /* data_import: publishes the files in batches on the control socket, and copies large values into the state
  * directory. */
 #include "orchestrator/admin/commands/host/data_import.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/documents/data_export.h"
 #include "common/documents/payload_holders.h"
@@ -115,11 +116,12 @@ static int note_foreign_floor(void *arg, const char *path, const char *name, str
 
     bool is_known = floor <= held_version(m, DOCUMENT_ROOT, "");
     int rc = 0;
-    if (is_known && floor > 0 && claim.version == floor && !m->is_restore)
+    const bool is_restore_root = floor > 0 && claim.version == floor;
+    if (is_known && is_restore_root && !m->is_restore)
         rc = ask_for_root(m, buf_view(&note), &is_known, err);
     if (!is_known && floor < m->foreign_floor)
         m->foreign_floor = floor;
-    if (is_known && floor > 0 && claim.version == floor && !is_own_floor(m, floor))
+    if (is_known && is_restore_root && !is_own_floor(m, floor))
         buf_put(&m->own_floors, BYTES(&floor, sizeof(floor)));
     buf_done(&note);
     return rc;
@@ -180,13 +182,13 @@ static int write_payload(void *arg, struct err *err)
 static int try_backup(void *arg, const char *backup, const char *name, struct err *err)
 {
     struct payload_search *s = arg;
-    struct err why = {0};
     (void)name;
     if (s->is_stored || !backup_directory_has_payload(backup, s->envelope))
         return 0;
     s->fd = open(path_in(backup, backup_directory_payload(s->envelope).text).text, O_RDONLY | O_CLOEXEC);
     if (s->fd < 0)
         return 0;
+    struct err why = {0};
     int rc = user_call(&s->host->node_user, write_payload, s, &why);
     (void)close(s->fd);
     return rc == 0 || rc == ERR_PAYLOAD ? 0 : err_set(err, rc, "%s", why.text);
@@ -207,7 +209,9 @@ static int import_payload(const struct importing *m, size_t i, bool is_new, stru
     TRY(document_parse_note(buf_view(&m->notes[i]), m->paths[i].text, &d, err));
     struct payload_search s = {
         .host = m->host, .envelope = &d->envelope, .fd = -1, .is_stored = !payload_is_on_nodes(&d->envelope)};
-    int rc = s.is_stored ? 0 : backup_directory_each_backup(m->from, try_backup, &s, err);
+    int rc = 0;
+    if (!s.is_stored)
+        rc = backup_directory_each_backup(m->from, try_backup, &s, err);
     if (rc == 0 && !s.is_stored) {
         m->result->skipped_count++;
         (void)fprintf(stderr, "enfilade: no backup has an intact copy of the large value of %s, version %" PRIu64 "\n",
@@ -235,7 +239,9 @@ static void skip_stale_envelope(const struct importing *m, size_t i)
 static int take_outcome(const struct importing *m, size_t i, const struct msg_posted *outcome, struct err *err)
 {
     const int code = remote_code(outcome->code);
-    if (code == ERR_STORAGE || code == ERR_FULL || code == ERR_QUOTA || code == ERR_BUSY || code == ERR_NOMEM)
+    const bool cannot_store =
+        code == ERR_STORAGE || code == ERR_FULL || code == ERR_QUOTA || code == ERR_BUSY || code == ERR_NOMEM;
+    if (cannot_store)
         return err_set(err, ERR_UNAVAILABLE, "%s cannot store %s: %.*s. Fix that, and run this command again",
                        m->host->name, m->paths[i].text, (int)outcome->text.len, (const char *)outcome->text.p);
     const struct bytes note = buf_view(&m->notes[i]);
@@ -262,13 +268,13 @@ static void empty_batch(struct importing *m)
 
 static int publish_batch(struct importing *m, struct err *err)
 {
-    struct msg_note notes[BATCH_COUNT];
-    struct message *answer = NULL;
     if (m->count == 0)
         return 0;
+    struct msg_note notes[BATCH_COUNT];
     for (size_t i = 0; i < m->count; i++)
         notes[i].text = buf_view(&m->notes[i]);
     const struct message question = {.type = MESSAGE_PUBLISH, .publish.notes = {notes, m->count}};
+    struct message *answer = NULL;
     TRY(ask(m, &question, MESSAGE_PUBLISHED, &answer, err));
     int rc = answer->published.outcomes.count == m->count ? 0 : err_set(err, ERR_FORMAT, "the node's answer is short");
     for (size_t i = 0; rc == 0 && i < m->count; i++)
@@ -294,11 +300,11 @@ static bool is_wanted(const struct importing *m, struct bytes note)
 
 static int import_note(void *arg, const char *path, const char *name, struct err *err)
 {
+    if (!folder_is_document_name(name))
+        return 0;
     struct importing *m = arg;
     struct buf *note = &m->notes[m->count];
     struct err why = {0};
-    if (!folder_is_document_name(name))
-        return 0;
     if (file_read(path, NOTE_MAX, note, &why) != 0)
         skip(m, path, bytes_str(why.text));
     if (why.code != 0 || !is_wanted(m, buf_view(note))) {
@@ -316,7 +322,9 @@ static int import_note(void *arg, const char *path, const char *name, struct err
     m->len += note->len;
     (void)snprintf(m->paths[m->count].text, sizeof(m->paths[0].text), "%s", path);
     m->count++;
-    return m->count == BATCH_COUNT || m->len >= BATCH_LEN ? publish_batch(m, err) : 0;
+    if (m->count == BATCH_COUNT || m->len >= BATCH_LEN)
+        return publish_batch(m, err);
+    return 0;
 }
 
 /* ---- collateral */
@@ -325,27 +333,26 @@ static int import_note(void *arg, const char *path, const char *name, struct err
 static int import_collateral(void *arg, const char *path, const char *name, struct err *err)
 {
     const struct importing *m = arg;
-    struct message *pieces = NULL, *answer = NULL;
-    struct buf wire;
-    struct err why = {0};
     (void)name;
     if (m->foreign_floor != UINT64_MAX) {
         skip(m, path, bytes_str("it may come from a restore that this network has not been through"));
         return 0;
     }
 
-    int rc = 0;
-    if (file_read(path, DATA_EXPORT_ROW_MAX, &wire, &why) == 0 &&
-        message_unpack(MESSAGE_PIECES, buf_view(&wire), &pieces, &why) == 0) {
-        const struct message question = {.type = MESSAGE_COLLATERAL,
-                                         .collateral.items = {pieces->pieces.pieces.at, pieces->pieces.pieces.count}};
-        rc = ask(m, &question, MESSAGE_COLLATERAL_TAKEN, &answer, err);
-    } else {
+    struct message *pieces = NULL, *answer = NULL;
+    CLEANUP(buf_done) struct buf wire = {0};
+    struct err why = {0};
+    if (file_read(path, DATA_EXPORT_ROW_MAX, &wire, &why) != 0 ||
+        message_unpack(MESSAGE_PIECES, buf_view(&wire), &pieces, &why) != 0) {
         skip(m, path, bytes_str(why.text));
+        return 0;
     }
+
+    const struct message question = {.type = MESSAGE_COLLATERAL,
+                                     .collateral.items = {pieces->pieces.pieces.at, pieces->pieces.pieces.count}};
+    int rc = ask(m, &question, MESSAGE_COLLATERAL_TAKEN, &answer, err);
     message_free(answer);
     message_free(pieces);
-    buf_done(&wire);
     return rc;
 }
 
@@ -362,7 +369,9 @@ static int import_subdirectory(void *arg, const char *backup, const char *name, 
     TRY(backup_directory_each_file(is_top ? backup : directory.text, m->import_file, m, err));
 
     /* The node could report an envelope as new twice if one batch had it from two backups. */
-    return strcmp(m->subdirectory, BACKUP_ENVELOPES) == 0 ? publish_batch(m, err) : 0;
+    if (strcmp(m->subdirectory, BACKUP_ENVELOPES) == 0)
+        TRY(publish_batch(m, err));
+    return 0;
 }
 
 /* Policies verify the records and envelopes. The records come first, so that nothing opens that was removed. A

@@ -4,9 +4,11 @@
  * intact. A large value is written before its envelope. The list of files also names those that could not be written.
  */
 #include "orchestrator/admin/commands/host/data_save.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/minmax.h"
 #include "common/documents/data_export.h"
 #include "common/documents/parts.h"
 #include "common/documents/payload_holders.h"
@@ -128,9 +130,9 @@ static int read_from_node(void *arg, uint64_t offset, uint8_t *ret_data, size_t 
 static int open_remote(struct saving *s, struct err *err)
 {
     const struct path config = path_in(s->host->etc.text, "operator.yaml");
-    if (s->remote == NULL && s->remote_error.code == 0 &&
-        remote_open(&(struct remote_source){.config = config.text, .is_quiet = true}, &s->remote, &s->remote_error) ==
-            0)
+    const struct remote_source source = {.config = config.text, .is_quiet = true};
+    const bool is_first_use = s->remote == NULL && s->remote_error.code == 0;
+    if (is_first_use && remote_open(&source, &s->remote, &s->remote_error) == 0)
         (void)!remote_sync(s->remote, NULL); /* any node that answers will do */
     return s->remote != NULL ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", s->remote_error.text);
 }
@@ -138,16 +140,16 @@ static int open_remote(struct saving *s, struct err *err)
 /* ERR_NOT_FOUND only if every node says so. A node that is down is not tried again in this run. */
 static int download_payload(struct saving *s, const struct document *envelope, struct err *err)
 {
-    int rc = ERR_NOT_FOUND;
     TRY(open_remote(s, err));
+    int rc = ERR_NOT_FOUND;
     for (size_t i = 0; i < s->remote->count; i++) {
         struct download d = {s->remote, s->remote->nodes[i], envelope};
         struct err why = d.node->err;
         if (!d.node->is_voter)
             continue;
-        int code = why.code == ERR_UNAVAILABLE || why.code == ERR_DEADLINE
-                       ? why.code
-                       : backup_directory_write_payload(s->to, &envelope->envelope, read_from_node, &d, &why);
+        int code = why.code;
+        if (code != ERR_UNAVAILABLE && code != ERR_DEADLINE)
+            code = backup_directory_write_payload(s->to, &envelope->envelope, read_from_node, &d, &why);
         if (code == 0)
             return 0;
         if (code != ERR_NOT_FOUND)
@@ -196,7 +198,9 @@ static struct document *parse(struct bytes note)
 {
     struct bytes text;
     struct document *d = NULL;
-    return note_text(note, &text, NULL) == 0 && document_parse(text, "the store", &d, NULL) == 0 ? d : NULL;
+    if (note_text(note, &text, NULL) != 0 || document_parse(text, "the store", &d, NULL) != 0)
+        return NULL;
+    return d;
 }
 
 /* Searching is much faster than parsing, and nearly all envelopes contain their payload. */
@@ -249,22 +253,32 @@ static void save_row(struct saving *s, uint8_t kind, struct bytes row)
         save_text(s, row);
 }
 
-static int save_rows(void *arg, int fd, struct err *err)
+/* `row` has room for DATA_EXPORT_ROW_MAX bytes. */
+static int read_rows(struct saving *s, int fd, uint8_t *row, struct err *err)
 {
-    uint8_t head[DATA_EXPORT_HEAD_LEN], *row = malloc(DATA_EXPORT_ROW_MAX);
-    int rc = row != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    for (size_t head_len = 0, row_len = 0; rc == 0;) {
+    for (size_t head_len = 0, row_len = 0;;) {
+        uint8_t head[DATA_EXPORT_HEAD_LEN];
+        if (io_read_full(fd, head, sizeof(head), &head_len) == 0 && head_len == 0)
+            return 0;
+
         struct cursor length = {BYTES(head + 1, sizeof(head) - 1)};
         uint64_t len = 0;
-        if (io_read_full(fd, head, sizeof(head), &head_len) == 0 && head_len == 0)
-            break;
-        bool is_whole = head_len == sizeof(head) && cursor_u64be(&length, &len) == 0 && len <= DATA_EXPORT_ROW_MAX &&
-                        io_read_full(fd, row, (size_t)len, &row_len) == 0 && row_len == len;
-        if (is_whole)
-            save_row(arg, head[0], BYTES(row, row_len));
-        else
-            rc = err_set(err, ERR_IO, "the output of enfilade-node export-data is truncated");
+        const bool has_length =
+            head_len == sizeof(head) && cursor_u64be(&length, &len) == 0 && len <= DATA_EXPORT_ROW_MAX;
+        if (!has_length || io_read_full(fd, row, (size_t)len, &row_len) != 0 || row_len != len)
+            return err_set(err, ERR_IO, "the output of enfilade-node export-data is truncated");
+
+        save_row(s, head[0], BYTES(row, row_len));
     }
+}
+
+static int save_rows(void *arg, int fd, struct err *err)
+{
+    uint8_t *row = malloc(DATA_EXPORT_ROW_MAX);
+    if (row == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    int rc = read_rows(arg, fd, row, err);
     free(row);
     return rc;
 }
@@ -295,8 +309,9 @@ static int save_store(struct saving *s, const char *config, struct err *err)
     if (!s->has_caught_up)
         (void)err_set(&s->result->incomplete, ERR_UNAVAILABLE, "%s has not yet caught up with the other nodes",
                       h->name);
-    return buf_ok(&s->current) && buf_ok(&s->entries) && buf_ok(&s->unsaved) ? 0
-                                                                             : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(&s->current) || !buf_ok(&s->entries) || !buf_ok(&s->unsaved))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 /* ---- deleting */
@@ -353,7 +368,7 @@ static bool may_be_only_copy(const struct saving *s, const char *path, const cha
 static bool has_date_passed(const struct saving *s, const char *mark)
 {
     const uint64_t since_ms = read_mark(mark);
-    const uint64_t time_ms = now_ms() > s->status_ms ? now_ms() : s->status_ms;
+    const uint64_t time_ms = max_u64(now_ms(), s->status_ms);
     if (since_ms == 0 || since_ms > time_ms + KEEP_MS) {
         write_mark(mark, time_ms);
         return false;
@@ -422,7 +437,6 @@ static bool has_pinned_root(const struct saving *s)
 static int claim_directory(const struct saving *s, struct err *err)
 {
     const struct path path = path_in(s->to, BACKUP_ROOT_HASH);
-    char hex[HEX_LEN + 1];
     uint8_t hash[HASH_LEN];
     struct buf there;
     int rc = file_read(path.text, HEX_LEN + 1, &there, NULL);
@@ -433,6 +447,7 @@ static int claim_directory(const struct saving *s, struct err *err)
         return err_set(err, ERR_CONFIG, "%s holds the backup of another network: move it away", s->to);
     if (is_ours || s->host->loaded.pinned_root->root.is_founding) /* the first change replaces that root */
         return 0;
+    char hex[HEX_LEN + 1];
     hex_encode(BYTES_OF(s->host->root_hash), hex);
     return backup_directory_write(path.text, bytes_str(hex), err);
 }
@@ -468,15 +483,13 @@ static int write_list(const struct saving *s, struct err *err)
         return 0;
 
     const struct backup_list list = {data_save_time_ms(s->host), s->has_caught_up, {buf_view(&s->entries)}};
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, BACKUP_LIST_MAX);
     backup_list_write(&list, &text);
-    int rc = buf_ok(&text) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0)
-        rc = backup_directory_write(path_in(s->to, BACKUP_LIST).text, buf_view(&text), err);
-    buf_done(&text);
-    TRY(rc);
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
 
+    TRY(backup_directory_write(path_in(s->to, BACKUP_LIST).text, buf_view(&text), err));
     return backup_directory_write_time(path_in(s->to, BACKUP_LISTED).text, list.saved_ms, err);
 }
 
@@ -488,7 +501,9 @@ static int save_once(struct saving *s, const char *config, struct err *err)
     s->result->incomplete = s->write_error = (struct err){0};
 
     TRY(save_store(s, config, err));
-    return s->has_caught_up ? delete_old_files(s, err) : 0;
+    if (s->has_caught_up)
+        TRY(delete_old_files(s, err));
+    return 0;
 }
 
 static int save(struct saving *s, const char *config, struct err *err)

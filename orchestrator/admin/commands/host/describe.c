@@ -43,7 +43,9 @@ static int gather(const struct given *g, struct device *to, struct err *err)
     words_copy(to->id, sizeof(to->id), g->id);
     TRY(read_key(g->key, to, err));
     TRY(chip_option_read(g->chip, to, err));
-    return g->tcti != NULL ? read_ak(g, to, err) : 0;
+    if (g->tcti != NULL)
+        TRY(read_ak(g, to, err));
+    return 0;
 }
 
 static void write_cell(struct bytes value, struct buf *out)
@@ -56,13 +58,13 @@ static void write_cell(struct bytes value, struct buf *out)
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct given *g = arguments;
-    struct device d = {.chip_id_len = 0};
-    struct buf out;
     (void)operands;
     if (g->id == NULL || g->key == NULL || (g->ak != NULL && g->tcti == NULL))
         return err_set(err, ERR_USAGE, "device describe: --id and --key are required, and --ak requires --tcti");
+    struct device d = {.chip_id_len = 0};
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
     TRY(gather(g, &d, err));
+    struct buf out;
     buf_init(&out, ROW_MAX);
     buf_str(&out, d.id);
     write_cell(BYTES_OF(d.key_hash), &out);

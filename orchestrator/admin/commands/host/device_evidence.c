@@ -1,4 +1,5 @@
 /* device_evidence: runs the attesters as a visit would, but without a node, and writes their output to files. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/rng.h"
 #include "orchestrator/admin/base/boot_log.h"
@@ -71,7 +72,6 @@ static bool is_named(const struct cli_list *list, const char *word)
 static int make_order(const struct given *g, struct attest_order *order, struct err *err)
 {
     struct registers registers = {.boot_age = g->boot_age};
-    struct rng rng = rng_system();
     if (g->pcrs.count == 0) /* IMA extends PCR 10 all the time */
         TRY(read_pcrs("sha256:0-9,11-15", &registers, err));
     for (size_t i = 0; i < g->pcrs.count; i++)
@@ -86,6 +86,7 @@ static int make_order(const struct given *g, struct attest_order *order, struct 
     }
     if (g->bind != NULL)
         return cli_value(text_hex(g->bind, "--bind", order->bind, ATTEST_BIND_LEN, err), err);
+    struct rng rng = rng_system();
     int rc = rng.fill(rng.arg, order->bind, ATTEST_BIND_LEN);
     return rc != 0 ? err_set(err, rc, "cannot generate random bytes") : 0;
 }
@@ -134,11 +135,17 @@ static int gather(const struct given *g, const struct attest_order *order, struc
 {
     struct attesters *all = NULL;
     TRY(attesters_new(&all, err));
-    int rc = g->config != NULL ? add_configured(g->config, all, err) : add_named(g, all, err);
+    int rc;
+    if (g->config != NULL)
+        rc = add_configured(g->config, all, err);
+    else
+        rc = add_named(g, all, err);
     if (rc == 0)
         rc = attesters_make(all, order, out, err);
     attesters_free(all);
-    return rc != 0 ? rc : check_formats(g, out, err);
+    TRY(rc);
+
+    return check_formats(g, out, err);
 }
 
 /* ---- what the kernel knows about the boot; this is never sent to nodes */
@@ -157,25 +164,24 @@ static bool read_sysfs(const char *name, size_t max, struct buf *ret)
 static int add_event_log(const char *format, const char *folder, struct err *err)
 {
     bool is_tdx = strcmp(format, "tdx") == 0;
-    struct buf log;
-    if (!is_tdx && strcmp(format, "tpm2") != 0 && strcmp(format, "azure") != 0 && strcmp(format, "nitrotpm") != 0)
+    const bool is_tpm = strcmp(format, "tpm2") == 0 || strcmp(format, "azure") == 0 || strcmp(format, "nitrotpm") == 0;
+    if (!is_tdx && !is_tpm)
         return 0;
     const char *name = is_tdx ? "firmware/acpi/tables/data/CCEL" : "kernel/security/tpm0/binary_bios_measurements";
-    int rc = read_sysfs(name, EVENT_LOG_MAX, &log)
-                 ? file_write(path_in(folder, BOOT_LOG_FILE).text, buf_view(&log), 0644, err)
-                 : 0;
-    buf_done(&log);
-    return rc;
+    CLEANUP(buf_done) struct buf log = {0};
+    if (!read_sysfs(name, EVENT_LOG_MAX, &log))
+        return 0;
+    return file_write(path_in(folder, BOOT_LOG_FILE).text, buf_view(&log), 0644, err);
 }
 
 static int add_platform(const char *format, const char *folder, struct err *err)
 {
-    struct buf vendor;
     if (strcmp(format, "snp") != 0 && strcmp(format, "tdx") != 0)
         return 0;
-    int rc = read_sysfs("class/dmi/id/sys_vendor", 4096, &vendor) ? platform_record(buf_view(&vendor), folder, err) : 0;
-    buf_done(&vendor);
-    return rc;
+    CLEANUP(buf_done) struct buf vendor = {0};
+    if (!read_sysfs("class/dmi/id/sys_vendor", 4096, &vendor))
+        return 0;
+    return platform_record(buf_view(&vendor), folder, err);
 }
 
 /* ---- the output */
@@ -212,10 +218,10 @@ static int write_pieces(struct writing *w, const struct attest_result *r, struct
 {
     int rc = file_make_folder(w->g->out, 0755, err);
     for (size_t i = 0; rc == 0 && i < r->count; i++) {
-        struct message *m = NULL;
         if (w->format != r->at[i].format)
             w->count = 0;
         w->format = r->at[i].format;
+        struct message *m = NULL;
         TRY(message_unpack(MESSAGE_PIECES, buf_view(&r->at[i].data), &m, err));
         for (size_t p = 0; rc == 0 && p < m->pieces.pieces.count; p++)
             rc = write_piece(w, &m->pieces.pieces.at[p], err);
@@ -244,25 +250,20 @@ static int report(const struct given *g, struct bytes bind, const struct attest_
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct given *g = arguments;
-    struct attest_order order = {.bound = true, .as_pieces = true};
-    struct attest_result result = {.count = 0};
-    struct buf out;
     (void)operands;
     if (g->out == NULL)
         return err_set(err, ERR_USAGE, "device evidence: give --out DIR");
     if (g->config != NULL && (g->kind != NULL || g->set.count > 0))
         return err_set(err, ERR_USAGE, "device evidence: give either --config, or --attester and --set");
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
+    struct attest_order order = {.bound = true, .as_pieces = true};
     TRY(make_order(g, &order, err));
+    CLEANUP(buf_done) struct buf out;
     buf_init(&out, REPORT_MAX);
-    int rc = gather(g, &order, &result, err);
-    if (rc == 0)
-        rc = report(g, BYTES_OF(order.bind), &result, &out, err);
-    if (rc == 0)
-        rc = cli_print(&out);
-    attest_result_done(&result);
-    buf_done(&out);
-    return rc;
+    CLEANUP(attest_result_done) struct attest_result result = {.count = 0};
+    TRY(gather(g, &order, &result, err));
+    TRY(report(g, BYTES_OF(order.bind), &result, &out, err));
+    return cli_print(&out);
 }
 
 static const struct cli_keys setting_keys = {.first_counts = true, .lists = {"command", "formats"}};

@@ -1,4 +1,5 @@
 /* found: `network found` starts a network that has one configuration server, and one temporary key in every role. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/write.h"
 #include "common/walk/derive.h"
@@ -34,36 +35,32 @@ struct founding {
 
 static int sign_and_save(const struct founding *f, enum document_type type, struct bytes text, struct err *err)
 {
-    char name[32];
-    struct buf note;
     bool is_status = type == DOCUMENT_STATUS;
     const struct note_key *signer = type == DOCUMENT_ROOT ? &f->root_key : &f->keys[is_status];
-    (void)snprintf(name, sizeof(name), "%s.note", document_type_name(type));
+    CLEANUP(buf_done) struct buf note;
     buf_init(&note, NOTE_MAX);
-    int rc = note_sign(text, signer->name, is_status ? f->status_key : f->key, &note, err);
-    if (rc == 0)
-        rc = file_write(path_in(f->host->documents.text, name).text, buf_view(&note), 0644, err);
-    buf_done(&note);
-    return rc;
+    TRY(note_sign(text, signer->name, is_status ? f->status_key : f->key, &note, err));
+
+    char name[32];
+    (void)snprintf(name, sizeof(name), "%s.note", document_type_name(type));
+    return file_write(path_in(f->host->documents.text, name).text, buf_view(&note), 0644, err);
 }
 
 static int issue(struct founding *f, struct document *d, struct err *err)
 {
-    struct buf text;
     memcpy(d->network, f->host->network, sizeof(d->network));
     d->version = 1;
     d->issued_ms = f->now_ms;
     d->expires_ms = f->now_ms + (d->type == DOCUMENT_STATUS ? STATUS_SPAN_MS : LIFETIME_MS);
     TRY(network_precheck(d, f->now_ms, err));
+    CLEANUP(buf_done) struct buf text = {0};
     TRY(document_write(d, &text, err));
     if (d->type != DOCUMENT_STATUS) {
         struct status_entry *e = &f->named[f->named_count++];
         *e = (struct status_entry){.type = d->type, .version = d->version};
         sha256(buf_view(&text), e->hash);
     }
-    int rc = sign_and_save(f, d->type, buf_view(&text), err);
-    buf_done(&text);
-    return rc;
+    return sign_and_save(f, d->type, buf_view(&text), err);
 }
 
 static int issue_all(struct founding *f, struct err *err)
@@ -89,7 +86,6 @@ static int issue_all(struct founding *f, struct err *err)
 static int make_keys(struct founding *f, struct err *err)
 {
     const struct host *h = f->host;
-    const struct path link = path_in(h->etc.text, HOST_OPERATOR_KEY);
     TRY(host_keys_signing_key(h, HOST_FOUNDING_KEY, &f->key, err));
     (void)snprintf(f->keys[0].name, sizeof(f->keys[0].name), "%s/founding/key", h->network);
     ed25519_key_public(f->key, f->keys[0].public);
@@ -97,6 +93,7 @@ static int make_keys(struct founding *f, struct err *err)
     (void)snprintf(f->root_key.name, sizeof(f->root_key.name), "%s/founding/root", h->network);
     TRY(host_keys_status_key(h, &f->keys[1], err));
     TRY(host_keys_signing_key(h, HOST_STATUS_KEY, &f->status_key, err));
+    const struct path link = path_in(h->etc.text, HOST_OPERATOR_KEY);
     if (symlink(HOST_FOUNDING_KEY, link.text) != 0 && errno != EEXIST)
         return file_fault(link.text, errno, "created", err);
     return 0;
@@ -154,19 +151,19 @@ static int read_host(struct host *h, struct err *err)
         const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
         is_same = listed != NULL && !roster_entry_differs(listed, &h->me.node, fields);
     }
-    return is_same ? 0
-                   : err_set(err, ERR_USAGE,
-                             "%s already has node %s of network %s, with other settings: a host has one node",
-                             h->etc.text, h->name, h->network);
+    if (!is_same)
+        return err_set(err, ERR_USAGE, "%s already has node %s of network %s, with other settings: a host has one node",
+                       h->etc.text, h->name, h->network);
+    return 0;
 }
 
 static int start_and_invite(struct host *h, struct err *err)
 {
-    struct invitation invitation;
-    char text[INVITATION_TEXT_MAX];
     TRY(host_units_start(h, false, err));
     if (h->loaded.pinned_root->root.is_founding)
         TRY(host_units_start_waiting(h, err));
+    struct invitation invitation;
+    char text[INVITATION_TEXT_MAX];
     TRY(invitation_from_shelf(h->loaded.shelf, &invitation, err));
     const struct node_command_result result = {.node = h->name,
                                                .state = "serving",
@@ -175,10 +172,9 @@ static int start_and_invite(struct host *h, struct err *err)
     return host_network_print_lines(
         h, result,
         "give the invitation to four nodes with different operators, three administrators "
-        "(`enfilade connect INVITATION --device-ca`), the owners and the workloads. Collect the "
-        "lines that they print, and these, in network.yaml (`enfilade plan --export` prints a "
-        "start), name the three under `administrators`, and run `enfilade plan network.yaml --sign` "
-        "here",
+        "(`enfilade connect INVITATION --device-ca`), the owners and the workloads. Collect the lines that they "
+        "print, and these, in network.yaml (`enfilade plan --export` prints a start), name the three under "
+        "`administrators`, and run `enfilade plan network.yaml --sign` here",
         err);
 }
 
@@ -191,10 +187,16 @@ static int found_run(struct host *h, struct err *err)
     TRY(cli_value(text_name(o->word, "the network's name", err), err));
     TRY(cli_value(text_name(o->name, "--name", err), err));
     TRY(host_config_check_here(h, err));
-    int rc = host_has(h, "node.yaml") ? read_host(h, err) : make_host(&f, err);
+    int rc;
+    if (host_has(h, "node.yaml"))
+        rc = read_host(h, err);
+    else
+        rc = make_host(&f, err);
     ed25519_key_free(f.key);
     ed25519_key_free(f.status_key);
-    return rc == 0 ? start_and_invite(h, err) : rc;
+    TRY(rc);
+
+    return start_and_invite(h, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

@@ -1,5 +1,6 @@
 /* host_network: saves fetched documents in a directory, which is then imported like one from --documents. */
 #include "orchestrator/admin/commands/host/host_network.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/admin/commands/host/older_roots.h"
@@ -24,9 +25,9 @@ bool host_network_is_used(const struct host *h)
 
 static int open_link(struct host *h, struct err *err)
 {
-    struct invitation invitation;
     if (h->link.remote != NULL)
         return 0;
+    struct invitation invitation;
     if (h->command->invitation != NULL)
         TRY(invitation_parse(h->command->invitation, &invitation, err));
     else
@@ -47,11 +48,11 @@ struct saving {
 static void save_one(void *arg, struct document *d)
 {
     struct saving *s = arg;
-    char name[2 * HASH_LEN + 8];
     if (s->rc != 0)
         return;
     if (d->type == DOCUMENT_ROOT && bytes_is_zero(BYTES_OF(s->host->root_hash)))
         memcpy(s->host->root_hash, d->hash, HASH_LEN);
+    char name[2 * HASH_LEN + 8];
     hex_encode(BYTES_OF(d->hash), name);
     memcpy(name + strlen(name), ".note", sizeof(".note"));
     s->rc = file_write(path_in(s->host->given.text, name).text, d->note, 0644, s->err);
@@ -59,12 +60,12 @@ static void save_one(void *arg, struct document *d)
 
 static int save_shelf(struct host *h, const struct shelf *shelf, struct err *err)
 {
-    struct saving s = {h, err, 0};
     if (h->given.text[0] == '\0') {
         h->given = path_in(h->etc.text, HOST_FETCHED);
         cli_remove_folder(h->given.text); /* of an interrupted command */
     }
     TRY(file_make_folder(h->given.text, 0700, err));
+    struct saving s = {h, err, 0};
     if (shelf != NULL)
         shelf_each(shelf, save_one, &s);
     return s.rc;
@@ -95,10 +96,10 @@ int host_network_fetch(struct host *h, struct err *err)
 /* operator.yaml names a link, because the signer may be rewriting that file at the same time. */
 static int delete_founding_key(const struct host *h, struct err *err)
 {
-    const struct path key = path_in(h->etc.text, HOST_FOUNDING_KEY), link = path_in(h->etc.text, HOST_OPERATOR_KEY);
-    const struct path next = path_in(h->etc.text, HOST_OPERATOR_KEY ".new");
     if (!host_has(h, HOST_FOUNDING_KEY))
         return 0;
+    const struct path key = path_in(h->etc.text, HOST_FOUNDING_KEY), link = path_in(h->etc.text, HOST_OPERATOR_KEY);
+    const struct path next = path_in(h->etc.text, HOST_OPERATOR_KEY ".new");
     (void)unlink(next.text);
     if (symlink(HOST_STATUS_KEY, next.text) != 0 || rename(next.text, link.text) != 0)
         return file_fault(link.text, errno, "replaced", err);
@@ -134,16 +135,18 @@ int host_network_take(struct host *h, struct err *err)
     h->given.text[0] = '\0';
     TRY(host_read_documents(h, err));
     const struct document *next = join_link_first_regular_root(h->loaded.shelf);
-    return h->loaded.pinned_root->root.is_founding && next != NULL ? pin_next_root(h, next, err) : 0;
+    if (h->loaded.pinned_root->root.is_founding && next != NULL)
+        return pin_next_root(h, next, err);
+    return 0;
 }
 
 /* A node must be able to start while all others are down. */
 int host_network_import(struct host *h, struct err *err)
 {
-    struct err ignored = {0};
     if (!host_network_is_used(h))
         return host_import_documents(h, err);
     TRY(host_read_documents(h, err));
+    struct err ignored = {0};
     if (open_link(h, &ignored) == 0) {
         (void)!join_link_refresh(&h->link, &ignored);
         join_link_posted(&h->link);
@@ -180,36 +183,36 @@ int host_network_check_spare(const struct host *h, struct err *err)
 
 static int post_attestation(const struct host *h, struct err *err)
 {
-    struct buf text = {0};
-    bool has_text = roster_attestation_is_new(roster_entry_current(h->loaded.shelf, h->name), &h->me.node) &&
-                    roster_attestation_load(h->documents.text, &h->me.node, &text, NULL) == 0;
-    int rc = has_text ? join_items_put_request(h->link.remote, buf_view(&text), err) : 0;
-    buf_done(&text);
-    return rc;
+    if (!roster_attestation_is_new(roster_entry_current(h->loaded.shelf, h->name), &h->me.node))
+        return 0;
+
+    CLEANUP(buf_done) struct buf text = {0};
+    if (roster_attestation_load(h->documents.text, &h->me.node, &text, NULL) != 0)
+        return 0;
+    return join_items_put_request(h->link.remote, buf_view(&text), err);
 }
 
 int host_network_post_entry(struct host *h, struct err *err)
 {
-    struct buf body;
     TRY(open_link(h, err));
     TRY(post_attestation(h, err));
+    CLEANUP(buf_done) struct buf body = {0};
     TRY(join_request_of_node(&h->me.node, h->network, &body, err));
-    int rc = join_items_put_request(h->link.remote, buf_view(&body), err);
-    buf_done(&body);
-    return rc;
+    return join_items_put_request(h->link.remote, buf_view(&body), err);
 }
 
 int host_network_print_lines(const struct host *h, struct node_command_result result, const char *next, struct err *err)
 {
-    char fingerprint[JOIN_FINGERPRINT_LEN + 1];
     struct note_key key;
-    struct buf body, key_text;
     bool has_key = host_has(h, HOST_STATUS_KEY);
     if (has_key)
         TRY(host_keys_status_key(h, &key, err));
+    char fingerprint[JOIN_FINGERPRINT_LEN + 1];
+    struct buf body;
     TRY(join_request_of_node(&h->me.node, h->network, &body, err));
     join_request_fingerprint(buf_view(&body), fingerprint);
     buf_done(&body);
+    CLEANUP(buf_done) struct buf key_text;
     buf_init(&key_text, KEY_TEXT_MAX);
     if (has_key) {
         note_key_text(&key, &key_text);
@@ -217,7 +220,5 @@ int host_network_print_lines(const struct host *h, struct node_command_result re
     }
     result.fingerprint = fingerprint;
     result.has_lines = true;
-    int rc = node_command_finish(h->command, result, err, "%s", next);
-    buf_done(&key_text);
-    return rc;
+    return node_command_finish(h->command, result, err, "%s", next);
 }

@@ -70,7 +70,9 @@ static int start_in_background(struct host *h, bool is_changed, struct err *err)
     if (has_signer(h))
         TRY(host_background_start(h, HOST_SIGNER, err));
     TRY(host_background_await_node(h, START_S, err));
-    return has_signer(h) ? host_background_check(h, HOST_SIGNER, err) : 0;
+    if (has_signer(h))
+        TRY(host_background_check(h, HOST_SIGNER, err));
+    return 0;
 }
 
 static int start_unit(const char *unit, struct err *err)
@@ -113,7 +115,9 @@ int host_units_start(struct host *h, bool is_changed, struct err *err)
 
 int host_units_start_waiting(const struct host *h, struct err *err)
 {
-    return host_units_exist(h) ? start_unit(WAITER, err) : host_background_start(h, HOST_WAITER, err);
+    if (host_units_exist(h))
+        return start_unit(WAITER, err);
+    return host_background_start(h, HOST_WAITER, err);
 }
 
 void host_units_end_waiting(const struct host *h)

@@ -9,8 +9,8 @@
 
 static int check_options(const struct node_command *o, struct err *err)
 {
-    if (o->address == NULL || o->region == NULL || o->operator_ == NULL ||
-        (o->root_hash == NULL && o->invitation == NULL))
+    const bool names_root = o->root_hash != NULL || o->invitation != NULL;
+    if (o->address == NULL || o->region == NULL || o->operator_ == NULL || !names_root)
         return err_set(err, ERR_USAGE, "join needs --address, --region, --operator and --root-hash or an INVITATION");
     if (o->invitation != NULL && (o->root_hash != NULL || o->out != NULL))
         return err_set(err, ERR_USAGE, "--root-hash and --out cannot be combined with an INVITATION");
@@ -24,15 +24,15 @@ static int check_options(const struct node_command *o, struct err *err)
 static int apply_options(struct host *h, struct err *err)
 {
     const struct node_command *o = h->command;
-    uint8_t root_hash[HASH_LEN] = {0};
     TRY(check_options(o, err));
+    uint8_t root_hash[HASH_LEN] = {0};
     bool is_hsm = o->role == NULL || strcmp(o->role, "hsm") == 0;
     if (o->root_hash != NULL)
         TRY(cli_value(text_hex(o->root_hash, "--root-hash", root_hash, HASH_LEN, err), err));
     if (host_has(h, "node.yaml")) {
         TRY(host_config_read(h, "node.yaml", err));
-        if (strcmp(h->name, o->word) != 0 || h->is_hsm != is_hsm ||
-            (o->root_hash != NULL && memcmp(h->root_hash, root_hash, HASH_LEN) != 0))
+        const bool has_other_root = o->root_hash != NULL && memcmp(h->root_hash, root_hash, HASH_LEN) != 0;
+        if (strcmp(h->name, o->word) != 0 || h->is_hsm != is_hsm || has_other_root)
             return err_set(err, ERR_USAGE,
                            "%s has node %s/%s already, with another name, role or root: a host has one node",
                            h->etc.text, h->network, h->name);
@@ -61,13 +61,13 @@ static int check_tags(const struct host *h, const char *given, struct err *err)
 
 static int check_token(const struct host *h, bool *ret_has_keys, struct err *err)
 {
-    struct host_token token;
     *ret_has_keys = false;
     if (h->command->existing && !(h->is_hsm && host_has(h, "tokend.yaml")))
         return err_set(err, ERR_USAGE, "--existing needs your HSM's %s/tokend.yaml: `enfilade-tokend probe` prints one",
                        h->etc.text);
     if (!h->is_hsm || !host_has(h, "tokend.yaml")) /* SoftHSM supports every tag profile */
         return 0;
+    struct host_token token;
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (strstr(token.module.text, "softhsm") == NULL && h->command->vendor == NULL)
         return err_set(err, ERR_USAGE, "name the vendor of this HSM with --vendor");
@@ -93,7 +93,6 @@ static int fetch_documents(struct host *h, struct err *err)
 
 static int join_run(struct host *h, struct err *err)
 {
-    bool has_keys;
     TRY(host_config_check_here(h, err));
     TRY(apply_options(h, err));
     TRY(host_new_entry(h, err));
@@ -101,10 +100,14 @@ static int join_run(struct host *h, struct err *err)
     if (h->command->invitation != NULL)
         TRY(fetch_documents(h, err));
     TRY(host_read_documents(h, err));
+    bool has_keys;
     TRY(check_token(h, &has_keys, err));
     if (!has_keys) /* do not generate keys for a name that cannot be used */
         TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
-    TRY(h->command->invitation != NULL ? host_network_take(h, err) : host_import_documents(h, err));
+    if (h->command->invitation != NULL)
+        TRY(host_network_take(h, err));
+    else
+        TRY(host_import_documents(h, err));
     if (h->is_hsm && !host_has(h, "tokend.yaml"))
         TRY(create_token(h, err));
     TRY(host_keys_make(h, err));

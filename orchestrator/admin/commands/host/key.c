@@ -1,4 +1,5 @@
 /* key: `node key` runs `enfilade-tokend key` as tokend's user, for a key that workloads use by name. */
+#include "common/base/cleanup.h"
 #include "common/base/io.h"
 #include "common/crypto/key_type.h"
 #include "common/documents/secret_name.h"
@@ -37,9 +38,9 @@ static int run_tokend(const struct host *h, const struct key_command *o, const s
     const struct path config = path_in(h->etc.text, "tokend.yaml");
     char program[CLI_PROGRAM_MAX], id_hex[2 * ENVELOPE_ID_LEN + 1];
     uint8_t id[ENVELOPE_ID_LEN];
-    struct buf owner_text;
     secret_name_id(h->network, owner->public, o->host.word, id);
     hex_encode(BYTES_OF(id), id_hex);
+    CLEANUP(buf_done) struct buf owner_text;
     buf_init(&owner_text, OUTPUT_MAX);
     note_key_text(owner, &owner_text);
 
@@ -54,9 +55,7 @@ static int run_tokend(const struct host *h, const struct key_command *o, const s
     user_command_add_flag(&c, "--change", o->change);
     user_command_add_flag(&c, "--unprotect", o->unprotect);
     user_command_add_flag(&c, "--remove", o->remove);
-    int rc = user_run_reading(&h->token_user, &c, read_public_key, ret_public, err);
-    buf_done(&owner_text);
-    return rc;
+    return user_run_reading(&h->token_user, &c, read_public_key, ret_public, err);
 }
 
 /* secret/token_key.h describes the reference. */
@@ -87,25 +86,25 @@ static int print_result(const struct host *h, const struct key_command *o, const
 static int key_run(struct host *h, struct err *err)
 {
     const struct key_command *o = (const struct key_command *)h->command;
-    struct buf reference;
     TRY(host_config_read(h, "node.yaml", err));
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, and has no token", h->name);
-    TRY(host_network_is_used(h) ? host_network_fetch(h, err) : host_read_documents(h, err));
+    if (host_network_is_used(h))
+        TRY(host_network_fetch(h, err));
+    else
+        TRY(host_read_documents(h, err));
     const struct root *root = &shelf_find(h->loaded.shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
     const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, o->host.word);
     if (owner == NULL)
         return err_set(err, ERR_USAGE, "the name '%s' has no owner: begin it with the prefix of one", o->host.word);
     TRY(host_keys_prepare(h, err));
+    CLEANUP(buf_done) struct buf reference;
     buf_init(&reference, OUTPUT_MAX);
     buf_printf(&reference, "%s:%s:%s:%s:", o->host.word, o->policy, o->use, h->name);
-    int rc = run_tokend(h, o, &owner->key, &reference, err);
-    if (rc == 0 && buf_cstr(&reference) == NULL)
-        rc = err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0)
-        rc = print_result(h, o, buf_cstr(&reference));
-    buf_done(&reference);
-    return rc;
+    TRY(run_tokend(h, o, &owner->key, &reference, err));
+    if (buf_cstr(&reference) == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return print_result(h, o, buf_cstr(&reference));
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

@@ -24,10 +24,10 @@ static int check_current(const struct host *h, const char *socket, struct err *e
 {
     const uint64_t version = shelf_find(h->loaded.shelf, DOCUMENT_ROSTER, BYTES_NONE)->version;
     struct message *m = control_get(socket, MESSAGE_VIEW_GET, MESSAGE_VIEW, NULL);
-    bool has_roster = false, has_status = false;
     if (m == NULL)
         return err_set(err, ERR_UNAVAILABLE, "%s must be running to list what depends on its old keys: start it",
                        h->name);
+    bool has_roster = false, has_status = false;
     for (size_t i = 0; i < m->view.documents.count; i++) {
         const struct msg_document_version *v = &m->view.documents.at[i];
         has_roster |= bytes_is(v->type, "roster") && v->version == version;
@@ -66,7 +66,10 @@ static void add_version(void *arg, const struct guard_version *v)
     const struct envelope *e = &v->envelope->envelope;
     const bool closes = v->effect != IMPACT_NONE;
     all->closing_count += closes && !v->is_removed;
-    struct key_dependent *d = closes || !v->is_removed ? find_room(all, closes) : NULL;
+    if (!closes && v->is_removed)
+        return;
+
+    struct key_dependent *d = find_room(all, closes);
     if (d == NULL)
         return;
     *d = (struct key_dependent){.generation = v->envelope->version,
@@ -121,9 +124,9 @@ static int connect_and_ask(const struct host *h, const char *socket, const uint8
     const struct path directory = path_in(h->etc.text, CONNECTION_DIRECTORY);
     const struct path config = path_in(directory.text, "client.yaml");
     char nodes[PATH_MAX + 256];
-    struct loader live = {.shelf = NULL};
     (void)snprintf(nodes, sizeof(nodes), "nodes: [{node: %s, control: \"%s\"}]\n", h->name, socket);
     cli_remove_folder(directory.text); /* of an interrupted command */
+    struct loader live = {.shelf = NULL};
     int rc = remote_config_write(&(struct remote_config){.path = config.text, .shelf = h->loaded.shelf, .extra = nodes},
                                  err);
     if (rc == 0)
@@ -167,11 +170,11 @@ int key_dependents_list(const struct host *h, const uint8_t seal[EC_POINT_LEN], 
                         struct err *err)
 {
     const struct path socket = path_in(h->state.text, "control");
-    struct err why = {0};
     TRY(check_current(h, socket.text, err));
     ret->at = calloc(LISTED_MAX, sizeof(*ret->at));
     if (ret->at == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+    struct err why = {0};
     why.code = connect_and_ask(h, socket.text, seal, ret, &why);
     if (why.code != 0) {
         ret->unknown = why;

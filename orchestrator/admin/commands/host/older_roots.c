@@ -19,13 +19,19 @@ static size_t count_senders(const struct remote *r, const struct root_pages *cha
 static bool is_wanted(const struct remote *r, const struct root_pages *chains, struct bytes note, uint64_t below)
 {
     struct document_claim claim;
+    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_ROOT || claim.version >= below)
+        return false;
+
+    /* No hash leads to an older root, so without a majority one node could invent a predecessor. */
+    if (count_senders(r, chains, note) < r->majority)
+        return false;
+
     struct document *d = NULL;
     struct bytes text;
-    bool is = document_peek(note, &claim, NULL) == 0 && claim.type == DOCUMENT_ROOT && claim.version < below &&
-              count_senders(r, chains, note) >= r->majority && note_text(note, &text, NULL) == 0 &&
-              document_parse(text, "a root", &d, NULL) == 0 && !d->root.is_founding;
+    const bool is_regular =
+        note_text(note, &text, NULL) == 0 && document_parse(text, "a root", &d, NULL) == 0 && !d->root.is_founding;
     document_unref(d);
-    return is;
+    return is_regular;
 }
 
 static bool add(struct shelf *s, struct bytes note)
@@ -45,9 +51,11 @@ static struct shelf *verify_answer(const struct remote *r, const struct root_pag
     *ret_count = 0;
     if (shelf_new(r->network, NULL, &s) != 0)
         return NULL;
-    for (size_t i = 0; i < answer->notes.count; i++)
-        *ret_count +=
-            is_wanted(r, chains, answer->notes.at[i].text, invited->version) && add(s, answer->notes.at[i].text);
+    for (size_t i = 0; i < answer->notes.count; i++) {
+        const struct bytes note = answer->notes.at[i].text;
+        if (is_wanted(r, chains, note, invited->version) && add(s, note))
+            (*ret_count)++;
+    }
     if (*ret_count > 0 && add(s, invited->note))
         return s;
     shelf_free(s);
@@ -67,17 +75,17 @@ struct shelf *older_roots_fetch(const struct join_link *l)
 {
     struct remote *r = l->remote;
     const struct document *invited = shelf_find_hash(r->shelf, DOCUMENT_ROOT, l->root_hash);
-    const struct message question = {.type = MESSAGE_INTRODUCE, .introduce = {BYTES_OF(l->root_hash)}};
-    struct shelf *best = NULL;
-    size_t best_count = 0;
     if (invited == NULL || invited->version == 1)
         return NULL;
+    const struct message question = {.type = MESSAGE_INTRODUCE, .introduce = {BYTES_OF(l->root_hash)}};
     (void)remote_ask_all(r, &question, MESSAGE_DOCUMENTS, REMOTE_WAIT_MAJORITY);
     struct root_pages *chains = calloc(r->count + 1, sizeof(*chains));
     if (chains == NULL)
         return NULL;
     for (size_t i = 0; i < r->count; i++)
         read_chain(r, r->nodes[i], &chains[i]);
+    struct shelf *best = NULL;
+    size_t best_count = 0;
     for (size_t i = 0; i < r->count; i++) {
         size_t count = 0;
         struct shelf *s = verify_answer(r, chains, &chains[i].all, invited, &count);

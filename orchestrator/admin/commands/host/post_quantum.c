@@ -9,18 +9,20 @@
 
 void post_quantum_check_token(const struct host *h)
 {
+    if (h->me.node.mlkem.len == 0)
+        return;
+
     uint8_t public[MLKEM_PUBLIC_LEN];
     struct err why = {.text = "its token has another ML-KEM key than the roster"};
-    if (h->me.node.mlkem.len > 0 &&
-        (host_keys_mlkem(h, true, public, &why) != 0 || !bytes_equal(BYTES_OF(public), h->me.node.mlkem)))
+    if (host_keys_mlkem(h, true, public, &why) != 0 || !bytes_equal(BYTES_OF(public), h->me.node.mlkem))
         (void)fprintf(stderr, "enfilade: warning: %s cannot release hybrid shares: %s\n", h->name, why.text);
 }
 
 int post_quantum_add_key(struct host *h, struct err *err)
 {
-    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, which holds no shares", h->name);
+    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     TRY(host_keys_mlkem(h, listed != NULL && listed->mlkem.len > 0, h->me.mlkem, err));
     h->me.node.mlkem = BYTES_OF(h->me.mlkem);
     return roster_entry_check_name(h->loaded.shelf, &h->me.node, err);

@@ -25,10 +25,10 @@
 
 static int check_backup(const char *from, struct err *err)
 {
-    const struct user_command c = {.words = {"sha256sum", "--check", "--strict", "--status", BACKUP_SUMS},
-                                   .directory = from};
     if (!path_exists(from, BACKUP_SUMS))
         return err_set(err, ERR_USAGE, "%s is not a complete result of `enfilade node backup` or `move`", from);
+    const struct user_command c = {.words = {"sha256sum", "--check", "--strict", "--status", BACKUP_SUMS},
+                                   .directory = from};
     if (user_run(USER_SELF, &c, NULL) != 0)
         return err_set(err, ERR_INTEGRITY,
                        "%s is damaged: `sha256sum --check " BACKUP_SUMS "` in it names the file; copy that again",
@@ -127,9 +127,11 @@ static int check_removed(struct host *h, struct err *err)
 static int check_network(struct host *h, const char *from, bool *ret_has_store, struct err *err)
 {
     TRY(host_read_documents(h, err));
-    int rc = host_network_is_used(h) ? 0 : shelf_fresh(h->loaded.shelf, now_ms(), err);
-    if (rc != 0)
-        return err_wrap(err, rc, "--documents must hold the current documents");
+    if (!host_network_is_used(h)) {
+        int rc = shelf_fresh(h->loaded.shelf, now_ms(), err);
+        if (rc != 0)
+            return err_wrap(err, rc, "--documents must hold the current documents");
+    }
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     if (listed == NULL)
         return check_removed(h, err);
@@ -162,19 +164,18 @@ int restore_unpack_documents(const char *from, const char *directory, struct err
 static int put_softhsm(const struct host *h, const char *from, const char *conf, struct err *err)
 {
     const struct path tokens = path_in(h->vault.text, "tokens");
-    struct buf rest, text;
     user_remove(&h->token_user, tokens.text); /* of an interrupted restore */
     TRY(unpack(&h->token_user, path_in(from, "tokens.tar"), tokens.text, "go=", err));
-    int rc = user_read(USER_SELF, path_in(from, "softhsm2.conf").text, &rest, err);
+    CLEANUP(buf_done) struct buf rest = {0};
+    TRY(user_read(USER_SELF, path_in(from, "softhsm2.conf").text, &rest, err));
+
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, CONF_MAX);
     buf_printf(&text, "directories.tokendir = %s\n", host_dev_to_config(h, tokens).text);
     buf_put(&text, buf_view(&rest));
-    if (rc == 0)
-        rc = buf_ok(&text) ? user_write(&h->token_user, conf, buf_view(&text), err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&rest);
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return user_write(&h->token_user, conf, buf_view(&text), err);
 }
 
 /* An existing PIN file is kept, because the HSM's PIN may have changed since the backup. */
@@ -234,9 +235,9 @@ static int check_token_keys(const struct host *h, const char *from, const struct
 static int put_token(struct host *h, const char *from, struct err *err)
 {
     const struct roster_node listed = h->me.node;
-    struct host_token token;
     if (!host_has(h, "tokend.yaml")) /* the operator may have fixed an existing one since the last attempt */
         TRY(host_config_restore_token(h, from, err));
+    struct host_token token;
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (token.softhsm.text[0] != '\0')
         TRY(put_softhsm(h, from, token.softhsm.text, err));
@@ -277,7 +278,9 @@ static int put_documents(struct host *h, const char *from, struct err *err)
     TRY(restore_unpack_documents(from, unpacked.text, err));
     if (rename(unpacked.text, h->documents.text) != 0)
         cli_remove_folder(unpacked.text);
-    return host_network_is_used(h) ? host_network_take(h, err) : host_import_documents(h, err);
+    if (host_network_is_used(h))
+        return host_network_take(h, err);
+    return host_import_documents(h, err);
 }
 
 /* The backup's documents say where the other nodes are, and which root the node pins. */
@@ -287,10 +290,11 @@ static int fetch_documents(struct host *h, const char *from, struct err *err)
     cli_remove_folder(h->given.text);
     TRY(restore_unpack_documents(from, h->given.text, err));
     int rc = host_network_fetch(h, err);
-    return rc == 0 ? 0
-                   : err_wrap(err, rc,
-                              "restore needs a current INVITATION or the current --documents. If a majority of the "
-                              "nodes is lost, use `enfilade network restore`");
+    if (rc != 0)
+        return err_wrap(err, rc,
+                        "restore needs a current INVITATION or the current --documents. If a majority of the "
+                        "nodes is lost, use `enfilade network restore`");
+    return 0;
 }
 
 static int put_status_key(const struct host *h, const char *from, struct err *err)
@@ -311,15 +315,17 @@ int restore_files(struct host *h, const char *from, bool with_store, struct err 
     TRY(put_status_key(h, from, err));
     if (with_store)
         TRY(unpack(&h->node_user, path_in(from, "store.tar"), h->state.text, "go=", err));
-    return h->is_hsm ? put_token(h, from, err) : put_server_key(h, from, err);
+    if (h->is_hsm)
+        return put_token(h, from, err);
+    return put_server_key(h, from, err);
 }
 
 static int put_node(struct host *h, const char *from, struct err *err)
 {
-    bool has_store = false;
     TRY(host_config_identify(h, path_in(from, "node.yaml").text, err));
     if (host_network_is_used(h))
         TRY(fetch_documents(h, from, err));
+    bool has_store = false;
     TRY(check_network(h, from, &has_store, err));
     return restore_files(h, from, has_store, err);
 }
@@ -338,7 +344,9 @@ int restore_check_backup(const struct host *h, const char *from, struct err *err
     TRY(host_config_check_here(h, err));
     TRY(host_config_check_listen(h->command, err));
     TRY(check_backup(from, err));
-    return is_begun(h, from) ? 0 : check_empty(h, err);
+    if (is_begun(h, from))
+        return 0;
+    return check_empty(h, err);
 }
 
 static int restore_node(struct host *h, struct err *err)
@@ -351,10 +359,12 @@ static int restore_node(struct host *h, struct err *err)
             "restore needs the current --documents or an INVITATION, because a backup lacks later revocations");
     h->is_connected = h->is_connected || h->command->invitation != NULL || path_exists(from, BACKUP_CONNECTED);
     TRY(restore_check_backup(h, from, err));
-    TRY(is_in_place ? resume(h, err) : put_node(h, from, err));
+    if (is_in_place)
+        TRY(resume(h, err));
+    else
+        TRY(put_node(h, from, err));
     TRY(host_save_entry(h, err));
-    TRY(host_config_write(h, is_in_place ? h->etc.text : from,
-                          err)); /* last, because the node can start once this exists */
+    TRY(host_config_write(h, is_in_place ? h->etc.text : from, err));
     post_quantum_check_token(h);
     if (host_network_is_used(h)) { /* the change that admits this entry may need the signer of this very host */
         TRY(host_config_write_operator(h, err));

@@ -1,4 +1,5 @@
 /* restore_command: `enfilade network restore` prepares a host, waits for the signed change, and applies it. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/base/admin.h"
@@ -38,29 +39,25 @@ static void forget_change(struct restoring *r)
 static int read_change(struct restoring *r, struct err *err)
 {
     const struct path path = path_in(r->backups.text, RESTORE_CHANGE_FILE);
-    struct bytes records = BYTES_NONE;
-    struct buf text;
     forget_change(r);
+    CLEANUP(buf_done) struct buf text = {0};
     int rc = file_read(path.text, FILE_MAX, &text, err);
     if (rc == ERR_NOT_FOUND)
-        (void)err_set(err, rc, "waiting for `enfilade plan --restore` to write %s", path.text);
-    if (rc == 0)
-        rc = change_parse(buf_view(&text), path.text, &r->change, &records, err);
-    if (rc == 0)
-        rc = change_signatures_init(&r->signatures, r->change, err);
-    if (rc == 0)
-        rc = change_signatures_add(&r->signatures, records, err);
-    buf_done(&text);
+        return err_set(err, rc, "waiting for `enfilade plan --restore` to write %s", path.text);
     TRY(rc);
+
+    struct bytes records = BYTES_NONE;
+    TRY(change_parse(buf_view(&text), path.text, &r->change, &records, err));
+    TRY(change_signatures_init(&r->signatures, r->change, err));
+    TRY(change_signatures_add(&r->signatures, records, err));
     if (r->change->restore_since_ms == 0)
         return err_set(err, ERR_FORMAT, "%s is not a restore: have it planned with --restore", path.text);
     if (change_signatures_are_complete(&r->signatures))
         return 0;
-    buf_init(&text, ERR_TEXT_MAX);
-    change_signatures_write_missing(&r->signatures, &text);
-    (void)err_set(err, ERR_BUSY, "waiting for the signatures of %.*s", (int)text.len, (const char *)text.p);
-    buf_done(&text);
-    return ERR_BUSY;
+    CLEANUP(buf_done) struct buf missing;
+    buf_init(&missing, ERR_TEXT_MAX);
+    change_signatures_write_missing(&r->signatures, &missing);
+    return err_set(err, ERR_BUSY, "waiting for the signatures of %.*s", (int)missing.len, (const char *)missing.p);
 }
 
 static int check_change(struct restoring *r, struct err *err)
@@ -129,7 +126,6 @@ static int print_invitation(const struct host *h, struct err *err)
 static int restore(struct restoring *r, const char *keys, struct err *err)
 {
     struct host *h = r->host;
-    char since[CLOCK_TEXT_LEN + 1];
     bool is_applied = false;
     if (host_has(h, "node.yaml") && read_change(r, &(struct err){0}) == 0) {
         TRY(host_config_read(h, "node.yaml", err));
@@ -139,8 +135,7 @@ static int restore(struct restoring *r, const char *keys, struct err *err)
     if (is_applied && !host_has(h, RESTORE_HOST_BEGUN))
         return err_set(err, ERR_USAGE,
                        "%s has finished the restore in %s/" RESTORE_CHANGE_FILE
-                       ", and `enfilade node start` starts it. "
-                       "For another restore, delete that file first",
+                       ", and `enfilade node start` starts it. For another restore, delete that file first",
                        h->name, r->backups.text);
     if (!is_applied) {
         TRY(restore_host_prepare(h, r->backups.text, keys, err));
@@ -153,6 +148,7 @@ static int restore(struct restoring *r, const char *keys, struct err *err)
     TRY(print_invitation(h, err));
     TRY(await(r, check_serving, err));
     restore_host_finish(h, r->backups.text);
+    char since[CLOCK_TEXT_LEN + 1];
     clock_text(r->change->restore_since_ms, since);
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "serving"}, err,
                                "repeat all revocations and removals since %s", since);

@@ -3,6 +3,7 @@
  * The node's old store is moved aside before the new roster arrives. The file DATA_EXPORT_RESTORE_FILE then makes the
  * node continue its log after a gap, and serve nobody until the backups are imported. */
 #include "orchestrator/admin/commands/host/restore_host.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/documents/data_export.h"
@@ -31,14 +32,16 @@ static struct path named_for_node(const struct host *h, const char *backups, con
 /* Leaves the newest documents in h->given, from where the host reads and imports them. */
 static int merge(struct host *h, const char *backups, struct err *err)
 {
-    struct restore_merged merged;
     h->given = path_in(h->etc.text, HOST_FETCHED);
     cli_remove_folder(h->given.text);
     TRY(file_make_folder(h->given.text, 0700, err));
+    struct restore_merged merged;
     const struct restore_merge request = {backups, h->documents.text, h->network, h->root_hash, h->given.text};
     int rc = restore_merge(&request, &merged, err);
     restore_merge_done(&merged);
-    return rc == 0 ? host_read_documents(h, err) : rc;
+    TRY(rc);
+
+    return host_read_documents(h, err);
 }
 
 /* ---- before the change */
@@ -55,9 +58,9 @@ static int check_listed(const struct host *h, struct err *err)
 static int share_backup(const struct host *h, const char *backups, const char *keys, struct err *err)
 {
     const struct path to = named_for_node(h, backups, ".restored");
+    TRY(backup_directory_make(to.text, err));
     const struct path data = path_in(keys, BACKUP_DATA "/.");
     const struct user_command copy = {.words = {"cp", "-R", "--remove-destination", data.text, to.text}};
-    TRY(backup_directory_make(to.text, err));
     if (path_is_directory(data.text))
         TRY(user_run(USER_SELF, &copy, err));
     return restore_unpack_documents(keys, to.text, err);
@@ -130,24 +133,26 @@ static int stop_surviving_node(struct host *h, const char *backups, struct err *
 
 int restore_host_prepare(struct host *h, const char *backups, const char *keys, struct err *err)
 {
-    const struct path begun = path_in(h->etc.text, RESTORE_HOST_BEGUN);
     const bool has_node = host_has(h, "node.yaml");
-    struct buf entry = {0};
     if (!has_node && keys == NULL)
         return err_set(err, ERR_USAGE, "this host has no node: give the backup with its keys as --keys");
     if (has_node && keys != NULL)
         TRY(restore_check_backup(h, keys, err));
-    if (has_node ? !h->is_connected : path_exists(keys, BACKUP_SUMS) && !path_exists(keys, BACKUP_CONNECTED))
+    const bool is_unconnected =
+        has_node ? !h->is_connected : path_exists(keys, BACKUP_SUMS) && !path_exists(keys, BACKUP_CONNECTED);
+    if (is_unconnected)
         return err_set(err, ERR_USAGE, "this node has not joined with an invitation: use `enfilade node restore`");
     h->is_connected = true;
-    TRY(has_node ? stop_surviving_node(h, backups, err) : restore_lost_node(h, backups, keys, err));
+    if (has_node)
+        TRY(stop_surviving_node(h, backups, err));
+    else
+        TRY(restore_lost_node(h, backups, keys, err));
+    const struct path begun = path_in(h->etc.text, RESTORE_HOST_BEGUN);
     if (!path_is_file(begun.text))
         TRY(backup_directory_write_time(begun.text, now_ms(), err));
-    int rc = join_request_of_node(&h->me.node, h->network, &entry, err);
-    if (rc == 0)
-        rc = backup_directory_write(named_for_node(h, backups, RESTORE_ENTRY_SUFFIX).text, buf_view(&entry), err);
-    buf_done(&entry);
-    return rc;
+    CLEANUP(buf_done) struct buf entry = {0};
+    TRY(join_request_of_node(&h->me.node, h->network, &entry, err));
+    return backup_directory_write(named_for_node(h, backups, RESTORE_ENTRY_SUFFIX).text, buf_view(&entry), err);
 }
 
 /* ---- after the change */
@@ -166,10 +171,10 @@ int restore_host_check(const struct host *h, const struct change *c, struct err 
 {
     const uint64_t begun_ms = backup_directory_read_time(path_in(h->etc.text, RESTORE_HOST_BEGUN).text);
     const struct document *root = shelf_find(h->loaded.shelf, DOCUMENT_ROOT, BYTES_NONE);
-    const struct roster_node *listed = roster_find(c->documents[CHANGE_RESTORE_ROSTER].next, bytes_str(h->name));
-    char fields[ROSTER_ENTRY_CHANGES_MAX];
     if (c->created_ms + CLOCK_SKEW_MS < begun_ms || c->documents[CHANGE_RESTORE_ROOT].next->version <= root->version)
         return err_set(err, ERR_STALE, "the change is that of an earlier restore: have it planned again");
+    const struct roster_node *listed = roster_find(c->documents[CHANGE_RESTORE_ROSTER].next, bytes_str(h->name));
+    char fields[ROSTER_ENTRY_CHANGES_MAX];
     if (listed == NULL || roster_entry_differs(listed, &h->me.node, fields))
         return err_set(err, ERR_STALE, "the change lacks this entry of %s: have it planned again", h->name);
     return 0;
@@ -193,12 +198,9 @@ static int read_change(struct host *h, const char *backups, const struct change_
     for (size_t i = 0; i < c->base_note_count; i++)
         TRY(add_note(h, c->base_notes[i], err));
     for (size_t i = 0; i < c->document_count; i++) {
-        struct buf note;
-        int rc = change_signatures_note(s, &c->documents[i], &note, err);
-        if (rc == 0)
-            rc = add_note(h, buf_view(&note), err);
-        buf_done(&note);
-        TRY(rc);
+        CLEANUP(buf_done) struct buf note = {0};
+        TRY(change_signatures_note(s, &c->documents[i], &note, err));
+        TRY(add_note(h, buf_view(&note), err));
     }
     TRY(host_read_documents(h, err));
     bool is_accepted = has_root(h->loaded.shelf, c);
@@ -245,7 +247,6 @@ static int end_import(void *state, struct err *err)
 int restore_host_apply(struct host *h, const char *backups, const struct change_signatures *s, struct err *err)
 {
     struct new_store store = {h->state.text, s->change->documents[CHANGE_RESTORE_ROOT].next->version};
-    struct data_imported imported;
     h->given.text[0] = '\0';
     TRY(host_read_documents(h, err));
     const bool has_new_store = restore_host_has_applied(h, s->change);
@@ -256,6 +257,7 @@ int restore_host_apply(struct host *h, const char *backups, const struct change_
     TRY(host_config_write_operator(h, err));
     TRY(host_units_start(h, false, err));
     (void)unlink(path_in(h->etc.text, HOST_PENDING).text);
+    struct data_imported imported;
     node_command_progress(h->command, "importing the backups in %s", backups);
     TRY(data_import(h, backups, &imported, err));
     if (imported.envelope_count == 0)

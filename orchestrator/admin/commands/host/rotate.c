@@ -53,7 +53,9 @@ static int check_pending(const struct host *h, const char *key, struct err *err)
 static int rotate_run(struct host *h, struct err *err)
 {
     const char *key = h->command->word;
-    if (strcmp(key, "keys") == 0 || strcmp(key, "seal") == 0 || strcmp(key, "kem") == 0 || strcmp(key, "peer") == 0)
+    const bool is_key_set =
+        strcmp(key, "keys") == 0 || strcmp(key, "seal") == 0 || strcmp(key, "kem") == 0 || strcmp(key, "peer") == 0;
+    if (is_key_set)
         return rotate_keys_begin(h, err);
     TRY(host_config_read(h, "node.yaml", err));
     TRY(check_key(h, key, err));

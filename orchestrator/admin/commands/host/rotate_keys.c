@@ -44,12 +44,12 @@ static void drop_outdated_attestation(struct host *h)
 
 int rotate_keys_begin(struct host *h, struct err *err)
 {
-    struct roster_node *n = &h->me.node;
-    struct host_key_sets token;
     TRY(read_listed_entry(h, err));
     if (shelf_last_status(h->loaded.shelf) != NULL && shelf_level(h->loaded.shelf) < LEVEL_ROTATION)
         return err_set(err, ERR_USAGE, "raise the network first, with `enfilade document status --level %u`",
                        LEVEL_ROTATION);
+    struct roster_node *n = &h->me.node;
+    struct host_key_sets token;
     node_command_progress(h->command, "generating new kem, seal and peer keys for %s, unless it has them", h->name);
     TRY(host_keys_rotate(h, &token, err));
     if (roster_keys_equal(token.newest, roster_keys_current(n)))
@@ -133,8 +133,6 @@ static int check_confirmed(const struct host *h, const struct key_dependents *de
 
 static int destroy(struct host *h, struct key_dependents *dependents, struct err *err)
 {
-    struct node_command_result result = {
-        .node = h->name, .state = "retired", .add_json = key_dependents_json, .arg = dependents};
     struct host_key_sets token;
     TRY(read_listed_entry(h, err));
     TRY(host_keys_read_sets(h, &token, err));
@@ -150,6 +148,8 @@ static int destroy(struct host *h, struct key_dependents *dependents, struct err
         return err_set(err, ERR_UNAVAILABLE,
                        "nothing was destroyed, because the secrets could not be checked. Try again when a majority of "
                        "the nodes answers, or add --lose-secrets");
+    struct node_command_result result = {
+        .node = h->name, .state = "retired", .add_json = key_dependents_json, .arg = dependents};
     if (token.has_two && h->command->dry_run)
         return node_command_finish(h->command, result, err, "run this command with --yes in place of --dry-run");
     if (token.has_two) {

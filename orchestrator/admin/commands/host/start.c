@@ -1,5 +1,6 @@
 /* start: `node start` and `node wait` start a node once the roster lists its current entry. */
 #include "orchestrator/admin/commands/host/start.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/commands/host/host_command.h"
@@ -45,15 +46,14 @@ static int await_roster(struct host *h, struct err *err)
 /* The roster may have passed the name on to another copy of this node. */
 static int check_identity(const struct host *h, struct err *err)
 {
-    struct buf der;
-    int rc = identity_cert_load(h->identity.text, &der, err);
-    if (rc == 0 && !bytes_equal(buf_view(&der), BYTES(h->me.identity, h->me.node.identity.len)))
-        rc = err_set(err, ERR_USAGE,
-                     "the roster has another identity for %s. If it was restored elsewhere, this copy must stay off; "
-                     "if a rotation was interrupted, run it again",
-                     h->name);
-    buf_done(&der);
-    return rc;
+    CLEANUP(buf_done) struct buf der = {0};
+    TRY(identity_cert_load(h->identity.text, &der, err));
+    if (!bytes_equal(buf_view(&der), BYTES(h->me.identity, h->me.node.identity.len)))
+        return err_set(err, ERR_USAGE,
+                       "the roster has another identity for %s. If it was restored elsewhere, this copy must stay off; "
+                       "if a rotation was interrupted, run it again",
+                       h->name);
+    return 0;
 }
 
 static bool has_caught_up(const struct host *h)
@@ -81,13 +81,12 @@ static bool await_catching_up(const struct host *h)
 
 static int start(struct host *h, struct err *err)
 {
-    const char *etc = h->etc.text;
-    struct node_command_result result = {.node = h->name, .state = "ready"};
     TRY(await_roster(h, err));
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     TRY(check_identity(h, err));
     if (h->loaded.skipped.code != 0)
         node_command_progress(h->command, "skipped: %s", h->loaded.skipped.text);
+    const char *etc = h->etc.text;
     bool starts = host_units_exist(h) || h->is_connected;
     bool was_pending = host_has(h, HOST_PENDING);
     if (host_network_is_used(h)) /* its commands find the nodes by the roster in their cache */
@@ -95,7 +94,7 @@ static int start(struct host *h, struct err *err)
     if (starts)
         TRY(host_units_start(h, was_pending, err));
     (void)remove(path_in(etc, HOST_PENDING).text);
-    result.change = host_command_change(h);
+    struct node_command_result result = {.node = h->name, .state = "ready", .change = host_command_change(h)};
     if (!starts)
         return node_command_finish(h->command, result, err, "in %s, run %s`enfilade-node run --config node.yaml`", etc,
                                    h->is_hsm ? "`enfilade-tokend run --config tokend.yaml` and " : "");
@@ -147,7 +146,8 @@ static int wait_for(struct host *h, bool also_first_change, struct err *err)
         TRY(host_network_import(h, err));
         if (host_has(h, HOST_PENDING))
             TRY(start_if_admitted(h, err));
-        if (!host_has(h, HOST_PENDING) && !(also_first_change && h->loaded.pinned_root->root.is_founding))
+        const bool awaits_first_change = also_first_change && h->loaded.pinned_root->root.is_founding;
+        if (!host_has(h, HOST_PENDING) && !awaits_first_change)
             return 0;
         TRY(await_change(h, until_ms, err));
     }
@@ -171,7 +171,9 @@ static int start_or_post_entry(struct host *h, struct err *err)
         if (waits_here)
             TRY(wait_for(h, false, err));
     }
-    return h->loaded.pinned_root->root.is_founding ? host_units_start_waiting(h, err) : 0;
+    if (h->loaded.pinned_root->root.is_founding)
+        TRY(host_units_start_waiting(h, err));
+    return 0;
 }
 
 static int start_wait(struct host *h, struct err *err)
@@ -188,11 +190,11 @@ static int start_wait(struct host *h, struct err *err)
 int start_or_write_entry(struct host *h, struct err *err)
 {
     const struct node_command *o = h->command;
-    char usual[sizeof(h->name) + 8], fingerprint[2 * HASH_LEN + 1];
     if (host_network_is_used(h))
         return start_or_post_entry(h, err);
     if (check_listed(h, NULL) == 0)
         return start(h, err);
+    char usual[sizeof(h->name) + 8], fingerprint[2 * HASH_LEN + 1];
     (void)snprintf(usual, sizeof(usual), "%s.entry", h->name);
     const char *file = o->out != NULL ? o->out : usual;
     TRY(host_export_entry(h, file, fingerprint, err));
@@ -201,7 +203,9 @@ int start_or_write_entry(struct host *h, struct err *err)
         err, "where the roster is signed, run `enfilade node admit %s`; then %s", file,
         o->wait_ms > 0 ? "copy the documents here: this command waits for them"
                        : "run `enfilade node start --documents DIR` here"));
-    return o->wait_ms > 0 ? start(h, err) : 0;
+    if (o->wait_ms > 0)
+        return start(h, err);
+    return 0;
 }
 
 static int start_run(struct host *h, struct err *err)
@@ -209,7 +213,9 @@ static int start_run(struct host *h, struct err *err)
     TRY(host_config_read(h, "node.yaml", err));
     TRY(host_network_import(h, err));
     TRY(host_read_entry(h, err));
-    return host_network_is_used(h) ? start_or_post_entry(h, err) : start(h, err);
+    if (host_network_is_used(h))
+        return start_or_post_entry(h, err);
+    return start(h, err);
 }
 
 static int start_stop(struct host *h, struct err *err)

@@ -1,4 +1,5 @@
 /* vouch: signs a voucher for each row of a device table. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/voucher.h"
 #include "orchestrator/admin/key/user_key.h"
@@ -20,34 +21,35 @@ struct signing {
 static int write_voucher(const struct signing *s, const struct device *d, struct err *err)
 {
     char path[PATH_MAX];
-    uint8_t signature[ED25519_SIGNATURE_LEN];
-    struct buf text, note;
     if (snprintf(path, sizeof(path), "%s/%s.voucher", s->out, d->id) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, VOUCHERS_LEN_MAX);
-    buf_init(&note, VOUCHERS_LEN_MAX);
     voucher_text(s->network, d, s->expires_ms, &text);
-    int rc = buf_ok(&text) ? user_key_sign(&s->user_key, buf_view(&text), signature, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0)
-        rc = note_add(buf_view(&text), &s->signer, signature, &note, err);
-    if (rc == 0)
-        rc = file_write(path, buf_view(&note), 0644, err);
-    if (rc == 0 && (puts(path) < 0 || fflush(stdout) != 0))
-        rc = err_set(err, ERR_IO, "cannot write to standard output");
-    buf_done(&text);
-    buf_done(&note);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    uint8_t signature[ED25519_SIGNATURE_LEN];
+    TRY(user_key_sign(&s->user_key, buf_view(&text), signature, err));
+
+    CLEANUP(buf_done) struct buf note;
+    buf_init(&note, VOUCHERS_LEN_MAX);
+    TRY(note_add(buf_view(&text), &s->signer, signature, &note, err));
+    TRY(file_write(path, buf_view(&note), 0644, err));
+
+    if (puts(path) < 0 || fflush(stdout) != 0)
+        return err_set(err, ERR_IO, "cannot write to standard output");
+    return 0;
 }
 
 static int prepare(struct signing *s, struct err *err)
 {
-    size_t count = 0;
     TRY(cli_value(text_name(s->network, "--network", err), err));
     if (s->expires != NULL) {
         TRY(cli_span(s->expires, "expires", &s->expires_ms, err));
         s->expires_ms += cli_now_s_ms();
     }
+    size_t count = 0;
     TRY(device_table_read(s->table, true, &s->rows, &count, err));
     TRY(user_key_open_source(&s->key_source, &s->user_key, err));
     if (note_key_make(s->name, s->user_key.signer.public, &s->signer) != 0)
@@ -57,9 +59,9 @@ static int prepare(struct signing *s, struct err *err)
 
 static int sign_all(struct signing *s, struct err *err)
 {
+    TRY(prepare(s, err));
     size_t keys_only = 0;
     const struct part_row *row;
-    TRY(prepare(s, err));
     struct bytes left = buf_view(&s->rows);
     while ((row = part_row_next(PART_DEVICES, &left)) != NULL) {
         struct device d;
