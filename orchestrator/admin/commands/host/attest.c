@@ -13,14 +13,17 @@ static int read_statements(struct host *h, struct buf *ret_text, struct err *err
 {
     struct roster_node *n = &h->me.node;
     struct key_statements s = {.count = 0};
+
     TRY(attestation_files_read(&h->command->files, &s, ret_text, err));
     if (strcmp(n->vendor, s.at[0].vendor) != 0)
         return err_set(err, ERR_USAGE, "the statements are from a %s, but the vendor of %s is %s: add --vendor %s",
                        s.at[0].vendor, n->name, n->vendor, s.at[0].vendor);
+
     TRY(key_attestation_match(&s, n, err));
     struct err why = {0};
     if (key_attestation_check_root(&s.at[0], BYTES_NONE, &why) != 0) /* its signers and owners decide about that */
         node_command_progress(h->command, "warning: %s", why.text);
+
     words_copy(n->attestation.device, sizeof(n->attestation.device), s.at[0].device);
     sha256(buf_view(ret_text), n->attestation.hash);
     return 0;
@@ -40,11 +43,13 @@ static int attest_run(struct host *h, struct err *err)
     TRY(host_config_read(h, "node.yaml", err));
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, which has no HSM", h->name);
+
     TRY(host_network_import(h, err));
     TRY(host_read_entry(h, err));
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     host_keys_add_next(h);
     TRY(roster_entry_apply_options(&h->me, h->command, err));
+
     CLEANUP(buf_done) struct buf text = {0};
     TRY(read_statements(h, &text, err));
     TRY(save(h, buf_view(&text), err));

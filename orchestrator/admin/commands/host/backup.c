@@ -38,8 +38,10 @@ static int begin(const char *to, struct err *err)
     if (!path_is_empty_directory(to) && !path_exists(to, UNFINISHED))
         return err_set(err, ERR_USAGE, "%s %s: name a new directory", to,
                        path_exists(to, BACKUP_SUMS) ? "holds a finished backup" : "is not empty");
+
     for (size_t i = 0; i < FILE_COUNT; i++)
         (void)remove(path_in(to, files[i]).text);
+
     if (path_exists(to, UNFINISHED))
         return 0;
     return file_write_private(path_in(to, UNFINISHED).text, bytes_str("\n"), err);
@@ -56,8 +58,11 @@ static int finish(const char *to, struct err *err)
         sum.words[1 + count] = sync.words[2 + count] = files[i];
         count++;
     }
+
     TRY(user_run(USER_SELF, &sum, err));
     TRY(user_run(USER_SELF, &sync, err));
+
+    /* The backup counts as complete from this rename on, so all files are on the disk before it. */
     if (rename(sums.text, path_in(to, BACKUP_SUMS).text) != 0)
         return file_fault(sums.text, errno, "renamed", err);
     return file_sync_folder(sums.text, err);
@@ -87,8 +92,10 @@ static int save_softhsm_conf(const struct host *h, const char *path, const char 
         if (!names_tokens && line[0] != '\0')
             buf_printf(&rest, "%s\n", line);
     }
+
     for (size_t len = strlen(ret_tokens->text); len > 0 && ret_tokens->text[len - 1] == ' ';)
         ret_tokens->text[--len] = '\0';
+
     if (ret_tokens->text[0] == '\0' || !buf_ok(&rest))
         return err_set(err, ERR_CONFIG, "%s names no directories.tokendir", path);
     return file_write(path_in(to, "softhsm2.conf").text, buf_view(&rest), 0600, err);
@@ -100,6 +107,7 @@ static int save_pins(const struct host *h, const struct host_token *t, const cha
     (void)snprintf(next, sizeof(next), "%s.new", t->pin.text);
     if (host_has(h, next))
         return err_set(err, ERR_USAGE, "a change of the PIN was interrupted: `enfilade node rotate pin` finishes it");
+
     if (t->log_pin.text[0] != '\0')
         TRY(user_copy_secret(&h->token_user, t->log_pin.text, USER_SELF, path_in(to, "log-pin").text, err));
     return user_copy_secret(&h->token_user, t->pin.text, USER_SELF, path_in(to, "pin").text, err);
@@ -112,9 +120,11 @@ static int save_token(const struct host *h, const char *to, struct err *err)
     TRY(path_copy(path_in(h->etc.text, "tokend.yaml").text, path_in(to, "tokend.yaml").text, err));
     if (token.softhsm.text[0] == '\0')
         return save_pins(h, &token, to, err);
+
     struct path tokens;
     TRY(save_softhsm_conf(h, token.softhsm.text, to, &tokens, err));
     tokens = host_dev_from_config(h, tokens);
+
     int lock = -1; /* enfilade-tokend's lock, so that the PIN and the tokens match */
     TRY(path_lock(tokens.text, LOCK_SH | LOCK_NB, &lock, err));
     int rc = save_pins(h, &token, to, err);
@@ -179,11 +189,13 @@ static int save(struct host *h, const char *config, const char *to, struct err *
     TRY(pack(USER_SELF, h->documents.text, ".", path_in(to, "documents.tar"), err));
     save_data(h, config, to);
     TRY(save_public_keys(h, to, err));
+
     if (h->is_connected)
         TRY(file_write(path_in(to, BACKUP_CONNECTED).text, bytes_str(""), 0600, err));
     if (h->is_connected && host_has(h, HOST_STATUS_KEY))
         TRY(user_copy_secret(USER_SELF, path_in(h->etc.text, HOST_STATUS_KEY).text, USER_SELF,
                              path_in(to, "status.pem").text, err));
+
     if (h->is_hsm)
         return save_token(h, to, err);
     return user_copy_secret(&h->node_user, h->identity_key.text, USER_SELF, path_in(to, "identity.key").text, err);
@@ -268,11 +280,13 @@ static int backup_run(struct host *h, struct err *err)
     TRY(host_config_read(h, "node.yaml", err));
     if (h->command->is_data_only)
         return backup_data_only(h, err);
+
     TRY(begin(to, err));
     if (h->is_connected) /* a restore finds the other nodes by the roster in the backup */
         TRY(host_network_import(h, err));
     TRY(save(h, "node.yaml", to, err));
     TRY(finish(to, err));
+
     tell_node_keys(h, to);
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "saved", .file = to},
                                err, "encrypt the directory and keep it off this host: it holds the node's secrets%s",
@@ -292,15 +306,19 @@ static int backup_move(struct host *h, struct err *err)
 {
     const char *to = h->command->word, *config = host_has(h, HOST_MOVED) ? HOST_MOVED : "node.yaml";
     TRY(host_config_read(h, config, err));
+
     TRY(begin(to, err));
     if (h->is_connected && !host_has(h, HOST_MOVED))
         TRY(host_network_import(h, err));
+
     TRY(host_units_stop_all(h, err));
     TRY(save(h, config, to, err));
     if (path_exists(h->state.text, "store"))
         TRY(pack(&h->node_user, h->state.text, "store", path_in(to, "store.tar"), err));
+
     TRY(disable_node(h, err));
     TRY(finish(to, err));
+
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "moved", .file = to},
                                err,
                                "copy the directory, which holds the node's secrets, to the new host and run `enfilade "

@@ -20,12 +20,15 @@ static int certify(struct remote *r, const char *config, const char *name, const
         return err_set(err, rc, "the inventory has no workload %s: add it to the network file, and plan that change",
                        name);
     TRY(rc);
+
     for (size_t i = 0; i < r->status_count; i++)
         TRY(revoked_check_device(r->statuses[i], bytes_str(name), err));
+
     if (!proof.is_proven)
         TRY(join_device_prove(r, &proof, 1, &a->ca, err));
     if (!proof.is_proven)
         return err_set(err, proof.why.code, "%s", proof.why.text);
+
     rc = join_device_issue(r, shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE), config, &proof.device, &a->ca, err);
     if (rc == ERR_KEYS)
         err->code = rc = ERR_CONFIG;
@@ -38,6 +41,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     const char *config = cli_config(a->config), *name = operands.at[0];
     struct remote *r = NULL;
     TRY(cli_value(text_name(name, "NAME", err), err));
+
     TRY(remote_open(&(struct remote_source){.config = config}, &r, err));
     int rc = certify(r, config, name, a, err);
     remote_close(r);

@@ -18,11 +18,13 @@ static int show_listed(const struct host *h, const char *name, struct err *err)
         return 0;
     if (!name_ok(bytes_str(name)))
         return err_set(err, ERR_USAGE, "--successor and --helper take NAME=KEY_HASH");
+
     const struct roster_node *n = roster_entry_current(h->loaded.shelf, name);
     if (n == NULL || n->profile == 0) {
         node_command_progress(h->command, "the roster on this host has no HSM node %s", name);
         return 0;
     }
+
     uint8_t hash[HASH_LEN], fingerprint[PARTY_FINGERPRINT_LEN];
     char hex[2 * PARTY_FINGERPRINT_LEN + 1];
     sha256(n->mlkem, hash);
@@ -42,6 +44,7 @@ static int require_fingerprints(struct host *h, struct err *err)
         lacks_any |= lacks_fingerprint(helpers->at[i]);
     if (!lacks_any)
         return 0;
+
     if (host_network_is_used(h))
         TRY(host_network_fetch(h, err));
     else
@@ -61,6 +64,7 @@ static int consent_run(struct host *h, struct err *err)
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, and holds no shares", h->name);
     TRY(require_fingerprints(h, err));
+
     const struct node_command *o = h->command;
     const struct path config = path_in(h->etc.text, "tokend.yaml");
     char program[CLI_PROGRAM_MAX];
@@ -76,6 +80,7 @@ static int consent_run(struct host *h, struct err *err)
         user_command_add_option(&c, "--in-memory", o->consent.in_memory.at[i]);
     user_command_add_flag(&c, "--show", o->consent.show);
     user_command_add_flag(&c, "--json", o->json);
+
     TRY(host_keys_prepare(h, err));
     return user_run(&h->token_user, &c, err);
 }

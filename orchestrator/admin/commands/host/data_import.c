@@ -119,6 +119,7 @@ static int note_foreign_floor(void *arg, const char *path, const char *name, str
     const bool is_restore_root = floor > 0 && claim.version == floor;
     if (is_known && is_restore_root && !m->is_restore)
         rc = ask_for_root(m, buf_view(&note), &is_known, err);
+
     if (!is_known && floor < m->foreign_floor)
         m->foreign_floor = floor;
     if (is_known && is_restore_root && !is_own_floor(m, floor))
@@ -173,6 +174,7 @@ static int write_payload(void *arg, struct err *err)
     s->is_stored = backup_directory_has_payload(s->host->state.text, s->envelope);
     if (s->is_stored)
         return 0;
+
     TRY(backup_directory_write_payload(s->host->state.text, s->envelope, backup_directory_read_fd, &s->fd, err));
     s->is_stored = s->was_written = true;
     return 0;
@@ -185,9 +187,11 @@ static int try_backup(void *arg, const char *backup, const char *name, struct er
     (void)name;
     if (s->is_stored || !backup_directory_has_payload(backup, s->envelope))
         return 0;
+
     s->fd = open(path_in(backup, backup_directory_payload(s->envelope).text).text, O_RDONLY | O_CLOEXEC);
     if (s->fd < 0)
         return 0;
+
     struct err why = {0};
     int rc = user_call(&s->host->node_user, write_payload, s, &why);
     (void)close(s->fd);
@@ -207,11 +211,13 @@ static int import_payload(const struct importing *m, size_t i, bool is_new, stru
 {
     struct document *d = NULL;
     TRY(document_parse_note(buf_view(&m->notes[i]), m->paths[i].text, &d, err));
+
     struct payload_search s = {
         .host = m->host, .envelope = &d->envelope, .fd = -1, .is_stored = !payload_is_on_nodes(&d->envelope)};
     int rc = 0;
     if (!s.is_stored)
         rc = backup_directory_each_backup(m->from, try_backup, &s, err);
+
     if (rc == 0 && !s.is_stored) {
         m->result->skipped_count++;
         (void)fprintf(stderr, "enfilade: no backup has an intact copy of the large value of %s, version %" PRIu64 "\n",
@@ -244,15 +250,18 @@ static int take_outcome(const struct importing *m, size_t i, const struct msg_po
     if (cannot_store)
         return err_set(err, ERR_UNAVAILABLE, "%s cannot store %s: %.*s. Fix that, and run this command again",
                        m->host->name, m->paths[i].text, (int)outcome->text.len, (const char *)outcome->text.p);
+
     const struct bytes note = buf_view(&m->notes[i]);
     const bool is_envelope = loader_has_type(note, DOCUMENT_ENVELOPE);
     /* Backups also have documents whose signers were replaced long ago. An envelope that needs one is reported. */
     const bool is_superseded = code == ERR_THRESHOLD && !is_envelope && !loader_has_type(note, DOCUMENT_RECORD);
     const bool is_outdated = (code == ERR_STALE || code == ERR_EXPIRED) && !is_envelope;
+
     if (code == ERR_STALE && is_envelope)
         skip_stale_envelope(m, i);
     else if (code != 0 && !is_outdated && !is_superseded)
         skip(m, m->paths[i].text, outcome->text);
+
     if (code != 0 || !is_envelope)
         return 0;
     m->result->envelope_count++;
@@ -270,18 +279,22 @@ static int publish_batch(struct importing *m, struct err *err)
 {
     if (m->count == 0)
         return 0;
+
     struct msg_note notes[BATCH_COUNT];
     for (size_t i = 0; i < m->count; i++)
         notes[i].text = buf_view(&m->notes[i]);
     const struct message question = {.type = MESSAGE_PUBLISH, .publish.notes = {notes, m->count}};
     struct message *answer = NULL;
     TRY(ask(m, &question, MESSAGE_PUBLISHED, &answer, err));
+
     int rc = answer->published.outcomes.count == m->count ? 0 : err_set(err, ERR_FORMAT, "the node's answer is short");
     for (size_t i = 0; rc == 0 && i < m->count; i++)
         rc = take_outcome(m, i, &answer->published.outcomes.at[i], err);
     message_free(answer);
+
     m->file_count += m->count;
     empty_batch(m);
+
     if (clock_system_monotonic_ms() >= m->progress_ms) {
         node_command_progress(m->host->command, "imported %zu files", m->file_count);
         m->progress_ms = clock_system_monotonic_ms() + PROGRESS_MS;
@@ -302,6 +315,7 @@ static int import_note(void *arg, const char *path, const char *name, struct err
 {
     if (!folder_is_document_name(name))
         return 0;
+
     struct importing *m = arg;
     struct buf *note = &m->notes[m->count];
     struct err why = {0};
@@ -311,6 +325,7 @@ static int import_note(void *arg, const char *path, const char *name, struct err
         buf_done(note);
         return 0;
     }
+
     const char *reason = refusal(m, buf_view(note));
     if (reason != NULL) {
         if (!m->wants_destructions) /* the next pass reads the record again */
@@ -364,6 +379,7 @@ static int import_subdirectory(void *arg, const char *backup, const char *name, 
     (void)name;
     m->foreign_floor = UINT64_MAX;
     TRY(backup_directory_each_file(backup, note_foreign_floor, m, err));
+
     const struct path directory = path_in(backup, m->subdirectory);
     const bool is_top = strcmp(m->subdirectory, ".") == 0;
     TRY(backup_directory_each_file(is_top ? backup : directory.text, m->import_file, m, err));
@@ -383,12 +399,14 @@ int data_import(const struct host *h, const char *from, struct data_imported *re
     *ret = (struct data_imported){.envelope_count = 0};
     if (m == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     m->host = h;
     m->from = from;
     m->is_restore = path_exists(h->state.text, DATA_EXPORT_RESTORE_FILE);
     m->result = ret;
     buf_init(&m->own_floors, FLOORS_LEN_MAX);
     m->progress_ms = clock_system_monotonic_ms() + PROGRESS_MS;
+
     int rc = ask(m, &(struct message){.type = MESSAGE_VIEW_GET}, MESSAGE_VIEW, &m->view, err);
     for (size_t i = 0; rc == 0 && i < sizeof(order) / sizeof(order[0]); i++) {
         m->subdirectory = order[i];
@@ -398,6 +416,7 @@ int data_import(const struct host *h, const char *from, struct data_imported *re
         if (rc == 0)
             rc = publish_batch(m, err);
     }
+
     empty_batch(m);
     message_free(m->view);
     buf_done(&m->own_floors);

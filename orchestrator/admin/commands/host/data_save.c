@@ -101,6 +101,7 @@ static int copy_own_payload(const struct saving *s, const struct envelope *e, st
     int fd = user_open(&s->host->node_user, path_in(s->host->state.text, backup_directory_payload(e).text).text);
     if (fd < 0)
         return err_set(err, ERR_NOT_FOUND, "%s does not hold it", s->host->name);
+
     int rc = backup_directory_write_payload(s->to, e, backup_directory_read_fd, &fd, err);
     (void)close(fd);
     return rc;
@@ -120,6 +121,7 @@ static int read_from_node(void *arg, uint64_t offset, uint8_t *ret_data, size_t 
         .payload_get = {.envelope_hash = BYTES_OF(d->envelope->hash), .offset = offset, .length = len}};
     struct message *answer = NULL;
     TRY(remote_ask(d->remote, d->node, &question, MESSAGE_PAYLOAD, &answer, err));
+
     bool is_whole = answer->payload.data.len == len;
     if (is_whole)
         memcpy(ret_data, answer->payload.data.p, len);
@@ -134,6 +136,7 @@ static int open_remote(struct saving *s, struct err *err)
     const bool is_first_use = s->remote == NULL && s->remote_error.code == 0;
     if (is_first_use && remote_open(&source, &s->remote, &s->remote_error) == 0)
         (void)!remote_sync(s->remote, NULL); /* any node that answers will do */
+
     return s->remote != NULL ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", s->remote_error.text);
 }
 
@@ -141,12 +144,14 @@ static int open_remote(struct saving *s, struct err *err)
 static int download_payload(struct saving *s, const struct document *envelope, struct err *err)
 {
     TRY(open_remote(s, err));
+
     int rc = ERR_NOT_FOUND;
     for (size_t i = 0; i < s->remote->count; i++) {
         struct download d = {s->remote, s->remote->nodes[i], envelope};
         struct err why = d.node->err;
         if (!d.node->is_voter)
             continue;
+
         int code = why.code;
         if (code != ERR_UNAVAILABLE && code != ERR_DEADLINE)
             code = backup_directory_write_payload(s->to, &envelope->envelope, read_from_node, &d, &why);
@@ -166,6 +171,7 @@ static void save_payload(struct saving *s, const struct document *d, struct back
                    backup_directory_payload(e).text);
     (void)snprintf(entry.type, sizeof(entry.type), BACKUP_TYPE_PAYLOAD);
     mark_current(s, &entry);
+
     if (backup_directory_has_payload(s->to, e)) {
         s->result->payload_count++;
         return;
@@ -211,6 +217,7 @@ static void save_envelope(struct saving *s, struct backup_entry entry, struct by
     if (d != NULL && payload_is_on_nodes(&d->envelope))
         save_payload(s, d, entry);
     document_unref(d);
+
     s->result->envelope_count++;
     save_file(s, BACKUP_ENVELOPES "/", ".note", entry, note);
 }
@@ -300,6 +307,7 @@ static int save_store(struct saving *s, const char *config, struct err *err)
     const struct path path = path_in(h->etc.text, config);
     const struct user_command c = {
         .words = {cli_program("enfilade-node", program), "export-data", "--config", path.text}};
+
     const bool says_so = says_caught_up(h);
     save_text(s, h->loaded.pinned_root->note); /* the store lacks it */
     if (path_exists(h->state.text, "store/data.mdb"))
@@ -309,6 +317,7 @@ static int save_store(struct saving *s, const char *config, struct err *err)
     if (!s->has_caught_up)
         (void)err_set(&s->result->incomplete, ERR_UNAVAILABLE, "%s has not yet caught up with the other nodes",
                       h->name);
+
     if (!buf_ok(&s->current) || !buf_ok(&s->entries) || !buf_ok(&s->unsaved))
         return err_set(err, ERR_NOMEM, "out of memory");
     return 0;
@@ -443,10 +452,12 @@ static int claim_directory(const struct saving *s, struct err *err)
     bool is_ours = rc == 0 && hex_decode(buf_view(&there), hash, HASH_LEN) == 0 &&
                    shelf_find_hash(s->host->loaded.shelf, DOCUMENT_ROOT, hash) != NULL;
     buf_done(&there);
+
     if (rc != ERR_NOT_FOUND && !is_ours && !has_pinned_root(s)) /* with that root, the file is merely damaged */
         return err_set(err, ERR_CONFIG, "%s holds the backup of another network: move it away", s->to);
     if (is_ours || s->host->loaded.pinned_root->root.is_founding) /* the first change replaces that root */
         return 0;
+
     char hex[HEX_LEN + 1];
     hex_encode(BYTES_OF(s->host->root_hash), hex);
     return backup_directory_write(path.text, bytes_str(hex), err);
@@ -510,6 +521,8 @@ static int save(struct saving *s, const char *config, struct err *err)
 {
     TRY(prepare(s, err));
     TRY(save_once(s, config, err));
+
+    /* If the disk was full, the deletions may have made room for a second attempt. */
     const bool may_have_lacked_room = s->write_error.code != 0 || s->result->incomplete.code != 0;
     if (may_have_lacked_room && s->result->deleted_count > 0)
         TRY(save_once(s, config, err));

@@ -27,11 +27,13 @@ static int read_ak(const struct given *g, struct device *to, struct err *err)
     struct tpm *tpm = NULL;
     struct buf ak;
     buf_init(&ak, ROW_MAX);
+
     int rc = tpm_open(g->tcti, g->ak, &tpm, err);
     if (rc == 0)
         rc = tpm_ak(tpm, &ak, err);
     if (rc == 0)
         sha256(buf_view(&ak), to->ak_hash);
+
     tpm_close(tpm);
     buf_done(&ak);
     return rc != 0 ? err_wrap(err, rc, "%s", g->tcti) : 0;
@@ -41,6 +43,7 @@ static int gather(const struct given *g, struct device *to, struct err *err)
 {
     TRY(cli_value(text_name(g->id, "--id", err), err));
     words_copy(to->id, sizeof(to->id), g->id);
+
     TRY(read_key(g->key, to, err));
     TRY(chip_option_read(g->chip, to, err));
     if (g->tcti != NULL)
@@ -61,9 +64,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     if (g->id == NULL || g->key == NULL || (g->ak != NULL && g->tcti == NULL))
         return err_set(err, ERR_USAGE, "device describe: --id and --key are required, and --ak requires --tcti");
+
     struct device d = {.chip_id_len = 0};
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
     TRY(gather(g, &d, err));
+
     struct buf out;
     buf_init(&out, ROW_MAX);
     buf_str(&out, d.id);

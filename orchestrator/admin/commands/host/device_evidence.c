@@ -39,6 +39,7 @@ static bool read_pcr_list(const char *text, uint32_t *mask)
 {
     for (unsigned long first; take_pcr(&text, &first); text++) {
         unsigned long last = first;
+
         if (*text == '-') {
             text++;
             if (!take_pcr(&text, &last) || last < first)
@@ -76,14 +77,17 @@ static int make_order(const struct given *g, struct attest_order *order, struct 
         TRY(read_pcrs("sha256:0-9,11-15", &registers, err));
     for (size_t i = 0; i < g->pcrs.count; i++)
         TRY(read_pcrs(g->pcrs.at[i], &registers, err));
+
     for (size_t i = 0; i < g->formats.count; i++)
         if (evidence_find(bytes_str(g->formats.at[i])) == NULL)
             return err_set(err, ERR_USAGE, "--format: there is no format '%s'", g->formats.at[i]);
+
     for (size_t i = 0; evidence_formats[i] != NULL && i < ATTEST_WANTS_MAX; i++) {
         const char *name = evidence_formats[i]->name;
         if (g->formats.count == 0 || is_named(&g->formats, name))
             order->wants[order->count++] = (struct attest_want){name, registers};
     }
+
     if (g->bind != NULL)
         return cli_value(text_hex(g->bind, "--bind", order->bind, ATTEST_BIND_LEN, err), err);
     struct rng rng = rng_system();
@@ -98,6 +102,7 @@ static int add_configured(const char *path, struct attesters *all, struct err *e
     struct client_config *c = NULL;
     TRY(config_load(path, &c, err));
     int rc = c->attester_count > 0 ? 0 : err_set(err, ERR_CONFIG, "%s names no attester", path);
+
     for (size_t i = 0; rc == 0 && i < c->attester_count; i++)
         rc = attesters_add(all, (const char *const *)c->attesters[i], err);
     config_free(c);
@@ -125,6 +130,7 @@ static int check_formats(const struct given *g, const struct attest_result *r, s
     struct cli_list made = {.count = r->count};
     for (size_t i = 0; i < r->count; i++)
         made.at[i] = r->at[i].format;
+
     for (size_t i = 0; i < g->formats.count; i++)
         if (!is_named(&made, g->formats.at[i]))
             return err_set(err, ERR_UNAVAILABLE, "no evidence of format %s was produced: %s", g->formats.at[i], hint);
@@ -135,6 +141,7 @@ static int gather(const struct given *g, const struct attest_order *order, struc
 {
     struct attesters *all = NULL;
     TRY(attesters_new(&all, err));
+
     int rc;
     if (g->config != NULL)
         rc = add_configured(g->config, all, err);
@@ -154,6 +161,7 @@ static bool read_sysfs(const char *name, size_t max, struct buf *ret)
 {
     const char *given = getenv("ENFILADE_SYSFS");
     struct path path = path_in(given != NULL ? given : "/sys", name);
+
     struct err why = {0};
     bool is_read = file_read(path.text, max, ret, &why) == 0;
     if (!is_read && path_is_file(path.text))
@@ -167,6 +175,7 @@ static int add_event_log(const char *format, const char *folder, struct err *err
     const bool is_tpm = strcmp(format, "tpm2") == 0 || strcmp(format, "azure") == 0 || strcmp(format, "nitrotpm") == 0;
     if (!is_tdx && !is_tpm)
         return 0;
+
     const char *name = is_tdx ? "firmware/acpi/tables/data/CCEL" : "kernel/security/tpm0/binary_bios_measurements";
     CLEANUP(buf_done) struct buf log = {0};
     if (!read_sysfs(name, EVENT_LOG_MAX, &log))
@@ -178,6 +187,7 @@ static int add_platform(const char *format, const char *folder, struct err *err)
 {
     if (strcmp(format, "snp") != 0 && strcmp(format, "tdx") != 0)
         return 0;
+
     CLEANUP(buf_done) struct buf vendor = {0};
     if (!read_sysfs("class/dmi/id/sys_vendor", 4096, &vendor))
         return 0;
@@ -200,9 +210,11 @@ static int write_piece(struct writing *w, const struct msg_piece *piece, struct 
         (void)snprintf(number, sizeof(number), "-%u", w->count);
     if (snprintf(folder, sizeof(folder), "%s/%s%s", w->g->out, w->format, number) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");
+
     TRY(evidence_dir_write(piece, folder, err));
     TRY(add_event_log(w->format, folder, err));
     TRY(add_platform(w->format, folder, err));
+
     if (!w->g->json) {
         buf_printf(w->json.out, "%s\n", folder);
         return 0;
@@ -221,6 +233,7 @@ static int write_pieces(struct writing *w, const struct attest_result *r, struct
         if (w->format != r->at[i].format)
             w->count = 0;
         w->format = r->at[i].format;
+
         struct message *m = NULL;
         TRY(message_unpack(MESSAGE_PIECES, buf_view(&r->at[i].data), &m, err));
         for (size_t p = 0; rc == 0 && p < m->pieces.pieces.count; p++)
@@ -237,6 +250,7 @@ static int report(const struct given *g, struct bytes bind, const struct attest_
     json_start(&w.json, out);
     if (!g->json)
         return write_pieces(&w, r, err);
+
     json_open(&w.json, NULL, '{');
     json_hex(&w.json, "bind", bind);
     json_open(&w.json, "pieces", '[');
@@ -255,9 +269,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return err_set(err, ERR_USAGE, "device evidence: give --out DIR");
     if (g->config != NULL && (g->kind != NULL || g->set.count > 0))
         return err_set(err, ERR_USAGE, "device evidence: give either --config, or --attester and --set");
+
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
     struct attest_order order = {.bound = true, .as_pieces = true};
     TRY(make_order(g, &order, err));
+
     CLEANUP(buf_done) struct buf out;
     buf_init(&out, REPORT_MAX);
     CLEANUP(attest_result_done) struct attest_result result = {.count = 0};

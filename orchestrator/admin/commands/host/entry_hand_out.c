@@ -10,15 +10,18 @@ int entry_hand_out(struct host *h, struct node_command_result result, const char
     char fields[ROSTER_ENTRY_CHANGES_MAX], fingerprint[2 * HASH_LEN + 1], usual[sizeof(h->name) + 8];
     if (listed != NULL && !roster_entry_differs(listed, &h->me.node, fields))
         return node_command_finish(o, result, err, "%s", next);
+
     result.state = "pending";
     if (host_network_is_used(h) && o->out == NULL) {
         TRY(host_network_post_entry(h, err));
         return host_network_print_lines(h, result, "have this fingerprint put into the network file", err);
     }
+
     (void)snprintf(usual, sizeof(usual), "%s.entry", h->name);
     result.file = o->out != NULL ? o->out : usual;
     result.fingerprint = fingerprint;
     TRY(host_export_entry(h, result.file, fingerprint, err));
+
     if (!roster_attestation_exists(&h->me.node))
         return node_command_finish(o, result, err, "where the roster is signed, run `enfilade node admit %s`",
                                    result.file);

@@ -53,6 +53,7 @@ static int issue(struct founding *f, struct document *d, struct err *err)
     d->issued_ms = f->now_ms;
     d->expires_ms = f->now_ms + (d->type == DOCUMENT_STATUS ? STATUS_SPAN_MS : LIFETIME_MS);
     TRY(network_precheck(d, f->now_ms, err));
+
     CLEANUP(buf_done) struct buf text = {0};
     TRY(document_write(d, &text, err));
     if (d->type != DOCUMENT_STATUS) {
@@ -74,11 +75,13 @@ static int issue_all(struct founding *f, struct err *err)
         root.root.role[role] =
             (struct role_keys){.threshold = 1, .keys = f->keys, .count = role == ROLE_STATUS ? 2 : 1};
     root.root.role[ROLE_ROOT].keys = &f->root_key;
+
     TRY(user_make_directory(USER_SELF, h->documents.text, 0755, err));
     TRY(issue(f, &root, err));
     memcpy(h->root_hash, f->named[0].hash, HASH_LEN);
     TRY(issue(f, &roster, err));
     TRY(issue(f, &inventory, err));
+
     status.status.document_count = f->named_count;
     return issue(f, &status, err);
 }
@@ -89,10 +92,13 @@ static int make_keys(struct founding *f, struct err *err)
     TRY(host_keys_signing_key(h, HOST_FOUNDING_KEY, &f->key, err));
     (void)snprintf(f->keys[0].name, sizeof(f->keys[0].name), "%s/founding/key", h->network);
     ed25519_key_public(f->key, f->keys[0].public);
+
     f->root_key = f->keys[0];
     (void)snprintf(f->root_key.name, sizeof(f->root_key.name), "%s/founding/root", h->network);
+
     TRY(host_keys_status_key(h, &f->keys[1], err));
     TRY(host_keys_signing_key(h, HOST_STATUS_KEY, &f->status_key, err));
+
     const struct path link = path_in(h->etc.text, HOST_OPERATOR_KEY);
     if (symlink(HOST_FOUNDING_KEY, link.text) != 0 && errno != EEXIST)
         return file_fault(link.text, errno, "created", err);
@@ -121,15 +127,18 @@ static int make_host(struct founding *f, struct err *err)
         TRY(cli_value(
             text_u64(o->tag_profile, "--tag-profile", DERIVE_PROFILE_MIN, DERIVE_TAG_PROFILE_MAX, &f->tag_profile, err),
             err));
+
     words_copy(h->network, sizeof(h->network), o->word);
     words_copy(h->name, sizeof(h->name), o->name);
     TRY(check_empty(h, err));
     TRY(host_new_entry(h, err));
     TRY(host_config_try_listen(o, err));
+
     TRY(make_keys(f, err));
     TRY(host_keys_make(h, err));
     TRY(issue_all(f, err));
     TRY(host_read_documents(h, err));
+
     h->is_connected = true;
     (void)unlink(path_in(h->etc.text, "operator.yaml").text); /* of an interrupted run, with another root */
     cli_remove_folder(host_config_cache(h).text);
@@ -144,6 +153,7 @@ static int read_host(struct host *h, struct err *err)
     TRY(host_config_read(h, "node.yaml", err));
     bool is_same = h->is_connected && host_has(h, HOST_OPERATOR_KEY) && strcmp(h->network, o->word) == 0 &&
                    strcmp(h->name, o->name) == 0;
+
     if (is_same) {
         TRY(host_network_import(h, err));
         TRY(host_read_entry(h, err));
@@ -151,6 +161,7 @@ static int read_host(struct host *h, struct err *err)
         const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
         is_same = listed != NULL && !roster_entry_differs(listed, &h->me.node, fields);
     }
+
     if (!is_same)
         return err_set(err, ERR_USAGE, "%s already has node %s of network %s, with other settings: a host has one node",
                        h->etc.text, h->name, h->network);
@@ -162,6 +173,7 @@ static int start_and_invite(struct host *h, struct err *err)
     TRY(host_units_start(h, false, err));
     if (h->loaded.pinned_root->root.is_founding)
         TRY(host_units_start_waiting(h, err));
+
     struct invitation invitation;
     char text[INVITATION_TEXT_MAX];
     TRY(invitation_from_shelf(h->loaded.shelf, &invitation, err));
@@ -187,6 +199,7 @@ static int found_run(struct host *h, struct err *err)
     TRY(cli_value(text_name(o->word, "the network's name", err), err));
     TRY(cli_value(text_name(o->name, "--name", err), err));
     TRY(host_config_check_here(h, err));
+
     int rc;
     if (host_has(h, "node.yaml"))
         rc = read_host(h, err);

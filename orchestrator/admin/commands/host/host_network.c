@@ -27,11 +27,13 @@ static int open_link(struct host *h, struct err *err)
 {
     if (h->link.remote != NULL)
         return 0;
+
     struct invitation invitation;
     if (h->command->invitation != NULL)
         TRY(invitation_parse(h->command->invitation, &invitation, err));
     else
         TRY(invitation_from_shelf(h->loaded.shelf, &invitation, err));
+
     if (h->network[0] != '\0' && strcmp(h->network, invitation.network) != 0)
         return err_set(err, ERR_USAGE, "the invitation is for network %s, but this node belongs to %s",
                        invitation.network, h->network);
@@ -50,8 +52,10 @@ static void save_one(void *arg, struct document *d)
     struct saving *s = arg;
     if (s->rc != 0)
         return;
+
     if (d->type == DOCUMENT_ROOT && bytes_is_zero(BYTES_OF(s->host->root_hash)))
         memcpy(s->host->root_hash, d->hash, HASH_LEN);
+
     char name[2 * HASH_LEN + 8];
     hex_encode(BYTES_OF(d->hash), name);
     memcpy(name + strlen(name), ".note", sizeof(".note"));
@@ -64,6 +68,7 @@ static int save_shelf(struct host *h, const struct shelf *shelf, struct err *err
         h->given = path_in(h->etc.text, HOST_FETCHED);
         cli_remove_folder(h->given.text); /* of an interrupted command */
     }
+
     TRY(file_make_folder(h->given.text, 0700, err));
     struct saving s = {h, err, 0};
     if (shelf != NULL)
@@ -77,12 +82,16 @@ int host_network_fetch(struct host *h, struct err *err)
         TRY(host_read_documents(h, err));
     TRY(open_link(h, err));
     TRY(join_link_refresh(&h->link, err));
+
     struct shelf *older = older_roots_fetch(&h->link);
     int rc = save_shelf(h, older, err);
     shelf_free(older);
     TRY(rc);
     TRY(save_shelf(h, h->link.remote->shelf, err));
+
     TRY(host_read_documents(h, err));
+
+    /* Nodes of another network may have the same names, so their root must follow from the pinned one. */
     const struct document *theirs = shelf_find(h->link.remote->shelf, DOCUMENT_ROOT, BYTES_NONE);
     if (shelf_find_hash(h->loaded.shelf, DOCUMENT_ROOT, theirs->hash) != NULL)
         return 0;
@@ -98,11 +107,13 @@ static int delete_founding_key(const struct host *h, struct err *err)
 {
     if (!host_has(h, HOST_FOUNDING_KEY))
         return 0;
+
     const struct path key = path_in(h->etc.text, HOST_FOUNDING_KEY), link = path_in(h->etc.text, HOST_OPERATOR_KEY);
     const struct path next = path_in(h->etc.text, HOST_OPERATOR_KEY ".new");
     (void)unlink(next.text);
     if (symlink(HOST_STATUS_KEY, next.text) != 0 || rename(next.text, link.text) != 0)
         return file_fault(link.text, errno, "replaced", err);
+
     if (unlink(key.text) != 0)
         return file_fault(key.text, errno, "deleted", err);
     node_command_progress(h->command, "the first change is in force, and the founding key was deleted");
@@ -116,13 +127,16 @@ static int pin_next_root(struct host *h, const struct document *next, struct err
     TRY(delete_founding_key(h, err));
     TRY(host_config_write_operator(h, err));
     TRY(remote_config_pin(path_in(h->etc.text, "operator.yaml").text, next, err));
+
     (void)unlink(path_in(h->documents.text, "inventory.note").text);
     (void)unlink(path_in(h->documents.text, "status.note").text);
+
     const char *path = loader_path_of(&h->loaded, next, h->documents.text);
     if (path == NULL)
         return err_set(err, ERR_IO, "%s lacks the root that was just written there", h->documents.text);
     words_copy(h->root.text, sizeof(h->root.text), path);
     memcpy(h->root_hash, next->hash, HASH_LEN);
+
     if (host_has(h, "node.yaml"))
         TRY(host_config_write_pin(h, err));
     (void)unlink(founding.text);
@@ -134,6 +148,7 @@ int host_network_take(struct host *h, struct err *err)
     TRY(host_import_documents(h, err));
     h->given.text[0] = '\0';
     TRY(host_read_documents(h, err));
+
     const struct document *next = join_link_first_regular_root(h->loaded.shelf);
     if (h->loaded.pinned_root->root.is_founding && next != NULL)
         return pin_next_root(h, next, err);
@@ -145,6 +160,7 @@ int host_network_import(struct host *h, struct err *err)
 {
     if (!host_network_is_used(h))
         return host_import_documents(h, err);
+
     TRY(host_read_documents(h, err));
     struct err ignored = {0};
     if (open_link(h, &ignored) == 0) {
@@ -175,6 +191,7 @@ int host_network_check_spare(const struct host *h, struct err *err)
         count += r->nodes[i]->err.code == 0 && strcmp(r->nodes[i]->name, h->name) != 0;
     if (r != NULL && count >= r->majority)
         return 0;
+
     return err_set(err, ERR_UNAVAILABLE,
                    "nothing was changed, because a majority of the nodes must answer while %s is stopped: see "
                    "`enfilade network status`",
@@ -196,6 +213,7 @@ int host_network_post_entry(struct host *h, struct err *err)
 {
     TRY(open_link(h, err));
     TRY(post_attestation(h, err));
+
     CLEANUP(buf_done) struct buf body = {0};
     TRY(join_request_of_node(&h->me.node, h->network, &body, err));
     return join_items_put_request(h->link.remote, buf_view(&body), err);
@@ -207,17 +225,20 @@ int host_network_print_lines(const struct host *h, struct node_command_result re
     bool has_key = host_has(h, HOST_STATUS_KEY);
     if (has_key)
         TRY(host_keys_status_key(h, &key, err));
+
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
     struct buf body;
     TRY(join_request_of_node(&h->me.node, h->network, &body, err));
     join_request_fingerprint(buf_view(&body), fingerprint);
     buf_done(&body);
+
     CLEANUP(buf_done) struct buf key_text;
     buf_init(&key_text, KEY_TEXT_MAX);
     if (has_key) {
         note_key_text(&key, &key_text);
         result.status_key = buf_cstr(&key_text);
     }
+
     result.fingerprint = fingerprint;
     result.has_lines = true;
     return node_command_finish(h->command, result, err, "%s", next);

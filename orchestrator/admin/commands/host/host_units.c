@@ -30,6 +30,8 @@ int host_units_stop(struct host *h, struct err *err)
         TRY(host_background_stop(h, HOST_NODE, err));
         TRY(host_background_stop(h, HOST_TOKEND, err));
     }
+
+    /* The lock on the store keeps any node from starting while the command works on its files. */
     if (!path_exists(h->state.text, "store"))
         return 0;
     int rc = path_lock(path_in(h->state.text, "store").text, LOCK_EX | LOCK_NB, &h->store_lock, err);
@@ -48,6 +50,7 @@ static int wait_until_active(const struct host *h, struct err *err)
             return err_set(err, ERR_CONFIG,
                            "%s did not start: `journalctl -u enfilade-node -u enfilade-tokend` shows why", h->name);
     }
+
     return err_set(err, ERR_DEADLINE,
                    "%s does not serve yet, and keeps trying. Do its mirrors have the new roster? `systemctl status "
                    "enfilade-node` shows what it is waiting for",
@@ -67,8 +70,10 @@ static int start_in_background(struct host *h, bool is_changed, struct err *err)
         TRY(host_background_start(h, HOST_TOKEND, err));
     h->has_started_node = !host_background_is_running(h, HOST_NODE);
     TRY(host_background_start(h, HOST_NODE, err));
+
     if (has_signer(h))
         TRY(host_background_start(h, HOST_SIGNER, err));
+
     TRY(host_background_await_node(h, START_S, err));
     if (has_signer(h))
         TRY(host_background_check(h, HOST_SIGNER, err));
@@ -97,16 +102,19 @@ int host_units_start(struct host *h, bool is_changed, struct err *err)
         (void)flock(h->store_lock, LOCK_UN);
     if (!host_units_exist(h))
         return start_in_background(h, is_changed, err);
+
     TRY(host_units_start_signer(h, err));
     if (h->is_hsm)
         TRY(SYSTEMCTL(err, "enable", "--now", TOKEND));
     TRY(SYSTEMCTL(err, "enable", NODE));
     if (is_changed)
         TRY(SYSTEMCTL(err, "stop", NODE));
+
     if (SYSTEMCTL(NULL, "is-active", NODE) == 0)
         return SYSTEMCTL(err, "reload", NODE);
     if (SYSTEMCTL(NULL, "is-failed", NODE) == 0)
         TRY(SYSTEMCTL(err, "reset-failed", NODE));
+
     node_command_progress(h->command, "starting %s%s", h->name, h->is_hsm ? "; it serves once its mirrors answer" : "");
     TRY(SYSTEMCTL(err, "start", "--no-block", NODE));
     h->has_started_node = true;

@@ -25,10 +25,12 @@ static int apply_options(struct host *h, struct err *err)
 {
     const struct node_command *o = h->command;
     TRY(check_options(o, err));
+
     uint8_t root_hash[HASH_LEN] = {0};
     bool is_hsm = o->role == NULL || strcmp(o->role, "hsm") == 0;
     if (o->root_hash != NULL)
         TRY(cli_value(text_hex(o->root_hash, "--root-hash", root_hash, HASH_LEN, err), err));
+
     if (host_has(h, "node.yaml")) {
         TRY(host_config_read(h, "node.yaml", err));
         const bool has_other_root = o->root_hash != NULL && memcmp(h->root_hash, root_hash, HASH_LEN) != 0;
@@ -38,6 +40,7 @@ static int apply_options(struct host *h, struct err *err)
                            h->etc.text, h->network, h->name);
         return 0;
     }
+
     if (host_has(h, HOST_RESTORED))
         return err_set(err, ERR_USAGE, "a restore was started in %s: run it again", h->etc.text);
     words_copy(h->name, sizeof(h->name), o->word);
@@ -53,6 +56,7 @@ static int check_tags(const struct host *h, const char *given, struct err *err)
         TRY(cli_value(text_u64(given, "tag_profile", 1, UINT8_MAX, &profile, err), err));
     if (profile == wanted)
         return 0;
+
     return err_set(err, ERR_CONFIG,
                    "this network needs a %s/tokend.yaml with `tag_profile: %u`: `enfilade-tokend probe` shows whether "
                    "an HSM supports it",
@@ -67,6 +71,7 @@ static int check_token(const struct host *h, bool *ret_has_keys, struct err *err
                        h->etc.text);
     if (!h->is_hsm || !host_has(h, "tokend.yaml")) /* SoftHSM supports every tag profile */
         return 0;
+
     struct host_token token;
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (strstr(token.module.text, "softhsm") == NULL && h->command->vendor == NULL)
@@ -97,17 +102,21 @@ static int join_run(struct host *h, struct err *err)
     TRY(apply_options(h, err));
     TRY(host_new_entry(h, err));
     TRY(host_config_check_listen(h->command, err));
+
     if (h->command->invitation != NULL)
         TRY(fetch_documents(h, err));
     TRY(host_read_documents(h, err));
+
     bool has_keys;
     TRY(check_token(h, &has_keys, err));
     if (!has_keys) /* do not generate keys for a name that cannot be used */
         TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
+
     if (h->command->invitation != NULL)
         TRY(host_network_take(h, err));
     else
         TRY(host_import_documents(h, err));
+
     if (h->is_hsm && !host_has(h, "tokend.yaml"))
         TRY(create_token(h, err));
     TRY(host_keys_make(h, err));
@@ -116,6 +125,7 @@ static int join_run(struct host *h, struct err *err)
     host_keep_attestation(h);
     if (h->command->post_quantum)
         TRY(post_quantum_add_key(h, err));
+
     TRY(host_save_entry(h, err));
     TRY(host_config_write(h, host_has(h, "node.yaml") ? h->etc.text : NULL, err));
     return start_or_write_entry(h, err);

@@ -26,6 +26,7 @@ static int read_public_key(void *arg, int fd, struct err *err)
     size_t len = 0;
     if (io_read_full(fd, (uint8_t *)pem, sizeof(pem) - 1, &len) != 0)
         return err_set(err, ERR_IO, "the public key cannot be read; run the same command again");
+
     for (const char *line = strtok_r(pem, "\n", &next); line != NULL; line = strtok_r(NULL, "\n", &next))
         if (line[0] != '-')
             buf_str(arg, line);
@@ -40,6 +41,7 @@ static int run_tokend(const struct host *h, const struct key_command *o, const s
     uint8_t id[ENVELOPE_ID_LEN];
     secret_name_id(h->network, owner->public, o->host.word, id);
     hex_encode(BYTES_OF(id), id_hex);
+
     CLEANUP(buf_done) struct buf owner_text;
     buf_init(&owner_text, OUTPUT_MAX);
     note_key_text(owner, &owner_text);
@@ -64,6 +66,7 @@ static int print_result(const struct host *h, const struct key_command *o, const
     struct buf out;
     struct json j;
     buf_init(&out, OUTPUT_MAX);
+
     if (o->host.json) {
         json_start(&j, &out);
         json_open(&j, NULL, '{');
@@ -89,14 +92,17 @@ static int key_run(struct host *h, struct err *err)
     TRY(host_config_read(h, "node.yaml", err));
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, and has no token", h->name);
+
     if (host_network_is_used(h))
         TRY(host_network_fetch(h, err));
     else
         TRY(host_read_documents(h, err));
+
     const struct root *root = &shelf_find(h->loaded.shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
     const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, o->host.word);
     if (owner == NULL)
         return err_set(err, ERR_USAGE, "the name '%s' has no owner: begin it with the prefix of one", o->host.word);
+
     TRY(host_keys_prepare(h, err));
     CLEANUP(buf_done) struct buf reference;
     buf_init(&reference, OUTPUT_MAX);
@@ -114,6 +120,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return err_set(err, ERR_USAGE, "the name is not valid: %s", secret_name_fault(operands.at[0]).text);
     if (o->policy == NULL)
         return err_set(err, ERR_USAGE, "node key: name the policy that will protect the key with --policy");
+
     if (o->use == NULL)
         o->use = "sign";
     return host_command_run(&o->host, operands.at[0], HOST_WAIT, key_run, err);

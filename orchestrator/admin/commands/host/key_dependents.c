@@ -27,6 +27,7 @@ static int check_current(const struct host *h, const char *socket, struct err *e
     if (m == NULL)
         return err_set(err, ERR_UNAVAILABLE, "%s must be running to list what depends on its old keys: start it",
                        h->name);
+
     bool has_roster = false, has_status = false;
     for (size_t i = 0; i < m->view.documents.count; i++) {
         const struct msg_document_version *v = &m->view.documents.at[i];
@@ -35,6 +36,7 @@ static int check_current(const struct host *h, const char *socket, struct err *e
     }
     bool is_catching_up = m->view.is_catching_up != 0;
     message_free(m);
+
     if (is_catching_up)
         return err_set(err, ERR_UNAVAILABLE, "%s is still catching up, and may lack envelopes: try again in a moment",
                        h->name);
@@ -53,6 +55,7 @@ static struct key_dependent *find_room(struct key_dependents *all, bool closes)
 {
     if (all->count < LISTED_MAX)
         return &all->at[all->count++];
+
     all->omitted_count++;
     for (size_t i = 0; closes && i < all->count; i++)
         if (!all->at[i].closes)
@@ -72,6 +75,7 @@ static void add_version(void *arg, const struct guard_version *v)
     struct key_dependent *d = find_room(all, closes);
     if (d == NULL)
         return;
+
     *d = (struct key_dependent){.generation = v->envelope->version,
                                 .closes = closes,
                                 .is_removed = v->is_removed,
@@ -90,16 +94,20 @@ static int ask_guard(const struct host *h, const struct loader *live, const uint
     const struct document *current = shelf_find(live->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (status == NULL || current == NULL)
         return err_set(err, ERR_DOCUMENTS, "the nodes have no valid roster and status");
+
+    /* Copy the roster, and give this node only its newest keys. */
     struct document roster = *current;
     roster.roster.nodes = calloc(roster.roster.count + 1, sizeof(*roster.roster.nodes));
     if (roster.roster.nodes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < roster.roster.count; i++) {
         struct roster_node *n = &roster.roster.nodes[i];
         *n = current->roster.nodes[i];
         if (strcmp(n->name, h->name) == 0)
             roster_keys_set(n, roster_keys_newest(&current->roster.nodes[i]), NULL);
     }
+
     const struct guard_question q = {.documents = live,
                                      .before.status = status,
                                      .after = &(struct guard_state){.roster = &roster, .status = status},
@@ -108,10 +116,12 @@ static int ask_guard(const struct host *h, const struct loader *live, const uint
                                      .seal = seal,
                                      .on_version = add_version,
                                      .arg = ret};
+
     struct guard_report report;
     int rc = guard_check(&q, &report, err);
     if (rc == 0 && report.unknown.code != 0)
         rc = err_set(err, report.unknown.code, "%s", report.unknown.text);
+
     guard_report_done(&report);
     free(roster.roster.nodes);
     return rc;
@@ -126,6 +136,7 @@ static int connect_and_ask(const struct host *h, const char *socket, const uint8
     char nodes[PATH_MAX + 256];
     (void)snprintf(nodes, sizeof(nodes), "nodes: [{node: %s, control: \"%s\"}]\n", h->name, socket);
     cli_remove_folder(directory.text); /* of an interrupted command */
+
     struct loader live = {.shelf = NULL};
     int rc = remote_config_write(&(struct remote_config){.path = config.text, .shelf = h->loaded.shelf, .extra = nodes},
                                  err);
@@ -133,6 +144,7 @@ static int connect_and_ask(const struct host *h, const char *socket, const uint8
         rc = loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .config = config.text}, &live, err);
     if (rc == 0)
         rc = ask_guard(h, &live, seal, ret, err);
+
     loader_close(&live);
     cli_remove_folder(directory.text);
     return rc;
@@ -147,6 +159,7 @@ static void print_one(const struct key_dependent *d)
     hex_encode(BYTES_OF(d->owner), owner);
     printf("envelope %s (%s, version %" PRIu64 ", owner %.16s) ", id, d->name[0] != '\0' ? d->name : d->operation,
            d->generation, owner);
+
     if (d->is_removed)
         printf("is removed, and could no longer be restored\n");
     else if (d->closes)
@@ -174,12 +187,14 @@ int key_dependents_list(const struct host *h, const uint8_t seal[EC_POINT_LEN], 
     ret->at = calloc(LISTED_MAX, sizeof(*ret->at));
     if (ret->at == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     struct err why = {0};
     why.code = connect_and_ask(h, socket.text, seal, ret, &why);
     if (why.code != 0) {
         ret->unknown = why;
         (void)fprintf(stderr, "enfilade: warning: the secrets could not be checked: %s\n", why.text);
     }
+
     if (!h->command->json)
         print_all(ret);
     return 0;

@@ -51,11 +51,13 @@ static struct shelf *verify_answer(const struct remote *r, const struct root_pag
     *ret_count = 0;
     if (shelf_new(r->network, NULL, &s) != 0)
         return NULL;
+
     for (size_t i = 0; i < answer->notes.count; i++) {
         const struct bytes note = answer->notes.at[i].text;
         if (is_wanted(r, chains, note, invited->version) && add(s, note))
             (*ret_count)++;
     }
+
     if (*ret_count > 0 && add(s, invited->note))
         return s;
     shelf_free(s);
@@ -77,6 +79,7 @@ struct shelf *older_roots_fetch(const struct join_link *l)
     const struct document *invited = shelf_find_hash(r->shelf, DOCUMENT_ROOT, l->root_hash);
     if (invited == NULL || invited->version == 1)
         return NULL;
+
     const struct message question = {.type = MESSAGE_INTRODUCE, .introduce = {BYTES_OF(l->root_hash)}};
     (void)remote_ask_all(r, &question, MESSAGE_DOCUMENTS, REMOTE_WAIT_MAJORITY);
     struct root_pages *chains = calloc(r->count + 1, sizeof(*chains));
@@ -84,6 +87,8 @@ struct shelf *older_roots_fetch(const struct join_link *l)
         return NULL;
     for (size_t i = 0; i < r->count; i++)
         read_chain(r, r->nodes[i], &chains[i]);
+
+    /* Keep the longest chain that verifies. */
     struct shelf *best = NULL;
     size_t best_count = 0;
     for (size_t i = 0; i < r->count; i++) {
@@ -97,6 +102,7 @@ struct shelf *older_roots_fetch(const struct join_link *l)
         best = s;
         best_count = count;
     }
+
     for (size_t i = 0; i < r->count; i++)
         root_pages_done(&chains[i]);
     free(chains);

@@ -22,6 +22,7 @@ int post_quantum_add_key(struct host *h, struct err *err)
 {
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, which holds no shares", h->name);
+
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     TRY(host_keys_mlkem(h, listed != NULL && listed->mlkem.len > 0, h->me.mlkem, err));
     h->me.node.mlkem = BYTES_OF(h->me.mlkem);
@@ -32,13 +33,16 @@ static int post_quantum_run(struct host *h, struct err *err)
 {
     if (mlkem_require(err) != 0)
         return err_wrap(err, ERR_CONFIG, "no key was generated");
+
     TRY(host_config_read(h, "node.yaml", err));
     TRY(host_network_import(h, err));
     TRY(host_read_entry(h, err));
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
+
     TRY(post_quantum_add_key(h, err));
     if (host_has(h, HOST_PENDING)) /* a new pending entry would hold up `node start` */
         TRY(host_save_entry(h, err));
+
     node_command_progress(h->command, "make a new backup of %s: older ones lack its ML-KEM key", h->name);
     return entry_hand_out(h, (struct node_command_result){.node = h->name, .state = "post-quantum"},
                           "a policy with `post_quantum` can use this node", err);

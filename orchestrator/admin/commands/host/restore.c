@@ -27,6 +27,7 @@ static int check_backup(const char *from, struct err *err)
 {
     if (!path_exists(from, BACKUP_SUMS))
         return err_set(err, ERR_USAGE, "%s is not a complete result of `enfilade node backup` or `move`", from);
+
     const struct user_command c = {.words = {"sha256sum", "--check", "--strict", "--status", BACKUP_SUMS},
                                    .directory = from};
     if (user_run(USER_SELF, &c, NULL) != 0)
@@ -78,6 +79,7 @@ static int check_log(const struct host *h, const struct roster_node *listed, boo
     TRY(fork_guard_check_down(h->command, listed, err));
     if (has_store)
         return 0;
+
     if (roster_mirrors(roster, bytes_str(h->name), mirrors) == 0 && !h->command->lose_log)
         return err_set(
             err, ERR_USAGE,
@@ -98,6 +100,7 @@ static bool find_removed_entry(const struct host *h, struct roster_entry *ret)
         if (file->claim.type != DOCUMENT_ROSTER ||
             loader_verify(&h->loaded, buf_view(&file->note), file->path, &roster, &(struct err){0}) != 0)
             continue;
+
         const struct roster_node *entry = roster_find(roster, bytes_str(h->name));
         is_found = entry != NULL;
         if (is_found)
@@ -117,6 +120,7 @@ static int check_removed(struct host *h, struct err *err)
             "%s is not in the roster: join under a new name. To bring back an HSM node's shares in a connected "
             "network, run `enfilade plan --lift-revocation %s`, and restore with --removed",
             h->name, h->name);
+
     if (!find_removed_entry(h, &h->me))
         return err_set(err, ERR_USAGE, "no roster in the backup lists %s", h->name);
     TRY(check_log(h, &h->me.node, false, err));
@@ -132,12 +136,14 @@ static int check_network(struct host *h, const char *from, bool *ret_has_store, 
         if (rc != 0)
             return err_wrap(err, rc, "--documents must hold the current documents");
     }
+
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     if (listed == NULL)
         return check_removed(h, err);
     TRY(roster_entry_check_name(h->loaded.shelf, listed, err));
     roster_entry_init(&h->me, listed);
     TRY(roster_entry_apply_options(&h->me, h->command, err));
+
     *ret_has_store = path_exists(from, "store.tar") && has_listed_identity(from, listed);
     return h->is_hsm ? check_log(h, listed, *ret_has_store, err) : 0;
 }
@@ -150,6 +156,7 @@ static int unpack(const struct user *u, struct path archive, const char *directo
         .words = {"tar", "--extract", "--file=-", "--no-same-owner"}, .directory = directory, .in = archive.text};
     const struct user_command set_modes = {.words = {"chmod", "-R", modes, directory}};
     const struct user_command sync = {.words = {"find", directory, "-type", "d,f", "-exec", "sync", "{}", "+"}};
+
     TRY(user_run(u, &make, err));
     TRY(user_run(u, &tar, err));
     TRY(user_run(u, &set_modes, err));
@@ -166,6 +173,7 @@ static int put_softhsm(const struct host *h, const char *from, const char *conf,
     const struct path tokens = path_in(h->vault.text, "tokens");
     user_remove(&h->token_user, tokens.text); /* of an interrupted restore */
     TRY(unpack(&h->token_user, path_in(from, "tokens.tar"), tokens.text, "go=", err));
+
     CLEANUP(buf_done) struct buf rest = {0};
     TRY(user_read(USER_SELF, path_in(from, "softhsm2.conf").text, &rest, err));
 
@@ -237,12 +245,14 @@ static int put_token(struct host *h, const char *from, struct err *err)
     const struct roster_node listed = h->me.node;
     if (!host_has(h, "tokend.yaml")) /* the operator may have fixed an existing one since the last attempt */
         TRY(host_config_restore_token(h, from, err));
+
     struct host_token token;
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (token.softhsm.text[0] != '\0')
         TRY(put_softhsm(h, from, token.softhsm.text, err));
     TRY(put_pin(h, path_in(from, "pin"), token.pin.text, err));
     TRY(put_pin(h, path_in(from, "log-pin"), token.log_pin.text, err));
+
     TRY(host_keys_replace(h, "identity", err));
     bool was_retired = !bytes_equal(BYTES_OF(listed.mirror.public), BYTES_OF(h->me.node.mirror.public));
     if (was_retired)
@@ -278,6 +288,7 @@ static int put_documents(struct host *h, const char *from, struct err *err)
     TRY(restore_unpack_documents(from, unpacked.text, err));
     if (rename(unpacked.text, h->documents.text) != 0)
         cli_remove_folder(unpacked.text);
+
     if (host_network_is_used(h))
         return host_network_take(h, err);
     return host_import_documents(h, err);
@@ -289,6 +300,7 @@ static int fetch_documents(struct host *h, const char *from, struct err *err)
     h->given = path_in(h->etc.text, HOST_FETCHED);
     cli_remove_folder(h->given.text);
     TRY(restore_unpack_documents(from, h->given.text, err));
+
     int rc = host_network_fetch(h, err);
     if (rc != 0)
         return err_wrap(err, rc,
@@ -310,11 +322,13 @@ int restore_files(struct host *h, const char *from, bool with_store, struct err 
 {
     node_command_progress(h->command, "restoring %s %s its store", h->name, with_store ? "with" : "without");
     TRY(path_copy(path_in(from, BACKUP_SUMS).text, path_in(h->etc.text, HOST_RESTORED).text, err));
+
     TRY(put_documents(h, from, err));
     TRY(host_keys_prepare(h, err));
     TRY(put_status_key(h, from, err));
     if (with_store)
         TRY(unpack(&h->node_user, path_in(from, "store.tar"), h->state.text, "go=", err));
+
     if (h->is_hsm)
         return put_token(h, from, err);
     return put_server_key(h, from, err);
@@ -325,6 +339,7 @@ static int put_node(struct host *h, const char *from, struct err *err)
     TRY(host_config_identify(h, path_in(from, "node.yaml").text, err));
     if (host_network_is_used(h))
         TRY(fetch_documents(h, from, err));
+
     bool has_store = false;
     TRY(check_network(h, from, &has_store, err));
     return restore_files(h, from, has_store, err);
@@ -357,15 +372,20 @@ static int restore_node(struct host *h, struct err *err)
         return err_set(
             err, ERR_USAGE,
             "restore needs the current --documents or an INVITATION, because a backup lacks later revocations");
+
     h->is_connected = h->is_connected || h->command->invitation != NULL || path_exists(from, BACKUP_CONNECTED);
     TRY(restore_check_backup(h, from, err));
+
     if (is_in_place)
         TRY(resume(h, err));
     else
         TRY(put_node(h, from, err));
+
+    /* The configuration is written last, because the node can start once it exists. */
     TRY(host_save_entry(h, err));
     TRY(host_config_write(h, is_in_place ? h->etc.text : from, err));
     post_quantum_check_token(h);
+
     if (host_network_is_used(h)) { /* the change that admits this entry may need the signer of this very host */
         TRY(host_config_write_operator(h, err));
         TRY(host_units_start_signer(h, err));

@@ -40,6 +40,7 @@ static int read_change(struct restoring *r, struct err *err)
 {
     const struct path path = path_in(r->backups.text, RESTORE_CHANGE_FILE);
     forget_change(r);
+
     CLEANUP(buf_done) struct buf text = {0};
     int rc = file_read(path.text, FILE_MAX, &text, err);
     if (rc == ERR_NOT_FOUND)
@@ -50,10 +51,12 @@ static int read_change(struct restoring *r, struct err *err)
     TRY(change_parse(buf_view(&text), path.text, &r->change, &records, err));
     TRY(change_signatures_init(&r->signatures, r->change, err));
     TRY(change_signatures_add(&r->signatures, records, err));
+
     if (r->change->restore_since_ms == 0)
         return err_set(err, ERR_FORMAT, "%s is not a restore: have it planned with --restore", path.text);
     if (change_signatures_are_complete(&r->signatures))
         return 0;
+
     CLEANUP(buf_done) struct buf missing;
     buf_init(&missing, ERR_TEXT_MAX);
     change_signatures_write_missing(&r->signatures, &missing);
@@ -73,6 +76,7 @@ static int check_serving(struct restoring *r, struct err *err)
     struct message *view = control_get(control.text, MESSAGE_VIEW_GET, MESSAGE_VIEW, err);
     if (view == NULL)
         return ERR_UNAVAILABLE;
+
     int rc = err_set(err, ERR_BUSY, "waiting for `enfilade signer` to sign the next status");
     for (size_t i = 0; i < view->view.documents.count; i++) {
         const struct msg_document_version *d = &view->view.documents.at[i];
@@ -80,6 +84,7 @@ static int check_serving(struct restoring *r, struct err *err)
             d->version > r->change->documents[CHANGE_RESTORE_STATUS].next->version)
             rc = 0;
     }
+
     if (view->view.is_catching_up != 0)
         rc = err_set(err, ERR_BUSY, "waiting for the other nodes");
     message_free(view);
@@ -91,6 +96,7 @@ static int await(struct restoring *r, int (*check)(struct restoring *r, struct e
     for (struct err why = {0}; check(r, &why) != 0; why = (struct err){0}) {
         if (clock_system_monotonic_ms() >= r->until_ms)
             return err_set(err, ERR_DEADLINE, "%.800s. Run this command again to continue", why.text);
+
         if (strcmp(why.text, r->shown.text) != 0)
             node_command_progress(r->host->command, "%s", why.text);
         r->shown = why;
@@ -106,6 +112,7 @@ static int print_entry(const struct host *h, struct err *err)
     TRY(join_request_of_node(&h->me.node, h->network, &entry, err));
     join_request_fingerprint(buf_view(&entry), fingerprint);
     buf_done(&entry);
+
     const struct node_command_result result = {.node = h->name, .state = "pending", .fingerprint = fingerprint};
     return node_command_finish(h->command, result, err,
                                "tell the holders this fingerprint; this command waits for their change");
@@ -118,6 +125,7 @@ static int print_invitation(const struct host *h, struct err *err)
     char text[INVITATION_TEXT_MAX];
     TRY(invitation_from_shelf(h->loaded.shelf, &invitation, err));
     memcpy(invitation.root_hash, h->root_hash, HASH_LEN);
+
     const struct node_command_result result = {
         .node = h->name, .state = "imported", .invitation = invitation_print(&invitation, text)};
     return node_command_finish(h->command, result, err, "this command waits for the other nodes and the next status");
@@ -132,22 +140,27 @@ static int restore(struct restoring *r, const char *keys, struct err *err)
         TRY(host_read_documents(h, err));
         is_applied = restore_host_has_applied(h, r->change);
     }
+
     if (is_applied && !host_has(h, RESTORE_HOST_BEGUN))
         return err_set(err, ERR_USAGE,
                        "%s has finished the restore in %s/" RESTORE_CHANGE_FILE
                        ", and `enfilade node start` starts it. For another restore, delete that file first",
                        h->name, r->backups.text);
+
     if (!is_applied) {
         TRY(restore_host_prepare(h, r->backups.text, keys, err));
         TRY(print_entry(h, err));
         TRY(await(r, check_change, err));
     }
+
     /* This host's copy of the directory need not be the one from which the change was planned. */
     TRY(backup_check_require(r->backups.text, BACKUP_FOR_HOST, h->command->allow_incomplete, err));
     TRY(restore_host_apply(h, r->backups.text, &r->signatures, err));
     TRY(print_invitation(h, err));
+
     TRY(await(r, check_serving, err));
     restore_host_finish(h, r->backups.text);
+
     char since[CLOCK_TEXT_LEN + 1];
     clock_text(r->change->restore_since_ms, since);
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "serving"}, err,
@@ -164,6 +177,7 @@ static int restore_network(struct host *h, struct err *err)
         return file_fault(o->word, errno, "opened", err);
     if (o->keys != NULL && realpath(o->keys, r.keys.text) == NULL)
         return file_fault(o->keys, errno, "opened", err);
+
     int rc = restore(&r, o->keys != NULL ? r.keys.text : NULL, err);
     forget_change(&r);
     return rc;

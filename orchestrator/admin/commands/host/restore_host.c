@@ -35,6 +35,7 @@ static int merge(struct host *h, const char *backups, struct err *err)
     h->given = path_in(h->etc.text, HOST_FETCHED);
     cli_remove_folder(h->given.text);
     TRY(file_make_folder(h->given.text, 0700, err));
+
     struct restore_merged merged;
     const struct restore_merge request = {backups, h->documents.text, h->network, h->root_hash, h->given.text};
     int rc = restore_merge(&request, &merged, err);
@@ -59,6 +60,7 @@ static int share_backup(const struct host *h, const char *backups, const char *k
 {
     const struct path to = named_for_node(h, backups, ".restored");
     TRY(backup_directory_make(to.text, err));
+
     const struct path data = path_in(keys, BACKUP_DATA "/.");
     const struct user_command copy = {.words = {"cp", "-R", "--remove-destination", data.text, to.text}};
     if (path_is_directory(data.text))
@@ -70,13 +72,16 @@ static int restore_lost_node(struct host *h, const char *backups, const char *ke
 {
     TRY(restore_check_backup(h, keys, err));
     TRY(host_config_identify(h, path_in(keys, "node.yaml").text, err));
+
     TRY(share_backup(h, backups, keys, err));
     TRY(merge(h, backups, err));
     TRY(check_listed(h, err));
+
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     TRY(fork_guard_check_down(h->command, listed, err));
     roster_entry_init(&h->me, listed);
     TRY(roster_entry_apply_options(&h->me, h->command, err));
+
     TRY(restore_files(h, keys, false, err));
     TRY(host_save_entry(h, err));
     return host_config_write(h, keys, err);
@@ -92,6 +97,7 @@ static int check_majority_is_lost(const struct host *h, struct err *err)
     bool has_majority = remote_open(&(struct remote_source){.config = config.text, .is_quiet = true}, &r, &why) == 0 &&
                         remote_sync(r, &why) == 0;
     remote_close(r);
+
     if (has_majority)
         return err_set(err, ERR_USAGE,
                        "nothing was changed, because a majority of the nodes works. Bring lost nodes back with "
@@ -116,14 +122,17 @@ static int stop_surviving_node(struct host *h, const char *backups, struct err *
     TRY(host_config_read(h, "node.yaml", err));
     TRY(host_config_check_listen(h->command, err));
     TRY(host_read_documents(h, err));
+
     if (!has_begun)
         TRY(check_majority_is_lost(h, err));
     TRY(host_units_stop_all(h, err));
     TRY(share_store(h, backups, err));
+
     if (!has_begun) {
         TRY(merge(h, backups, err));
         TRY(host_network_take(h, err));
     }
+
     TRY(check_listed(h, err));
     TRY(host_read_entry(h, err));
     TRY(roster_entry_apply_options(&h->me, h->command, err));
@@ -138,18 +147,22 @@ int restore_host_prepare(struct host *h, const char *backups, const char *keys, 
         return err_set(err, ERR_USAGE, "this host has no node: give the backup with its keys as --keys");
     if (has_node && keys != NULL)
         TRY(restore_check_backup(h, keys, err));
+
     const bool is_unconnected =
         has_node ? !h->is_connected : path_exists(keys, BACKUP_SUMS) && !path_exists(keys, BACKUP_CONNECTED);
     if (is_unconnected)
         return err_set(err, ERR_USAGE, "this node has not joined with an invitation: use `enfilade node restore`");
+
     h->is_connected = true;
     if (has_node)
         TRY(stop_surviving_node(h, backups, err));
     else
         TRY(restore_lost_node(h, backups, keys, err));
+
     const struct path begun = path_in(h->etc.text, RESTORE_HOST_BEGUN);
     if (!path_is_file(begun.text))
         TRY(backup_directory_write_time(begun.text, now_ms(), err));
+
     CLEANUP(buf_done) struct buf entry = {0};
     TRY(join_request_of_node(&h->me.node, h->network, &entry, err));
     return backup_directory_write(named_for_node(h, backups, RESTORE_ENTRY_SUFFIX).text, buf_view(&entry), err);
@@ -173,6 +186,7 @@ int restore_host_check(const struct host *h, const struct change *c, struct err 
     const struct document *root = shelf_find(h->loaded.shelf, DOCUMENT_ROOT, BYTES_NONE);
     if (c->created_ms + CLOCK_SKEW_MS < begun_ms || c->documents[CHANGE_RESTORE_ROOT].next->version <= root->version)
         return err_set(err, ERR_STALE, "the change is that of an earlier restore: have it planned again");
+
     const struct roster_node *listed = roster_find(c->documents[CHANGE_RESTORE_ROSTER].next, bytes_str(h->name));
     char fields[ROSTER_ENTRY_CHANGES_MAX];
     if (listed == NULL || roster_entry_differs(listed, &h->me.node, fields))
@@ -195,6 +209,7 @@ static int read_change(struct host *h, const char *backups, const struct change_
 {
     const struct change *c = s->change;
     TRY(merge(h, backups, err));
+
     for (size_t i = 0; i < c->base_note_count; i++)
         TRY(add_note(h, c->base_notes[i], err));
     for (size_t i = 0; i < c->document_count; i++) {
@@ -202,6 +217,7 @@ static int read_change(struct host *h, const char *backups, const struct change_
         TRY(change_signatures_note(s, &c->documents[i], &note, err));
         TRY(add_note(h, buf_view(&note), err));
     }
+
     TRY(host_read_documents(h, err));
     bool is_accepted = has_root(h->loaded.shelf, c);
     for (size_t i = 0; is_accepted && i < c->document_count; i++) {
@@ -228,11 +244,13 @@ static int replace_store(void *arg, struct err *err)
     (void)snprintf(floor, sizeof(floor), "%" PRIu64, n->floor);
     (void)snprintf(name, sizeof(name), "before-restore-%s", floor);
     const struct path aside = path_in(n->state, name);
+
     if (path_is_directory(store.text) && !path_exists(aside.text, "store")) {
         TRY(file_make_folder(aside.text, 0700, err));
         if (rename(store.text, path_in(aside.text, "store").text) != 0)
             return file_fault(store.text, errno, "renamed", err);
     }
+
     return file_write(file.text, bytes_str(floor), 0600, err);
 }
 
@@ -251,12 +269,15 @@ int restore_host_apply(struct host *h, const char *backups, const struct change_
     TRY(host_read_documents(h, err));
     const bool has_new_store = restore_host_has_applied(h, s->change);
     TRY(read_change(h, backups, s, err));
+
     if (!has_new_store)
         TRY(user_call(&h->node_user, replace_store, &store, err));
     TRY(host_network_take(h, err));
+
     TRY(host_config_write_operator(h, err));
     TRY(host_units_start(h, false, err));
     (void)unlink(path_in(h->etc.text, HOST_PENDING).text);
+
     struct data_imported imported;
     node_command_progress(h->command, "importing the backups in %s", backups);
     TRY(data_import(h, backups, &imported, err));

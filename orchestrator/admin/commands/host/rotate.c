@@ -24,6 +24,7 @@ static int check_key(const struct host *h, const char *key, struct err *err)
 {
     if (!h->is_hsm && strcmp(key, "identity") != 0)
         return err_set(err, ERR_USAGE, "a configuration server has one key: identity");
+
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         if (strcmp(key, keys[i].key) != 0)
             continue;
@@ -57,6 +58,7 @@ static int rotate_run(struct host *h, struct err *err)
         strcmp(key, "keys") == 0 || strcmp(key, "seal") == 0 || strcmp(key, "kem") == 0 || strcmp(key, "peer") == 0;
     if (is_key_set)
         return rotate_keys_begin(h, err);
+
     TRY(host_config_read(h, "node.yaml", err));
     TRY(check_key(h, key, err));
     if (strcmp(key, "pin") == 0) {
@@ -65,9 +67,11 @@ static int rotate_run(struct host *h, struct err *err)
         return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "rotated"}, err,
                                    "run `enfilade node backup`, and destroy older backups: they have the old PIN");
     }
+
     TRY(host_network_import(h, err));
     TRY(host_read_entry(h, err));
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
+
     if (host_has(h, HOST_PENDING)) {
         TRY(check_pending(h, key, err));
     } else {

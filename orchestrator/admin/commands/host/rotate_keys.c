@@ -25,6 +25,7 @@ static int read_listed_entry(struct host *h, struct err *err)
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "a configuration server has one key: identity");
     TRY(host_network_import(h, err));
+
     if (host_has(h, HOST_PENDING))
         return err_set(err, ERR_USAGE, "the last change of %s is not finished: run `enfilade node start` first",
                        h->name);
@@ -37,6 +38,7 @@ static void drop_outdated_attestation(struct host *h)
     struct roster_node *n = &h->me.node;
     if (!roster_attestation_is_new(roster_entry_current(h->loaded.shelf, h->name), n))
         return;
+
     memset(&n->attestation, 0, sizeof(n->attestation));
     node_command_progress(h->command, "warning: this entry has no key attestation. Run `enfilade node attest` with "
                                       "statements about the new keys, and have its entry admitted instead");
@@ -48,18 +50,23 @@ int rotate_keys_begin(struct host *h, struct err *err)
     if (shelf_last_status(h->loaded.shelf) != NULL && shelf_level(h->loaded.shelf) < LEVEL_ROTATION)
         return err_set(err, ERR_USAGE, "raise the network first, with `enfilade document status --level %u`",
                        LEVEL_ROTATION);
+
     struct roster_node *n = &h->me.node;
     struct host_key_sets token;
     node_command_progress(h->command, "generating new kem, seal and peer keys for %s, unless it has them", h->name);
     TRY(host_keys_rotate(h, &token, err));
+
+    /* The roster's current keys must be the token's older set, and the token must have a newer one. */
     if (roster_keys_equal(token.newest, roster_keys_current(n)))
         return err_set(err, ERR_USAGE,
                        "the token still holds the keys of the last rotation: run `enfilade node destroy-keys` first");
     if (!roster_keys_equal(token.oldest, roster_keys_current(n)))
         return err_set(err, ERR_USAGE, "the roster has other keys for %s than its token: import the newest documents",
                        h->name);
+
     roster_keys_set(n, token.oldest, &token.newest);
     drop_outdated_attestation(h);
+
     node_command_progress(h->command, "run `enfilade node backup` now, because older backups lack the new keys");
     return entry_hand_out(
         h, (struct node_command_result){.node = h->name, .state = "rotated"},
@@ -95,11 +102,13 @@ static int retire(struct host *h, struct key_dependents *dependents, struct err 
     TRY(read_listed_entry(h, err));
     TRY(host_keys_read_sets(h, &token, err));
     TRY(check_newest_is_listed(h, &token, err));
+
     if (h->command->undo)
         return undo_retirement(h, &token, err);
     if (!token.has_two)
         return err_set(err, ERR_USAGE, "%s has no old keys to retire: `enfilade node rotate keys` starts a rotation",
                        h->name);
+
     TRY(key_dependents_list(h, token.oldest.seal, dependents, err));
     roster_keys_set(&h->me.node, token.newest, NULL);
     const struct node_command_result result = {
@@ -137,17 +146,20 @@ static int destroy(struct host *h, struct key_dependents *dependents, struct err
     TRY(read_listed_entry(h, err));
     TRY(host_keys_read_sets(h, &token, err));
     TRY(check_newest_is_listed(h, &token, err));
+
     if (roster_keys_has_next(&h->me.node))
         return err_set(err, ERR_USAGE,
                        "nothing was destroyed, because the roster still lists the old keys of %s: run `enfilade node "
                        "retire-keys`, and have its entry admitted",
                        h->name);
+
     if (token.has_two)
         TRY(key_dependents_list(h, token.oldest.seal, dependents, err));
     if (dependents->unknown.code != 0 && !h->command->lose_secrets)
         return err_set(err, ERR_UNAVAILABLE,
                        "nothing was destroyed, because the secrets could not be checked. Try again when a majority of "
                        "the nodes answers, or add --lose-secrets");
+
     struct node_command_result result = {
         .node = h->name, .state = "retired", .add_json = key_dependents_json, .arg = dependents};
     if (token.has_two && h->command->dry_run)
@@ -156,6 +168,7 @@ static int destroy(struct host *h, struct key_dependents *dependents, struct err
         TRY(check_confirmed(h, dependents, err));
         TRY(host_keys_destroy_older(h, token.newest.seal, err));
     }
+
     result.state = "destroyed";
     return node_command_finish(
         h->command, result, err,

@@ -24,6 +24,7 @@ static int check_listed(const struct host *h, struct err *err)
         me.attestation = listed->attestation;
     if (listed != NULL && !roster_entry_differs(listed, &me, fields))
         return 0;
+
     return err_set(err, ERR_UNAVAILABLE,
                    "the roster lacks the new%s of %s: have %s/" HOST_PENDING
                    " admitted (`enfilade node admit`), and import the result with --documents%s%s",
@@ -86,6 +87,7 @@ static int start(struct host *h, struct err *err)
     TRY(check_identity(h, err));
     if (h->loaded.skipped.code != 0)
         node_command_progress(h->command, "skipped: %s", h->loaded.skipped.text);
+
     const char *etc = h->etc.text;
     bool starts = host_units_exist(h) || h->is_connected;
     bool was_pending = host_has(h, HOST_PENDING);
@@ -94,10 +96,12 @@ static int start(struct host *h, struct err *err)
     if (starts)
         TRY(host_units_start(h, was_pending, err));
     (void)remove(path_in(etc, HOST_PENDING).text);
+
     struct node_command_result result = {.node = h->name, .state = "ready", .change = host_command_change(h)};
     if (!starts)
         return node_command_finish(h->command, result, err, "in %s, run %s`enfilade-node run --config node.yaml`", etc,
                                    h->is_hsm ? "`enfilade-tokend run --config tokend.yaml` and " : "");
+
     const bool serves = await_catching_up(h);
     result.state = serves ? "serving" : "catching-up";
     if (h->command->status_key && !was_pending)
@@ -116,12 +120,14 @@ static int await_change(struct host *h, uint64_t until_ms, struct err *err)
     cli_remove_folder(path_in(h->etc.text, HOST_FETCHED).text);
     (void)close(h->lock);
     h->lock = -1;
+
     do {
         if (clock_system_monotonic_ms() >= until_ms)
             return err_set(err, ERR_DEADLINE,
                            "the change that concerns %s is not in force yet: `enfilade node start` continues to wait",
                            h->name);
     } while (!host_network_poll(h));
+
     return path_lock(h->etc.text, LOCK_EX, &h->lock, err);
 }
 
@@ -130,6 +136,7 @@ static int start_if_admitted(struct host *h, struct err *err)
     struct err why = {0};
     TRY(host_read_entry(h, err));
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
+
     if (check_listed(h, NULL) == 0)
         return start(h, err);
     if (host_network_post_entry(h, &why) != 0) /* the nodes have an earlier copy */
@@ -146,6 +153,7 @@ static int wait_for(struct host *h, bool also_first_change, struct err *err)
         TRY(host_network_import(h, err));
         if (host_has(h, HOST_PENDING))
             TRY(start_if_admitted(h, err));
+
         const bool awaits_first_change = also_first_change && h->loaded.pinned_root->root.is_founding;
         if (!host_has(h, HOST_PENDING) && !awaits_first_change)
             return 0;
@@ -157,6 +165,7 @@ static int start_or_post_entry(struct host *h, struct err *err)
 {
     const struct node_command_result result = {.node = h->name, .state = "pending", .change = host_command_change(h)};
     bool waits_here = (!h->is_installed && !h->command->never_waits) || h->command->wait_ms > 0;
+
     if (check_listed(h, NULL) == 0) {
         TRY(start(h, err));
     } else {
@@ -171,6 +180,7 @@ static int start_or_post_entry(struct host *h, struct err *err)
         if (waits_here)
             TRY(wait_for(h, false, err));
     }
+
     if (h->loaded.pinned_root->root.is_founding)
         TRY(host_units_start_waiting(h, err));
     return 0;
@@ -194,15 +204,18 @@ int start_or_write_entry(struct host *h, struct err *err)
         return start_or_post_entry(h, err);
     if (check_listed(h, NULL) == 0)
         return start(h, err);
+
     char usual[sizeof(h->name) + 8], fingerprint[2 * HASH_LEN + 1];
     (void)snprintf(usual, sizeof(usual), "%s.entry", h->name);
     const char *file = o->out != NULL ? o->out : usual;
     TRY(host_export_entry(h, file, fingerprint, err));
+
     TRY(node_command_finish(
         o, (struct node_command_result){.node = h->name, .state = "pending", .file = file, .fingerprint = fingerprint},
         err, "where the roster is signed, run `enfilade node admit %s`; then %s", file,
         o->wait_ms > 0 ? "copy the documents here: this command waits for them"
                        : "run `enfilade node start --documents DIR` here"));
+
     if (o->wait_ms > 0)
         return start(h, err);
     return 0;
@@ -213,6 +226,7 @@ static int start_run(struct host *h, struct err *err)
     TRY(host_config_read(h, "node.yaml", err));
     TRY(host_network_import(h, err));
     TRY(host_read_entry(h, err));
+
     if (host_network_is_used(h))
         return start_or_post_entry(h, err);
     return start(h, err);

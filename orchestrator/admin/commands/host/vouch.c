@@ -23,6 +23,7 @@ static int write_voucher(const struct signing *s, const struct device *d, struct
     char path[PATH_MAX];
     if (snprintf(path, sizeof(path), "%s/%s.voucher", s->out, d->id) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");
+
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, VOUCHERS_LEN_MAX);
     voucher_text(s->network, d, s->expires_ms, &text);
@@ -49,8 +50,10 @@ static int prepare(struct signing *s, struct err *err)
         TRY(cli_span(s->expires, "expires", &s->expires_ms, err));
         s->expires_ms += cli_now_s_ms();
     }
+
     size_t count = 0;
     TRY(device_table_read(s->table, true, &s->rows, &count, err));
+
     TRY(user_key_open_source(&s->key_source, &s->user_key, err));
     if (note_key_make(s->name, s->user_key.signer.public, &s->signer) != 0)
         return err_set(err, ERR_USAGE, "--name: give the key's name alone, without + or spaces");
@@ -60,6 +63,7 @@ static int prepare(struct signing *s, struct err *err)
 static int sign_all(struct signing *s, struct err *err)
 {
     TRY(prepare(s, err));
+
     size_t keys_only = 0;
     const struct part_row *row;
     struct bytes left = buf_view(&s->rows);
@@ -69,6 +73,7 @@ static int sign_all(struct signing *s, struct err *err)
         TRY(write_voucher(s, &d, err));
         keys_only += bytes_is_zero(BYTES_OF(d.ak_hash)) && d.chip_id_len == 0;
     }
+
     if (keys_only > 0)
         (void)fprintf(stderr,
                       "enfilade: warning: rows without an attestation key or a chip: %zu. Anyone with a copy of such a "
@@ -82,6 +87,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct signing *s = arguments;
     if (s->network == NULL || s->name == NULL || s->out == NULL)
         return err_set(err, ERR_USAGE, "device vouch: give TABLE, --network, --key, --name and --out");
+
     s->table = operands.at[0];
     int rc = sign_all(s, err);
     user_key_close(&s->user_key);
