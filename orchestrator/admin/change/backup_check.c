@@ -1,6 +1,7 @@
 /* backup_check: compares the newest version that each secret should have with the one that would open. */
 #include "orchestrator/admin/change/backup_check.h"
 #include "common/admission/impact.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/revoked.h"
@@ -181,19 +182,18 @@ static int check(struct checking *c, const char *directory, const char *scratch,
         buf_printf(&damage->faults, "the documents cannot be restored from these backups alone: %s\n", why.text);
 
     /* The first pass verifies nothing, so it also finds the secrets whose policy is lost. */
-    struct envelope_index index = {.is_quiet = true};
+    CLEANUP(envelope_index_done) struct envelope_index index = {.is_quiet = true};
     struct loader files = {.shelf = NULL};
     (void)snprintf(files.directory, sizeof(files.directory), "%s", scratch);
-    int rc = envelope_index_add(&index, &files, 0, err);
-    if (rc == 0)
-        rc = envelope_index_each(&index, NULL, NULL, add_expected, c, err);
-    if (rc == 0 && has_documents)
-        rc = envelope_index_each(&index, c->merged.state.shelf, NULL, add_if_it_opens, c, err);
-    envelope_index_done(&index);
-    TRY(rc);
+    TRY(envelope_index_add(&index, &files, 0, err));
+    TRY(envelope_index_each(&index, NULL, NULL, add_expected, c, err));
+    if (has_documents)
+        TRY(envelope_index_each(&index, c->merged.state.shelf, NULL, add_if_it_opens, c, err));
 
     count_secrets(c);
-    return buf_ok(&c->versions) && buf_ok(&c->result->lost) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(&c->versions) || !buf_ok(&c->result->lost))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 int backup_check(const char *directory, struct backup_check *ret, struct err *err)
@@ -288,28 +288,27 @@ static bool is_acceptable(const char *directory, const struct backup_damage *dam
 
 int backup_check_require(const char *directory, enum backup_use use, bool is_allowed, struct err *err)
 {
-    struct backup_damage damage;
-    struct buf report;
-    buf_init(&report, BACKUP_LIST_MAX);
-    int rc = backup_damage_find(directory, NULL, &damage, err);
-    if (rc == 0)
-        rc = print_damage(directory, &damage, &report, err);
+    CLEANUP(backup_damage_done) struct backup_damage damage = {0};
+    TRY(backup_damage_find(directory, NULL, &damage, err));
 
-    if (rc == 0 && !is_allowed && !is_acceptable(directory, &damage, use))
-        rc = err_set(err, ERR_INTEGRITY,
-                     "the backups in %s are incomplete. Copy them again or add another node's backup, and repeat this "
-                     "command. Add --" BACKUP_CHECK_OPTION " to accept the losses that it has listed",
-                     directory);
+    CLEANUP(buf_done) struct buf report;
+    buf_init(&report, BACKUP_LIST_MAX);
+    TRY(print_damage(directory, &damage, &report, err));
+
+    if (!is_allowed && !is_acceptable(directory, &damage, use))
+        return err_set(
+            err, ERR_INTEGRITY,
+            "the backups in %s are incomplete. Copy them again or add another node's backup, and repeat this "
+            "command. Add --" BACKUP_CHECK_OPTION " to accept the losses that it has listed",
+            directory);
+    if (use != BACKUP_FOR_PLAN)
+        return 0;
 
     const struct path accepted = path_in(directory, ACCEPTED_FILE);
-    if (rc == 0 && use == BACKUP_FOR_PLAN && report.len > 0)
-        rc = backup_directory_write(accepted.text, buf_view(&report), err);
-    else if (rc == 0 && use == BACKUP_FOR_PLAN)
-        (void)remove(accepted.text);
-
-    buf_done(&report);
-    backup_damage_done(&damage);
-    return rc;
+    if (report.len > 0)
+        return backup_directory_write(accepted.text, buf_view(&report), err);
+    (void)remove(accepted.text);
+    return 0;
 }
 
 void backup_check_describe(const char *change_file, struct change_words *w)

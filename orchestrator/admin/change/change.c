@@ -1,6 +1,9 @@
 /* change: parses a change, and checks that its documents follow from its base. */
 #include "orchestrator/admin/change/change.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/documents/parts.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/revoked.h"
@@ -77,11 +80,11 @@ static int read_head(struct change *c, struct cursor *in, struct err *err)
 static int add_base(struct change *c, struct bytes note, struct err *err)
 {
     struct document_claim claim;
-    enum shelf_outcome outcome;
-    const struct document *d = NULL;
     TRY(document_peek(note, &claim, err));
     if (claim.type == DOCUMENT_ENVELOPE || claim.type > DOCUMENT_STATUS)
         return err_set(err, ERR_FORMAT, "the base may not contain this type of document");
+    enum shelf_outcome outcome;
+    const struct document *d = NULL;
     int rc = shelf_restore(c->base, note, "the base", &outcome, &d, err);
     /* The shelf remembers a status whose signers have lost their role since. */
     return rc == ERR_THRESHOLD && claim.type == DOCUMENT_STATUS ? 0 : rc;
@@ -89,8 +92,7 @@ static int add_base(struct change *c, struct bytes note, struct err *err)
 
 static bool is_root(struct bytes text)
 {
-    static const char head[] = "enfilade: root/";
-    return text.len >= strlen(head) && memcmp(text.p, head, strlen(head)) == 0;
+    return bytes_start_with(text, "enfilade: root/");
 }
 
 static int fill_base(struct change *c, size_t first, struct err *err)
@@ -112,7 +114,9 @@ static int verify_base(struct change *c, struct err *err)
     while (newest + 1 < c->base_note_count && is_root(c->base_notes[newest]) && is_root(c->base_notes[newest + 1]))
         newest++;
     TRY(fill_base(c, newest, err));
-    return newest > 0 && shelf_last_status(c->base) == NULL ? fill_base(c, 0, err) : 0;
+    if (newest > 0 && shelf_last_status(c->base) == NULL)
+        return fill_base(c, 0, err);
+    return 0;
 }
 
 static bool add_part(struct parts *parts, struct bytes text)
@@ -122,10 +126,10 @@ static bool add_part(struct parts *parts, struct bytes text)
 
 static int read_base(struct change *c, struct cursor *in, struct err *err)
 {
-    struct bytes block;
     c->base_notes = arena_alloc(&c->memory, BASE_MAX, sizeof(*c->base_notes));
     if (c->base_notes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+    struct bytes block;
     while (c->base_note_count < BASE_MAX && change_lines_block(in, "base", &block))
         c->base_notes[c->base_note_count++] = block;
     TRY(verify_base(c, err));
@@ -146,16 +150,17 @@ static int check_follows(const struct change *c, const struct change_document *d
 {
     const struct document *next = d->next;
     const char *type = document_type_name(next->type);
-    const bool is_same_policy =
-        next->type == DOCUMENT_POLICY && d->before != NULL && bytes_equal(d->before->text, next->text);
     if (strcmp(next->network, c->network) != 0)
         return err_set(err, ERR_FORMAT, "its %s belongs to network %s", type, next->network);
     if (next->type == DOCUMENT_ENVELOPE || next->type > DOCUMENT_STATUS)
         return err_set(err, ERR_FORMAT, "a change may not contain this type of document: %s", type);
+    const bool is_same_policy =
+        next->type == DOCUMENT_POLICY && d->before != NULL && bytes_equal(d->before->text, next->text);
     const uint64_t before = d->before != NULL ? d->before->version : 0;
     const bool is_next = next->version == before + 1 ||
                          (next->type == DOCUMENT_POLICY && next->version == restore_floor_next(c->base, before));
-    if (next->type != DOCUMENT_STATUS && !is_same_policy && !is_next && c->restore_since_ms == 0)
+    const bool must_be_next = next->type != DOCUMENT_STATUS && !is_same_policy && c->restore_since_ms == 0;
+    if (must_be_next && !is_next)
         return err_set(err, ERR_FORMAT, "version %" PRIu64 " of its %s is not the next one", next->version, type);
     for (size_t i = 0; next->type == DOCUMENT_POLICY && i < next->policy.owner_count; i++)
         next->policy.owner_signed[i] = !is_same_policy || d->before->policy.owner_signed[i];
@@ -191,11 +196,11 @@ static int add_document(struct change *c, struct change_phase *phase, struct byt
 static int read_parts(struct change *c, struct change_phase *phase, struct cursor *in, struct err *err)
 {
     struct parts *parts = NULL;
-    struct bytes block;
-    size_t count = 0;
     for (size_t i = 0; i < phase->document_count; i++)
         if (phase->documents[i].next->type == DOCUMENT_INVENTORY || change_lifts_halts(c))
             parts = phase->documents[i].next->parts;
+    struct bytes block;
+    size_t count = 0;
     for (struct cursor ahead = *in; count < PHASE_PARTS_MAX && change_lines_block(&ahead, "part", &block);)
         count++;
     phase->parts = arena_alloc(&c->memory, count + 1, sizeof(*phase->parts));
@@ -219,13 +224,15 @@ static bool next_edit(struct cursor *in, struct change_edit *ret)
 
 static int read_edits(struct change *c, struct change_phase *phase, struct cursor *in, struct err *err)
 {
-    struct change_edit edit;
-    struct halt halt;
     phase->edits = arena_alloc(&c->memory, CHANGE_EDITS_MAX, sizeof(*phase->edits));
     if (phase->edits == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+    struct change_edit edit;
+    struct halt halt;
     while (phase->edit_count < CHANGE_EDITS_MAX && next_edit(in, &edit)) {
-        if (edit.kind == CHANGE_LIFT_HALT ? !change_halt_parse(edit.name, &halt) : !name_ok(bytes_str(edit.name)))
+        const bool is_well_named =
+            edit.kind == CHANGE_LIFT_HALT ? change_halt_parse(edit.name, &halt) : name_ok(bytes_str(edit.name));
+        if (!is_well_named)
             return err_set(err, ERR_FORMAT, "%s has a malformed name", edit_keys[edit.kind]);
         phase->edits[phase->edit_count++] = edit;
     }
@@ -235,7 +242,6 @@ static int read_edits(struct change *c, struct change_phase *phase, struct curso
 /* The root role signs a status only if it equals the base's in everything but the lifted halts. */
 static int check_lift(const struct change *c, const struct change_phase *phase, struct err *err)
 {
-    struct buf expected = {0};
     bool lifts = false;
     for (size_t i = 0; i < phase->document_count; i++)
         lifts = lifts || phase->documents[i].next->type == DOCUMENT_STATUS;
@@ -246,11 +252,13 @@ static int check_lift(const struct change *c, const struct change_phase *phase, 
     /* Nothing pins the base's earlier roots, so anybody could have made a status that only those verify. */
     if (shelf_find(c->base, DOCUMENT_STATUS, BYTES_NONE) != c->base_status)
         return err_set(err, ERR_FORMAT, "the status whose halts it lifts is not signed by a current status key");
-    bool is_right = c->phase_count == 1 && phase->document_count == 1 && phase->edit_count > 0 &&
-                    change_lifting_status(c->base_status, phase->edits, phase->edit_count, &expected, NULL) == 0 &&
-                    bytes_equal(buf_view(&expected), phase->documents[0].next->text);
-    buf_done(&expected);
-    return is_right ? 0 : err_set(err, ERR_FORMAT, "a change that lifts halts may change nothing else");
+    CLEANUP(buf_done) struct buf expected = {0};
+    const bool has_only_lifts = c->phase_count == 1 && phase->document_count == 1 && phase->edit_count > 0;
+    if (!has_only_lifts ||
+        change_lifting_status(c->base_status, phase->edits, phase->edit_count, &expected, NULL) != 0 ||
+        !bytes_equal(buf_view(&expected), phase->documents[0].next->text))
+        return err_set(err, ERR_FORMAT, "a change that lifts halts may change nothing else");
+    return 0;
 }
 
 static bool has_right_versions(const struct change *c)
@@ -259,8 +267,9 @@ static bool has_right_versions(const struct change *c)
     const uint64_t floor = restore_floor_of(c->documents[CHANGE_RESTORE_ROOT].next->version);
     for (size_t i = 0; i < CHANGE_RESTORE_DOCUMENTS; i++) {
         const struct change_document *d = &c->documents[i];
-        if (d->next->type != types[i] || d->next->version <= d->before->version ||
-            (i != CHANGE_RESTORE_STATUS && d->next->version != floor))
+        if (d->next->type != types[i] || d->next->version <= d->before->version)
+            return false;
+        if (i != CHANGE_RESTORE_STATUS && d->next->version != floor)
             return false;
     }
     return true;
@@ -268,16 +277,18 @@ static bool has_right_versions(const struct change *c)
 
 static int check_restore(const struct change *c, struct err *err)
 {
-    if (c->phase_count != 1 || c->document_count != CHANGE_RESTORE_DOCUMENTS || c->phases[0].edit_count > 0 ||
-        !has_right_versions(c))
+    const bool has_right_shape =
+        c->phase_count == 1 && c->document_count == CHANGE_RESTORE_DOCUMENTS && c->phases[0].edit_count == 0;
+    if (!has_right_shape || !has_right_versions(c))
         return err_set(err, ERR_FORMAT, "a restore must have one step with a root, roster, inventory and status");
-    const struct document *status = c->documents[CHANGE_RESTORE_STATUS].next;
     /* Nothing pins the base's earlier roots, so anybody could have made a status that only those verify. */
     if (shelf_find(c->base, DOCUMENT_STATUS, BYTES_NONE) != c->base_status)
         return err_set(err, ERR_FORMAT,
                        "the status that the restore starts from is not signed by a current status key");
-    if (status->expires_ms > c->created_ms || status->status.level < LEVEL_RESTORE ||
-        c->restore_since_ms > c->base_status->issued_ms || !change_restore_covers(c, c->base))
+    const struct document *status = c->documents[CHANGE_RESTORE_STATUS].next;
+    const bool has_right_times =
+        status->expires_ms <= c->created_ms && c->restore_since_ms <= c->base_status->issued_ms;
+    if (!has_right_times || status->status.level < LEVEL_RESTORE || !change_restore_covers(c, c->base))
         return err_set(err, ERR_FORMAT, "the status of the restore does not follow from the one that it starts from");
     return 0;
 }
@@ -294,15 +305,17 @@ static int read_phase(struct change *c, struct cursor *in, struct err *err)
     TRY(read_edits(c, phase, in, err));
     if (phase->document_count + phase->edit_count == 0)
         return err_set(err, ERR_FORMAT, "it is empty or truncated");
-    return c->restore_since_ms != 0 ? check_restore(c, err) : check_lift(c, phase, err);
+    if (c->restore_since_ms != 0)
+        return check_restore(c, err);
+    return check_lift(c, phase, err);
 }
 
 static int read_attestations(struct change *c, struct cursor *in, struct err *err)
 {
-    struct bytes block;
     c->attestations = arena_alloc(&c->memory, ATTESTATIONS_MAX, sizeof(*c->attestations));
     if (c->attestations == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+    struct bytes block;
     while (c->attestation_count < ATTESTATIONS_MAX && change_lines_block(in, "key-attestation", &block))
         c->attestations[c->attestation_count++] = block;
     return 0;
@@ -310,10 +323,9 @@ static int read_attestations(struct change *c, struct cursor *in, struct err *er
 
 static int read_all(struct change *c, struct cursor *in, struct err *err)
 {
-    char end[8];
-    uint64_t number = 0;
     TRY(read_head(c, in, err));
     TRY(read_base(c, in, err));
+    uint64_t number = 0;
     while (change_lines_number(in, "step", &number)) {
         if (c->phase_count == CHANGE_PHASES_MAX)
             return err_set(err, ERR_TOO_LONG, "a change has at most %u steps; make several", CHANGE_PHASES_MAX);
@@ -326,6 +338,7 @@ static int read_all(struct change *c, struct cursor *in, struct err *err)
     TRY(read_attestations(c, in, err));
     if (c->base_status->status.level >= LEVEL_CLOSES)
         (void)change_lines_block(in, "may-close", &c->may_close);
+    char end[8];
     if (c->phase_count == 0 || !change_lines_text(in, "end", end, sizeof(end)) || strcmp(end, "change") != 0)
         return err_set(err, ERR_FORMAT, "the change is truncated or was edited");
     return 0;
@@ -333,8 +346,7 @@ static int read_all(struct change *c, struct cursor *in, struct err *err)
 
 static int parse_into(struct change *c, struct bytes input, struct bytes *ret_rest, struct err *err)
 {
-    char hex[2 * HASH_LEN + 1];
-    size_t len = input.len < CHANGE_MAX ? input.len : CHANGE_MAX;
+    size_t len = min_size(input.len, CHANGE_MAX);
     uint8_t *copy = arena_alloc(&c->memory, len + 1, 1);
     c->phases = arena_alloc(&c->memory, CHANGE_PHASES_MAX, sizeof(*c->phases));
     c->documents = arena_alloc(&c->memory, CHANGE_DOCUMENTS_MAX, sizeof(*c->documents));
@@ -349,6 +361,7 @@ static int parse_into(struct change *c, struct bytes input, struct bytes *ret_re
         *ret_rest = BYTES(input.p + c->text.len, input.len - c->text.len);
     else if (c->text.len != input.len)
         return err_set(err, ERR_FORMAT, "there is text after the end of the change");
+    char hex[2 * HASH_LEN + 1];
     sha256(c->text, c->hash);
     hex_encode(BYTES_OF(c->hash), hex);
     words_copy(c->id, sizeof(c->id), hex);

@@ -61,7 +61,9 @@ static int check_previous_phase(const struct remote *r, const struct change *c, 
         if (node->is_voter && !is_running && roster_find(first, bytes_str(node->name)) == NULL)
             return err_set(err, ERR_BUSY, "waiting for the new node %s to start", node->name);
     }
-    return change_apply_is_stored(r) ? 0 : err_set(err, ERR_BUSY, "waiting for the nodes to store the previous step");
+    if (!change_apply_is_stored(r))
+        return err_set(err, ERR_BUSY, "waiting for the nodes to store the previous step");
+    return 0;
 }
 
 static int check_state(const struct change_progress *progress, struct err *err)
@@ -141,14 +143,14 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
                                     .is_approved = is_in_phase,
                                     .approval = phase,
                                     .are_names_checked = true};
-    size_t count = 0;
     struct halt lifted[CHANGE_EDITS_MAX];
-    const bool lifts = change_lifts_halts(a->signatures->change);
     TRY(collect_edits(phase, &changes, lifted, err));
+    size_t count = 0;
     for (; count < phase->document_count; count++) {
         TRY(change_signatures_note(a->signatures, &phase->documents[count], &signed_notes[count], err));
         notes[count] = buf_view(&signed_notes[count]);
     }
+    const bool lifts = change_lifts_halts(a->signatures->change);
     if (lifts) {
         TRY(sign_lifting_status(a, &signed_notes[0], err));
         count = 0; /* it is published as the baseline */
@@ -167,7 +169,9 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
         return rc;
     struct change_progress now = change_progress_of(a->signatures, a->remote->shelf); /* status_publish has synced */
     bool is_overtaken = now.state == CHANGE_OUTDATED || now.phases_done != a->phase;
-    return is_overtaken ? err_set(err, ERR_STALE, "another signer was faster") : rc;
+    if (is_overtaken)
+        return err_set(err, ERR_STALE, "another signer was faster");
+    return rc;
 }
 
 int change_apply(struct remote *r, const struct change_signatures *s, uint64_t status_span_ms, unsigned skips,
@@ -190,8 +194,11 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
     const struct change_phase *phase = &s->change->phases[a.phase];
     struct buf *signed_notes = calloc(phase->document_count + 1, sizeof(*signed_notes));
     struct bytes *notes = calloc(phase->document_count + phase->part_count + 1, sizeof(*notes));
-    int rc = signed_notes != NULL && notes != NULL ? publish_phase(&a, status_span_ms, signed_notes, notes, err)
-                                                   : err_set(err, ERR_NOMEM, "out of memory");
+    int rc;
+    if (signed_notes == NULL || notes == NULL)
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    else
+        rc = publish_phase(&a, status_span_ms, signed_notes, notes, err);
     for (size_t i = 0; signed_notes != NULL && i < phase->document_count; i++)
         buf_done(&signed_notes[i]);
     free(signed_notes);

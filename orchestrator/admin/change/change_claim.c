@@ -1,5 +1,6 @@
 /* change_claim: reads and stores the claims at the nodes. */
 #include "orchestrator/admin/change/change_claim.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/admin/remote/remote_publish.h"
@@ -22,11 +23,11 @@ static bool can_be_applied(struct change_progress progress)
 static int highest_claim(struct remote *r, const struct pending_change *p, uint64_t *ret_version, struct err *err)
 {
     struct change_progress progress = change_progress_of(&p->signatures, r->shelf); /* ignores a cancellation */
-    struct remote_items items;
-    char topic[TOPIC_SIZE];
     *ret_version = 0;
     if (!can_be_applied(progress))
         return 0;
+    struct remote_items items;
+    char topic[TOPIC_SIZE];
     topic_of(p->change, topic);
     int rc = remote_items_list(r, topic, true, &items, err);
     for (size_t i = 0; rc == 0 && i < items.count; i++) {
@@ -81,22 +82,19 @@ static int check_turn(struct remote *r, const struct change_pending *pending, co
 static int put_claim(struct remote *r, const struct change *c, const struct change_claim *claim, struct err *err)
 {
     char topic[TOPIC_SIZE];
-    struct buf note;
     topic_of(c, topic);
-    int rc = change_claim_sign(c, claim, &r->key->signer, &note, err);
-    if (rc == 0)
-        rc = remote_items_put(r, &(struct msg_item){.topic = bytes_str(topic), .body = buf_view(&note)}, err);
-    buf_done(&note);
-    return rc;
+    CLEANUP(buf_done) struct buf note = {0};
+    TRY(change_claim_sign(c, claim, &r->key->signer, &note, err));
+    return remote_items_put(r, &(struct msg_item){.topic = bytes_str(topic), .body = buf_view(&note)}, err);
 }
 
 int change_claim_take(struct remote *r, const struct change_signatures *s, size_t phase, uint64_t status_version,
                       struct err *err)
 {
     struct change_progress progress = change_progress_of(s, r->shelf);
-    struct change_pending pending = {.count = 0};
     if (!can_be_applied(progress) || progress.phases_done != phase)
         return err_set(err, ERR_STALE, "the network's documents changed in the meantime");
+    struct change_pending pending = {.count = 0};
     int rc = change_pending_read(r, r->shelf, &pending, err);
     if (rc == 0)
         rc = check_turn(r, &pending, s->change, err);
@@ -107,5 +105,7 @@ int change_claim_take(struct remote *r, const struct change_signatures *s, size_
         TRY(change_pending_post(r, s, err));
     TRY(put_claim(r, s->change, &(struct change_claim){phase + 1, status_version, clock_system_now_ms()}, err));
     rc = remote_reserve_again(r, err);
-    return rc == ERR_BUSY ? err_set(err, ERR_STALE, "another signer was faster") : rc;
+    if (rc == ERR_BUSY)
+        return err_set(err, ERR_STALE, "another signer was faster");
+    return rc;
 }

@@ -1,4 +1,5 @@
 /* change_claim_note: accepts a claim only if writing its values again gives the same text. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include <inttypes.h>
@@ -19,20 +20,22 @@ static void write_text(const struct change *c, const struct change_claim *claim,
 int change_claim_sign(const struct change *c, const struct change_claim *claim, const struct ed25519_signer *key,
                       struct buf *ret_note, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(ret_note, CHANGE_CLAIM_MAX);
     write_text(c, claim, &text);
-    int rc = buf_ok(&text) ? note_sign_by(buf_view(&text), KEY_NAME, key, ret_note, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return note_sign_by(buf_view(&text), KEY_NAME, key, ret_note, err);
 }
 
 /* Returns what follows the first space of the next line. */
 static struct bytes next_value(struct cursor *c)
 {
     struct bytes line;
-    const uint8_t *space = cursor_line(c, &line) == 0 && line.len > 0 ? memchr(line.p, ' ', line.len) : NULL;
+    if (cursor_line(c, &line) != 0 || line.len == 0)
+        return BYTES_NONE;
+
+    const uint8_t *space = memchr(line.p, ' ', line.len);
     return space != NULL ? BYTES(space + 1, line.len - (size_t)(space + 1 - line.p)) : BYTES_NONE;
 }
 
@@ -49,16 +52,16 @@ static uint64_t next_number(struct cursor *c)
 static int read_text(const struct change *c, struct bytes text, struct change_claim *claim)
 {
     struct cursor lines = {text};
-    char time[CLOCK_TEXT_LEN + 1] = "";
-    struct buf again;
     for (unsigned i = 0; i < 3; i++)
         (void)next_value(&lines);
     claim->phase = next_number(&lines);
     claim->status_version = next_number(&lines);
+    char time[CLOCK_TEXT_LEN + 1] = "";
     struct bytes value = next_value(&lines);
     if (value.len == CLOCK_TEXT_LEN)
         memcpy(time, value.p, value.len);
     TRY(clock_parse(time, &claim->time_ms));
+    struct buf again;
     write_text(c, claim, &again);
     bool is_same = buf_ok(&again) && bytes_equal(text, buf_view(&again));
     buf_done(&again);
@@ -67,10 +70,10 @@ static int read_text(const struct change *c, struct bytes text, struct change_cl
 
 int change_claim_open(const struct change *c, struct bytes note, struct change_claim *ret)
 {
-    struct change_claim claim = {.phase = 0};
     struct bytes text;
     if (note.len > CHANGE_CLAIM_MAX || note_text(note, &text, NULL) != 0)
         return ERR_FORMAT;
+    struct change_claim claim = {.phase = 0};
     TRY(read_text(c, text, &claim));
     const struct role_keys *role = &c->phases[claim.phase - 1].root->root.role[ROLE_STATUS];
     for (size_t i = 0; i < role->count; i++) {

@@ -23,14 +23,18 @@ static int on_next(void *arg, const struct device *next)
     struct device before;
     if (!devices_in_index(k->inventories->before, &k->before_ids, next->id, &before))
         return k->visit(k->arg, NULL, next);
-    return is_same(&before, next) ? 0 : k->visit(k->arg, &before, next);
+    if (is_same(&before, next))
+        return 0;
+    return k->visit(k->arg, &before, next);
 }
 
 static int on_before(void *arg, const struct device *before)
 {
     const struct comparing *k = arg;
     struct device next;
-    return devices_in_index(k->inventories->next, &k->next_ids, before->id, &next) ? 0 : k->visit(k->arg, before, NULL);
+    if (devices_in_index(k->inventories->next, &k->next_ids, before->id, &next))
+        return 0;
+    return k->visit(k->arg, before, NULL);
 }
 
 static int compare(struct comparing *k, struct err *err)

@@ -1,6 +1,7 @@
 /* change_guard: turns the phases of a change into the guard's states, and compares its findings with the change's list.
  */
 #include "orchestrator/admin/change/change_guard.h"
+#include "common/base/cleanup.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/base/words.h"
@@ -21,8 +22,8 @@ _Static_assert(CHANGE_PHASES_MAX <= GUARD_PHASES_MAX, "the guard takes the phase
 
 struct states {
     struct guard_state after[CHANGE_PHASES_MAX];
-    struct document
-        statuses[CHANGE_PHASES_MAX]; /* shallow copies of the live one, with the edits of the phases so far */
+    /* Shallow copies of the live status, with the edits of the phases so far. */
+    struct document statuses[CHANGE_PHASES_MAX];
     const struct document *policies[CHANGE_DOCUMENTS_MAX];
 };
 
@@ -59,14 +60,12 @@ int change_guard_ask(const struct change *c, size_t first, size_t end, const str
 {
     const struct document *live = shelf_last_status(q->documents->shelf);
     struct document status = *live;
-    struct arena memory = {0};
+    CLEANUP(arena_done) struct arena memory = {0};
     struct states *s = arena_alloc(&memory, 1, sizeof(*s));
-    size_t policy_count = 0;
     *ret = (struct guard_report){.count = 0};
-    if (s == NULL || !make_room_for_edits(&memory, &status.status)) {
-        arena_done(&memory);
+    if (s == NULL || !make_room_for_edits(&memory, &status.status))
         return err_set(err, ERR_NOMEM, "out of memory");
-    }
+    size_t policy_count = 0;
     for (size_t i = 0; i < end - first; i++) {
         const struct change_phase *phase = &c->phases[first + i];
         for (size_t k = 0; k < phase->document_count; k++)
@@ -83,9 +82,7 @@ int change_guard_ask(const struct change *c, size_t first, size_t end, const str
     whole.after = s->after;
     whole.phase_count = end - first;
     whole.is_untrusted = true;
-    int rc = guard_check(&whole, ret, err);
-    arena_done(&memory);
-    return rc;
+    return guard_check(&whole, ret, err);
 }
 
 /* ---- the list */
@@ -118,17 +115,16 @@ void change_guard_list_add(struct buf *list, const struct document *envelope)
 int change_guard_list_attach(const struct change *c, struct buf *list, struct change **ret, struct err *err)
 {
     const struct bytes lines = buf_ok(list) ? buf_view(list) : bytes_str(EARLIER);
-    struct buf text;
     qsort(list->p, list->len / LINE_LEN, LINE_LEN, compare_lines);
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, CHANGE_MAX);
     buf_put(&text, BYTES(c->text.p, c->text.len - strlen(LAST_LINE)));
     buf_printf(&text, "may-close: %zu\n", lines.len);
     buf_put(&text, lines);
     buf_str(&text, LAST_LINE);
-    int rc = buf_ok(&text) ? change_parse(buf_view(&text), "the new change", ret, NULL, err)
-                           : err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
+    return change_parse(buf_view(&text), "the new change", ret, NULL, err);
 }
 
 size_t change_guard_list_count(const struct change *c)
@@ -161,10 +157,10 @@ static bool has_edit(const struct change_phase *phase, enum change_edit_kind kin
 bool change_guard_allows(const struct change *c, const struct document *envelope)
 {
     const struct envelope *e = &envelope->envelope;
-    const struct document *policy = change_find(c, c->phase_count, DOCUMENT_POLICY, e->policy_name);
     for (size_t i = 0; i < c->phase_count; i++)
         if (has_edit(&c->phases[i], CHANGE_HALT_POLICY, e->policy_name))
             return true;
+    const struct document *policy = change_find(c, c->phase_count, DOCUMENT_POLICY, e->policy_name);
     if (policy != change_find(c, 0, DOCUMENT_POLICY, e->policy_name) && impact_owner(policy, e->owner) == NULL)
         return true;
     return change_guard_allows_earlier(c) ? envelope->issued_ms < c->created_ms : change_guard_lists(c, envelope);
@@ -252,7 +248,11 @@ static void hold_if_not_allowed(void *arg, const struct guard_version *v)
 {
     struct holding *h = arg;
     const struct document *d = v->envelope;
-    if (v->effect == IMPACT_NONE || v->is_removed || change_guard_allows(h->change, d) || h->count++ > 0)
+    if (v->effect == IMPACT_NONE || v->is_removed || change_guard_allows(h->change, d))
+        return;
+
+    h->count++;
+    if (h->count > 1)
         return;
     h->is_outage = v->effect == IMPACT_OUTAGE;
     (void)snprintf(h->first, sizeof(h->first), "version %" PRIu64 " of secret %.100s (%.200s)", d->version,
@@ -261,13 +261,13 @@ static void hold_if_not_allowed(void *arg, const struct guard_version *v)
 
 int change_guard_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err)
 {
-    struct loader live;
-    struct guard_report report;
-    struct holding h = {.change = c};
     if (!change_guard_applies(c, phase))
         return 0;
+    struct loader live;
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .remote = r, .skips_bad_envelopes = true},
                     &live, err));
+    struct guard_report report;
+    struct holding h = {.change = c};
     struct guard_question q = {.documents = &live, .is_quiet = true, .on_version = hold_if_not_allowed, .arg = &h};
     int rc = change_guard_ask(c, phase, phase + 1, &q, &report, err);
     if (rc == 0 && report.unknown.code != 0)

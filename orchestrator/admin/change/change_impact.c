@@ -86,13 +86,13 @@ static void count_others(struct change_words *w, enum words_section section, siz
 static void describe_rest(const struct describing *k, const struct guard_report *report)
 {
     struct change_words *w = k->words;
-    struct bytes line;
     count_others(w, WORDS_SECRETS, k->closed_count, "close");
     count_others(w, WORDS_SECRETS, k->removed_count, "can no longer be restored");
     count_others(w, WORDS_SECRETS, k->spared_count, "are allowed to close");
     count_others(w, WORDS_SECRETS, k->reduced_count, "lose redundancy");
     count_others(w, WORDS_REPAIR, k->repairs.impossible_count, "cannot be repaired");
     change_repair_describe(&k->repairs, w);
+    struct bytes line;
     for (struct cursor c = {buf_view(&report->lines[GUARD_NETWORK].text)}; cursor_line(&c, &line) == 0;)
         change_words_add(w, WORDS_SECRETS, "Warning: %.*s.", (int)line.len, (const char *)line.p);
     if (k->unlisted_count > 0)

@@ -48,7 +48,9 @@ int change_leaving_check(struct remote *r, const struct document *roster, const 
                          struct err *err)
 {
     const uint64_t items = sum_of_item_digests(r), change_count = r->change_count;
-    if (remote_sync(r, NULL) != 0 || (r->change_count == change_count && sum_of_item_digests(r) == items))
+    if (remote_sync(r, NULL) != 0)
+        return 0;
+    if (r->change_count == change_count && sum_of_item_digests(r) == items)
         return 0;
     bool *is_leaving = calloc(roster->roster.count + 1, sizeof(*is_leaving));
     struct impact_node *nodes = calloc(roster->roster.count + 1, sizeof(*nodes));

@@ -62,11 +62,11 @@ bool change_lifts_device(const struct change_edit *lifts, size_t count)
 int change_lifting_parts(const struct document *status, const struct change_edit *lifts, size_t count,
                          struct parts **ret, struct err *err)
 {
-    struct keeping k = {.lifts = lifts, .count = count};
     if (!change_lifts_device(lifts, count)) {
         *ret = status->parts != NULL ? parts_ref(status->parts) : NULL;
         return 0;
     }
+    struct keeping k = {.lifts = lifts, .count = count};
     buf_init(&k.rows, PARTS_PACKED_MAX);
     int rc = revoked_each_in_parts(status, NULL, &(struct revoked_visits){keep_device, keep_withdrawal, &k}, err);
     if (rc == 0 && !buf_ok(&k.rows))

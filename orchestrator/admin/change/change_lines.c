@@ -7,8 +7,9 @@ bool change_lines_text(struct cursor *in, const char *key, char *ret, size_t siz
 {
     struct cursor ahead = *in;
     struct bytes head, line;
-    if (cursor_take(&ahead, strlen(key), &head) != 0 || !bytes_is(head, key) || cursor_take(&ahead, 2, &head) != 0 ||
-        !bytes_is(head, ": ") || cursor_line(&ahead, &line) != 0 || line.len >= size)
+    const bool has_key = cursor_take(&ahead, strlen(key), &head) == 0 && bytes_is(head, key) &&
+                         cursor_take(&ahead, 2, &head) == 0 && bytes_is(head, ": ");
+    if (!has_key || cursor_line(&ahead, &line) != 0 || line.len >= size)
         return false;
     for (size_t i = 0; i < line.len; i++) {
         if (line.p[i] < ' ' || line.p[i] > '~')

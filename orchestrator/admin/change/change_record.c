@@ -1,5 +1,6 @@
 /* change_record: merges the signatures in the pending items of a record, and compares the record with its secret. */
 #include "orchestrator/admin/change/change_record.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/documents/owner_record.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
@@ -48,9 +49,9 @@ struct merging {
 static bool add_signature(struct merging *m, const struct note_key *key, struct bytes name, struct bytes blob)
 {
     const size_t id_len = 4;
-    struct buf longer;
     if (!bytes_is(name, key->name) || blob.len != id_len + ED25519_SIGNATURE_LEN)
         return false;
+    struct buf longer;
     buf_init(&longer, OWNER_RECORD_APPROVED_MAX);
     if (note_add(buf_view(&m->note), key, blob.p + id_len, &longer, NULL) != 0) {
         buf_done(&longer);
@@ -65,9 +66,9 @@ static int take_signature(void *arg, struct bytes text, struct bytes name, struc
 {
     struct merging *m = arg;
     struct change_record *c = m->change;
-    struct note_key owner;
     (void)text;
     (void)err;
+    struct note_key owner;
     if (note_key_make("owner", c->record->record.owner, &owner) == 0)
         (void)add_signature(m, &owner, name, blob);
     for (size_t i = 0; i < c->role->count; i++)
@@ -131,19 +132,21 @@ static void clear(struct change_record *c)
 /* Reads the items of c->topic. c->record is NULL if none of them verifies. */
 static int load(struct remote *r, struct change_record *c, struct err *err)
 {
-    struct remote_items items;
     clear(c);
     c->role = &root_of(r)->root.role[ROLE_POLICY];
     c->has_signed = calloc(c->role->count + 1, sizeof(*c->has_signed));
     if (c->has_signed == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+    struct remote_items items;
     int rc = remote_items_list(r, c->topic, true, &items, err);
     if (rc == 0)
         find_record(r, &items, c);
     if (c->record != NULL)
         rc = merge(r, &items, c, err);
     remote_items_done(&items);
-    return rc == 0 && c->record != NULL ? compare_with_secret(r, c, err) : rc;
+    if (rc != 0 || c->record == NULL)
+        return rc;
+    return compare_with_secret(r, c, err);
 }
 
 static bool is_wanted(const struct remote_items *items, size_t i, const char *id)
@@ -158,14 +161,14 @@ int change_record_each(struct remote *r, const uint8_t *owner, const char *id, c
                        struct err *err)
 {
     char prefix[CHANGE_RECORD_TOPIC_SIZE] = PREFIX;
-    struct remote_items items;
     if (owner != NULL)
         topic_of(owner, "", prefix);
+    struct remote_items items;
     int rc = remote_items_list(r, prefix, false, &items, err);
     for (size_t i = 0; rc == 0 && i < items.count; i++) {
-        struct change_record c = {.record = NULL};
         if (!is_wanted(&items, i, id))
             continue;
+        struct change_record c = {.record = NULL};
         memcpy(c.topic, items.at[i].topic, sizeof(c.topic));
         rc = load(r, &c, err);
         if (rc == 0 && c.record != NULL)
@@ -198,7 +201,9 @@ static int post_and_load(struct remote *r, struct change_record *c, struct bytes
         .topic = bytes_str(c->topic), .body = note, .expires_ms = clock_system_now_ms() + LIFETIME_MS};
     TRY(remote_items_put(r, &item, err));
     TRY(load(r, c, err));
-    return c->record != NULL ? 0 : err_set(err, ERR_UNAVAILABLE, "the nodes have lost change %s; try again", c->id);
+    if (c->record == NULL)
+        return err_set(err, ERR_UNAVAILABLE, "the nodes have lost change %s; try again", c->id);
+    return 0;
 }
 
 static const struct note_key *own_role_key(const struct remote *r, const struct change_record *c)
@@ -215,24 +220,27 @@ int change_record_check(struct remote *r, struct change_record *c, struct err *e
         return err_set(err, ERR_USAGE, "change %s is outdated, because the secret has changed since", c->id);
     if (own_role_key(r, c) == NULL)
         return err_set(err, ERR_USAGE, "change %s needs the policy role, which your key does not have", c->id);
+    if (!c->record->record.destroys)
+        return 0;
+
     struct remote_secret after = c->held; /* borrowed: the record may close more than is closed now */
     after.state = c->after;
-    return c->record->record.destroys ? bridge_keys_check_destroy(r, &after, err) : 0;
+    return bridge_keys_check_destroy(r, &after, err);
 }
 
 int change_record_sign(struct remote *r, struct change_record *c, struct err *err)
 {
-    struct buf note;
+    CLEANUP(buf_done) struct buf note;
     buf_init(&note, OWNER_RECORD_APPROVED_MAX);
-    int rc = note_sign_by(c->record->note, own_role_key(r, c)->name, &r->key->signer, &note, err);
-    if (rc == 0) /* of two holders who sign at the same time, at least one then sees both signatures */
-        rc = post_and_load(r, c, buf_view(&note), err);
-    buf_done(&note);
-    if (rc != 0 || c->lacking > 0 || c->state == CHANGE_APPLIED)
-        return rc;
+    TRY(note_sign_by(c->record->note, own_role_key(r, c)->name, &r->key->signer, &note, err));
+
+    /* Of two holders who sign at the same time, at least one then sees both signatures. */
+    TRY(post_and_load(r, c, buf_view(&note), err));
+    if (c->lacking > 0 || c->state == CHANGE_APPLIED)
+        return 0;
     const struct remote_batch batch = {.notes = &c->record->note, .count = 1, .wait = REMOTE_WAIT_ALL};
     struct remote_outcome outcome = {0};
-    rc = remote_publish(r, &batch, &outcome, err);
+    int rc = remote_publish(r, &batch, &outcome, err);
     if (rc == ERR_STALE)
         return err_wrap(err, rc, "the owner has worked on the secret since, and must repeat the command");
     if (!outcome.has_majority)
@@ -264,22 +272,21 @@ static int delete_if_obsolete(void *arg, struct change_record *c, struct err *er
 {
     const struct proposal *p = arg;
     const bool is_replaced = owner_record_is_for(c->record, p->record->record.owner, p->record->record.id);
-    return is_replaced || c->state != CHANGE_WAITING ? delete_own_items(p->remote, c, err) : 0;
+    if (!is_replaced && c->state == CHANGE_WAITING)
+        return 0;
+    return delete_own_items(p->remote, c, err);
 }
 
 static int ask_for_signatures(const struct change_record *c, struct err *err)
 {
-    struct buf missing;
+    CLEANUP(buf_done) struct buf missing;
     buf_init(&missing, ERR_TEXT_MAX / 2);
     change_record_write_missing(c, &missing);
     const char *who = buf_cstr(&missing);
-    (void)err_set(
-        err, ERR_APPROVALS,
-        "this is not done yet. The policy role must sign too, because %s. Ask %s to run `enfilade change sign "
-        "%s` within 14 days",
-        c->reason.text, who != NULL ? who : "its holders", c->id);
-    buf_done(&missing);
-    return ERR_APPROVALS;
+    return err_set(err, ERR_APPROVALS,
+                   "this is not done yet. The policy role must sign too, because %s. Ask %s to run "
+                   "`enfilade change sign %s` within 14 days",
+                   c->reason.text, who != NULL ? who : "its holders", c->id);
 }
 
 static int propose(struct remote *r, struct bytes note, struct change_record *c, struct err *err)
@@ -290,7 +297,9 @@ static int propose(struct remote *r, struct bytes note, struct change_record *c,
     TRY(post_and_load(r, c, note, err));
     if (own_role_key(r, c) != NULL)
         TRY(change_record_sign(r, c, err));
-    return c->state == CHANGE_APPLIED ? 0 : ask_for_signatures(c, err);
+    if (c->state == CHANGE_APPLIED)
+        return 0;
+    return ask_for_signatures(c, err);
 }
 
 int change_record_propose(struct remote *r, struct bytes note, char ret_id[CHANGE_ID_LEN + 1], struct err *err)

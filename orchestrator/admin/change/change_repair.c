@@ -2,6 +2,7 @@
 #include "orchestrator/admin/change/change_repair.h"
 #include "common/admission/holders.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/documents/repair.h"
 #include "common/documents/roster_successors.h"
 #include "orchestrator/admin/loader/envelope_index.h"
@@ -41,11 +42,11 @@ static size_t find_pairs(const struct change *c, struct arena *memory, struct su
 const struct roster_node *change_repair_successor(const struct change *c, const char *node)
 {
     const struct document *before = roster_after(c, 0), *after = roster_after(c, c->phase_count);
+    if (!is_missing_from(after, roster_find(before, bytes_str(node))))
+        return NULL;
     const struct roster_node *found = NULL;
     struct successor_pair *pairs = NULL;
     struct arena memory = {.first = NULL};
-    if (!is_missing_from(after, roster_find(before, bytes_str(node))))
-        return NULL;
     const size_t count = find_pairs(c, &memory, &pairs);
     for (size_t i = 0; i < count; i++)
         if (found == NULL || strcmp(pairs[i].replaced, node) == 0)
@@ -129,13 +130,13 @@ static int check_effective(const struct holding *h, const struct chain_world *w,
 {
     const struct envelope *e = &w->envelope->envelope;
     const char *name = e->secret_name[0] != '\0' ? e->secret_name : w->envelope->name;
-    const struct envelope_member *unverified = NULL;
     const char *node = find_movable(h, w);
     if (node != NULL)
         return err_set(err, ERR_BUSY, "waiting for `enfilade repair` to move the shares of %s", node);
     if (holders_suffice(w->envelope, w->roster, w->status) && !holders_suffice(w->envelope, h->next_roster, w->status))
         return err_set(err, ERR_BUSY, "waiting, because secret %s would close; `enfilade repair --dry-run` says why",
                        name);
+    const struct envelope_member *unverified = NULL;
     node = holders_find_needed(w->envelope, is_removed, h, &unverified);
     if (node != NULL)
         return err_set(err, ERR_BUSY,
@@ -148,13 +149,13 @@ static int check_effective(const struct holding *h, const struct chain_world *w,
 static int check_envelope(void *arg, const struct indexed_envelope *indexed, struct err *err)
 {
     const struct holding *h = arg;
-    struct document *effective = NULL;
     struct chain_world w = {.policy =
                                 shelf_policy_in_force(h->shelf, bytes_str(indexed->document->envelope.policy_name)),
                             .roster = shelf_find(h->shelf, DOCUMENT_ROSTER, BYTES_NONE),
                             .status = shelf_last_status(h->shelf)};
     if (w.policy == NULL || !w.policy->policy.repair.is_allowed)
         return 0;
+    struct document *effective = NULL;
     if (repair_apply(indexed->document, w.roster, w.status, &effective) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     w.envelope = effective;
@@ -165,9 +166,9 @@ static int check_envelope(void *arg, const struct indexed_envelope *indexed, str
 
 int change_repair_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err)
 {
-    struct loader live;
     if (!removes_replaced_node(c, phase) || !change_repair_is_allowed(r->shelf))
         return 0;
+    struct loader live;
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .remote = r, .skips_bad_envelopes = true},
                     &live, err));
     struct change_repairs repairs = {.change = c, .remote = r};
@@ -230,8 +231,7 @@ static int predict_share(struct change_repairs *r, const struct chain_world *w, 
     TRY(consent_list_add(&r->consents, w, route, 0, err));
     r->share_count++;
     r->unverified_count += !repair_route_record(w, route, &record);
-    if (w->policy->policy.repair.wait_ms > r->wait_ms)
-        r->wait_ms = w->policy->policy.repair.wait_ms;
+    r->wait_ms = max_u64(r->wait_ms, w->policy->policy.repair.wait_ms);
     memcpy(m->node, record.member.node, sizeof(m->node));
     memcpy(m->seal, record.member.seal, sizeof(m->seal));
     m->profile = record.member.profile;
@@ -249,10 +249,10 @@ static int predict(struct change_repairs *r, struct chain_world w, const struct 
     for (size_t s = 0; s < copy->envelope.stage_count; s++)
         for (size_t i = 0; i < copy->envelope.stages[s].count; i++) {
             struct envelope_member *m = &copy->envelope.stages[s].members[i];
-            struct repair_route route;
-            struct err why = {.code = 0};
             if (change_repair_successor(r->change, m->node) == NULL)
                 continue;
+            struct repair_route route;
+            struct err why = {.code = 0};
             if (find_route(r, &w, real, s, m, &route, &why) == 0) {
                 TRY(predict_share(r, &w, &route, m, err));
                 *ret = copy;

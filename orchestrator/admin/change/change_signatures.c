@@ -1,5 +1,6 @@
 /* change_signatures: derives the needed signatures from the documents of a change, never from its author's claims. */
 #include "orchestrator/admin/change/change_signatures.h"
+#include "common/base/cleanup.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/base/words.h"
@@ -45,23 +46,32 @@ static bool has_same_keys(const struct role_keys *a, const struct role_keys *b)
     return is_same;
 }
 
+static bool is_same_need(const struct change_need *n, const char *what, const struct role_keys *who)
+{
+    const struct role_keys keys = {n->threshold, (struct note_key *)(uintptr_t)n->keys, n->count};
+    return strcmp(n->what, what) == 0 && has_same_keys(who, &keys);
+}
+
+/* Returns false if there is no room for them. */
+static bool add_signers(struct change_signatures *s, const struct role_keys *who)
+{
+    for (size_t i = 0; i < who->count; i++) {
+        if (find_signer(s, who->keys[i].public) != NULL)
+            continue;
+        if (s->signer_count == CHANGE_SIGNERS_MAX)
+            return false;
+        s->signers[s->signer_count++].key = &who->keys[i];
+    }
+    return true;
+}
+
 static int add_need(struct change_signatures *s, const char *what, const struct role_keys *who, size_t document,
                     struct err *err)
 {
     struct change_need *n = s->needs;
-    while (n < s->needs + s->need_count &&
-           (strcmp(n->what, what) != 0 ||
-            !has_same_keys(who, &(struct role_keys){n->threshold, (struct note_key *)(uintptr_t)n->keys, n->count})))
+    while (n < s->needs + s->need_count && !is_same_need(n, what, who))
         n++;
-    for (size_t i = 0; i < who->count && n < s->needs + NEEDS_MAX; i++) {
-        if (find_signer(s, who->keys[i].public) != NULL)
-            continue;
-        if (s->signer_count == CHANGE_SIGNERS_MAX)
-            n = s->needs + NEEDS_MAX;
-        else
-            s->signers[s->signer_count++].key = &who->keys[i];
-    }
-    if (n == s->needs + NEEDS_MAX)
+    if (n == s->needs + NEEDS_MAX || !add_signers(s, who))
         return err_set(err, ERR_FULL, "a change may have at most %u signers; make several", CHANGE_SIGNERS_MAX);
     if (n == s->needs + s->need_count) {
         *n = (struct change_need){.keys = who->keys, .count = who->count, .threshold = who->threshold};
@@ -94,9 +104,9 @@ static int add_override(struct change_signatures *s, const struct change_phase *
         rc = succession_revoked(d->before, d->next, s->change->base_status, &why);
     if (rc == ERR_THRESHOLD)
         return add_role(s, phase->root, ROLE_ROOT, number, err);
-    return rc == 0
-               ? 0
-               : err_set(err, ERR_FORMAT, "nodes would refuse the %s: %s", document_type_name(d->next->type), why.text);
+    if (rc != 0)
+        return err_set(err, ERR_FORMAT, "nodes would refuse the %s: %s", document_type_name(d->next->type), why.text);
+    return 0;
 }
 
 static int add_needs_of(struct change_signatures *s, const struct change_phase *phase, size_t number, struct err *err)
@@ -215,8 +225,10 @@ static int add_record(struct change_signatures *s, struct cursor *in, struct err
     const uint8_t *start = in->left.p;
     uint8_t hash[HASH_LEN], key[ED25519_PUBLIC_LEN];
     char type[32];
-    if (!change_lines_text(in, "enfilade", type, sizeof(type)) || strcmp(type, "change-signature/v1") != 0 ||
-        !change_lines_hex(in, "change", hash, sizeof(hash)) || !change_lines_hex(in, "key", key, sizeof(key)))
+    const bool is_signature =
+        change_lines_text(in, "enfilade", type, sizeof(type)) && strcmp(type, "change-signature/v1") == 0;
+    if (!is_signature || !change_lines_hex(in, "change", hash, sizeof(hash)) ||
+        !change_lines_hex(in, "key", key, sizeof(key)))
         return err_set(err, ERR_FORMAT, "a signature is malformed");
     if (memcmp(hash, s->change->hash, HASH_LEN) != 0)
         return err_set(err, ERR_SIGNATURE, "a signature belongs to another change, or the change was edited");
@@ -262,15 +274,12 @@ static int write_record(const struct change_signatures *s, const struct ed25519_
 
 int change_signatures_sign(struct change_signatures *s, const struct ed25519_signer *key, struct err *err)
 {
-    struct buf record;
     if (find_signer(s, key->public) == NULL)
         return err_set(err, ERR_USAGE, "change %s does not need this key", s->change->id);
+    CLEANUP(buf_done) struct buf record;
     buf_init(&record, RECORD_MAX);
-    int rc = write_record(s, key, &record, err);
-    if (rc == 0)
-        rc = change_signatures_add(s, buf_view(&record), err);
-    buf_done(&record);
-    return rc;
+    TRY(write_record(s, key, &record, err));
+    return change_signatures_add(s, buf_view(&record), err);
 }
 
 /* ---- what is missing */
@@ -302,9 +311,9 @@ void change_signatures_write_missing(const struct change_signatures *s, struct b
     const char *between_needs = "";
     for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++) {
         const unsigned lacking = change_signatures_lacking(s, n);
-        const char *between_keys = "";
         if (lacking == 0)
             continue;
+        const char *between_keys = "";
         buf_str(out, between_needs);
         if (n->threshold < n->count)
             buf_printf(out, "%u of ", lacking);
@@ -352,12 +361,12 @@ static bool may_cancel(const struct change_signatures *s, const uint8_t key[ED25
 int change_signatures_cancel(const struct change_signatures *s, const struct ed25519_signer *key, struct buf *out,
                              struct err *err)
 {
-    char text[STATEMENT_MAX];
     if (!may_cancel(s, key->public))
         return err_set(err, ERR_USAGE,
                        "this key may not cancel change %s; ask a role holder or one of its signers whom it does not "
                        "replace",
                        s->change->id);
+    char text[STATEMENT_MAX];
     write_hex("key", BYTES_OF(key->public), out);
     return write_signature("cancellation", statement(s->change, "cancellation", text), key, out, err);
 }

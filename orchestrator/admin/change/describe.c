@@ -23,15 +23,16 @@ static int add_node(const char *verb, const struct document *roster, const struc
                     struct change_words *w, struct err *err)
 {
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
-    char succeeds[sizeof(name_text) + 32] = "";
-    struct buf entry = {0}, addresses;
+    struct buf entry = {0};
     int rc = join_request_of_node(n, roster->network, &entry, err);
     join_request_fingerprint(buf_view(&entry), fingerprint);
     buf_done(&entry);
     TRY(rc);
+    struct buf addresses;
     buf_init(&addresses, 1024);
     for (size_t i = 0; i < n->address_count; i++)
         buf_printf(&addresses, " %s", n->addresses[i]);
+    char succeeds[sizeof(name_text) + 32] = "";
     for (size_t i = 0; i < roster->roster.successor_count; i++)
         if (strcmp(roster->roster.successors[i].successor, n->name) == 0)
             (void)snprintf(succeeds, sizeof(succeeds), " It is the successor of %s.",
@@ -52,12 +53,12 @@ static int describe_node(const struct change_document *d, const struct roster_no
                          struct err *err)
 {
     const struct roster_node *old = roster_find(d->before, bytes_str(n->name));
-    char fields[ROSTER_ENTRY_CHANGES_MAX];
     if ((n->roles & NODE_HSM) != 0 && (old == NULL || (old->roles & NODE_HSM) == 0))
         change_words_add(w, WORDS_WEAKER, "Node %s of operator %s can receive shares of secrets from now on.", n->name,
                          n->operator_);
     if (old == NULL)
         return add_node("Add", d->next, n, w, err);
+    char fields[ROSTER_ENTRY_CHANGES_MAX];
     if (!roster_entry_differs(old, n, fields))
         return 0;
     TRY(add_node("Update", d->next, n, w, err));
@@ -92,7 +93,6 @@ static int describe_roster(const struct change *c, const struct change_document 
 {
     assert(d->before != NULL); /* the base of a change has a roster */
     const struct roster *before = &d->before->roster, *next = &d->next->roster;
-    struct err why = {0};
     for (size_t i = 0; i < before->count; i++) {
         const struct roster_node *n = &before->nodes[i];
         const bool keeps_key = former_nodes_has_log_key(next, n->name, n->log.public);
@@ -107,6 +107,7 @@ static int describe_roster(const struct change *c, const struct change_document 
     }
     describe_former(before, next, w);
     describe_retention(before->retention_days, next->retention_days, w);
+    struct err why = {0};
     if (succession_roster(d->before, d->next, &why) != 0)
         change_words_add(w, WORDS_WEAKER, "The roster %s.", why.text);
     return 0;
@@ -126,12 +127,12 @@ static void describe_hardware(const struct device *d, const char *what, struct b
 static int describe_device(void *arg, const struct device *before, const struct device *next)
 {
     struct change_words *w = arg;
-    char key[2 * HASH_LEN + 1];
     if (next == NULL) {
         change_words_add(w, WORDS_WEAKER, "Workload %s leaves the inventory, so its name can be used again.",
                          before->id);
         return 0;
     }
+    char key[2 * HASH_LEN + 1];
     const char *hardware = !bytes_is_zero(BYTES_OF(next->ak_hash)) ? "with a TPM"
                            : next->chip_id_len > 0                 ? "bound to a chip"
                                                                    : "without a TPM";
@@ -198,9 +199,10 @@ static void describe_lifted_withdrawal(const struct change *c, struct remote *r,
     const struct withdrawal *row = change_find_withdrawal(c->base_status, id);
     struct remote_secret held = {.count = 0};
     const char *kind = "envelope", *name = id;
-    if (r != NULL && row != NULL &&
-        remote_secret_get_latest(r, row->owner, row->envelope, &held, NULL, &(struct err){0}) == 0 && held.count > 0 &&
-        revoked_names_withdrawal(c->network, held.envelopes[0]->envelope.secret_name, row)) {
+    const bool is_held = r != NULL && row != NULL &&
+                         remote_secret_get_latest(r, row->owner, row->envelope, &held, NULL, &(struct err){0}) == 0 &&
+                         held.count > 0;
+    if (is_held && revoked_names_withdrawal(c->network, held.envelopes[0]->envelope.secret_name, row)) {
         kind = "secret";
         name = held.envelopes[0]->envelope.secret_name;
     }
@@ -212,7 +214,6 @@ static void describe_lifted_withdrawal(const struct change *c, struct remote *r,
 
 static void describe_edit(const struct change *c, struct remote *r, const struct change_edit *e, struct change_words *w)
 {
-    char issued[CLOCK_TEXT_LEN + 1];
     if (e->kind == CHANGE_REVOKE_NODE || e->kind == CHANGE_REVOKE_DEVICE)
         change_words_add(w, WORDS_CHANGES, "Revoke %s %s. Its name cannot be used again.",
                          e->kind == CHANGE_REVOKE_NODE ? "node" : "workload", e->name);
@@ -229,21 +230,22 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
     }
     if (e->kind == CHANGE_LIFT_WITHDRAWAL)
         describe_lifted_withdrawal(c, r, e->name, w);
+    char issued[CLOCK_TEXT_LEN + 1];
     clock_text(c->base_status->issued_ms, issued);
     if (e->kind == CHANGE_RESET_CLOCK) {
         change_words_add(w, WORDS_CHANGES,
-                         "Reset the clock: void status %" PRIu64
-                         " of %s and all earlier ones, and let each log continue at the present time.",
+                         "Reset the clock: void status %" PRIu64 " of %s and all earlier ones, and let each log "
+                         "continue at the present time.",
                          c->base_status->version, issued);
         change_words_add(w, WORDS_WEAKER,
                          "Each node trusts its own clock once, even if that was set back. Whatever has expired since "
                          "the time that it shows is valid again.");
     }
-    if (e->kind != CHANGE_LIFT_HALT)
-        return;
-    change_words_add(w, WORDS_CHANGES, "Lift the halt of %s, as listed in status %" PRIu64 " of %s.", e->name,
-                     c->base_status->version, issued);
-    change_words_add(w, WORDS_WEAKER, "Secrets that the halt of %s has closed can be opened again.", e->name);
+    if (e->kind == CHANGE_LIFT_HALT) {
+        change_words_add(w, WORDS_CHANGES, "Lift the halt of %s, as listed in status %" PRIu64 " of %s.", e->name,
+                         c->base_status->version, issued);
+        change_words_add(w, WORDS_WEAKER, "Secrets that the halt of %s has closed can be opened again.", e->name);
+    }
 }
 
 /* The role that signs such an edit cannot take it back. */

@@ -138,13 +138,13 @@ static void compare_workload(struct comparison *k, const char *name, const struc
 {
     const bool is_new = before == NULL;
     const bool was_revoked = revoked_check_device(k->network[BEFORE].status, bytes_str(name), NULL) == ERR_REVOKED;
-    bool is_used = false;
     if (was_revoked)
         before = NULL;
     if (was_revoked && revoked_check_device(k->network[AFTER].status, bytes_str(name), NULL) != 0)
         after = NULL;
     if (has_edit(k->change, CHANGE_REVOKE_DEVICE, name))
         after = NULL;
+    bool is_used = false;
     const bool is_same = before != NULL && after != NULL && memcmp(before->ak_hash, after->ak_hash, HASH_LEN) == 0;
     for (struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
         if (is_same && !p->has_new_rules)
@@ -308,8 +308,6 @@ static int keep_envelope(void *arg, struct document *d, struct err *err)
  * that fails. */
 static void fetch_envelopes(struct comparison *k, struct remote *r)
 {
-    struct remote_envelopes list = {0};
-    struct err why = {0};
     bool is_needed = k->network[BEFORE].roster != k->network[AFTER].roster;
     bool has_secrets = false;
     for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
@@ -318,6 +316,8 @@ static void fetch_envelopes(struct comparison *k, struct remote *r)
     }
     if (r == NULL || !is_needed || !has_secrets)
         return;
+    struct remote_envelopes list = {0};
+    struct err why = {0};
     (void)!remote_envelopes_list(r, NULL, NULL, &list, &why);
     if (list.count > 0)
         (void)!remote_listed_fetch(r, list.at, list.count, keep_envelope, k, &why);

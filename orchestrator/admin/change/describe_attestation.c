@@ -4,12 +4,12 @@
 
 static int verify(const struct change *c, const struct roster_node *n, struct key_statement *ret, struct err *err)
 {
-    struct buf roots;
     size_t at = 0;
     while (at < c->attestation_count && !roster_attestation_is(n, c->attestations[at]))
         at++;
     if (at == c->attestation_count)
         return err_set(err, ERR_DOCUMENTS, "the change lacks the key attestation of %s", n->name);
+    struct buf roots;
     attestation_source_roots(c->base, &roots);
     for (size_t i = 0; i < c->document_count; i++)
         if (c->documents[i].next->type == DOCUMENT_POLICY)
@@ -23,15 +23,15 @@ int describe_attestation(const struct change *c, const struct roster_node *befor
                          struct change_words *w, struct err *err)
 {
     const struct roster *last = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
-    struct key_statement s = {.is_vendor_root = false};
-    char root[2 * HASH_LEN + 1];
     if (before != NULL && roster_attestation_exists(before) && !roster_attestation_exists(n))
         change_words_add(w, WORDS_WEAKER, "Node %s no longer has a key attestation.", n->name);
     if (!roster_attestation_is_new(before, n))
         return 0;
+    struct key_statement s = {.is_vendor_root = false};
     TRY(verify(c, n, &s, err));
     change_words_add(w, WORDS_CHANGES, "The keys of node %s were generated in %s %s, and cannot be exported.", n->name,
                      s.vendor, s.device);
+    char root[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(s.root), root);
     if (!s.is_vendor_root)
         change_words_add(w, WORDS_WEAKER,

@@ -15,13 +15,13 @@ static void describe_dropped_key(const struct roster *next, const char *node, co
 
 static void describe_former_nodes(const struct roster *before, const struct roster *next, struct change_words *w)
 {
-    char key[2 * ED25519_PUBLIC_LEN + 1];
     for (size_t i = 0; i < before->count; i++)
         if ((before->nodes[i].roles & NODE_HSM) != 0)
             describe_dropped_key(next, before->nodes[i].name, before->nodes[i].log.public, w);
     for (size_t i = 0; i < before->former_count; i++)
         if (former_nodes_find_hsm(before, before->former[i].name) == NULL)
             describe_dropped_key(next, before->former[i].name, before->former[i].log_key, w);
+    char key[2 * ED25519_PUBLIC_LEN + 1];
     for (size_t i = 0; i < next->former_count; i++) {
         const struct former_node *n = &next->former[i];
         hex_encode(BYTES_OF(n->log_key), key);

@@ -99,7 +99,10 @@ void describe_owners(const struct document *before, const struct document *next,
 {
     struct comparison k = {.before = before, .next = next, .words = w};
     describe_prefixes(&k);
-    if (k.moved_count > 0 && (r == NULL || check_secrets(&k, r, &(struct err){0}) != 0))
+    if (k.moved_count == 0)
+        return;
+
+    if (r == NULL || check_secrets(&k, r, &(struct err){0}) != 0)
         change_words_add(w, WORDS_SECRETS,
                          "The secrets whose names are taken from their owner close. They could not be listed.");
     if (k.closed_count > SECRETS_SHOWN)

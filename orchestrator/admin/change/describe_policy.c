@@ -101,9 +101,9 @@ static const char *reason_to_show_all(const struct change *c, const struct chang
 {
     const struct status *status = &c->base_status->status;
     const struct policy *next = &d->next->policy;
-    bool is_current = false;
     if (d->before == NULL)
         return "it is new";
+    bool is_current = false;
     for (size_t i = 0; i < status->document_count; i++)
         is_current = is_current || status_entry_names(&status->documents[i], d->before);
     if (!is_current)

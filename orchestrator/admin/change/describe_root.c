@@ -23,10 +23,10 @@ static void describe_role(const struct document *before, const struct document *
 {
     const struct role_keys *a = &before->root.role[role], *b = &next->root.role[role];
     const char *name = role_name(role);
-    size_t new_count = 0;
     for (size_t i = 0; i < a->count; i++)
         if (!has_key(b->keys, b->count, &a->keys[i]))
             change_words_add(w, WORDS_CHANGES, "The %s role loses %s.", name, describe_key(next, &a->keys[i]).text);
+    size_t new_count = 0;
     for (size_t i = 0; i < b->count; i++) {
         if (!has_key(a->keys, a->count, &b->keys[i]))
             change_words_add(w, WORDS_CHANGES, "The %s role gains %s.", name, describe_key(next, &b->keys[i]).text);
@@ -76,13 +76,13 @@ static void describe_cas(const struct root *in, const struct root *not_in, bool 
 {
     for (const struct certificate *ca = in->device_cas; ca != NULL && ca < in->device_cas + in->device_ca_count; ca++) {
         const struct bytes der = BYTES(ca->der, ca->len);
-        char name[QUOTED_NAME_MAX], fingerprint[JOIN_FINGERPRINT_LEN + 1];
         size_t i = 0;
         while (i < not_in->device_ca_count &&
                !bytes_equal(der, BYTES(not_in->device_cas[i].der, not_in->device_cas[i].len)))
             i++;
         if (i < not_in->device_ca_count)
             continue;
+        char name[QUOTED_NAME_MAX], fingerprint[JOIN_FINGERPRINT_LEN + 1];
         quote_name(der, name);
         join_request_fingerprint(der, fingerprint);
         change_words_add(w, WORDS_CHANGES, "%s the device CA \"%s\" (fingerprint %s).", is_added ? "Add" : "Remove",

@@ -87,8 +87,9 @@ static int add_file(void *listing, const char *path, const char *name, struct er
     struct document *d = NULL;
     (void)name;
     (void)err;
-    if (file_read(path, NOTE_MAX, &note, NULL) == 0 && document_parse_note(buf_view(&note), path, &d, NULL) == 0 &&
-        (d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_RECORD))
+    const bool is_parsed =
+        file_read(path, NOTE_MAX, &note, NULL) == 0 && document_parse_note(buf_view(&note), path, &d, NULL) == 0;
+    if (is_parsed && (d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_RECORD))
         add_row(listing, d);
     document_unref(d);
     buf_done(&note);

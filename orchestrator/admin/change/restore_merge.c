@@ -1,7 +1,9 @@
 /* restore_merge: treats all files as candidates, as a command treats the documents in its cache. */
 #include "orchestrator/admin/change/restore_merge.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/minmax.h"
 #include "common/documents/folder.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/admin.h"
@@ -90,20 +92,20 @@ static int add_note(void *arg, const char *path, const char *name, struct err *e
 static int add_part(void *arg, const char *path, const char *name, struct err *err)
 {
     const struct merging *m = arg;
-    struct buf text;
+    (void)name;
+    CLEANUP(buf_done) struct buf text = {0};
+    if (file_read(path, NOTE_MAX, &text, NULL) != 0 || !parts_is_text(buf_view(&text)))
+        return 0;
+
     uint8_t hash[HASH_LEN];
     char hex[2 * HASH_LEN + 1], copy[sizeof(hex) + 16];
-    int rc = 0;
-    (void)name;
-    if (file_read(path, NOTE_MAX, &text, NULL) == 0 && parts_is_text(buf_view(&text))) {
-        sha256(buf_view(&text), hash);
-        hex_encode(BYTES_OF(hash), hex);
-        (void)snprintf(copy, sizeof(copy), PARTS_DIR "/%s.part", hex);
-        if (!path_exists(m->request->out, copy))
-            rc = file_write(path_in(m->request->out, copy).text, buf_view(&text), 0644, err);
-    }
-    buf_done(&text);
-    return rc;
+    sha256(buf_view(&text), hash);
+    hex_encode(BYTES_OF(hash), hex);
+    (void)snprintf(copy, sizeof(copy), PARTS_DIR "/%s.part", hex);
+
+    if (path_exists(m->request->out, copy))
+        return 0;
+    return file_write(path_in(m->request->out, copy).text, buf_view(&text), 0644, err);
 }
 
 static int add_backup(void *arg, const char *backup, const char *name, struct err *err)
@@ -111,7 +113,7 @@ static int add_backup(void *arg, const char *backup, const char *name, struct er
     struct merging *m = arg;
     const uint64_t as_of_ms = backup_directory_read_time(path_in(backup, BACKUP_AS_OF).text);
     (void)name;
-    m->since_ms = as_of_ms > m->since_ms ? as_of_ms : m->since_ms;
+    m->since_ms = max_u64(m->since_ms, as_of_ms);
     TRY(backup_directory_each_file(backup, add_note, m, err));
     return backup_directory_each_file(path_in(backup, PARTS_DIR).text, add_part, m, err);
 }

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/change/restore_plan.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/minmax.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/restore_floor.h"
@@ -50,7 +51,7 @@ static uint64_t choose_floor(const struct planning *p)
     uint64_t floor = restore_plan_floor_at(p->now_ms);
     for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_INVENTORY; type++) {
         const uint64_t above = restore_floor_of(newest(p, type)->version) + RESTORE_FLOOR_STEP;
-        floor = above > floor ? above : floor;
+        floor = max_u64(floor, above);
     }
     return floor;
 }
@@ -64,7 +65,9 @@ static int add_document(struct planning *p, struct document next, struct err *er
     next.version = p->floor;
     next.issued_ms = p->now_ms;
     next.expires_ms = p->now_ms + CHANGE_LIFETIME_MS;
-    int rc = next.type == DOCUMENT_ROSTER ? network_precheck(&next, p->now_ms, err) : 0;
+    int rc = 0;
+    if (next.type == DOCUMENT_ROSTER)
+        rc = network_precheck(&next, p->now_ms, err);
     if (rc == 0)
         rc = document_write(&next, &text, err);
     *e = (struct status_entry){.type = next.type, .version = next.version};
@@ -97,9 +100,9 @@ static bool is_left_out(const struct planning *p, const char *name)
 static int read_entry(struct planning *p, const char *name, struct roster_node *ret, struct err *err)
 {
     char file[NAME_MAX_LEN + sizeof(RESTORE_ENTRY_SUFFIX)];
-    struct roster_entry *entry = arena_alloc(&p->memory, 1, sizeof(*entry));
     (void)snprintf(file, sizeof(file), "%s" RESTORE_ENTRY_SUFFIX, name);
     const struct path path = path_in(p->options->backups, file);
+    struct roster_entry *entry = arena_alloc(&p->memory, 1, sizeof(*entry));
     if (entry == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     if (!path_is_file(path.text))
@@ -128,12 +131,12 @@ static int add_roster(struct planning *p, struct err *err)
 {
     const struct document *before = newest(p, DOCUMENT_ROSTER);
     const struct cli_list *without = &p->options->without;
-    struct document next = *before;
     for (size_t i = 0; i < without->count; i++) {
         if (roster_find(before, bytes_str(without->at[i])) == NULL)
             return err_set(err, ERR_USAGE, "--without: the newest roster has no node %.80s", without->at[i]);
         p->status.revoke_nodes[p->status.revoke_node_count++] = without->at[i];
     }
+    struct document next = *before;
     next.roster.count = 0;
     next.roster.nodes = arena_alloc(&p->memory, before->roster.count, sizeof(*next.roster.nodes));
     if (next.roster.nodes == NULL)
@@ -154,7 +157,7 @@ static uint64_t status_version(const struct planning *p)
     uint64_t version = p->floor * RESTORE_STATUS_FACTOR;
     for (size_t i = 0; i < p->merged.state.status_count; i++) {
         const uint64_t above = p->merged.state.statuses[i]->version + RESTORE_FLOOR_STEP * RESTORE_STATUS_FACTOR;
-        version = above > version ? above : version;
+        version = max_u64(version, above);
     }
     return version;
 }
@@ -162,7 +165,6 @@ static uint64_t status_version(const struct planning *p)
 /* If merging has changed the status's parts, the hosts find them among the backups. */
 static int add_renamed_status(struct planning *p, struct document *status, struct err *err)
 {
-    struct buf text = {0};
     for (size_t i = 0; i < status->status.document_count; i++)
         for (size_t k = 0; k < p->named_count; k++)
             if (status->status.documents[i].type == p->named[k].type)
@@ -173,6 +175,7 @@ static int add_renamed_status(struct planning *p, struct document *status, struc
         TRY(backup_directory_make(directory.text, err));
         TRY(parts_save(status->parts, directory.text, p->now_ms, err));
     }
+    struct buf text = {0};
     int rc = document_write(status, &text, err);
     change_draft_document(&p->draft, buf_view(&text));
     buf_done(&text);
@@ -182,13 +185,13 @@ static int add_renamed_status(struct planning *p, struct document *status, struc
 static int add_status(struct planning *p, struct err *err)
 {
     const uint64_t span_ms = 1000, issued_ms = p->now_ms - CLOCK_SKEW_MS - 2 * span_ms;
-    struct document *status = NULL;
-    struct buf text = {0};
     p->status.version = status_version(p);
     p->status.level = LEVEL_RESTORE;
     p->status.is_renewal = true;
     p->status.merged = p->merged.state.statuses;
     p->status.merged_count = p->merged.state.status_count;
+    struct document *status = NULL;
+    struct buf text = {0};
     int rc = renew_status(&p->documents, &p->status, issued_ms, span_ms, &text, err);
     if (rc == 0)
         rc = document_parse(buf_view(&text), "the next status", &status, err);
@@ -217,13 +220,13 @@ static void add_older_roots(struct planning *p)
 
 static int write_change(struct planning *p, const char *file, struct err *err)
 {
-    struct change *c = NULL;
     p->floor = choose_floor(p);
     add_older_roots(p);
     TRY(add_root(p, err));
     TRY(add_roster(p, err));
     TRY(add_document(p, *newest(p, DOCUMENT_INVENTORY), err));
     TRY(add_status(p, err));
+    struct change *c = NULL;
     TRY(change_draft_finish(&p->draft, p->now_ms, &c, err));
     int rc = backup_directory_write(file, c->text, err);
     change_free(c);
@@ -233,21 +236,21 @@ static int write_change(struct planning *p, const char *file, struct err *err)
 static int plan(struct planning *p, const struct client_config *config, const char *scratch, const char *file,
                 struct err *err)
 {
-    const struct restore_merge merge = {p->options->backups, config->documents, config->network, config->root_hash,
-                                        scratch};
-    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
-                                         .directory = scratch,
-                                         .root_hash = config->root_hash,
-                                         .requires_pinned_root = true};
     if (!config->is_connected)
         return err_set(err, ERR_USAGE,
                        "%s is not connected to the nodes: plan on a holder's machine or a restored host",
                        p->options->config);
+    const struct restore_merge merge = {p->options->backups, config->documents, config->network, config->root_hash,
+                                        scratch};
     TRY(backup_check_require(p->options->backups, BACKUP_FOR_PLAN, p->options->allows_incomplete, err));
     TRY(restore_merge(&merge, &p->merged, err));
     if (p->merged.state.status_count == 0 || shelf_find(p->merged.state.shelf, DOCUMENT_INVENTORY, BYTES_NONE) == NULL)
         return err_set(err, ERR_DOCUMENTS, "the backups in %s lack a status or an inventory: add a holder's cache",
                        p->options->backups);
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
+                                         .directory = scratch,
+                                         .root_hash = config->root_hash,
+                                         .requires_pinned_root = true};
     TRY(loader_open(&source, &p->documents, err));
     change_draft_init(&p->draft, p->documents.shelf);
     p->draft.restore_since_ms = p->merged.since_ms;
@@ -259,12 +262,12 @@ static int plan(struct planning *p, const struct client_config *config, const ch
 int restore_plan(const struct restore_plan_options *o, struct path *ret_file, struct err *err)
 {
     struct planning p = {.options = o, .now_ms = cli_now_s_ms()};
-    struct client_config *config = NULL;
     const char *temporary = getenv("TMPDIR");
     struct path scratch = path_in(temporary != NULL ? temporary : "/tmp", "enfilade-restore-XXXXXX");
     *ret_file = path_in(o->backups, RESTORE_CHANGE_FILE);
     if (mkdtemp(scratch.text) == NULL)
         return file_fault(scratch.text, errno, "created", err);
+    struct client_config *config = NULL;
     int rc = config_load(o->config, &config, err);
     if (rc == 0)
         rc = plan(&p, config, scratch.text, ret_file->text, err);
