@@ -304,6 +304,7 @@ int backup_check_require(const char *directory, enum backup_use use, bool is_all
     if (use != BACKUP_FOR_PLAN)
         return 0;
 
+    /* Record what the planner has accepted. Each host compares its own copy of the backups with that. */
     const struct path accepted = path_in(directory, ACCEPTED_FILE);
     if (report.len > 0)
         return backup_directory_write(accepted.text, buf_view(&report), err);

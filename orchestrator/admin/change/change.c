@@ -83,6 +83,7 @@ static int add_base(struct change *c, struct bytes note, struct err *err)
     TRY(document_peek(note, &claim, err));
     if (claim.type == DOCUMENT_ENVELOPE || claim.type > DOCUMENT_STATUS)
         return err_set(err, ERR_FORMAT, "the base may not contain this type of document");
+
     enum shelf_outcome outcome;
     const struct document *d = NULL;
     int rc = shelf_restore(c->base, note, "the base", &outcome, &d, err);
@@ -101,6 +102,7 @@ static int fill_base(struct change *c, size_t first, struct err *err)
     c->base = NULL;
     if (shelf_new(c->network, NULL, &c->base) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = first; i < c->base_note_count; i++)
         TRY(add_base(c, c->base_notes[i], err));
     return 0;
@@ -113,6 +115,7 @@ static int verify_base(struct change *c, struct err *err)
     size_t newest = 0;
     while (newest + 1 < c->base_note_count && is_root(c->base_notes[newest]) && is_root(c->base_notes[newest + 1]))
         newest++;
+
     TRY(fill_base(c, newest, err));
     if (newest > 0 && shelf_last_status(c->base) == NULL)
         return fill_base(c, 0, err);
@@ -129,15 +132,18 @@ static int read_base(struct change *c, struct cursor *in, struct err *err)
     c->base_notes = arena_alloc(&c->memory, BASE_MAX, sizeof(*c->base_notes));
     if (c->base_notes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     struct bytes block;
     while (c->base_note_count < BASE_MAX && change_lines_block(in, "base", &block))
         c->base_notes[c->base_note_count++] = block;
     TRY(verify_base(c, err));
+
     const struct document *inventory = shelf_find(c->base, DOCUMENT_INVENTORY, BYTES_NONE);
     c->base_root = shelf_find(c->base, DOCUMENT_ROOT, BYTES_NONE);
     c->base_status = shelf_last_status(c->base);
     if (c->base_status == NULL || inventory == NULL || shelf_find(c->base, DOCUMENT_ROSTER, BYTES_NONE) == NULL)
         return err_set(err, ERR_FORMAT, "the base needs a root, a roster, an inventory and a status");
+
     while (change_lines_block(in, "base-part", &block))
         if (!add_part(inventory->parts, block) && !add_part(c->base_status->parts, block))
             return err_set(err, ERR_FORMAT, "a part does not belong to the inventory or the status of the base");
@@ -154,6 +160,7 @@ static int check_follows(const struct change *c, const struct change_document *d
         return err_set(err, ERR_FORMAT, "its %s belongs to network %s", type, next->network);
     if (next->type == DOCUMENT_ENVELOPE || next->type > DOCUMENT_STATUS)
         return err_set(err, ERR_FORMAT, "a change may not contain this type of document: %s", type);
+
     const bool is_same_policy =
         next->type == DOCUMENT_POLICY && d->before != NULL && bytes_equal(d->before->text, next->text);
     const uint64_t before = d->before != NULL ? d->before->version : 0;
@@ -162,6 +169,8 @@ static int check_follows(const struct change *c, const struct change_document *d
     const bool must_be_next = next->type != DOCUMENT_STATUS && !is_same_policy && c->restore_since_ms == 0;
     if (must_be_next && !is_next)
         return err_set(err, ERR_FORMAT, "version %" PRIu64 " of its %s is not the next one", next->version, type);
+
+    /* The owners sign every new text. An unchanged policy keeps the owners' signatures that it has. */
     for (size_t i = 0; next->type == DOCUMENT_POLICY && i < next->policy.owner_count; i++)
         next->policy.owner_signed[i] = !is_same_policy || d->before->policy.owner_signed[i];
     return 0;
@@ -182,11 +191,13 @@ static int add_document(struct change *c, struct change_phase *phase, struct byt
 {
     if (c->document_count == CHANGE_DOCUMENTS_MAX)
         return err_set(err, ERR_TOO_LONG, "a change has at most %u documents", CHANGE_DOCUMENTS_MAX);
+
     struct change_document *d = &c->documents[c->document_count];
     TRY(document_parse(text, "a document", &d->next, err));
     d->before = find_among(c, c->document_count, d->next->type, d->next->name);
     c->document_count++;
     phase->document_count++;
+
     if (!bytes_equal(d->next->text, text))
         return err_set(err, ERR_FORMAT, "a document is not an unsigned text");
     TRY(check_order(phase, d->next, err));
@@ -199,13 +210,17 @@ static int read_parts(struct change *c, struct change_phase *phase, struct curso
     for (size_t i = 0; i < phase->document_count; i++)
         if (phase->documents[i].next->type == DOCUMENT_INVENTORY || change_lifts_halts(c))
             parts = phase->documents[i].next->parts;
+
+    /* Count the parts first, to allocate only as many as there are. */
     struct bytes block;
     size_t count = 0;
     for (struct cursor ahead = *in; count < PHASE_PARTS_MAX && change_lines_block(&ahead, "part", &block);)
         count++;
+
     phase->parts = arena_alloc(&c->memory, count + 1, sizeof(*phase->parts));
     if (phase->parts == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     while (phase->part_count < count && change_lines_block(in, "part", &block)) {
         if (!add_part(parts, block))
             return err_set(err, ERR_FORMAT, "a part does not belong to its inventory or status");
@@ -227,6 +242,7 @@ static int read_edits(struct change *c, struct change_phase *phase, struct curso
     phase->edits = arena_alloc(&c->memory, CHANGE_EDITS_MAX, sizeof(*phase->edits));
     if (phase->edits == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     struct change_edit edit;
     struct halt halt;
     while (phase->edit_count < CHANGE_EDITS_MAX && next_edit(in, &edit)) {
@@ -249,9 +265,11 @@ static int check_lift(const struct change *c, const struct change_phase *phase, 
         lifts = lifts || phase->edits[i].kind >= CHANGE_LIFT_HALT;
     if (!lifts && !change_lifts_halts(c))
         return 0;
+
     /* Nothing pins the base's earlier roots, so anybody could have made a status that only those verify. */
     if (shelf_find(c->base, DOCUMENT_STATUS, BYTES_NONE) != c->base_status)
         return err_set(err, ERR_FORMAT, "the status whose halts it lifts is not signed by a current status key");
+
     CLEANUP(buf_done) struct buf expected = {0};
     const bool has_only_lifts = c->phase_count == 1 && phase->document_count == 1 && phase->edit_count > 0;
     if (!has_only_lifts ||
@@ -281,10 +299,12 @@ static int check_restore(const struct change *c, struct err *err)
         c->phase_count == 1 && c->document_count == CHANGE_RESTORE_DOCUMENTS && c->phases[0].edit_count == 0;
     if (!has_right_shape || !has_right_versions(c))
         return err_set(err, ERR_FORMAT, "a restore must have one step with a root, roster, inventory and status");
+
     /* Nothing pins the base's earlier roots, so anybody could have made a status that only those verify. */
     if (shelf_find(c->base, DOCUMENT_STATUS, BYTES_NONE) != c->base_status)
         return err_set(err, ERR_FORMAT,
                        "the status that the restore starts from is not signed by a current status key");
+
     const struct document *status = c->documents[CHANGE_RESTORE_STATUS].next;
     const bool has_right_times =
         status->expires_ms <= c->created_ms && c->restore_since_ms <= c->base_status->issued_ms;
@@ -301,10 +321,12 @@ static int read_phase(struct change *c, struct cursor *in, struct err *err)
     while (change_lines_block(in, "document", &text))
         TRY(add_document(c, phase, text, err));
     phase->root = find_among(c, c->document_count, DOCUMENT_ROOT, "");
+
     TRY(read_parts(c, phase, in, err));
     TRY(read_edits(c, phase, in, err));
     if (phase->document_count + phase->edit_count == 0)
         return err_set(err, ERR_FORMAT, "it is empty or truncated");
+
     if (c->restore_since_ms != 0)
         return check_restore(c, err);
     return check_lift(c, phase, err);
@@ -315,6 +337,7 @@ static int read_attestations(struct change *c, struct cursor *in, struct err *er
     c->attestations = arena_alloc(&c->memory, ATTESTATIONS_MAX, sizeof(*c->attestations));
     if (c->attestations == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     struct bytes block;
     while (c->attestation_count < ATTESTATIONS_MAX && change_lines_block(in, "key-attestation", &block))
         c->attestations[c->attestation_count++] = block;
@@ -325,19 +348,23 @@ static int read_all(struct change *c, struct cursor *in, struct err *err)
 {
     TRY(read_head(c, in, err));
     TRY(read_base(c, in, err));
+
     uint64_t number = 0;
     while (change_lines_number(in, "step", &number)) {
         if (c->phase_count == CHANGE_PHASES_MAX)
             return err_set(err, ERR_TOO_LONG, "a change has at most %u steps; make several", CHANGE_PHASES_MAX);
         if (number != c->phase_count + 1)
             return err_set(err, ERR_FORMAT, "step %zu is missing", c->phase_count + 1);
+
         int rc = read_phase(c, in, err);
         if (rc != 0)
             return err_wrap(err, rc, "step %zu", c->phase_count);
     }
+
     TRY(read_attestations(c, in, err));
     if (c->base_status->status.level >= LEVEL_CLOSES)
         (void)change_lines_block(in, "may-close", &c->may_close);
+
     char end[8];
     if (c->phase_count == 0 || !change_lines_text(in, "end", end, sizeof(end)) || strcmp(end, "change") != 0)
         return err_set(err, ERR_FORMAT, "the change is truncated or was edited");
@@ -352,15 +379,18 @@ static int parse_into(struct change *c, struct bytes input, struct bytes *ret_re
     c->documents = arena_alloc(&c->memory, CHANGE_DOCUMENTS_MAX, sizeof(*c->documents));
     if (copy == NULL || c->phases == NULL || c->documents == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     if (len > 0)
         memcpy(copy, input.p, len);
     struct cursor in = {BYTES(copy, len)};
     TRY(read_all(c, &in, err));
+
     c->text = BYTES(copy, len - in.left.len);
     if (ret_rest != NULL)
         *ret_rest = BYTES(input.p + c->text.len, input.len - c->text.len);
     else if (c->text.len != input.len)
         return err_set(err, ERR_FORMAT, "there is text after the end of the change");
+
     char hex[2 * HASH_LEN + 1];
     sha256(c->text, c->hash);
     hex_encode(BYTES_OF(c->hash), hex);
@@ -373,12 +403,14 @@ int change_parse(struct bytes input, const char *source, struct change **ret, st
     struct change *c = calloc(1, sizeof(*c));
     if (c == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     struct err why = {0};
     int rc = parse_into(c, input, ret_rest, &why);
     if (rc != 0) {
         change_free(c);
         return err_set(err, rc, "%s: %s", source, why.text);
     }
+
     *ret = c;
     return 0;
 }
@@ -397,6 +429,7 @@ bool change_is_superseded(struct bytes text, uint64_t root_version)
         else
             has_more = cursor_line(&in, &block) == 0;
     }
+
     return root_version > distance && base_root.len > 0 && document_peek(base_root, &claim, NULL) == 0 &&
            claim.version < root_version - distance;
 }
@@ -405,6 +438,7 @@ void change_free(struct change *c)
 {
     if (c == NULL)
         return;
+
     for (size_t i = 0; i < c->document_count; i++)
         document_unref(c->documents[i].next);
     shelf_free(c->base);

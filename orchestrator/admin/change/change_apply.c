@@ -34,6 +34,7 @@ static bool has_status(const struct remote_node *node, const struct document *st
 {
     if (status == NULL || node->view == NULL || node->view->view.is_catching_up != 0)
         return false;
+
     for (size_t i = 0; i < node->view->view.documents.count; i++) {
         const struct msg_document_version *d = &node->view->view.documents.at[i];
         if (document_type_from(d->type) == DOCUMENT_STATUS && d->version >= status->version)
@@ -61,6 +62,7 @@ static int check_previous_phase(const struct remote *r, const struct change *c, 
         if (node->is_voter && !is_running && roster_find(first, bytes_str(node->name)) == NULL)
             return err_set(err, ERR_BUSY, "waiting for the new node %s to start", node->name);
     }
+
     if (!change_apply_is_stored(r))
         return err_set(err, ERR_BUSY, "waiting for the nodes to store the previous step");
     return 0;
@@ -82,6 +84,7 @@ static int collect_edits(const struct change_phase *phase, struct renew_changes 
 {
     for (size_t i = 0; i < phase->edit_count; i++) {
         const struct change_edit *e = &phase->edits[i];
+
         if (e->kind == CHANGE_RESET_CLOCK) /* the next status takes it from the baseline */
             continue;
         if (e->kind == CHANGE_REVOKE_NODE)
@@ -99,6 +102,7 @@ static int collect_edits(const struct change_phase *phase, struct renew_changes 
         else if (!change_halt_parse(e->name, &lifted[c->lifted_count++]))
             return err_set(err, ERR_FORMAT, "%s has a malformed name", change_edit_key(e->kind));
     }
+
     c->lifted = lifted;
     return 0;
 }
@@ -118,6 +122,7 @@ static int before_signing(void *arg, uint64_t version, struct err *err)
         return err_set(err, ERR_FULL,
                        "a status key has used up the version numbers; replace all status keys with a root that is "
                        "published by `enfilade document sign --allow-outage`");
+
     TRY(change_claim_take(a->remote, a->signatures, a->phase, version, err));
     a->has_claim = true;
     return 0;
@@ -145,6 +150,7 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
                                     .are_names_checked = true};
     struct halt lifted[CHANGE_EDITS_MAX];
     TRY(collect_edits(phase, &changes, lifted, err));
+
     size_t count = 0;
     for (; count < phase->document_count; count++) {
         TRY(change_signatures_note(a->signatures, &phase->documents[count], &signed_notes[count], err));
@@ -157,6 +163,7 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
     }
     for (size_t i = 0; i < phase->part_count; i++)
         notes[count++] = phase->parts[i];
+
     const struct status_request request = {.changes = &changes,
                                            .span_ms = span_ms,
                                            .notes = notes,
@@ -167,6 +174,7 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
     int rc = status_publish(a->remote, &request, NULL, err);
     if (rc == 0 || a->has_claim)
         return rc;
+
     struct change_progress now = change_progress_of(a->signatures, a->remote->shelf); /* status_publish has synced */
     bool is_overtaken = now.state == CHANGE_OUTDATED || now.phases_done != a->phase;
     if (is_overtaken)
@@ -184,6 +192,7 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
         return err_set(err, ERR_USAGE,
                        "step %zu needs one of the status keys in root %llu; run the signer with that key", a.phase + 1,
                        (unsigned long long)s->change->phases[a.phase].root->version);
+
     if (a.phase > 0)
         TRY(check_previous_phase(r, s->change, err));
     if ((skips & CHANGE_SKIP_REPAIR) == 0)
@@ -199,6 +208,7 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
         rc = err_set(err, ERR_NOMEM, "out of memory");
     else
         rc = publish_phase(&a, status_span_ms, signed_notes, notes, err);
+
     for (size_t i = 0; signed_notes != NULL && i < phase->document_count; i++)
         buf_done(&signed_notes[i]);
     free(signed_notes);

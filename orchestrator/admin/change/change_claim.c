@@ -26,6 +26,7 @@ static int highest_claim(struct remote *r, const struct pending_change *p, uint6
     *ret_version = 0;
     if (!can_be_applied(progress))
         return 0;
+
     struct remote_items items;
     char topic[TOPIC_SIZE];
     topic_of(p->change, topic);
@@ -34,6 +35,7 @@ static int highest_claim(struct remote *r, const struct pending_change *p, uint6
         struct change_claim claim;
         if (change_claim_open(p->change, items.at[i].body, &claim) != 0 || claim.phase != progress.phases_done + 1)
             continue;
+
         bool is_abandoned =
             p->progress.state == CHANGE_CANCELLED && claim.time_ms + CHANGE_CLAIM_HOLD_MS < clock_system_now_ms();
         if (!is_abandoned && claim.status_version > *ret_version)
@@ -73,6 +75,7 @@ static int check_turn(struct remote *r, const struct change_pending *pending, co
     if (claimed != NULL)
         return err_set(err, ERR_BUSY, "change %s has begun to be applied, and must be finished first",
                        claimed->change->id);
+
     for (size_t i = 0; i < pending->count; i++)
         if (is_same_change(pending->at[i].change, c) && pending->at[i].progress.state == CHANGE_CANCELLED)
             return err_set(err, ERR_CANCELLED, "the change was cancelled");
@@ -83,6 +86,7 @@ static int put_claim(struct remote *r, const struct change *c, const struct chan
 {
     char topic[TOPIC_SIZE];
     topic_of(c, topic);
+
     CLEANUP(buf_done) struct buf note = {0};
     TRY(change_claim_sign(c, claim, &r->key->signer, &note, err));
     return remote_items_put(r, &(struct msg_item){.topic = bytes_str(topic), .body = buf_view(&note)}, err);
@@ -94,16 +98,20 @@ int change_claim_take(struct remote *r, const struct change_signatures *s, size_
     struct change_progress progress = change_progress_of(s, r->shelf);
     if (!can_be_applied(progress) || progress.phases_done != phase)
         return err_set(err, ERR_STALE, "the network's documents changed in the meantime");
+
     struct change_pending pending = {.count = 0};
     int rc = change_pending_read(r, r->shelf, &pending, err);
     if (rc == 0)
         rc = check_turn(r, &pending, s->change, err);
     change_pending_done(&pending);
     TRY(rc);
+
     /* Posting it with a status key keeps its author from deleting a change that others may have to finish. */
     if (phase == 0)
         TRY(change_pending_post(r, s, err));
     TRY(put_claim(r, s->change, &(struct change_claim){phase + 1, status_version, clock_system_now_ms()}, err));
+
+    /* If the reservation still holds, every later signer will read the claim and finish this change first. */
     rc = remote_reserve_again(r, err);
     if (rc == ERR_BUSY)
         return err_set(err, ERR_STALE, "another signer was faster");

@@ -54,13 +54,16 @@ static int read_text(const struct change *c, struct bytes text, struct change_cl
     struct cursor lines = {text};
     for (unsigned i = 0; i < 3; i++)
         (void)next_value(&lines);
+
     claim->phase = next_number(&lines);
     claim->status_version = next_number(&lines);
+
     char time[CLOCK_TEXT_LEN + 1] = "";
     struct bytes value = next_value(&lines);
     if (value.len == CLOCK_TEXT_LEN)
         memcpy(time, value.p, value.len);
     TRY(clock_parse(time, &claim->time_ms));
+
     struct buf again;
     write_text(c, claim, &again);
     bool is_same = buf_ok(&again) && bytes_equal(text, buf_view(&again));
@@ -75,6 +78,7 @@ int change_claim_open(const struct change *c, struct bytes note, struct change_c
         return ERR_FORMAT;
     struct change_claim claim = {.phase = 0};
     TRY(read_text(c, text, &claim));
+
     const struct role_keys *role = &c->phases[claim.phase - 1].root->root.role[ROLE_STATUS];
     for (size_t i = 0; i < role->count; i++) {
         struct note_key key;

@@ -34,6 +34,7 @@ static bool make_room_for_edits(struct arena *memory, struct status *s)
     struct halt *halts = arena_alloc(memory, s->halt_count + most, sizeof(*halts));
     if (revocations == NULL || halts == NULL)
         return false;
+
     for (size_t i = 0; i < s->revocation_count; i++)
         revocations[i] = s->revocations[i];
     for (size_t i = 0; i < s->halt_count; i++)
@@ -65,18 +66,21 @@ int change_guard_ask(const struct change *c, size_t first, size_t end, const str
     *ret = (struct guard_report){.count = 0};
     if (s == NULL || !make_room_for_edits(&memory, &status.status))
         return err_set(err, ERR_NOMEM, "out of memory");
+
     size_t policy_count = 0;
     for (size_t i = 0; i < end - first; i++) {
         const struct change_phase *phase = &c->phases[first + i];
         for (size_t k = 0; k < phase->document_count; k++)
             if (phase->documents[k].next->type == DOCUMENT_POLICY)
                 s->policies[policy_count++] = phase->documents[k].next;
+
         if (q->counts_stops)
             add_edits(phase, &status.status);
         s->statuses[i] = status;
         s->after[i] = (struct guard_state){change_find(c, first + i + 1, DOCUMENT_ROSTER, ""), &s->statuses[i],
                                            s->policies, policy_count};
     }
+
     struct guard_question whole = *q;
     whole.before = (struct guard_state){.roster = change_find(c, first, DOCUMENT_ROSTER, ""), .status = live};
     whole.after = s->after;
@@ -116,12 +120,14 @@ int change_guard_list_attach(const struct change *c, struct buf *list, struct ch
 {
     const struct bytes lines = buf_ok(list) ? buf_view(list) : bytes_str(EARLIER);
     qsort(list->p, list->len / LINE_LEN, LINE_LEN, compare_lines);
+
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, CHANGE_MAX);
     buf_put(&text, BYTES(c->text.p, c->text.len - strlen(LAST_LINE)));
     buf_printf(&text, "may-close: %zu\n", lines.len);
     buf_put(&text, lines);
     buf_str(&text, LAST_LINE);
+
     if (!buf_ok(&text))
         return err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
     return change_parse(buf_view(&text), "the new change", ret, NULL, err);
@@ -160,9 +166,11 @@ bool change_guard_allows(const struct change *c, const struct document *envelope
     for (size_t i = 0; i < c->phase_count; i++)
         if (has_edit(&c->phases[i], CHANGE_HALT_POLICY, e->policy_name))
             return true;
+
     const struct document *policy = change_find(c, c->phase_count, DOCUMENT_POLICY, e->policy_name);
     if (policy != change_find(c, 0, DOCUMENT_POLICY, e->policy_name) && impact_owner(policy, e->owner) == NULL)
         return true;
+
     return change_guard_allows_earlier(c) ? envelope->issued_ms < c->created_ms : change_guard_lists(c, envelope);
 }
 
@@ -189,6 +197,7 @@ bool change_guard_root_drops_key(const struct root *before, const struct root *n
     for (enum role role = 0; role < ROLE_COUNT; role++)
         if (drops_any(before->role[role].keys, before->role[role].count, next->role[role].keys, next->role[role].count))
             return true;
+
     for (const struct root_owner *was = before->owners; was < before->owners + before->owner_count; was++) {
         bool stays = false;
         for (const struct root_owner *is = next->owners; is < next->owners + next->owner_count; is++)
@@ -197,6 +206,7 @@ bool change_guard_root_drops_key(const struct root *before, const struct root *n
         if (!stays)
             return true;
     }
+
     return drops_any(before->auditors, before->auditor_count, next->auditors, next->auditor_count);
 }
 
@@ -210,6 +220,7 @@ static bool replaces_keys(const struct change *c)
                             !roster_keys_equal(roster_keys_newest(was), roster_keys_newest(n))))
             return true;
     }
+
     return change_guard_root_drops_key(&c->base_root->root, &c->phases[c->phase_count - 1].root->root);
 }
 
@@ -229,6 +240,7 @@ bool change_guard_applies(const struct change *c, size_t phase)
     if (stops_something(s) ||
         change_guard_root_drops_key(&change_find(c, phase, DOCUMENT_ROOT, "")->root, &s->root->root))
         return false;
+
     for (size_t i = 0; i < s->document_count; i++)
         if (s->documents[i].next->type == DOCUMENT_ROSTER || s->documents[i].next->type == DOCUMENT_POLICY)
             return true;
@@ -263,9 +275,11 @@ int change_guard_check_phase(struct remote *r, const struct change *c, size_t ph
 {
     if (!change_guard_applies(c, phase))
         return 0;
+
     struct loader live;
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .remote = r, .skips_bad_envelopes = true},
                     &live, err));
+
     struct guard_report report;
     struct holding h = {.change = c};
     struct guard_question q = {.documents = &live, .is_quiet = true, .on_version = hold_if_not_allowed, .arg = &h};
@@ -281,6 +295,7 @@ int change_guard_check_phase(struct remote *r, const struct change *c, size_t ph
                      " the owners store those secrets again and withdraw the older versions. To accept the loss, run "
                      "`enfilade change apply --" GUARD_OPTION "`",
                      phase + 1, h.count, h.first, h.is_outage ? "Bring back the nodes that are down, or have" : "Have");
+
     guard_report_done(&report);
     loader_close(&live);
     return rc;

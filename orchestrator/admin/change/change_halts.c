@@ -11,6 +11,7 @@ bool change_halt_parse(const char *name, struct halt *ret)
     *ret = (struct halt){.network = strcmp(name, "network") == 0};
     if (slash == NULL || !name_ok(bytes_str(slash + 1)))
         return ret->network;
+
     struct bytes kind = BYTES(name, (size_t)(slash - name));
     words_copy(bytes_is(kind, "node") ? ret->node : ret->policy, sizeof(name_text), slash + 1);
     return bytes_is(kind, "node") || bytes_is(kind, "policy");

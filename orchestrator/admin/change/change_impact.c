@@ -31,6 +31,7 @@ __attribute__((format(printf, 4, 5))) static void add_line(struct change_words *
     va_start(ap, format);
     (void)vsnprintf(what, sizeof(what), format, ap);
     va_end(ap);
+
     change_words_add(w, section, "Secret %s of %s %s (version %" PRIu64 ").",
                      d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name,
                      v->owner != NULL ? change_key_name(d->network, v->owner) : "a former owner", what, d->version);
@@ -92,6 +93,7 @@ static void describe_rest(const struct describing *k, const struct guard_report 
     count_others(w, WORDS_SECRETS, k->reduced_count, "lose redundancy");
     count_others(w, WORDS_REPAIR, k->repairs.impossible_count, "cannot be repaired");
     change_repair_describe(&k->repairs, w);
+
     struct bytes line;
     for (struct cursor c = {buf_view(&report->lines[GUARD_NETWORK].text)}; cursor_line(&c, &line) == 0;)
         change_words_add(w, WORDS_SECRETS, "Warning: %.*s.", (int)line.len, (const char *)line.p);
@@ -102,6 +104,7 @@ static void describe_rest(const struct describing *k, const struct guard_report 
     if (report->is_offline && k->change->restore_since_ms == 0) /* restore_losses reads the backups */
         change_words_add(w, WORDS_SECRETS,
                          "Without a connection, only the secrets on this machine were checked, and no HSM.");
+
     w->outage_count += report->count;
     w->is_unchecked = report->unknown.code != 0;
 }
@@ -147,6 +150,7 @@ static void check_lift(const struct change *c, const struct loader *live, struct
     struct document *current = NULL;
     struct buf text = {0};
     struct err why = {0};
+
     int rc =
         change_lifting_status(shelf_last_status(live->shelf), c->phases->edits, c->phases->edit_count, &text, &why);
     if (rc == 0)
@@ -155,11 +159,13 @@ static void check_lift(const struct change *c, const struct loader *live, struct
         shelf_share_parts(live->shelf, current->parts);
         rc = succession_status(current, lifting, &c->base_root->root, &c->base_root->root, &why);
     }
+
     if (rc == ERR_THRESHOLD)
         change_words_add(w, WORDS_WEAKER,
                          "The status has changed since this was planned. The signer service keeps what is new, but a "
                          "stolen status key could omit it, because the status to sign %s.",
                          why.text);
+
     document_unref(current);
     buf_done(&text);
 }
@@ -171,11 +177,13 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
         check_lift(c, live, w);
     if (!concerns_secrets(c))
         return 0;
+
     check_policies(c, w);
     if (!change_guard_has_policies(shelf_last_status(live->shelf))) {
         change_words_add(w, WORDS_SECRETS, "There are none yet, because the network has no policy.");
         return 0;
     }
+
     const size_t repair_phase = change_repair_phase(c);
     struct describing k = {.change = c, .words = w, .list = list, .repairs = {.change = c, .remote = live->remote}};
     const struct guard_question q = {.documents = live,
@@ -189,6 +197,7 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
     int rc = change_guard_ask(c, phases_done, c->phase_count, &q, &report, err);
     if (rc == 0)
         describe_rest(&k, &report);
+
     guard_report_done(&report);
     change_repair_done(&k.repairs);
     return rc;

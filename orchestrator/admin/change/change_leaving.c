@@ -52,6 +52,7 @@ int change_leaving_check(struct remote *r, const struct document *roster, const 
         return 0;
     if (r->change_count == change_count && sum_of_item_digests(r) == items)
         return 0;
+
     bool *is_leaving = calloc(roster->roster.count + 1, sizeof(*is_leaving));
     struct impact_node *nodes = calloc(roster->roster.count + 1, sizeof(*nodes));
     bool stays_open = true;
@@ -62,6 +63,7 @@ int change_leaving_check(struct remote *r, const struct document *roster, const 
     }
     free(is_leaving);
     free(nodes);
+
     if (stays_open)
         return 0;
     return err_set(err, ERR_STALE, "it is stored, but needs a node that a change has begun to remove; put it again");

@@ -66,6 +66,7 @@ int change_lifting_parts(const struct document *status, const struct change_edit
         *ret = status->parts != NULL ? parts_ref(status->parts) : NULL;
         return 0;
     }
+
     struct keeping k = {.lifts = lifts, .count = count};
     buf_init(&k.rows, PARTS_PACKED_MAX);
     int rc = revoked_each_in_parts(status, NULL, &(struct revoked_visits){keep_device, keep_withdrawal, &k}, err);
@@ -88,11 +89,13 @@ static void keep_unlifted(const struct status *from, const struct change_edit *l
         if (!is_lifted(lifts, count, CHANGE_LIFT_WITHDRAWAL, name))
             to->withdrawals[to->withdrawal_count++] = from->withdrawals[i];
     }
+
     for (size_t i = 0; i < from->halt_count; i++) {
         change_halt_name(&from->halts[i], name);
         if (!is_lifted(lifts, count, CHANGE_LIFT_HALT, name))
             to->halts[to->halt_count++] = from->halts[i];
     }
+
     for (size_t i = 0; i < from->revocation_count; i++)
         if (!is_revocation_lifted(lifts, count, &from->revocations[i]))
             to->revocations[to->revocation_count++] = from->revocations[i];
@@ -138,6 +141,7 @@ static int check_liftable(const struct document *status, const struct change_edi
         what = "withdrawal";
         is_there = change_find_withdrawal(status, lift->name) != NULL;
     }
+
     if (!is_there)
         return err_set(err, ERR_NOT_FOUND, "status %" PRIu64 " has no %s '%s'", status->version, what, lift->name);
     if (lift->kind == CHANGE_LIFT_DEVICE && status->status.level < LEVEL_LIFT_DEVICE)
@@ -156,6 +160,8 @@ int change_lifting_status(const struct document *status, const struct change_edi
     for (size_t i = 0; i < count; i++)
         TRY(check_liftable(status, &lifts[i], err));
     TRY(change_lifting_parts(status, lifts, count, &next.parts, err));
+
+    /* This status has expired and is far ahead, so it never becomes current and only serves as a baseline. */
     next.version += CHANGE_LIFT_GAP;
     next.expires_ms = status->issued_ms - CLOCK_SKEW_MS;
     if (is_lifted(lifts, count, CHANGE_RESET_CLOCK, reset.name)) {
@@ -163,6 +169,7 @@ int change_lifting_status(const struct document *status, const struct change_edi
         next.expires_ms = LONG_AGO_MS;
     }
     next.issued_ms = next.expires_ms - 1000;
+
     next.status.halts = calloc(status->status.halt_count + 1, sizeof(*next.status.halts));
     next.status.revocations = calloc(status->status.revocation_count + 1, sizeof(*next.status.revocations));
     next.status.withdrawals = calloc(status->status.withdrawal_count + 1, sizeof(*next.status.withdrawals));
@@ -171,6 +178,7 @@ int change_lifting_status(const struct document *status, const struct change_edi
     if (has_memory)
         keep_unlifted(&status->status, lifts, count, &next.status);
     int rc = has_memory ? document_write(&next, ret_text, err) : err_set(err, ERR_NOMEM, "out of memory");
+
     parts_unref(next.parts);
     free(next.status.halts);
     free(next.status.revocations);

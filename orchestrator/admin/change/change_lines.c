@@ -11,12 +11,14 @@ bool change_lines_text(struct cursor *in, const char *key, char *ret, size_t siz
                          cursor_take(&ahead, 2, &head) == 0 && bytes_is(head, ": ");
     if (!has_key || cursor_line(&ahead, &line) != 0 || line.len >= size)
         return false;
+
     for (size_t i = 0; i < line.len; i++) {
         if (line.p[i] < ' ' || line.p[i] > '~')
             return false;
         ret[i] = (char)line.p[i];
     }
     ret[line.len] = '\0';
+
     *in = ahead;
     return true;
 }

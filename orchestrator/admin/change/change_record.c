@@ -33,6 +33,7 @@ static int open_record(const struct remote *r, struct bytes note, struct documen
     TRY(document_peek(note, &claim, err));
     if (claim.type != DOCUMENT_RECORD)
         return err_set(err, ERR_FORMAT, "this is not a record");
+
     TRY(document_open(note, (struct document_trust){.root = root_of(r)}, "the record", ret, err));
     hex_encode(BYTES((*ret)->hash, CHANGE_ID_LEN / 2), ret_id);
     topic_of((*ret)->record.owner, ret_id, ret_topic);
@@ -51,12 +52,14 @@ static bool add_signature(struct merging *m, const struct note_key *key, struct 
     const size_t id_len = 4;
     if (!bytes_is(name, key->name) || blob.len != id_len + ED25519_SIGNATURE_LEN)
         return false;
+
     struct buf longer;
     buf_init(&longer, OWNER_RECORD_APPROVED_MAX);
     if (note_add(buf_view(&m->note), key, blob.p + id_len, &longer, NULL) != 0) {
         buf_done(&longer);
         return false;
     }
+
     buf_done(&m->note);
     m->note = longer;
     return true;
@@ -68,6 +71,7 @@ static int take_signature(void *arg, struct bytes text, struct bytes name, struc
     struct change_record *c = m->change;
     (void)text;
     (void)err;
+
     struct note_key owner;
     if (note_key_make("owner", c->record->record.owner, &owner) == 0)
         (void)add_signature(m, &owner, name, blob);
@@ -93,12 +97,16 @@ static int merge(const struct remote *r, const struct remote_items *items, struc
     struct bytes text;
     buf_init(&m.note, OWNER_RECORD_APPROVED_MAX);
     buf_put(&m.note, c->record->text);
+
     for (size_t i = 0; i < items->count; i++)
         (void)!note_each(items->at[i].body, take_signature, &m, &text, NULL);
+
+    /* Replace the record by one that has all those signatures. */
     document_unref(c->record);
     c->record = NULL;
     int rc = open_record(r, buf_view(&m.note), &c->record, c->id, c->topic, err);
     buf_done(&m.note);
+
     const size_t signed_count = note_count(c->role->keys, c->has_signed, c->role->count);
     c->lacking = signed_count < c->role->threshold ? c->role->threshold - (unsigned)signed_count : 0;
     return rc;
@@ -111,6 +119,7 @@ static int compare_with_secret(struct remote *r, struct change_record *c, struct
     TRY(remote_secret_get(r, o->owner, o->id, &c->held, NULL, err));
     TRY(secret_state_read(shelf_last_status(r->shelf), c->record, o->owner, o->id, &c->after, err));
     (void)!secret_state_check_unapproved(held->record, c->record, held->envelopes, held->count, &c->reason);
+
     if (held->record != NULL && memcmp(held->record->hash, c->record->hash, HASH_LEN) == 0)
         c->state = held->list.record_holder_count >= r->majority ? CHANGE_APPLIED : CHANGE_WAITING;
     else if (held->count == 0 || held->state.number >= c->record->version)
@@ -137,6 +146,7 @@ static int load(struct remote *r, struct change_record *c, struct err *err)
     c->has_signed = calloc(c->role->count + 1, sizeof(*c->has_signed));
     if (c->has_signed == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     struct remote_items items;
     int rc = remote_items_list(r, c->topic, true, &items, err);
     if (rc == 0)
@@ -144,6 +154,7 @@ static int load(struct remote *r, struct change_record *c, struct err *err)
     if (c->record != NULL)
         rc = merge(r, &items, c, err);
     remote_items_done(&items);
+
     if (rc != 0 || c->record == NULL)
         return rc;
     return compare_with_secret(r, c, err);
@@ -163,11 +174,13 @@ int change_record_each(struct remote *r, const uint8_t *owner, const char *id, c
     char prefix[CHANGE_RECORD_TOPIC_SIZE] = PREFIX;
     if (owner != NULL)
         topic_of(owner, "", prefix);
+
     struct remote_items items;
     int rc = remote_items_list(r, prefix, false, &items, err);
     for (size_t i = 0; rc == 0 && i < items.count; i++) {
         if (!is_wanted(&items, i, id))
             continue;
+
         struct change_record c = {.record = NULL};
         memcpy(c.topic, items.at[i].topic, sizeof(c.topic));
         rc = load(r, &c, err);
@@ -184,6 +197,7 @@ void change_record_write_missing(const struct change_record *c, struct buf *out)
     const char *between = "";
     if (c->role->threshold < c->role->count)
         buf_printf(out, "%u of ", c->lacking);
+
     for (size_t i = 0; i < c->role->count; i++) {
         if (c->has_signed[i])
             continue;
@@ -220,6 +234,7 @@ int change_record_check(struct remote *r, struct change_record *c, struct err *e
         return err_set(err, ERR_USAGE, "change %s is outdated, because the secret has changed since", c->id);
     if (own_role_key(r, c) == NULL)
         return err_set(err, ERR_USAGE, "change %s needs the policy role, which your key does not have", c->id);
+
     if (!c->record->record.destroys)
         return 0;
 
@@ -238,6 +253,7 @@ int change_record_sign(struct remote *r, struct change_record *c, struct err *er
     TRY(post_and_load(r, c, buf_view(&note), err));
     if (c->lacking > 0 || c->state == CHANGE_APPLIED)
         return 0;
+
     const struct remote_batch batch = {.notes = &c->record->note, .count = 1, .wait = REMOTE_WAIT_ALL};
     struct remote_outcome outcome = {0};
     int rc = remote_publish(r, &batch, &outcome, err);
@@ -245,6 +261,7 @@ int change_record_sign(struct remote *r, struct change_record *c, struct err *er
         return err_wrap(err, rc, "the owner has worked on the secret since, and must repeat the command");
     if (!outcome.has_majority)
         return err_wrap(err, rc, "change %s is signed and may still take effect; sign it again to finish it", c->id);
+
     c->state = CHANGE_APPLIED;
     return 0;
 }
@@ -282,6 +299,7 @@ static int ask_for_signatures(const struct change_record *c, struct err *err)
     CLEANUP(buf_done) struct buf missing;
     buf_init(&missing, ERR_TEXT_MAX / 2);
     change_record_write_missing(c, &missing);
+
     const char *who = buf_cstr(&missing);
     return err_set(err, ERR_APPROVALS,
                    "this is not done yet. The policy role must sign too, because %s. Ask %s to run "
@@ -294,6 +312,7 @@ static int propose(struct remote *r, struct bytes note, struct change_record *c,
     TRY(open_record(r, note, &c->record, c->id, c->topic, err));
     struct proposal p = {.remote = r, .record = c->record};
     TRY(change_record_each(r, c->record->record.owner, NULL, delete_if_obsolete, &p, err));
+
     TRY(post_and_load(r, c, note, err));
     if (own_role_key(r, c) != NULL)
         TRY(change_record_sign(r, c, err));

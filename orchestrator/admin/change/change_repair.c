@@ -44,6 +44,7 @@ const struct roster_node *change_repair_successor(const struct change *c, const 
     const struct document *before = roster_after(c, 0), *after = roster_after(c, c->phase_count);
     if (!is_missing_from(after, roster_find(before, bytes_str(node))))
         return NULL;
+
     const struct roster_node *found = NULL;
     struct successor_pair *pairs = NULL;
     struct arena memory = {.first = NULL};
@@ -51,6 +52,7 @@ const struct roster_node *change_repair_successor(const struct change *c, const 
     for (size_t i = 0; i < count; i++)
         if (found == NULL || strcmp(pairs[i].replaced, node) == 0)
             found = roster_find(after, bytes_str(pairs[i].successor));
+
     arena_done(&memory);
     return found;
 }
@@ -79,11 +81,13 @@ static int find_route(struct change_repairs *r, const struct chain_world *w, con
     const struct chain_world real_world = {w->policy, real, w->roster, w->status};
     if (r->pairs == NULL)
         r->pair_count = find_pairs(r->change, &r->pair_memory, &r->pairs);
+
     for (size_t i = 0; i <= roster->count; i++) {
         const struct roster_node *n = i == 0 ? change_repair_successor(r->change, m->node) : &roster->nodes[i - 1];
         struct err *why = i == 0 ? err : NULL;
         if (!is_missing_from(roster_after(r->change, 0), n))
             continue;
+
         const struct successor_request request = {.stage = stage,
                                                   .slot = m->slot,
                                                   .successor = n->name,
@@ -133,9 +137,11 @@ static int check_effective(const struct holding *h, const struct chain_world *w,
     const char *node = find_movable(h, w);
     if (node != NULL)
         return err_set(err, ERR_BUSY, "waiting for `enfilade repair` to move the shares of %s", node);
+
     if (holders_suffice(w->envelope, w->roster, w->status) && !holders_suffice(w->envelope, h->next_roster, w->status))
         return err_set(err, ERR_BUSY, "waiting, because secret %s would close; `enfilade repair --dry-run` says why",
                        name);
+
     const struct envelope_member *unverified = NULL;
     node = holders_find_needed(w->envelope, is_removed, h, &unverified);
     if (node != NULL)
@@ -155,6 +161,7 @@ static int check_envelope(void *arg, const struct indexed_envelope *indexed, str
                             .status = shelf_last_status(h->shelf)};
     if (w.policy == NULL || !w.policy->policy.repair.is_allowed)
         return 0;
+
     struct document *effective = NULL;
     if (repair_apply(indexed->document, w.roster, w.status, &effective) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -168,9 +175,11 @@ int change_repair_check_phase(struct remote *r, const struct change *c, size_t p
 {
     if (!removes_replaced_node(c, phase) || !change_repair_is_allowed(r->shelf))
         return 0;
+
     struct loader live;
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .remote = r, .skips_bad_envelopes = true},
                     &live, err));
+
     struct change_repairs repairs = {.change = c, .remote = r};
     struct holding h = {.repairs = &repairs, .shelf = live.shelf, .next_roster = roster_after(c, phase + 1)};
     int rc = envelope_index_each_of(&live, NULL, check_envelope, &h, err);
@@ -206,6 +215,7 @@ static struct document *copy_envelope(struct arena *memory, const struct documen
     struct document *d = copy_of(memory, from, 1, sizeof(*from));
     if (d == NULL)
         return NULL;
+
     struct envelope *e = &d->envelope;
     d->original = NULL;
     e->repairs.count = 0;
@@ -213,8 +223,10 @@ static struct document *copy_envelope(struct arena *memory, const struct documen
     e->sharings = copy_of(memory, e->sharings, e->sharing_count, sizeof(*e->sharings));
     if (e->stages == NULL || e->sharings == NULL)
         return NULL;
+
     for (size_t i = 0; i < e->sharing_count; i++)
         e->sharings[i].stages = &e->stages[e->sharings[i].stages - from->envelope.stages];
+
     for (size_t i = 0; i < e->stage_count; i++) {
         e->stages[i].members =
             copy_of(memory, e->stages[i].members, e->stages[i].count, sizeof(struct envelope_member));
@@ -229,9 +241,11 @@ static int predict_share(struct change_repairs *r, const struct chain_world *w, 
 {
     struct repair_record record;
     TRY(consent_list_add(&r->consents, w, route, 0, err));
+
     r->share_count++;
     r->unverified_count += !repair_route_record(w, route, &record);
     r->wait_ms = max_u64(r->wait_ms, w->policy->policy.repair.wait_ms);
+
     memcpy(m->node, record.member.node, sizeof(m->node));
     memcpy(m->seal, record.member.seal, sizeof(m->seal));
     m->profile = record.member.profile;
@@ -245,12 +259,14 @@ static int predict(struct change_repairs *r, struct chain_world w, const struct 
     struct document *copy = copy_envelope(&r->memory, real);
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     w.envelope = copy;
     for (size_t s = 0; s < copy->envelope.stage_count; s++)
         for (size_t i = 0; i < copy->envelope.stages[s].count; i++) {
             struct envelope_member *m = &copy->envelope.stages[s].members[i];
             if (change_repair_successor(r->change, m->node) == NULL)
                 continue;
+
             struct repair_route route;
             struct err why = {.code = 0};
             if (find_route(r, &w, real, s, m, &route, &why) == 0) {
@@ -266,12 +282,14 @@ static int predict(struct change_repairs *r, struct chain_world w, const struct 
 int change_repair_predict(struct change_repairs *r, const struct chain_world *w, const struct document **ret,
                           struct err *ret_why, struct err *err)
 {
+    /* The status need not name the policy yet, so the prediction uses a copy that does. */
     struct document status = *w->status;
     struct status_entry active = {.type = DOCUMENT_POLICY, .version = w->policy->version};
     memcpy(active.name, w->policy->policy.name, sizeof(active.name));
     memcpy(active.hash, w->policy->hash, HASH_LEN);
     status.status.documents = &active;
     status.status.document_count = 1;
+
     arena_done(&r->memory);
     *ret = w->envelope;
     TRY(predict(r, (struct chain_world){w->policy, w->envelope, w->roster, &status}, ret, ret_why, err));
@@ -284,6 +302,7 @@ void change_repair_describe(const struct change_repairs *r, struct change_words 
     const size_t phase = change_repair_phase(r->change);
     if (r->share_count == 0)
         return;
+
     change_words_add(w, WORDS_REPAIR,
                      "After step %zu, run `enfilade repair`. Shares that it gives to the new nodes: %zu.", phase,
                      r->share_count);
@@ -295,6 +314,7 @@ void change_repair_describe(const struct change_repairs *r, struct change_words 
     if (r->unverified_count > 0)
         change_words_add(w, WORDS_REPAIR, "Shares that stay unverified until a workload opens their secret: %zu.",
                          r->unverified_count);
+
     for (size_t i = 0; i < r->consents.count; i++) {
         const struct wanted_consent *c = r->consents.at[i];
         struct buf command;

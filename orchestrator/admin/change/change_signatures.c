@@ -71,8 +71,10 @@ static int add_need(struct change_signatures *s, const char *what, const struct 
     struct change_need *n = s->needs;
     while (n < s->needs + s->need_count && !is_same_need(n, what, who))
         n++;
+
     if (n == s->needs + NEEDS_MAX || !add_signers(s, who))
         return err_set(err, ERR_FULL, "a change may have at most %u signers; make several", CHANGE_SIGNERS_MAX);
+
     if (n == s->needs + s->need_count) {
         *n = (struct change_need){.keys = who->keys, .count = who->count, .threshold = who->threshold};
         words_copy(n->what, sizeof(n->what), what);
@@ -102,6 +104,7 @@ static int add_override(struct change_signatures *s, const struct change_phase *
                                               : succession_inventory(d->before, d->next, &why);
     if (rc == 0 && d->next->type == DOCUMENT_INVENTORY)
         rc = succession_revoked(d->before, d->next, s->change->base_status, &why);
+
     if (rc == ERR_THRESHOLD)
         return add_role(s, phase->root, ROLE_ROOT, number, err);
     if (rc != 0)
@@ -114,6 +117,7 @@ static int add_needs_of(struct change_signatures *s, const struct change_phase *
     const struct change_document *d = &s->change->documents[number];
     if (s->change->restore_since_ms != 0 && d->next->type != DOCUMENT_ROOT)
         TRY(add_role(s, phase->root, d->next->type == DOCUMENT_STATUS ? ROLE_STATUS : ROLE_ROOT, number, err));
+
     switch (d->next->type) {
     case DOCUMENT_ROOT:
         TRY(add_role(s, d->before, ROLE_ROOT, number, err));
@@ -143,6 +147,7 @@ int change_signatures_init(struct change_signatures *s, const struct change *c, 
     s->signers = calloc(CHANGE_SIGNERS_MAX, sizeof(*s->signers));
     if (s->needs == NULL || s->signers == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
         for (size_t i = 0; i < phase->document_count; i++)
             TRY(add_needs_of(s, phase, (size_t)(phase->documents - c->documents) + i, err));
@@ -211,10 +216,13 @@ static int read_signatures(const struct change_signatures *s, struct cursor *in,
     const struct change *c = s->change;
     char text[STATEMENT_MAX], end[16];
     uint8_t approval[ED25519_SIGNATURE_LEN];
+
+    /* The approval covers the whole change, so that a signature of a document cannot be moved into another change. */
     bool is_right = read_signature(in, "approval", statement(c, "approval", text), key->public, approval);
     for (size_t i = 0; is_right && i < c->document_count; i++)
         is_right = !must_sign(s, key->public, i) ||
                    read_signature(in, "document", c->documents[i].next->text, key->public, ret[i]);
+
     if (!is_right || !change_lines_text(in, "end", end, sizeof(end)) || strcmp(end, "signature") != 0)
         return err_set(err, ERR_SIGNATURE, "the signature of %s is wrong or incomplete", key->name);
     return 0;
@@ -230,11 +238,13 @@ static int add_record(struct change_signatures *s, struct cursor *in, struct err
     if (!is_signature || !change_lines_hex(in, "change", hash, sizeof(hash)) ||
         !change_lines_hex(in, "key", key, sizeof(key)))
         return err_set(err, ERR_FORMAT, "a signature is malformed");
+
     if (memcmp(hash, s->change->hash, HASH_LEN) != 0)
         return err_set(err, ERR_SIGNATURE, "a signature belongs to another change, or the change was edited");
     struct change_signer *signer = find_signer(s, key);
     if (signer == NULL)
         return err_set(err, ERR_SIGNATURE, "a signature was made with a key that the change does not need");
+
     uint8_t(*signatures)[ED25519_SIGNATURE_LEN] = calloc(s->change->document_count + 1, sizeof(*signatures));
     if (signatures == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -243,6 +253,7 @@ static int add_record(struct change_signatures *s, struct cursor *in, struct err
         free(signatures);
         return rc;
     }
+
     signer->signatures = signatures;
     buf_init(&signer->record, RECORD_MAX);
     buf_put(&signer->record, BYTES(start, (size_t)(in->left.p - start)));
@@ -264,6 +275,7 @@ static int write_record(const struct change_signatures *s, const struct ed25519_
     buf_str(out, "enfilade: change-signature/v1\n");
     write_hex("change", BYTES_OF(c->hash), out);
     write_hex("key", BYTES_OF(key->public), out);
+
     TRY(write_signature("approval", statement(c, "approval", text), key, out, err));
     for (size_t i = 0; i < c->document_count; i++)
         if (must_sign(s, key->public, i))
@@ -276,6 +288,7 @@ int change_signatures_sign(struct change_signatures *s, const struct ed25519_sig
 {
     if (find_signer(s, key->public) == NULL)
         return err_set(err, ERR_USAGE, "change %s does not need this key", s->change->id);
+
     CLEANUP(buf_done) struct buf record;
     buf_init(&record, RECORD_MAX);
     TRY(write_record(s, key, &record, err));
@@ -313,6 +326,7 @@ void change_signatures_write_missing(const struct change_signatures *s, struct b
         const unsigned lacking = change_signatures_lacking(s, n);
         if (lacking == 0)
             continue;
+
         const char *between_keys = "";
         buf_str(out, between_needs);
         if (n->threshold < n->count)
@@ -323,6 +337,7 @@ void change_signatures_write_missing(const struct change_signatures *s, struct b
             buf_printf(out, "%s%s", between_keys, change_key_name(s->change->network, &n->keys[i]));
             between_keys = ", ";
         }
+
         buf_printf(out, " (%s)", n->what);
         between_needs = "; ";
     }
@@ -342,6 +357,9 @@ static bool may_cancel(const struct change_signatures *s, const uint8_t key[ED25
     const struct change *c = s->change;
     const struct root *before = &c->base_root->root, *after = &c->phases[c->phase_count - 1].root->root;
     bool may = find_signer(s, key) != NULL;
+
+    /* A key that loses a role may not cancel, or a stolen key could prevent its own replacement. The same holds for an
+     * owner's key. */
     for (enum role role = 0; role < ROLE_COUNT; role++) {
         if (!change_keys_include(before->role[role].keys, before->role[role].count, key))
             continue;
@@ -349,6 +367,7 @@ static bool may_cancel(const struct change_signatures *s, const uint8_t key[ED25
             return false;
         may = true;
     }
+
     for (size_t i = 0; i < before->owner_count; i++) {
         bool stays = memcmp(before->owners[i].key.public, key, ED25519_PUBLIC_LEN) != 0;
         for (size_t k = 0; !stays && k < after->owner_count; k++)
@@ -366,6 +385,7 @@ int change_signatures_cancel(const struct change_signatures *s, const struct ed2
                        "this key may not cancel change %s; ask a role holder or one of its signers whom it does not "
                        "replace",
                        s->change->id);
+
     char text[STATEMENT_MAX];
     write_hex("key", BYTES_OF(key->public), out);
     return write_signature("cancellation", statement(s->change, "cancellation", text), key, out, err);
@@ -401,6 +421,7 @@ int change_signatures_note(const struct change_signatures *s, const struct chang
     buf_put(ret_note, keeps_signatures && d->before->note.len > 0 ? d->before->note : d->next->text);
     if (!buf_ok(ret_note))
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++)
         for (size_t i = 0; n->signs[number] && i < n->count; i++) {
             const struct change_signer *signer = find_signer(s, n->keys[i].public);

@@ -43,6 +43,7 @@ void change_words_add(struct change_words *w, enum words_section section, const 
         w->lines[section].failed = true;
         return;
     }
+
     buf_printable(&w->lines[section], BYTES(line, (size_t)len));
     buf_str(&w->lines[section], "\n");
     free(line);
@@ -55,6 +56,7 @@ void change_words_write(const struct change_words *w, struct buf *out)
         out->failed |= !buf_ok(&w->lines[i]);
         if (w->lines[i].len == 0 && sections[i].if_empty == NULL)
             continue;
+
         buf_printf(out, "\n%s\n", sections[i].heading);
         if (w->lines[i].len == 0)
             buf_printf(out, "  %s\n", sections[i].if_empty);

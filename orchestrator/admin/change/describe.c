@@ -28,21 +28,25 @@ static int add_node(const char *verb, const struct document *roster, const struc
     join_request_fingerprint(buf_view(&entry), fingerprint);
     buf_done(&entry);
     TRY(rc);
+
     struct buf addresses;
     buf_init(&addresses, 1024);
     for (size_t i = 0; i < n->address_count; i++)
         buf_printf(&addresses, " %s", n->addresses[i]);
+
     char succeeds[sizeof(name_text) + 32] = "";
     for (size_t i = 0; i < roster->roster.successor_count; i++)
         if (strcmp(roster->roster.successors[i].successor, n->name) == 0)
             (void)snprintf(succeeds, sizeof(succeeds), " It is the successor of %s.",
                            roster->roster.successors[i].replaced);
+
     change_words_add(w, WORDS_CHANGES, "%s node %s (fingerprint %s) at%.*s:%s%s%s region %s, operator %s, vendor %s.%s",
                      verb, n->name, fingerprint, (int)addresses.len, (const char *)addresses.p,
                      (n->roles & NODE_HSM) != 0 ? " HSM," : "", (n->roles & NODE_MIRROR) != 0 ? " mirror," : "",
                      (n->roles & NODE_CONFIG) != 0 ? " configuration server," : "", n->region, n->operator_, n->vendor,
                      succeeds);
     buf_done(&addresses);
+
     if ((n->roles & NODE_HSM) != 0 && !roster_shares_in_token(n))
         change_words_add(w, WORDS_WEAKER, "Node %s has profile %" PRIu64 ", so its shares pass through host memory.",
                          n->name, n->profile);
@@ -56,11 +60,13 @@ static int describe_node(const struct change_document *d, const struct roster_no
     if ((n->roles & NODE_HSM) != 0 && (old == NULL || (old->roles & NODE_HSM) == 0))
         change_words_add(w, WORDS_WEAKER, "Node %s of operator %s can receive shares of secrets from now on.", n->name,
                          n->operator_);
+
     if (old == NULL)
         return add_node("Add", d->next, n, w, err);
     char fields[ROSTER_ENTRY_CHANGES_MAX];
     if (!roster_entry_differs(old, n, fields))
         return 0;
+
     TRY(add_node("Update", d->next, n, w, err));
     change_words_add(w, WORDS_CHANGES, "These fields of node %s differ:%s.", n->name, fields);
     if (!roster_keys_lists(old, roster_keys_newest(n)))
@@ -70,6 +76,7 @@ static int describe_node(const struct change_document *d, const struct roster_no
             n->name);
     if (!roster_keys_lists(n, roster_keys_current(old)) || !roster_keys_lists(n, roster_keys_newest(old)))
         change_words_add(w, WORDS_CHANGES, "Node %s no longer opens the shares under one of its seal keys.", n->name);
+
     if (strcmp(old->region, n->region) != 0 || strcmp(old->operator_, n->operator_) != 0 ||
         strcmp(old->vendor, n->vendor) != 0)
         change_words_add(w, WORDS_WEAKER, "Policies no longer count node %s as region %s, operator %s, vendor %s.",
@@ -100,11 +107,13 @@ static int describe_roster(const struct change *c, const struct change_document 
             change_words_add(w, WORDS_CHANGES, "Remove node %s.%s", n->name,
                              keeps_key ? " (The roster keeps its log key, as that of a former node.)" : "");
     }
+
     for (size_t i = 0; i < next->count; i++) {
         const struct roster_node *n = &next->nodes[i];
         TRY(describe_node(d, n, w, err));
         TRY(describe_attestation(c, roster_find(d->before, bytes_str(n->name)), n, w, err));
     }
+
     describe_former(before, next, w);
     describe_retention(before->retention_days, next->retention_days, w);
     struct err why = {0};
@@ -121,6 +130,7 @@ static void describe_hardware(const struct device *d, const char *what, struct b
     if (bytes_is_zero(value))
         return;
     hex_encode(value, hex);
+
     change_words_add(w, WORDS_CHANGES, "The %s of %s is %s.", what, d->id, hex);
 }
 
@@ -132,6 +142,7 @@ static int describe_device(void *arg, const struct device *before, const struct 
                          before->id);
         return 0;
     }
+
     char key[2 * HASH_LEN + 1];
     const char *hardware = !bytes_is_zero(BYTES_OF(next->ak_hash)) ? "with a TPM"
                            : next->chip_id_len > 0                 ? "bound to a chip"
@@ -142,6 +153,7 @@ static int describe_device(void *arg, const struct device *before, const struct 
     describe_hardware(next, "attestation key", BYTES_OF(next->ak_hash), w);
     describe_hardware(next, "endorsement key", BYTES_OF(next->ek_hash), w);
     describe_hardware(next, "chip", BYTES(next->chip_id, next->chip_id_len), w);
+
     if (before != NULL)
         change_words_add(w, WORDS_WEAKER, "Workload %s has new keys.", next->id);
     return 0;
@@ -156,6 +168,7 @@ static void describe_version(const struct change_document *d, struct change_word
     const char *name = next->type == DOCUMENT_POLICY ? next->name : document_type_name(next->type);
     char expires[CLOCK_TEXT_LEN + 1];
     clock_text(next->expires_ms, expires);
+
     change_words_add(w, WORDS_CHANGES, "Publish version %" PRIu64 " of %s%s, which expires on %.10s.", next->version,
                      what, name, expires);
     if (next->type != DOCUMENT_POLICY && next->expires_ms - next->issued_ms > CHANGE_LIFETIME_MS)
@@ -179,6 +192,7 @@ static int describe_document(const struct change *c, struct remote *r, const str
         change_words_add(w, WORDS_CHANGES, "The policy role signs the unchanged policy %s again.", d->next->name);
         return describe_policy(c, d, w, err); /* a stolen key may have published it */
     }
+
     describe_version(d, w);
     switch (d->next->type) {
     case DOCUMENT_ROOT:
@@ -206,6 +220,7 @@ static void describe_lifted_withdrawal(const struct change *c, struct remote *r,
         kind = "secret";
         name = held.envelopes[0]->envelope.secret_name;
     }
+
     change_words_add(w, WORDS_CHANGES, "Lift the withdrawal of %s %s in the status.", kind, name);
     change_words_add(w, WORDS_WEAKER, "All versions of %s %s that only the status withdraws can be opened again.", kind,
                      name);
@@ -219,6 +234,7 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
                          e->kind == CHANGE_REVOKE_NODE ? "node" : "workload", e->name);
     if (e->kind == CHANGE_HALT_POLICY)
         change_words_add(w, WORDS_CHANGES, "Halt policy %s. Only the root role can lift a halt.", e->name);
+
     if (e->kind == CHANGE_LIFT_REVOCATION) {
         change_words_add(w, WORDS_CHANGES, "Lift the revocation of node %s. All other revocations stay.", e->name);
         change_words_add(w, WORDS_WEAKER,
@@ -230,6 +246,7 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
     }
     if (e->kind == CHANGE_LIFT_WITHDRAWAL)
         describe_lifted_withdrawal(c, r, e->name, w);
+
     char issued[CLOCK_TEXT_LEN + 1];
     clock_text(c->base_status->issued_ms, issued);
     if (e->kind == CHANGE_RESET_CLOCK) {
@@ -257,6 +274,7 @@ static void describe_lasting(const struct change *c, enum change_edit_kind kind,
         for (size_t i = 0; i < phase->edit_count; i++)
             if (phase->edits[i].kind == kind)
                 access_names_add(&names, phase->edits[i].name);
+
     if (names.count > 0)
         change_words_add(w, WORDS_WEAKER, "Only the root role can undo the %s %s.", what,
                          access_names_describe(&names).text);
@@ -267,10 +285,12 @@ static void describe_restore(const struct change *c, struct change_words *w)
     const struct document *status = c->documents[CHANGE_RESTORE_STATUS].next;
     char since[CLOCK_TEXT_LEN + 1];
     clock_text(c->restore_since_ms, since);
+
     change_words_add(w, WORDS_CHANGES, "Restore the network from backups. New versions start at %" PRIu64 ".",
                      c->documents[CHANGE_RESTORE_ROOT].next->version);
     if (status->status.level != c->base_status->status.level)
         change_words_add(w, WORDS_CHANGES, "Raise the network's level to %u.", status->status.level);
+
     change_words_add(
         w, WORDS_WEAKER,
         "Revocations, halts, changes and removals of secrets since %s may be missing. Find out which there "
@@ -285,6 +305,7 @@ int describe_change(const struct change *c, struct remote *r, struct change_word
 {
     if (c->restore_since_ms != 0)
         describe_restore(c, w);
+
     for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
         if (c->phase_count > 1)
             change_words_add(w, WORDS_CHANGES, "Step %td of %zu:", phase - c->phases + 1, c->phase_count);
@@ -293,6 +314,7 @@ int describe_change(const struct change *c, struct remote *r, struct change_word
         for (size_t i = 0; i < phase->edit_count; i++)
             describe_edit(c, r, &phase->edits[i], w);
     }
+
     describe_lasting(c, CHANGE_REVOKE_DEVICE, "revocation of workload", w);
     describe_lasting(c, CHANGE_REVOKE_NODE, "revocation of node", w);
     describe_lasting(c, CHANGE_HALT_POLICY, "halt of policy", w);

@@ -55,12 +55,14 @@ static void open_network(const struct change *c, size_t phases, const struct rem
     ret->roster = &change_find(c, phases, DOCUMENT_ROSTER, "")->roster;
     ret->inventory = change_find(c, phases, DOCUMENT_INVENTORY, "");
     ret->status = change_find(c, phases, DOCUMENT_STATUS, "");
+
     if (r != NULL) {
         shelf_share_parts(r->shelf, ret->inventory->parts);
         shelf_share_parts(r->shelf, ret->status->parts);
     }
     if (ret->status != c->base_status && ret->status->parts != NULL)
         parts_share(ret->status->parts, c->base_status->parts);
+
     access_network_open(ret);
 }
 
@@ -93,6 +95,7 @@ static void add_policy(struct comparison *k, const char *name, const struct docu
         before = NULL;
     if (is_halted(k->network[AFTER].status, name) || has_edit(c, CHANGE_HALT_POLICY, name))
         after = NULL;
+
     struct compared_policy *p = &k->policies[k->policy_count];
     *p = (struct compared_policy){.version = {before, after}, .has_new_rules = before != after};
     if (before != NULL && after != NULL && before != after)
@@ -116,6 +119,7 @@ static int find_policies(struct comparison *k, struct err *err)
     k->policies = calloc(status->document_count + c->document_count + 1, sizeof(*k->policies));
     if (k->policies == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < status->document_count; i++)
         if (status->documents[i].type == DOCUMENT_POLICY)
             add_policy(k, status->documents[i].name, change_draft_policy(c->base, &status->documents[i]));
@@ -144,11 +148,13 @@ static void compare_workload(struct comparison *k, const char *name, const struc
         after = NULL;
     if (has_edit(k->change, CHANGE_REVOKE_DEVICE, name))
         after = NULL;
+
     bool is_used = false;
     const bool is_same = before != NULL && after != NULL && memcmp(before->ak_hash, after->ak_hash, HASH_LEN) == 0;
     for (struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
         if (is_same && !p->has_new_rules)
             continue;
+
         const enum access_admission was = admission_of(p->version[BEFORE], before);
         const enum access_admission is = admission_of(p->version[AFTER], after);
         is_used |= is != ACCESS_REFUSED;
@@ -157,6 +163,7 @@ static void compare_workload(struct comparison *k, const char *name, const struc
         if (was != ACCESS_REFUSED && is == ACCESS_REFUSED)
             access_names_add(&p->lost, name);
     }
+
     if (is_new && after != NULL && !is_used)
         access_names_add(&k->unused, name);
 }
@@ -185,6 +192,7 @@ static int on_workload_before(void *arg, const struct device *d)
 static struct description secrets_of(const struct document *root, const struct document *policy)
 {
     struct description text = {""};
+
     for (size_t i = 0; i < policy->policy.owner_count; i++) {
         const struct note_key *owner = &policy->policy.owners[i];
         bool has_prefix = false;
@@ -195,6 +203,7 @@ static struct description secrets_of(const struct document *root, const struct d
             description_add(&text, ", ", "%s", o->prefix);
             has_prefix = true;
         }
+
         if (!has_prefix)
             description_add(&text, ", ", "the secrets of %s", change_key_name(root->network, owner));
     }
@@ -211,6 +220,7 @@ static void describe_gains(const struct comparison *k, const struct compared_pol
 {
     const struct description secrets = secrets_of(k->network[AFTER].root, p->version[AFTER]);
     const bool is_opened = admits_unenrolled(p->version[AFTER]) && !admits_unenrolled(p->version[BEFORE]);
+
     if (p->named.count > 0)
         change_words_add(w, WORDS_ACCESS, "%s can now open %s.", access_names_describe(&p->named).text, secrets.text);
     if (p->unnamed.count > 0)
@@ -247,15 +257,18 @@ static void describe_workloads(struct comparison *k, struct change_words *w)
     const struct document *before = k->network[BEFORE].inventory, *after = k->network[AFTER].inventory;
     if (!concerns_workloads(k))
         return;
+
     bool is_complete = devices_each(after, on_workload_after, k, NULL) == 0;
     if (before != after)
         is_complete &= devices_each_changed(before, after, on_workload_before, k, NULL) == 0;
+
     for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
         if (p->version[AFTER] != NULL)
             describe_gains(k, p, w);
         if (p->version[BEFORE] != NULL)
             describe_losses(k, p, w);
     }
+
     if (k->unused.count > 0)
         change_words_add(w, WORDS_ACCESS, "No policy admits %s yet.", access_names_describe(&k->unused).text);
     if (!is_complete)
@@ -297,6 +310,7 @@ static int keep_envelope(void *arg, struct document *d, struct err *err)
     for (size_t i = 0; i < k->envelope_count; i++)
         if (has_same_holders(&k->envelopes[i]->envelope, &d->envelope))
             return 0;
+
     if (k->envelope_count < ENVELOPES_MAX)
         k->envelopes[k->envelope_count++] = document_ref(d);
     else
@@ -316,6 +330,7 @@ static void fetch_envelopes(struct comparison *k, struct remote *r)
     }
     if (r == NULL || !is_needed || !has_secrets)
         return;
+
     struct remote_envelopes list = {0};
     struct err why = {0};
     (void)!remote_envelopes_list(r, NULL, NULL, &list, &why);
@@ -330,6 +345,7 @@ static int find_people(struct comparison *k, enum side side, struct err *err)
         struct access a;
         if (p->version[side] == NULL)
             continue;
+
         const int rc = access_open(&k->network[side], p->version[side], &a, err);
         if (rc == 0)
             access_findings_add(&k->findings[side], &a, NULL);
@@ -351,11 +367,13 @@ static void describe_people(const struct comparison *k, struct change_words *w)
         change_words_add(w, is_new ? WORDS_WEAKER : WORDS_WARNINGS, "%s, %s. %s.", is_new ? "From now on" : "As before",
                          access_findings_describe(f).text, f->way->fix);
     }
+
     if (k->has_more_envelopes)
         change_words_add(w, WORDS_WARNINGS,
                          "The secrets have more than %u different sets of members, and only those were checked for "
                          "people who can read or destroy them alone.",
                          ENVELOPES_MAX);
+
     if (after->has_more)
         change_words_add(w, WORDS_WEAKER, "More people than these can read or destroy a secret alone.");
     for (const struct access_finding *f = before->at; !after->has_more && f < before->at + before->count; f++)
@@ -391,6 +409,7 @@ static int describe_warnings(const struct access_network *n, const struct docume
     struct warnings k = {policy->name, w, 0};
     lint_policy(&context, policy->name, &found);
     const int rc = diagnostics_each_warning(&found, add_warning, &k, err);
+
     if (k.count > WARNINGS_SHOWN)
         change_words_add(w, WORDS_WARNINGS, "Policy %s has %zu more warnings, which `enfilade policy lint` shows.",
                          policy->name, k.count - WARNINGS_SHOWN);
@@ -402,10 +421,12 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
 {
     TRY(find_policies(k, err));
     describe_workloads(k, w);
+
     fetch_envelopes(k, r);
     TRY(find_people(k, BEFORE, err));
     TRY(find_people(k, AFTER, err));
     describe_people(k, w);
+
     for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++)
         if (p->has_new_rules && p->version[AFTER] != NULL)
             TRY(describe_warnings(&k->network[AFTER], p->version[AFTER], w, err));
@@ -419,6 +440,7 @@ int describe_access(const struct change *c, struct remote *r, struct change_word
     open_network(c, c->phase_count, r, &k.network[AFTER]);
     k.network[AFTER].before_repairs = &change_find(c, change_repair_phase(c), DOCUMENT_ROSTER, "")->roster;
     const int rc = compare(&k, r, w, err);
+
     while (k.envelope_count > 0)
         document_unref(k.envelopes[--k.envelope_count]);
     free(k.policies);

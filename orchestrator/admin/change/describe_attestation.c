@@ -9,6 +9,7 @@ static int verify(const struct change *c, const struct roster_node *n, struct ke
         at++;
     if (at == c->attestation_count)
         return err_set(err, ERR_DOCUMENTS, "the change lacks the key attestation of %s", n->name);
+
     struct buf roots;
     attestation_source_roots(c->base, &roots);
     for (size_t i = 0; i < c->document_count; i++)
@@ -27,10 +28,12 @@ int describe_attestation(const struct change *c, const struct roster_node *befor
         change_words_add(w, WORDS_WEAKER, "Node %s no longer has a key attestation.", n->name);
     if (!roster_attestation_is_new(before, n))
         return 0;
+
     struct key_statement s = {.is_vendor_root = false};
     TRY(verify(c, n, &s, err));
     change_words_add(w, WORDS_CHANGES, "The keys of node %s were generated in %s %s, and cannot be exported.", n->name,
                      s.vendor, s.device);
+
     char root[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(s.root), root);
     if (!s.is_vendor_root)
@@ -38,6 +41,7 @@ int describe_attestation(const struct change *c, const struct roster_node *befor
                          "The key attestation of node %s ends at the root %s, which a policy names. It is not a known "
                          "root of %s.",
                          n->name, root, s.vendor);
+
     for (size_t i = 0; i < last->count; i++)
         if (roster_attestation_shares_device(n, &last->nodes[i]))
             change_words_add(w, WORDS_WEAKER, "Node %s uses the same device as %s, so no secret can be sealed to both.",

@@ -21,6 +21,7 @@ static void describe_former_nodes(const struct roster *before, const struct rost
     for (size_t i = 0; i < before->former_count; i++)
         if (former_nodes_find_hsm(before, before->former[i].name) == NULL)
             describe_dropped_key(next, before->former[i].name, before->former[i].log_key, w);
+
     char key[2 * ED25519_PUBLIC_LEN + 1];
     for (size_t i = 0; i < next->former_count; i++) {
         const struct former_node *n = &next->former[i];
@@ -55,6 +56,7 @@ static void describe_successors(const struct roster *before, const struct roster
         if (!has_line(before, pair) && !is_only_line_of_new_node(before, next, pair))
             change_words_add(w, WORDS_CHANGES, "Node %s becomes the successor of %s.", pair->successor, pair->replaced);
     }
+
     for (size_t i = 0; i < before->successor_count; i++) {
         const struct successor_pair *pair = &before->successors[i];
         if (!has_line(next, pair) && former_nodes_find_hsm(next, pair->successor) != NULL)

@@ -11,6 +11,7 @@ struct key_words describe_key(const struct document *root, const struct note_key
     buf_printf(&text, "%s (", change_key_name(root->network, key));
     note_key_text(key, &text);
     buf_str(&text, ")");
+
     const char *whole = buf_cstr(&text);
     words_copy(ret.text, sizeof(ret.text), whole != NULL ? whole : "?");
     buf_done(&text);

@@ -37,6 +37,7 @@ static void describe_move(struct comparison *k, const char *prefix)
     const struct root_owner *was = owner_of(k->before, prefix), *is = owner_of(k->next, prefix);
     if (was == NULL || has_key(is, was->key.public))
         return;
+
     k->moved_count++;
     if (is == NULL)
         change_words_add(k->words, WORDS_WEAKER, "The names %s* are taken from %s, and have no owner afterwards.",
@@ -58,6 +59,7 @@ static void describe_prefixes(struct comparison *k)
                          describe_key(k->next, &a->owners[i].key).text, a->owners[i].prefix);
         describe_move(k, a->owners[i].prefix);
     }
+
     for (size_t i = 0; i < b->owner_count; i++) {
         const struct root_owner *o = &b->owners[i], *old = find_prefix(k->before, o->prefix);
         if (has_key(old, o->key.public) && strcmp(old->key.name, o->key.name) == 0)
@@ -74,8 +76,10 @@ static int check_secret(void *arg, struct document *d, struct err *err)
     const struct envelope *e = &d->envelope;
     const struct root_owner *was = owner_of(k->before, e->secret_name);
     (void)err;
+
     if (e->secret_name[0] == '\0' || !has_key(was, e->owner) || has_key(owner_of(k->next, e->secret_name), e->owner))
         return 0;
+
     if (k->closed_count++ < SECRETS_SHOWN)
         change_words_add(k->words, WORDS_SECRETS,
                          "Secret %s of %s closes for workloads that do not pin that key, because its name is taken "

@@ -27,6 +27,7 @@ static bool read_lines(const struct document *d, struct lines *ret)
     struct err why = {0};
     if (policy_body_convert(d->text, &ret->body, &why) != 0)
         return false;
+
     struct cursor c = {buf_view(&ret->body.text)};
     while (ret->count < COMPARED_LINES_MAX && cursor_line(&c, &ret->at[ret->count]) == 0)
         ret->count++;
@@ -56,12 +57,14 @@ static void write_differences(const struct comparison *t, struct change_words *w
             k++;
             continue;
         }
+
         if (k > shown + CONTEXT_LINES) {
             add_line(w, ' ', bytes_str("..."));
             shown = k - CONTEXT_LINES;
         }
         while (shown < k)
             add_line(w, ' ', t->b.at[shown++]);
+
         if (k == t->b.count || (i < t->a.count && t->common[i + 1][k] >= t->common[i][k + 1]))
             add_line(w, '-', t->a.at[i++]);
         else
@@ -76,12 +79,14 @@ static bool add_differences(const struct change_document *d, struct change_words
     struct comparison *t = calloc(1, sizeof(*t));
     if (t == NULL)
         return false;
+
     bool is_compared = read_lines(d->before, &t->a) && read_lines(d->next, &t->b);
     if (is_compared && !bytes_equal(buf_view(&t->a.body.text), buf_view(&t->b.body.text))) {
         change_words_add(w, WORDS_POLICIES, "Policy %s:", d->next->name);
         count_common(t);
         write_differences(t, w);
     }
+
     draft_done(&t->a.body);
     draft_done(&t->b.body);
     free(t);
@@ -103,11 +108,13 @@ static const char *reason_to_show_all(const struct change *c, const struct chang
     const struct policy *next = &d->next->policy;
     if (d->before == NULL)
         return "it is new";
+
     bool is_current = false;
     for (size_t i = 0; i < status->document_count; i++)
         is_current = is_current || status_entry_names(&status->documents[i], d->before);
     if (!is_current)
         return "the version before it is not the current one";
+
     for (size_t i = 0; i < next->owner_count; i++) {
         const struct note_key *owner = impact_owner(d->before, next->owners[i].public);
         if (owner == NULL || !d->before->policy.owner_signed[owner - d->before->policy.owners])
@@ -133,6 +140,7 @@ int describe_policy(const struct change *c, const struct change_document *d, str
     const char *reason = reason_to_show_all(c, d);
     if (d->before != NULL)
         TRY(diff_each(d->before, d->next, add_finding, &(struct findings){d->next->name, w}, err));
+
     if (reason == NULL && !add_differences(d, w))
         reason = "it could not be compared line by line";
     if (reason != NULL)

@@ -26,12 +26,14 @@ static void describe_role(const struct document *before, const struct document *
     for (size_t i = 0; i < a->count; i++)
         if (!has_key(b->keys, b->count, &a->keys[i]))
             change_words_add(w, WORDS_CHANGES, "The %s role loses %s.", name, describe_key(next, &a->keys[i]).text);
+
     size_t new_count = 0;
     for (size_t i = 0; i < b->count; i++) {
         if (!has_key(a->keys, a->count, &b->keys[i]))
             change_words_add(w, WORDS_CHANGES, "The %s role gains %s.", name, describe_key(next, &b->keys[i]).text);
         new_count += !change_keys_include(a->keys, a->count, b->keys[i].public);
     }
+
     if (a->threshold != b->threshold)
         change_words_add(w, b->threshold < a->threshold ? WORDS_WEAKER : WORDS_CHANGES,
                          "The %s role needs %u of %zu signatures instead of %u of %zu.", name, b->threshold, b->count,
@@ -61,6 +63,7 @@ static void quote_name(struct bytes der, char ret[QUOTED_NAME_MAX])
     size_t len = 0;
     if (certificate_name(der, name) != 0)
         name[0] = '\0';
+
     for (const char *c = name; *c != '\0'; c++) {
         if (*c == '"' || *c == '\\') {
             memcpy(ret + len, *c == '"' ? "\\x22" : "\\x5c", sizeof("\\x22"));
@@ -82,6 +85,7 @@ static void describe_cas(const struct root *in, const struct root *not_in, bool 
             i++;
         if (i < not_in->device_ca_count)
             continue;
+
         char name[QUOTED_NAME_MAX], fingerprint[JOIN_FINGERPRINT_LEN + 1];
         quote_name(der, name);
         join_request_fingerprint(der, fingerprint);
@@ -102,12 +106,14 @@ void describe_root(const struct document *before, const struct document *next, s
         change_words_add(w, WORDS_CHANGES, "The founding root is replaced.");
     if (!before->root.is_founding && next->root.is_founding)
         change_words_add(w, WORDS_WEAKER, "The root is marked as a founding root.");
+
     for (enum role role = 0; role < ROLE_COUNT; role++)
         describe_role(before, next, role, w);
     describe_auditors(before, next, w);
     describe_owners(before, next, r, w);
     describe_cas(&before->root, &next->root, false, w);
     describe_cas(&next->root, &before->root, true, w);
+
     if (before->root.tag_profile != next->root.tag_profile)
         change_words_add(w, WORDS_WEAKER, "The tag profile is %" PRIu64 " instead of %" PRIu64 ".",
                          next->root.tag_profile, before->root.tag_profile);

@@ -114,6 +114,7 @@ static int add_backup(void *arg, const char *backup, const char *name, struct er
     const uint64_t as_of_ms = backup_directory_read_time(path_in(backup, BACKUP_AS_OF).text);
     (void)name;
     m->since_ms = max_u64(m->since_ms, as_of_ms);
+
     TRY(backup_directory_each_file(backup, add_note, m, err));
     return backup_directory_each_file(path_in(backup, PARTS_DIR).text, add_part, m, err);
 }
@@ -140,6 +141,7 @@ int restore_merge(const struct restore_merge *request, struct restore_merged *re
     int rc = build(&m, &ret->state, err);
     ret->candidates = m.candidates;
     TRY(rc);
+
     /* Anybody who can write a backup can put a later time into it. Backups of release 0.3 have none. */
     const uint64_t status_ms = ret->state.status_count > 0 ? ret->state.statuses[0]->issued_ms : 0;
     ret->since_ms = m.since_ms > 0 && m.since_ms < status_ms ? m.since_ms : status_ms;

@@ -65,11 +65,13 @@ static int add_document(struct planning *p, struct document next, struct err *er
     next.version = p->floor;
     next.issued_ms = p->now_ms;
     next.expires_ms = p->now_ms + CHANGE_LIFETIME_MS;
+
     int rc = 0;
     if (next.type == DOCUMENT_ROSTER)
         rc = network_precheck(&next, p->now_ms, err);
     if (rc == 0)
         rc = document_write(&next, &text, err);
+
     *e = (struct status_entry){.type = next.type, .version = next.version};
     sha256(buf_view(&text), e->hash);
     change_draft_document(&p->draft, buf_view(&text));
@@ -102,6 +104,7 @@ static int read_entry(struct planning *p, const char *name, struct roster_node *
     char file[NAME_MAX_LEN + sizeof(RESTORE_ENTRY_SUFFIX)];
     (void)snprintf(file, sizeof(file), "%s" RESTORE_ENTRY_SUFFIX, name);
     const struct path path = path_in(p->options->backups, file);
+
     struct roster_entry *entry = arena_alloc(&p->memory, 1, sizeof(*entry));
     if (entry == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -110,6 +113,7 @@ static int read_entry(struct planning *p, const char *name, struct roster_node *
                        "%s is missing: run `enfilade network restore` on the host of %s. If that node has neither "
                        "survived nor a backup of its keys, add --without %s",
                        path.text, name, name);
+
     TRY(roster_entry_read(path.text, newest(p, DOCUMENT_ROOT)->network, entry, err));
     if (strcmp(entry->node.name, name) != 0)
         return err_set(err, ERR_CONFIG, "%s is the entry of %s", path.text, entry->node.name);
@@ -136,11 +140,13 @@ static int add_roster(struct planning *p, struct err *err)
             return err_set(err, ERR_USAGE, "--without: the newest roster has no node %.80s", without->at[i]);
         p->status.revoke_nodes[p->status.revoke_node_count++] = without->at[i];
     }
+
     struct document next = *before;
     next.roster.count = 0;
     next.roster.nodes = arena_alloc(&p->memory, before->roster.count, sizeof(*next.roster.nodes));
     if (next.roster.nodes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (const struct roster_node *n = before->roster.nodes; n < before->roster.nodes + before->roster.count; n++)
         if (!is_left_out(p, n->name) && !is_revoked(p, n->name))
             TRY(read_entry(p, n->name, &next.roster.nodes[next.roster.count++], err));
@@ -169,12 +175,14 @@ static int add_renamed_status(struct planning *p, struct document *status, struc
         for (size_t k = 0; k < p->named_count; k++)
             if (status->status.documents[i].type == p->named[k].type)
                 status->status.documents[i] = p->named[k];
+
     if (status->parts != NULL) {
         const struct path directory = path_in(p->options->backups, "restore.status");
         shelf_share_parts(p->documents.shelf, status->parts);
         TRY(backup_directory_make(directory.text, err));
         TRY(parts_save(status->parts, directory.text, p->now_ms, err));
     }
+
     struct buf text = {0};
     int rc = document_write(status, &text, err);
     change_draft_document(&p->draft, buf_view(&text));
@@ -190,6 +198,7 @@ static int add_status(struct planning *p, struct err *err)
     p->status.is_renewal = true;
     p->status.merged = p->merged.state.statuses;
     p->status.merged_count = p->merged.state.status_count;
+
     struct document *status = NULL;
     struct buf text = {0};
     int rc = renew_status(&p->documents, &p->status, issued_ms, span_ms, &text, err);
@@ -213,6 +222,7 @@ static void add_older_roots(struct planning *p)
     while (count < all->count && all->at[count].claim.type == DOCUMENT_ROOT &&
            all->at[count].claim.version < p->documents.pinned_root->version)
         count++;
+
     const size_t room = shelf_roots_count(shelf) < SHELF_ROOTS_TAIL ? SHELF_ROOTS_TAIL - shelf_roots_count(shelf) : 0;
     for (size_t i = count > room ? count - room : 0; i < count; i++)
         change_draft_older_root(&p->draft, all->at[i].note);
@@ -226,6 +236,7 @@ static int write_change(struct planning *p, const char *file, struct err *err)
     TRY(add_roster(p, err));
     TRY(add_document(p, *newest(p, DOCUMENT_INVENTORY), err));
     TRY(add_status(p, err));
+
     struct change *c = NULL;
     TRY(change_draft_finish(&p->draft, p->now_ms, &c, err));
     int rc = backup_directory_write(file, c->text, err);
@@ -240,6 +251,7 @@ static int plan(struct planning *p, const struct client_config *config, const ch
         return err_set(err, ERR_USAGE,
                        "%s is not connected to the nodes: plan on a holder's machine or a restored host",
                        p->options->config);
+
     const struct restore_merge merge = {p->options->backups, config->documents, config->network, config->root_hash,
                                         scratch};
     TRY(backup_check_require(p->options->backups, BACKUP_FOR_PLAN, p->options->allows_incomplete, err));
@@ -247,6 +259,7 @@ static int plan(struct planning *p, const struct client_config *config, const ch
     if (p->merged.state.status_count == 0 || shelf_find(p->merged.state.shelf, DOCUMENT_INVENTORY, BYTES_NONE) == NULL)
         return err_set(err, ERR_DOCUMENTS, "the backups in %s lack a status or an inventory: add a holder's cache",
                        p->options->backups);
+
     const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
                                          .directory = scratch,
                                          .root_hash = config->root_hash,
@@ -267,10 +280,12 @@ int restore_plan(const struct restore_plan_options *o, struct path *ret_file, st
     *ret_file = path_in(o->backups, RESTORE_CHANGE_FILE);
     if (mkdtemp(scratch.text) == NULL)
         return file_fault(scratch.text, errno, "created", err);
+
     struct client_config *config = NULL;
     int rc = config_load(o->config, &config, err);
     if (rc == 0)
         rc = plan(&p, config, scratch.text, ret_file->text, err);
+
     loader_close(&p.documents);
     restore_merge_done(&p.merged);
     arena_done(&p.memory);
