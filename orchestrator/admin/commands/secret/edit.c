@@ -111,11 +111,11 @@ static struct secret_bounds bounds_after_undo(const struct remote_secret *s)
 
 static int restore(const struct edit *e, const struct remote_secret *s, struct document *next, struct err *err)
 {
-    const struct document *oldest = NULL;
     if (e->version == 0) {
         next->record.bounds = bounds_after_undo(s);
         return 0;
     }
+    const struct document *oldest = NULL;
     TRY(find_version(e, s, &oldest, err));
     reopen(&next->record.bounds, oldest);
     if (s->latest != NULL)

@@ -1,5 +1,7 @@
 /* edit_publish: writes the next record behind a fence, and starts again while other commands are in the way. */
 #include "orchestrator/admin/commands/secret/edit_publish.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/documents/owner_record.h"
 #include "orchestrator/admin/commands/secret/fence.h"
 #include "orchestrator/admin/commands/secret/status_withdrawal.h"
@@ -31,7 +33,7 @@ static size_t fewest_nodes(const struct remote_secret *s)
             size_t nodes = 0;
             for (size_t k = 0; k < sharing->stage_count; k++)
                 nodes += sharing->stages[k].need;
-            fewest = nodes < fewest ? nodes : fewest;
+            fewest = min_size(fewest, nodes);
         }
     }
     return fewest;
@@ -48,13 +50,13 @@ static int draft(const struct edit_job *j, uint64_t number, struct document *ret
     const struct named *n = &j->secret;
     owner_record_begin(j->remote->network, n->owner, n->id, n->name, j->held.record, number, now_ms(), ret);
     TRY(edit_apply(&j->edit, &j->held, ret, err));
-    return ret->record.destroys ? bridge_keys_check_destroy(j->remote, &j->held, err) : 0;
+    if (ret->record.destroys)
+        TRY(bridge_keys_check_destroy(j->remote, &j->held, err));
+    return 0;
 }
 
 int edit_publish_prepare(struct edit_job *j, struct err *err)
 {
-    const struct remote_secret *held = &j->held;
-    struct document next;
     TRY(named_check_name(j->edit.name, err));
     TRY(cli_span(j->timeout != NULL ? j->timeout : "60s", "timeout", &j->timeout_ms, err));
     TRY(named_connect(&j->options, &j->remote, err));
@@ -62,6 +64,7 @@ int edit_publish_prepare(struct edit_job *j, struct err *err)
         TRY(named_require_records(j->remote, "this command", err));
     TRY(named_own(j->remote, j->edit.name, &j->secret, err));
     TRY(read_secret(j, err));
+    const struct remote_secret *held = &j->held;
     const struct root_owner *owner = named_root_owner(j->remote, j->edit.name);
     if (held->count == 0 && owner != NULL && memcmp(owner->key.public, j->secret.owner, ED25519_PUBLIC_LEN) != 0)
         return err_set(err, ERR_POLICY, "the name '%s' belongs to the owner %s", j->edit.name, owner->key.name);
@@ -70,6 +73,7 @@ int edit_publish_prepare(struct edit_job *j, struct err *err)
     /* A record that only a minority has comes from a command that failed, so its repetition must do the work again. */
     if (held->record == NULL || held->list.record_holder_count >= j->remote->majority)
         TRY(edit_check_effect(&j->edit, held, err));
+    struct document next;
     TRY(draft(j, held->highest + 1, &next, err));
     if (has_records(j))
         j->state = edit_state(held, &next);
@@ -92,10 +96,11 @@ static int withdraw_in_status(struct edit_job *j, struct err *err)
     memcpy(w.row.envelope, n->id, sizeof(n->id));
     if (j->edit.kind == EDIT_REMOVE)
         TRY(remote_reserve_peek(j->remote, n->owner, n->id, j->held.highest, &w.row.least_generation, err));
-    if (w.row.least_generation < j->held.state.blocked_below)
-        w.row.least_generation = j->held.state.blocked_below;
+    w.row.least_generation = max_u64(w.row.least_generation, j->held.state.blocked_below);
     j->state.blocked_below = w.row.least_generation;
-    return w.row.least_generation > 1 ? status_withdrawal_run(&w, err) : 0;
+    if (w.row.least_generation <= 1)
+        return 0;
+    return status_withdrawal_run(&w, err);
 }
 
 /* ---- with a record */
@@ -126,18 +131,15 @@ static int attempt(struct edit_job *j, struct fence *f, struct err *err)
 {
     const uint64_t least = j->held.highest + 1;
     uint64_t number = 0;
-    struct document next;
-    struct buf note;
     remote_secret_done(&j->held);
     TRY(fence_reserve(f, j->remote, &j->secret, least, &number, &j->held, err));
+    struct document next;
     TRY(draft(j, number, &next, err));
     j->state = edit_state(&j->held, &next);
     TRY(check_named_value(j, err));
-    int rc = owner_record_sign(&next, &j->remote->key->signer, &note, err);
-    if (rc == 0)
-        rc = send_record(j, &next, buf_view(&note), err);
-    buf_done(&note);
-    return rc;
+    CLEANUP(buf_done) struct buf note = {0};
+    TRY(owner_record_sign(&next, &j->remote->key->signer, &note, err));
+    return send_record(j, &next, buf_view(&note), err);
 }
 
 static int write_record(struct edit_job *j, struct err *err)

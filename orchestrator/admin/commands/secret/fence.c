@@ -1,6 +1,7 @@
 /* fence: reserves, reads from the nodes that granted the number, and keeps rival commands from blocking each other. */
 #include "orchestrator/admin/commands/secret/fence.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/base/rng.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include <poll.h>
@@ -25,17 +26,19 @@ int fence_retry(struct err *err)
 
 int fence_retry_if_stale(int rc, struct err *err)
 {
-    return rc == ERR_STALE ? fence_retry(err) : rc;
+    if (rc == ERR_STALE)
+        return fence_retry(err);
+    return rc;
 }
 
 static int read_from_granters(const struct fence *f, struct remote *r, const struct named *n, const bool *has_granted,
                               bool *has_listed, struct remote_secret *ret, struct err *err)
 {
-    size_t count = 0;
     if (f->reads_all_versions)
         TRY(remote_secret_get(r, n->owner, n->id, ret, has_listed, err));
     else
         TRY(remote_secret_get_latest(r, n->owner, n->id, ret, has_listed, err));
+    size_t count = 0;
     for (size_t i = 0; i < r->count; i++)
         count += has_granted[i] && has_listed[i];
     if (count < r->majority)
@@ -49,7 +52,7 @@ int fence_reserve(struct fence *f, struct remote *r, const struct named *n, uint
     bool *flags = calloc(2 * r->count, sizeof(*flags));
     const struct remote_reservation wanted = {.owner = n->owner,
                                               .id = n->id,
-                                              .least = least > f->next_free ? least : f->next_free,
+                                              .least = max_u64(least, f->next_free),
                                               .fence = f->kind,
                                               .gives_way = f->pause_count < POLITE_ATTEMPTS,
                                               .has_granted = flags};
@@ -100,17 +103,19 @@ int fence_publish(struct remote *r, struct bytes note, size_t fewest_nodes, stru
     }
     if (outcome.has_majority && count_lacking(r) < fewest_nodes)
         return 0;
-    return fence_was_hit(r) ? fence_retry(err) : rc;
+    if (fence_was_hit(r))
+        return fence_retry(err);
+    return rc;
 }
 
 bool fence_pause(struct fence *f)
 {
+    if (clock_system_monotonic_ms() >= f->until_ms)
+        return false;
     const struct rng rng = rng_system();
     const unsigned doublings = f->pause_count < PAUSE_DOUBLINGS_MAX ? f->pause_count : PAUSE_DOUBLINGS_MAX;
     const unsigned least_ms = PAUSE_FIRST_MS << doublings;
     uint16_t chance = 0;
-    if (clock_system_monotonic_ms() >= f->until_ms)
-        return false;
     f->pause_count++;
     (void)!rng.fill(rng.arg, (uint8_t *)&chance, sizeof(chance));
     (void)poll(NULL, 0, (int)(least_ms + chance % least_ms));

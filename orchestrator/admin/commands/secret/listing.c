@@ -1,7 +1,9 @@
 /* listing: `enfilade secret list`, `history` and `show`, which show the verified envelopes that the nodes hold. */
 #include "common/admission/holders.h"
 #include "common/admission/post_quantum.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/documents/recovery.h"
 #include "common/documents/secret_kind.h"
 #include "common/documents/secret_name.h"
@@ -51,14 +53,14 @@ static int add_row(void *arg, struct document *d, struct err *err)
     struct listing *l = arg;
     const struct envelope *e = &d->envelope;
     const char *name = l->name != NULL ? l->name : e->secret_name;
-    const struct remote_envelope *entry = remote_secret_entry(l->list, d);
-    struct secret_state state;
     if (name[0] == '\0' || strncmp(name, l->prefix, strlen(l->prefix)) != 0 || l->count == l->max)
         return 0;
+    struct secret_state state;
     TRY(remote_envelopes_state(l->remote, l->list, e->owner, e->id, &state, err));
     const bool wants_current = l->name == NULL && !l->is_of_removed;
     if (wants_current && !secret_state_prefers(&state, secret_version_of(d), (struct secret_version){0}))
         return 0;
+    const struct remote_envelope *entry = remote_secret_entry(l->list, d);
     struct row *row = &l->rows[l->count++];
     *row = (struct row){.version = d->version,
                         .origin = e->origin,
@@ -146,14 +148,20 @@ static int fetch_current(struct listing *l, const uint8_t *owner, const struct r
     return remote_listed_fetch(l->remote, held->at, held->count, add_row, l, err);
 }
 
+static int fetch_rows(struct listing *l, const uint8_t *owner, struct remote_envelopes *held, struct err *err)
+{
+    TRY(begin_rows(l, held, err));
+    if (l->is_of_removed)
+        return fetch_closed(l, held, err);
+    return fetch_current(l, owner, held, err);
+}
+
 static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *err)
 {
     struct remote_envelopes held = {0};
     int rc = remote_envelopes_list_prefix(l->remote, owner, l->prefix, l->is_of_removed, &held, err);
     if (rc == 0)
-        rc = begin_rows(l, &held, err);
-    if (rc == 0)
-        rc = l->is_of_removed ? fetch_closed(l, &held, err) : fetch_current(l, owner, &held, err);
+        rc = fetch_rows(l, owner, &held, err);
     remote_envelopes_done(&held);
     l->list = NULL;
     return rc;
@@ -240,7 +248,9 @@ static void write_row(const struct listing *l, const struct row *row, struct jso
 
 static int write_access(const struct listing *l, struct json *j, struct buf *out, struct err *err)
 {
-    return l->shows_access && l->secret.current != NULL ? show_write(l->remote, l->secret.current, j, out, err) : 0;
+    if (!l->shows_access || l->secret.current == NULL)
+        return 0;
+    return show_write(l->remote, l->secret.current, j, out, err);
 }
 
 static int write_json(const struct listing *l, struct buf *out, struct err *err)
@@ -271,8 +281,7 @@ static int write_json(const struct listing *l, struct buf *out, struct err *err)
 static void write_bounds(const struct listing *l, struct buf *out)
 {
     const struct secret_state *state = &l->secret.state;
-    const uint64_t by_owner = state->bounds.withdrawn_below;
-    const uint64_t first = by_owner > state->blocked_below ? by_owner : state->blocked_below;
+    const uint64_t first = max_u64(state->bounds.withdrawn_below, state->blocked_below);
     if (l->count == 0 && named_withdrawn_up_to(state) > 0)
         buf_str(out, "The secret was removed.\n");
     else if (first > 1)
@@ -325,7 +334,6 @@ static void write_recovery(const struct listing *l, struct buf *out)
 
 static int write_table(const struct listing *l, struct buf *out, struct err *err)
 {
-    char issued[CLOCK_TEXT_LEN + 1];
     int width = (int)strlen("NAME"), version_width = (int)strlen("VERSION");
     for (size_t i = 0; i < l->count; i++) {
         const int digits = snprintf(NULL, 0, "%" PRIu64, l->rows[i].version);
@@ -337,6 +345,7 @@ static int write_table(const struct listing *l, struct buf *out, struct err *err
                    "BYTES", "ISSUED", "SEALING", "POLICY");
     for (size_t i = 0; i < l->count; i++) {
         const struct row *row = &l->rows[i];
+        char issued[CLOCK_TEXT_LEN + 1];
         clock_text(row->issued_ms, issued);
         buf_printf(out, "%-*s  %*" PRIu64 "  %-7s  %9" PRIu64 "  %-20s  %-14s  %s\n", width, row->name, version_width,
                    row->version, state_of(l, row), row->size, issued, row->sealing, row->policy);
@@ -359,18 +368,22 @@ static int write_table(const struct listing *l, struct buf *out, struct err *err
     return write_access(l, NULL, out, err);
 }
 
+static int find_and_print(struct listing *l, struct err *err)
+{
+    TRY(find(l, err));
+
+    CLEANUP(buf_done) struct buf out;
+    buf_init(&out, OUTPUT_MAX);
+    if (l->options.json)
+        TRY(write_json(l, &out, err));
+    else
+        TRY(write_table(l, &out, err));
+    return cli_print(&out);
+}
+
 static int print_listing(struct listing *l, struct err *err)
 {
-    int result = find(l, err);
-    if (result == 0) {
-        struct buf out;
-        buf_init(&out, OUTPUT_MAX);
-        result = (l->options.json ? write_json : write_table)(l, &out, err);
-        if (result == 0)
-            result = cli_print(&out);
-        else
-            buf_done(&out);
-    }
+    int result = find_and_print(l, err);
     free(l->rows);
     remote_secret_done(&l->secret);
     remote_close(l->remote);
@@ -461,8 +474,7 @@ static const char show_description[] =
     "tolerates, the workloads and builds that its policy admits, and the smallest groups of people who could read or "
     "destroy it without any workload. The failures are counted as by `enfilade network status`, from the nodes that "
     "serve now. The rest comes from the signed documents. Workloads are compared by their names and by whether they "
-    "have a TPM, but not by their "
-    "measurements.\n"
+    "have a TPM, but not by their measurements.\n"
     "\n"
     "The JSON has the keys of `secret history`, and version, policy, stages, tolerated_failures, critical_regions, "
     "critical_operators, workloads (the first 4,096), workload_count, workloads_complete, admits_unenrolled, builds "

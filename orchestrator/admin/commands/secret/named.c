@@ -1,5 +1,6 @@
 /* named: what the subcommands of `enfilade secret` share. */
 #include "orchestrator/admin/commands/secret/named.h"
+#include "common/base/minmax.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/cli/warnings.h"
 #include "proto/level.h"
@@ -60,19 +61,16 @@ int named_find(const struct remote *r, const char *name, struct named *ret, stru
 
 uint64_t named_withdrawn_up_to(const struct secret_state *state)
 {
-    uint64_t least = state->blocked_below > 1 ? state->blocked_below : 1;
-    if (state->bounds.withdrawn_below > least)
-        least = state->bounds.withdrawn_below;
-    if (state->bounds.removed_below > least)
-        least = state->bounds.removed_below;
+    const uint64_t by_owner = max_u64(state->bounds.withdrawn_below, state->bounds.removed_below);
+    const uint64_t least = max_u64(max_u64(by_owner, state->blocked_below), 1);
     return least - 1;
 }
 
 int named_absent(const char *name, const struct remote_secret *s, struct err *err)
 {
-    char advice[SECRET_NAME_MAX + 96] = "";
     if (named_withdrawn_up_to(&s->state) == 0)
         return err_set(err, ERR_NOT_FOUND, "there is no secret '%s'; `enfilade secret list` shows the names", name);
+    char advice[SECRET_NAME_MAX + 96] = "";
     if (s->record != NULL && s->record->record.destroys && s->state.blocked_below == 0)
         (void)snprintf(advice, sizeof(advice), " and destroyed");
     else if (s->latest != NULL && secret_state_is_closed(&s->state, secret_version_of(s->latest)))
@@ -96,12 +94,12 @@ int named_require_records(const struct remote *r, const char *what, struct err *
 
 int named_fail(const struct err *err, bool json, int exit_code, const char *key, const char *value)
 {
-    struct buf out;
-    struct json j;
     if (!json) {
         (void)cli_fail(err, false);
         return exit_code;
     }
+    struct buf out;
+    struct json j;
     buf_init(&out, (size_t)8 * ERR_TEXT_MAX + WARNINGS_JSON_MAX);
     json_start(&j, &out);
     json_open(&j, NULL, '{');

@@ -101,11 +101,11 @@ static void write_text(const struct put *p, struct buf *out)
 
 static void write_kept(const struct put *p, bool is_json, struct buf *out)
 {
-    struct json j;
     if (!is_json) {
         buf_printf(out, "%s has version %" PRIu64 " already. Nothing was stored.\n", p->name, p->found);
         return;
     }
+    struct json j;
     json_start(&j, out);
     json_open(&j, NULL, '{');
     json_text(&j, "name", p->name);
@@ -162,8 +162,10 @@ static int read_token_key(struct put_command *c, struct err *err)
 
 static int read_random(struct put_command *c, struct err *err)
 {
+    if (c->random == NULL && c->is_text)
+        return err_set(err, ERR_USAGE, "secret put: --text needs --random");
     if (c->random == NULL)
-        return c->is_text ? err_set(err, ERR_USAGE, "secret put: --text needs --random") : 0;
+        return 0;
     if (c->from != NULL || c->key_reference != NULL)
         return err_set(err, ERR_USAGE, "secret put: give only one of --random, --from and --token-key");
     return cli_value(text_u64(c->random, "--random", RANDOM_MIN, RANDOM_MAX, &c->random_len, err), err);
@@ -198,12 +200,15 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct put_command *c = arguments;
     struct put *p = &c->put;
-    struct buf out;
     TRY(read_arguments(c, operands, err));
+    struct buf out;
     buf_init(&out, OUTPUT_MAX);
     int rc = store(c, err);
     if (rc == 0) {
-        (c->options.json ? write_json : write_text)(p, &out);
+        if (c->options.json)
+            write_json(p, &out);
+        else
+            write_text(p, &out);
         if (c->random != NULL && !c->is_text && !c->options.json)
             buf_str(&out, "The value is binary, as for a key. A password or a variable needs --text.\n");
         warn_after_success(c);
@@ -252,25 +257,22 @@ static const struct command_option options[] = {
 static const char description[] =
     "The value is read from stdin byte for byte, including any final newline. The command warns if a short text "
     "ends with a newline, begins with a byte order mark or is only white space. If stdin is a terminal, the command "
-    "asks "
-    "for one line and does not show it. It chooses nodes that satisfy the policy, with spares, and returns when they "
-    "have the new version. Older versions stay readable until you withdraw them. A new version keeps the policy, "
+    "asks for one line and does not show it. It chooses nodes that satisfy the policy, with spares, and returns when "
+    "they have the new version. Older versions stay readable until you withdraw them. A new version keeps the policy, "
     "operation and weakest template of the previous one, unless you give others.\n"
     "\n"
     "Two commands that run at once get different version numbers, and the higher one is current. A policy is used only "
     "if you have signed its current version. The JSON has tolerated_failures, which counts only the nodes that serve "
-    "now, "
-    "and the critical_regions and critical_operators without which the secret does not open. In an error, `stored` is "
-    "no, yes or unknown.\n"
+    "now, and the critical_regions and critical_operators without which the secret does not open. In an error, "
+    "`stored` is no, yes or unknown.\n"
     "\n"
     "A NAME such as shop/db has up to 128 of the characters a-z 0-9 . _ - and /. Names are not secret. The command "
     "needs the configuration that `enfilade connect` writes.";
 static const char exit_codes[] =
     "0 stored, or it exists with --if-absent. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, or "
     "the secret is not as --if-version, --if-absent or --random requires, 4 too few nodes answer, 5 integrity. 6 "
-    "stored, but too few nodes are "
-    "up to open it, or a change removes nodes that "
-    "it needs. 7 unknown: too few nodes confirmed it, but it may take effect.";
+    "stored, but too few nodes are up to open it, or a change removes nodes that it needs. 7 unknown: too few nodes "
+    "confirmed it, but it may take effect.";
 
 const struct command command_secret_put = {
     .operands = "NAME",

@@ -21,11 +21,11 @@ static void list_add(char list[LIST_TEXT_MAX], const char *word)
 /* Workloads get their `owners` from the root, so they would never ask for a name outside the key's prefixes. */
 int put_plan_check_name(const struct remote *r, const struct named *n, struct err *err)
 {
-    const struct root *root = &shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
     const struct root_owner *owner = named_root_owner(r, n->name);
-    char own[LIST_TEXT_MAX] = "";
     if (owner != NULL && memcmp(owner->key.public, n->owner, sizeof(n->owner)) == 0)
         return 0;
+    const struct root *root = &shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
+    char own[LIST_TEXT_MAX] = "";
     for (size_t i = 0; i < root->owner_count; i++)
         if (memcmp(root->owners[i].key.public, n->owner, sizeof(n->owner)) == 0)
             list_add(own, root->owners[i].prefix);
@@ -147,10 +147,10 @@ static void verify_nodes(struct remote *r, const struct put_plan *plan, bool *re
         is_required |= p->stages[i].hsm_keys == HSM_KEYS_ATTESTED;
     for (size_t i = 0; is_required && i < plan->roster->roster.count; i++) {
         const struct roster_node *node = &plan->roster->roster.nodes[i];
-        struct key_statement statement;
-        struct err why = {0};
         if (!roster_attestation_exists(node))
             continue;
+        struct key_statement statement;
+        struct err why = {0};
         ret_is_attested[i] = attestation_source_verify(&source, node, p->hsm_roots, &statement, &why) == 0;
         if (!ret_is_attested[i])
             (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);

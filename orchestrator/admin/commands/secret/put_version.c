@@ -33,7 +33,8 @@ int put_version_plan(struct put *p, struct err *err)
 static int check_condition(struct put *p, const struct remote_secret *held, struct err *err)
 {
     const uint64_t current = held->current != NULL ? held->current->version : 0;
-    if (p->condition == PUT_ALWAYS || (current > 0 && (current == p->expected || current == p->unconfirmed)))
+    const bool is_expected = current > 0 && (current == p->expected || current == p->unconfirmed);
+    if (p->condition == PUT_ALWAYS || is_expected)
         return 0;
     if (p->expected == 0 && held->count == 0)
         return 0;
@@ -64,9 +65,9 @@ static int reserve(struct put *p, struct err *err)
 {
     const struct named *n = &p->plan.secret;
     const struct remote_reservation plain = {.owner = n->owner, .id = n->id, .least = p->plan.held.highest + 1};
-    struct remote_secret held = {.count = 0};
     if (p->condition == PUT_ALWAYS)
         return fence_retry_if_stale(remote_reserve(p->remote, &plain, &p->version, err), err);
+    struct remote_secret held = {.count = 0};
     int rc = fence_reserve(&p->fence, p->remote, n, plain.least, &p->version, &held, err);
     if (rc == 0)
         rc = check_condition(p, &held, err);
@@ -118,8 +119,11 @@ static bool can_serve(const void *arg, const char *name)
     const struct put *p = arg;
     const struct remote_node *node = remote_find(p->remote, name);
     const struct roster_node *entry = roster_find(p->plan.roster, bytes_str(name));
-    return node != NULL && node->is_voter && (node->err.code == 0 || fence_was_hit_at(node)) && entry != NULL &&
-           !p->plan.has_failed_token[entry - p->plan.roster->roster.nodes];
+    if (node == NULL || !node->is_voter || entry == NULL)
+        return false;
+
+    const bool has_envelope = node->err.code == 0 || fence_was_hit_at(node);
+    return has_envelope && !p->plan.has_failed_token[entry - p->plan.roster->roster.nodes];
 }
 
 /* Returns whether a member that answered the last sync still lacks the envelope. */
@@ -177,8 +181,9 @@ int put_version_publish(struct put *p, const struct bytes *notes, size_t count, 
         p->stored = PUT_STORED_UNKNOWN;
         p->unconfirmed = p->version;
     }
-    if (rc != 0)
-        return fence_was_hit(p->remote) ? fence_retry(err) : rc;
+    if (rc != 0 && fence_was_hit(p->remote))
+        return fence_retry(err);
+    TRY(rc);
     p->stored = PUT_STORED_YES;
     batch.wait = REMOTE_WAIT_ALL;
     if (has_slow_member(p))

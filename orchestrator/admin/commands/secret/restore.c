@@ -23,7 +23,10 @@ static int check_opens(const struct edit_job *j, const struct document *envelope
 static int check_rollback(const struct edit_job *j, struct err *err)
 {
     const struct document *current = secret_state_current(&j->state, j->held.envelopes, j->held.count);
-    int rc = current != NULL ? check_opens(j, current, err) : 0;
+    if (current == NULL)
+        return 0;
+
+    int rc = check_opens(j, current, err);
     return rc == 0 ? 0 : err_wrap(err, rc, "nothing was rolled back");
 }
 
@@ -31,7 +34,6 @@ static int write_result(const struct edit_job *j, struct buf *out, struct err *e
 {
     const char *name = j->edit.name;
     const struct document *current = secret_state_current(&j->state, j->held.envelopes, j->held.count);
-    struct json json;
     if (current == NULL && j->state.blocked_below > 0)
         return err_set(err, ERR_REVOKED,
                        "the nodes keep '%s' now, but the status withdraws it too. Only the root role can lift that",
@@ -50,6 +52,7 @@ static int write_result(const struct edit_job *j, struct buf *out, struct err *e
                    j->edit.kind == EDIT_RESTORE ? "Restored" : "Rolled back", name, current->version);
         return 0;
     }
+    struct json json;
     json_start(&json, out);
     json_open(&json, NULL, '{');
     json_text(&json, "name", name);
@@ -60,17 +63,20 @@ static int write_result(const struct edit_job *j, struct buf *out, struct err *e
     return 0;
 }
 
+static int edit_and_report(struct edit_job *j, struct buf *out, struct err *err)
+{
+    TRY(edit_publish_prepare(j, err));
+    if (j->edit.kind == EDIT_ROLLBACK)
+        TRY(check_rollback(j, err));
+    TRY(edit_publish(j, err));
+    return write_result(j, out, err);
+}
+
 static int reopen(struct edit_job *j, struct err *err)
 {
     struct buf out;
     buf_init(&out, OUTPUT_MAX);
-    int rc = edit_publish_prepare(j, err);
-    if (rc == 0 && j->edit.kind == EDIT_ROLLBACK)
-        rc = check_rollback(j, err);
-    if (rc == 0)
-        rc = edit_publish(j, err);
-    if (rc == 0)
-        rc = write_result(j, &out, err);
+    int rc = edit_and_report(j, &out, err);
     return edit_publish_finish(j, rc, err, &out);
 }
 

@@ -1,6 +1,8 @@
 /* status_withdrawal: posts the request, waits for the status that lists it, and delivers that status to the nodes. */
 #include "orchestrator/admin/commands/secret/status_withdrawal.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/documents/revoked.h"
 #include "common/documents/withdrawal_request.h"
 #include "orchestrator/admin/commands/secret/fence.h"
@@ -16,15 +18,13 @@
 static int post(const struct status_withdrawal *w, struct err *err)
 {
     char topic[WITHDRAWAL_TOPIC_SIZE];
-    struct buf note;
     withdrawal_request_topic(&w->row, topic);
-    int rc = withdrawal_request_sign(w->remote->network, &w->row, &w->remote->key->signer, &note, err);
+    CLEANUP(buf_done) struct buf note = {0};
+    TRY(withdrawal_request_sign(w->remote->network, &w->row, &w->remote->key->signer, &note, err));
+
     const struct msg_item item = {
         .topic = bytes_str(topic), .body = buf_view(&note), .expires_ms = now_ms() + REQUEST_LIFETIME_MS};
-    if (rc == 0)
-        rc = remote_items_put(w->remote, &item, err);
-    buf_done(&note);
-    return rc;
+    return remote_items_put(w->remote, &item, err);
 }
 
 static bool is_entered(const struct status_withdrawal *w)
@@ -38,17 +38,17 @@ static bool is_entered(const struct status_withdrawal *w)
 static int explain_timeout(const struct status_withdrawal *w, struct err *err)
 {
     char topic[WITHDRAWAL_TOPIC_SIZE], refused[WITHDRAWAL_TOPIC_SIZE + sizeof(WITHDRAWAL_TOPIC_REFUSED)];
-    struct remote_items items = {0};
-    struct buf reason;
     withdrawal_request_topic(&w->row, topic);
     (void)snprintf(refused, sizeof(refused), "%s" WITHDRAWAL_TOPIC_REFUSED, topic);
+    struct remote_items items = {0};
+    struct buf reason;
     buf_init(&reason, ERR_TEXT_MAX * (size_t)2);
     if (remote_items_list(w->remote, refused, true, &items, &(struct err){0}) == 0 && items.count > 0) {
         struct bytes body = items.at[0].body;
         if (body.len > REFUSAL_HEAD_LEN + 1) /* without the final newline */
             body = BYTES(body.p + REFUSAL_HEAD_LEN, body.len - REFUSAL_HEAD_LEN - 1);
         buf_str(&reason, "It has reported: ");
-        buf_printable(&reason, BYTES(body.p, body.len < REASON_MAX ? body.len : REASON_MAX));
+        buf_printable(&reason, BYTES(body.p, min_size(body.len, REASON_MAX)));
     } else {
         buf_str(&reason, "The request stays pending for 7 days; `enfilade network status` shows whether it runs");
     }

@@ -25,8 +25,13 @@ static bool copy_name(struct bytes name, name_text ret)
 static bool read_holders(struct bytes list, struct token_key *k)
 {
     do {
-        if (k->holder_count == SLOT_MAX || !copy_name(take_field(&list, ','), k->holders[k->holder_count++]))
+        if (k->holder_count == SLOT_MAX)
             return false;
+
+        const struct bytes name = take_field(&list, ',');
+        if (!copy_name(name, k->holders[k->holder_count]))
+            return false;
+        k->holder_count++;
     } while (list.len > 0);
     return true;
 }
@@ -46,12 +51,12 @@ static bool read_key(struct bytes use, struct bytes base64, struct envelope_key 
 
 int token_key_parse(const char *text, const char *name, struct token_key *ret, struct err *err)
 {
-    struct token_key k = {.holder_count = 0};
     struct bytes rest = bytes_str(text);
     const struct bytes made_for = take_field(&rest, ':');
     const struct bytes policy = take_field(&rest, ':');
     const struct bytes use = take_field(&rest, ':');
     const struct bytes holders = take_field(&rest, ':');
+    struct token_key k = {.holder_count = 0};
     if (!copy_name(policy, k.policy) || !read_holders(holders, &k) || !read_key(use, rest, &k.key))
         return err_set(err, ERR_USAGE, "--token-key: give the whole line that `enfilade node key` printed");
     if (!bytes_is(made_for, name))

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/value.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/minmax.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/archive.h"
 #include "orchestrator/walk/payload_download.h"
@@ -59,7 +60,9 @@ int value_open(const char *name, const char *path, struct value *ret, struct err
     TRY(read_more(ret, secret_write(ret->head), SECRET_MAX, &ret->len, err));
     if (ret->len == 0) /* usually the command before the pipe has failed */
         return err_set(err, ERR_USAGE, "%s is empty, so nothing was stored", path != NULL ? path : "stdin");
-    return ret->len > VALUE_INLINE_MAX ? payload_temporary_file(NULL, &ret->payload, err) : 0;
+    if (ret->len > VALUE_INLINE_MAX)
+        TRY(payload_temporary_file(NULL, &ret->payload, err));
+    return 0;
 }
 
 static int draw(size_t len, struct secret **ret, struct err *err)
@@ -93,14 +96,16 @@ int value_generate(size_t len, bool is_printable, struct value *ret, struct err 
 {
     *ret = (struct value){.fd = STDIN_FILENO, .len = len};
     TRY(draw(len, &ret->head, err));
-    return is_printable ? fill_with_text(ret->head, err) : 0;
+    if (is_printable)
+        TRY(fill_with_text(ret->head, err));
+    return 0;
 }
 
 int value_read(void *arg, struct secret *room, size_t *ret_len, struct err *err)
 {
     struct value *v = arg;
     size_t wanted = secret_len(room), left = v->len - v->used, more = 0;
-    size_t len = left < wanted ? left : wanted;
+    size_t len = min_size(left, wanted);
     memcpy(secret_write(room), secret_borrow(v->head).p + v->used, len);
     v->used += len;
     if (len < wanted && v->len == SECRET_MAX)
@@ -127,7 +132,9 @@ int value_finish(struct value *v, struct err *err)
 {
     if (v->payload != NULL && fflush(v->payload) != 0)
         return write_error(err);
-    return v->archive != NULL ? archive_finish(v->archive, err) : 0;
+    if (v->archive != NULL)
+        TRY(archive_finish(v->archive, err));
+    return 0;
 }
 
 bool value_rewind(struct value *v)
@@ -165,11 +172,11 @@ static void warn(const char *what, const char *advice)
 void value_warn(const struct value *v)
 {
     const uint8_t *p = secret_borrow(v->head).p;
-    bool is_blank = false;
     if (v->len > SHORT_MAX || v->archive != NULL)
         return;
     if (v->len >= 4 && memcmp(p, "\xff\xfe", 2) == 0 && p[3] == 0)
         warn("begins with a byte order mark of UTF-16", "save it as UTF-8 without one, and put it again");
+    bool is_blank = false;
     if (!is_text(BYTES(p, v->len), &is_blank))
         return;
     if (is_blank) {

@@ -19,13 +19,13 @@ static const char *bridge_warning(const struct edit_job *j)
 
 static int confirm(const struct edit_job *j, struct err *err)
 {
-    char question[SECRET_NAME_MAX + 256];
     const bool destroys = j->edit.kind == EDIT_DESTROY;
     const char *consequence = "";
     if (destroys)
         consequence = " This cannot be undone.";
     else if (shelf_level(j->remote->shelf) < LEVEL_OWNER_RECORDS)
         consequence = " You cannot undo this.";
+    char question[SECRET_NAME_MAX + 256];
     (void)snprintf(question, sizeof(question), "%s %s?%s%s [y/N] ",
                    destroys ? "Delete the removed versions of" : "Remove all versions of", j->edit.name,
                    bridge_warning(j), consequence);
@@ -79,21 +79,29 @@ static void write_text(const struct edit_job *j, struct buf *out)
     say_how_to_undo(j);
 }
 
+static int edit_and_report(struct edit_job *j, struct buf *out, struct err *err)
+{
+    TRY(edit_publish_prepare(j, err));
+    if (!j->is_confirmed)
+        TRY(confirm(j, err));
+    TRY(edit_publish(j, err));
+
+    if (j->options.json)
+        write_json(j, out);
+    else
+        write_text(j, out);
+    return 0;
+}
+
 static int close_versions(struct edit_job *j, struct err *err)
 {
-    struct buf out;
     TRY(named_check_name(j->edit.name, err));
     if (!j->is_confirmed && !terminal_is_there())
         return err_set(err, ERR_USAGE, "there is no terminal to ask for confirmation: add --yes to %s the secret",
                        j->edit.kind == EDIT_DESTROY ? "destroy" : "remove");
+    struct buf out;
     buf_init(&out, OUTPUT_MAX);
-    int rc = edit_publish_prepare(j, err);
-    if (rc == 0 && !j->is_confirmed)
-        rc = confirm(j, err);
-    if (rc == 0)
-        rc = edit_publish(j, err);
-    if (rc == 0)
-        (j->options.json ? write_json : write_text)(j, &out);
+    int rc = edit_and_report(j, &out, err);
     return edit_publish_finish(j, rc, err, &out);
 }
 

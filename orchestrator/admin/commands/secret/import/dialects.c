@@ -1,5 +1,6 @@
 /* dialects: has one table of rules for values, and one for the characters of any line. */
 #include "orchestrator/admin/commands/secret/import/dialects.h"
+#include "common/base/prefix.h"
 #include "orchestrator/fields/fields.h"
 #include <ctype.h>
 #include <string.h>
@@ -11,11 +12,6 @@
 static bool contains(struct bytes text, const char *part)
 {
     return text.len > 0 && memmem(text.p, text.len, part, strlen(part)) != NULL;
-}
-
-static bool begins_with(struct bytes text, const char *part)
-{
-    return text.len >= strlen(part) && memcmp(text.p, part, strlen(part)) == 0;
 }
 
 /* ---- values */
@@ -84,7 +80,7 @@ static bool has_disputed_comment(const struct written_value *v)
 
 static bool begins_with_backtick(const struct written_value *v)
 {
-    return v->quote == 0 && begins_with(v->text, "`");
+    return v->quote == 0 && bytes_start_with(v->text, "`");
 }
 
 /* What Go, Python or JavaScript calls white space, apart from blanks and line ends. */
@@ -137,7 +133,7 @@ static const struct value_rule {
 /* `rest` is the text that follows the entry. */
 static struct written_value written_value_of(struct bytes raw, struct bytes rest)
 {
-    if (begins_with(raw, "\"") || begins_with(raw, "'"))
+    if (bytes_start_with(raw, "\"") || bytes_start_with(raw, "'"))
         return (struct written_value){.quote = raw.p[0], .text = BYTES(raw.p + 1, raw.len - 2)};
 
     const uint8_t *end = raw.p + raw.len;
@@ -173,7 +169,7 @@ struct line {
 
 static bool has_mark_before_key(const struct line *line)
 {
-    if (line->number > 1 || !begins_with(line->text, BYTE_ORDER_MARK))
+    if (line->number > 1 || !bytes_start_with(line->text, BYTE_ORDER_MARK))
         return false;
 
     struct fields entries;

@@ -1,5 +1,6 @@
 /* entries: reads every format through orchestrator/fields, and decodes each value once to check it. */
 #include "orchestrator/admin/commands/secret/import/entries.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/commands/secret/import/yaml_json.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -96,26 +97,24 @@ static int check_value(const struct collector *c, struct entry *e, struct err *e
 
 static int refuse_name(const struct collector *c, const struct field *f, const char *name, struct err *err)
 {
-    struct buf shown;
     if (!c->has_certain_keys)
         return err_set(err, ERR_CONFIG, "the key on line %zu gives no valid name. With the prefix, %s", f->line,
                        secret_name_fault(name).text);
+    CLEANUP(buf_done) struct buf shown;
     buf_init(&shown, (size_t)4 * SECRET_NAME_MAX + 1);
     buf_printable(&shown, BYTES(name, strnlen(name, SECRET_NAME_MAX)));
     const char *text = buf_cstr(&shown);
-    int rc = err_set(err, ERR_CONFIG, "line %zu (%s) has no valid name: %s", f->line, text != NULL ? text : "",
-                     secret_name_fault(name).text);
-    buf_done(&shown);
-    return rc;
+    return err_set(err, ERR_CONFIG, "line %zu (%s) has no valid name: %s", f->line, text != NULL ? text : "",
+                   secret_name_fault(name).text);
 }
 
 /* `parent` is empty or ends with a slash. */
 static int make_name(const struct collector *c, const char *parent, const struct field *f,
                      char ret[SECRET_NAME_MAX + 1], struct err *err)
 {
-    char name[SECRET_NAME_MAX + 2 + FIELD_KEY_MAX + 1];
     if (f->is_key_unusable)
         return err_set(err, ERR_CONFIG, "the key on line %zu is too long, or has a zero byte", f->line);
+    char name[SECRET_NAME_MAX + 2 + FIELD_KEY_MAX + 1];
     const char *key = f->key + strspn(f->key, "._-"); /* as in .dockerconfigjson; no part of a name begins with these */
     (void)snprintf(name, sizeof(name), "%.*s%s", SECRET_NAME_MAX + 1, parent, key[0] != '\0' ? key : f->key);
     for (char *p = name; *p != '\0'; p++)
@@ -249,10 +248,10 @@ static int collect_kubernetes_secret(struct collector *c, struct fields all, con
 
 static int collect_kubernetes_item(struct collector *c, const struct field *item, struct err *err)
 {
-    char name[SECRET_NAME_MAX + 1], folder[SECRET_NAME_MAX + 2];
     struct field f;
     if (item->kind != FIELD_OBJECT || !find(fields_inside(item), "/metadata/name", FIELD_STRING, &f))
         return err_set(err, ERR_CONFIG, "the Kubernetes object at line %zu has no name", item->line);
+    char name[SECRET_NAME_MAX + 1], folder[SECRET_NAME_MAX + 2];
     (void)snprintf(f.key, sizeof(f.key), "%.*s", (int)f.raw.len - 2, (const char *)f.raw.p + 1);
     TRY(make_name(c, c->rules.prefix, &f, name, err));
     (void)snprintf(folder, sizeof(folder), "%s/", name);
@@ -290,9 +289,9 @@ static int collect_any(struct collector *c, struct fields all, const char **ret_
 /* The first of '=' and ':' outside the comments decides. orchestrator/fields explains what is wrong with UTF-16. */
 static bool is_yaml(struct bytes text)
 {
-    bool is_in_comment = false;
     if (fields_is_json(text) || (text.len > 0 && memchr(text.p, '\0', text.len) != NULL))
         return false;
+    bool is_in_comment = false;
     for (size_t i = 0; i < text.len; i++) {
         const uint8_t c = text.p[i];
         is_in_comment = c == '#' || (is_in_comment && c != '\n' && c != '\r');
@@ -330,20 +329,22 @@ static int sort_and_check(const struct collector *c, struct entries *all, struct
 int entries_read(struct bytes text, struct entries_rules rules, struct entries *ret, struct err *err)
 {
     struct collector c = {.rules = rules, .has_certain_keys = fields_is_json(text)};
-    struct fields all;
     *ret = (struct entries){.format = fields_is_json(text) ? "json" : "dotenv"};
     if (is_yaml(text)) {
         ret->format = "yaml";
         TRY(yaml_json_convert(text, &ret->json, err));
         text = secret_borrow(ret->json);
     }
+    struct fields all;
     TRY(fields_init(&all, text, err));
     buf_init(&c.found, ENTRIES_MAX * sizeof(struct entry));
     int rc = collect_any(&c, all, &ret->source, err);
     ret->at = (struct entry *)(void *)c.found.p;
     ret->commented_line = c.commented_line;
     ret->count = c.found.len / sizeof(*ret->at);
-    return rc == 0 ? sort_and_check(&c, ret, err) : rc;
+    TRY(rc);
+
+    return sort_and_check(&c, ret, err);
 }
 
 void entries_done(struct entries *all)

@@ -1,5 +1,6 @@
 /* env_file: marks its files with a first line, so that it never replaces a file of values. */
 #include "orchestrator/admin/commands/secret/import/env_file.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/yaml.h"
@@ -86,8 +87,11 @@ static int check_directory(const char *path, struct err *err)
 static int check_replaceable(const char *path, struct err *err)
 {
     struct stat st;
-    if (stat(path, &st) != 0)
-        return errno == ENOENT ? check_directory(path, err) : file_fault(path, errno, "written", err);
+    if (stat(path, &st) != 0) {
+        if (errno == ENOENT)
+            return check_directory(path, err);
+        return file_fault(path, errno, "written", err);
+    }
     if (S_ISDIR(st.st_mode))
         return file_fault(path, EISDIR, "written", err);
     if (!S_ISREG(st.st_mode) || st.st_size == 0)
@@ -166,19 +170,13 @@ int env_file_check(const char *path, const struct entries *entries, struct err *
     TRY(check_variables(entries, err));
     TRY(check_replaceable(path, err));
 
-    struct buf text;
-    const int rc = compose(path, entries, &text, err);
-    buf_done(&text);
-    return rc;
+    CLEANUP(buf_done) struct buf text = {0};
+    return compose(path, entries, &text, err);
 }
 
 int env_file_write(const char *path, const struct entries *entries, struct err *err)
 {
-    struct buf text;
-    int rc = compose(path, entries, &text, err);
-    if (rc == 0)
-        rc = file_write(path, buf_view(&text), 0644, err);
-
-    buf_done(&text);
-    return rc;
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(compose(path, entries, &text, err));
+    return file_write(path, buf_view(&text), 0644, err);
 }

@@ -34,13 +34,13 @@ static int read_text(struct import_command *c, int fd, struct err *err)
 {
     for (size_t size = TEXT_FIRST; size <= TEXT_MAX; size *= 2) {
         struct secret *larger = NULL;
-        size_t len = 0;
         if (secret_new_long(size, &larger) != 0)
             return err_wrap(err, secret_fault(size, err), "it may need to be split");
         if (c->text != NULL)
             memcpy(secret_write(larger), secret_borrow(c->text).p, c->text_len);
         secret_free(c->text);
         c->text = larger;
+        size_t len = 0;
         if (io_read_full(fd, secret_write(larger) + c->text_len, size - c->text_len, &len) != 0)
             return err_set(err, errno == EISDIR ? ERR_USAGE : ERR_IO, "it cannot be read: %s", strerror(errno));
         c->text_len += len;
@@ -52,8 +52,6 @@ static int read_text(struct import_command *c, int fd, struct err *err)
 
 static int read_entries(struct import_command *c, const char *path, struct err *err)
 {
-    const struct entries_rules rules = {
-        .prefix = c->prefix, .value_max = VALUE_INLINE_MAX, .allows_empty = c->skips_empty};
     const bool is_stdin = strcmp(path, "-") == 0;
     if (is_stdin && isatty(STDIN_FILENO) == 1)
         return err_set(err, ERR_USAGE, "secret import: name a file after the prefix, or pipe its text in");
@@ -62,6 +60,8 @@ static int read_entries(struct import_command *c, const char *path, struct err *
         return err_set(err, ERR_CONFIG, "what follows the prefix is no file that can be read: pipe a text in instead");
     if (fd < 0)
         return file_fault(path, errno, "read", err);
+    const struct entries_rules rules = {
+        .prefix = c->prefix, .value_max = VALUE_INLINE_MAX, .allows_empty = c->skips_empty};
     int rc = read_text(c, fd, err);
     if (!is_stdin)
         (void)close(fd);
@@ -148,7 +148,6 @@ static void write_text(const struct import_command *c, struct buf *out)
 {
     const struct import *im = &c->import;
     const size_t kept = count_of(im, IMPORT_KEEP), count = c->entries.count;
-    const int failures = im->tolerance.nodes.bears;
     for (const struct import_item *item = im->items; item < im->items + count; item++)
         write_item(c, item, out);
     if (c->is_dry_run)
@@ -156,6 +155,7 @@ static void write_text(const struct import_command *c, struct buf *out)
                    count_of(im, IMPORT_CREATE) + count_of(im, IMPORT_REPLACE), count);
     else
         buf_printf(out, "Stored %zu of %zu entries.\n", im->stored_count, count);
+    const int failures = im->tolerance.nodes.bears;
     if (im->stored_count > 0 && failures > 0)
         buf_printf(out, "Each tolerates at least %d node failure%s.\n", failures, failures == 1 ? "" : "s");
     if (c->env_file != NULL && !c->is_dry_run)
@@ -195,7 +195,10 @@ static int print_result(const struct import_command *c)
     const struct import *im = &c->import;
     struct buf out;
     buf_init(&out, OUTPUT_MAX);
-    (c->options.json ? write_json : write_text)(c, &out);
+    if (c->options.json)
+        write_json(c, &out);
+    else
+        write_text(c, &out);
     if (im->stored_count > 0 && im->tolerance.nodes.bears == 0)
         (void)fprintf(stderr,
                       "enfilade: warning: the failure of one node can close these secrets: %s. `enfilade network "
@@ -240,8 +243,8 @@ static int import_file(struct import_command *c, struct operands operands, struc
         (void)fprintf(
             stderr,
             "enfilade: warning: on line %zu and any like it, the text from ' #' on is a comment, and is not stored. If "
-            "it belongs "
-            "to the value, put the value in quotes, or use `sops -d --output-type json`, and import with --replace\n",
+            "it belongs to the value, put the value in quotes, or use `sops -d --output-type json`, and import with "
+            "--replace\n",
             c->entries.commented_line);
     if (c->env_file != NULL && env_file_check(c->env_file, &c->entries, err) != 0)
         return err_wrap(err, err->code, "--write-env-file");
@@ -292,9 +295,9 @@ static const struct command_option options[] = {
 static const char description[] =
     "Stores each entry of a dotenv, JSON or YAML file as the secret PREFIX/KEY, with the key in lower case and "
     "without a leading dot, underscore or hyphen. Without FILE, or with -, it reads stdin. Nested keys and the indexes "
-    "of lists are joined with slashes. Numbers keep their "
-    "digits, and variables are not expanded. It shows names, and never values. It warns of each line of a dotenv file "
-    "from which Docker Compose, python-dotenv or npm's dotenv would give a program something else.\n"
+    "of lists are joined with slashes. Numbers keep their digits, and variables are not expanded. It shows names, and "
+    "never values. It warns of each line of a dotenv file from which Docker Compose, python-dotenv or npm's dotenv "
+    "would give a program something else.\n"
     "\n"
     "Of the output of `vault kv get -format=json` and `kubectl get secret -o json`, it stores only the data, and "
     "decodes that of Kubernetes from base64. A list of Kubernetes Secrets becomes PREFIX/SECRET/KEY. Decrypt a file "
@@ -307,13 +310,11 @@ static const char description[] =
     "\n"
     "The JSON has dry_run, format, source, stored (a count) and secrets. Each of those has name, line, action (create, "
     "replace, keep or skip) and, if there is one, version. Unless it is skipped, it also has key, which is its "
-    "innermost "
-    "key as the file spells it. In an error, stored is `no` or `some`.";
+    "innermost key as the file spells it. In an error, stored is `no` or `some`.";
 static const char exit_codes[] =
     "0 every entry is stored, kept or skipped. Nothing was stored: 1 internal, 2 usage or a bad entry, 3 a name or the "
     "policy is not yours, or a secret was removed or has other rules, 4 too few nodes answer, 5 integrity. 6 it "
-    "stopped after it may have "
-    "stored some entries.";
+    "stopped after it may have stored some entries.";
 
 const struct command command_secret_import = {
     .operands = "PREFIX [FILE]",

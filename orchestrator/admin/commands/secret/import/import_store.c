@@ -1,6 +1,7 @@
 /* import_store: stores new names in groups, and all others one at a time. */
 #include "orchestrator/admin/commands/secret/import/import_store.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "proto/level.h"
@@ -76,7 +77,7 @@ static int keep_if_current(void *search, struct document *d, struct err *err)
     if (put_plan_check_kept(&im->settings.choices, &d->envelope, NULL) != 0)
         item->may_differ = true;
     item->action = IMPORT_KEEP;
-    item->version = d->version > item->version ? d->version : item->version;
+    item->version = max_u64(item->version, d->version);
     return 0;
 }
 
@@ -105,7 +106,11 @@ static int find_used_names(struct import *im, struct err *err)
         has_any = has_any || item->is_alone;
     }
     remote_envelopes_done(&list);
-    return rc == 0 && has_any && !im->replaces ? find_kept(im, err) : rc;
+    TRY(rc);
+
+    if (has_any && !im->replaces)
+        return find_kept(im, err);
+    return 0;
 }
 
 /* Makes the plan for one item, and sets its action by what the nodes hold now. */
@@ -164,12 +169,12 @@ static int make_items(struct import *im, struct err *err)
 int import_store_check(struct import *im, struct err *err)
 {
     struct put shared = im->settings;
-    int rc = 0;
     shared.choices.is_for_new_secrets = true;
     im->progress_ms = clock_system_monotonic_ms() + PROGRESS_FIRST_MS;
     TRY(remote_sync(im->settings.remote, err));
     TRY(make_items(im, err));
     TRY(find_used_names(im, err));
+    int rc = 0;
     for (size_t i = 0; rc == 0 && i < im->entries->count; i++) {
         if (im->items[i].action == IMPORT_CREATE || im->items[i].may_differ)
             rc = check_item(im, &im->items[i], &shared, err);
@@ -200,9 +205,11 @@ static void note_outcome(struct import *im, const struct put *p, int rc)
 /* An import may have been interrupted while it published. A fence means that another command is changing the secret. */
 static int spread(const struct import_item *item, const struct put *p, struct err *err)
 {
+    if (!item->is_scarce)
+        return 0;
+
     struct err why = {0};
-    if (!item->is_scarce || remote_publish_note(p->remote, p->plan.held.current->note, &why) == 0 ||
-        fence_was_hit(p->remote))
+    if (remote_publish_note(p->remote, p->plan.held.current->note, &why) == 0 || fence_was_hit(p->remote))
         return 0;
     return err_set(err, why.code, "%s", why.text);
 }

@@ -31,11 +31,11 @@ static void put_string(struct writer *w, struct bytes text)
 {
     put(w, bytes_str("\""));
     for (size_t i = 0; i < text.len; i++) {
-        char escape[8];
         if (text.p[i] >= ' ' && text.p[i] != '"' && text.p[i] != '\\') {
             put(w, BYTES(text.p + i, 1));
             continue;
         }
+        char escape[8];
         (void)snprintf(escape, sizeof(escape), "\\u%04x", text.p[i]);
         put(w, bytes_str(escape));
     }
@@ -45,9 +45,10 @@ static void put_string(struct writer *w, struct bytes text)
 static bool is_null(const yaml_event_t *e)
 {
     const struct bytes text = BYTES(e->data.scalar.value, e->data.scalar.length);
-    return e->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && e->data.scalar.tag == NULL &&
-           (text.len == 0 || bytes_is(text, "~") || bytes_is(text, "null") || bytes_is(text, "Null") ||
-            bytes_is(text, "NULL"));
+    if (e->data.scalar.style != YAML_PLAIN_SCALAR_STYLE || e->data.scalar.tag != NULL)
+        return false;
+    return text.len == 0 || bytes_is(text, "~") || bytes_is(text, "null") || bytes_is(text, "Null") ||
+           bytes_is(text, "NULL");
 }
 
 static bool is_known_tag(const yaml_char_t *tag)
@@ -143,13 +144,16 @@ static int explain(const yaml_parser_t *parser, struct err *err)
 static int write_all(struct writer *w, struct bytes yaml, struct err *err)
 {
     yaml_parser_t parser;
-    int rc = 0;
     if (yaml_parser_initialize(&parser) == 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     yaml_parser_set_input_string(&parser, yaml.p, yaml.len);
+    int rc = 0;
     for (bool is_at_end = false; rc == 0 && !is_at_end;) {
         yaml_event_t e;
-        rc = yaml_parser_parse(&parser, &e) != 0 ? take_event(w, &e, err) : explain(&parser, err);
+        if (yaml_parser_parse(&parser, &e) != 0)
+            rc = take_event(w, &e, err);
+        else
+            rc = explain(&parser, err);
         is_at_end = e.type == YAML_STREAM_END_EVENT;
         if (e.type == YAML_SCALAR_EVENT)
             wipe(e.data.scalar.value, e.data.scalar.length);
@@ -166,8 +170,8 @@ static int write_all(struct writer *w, struct bytes yaml, struct err *err)
 int yaml_json_convert(struct bytes yaml, struct secret **ret_json, struct err *err)
 {
     struct writer measured = {.json = NULL};
-    struct secret *json = NULL;
     TRY(write_all(&measured, yaml, err));
+    struct secret *json = NULL;
     if (secret_new_long(measured.len, &json) != 0)
         return secret_fault(measured.len, err);
     int rc = write_all(&(struct writer){.json = secret_write(json), .max = measured.len}, yaml, err);

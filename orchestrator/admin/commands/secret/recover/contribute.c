@@ -28,20 +28,29 @@ struct contributing {
 /* People read a fingerprint aloud in groups, so spaces, colons, dashes and capitals do not count. */
 static bool is_fingerprint(const char *typed, const char *fingerprint)
 {
-    for (; *typed != '\0'; typed++)
-        if (strchr(" :-", *typed) == NULL && (*fingerprint == '\0' || tolower((unsigned char)*typed) != *fingerprint++))
+    for (; *typed != '\0'; typed++) {
+        if (strchr(" :-", *typed) != NULL)
+            continue;
+        if (*fingerprint == '\0' || tolower((unsigned char)*typed) != *fingerprint)
             return false;
+        fingerprint++;
+    }
     return *fingerprint == '\0';
+}
+
+static bool ask_for_fingerprint(const struct contributing *c, char ret[TYPED_MAX])
+{
+    if (c->json || !terminal_is_there())
+        return false;
+    return terminal_ask("\nIf you agree, type the fingerprint that the requester tells you: ", ret, TYPED_MAX) &&
+           ret[0] != '\0';
 }
 
 static int confirm(const struct contributing *c, struct err *err)
 {
-    char typed[TYPED_MAX] = "";
     TRY(request_summary_print(&c->request, SUMMARY_TEXT, c->json ? NULL : stdout, err));
-    if (c->fingerprint == NULL &&
-        (c->json || !terminal_is_there() ||
-         !terminal_ask("\nIf you agree, type the fingerprint that the requester tells you: ", typed, sizeof(typed)) ||
-         typed[0] == '\0'))
+    char typed[TYPED_MAX] = "";
+    if (c->fingerprint == NULL && !ask_for_fingerprint(c, typed))
         return err_set(
             err, ERR_USAGE,
             "nothing was contributed. Ask the requester for the fingerprint, and type it or give --fingerprint");
@@ -57,11 +66,13 @@ static int add_share(void *arg, const struct requested_envelope *e, struct err *
     struct contributing *c = arg;
     const int index = recovery_find_share(&e->document->envelope, c->key.private.point);
     const char *name = recovery_request_name_of(e->document);
-    struct secret *share = NULL;
-    struct err why = {0};
     if (index >= 0 && e->document->envelope.is_hybrid && c->key.private.mlkem_seed == NULL)
         return err_set(err, ERR_USAGE, "%s is post-quantum: give the other half of your key with --mlkem-key", name);
-    int rc = index >= 0 ? recovery_share_open(e->document, (size_t)index, &c->key.private, &share, &why) : 0;
+    struct secret *share = NULL;
+    struct err why = {0};
+    int rc = 0;
+    if (index >= 0)
+        rc = recovery_share_open(e->document, (size_t)index, &c->key.private, &share, &why);
     if (rc == ERR_COMMITMENT || rc == ERR_FORMAT) {
         (void)fprintf(stderr, "enfilade: warning: %s is left out: %s\n", name, why.text);
         c->altered_count++;
@@ -88,19 +99,20 @@ static int contribute(struct contributing *c, struct err *err)
         return err_set(err, ERR_INTEGRITY, "none of your shares opens, so nothing was contributed");
     if (c->share_count == 0)
         return err_set(err, ERR_USAGE, "none of the request's envelopes is sealed to this key");
-    return buf_ok(&c->text) ? file_write(c->out, buf_view(&c->text), 0644, err)
-                            : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(&c->text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return file_write(c->out, buf_view(&c->text), 0644, err);
 }
 
 static int report(const struct contributing *c)
 {
-    struct buf out;
-    struct json j;
     if (!c->json) {
         printf("\n%s has your shares for %zu of the %zu secrets. Send it to the requester.\n", c->out, c->share_count,
                c->request.count);
         return EXIT_DONE;
     }
+    struct buf out;
+    struct json j;
     buf_init(&out, OUTPUT_MAX + PATH_MAX);
     json_start(&j, &out);
     json_open(&j, NULL, '{');

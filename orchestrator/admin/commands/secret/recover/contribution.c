@@ -19,11 +19,11 @@ static void context(const struct contribution *c, uint8_t ret[HASH_LEN])
 int contribution_begin(const struct recovery_request *r, const uint8_t key[EC_POINT_LEN], struct buf *out,
                        struct secret **ret_wrapping_key, struct err *err)
 {
-    struct contribution c = {.ciphertext.len = 0};
     struct ec_key *ephemeral = NULL;
-    uint8_t ctx[HASH_LEN];
     if (ec_key_new(&ephemeral) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+    struct contribution c = {.ciphertext.len = 0};
+    uint8_t ctx[HASH_LEN];
     memcpy(c.request_hash, r->hash, HASH_LEN);
     memcpy(c.key, key, EC_POINT_LEN);
     ec_key_point(ephemeral, c.point);
@@ -61,9 +61,9 @@ void contribution_end(struct buf *out)
 /* A share's line that is not well-formed counts as a wrong share, so that it spoils only its own envelope. */
 bool contribution_next(struct contribution *c, uint8_t ret[RECOVERY_SEALED_LEN])
 {
-    struct bytes line = BYTES_NONE;
     if (recovery_request_take_base64(&c->shares, "share", ret, RECOVERY_SEALED_LEN))
         return true;
+    struct bytes line = BYTES_NONE;
     memset(ret, 0, RECOVERY_SEALED_LEN);
     return cursor_line(&c->shares, &line) == 0 && !bytes_is(line, "share: none");
 }
@@ -71,7 +71,6 @@ bool contribution_next(struct contribution *c, uint8_t ret[RECOVERY_SEALED_LEN])
 int contribution_parse(struct bytes text, const struct recovery_request *r, struct contribution *ret, struct err *err)
 {
     struct cursor in = {text};
-    struct bytes line;
     char type[WORD_MAX];
     if (!change_lines_text(&in, "enfilade", type, sizeof(type)) || strcmp(type, TYPE "/v1") != 0)
         return err_set(err, ERR_FORMAT, "it is not a contribution");
@@ -83,6 +82,7 @@ int contribution_parse(struct bytes text, const struct recovery_request *r, stru
         is_whole && recovery_request_take_base64(&in, "key", ret->key, EC_POINT_LEN) &&
         recovery_request_take_base64(&in, "point", ret->point, EC_POINT_LEN) &&
         (r->mlkem_len == 0 || recovery_request_take_base64(&in, "mlkem", ret->ciphertext.at, MLKEM_CIPHERTEXT_LEN));
+    struct bytes line;
     ret->shares = in;
     for (size_t i = 0; is_whole && i < r->count; i++)
         is_whole = cursor_line(&in, &line) == 0;

@@ -61,14 +61,14 @@ static int check_payload(const struct document *d, const char *directory, struct
 /* A copy from an earlier run is verified again, and replaced if it is incomplete or damaged. */
 static int save_payload(const struct exporting *x, const struct document *d, struct err *err)
 {
-    const struct shelf *shelf = x->remote->shelf;
-    struct payload_holders holders;
     char name[PAYLOAD_NAME_MAX];
     payload_file_name(d->envelope.id, d->version, name);
     const struct path path = path_in(x->directory, name);
     int rc = check_payload(d, x->directory, err);
     if (rc != 0 && !payload_is_on_nodes(&d->envelope))
         return err_set(err, rc, "the nodes do not store its payload: copy %s into %s yourself", name, x->directory);
+    const struct shelf *shelf = x->remote->shelf;
+    struct payload_holders holders;
     payload_holders_find(shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE), shelf_last_status(shelf),
                          d->envelope.payload_hash, &holders);
     for (size_t i = 0; rc != 0 && rc != ERR_IO && i < holders.count; i++) {
@@ -88,13 +88,15 @@ static int save_payload(const struct exporting *x, const struct document *d, str
 static int save_note(const struct exporting *x, const struct document *d, struct err *err)
 {
     char name[PAYLOAD_NAME_MAX + 32], hash[2 * HASH_PREFIX_LEN + 1];
-    struct buf old = {0};
     hex_encode(BYTES(d->hash, HASH_PREFIX_LEN), hash);
     (void)snprintf(name, sizeof(name), "%.32s-%" PRIu64 "-%s.note", d->name, d->version, hash);
     const struct path path = path_in(x->directory, name);
+    struct buf old = {0};
     const bool is_there = file_read(path.text, NOTE_MAX, &old, NULL) == 0 && bytes_equal(buf_view(&old), d->note);
     buf_done(&old);
-    return is_there ? 0 : file_write(path.text, d->note, 0644, err);
+    if (is_there)
+        return 0;
+    return file_write(path.text, d->note, 0644, err);
 }
 
 static void report(struct exporting *x, const struct document *d, const struct err *fault)
@@ -125,7 +127,8 @@ static int save(struct exporting *x, const struct document *d, struct err *err)
 {
     const struct envelope *e = &d->envelope;
     struct err fault = {0};
-    fault.code = e->payload.len == 0 ? save_payload(x, d, &fault) : 0;
+    if (e->payload.len == 0)
+        fault.code = save_payload(x, d, &fault);
     TRY(save_note(x, d, err));
     x->count++;
     x->recoverable_count += e->recovery.count > 0 && fault.code == 0;

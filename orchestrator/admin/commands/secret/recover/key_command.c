@@ -63,7 +63,6 @@ static void write_json(const char *name, const struct recovery_private *own, str
 
 static int describe(const char *name, const struct recovery_private *own, bool json, struct err *err)
 {
-    struct buf out;
     uint8_t public[MLKEM_PUBLIC_LEN];
     struct bytes mlkem = BYTES_NONE;
     if (own->mlkem_seed != NULL && mlkem_require(NULL) != 0) {
@@ -74,8 +73,12 @@ static int describe(const char *name, const struct recovery_private *own, bool j
         mlkem = BYTES_OF(public);
     }
     TRY(test_key(own, mlkem, err));
+    struct buf out;
     buf_init(&out, OUTPUT_MAX);
-    (json ? write_json : write_line)(name, own, mlkem, &out);
+    if (json)
+        write_json(name, own, mlkem, &out);
+    else
+        write_line(name, own, mlkem, &out);
     if (!json)
         (void)fputs("enfilade: the key works. This line belongs under `recovery:` and `keys:` in the policy\n", stderr);
     return cli_print(&out);
@@ -89,12 +92,15 @@ struct arguments {
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct arguments *a = arguments;
-    struct opened_recovery_key key = {.close = NULL};
     if (a->source.key == NULL || (a->is_plain && !a->is_new))
         return err_set(err, ERR_USAGE, "recover key: --key is required, and --no-passphrase needs --new");
     TRY(cli_value(text_name(operands.at[0], "NAME", err), err));
-    int result = a->is_new ? recovery_key_create(&a->source, mlkem_require(NULL) == 0, !a->is_plain, &key, err)
-                           : recovery_key_open(&a->source, &key, err);
+    struct opened_recovery_key key = {.close = NULL};
+    int result;
+    if (a->is_new)
+        result = recovery_key_create(&a->source, mlkem_require(NULL) == 0, !a->is_plain, &key, err);
+    else
+        result = recovery_key_open(&a->source, &key, err);
     if (result == 0)
         result = describe(operands.at[0], &key.private, a->json, err);
     recovery_key_close(&key);

@@ -1,4 +1,5 @@
 /* open_command: `enfilade recover open` combines the contributions, envelope by envelope, and writes the values. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/normalize.h"
@@ -41,25 +42,28 @@ struct opening {
 
 /* ---- the contributions */
 
+/* A file that is not a valid contribution is no error. It leaves a->key NULL, and sets a->fault. */
 static int read_answer(const struct opening *o, struct answer *a, struct err *err)
 {
-    struct buf raw = {0};
-    int rc = file_read(a->path, CONTRIBUTION_MAX, &raw, err);
-    if (rc == 0 && normalize_text(buf_view(&raw), &a->text, NULL, &a->fault) == 0 &&
-        contribution_parse(buf_view(&a->text), &o->request, &a->contribution, &a->fault) == 0 &&
-        contribution_key(&a->contribution, &o->key.private, &a->key, &a->fault) == ERR_VERSION)
-        rc = err_set(err, ERR_VERSION, "%s", a->fault.text); /* this machine's fault, not the holder's */
-    buf_done(&raw);
-    return rc;
+    CLEANUP(buf_done) struct buf raw = {0};
+    TRY(file_read(a->path, CONTRIBUTION_MAX, &raw, err));
+    if (normalize_text(buf_view(&raw), &a->text, NULL, &a->fault) != 0)
+        return 0;
+    if (contribution_parse(buf_view(&a->text), &o->request, &a->contribution, &a->fault) != 0)
+        return 0;
+
+    if (contribution_key(&a->contribution, &o->key.private, &a->key, &a->fault) == ERR_VERSION)
+        return err_set(err, ERR_VERSION, "%s", a->fault.text); /* this machine's fault, not the holder's */
+    return 0;
 }
 
 static int read_inputs(struct opening *o, struct err *err)
 {
-    const struct path key = path_in(o->operands.at[0], RECOVER_REQUEST_KEY);
     TRY(recovery_request_read(path_in(o->operands.at[0], RECOVER_REQUEST_FILE).text, &o->request_text, &o->request,
                               err));
     if (o->out == NULL && o->request.count > 1)
         return err_set(err, ERR_USAGE, "the request is for %zu secrets: name a directory with --out", o->request.count);
+    const struct path key = path_in(o->operands.at[0], RECOVER_REQUEST_KEY);
     TRY(recovery_key_open(&(struct recovery_key_source){key.text, NULL}, &o->key, err));
     if (memcmp(o->key.private.point, o->request.key, EC_POINT_LEN) != 0 ||
         (o->request.mlkem_len > 0 && o->key.private.mlkem_seed == NULL))
@@ -75,13 +79,16 @@ static int read_inputs(struct opening *o, struct err *err)
 /* Returns false if the answer is wrong for this envelope. */
 static bool take_share(struct answer *a, const struct document *d, struct secret *shares[RECOVERY_KEYS_MAX])
 {
+    if (a->key == NULL)
+        return false;
+
     uint8_t wrapped[RECOVERY_SEALED_LEN];
-    struct secret *share = NULL;
-    if (a->key == NULL || !contribution_next(&a->contribution, wrapped))
-        return a->key != NULL;
+    if (!contribution_next(&a->contribution, wrapped))
+        return true;
     const int index = recovery_find_share(&d->envelope, a->contribution.key);
     if (index >= 0 && a->holder[0] == '\0')
         words_copy(a->holder, sizeof(a->holder), d->envelope.recovery.shares[index].name);
+    struct secret *share = NULL;
     if (index < 0 || recovery_share_unwrap(d, (size_t)index, a->key, wrapped, &share) != 0) {
         if (a->wrong_count++ == 0)
             (void)err_set(&a->fault, ERR_COMMITMENT, "its share for %s is not the one that the owner sealed",
@@ -120,9 +127,9 @@ static int write_piece(void *arg, struct bytes piece)
 
 static int deliver(const struct opening *o, const struct document *d, const struct secret *key, int fd, struct err *err)
 {
-    struct payload_source source = {.left = 0};
     if (d->envelope.payload.len == 0 && o->payloads == NULL)
         return err_set(err, ERR_USAGE, "its value is in a separate file: name that file's directory with --payloads");
+    struct payload_source source = {.left = 0};
     int rc = payload_find(d, o->payloads, &source, err);
     if (rc == 0)
         rc = payload_deliver(d, &source, key, write_piece, &fd, err);
@@ -150,7 +157,9 @@ static int write_file(const struct opening *o, const struct document *d, const s
     (void)close(fd);
     if (rc != 0)
         (void)unlink(partial);
-    return rc == 0 ? file_sync_folder(path, err) : rc;
+    TRY(rc);
+
+    return file_sync_folder(path, err);
 }
 
 static void report_secret(struct opening *o, const struct document *d, const char *path, const char *outcome,
@@ -179,15 +188,17 @@ static int recover_one(void *arg, const struct requested_envelope *e, struct err
     struct opening *o = arg;
     const struct document *d = e->document;
     char path[PATH_MAX] = "";
-    struct secret *key = NULL;
-    struct err why = {0};
     if (o->out != NULL && snprintf(path, sizeof(path), "%s/%s@%" PRIu64, o->out, recovery_request_name_of(d),
                                    d->version) >= (int)sizeof(path))
         return err_set(err, ERR_USAGE, "--out: the path is too long");
+    struct secret *key = NULL;
+    struct err why = {0};
     const bool exists = o->out != NULL && access(path, F_OK) == 0;
     int rc = combine(o, d, &key, &why);
-    if (rc == 0 && !exists)
-        rc = o->out != NULL ? write_file(o, d, key, path, &why) : deliver(o, d, key, STDOUT_FILENO, &why);
+    if (rc == 0 && !exists && o->out != NULL)
+        rc = write_file(o, d, key, path, &why);
+    else if (rc == 0 && !exists)
+        rc = deliver(o, d, key, STDOUT_FILENO, &why);
     secret_free(key);
     why.code = rc;
     report_secret(o, d, path, exists ? "kept" : "recovered", &why);

@@ -65,9 +65,9 @@ static int read_head(struct cursor *in, struct recovery_request *r, struct err *
 int recovery_request_parse(struct bytes text, struct recovery_request *ret, struct err *err)
 {
     struct cursor in = {text};
-    struct bytes note;
     *ret = (struct recovery_request){.count = 0};
     TRY(read_head(&in, ret, err));
+    struct bytes note;
     ret->envelopes = in.left;
     while (change_lines_block(&in, "envelope", &note))
         ret->count++;
@@ -98,13 +98,13 @@ static int match_key_id(void *arg, struct bytes text, struct bytes name, struct 
 {
     struct note_key *owner = arg, named;
     char label[NOTE_NAME_MAX + 1] = "";
-    uint8_t id[4];
     (void)text;
     (void)err;
     if (name.len < sizeof(label))
         memcpy(label, name.p, name.len);
     if (note_key_make(label, owner->public, &named) != 0)
         return 0;
+    uint8_t id[4];
     note_key_id(&named, id);
     if (memcmp(id, blob.p, sizeof(id)) == 0)
         *owner = named;
@@ -149,7 +149,10 @@ int recovery_request_each(const struct recovery_request *r, recovery_request_vis
     for (size_t number = 1; change_lines_block(&in, "envelope", &note); number++) {
         struct requested_envelope e = {.document = NULL};
         int rc = open_envelope(r, note, &e, err);
-        rc = rc == 0 ? visit(arg, &e, err) : err_wrap(err, rc, "envelope %zu of the request", number);
+        if (rc == 0)
+            rc = visit(arg, &e, err);
+        else
+            rc = err_wrap(err, rc, "envelope %zu of the request", number);
         document_unref(e.document);
         TRY(rc);
     }

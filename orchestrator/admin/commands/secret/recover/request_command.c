@@ -1,4 +1,5 @@
 /* request_command: `enfilade recover request` and `show`. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/recovery.h"
 #include "orchestrator/admin/base/admin.h"
@@ -106,12 +107,12 @@ static int write_request(struct requesting *q, struct recovery_request *r, struc
 
 static int make_request(struct requesting *q, struct err *err)
 {
-    struct recovery_request r;
     TRY(collect(q, err));
     TRY(file_make_folder(q->out, 0700, err));
     if (!path_is_empty_directory(q->out))
         return err_set(err, ERR_USAGE, "%s is not empty: name a new directory, because each request has its own key",
                        q->out);
+    struct recovery_request r;
     int rc = write_request(q, &r, err);
     if (rc != 0)
         (void)unlink(path_in(q->out, RECOVER_REQUEST_KEY).text);
@@ -187,12 +188,9 @@ static int run_show(void *arguments, struct operands operands, struct err *err)
 {
     const struct showing *s = arguments;
     struct recovery_request r;
-    struct buf text = {0};
-    int rc = recovery_request_read(operands.at[0], &text, &r, err);
-    if (rc == 0)
-        rc = request_summary_print(&r, s->json ? SUMMARY_JSON : SUMMARY_TEXT, stdout, err);
-    buf_done(&text);
-    return rc;
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(recovery_request_read(operands.at[0], &text, &r, err));
+    return request_summary_print(&r, s->json ? SUMMARY_JSON : SUMMARY_TEXT, stdout, err);
 }
 
 static const struct command_option show_options[] = {OPTION_JSON(struct showing, json)};

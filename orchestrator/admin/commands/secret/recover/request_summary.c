@@ -1,5 +1,6 @@
 /* request_summary: lists the secrets by name, under a heading for each owner and policy. */
 #include "orchestrator/admin/commands/secret/recover/request_summary.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
@@ -27,21 +28,20 @@ static int add_row(void *arg, const struct requested_envelope *e, struct err *er
     struct summary *s = arg;
     const struct document *d = e->document;
     struct row *row = arena_alloc(&s->memory, 1, sizeof(*row));
-    struct buf owner;
+    CLEANUP(buf_done) struct buf owner;
     buf_init(&owner, OWNER_TEXT_MAX);
     note_key_text(&e->owner, &owner);
-    const bool has_memory = row != NULL && buf_cstr(&owner) != NULL;
-    if (has_memory) {
-        *row = (struct row){.version = d->version, .need = d->envelope.recovery.need};
-        words_copy(row->name, sizeof(row->name), recovery_request_name_of(d));
-        words_copy(row->owner, sizeof(row->owner), buf_cstr(&owner));
-        words_copy(row->network, sizeof(row->network), d->network);
-        words_copy(row->policy, sizeof(row->policy), d->envelope.policy_name);
-        words_copy(row->operation, sizeof(row->operation), d->envelope.operation);
-        s->order[s->count++] = row;
-    }
-    buf_done(&owner);
-    return has_memory ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (row == NULL || buf_cstr(&owner) == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    *row = (struct row){.version = d->version, .need = d->envelope.recovery.need};
+    words_copy(row->name, sizeof(row->name), recovery_request_name_of(d));
+    words_copy(row->owner, sizeof(row->owner), buf_cstr(&owner));
+    words_copy(row->network, sizeof(row->network), d->network);
+    words_copy(row->policy, sizeof(row->policy), d->envelope.policy_name);
+    words_copy(row->operation, sizeof(row->operation), d->envelope.operation);
+    s->order[s->count++] = row;
+    return 0;
 }
 
 static int compare_names(const void *left, const void *right)
@@ -117,25 +117,36 @@ static void write_json(const struct recovery_request *r, const struct summary *s
     buf_str(out, "\n");
 }
 
+static int print(const struct recovery_request *r, struct summary *s, enum request_summary_form form, FILE *to,
+                 struct err *err)
+{
+    s->order = (struct row **)arena_alloc(&s->memory, r->count, sizeof(struct row *));
+    if (s->order == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    TRY(recovery_request_each(r, add_row, s, err));
+    TRY(sort(s, err));
+    if (to == NULL)
+        return 0;
+
+    char created[CLOCK_TEXT_LEN + 1];
+    clock_text(r->created_ms, created);
+    CLEANUP(buf_done) struct buf out;
+    buf_init(&out, RECOVERY_REQUEST_MAX);
+    if (form == SUMMARY_JSON)
+        write_json(r, s, created, &out);
+    else
+        write_text(r, s, created, &out);
+
+    if (!buf_ok(&out) || fwrite(out.p, 1, out.len, to) != out.len || fflush(to) != 0)
+        return err_set(err, ERR_IO, "the description could not be written");
+    return 0;
+}
+
 int request_summary_print(const struct recovery_request *r, enum request_summary_form form, FILE *to, struct err *err)
 {
     struct summary s = {.count = 0};
-    char created[CLOCK_TEXT_LEN + 1];
-    struct buf out;
-    s.order = (struct row **)arena_alloc(&s.memory, r->count, sizeof(struct row *));
-    if (s.order == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    buf_init(&out, RECOVERY_REQUEST_MAX);
-    clock_text(r->created_ms, created);
-    int rc = recovery_request_each(r, add_row, &s, err);
-    if (rc == 0)
-        rc = sort(&s, err);
-    if (rc == 0 && to != NULL) {
-        (form == SUMMARY_JSON ? write_json : write_text)(r, &s, created, &out);
-        if (!buf_ok(&out) || fwrite(out.p, 1, out.len, to) != out.len || fflush(to) != 0)
-            rc = err_set(err, ERR_IO, "the description could not be written");
-    }
-    buf_done(&out);
+    int rc = print(r, &s, form, to, err);
     arena_done(&s.memory);
     return rc;
 }

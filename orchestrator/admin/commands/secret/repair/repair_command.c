@@ -15,8 +15,8 @@
 
 #define PASSES_MAX 32u
 #define OUTDATED_PASSES_MAX 3u
-#define CONSENT_PASSES_MAX                                                                                             \
-    3u                    /* in a row that repair nothing. A member that lacked an envelope asks for consent later */
+/* So many passes in a row may repair nothing, because a member that lacked an envelope asks for consent later. */
+#define CONSENT_PASSES_MAX 3u
 #define SETTLE_US 700000u /* for documents to reach all nodes */
 
 struct invocation {
@@ -78,10 +78,10 @@ static void add_planned(struct repair_wishes *wishes, const struct change *chang
 
 static int find_replacements(struct invocation *c, struct err *err)
 {
-    struct change_pending pending = {.count = 0};
     c->wishes.replacement_count = 0;
     for (size_t i = 0; i < c->replacements.count; i++)
         TRY(add_named(c, c->replacements.at[i], err));
+    struct change_pending pending = {.count = 0};
     int rc = change_pending_read(c->remote, c->remote->shelf, &pending, err);
     for (size_t i = 0; rc == 0 && i < pending.count; i++)
         if (pending.at[i].progress.state == CHANGE_APPLYING)
@@ -107,13 +107,12 @@ static int connect_to_test_network(const char *network, struct path *ret_config,
  * shows in the passes. */
 static void send_documents(struct remote *r)
 {
-    struct document *sent[2 + SHELF_POLICIES_MAX];
-    struct bytes notes[2 + SHELF_POLICIES_MAX];
     struct document *status = shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    struct err ignored = {.code = 0};
-    size_t count = 0;
     if (status == NULL)
         return;
+    struct document *sent[2 + SHELF_POLICIES_MAX];
+    struct bytes notes[2 + SHELF_POLICIES_MAX];
+    size_t count = 0;
     sent[count++] = shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     sent[count++] = status;
     for (size_t i = 0; i < status->status.document_count && count < 2 + SHELF_POLICIES_MAX; i++) {
@@ -121,6 +120,7 @@ static void send_documents(struct remote *r)
         sent[count] = e->type == DOCUMENT_POLICY ? shelf_policy_in_force(r->shelf, bytes_str(e->name)) : NULL;
         count += sent[count] != NULL;
     }
+    struct err ignored = {.code = 0};
     for (size_t i = 0; i < count; i++)
         notes[i] = document_ref(sent[i])->note;
     (void)!remote_publish(r, &(struct remote_batch){.notes = notes, .count = count, .wait = REMOTE_WAIT_ALL}, NULL,
@@ -202,17 +202,18 @@ static int run_passes(struct invocation *c, struct err *err)
 {
     for (unsigned pass = 0, outdated_count = 0, fruitless_count = 0; pass < PASSES_MAX; pass++) {
         const size_t repaired_before = c->report.counts[REPAIR_DONE];
-        bool has_given = false;
         repair_report_clear(&c->report);
         TRY(remote_sync(c->remote, err));
         TRY(find_replacements(c, err));
         TRY(repair_pass_run(c->remote, &c->wishes, &c->report, err));
         if (c->wishes.is_dry_run)
             break;
-        if (c->report.may_be_outdated && ++outdated_count <= OUTDATED_PASSES_MAX) {
+        outdated_count += c->report.may_be_outdated;
+        if (c->report.may_be_outdated && outdated_count <= OUTDATED_PASSES_MAX) {
             (void)usleep(SETTLE_US);
             continue;
         }
+        bool has_given = false;
         fruitless_count = c->report.counts[REPAIR_DONE] > repaired_before ? 0 : fruitless_count + 1;
         if (c->network != NULL && fruitless_count <= CONSENT_PASSES_MAX)
             TRY(act_for_others(c, &has_given, err));
@@ -228,7 +229,9 @@ static int repair(struct invocation *c, struct err *err)
     TRY(run_passes(c, err));
     if (c->network != NULL && !c->wishes.is_dry_run)
         TRY(repair_files_update(c->remote, path_in(c->network, "config").text, err));
-    return c->update != NULL ? repair_files_update(c->remote, c->update, err) : 0;
+    if (c->update != NULL)
+        TRY(repair_files_update(c->remote, c->update, err));
+    return 0;
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

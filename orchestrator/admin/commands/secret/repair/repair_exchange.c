@@ -5,6 +5,7 @@
  *
  * A reseal begins with ACCEPT. A slot that fails stays in the batch as skipped, because the entries cover it. */
 #include "orchestrator/admin/commands/secret/repair/repair_exchange.h"
+#include "common/base/minmax.h"
 #include "common/documents/repair.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include <stdlib.h>
@@ -140,11 +141,12 @@ static void forward(const struct exchange *x, const struct message *answer, size
 static void take_result(const char *node, const struct msg_repair_result *result, struct err *err)
 {
     const int code = remote_code(result->code);
-    struct buf text;
-    if (code == 0 || (err->code != 0 && (err->code != ERR_BUSY || code == ERR_BUSY)))
+    const bool may_replace = err->code == 0 || (err->code == ERR_BUSY && code != ERR_BUSY);
+    if (code == 0 || !may_replace)
         return;
+    struct buf text;
     buf_init(&text, 4 * NODE_TEXT_MAX + 1);
-    buf_printable(&text, BYTES(result->text.p, result->text.len < NODE_TEXT_MAX ? result->text.len : NODE_TEXT_MAX));
+    buf_printable(&text, BYTES(result->text.p, min_size(result->text.len, NODE_TEXT_MAX)));
     const char *words = text.len > 0 ? buf_cstr(&text) : NULL;
     (void)err_set(err, code, "%s: %s", node, words != NULL ? words : err_advice_text(code));
     buf_done(&text);
@@ -168,16 +170,16 @@ static void take_answer(struct exchange *x, struct party *p)
 /* Sends the prepared questions. Returns true if any slot is still open, and every party has then answered. */
 static bool send_prepared(struct exchange *x)
 {
-    struct err err = {.code = 0};
-    bool has_open = false;
     (void)remote_ask_within(x->link->remote, x->questions, MESSAGE_REPAIR_ANSWER, ANSWER_MS);
     for (size_t i = 0; i <= x->route->member_count; i++)
         if (x->questions[x->members[i].node] == &x->members[i].question) {
             x->questions[x->members[i].node] = NULL;
             take_answer(x, &x->members[i]);
         }
+    struct err err = {.code = 0};
     if (check_reachable(x, &err) != 0)
         fail_all(x, &err);
+    bool has_open = false;
     for (size_t i = 0; i < x->count; i++)
         has_open = has_open || is_open(x, i);
     return has_open;
@@ -234,10 +236,16 @@ static bool rebuild(struct exchange *x)
 
 static bool transfer(struct exchange *x)
 {
-    if (x->route->method != REPAIR_BY_RESEAL)
-        return agree(x) && (x->route->method == REPAIR_BY_MOVE ? move(x) : rebuild(x));
-    prepare(x, x->successor, REPAIR_ACTION_ACCEPT);
-    return send_prepared(x);
+    if (x->route->method == REPAIR_BY_RESEAL) {
+        prepare(x, x->successor, REPAIR_ACTION_ACCEPT);
+        return send_prepared(x);
+    }
+
+    if (!agree(x))
+        return false;
+    if (x->route->method == REPAIR_BY_MOVE)
+        return move(x);
+    return rebuild(x);
 }
 
 /* ---- the records */
@@ -293,7 +301,6 @@ static void attach_record(const struct exchange *x, size_t i, unsigned accepted_
     struct repair_record record = x->records[i];
     uint8_t paths[2][REPAIR_PATH_MAX * HASH_LEN];
     const struct bytes agreed = repair_batch_path(&x->agreed, (unsigned)i, paths[0]);
-    struct buf note = {.p = NULL};
     for (size_t k = 0; k < x->proof_count; k++)
         proofs[k] = proof_of(t, x->route->members[k]->node, &x->proofs[k], (unsigned)i, agreed);
     proofs[x->proof_count] =
@@ -301,6 +308,7 @@ static void attach_record(const struct exchange *x, size_t i, unsigned accepted_
                  accepted_index, repair_batch_path(&x->accepted, accepted_index, paths[1]));
     record.proofs = proofs;
     record.proof_count = x->proof_count + 1;
+    struct buf note = {.p = NULL};
     if (repair_record_attach(t->envelope, &record, 1, &note, &t->err) == 0)
         (void)open_note(t, &record, buf_view(&note));
     buf_done(&note);
@@ -310,7 +318,6 @@ static void publish(struct exchange *x)
 {
     struct bytes notes[REPAIR_SLOTS_MAX];
     struct remote_batch batch = {.notes = notes};
-    struct err err = {.code = 0};
     unsigned accepted_index = 0;
     make_records(x);
     for (size_t i = 0; i < x->count; i++) {
@@ -319,6 +326,7 @@ static void publish(struct exchange *x)
         if (x->tasks[i]->repaired != NULL)
             notes[batch.count++] = x->tasks[i]->repaired->note;
     }
+    struct err err = {.code = 0};
     if (batch.count == 0 || remote_publish(x->link->remote, &batch, NULL, &err) == 0)
         return;
     (void)err_wrap(&err, err.code, "the record could not be published");

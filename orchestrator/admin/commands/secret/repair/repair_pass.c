@@ -2,7 +2,9 @@
  *
  * An envelope has one slot in a round, so that the choice of its next successor sees the previous record. */
 #include "orchestrator/admin/commands/secret/repair/repair_pass.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "proto/level.h"
@@ -159,7 +161,7 @@ static int run_portion(struct pass *p, const struct remote_envelope *wanted, siz
 static int run_all(struct pass *p, const struct remote_envelope *wanted, size_t count, struct err *err)
 {
     for (size_t first = 0; first < count; first += PORTION_MAX) {
-        const size_t portion = count - first < PORTION_MAX ? count - first : PORTION_MAX;
+        const size_t portion = min_size(count - first, PORTION_MAX);
         TRY(run_portion(p, &wanted[first], portion, err));
         p->seen_count += p->versions == VERSIONS_NEWEST ? portion : 0;
         show_progress(p);
@@ -185,9 +187,9 @@ static bool has_old_node(const struct remote *r)
 /* Nodes of release 0.3 list older generations only when they are asked for one secret. */
 static int list_older(const struct pass *p, const struct remote_envelope *oldest, struct buf *out, struct err *err)
 {
-    struct remote_envelopes all;
     if (oldest->generation < 2 || revoked_is_withdrawn(p->status, oldest->owner, oldest->id, oldest->generation - 1))
         return 0;
+    struct remote_envelopes all;
     int rc = remote_envelopes_list(p->remote, oldest->owner, oldest->id, &all, err);
     for (size_t i = 0; i < all.count; i++)
         if (all.at[i].generation < oldest->generation)
@@ -208,21 +210,20 @@ static enum versions versions_of(const struct remote_envelopes *all, size_t i)
 static int run_list(struct pass *p, const struct remote_envelopes *all, struct err *err)
 {
     const bool asks_for_older = p->versions == VERSIONS_OLDER && has_old_node(p->remote);
-    struct buf list;
-    int rc = 0;
+    CLEANUP(buf_done) struct buf list;
     buf_init(&list, (size_t)REMOTE_ENVELOPES_PER_NODE_MAX * sizeof(struct remote_envelope));
-    for (size_t i = 0; rc == 0 && i < all->count; i++) {
+    for (size_t i = 0; i < all->count; i++) {
         if (versions_of(all, i) == p->versions)
             buf_put(&list, BYTES(&all->at[i], sizeof(all->at[i])));
-        if (asks_for_older && (i + 1 == all->count || !is_same_secret(&all->at[i], &all->at[i + 1])))
-            rc = list_older(p, &all->at[i], &list, err);
+
+        const bool is_oldest = i + 1 == all->count || !is_same_secret(&all->at[i], &all->at[i + 1]);
+        if (asks_for_older && is_oldest)
+            TRY(list_older(p, &all->at[i], &list, err));
     }
-    if (rc == 0 && !buf_ok(&list))
-        rc = err_set(err, ERR_NOMEM, "the list of versions is too long");
-    if (rc == 0)
-        rc = run_all(p, (const void *)list.p, list.len / sizeof(struct remote_envelope), err);
-    buf_done(&list);
-    return rc;
+
+    if (!buf_ok(&list))
+        return err_set(err, ERR_NOMEM, "the list of versions is too long");
+    return run_all(p, (const void *)list.p, list.len / sizeof(struct remote_envelope), err);
 }
 
 static int run_lists(struct pass *p, const struct remote_envelopes *all, struct err *err)
@@ -240,7 +241,6 @@ static int run_lists(struct pass *p, const struct remote_envelopes *all, struct 
 
 int repair_pass_run(struct remote *r, const struct repair_wishes *wishes, struct repair_report *report, struct err *err)
 {
-    struct remote_envelopes all = {.count = 0};
     struct pass p = {.routing = {.link.remote = r, .wishes = wishes, .report = report},
                      .remote = r,
                      .roster = shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE),
@@ -248,11 +248,14 @@ int repair_pass_run(struct remote *r, const struct repair_wishes *wishes, struct
                      .progress_ms = clock_system_monotonic_ms() + PROGRESS_MS};
     if (p.status == NULL)
         return err_set(err, ERR_DOCUMENTS, "the network has no status document");
+    struct remote_envelopes all = {.count = 0};
     p.tasks = calloc(PORTION_MAX, sizeof(*p.tasks));
     p.routing.link.silence = calloc(r->count, sizeof(struct err));
-    int rc = p.tasks != NULL && p.routing.link.silence != NULL
-                 ? remote_envelopes_list_all(r, NULL, NULL, &all, NULL, err)
-                 : err_set(err, ERR_NOMEM, "out of memory");
+    int rc;
+    if (p.tasks == NULL || p.routing.link.silence == NULL)
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    else
+        rc = remote_envelopes_list_all(r, NULL, NULL, &all, NULL, err);
     if (rc == 0)
         rc = run_lists(&p, &all, err);
     for (size_t i = 0; i < p.task_count; i++) {

@@ -87,7 +87,6 @@ static int mark_envelope(void *arg, struct document *d, struct err *err)
 /* Looks at all envelopes, unless that was done for this node. Returns its bit in p->conflicts. */
 static int find_conflicts(struct repair_plans *p, const char *replaced, uint32_t *ret_bit, struct err *err)
 {
-    struct remote_envelopes all = {.count = 0};
     for (size_t k = 0; k < REPAIR_PLANS_SEARCHES; k++) {
         *ret_bit = UINT32_C(1) << k;
         if (strcmp(p->searched[k], replaced) == 0)
@@ -99,6 +98,7 @@ static int find_conflicts(struct repair_plans *p, const char *replaced, uint32_t
         p->conflicts[i] &= ~search.bit;
     (void)remote_rosters_past(&p->rosters, p->remote);
     remote_rosters_fetch(&p->rosters);
+    struct remote_envelopes all = {.count = 0};
     int rc = remote_envelopes_list_all(p->remote, NULL, NULL, &all, NULL, err);
     if (rc == 0)
         rc = remote_batches_fetch(p->remote, all.at, all.count, mark_envelope, &search, err);
@@ -112,9 +112,9 @@ int repair_plans_check_free(struct repair_plans *p, const char *replaced, const 
 {
     const size_t own = find(p, replaced, successor);
     for (size_t i = 0; i < own; i++) {
-        uint32_t bit = 0;
         if (strcmp(p->at[i].successor, successor) != 0)
             continue;
+        uint32_t bit = 0;
         if (!p->is_open[i])
             TRY(find_conflicts(p, replaced, &bit, err));
         if (p->is_open[i] || (p->conflicts[i] & bit) != 0)

@@ -44,8 +44,9 @@ int repair_report_add(struct repair_report *r, const struct repair_task *t, enum
     const struct envelope_stage *stage = &e->stages[t->stage];
     const struct note_key *owner = impact_owner(t->world.policy, e->owner);
     r->counts[outcome]++;
-    if (outcome == REPAIR_FAILED &&
-        (why->code == ERR_STALE || why->code == ERR_DOCUMENTS || why->code == ERR_PROOF || why->code == ERR_CONFIG))
+    const bool suggests_old_documents =
+        why->code == ERR_STALE || why->code == ERR_DOCUMENTS || why->code == ERR_PROOF || why->code == ERR_CONFIG;
+    if (outcome == REPAIR_FAILED && suggests_old_documents)
         r->may_be_outdated = true;
     if (outcomes[outcome].heading == NULL || r->listed_count == REPAIR_LISTED_MAX)
         return 0;
@@ -58,7 +59,10 @@ int repair_report_add(struct repair_report *r, const struct repair_task *t, enum
     l->code = why->code;
     l->generation = e->generation;
     memcpy(l->owner, e->owner, sizeof(l->owner));
-    *(r->last != NULL ? &r->last->next : &r->first) = l;
+    if (r->last != NULL)
+        r->last->next = l;
+    else
+        r->first = l;
     r->last = l;
     r->listed_count++;
     return 0;
@@ -148,9 +152,9 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
 
 static void write_leftovers(const struct repair_report *r, enum repair_outcome outcome, struct buf *out)
 {
-    size_t shown = 0;
     if (r->counts[outcome] == 0)
         return;
+    size_t shown = 0;
     buf_printf(out, "\n%s\n", outcomes[outcome].heading);
     for (const struct repair_leftover *l = r->first; l != NULL; l = l->next) {
         if (l->outcome != outcome || (outcome != REPAIR_IMPOSSIBLE && shown == SHOWN_MAX))

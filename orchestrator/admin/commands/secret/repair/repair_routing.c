@@ -76,7 +76,8 @@ static int check(struct repair_routing *r, struct repair_task *t, uint32_t membe
     int rc = repair_exchange_check(&r->link, t, ret_refusing, err);
     if (r->verdicts == NULL)
         r->verdicts = calloc(VERDICTS_MAX, sizeof(*r->verdicts));
-    if (r->verdicts != NULL && r->verdict_count < VERDICTS_MAX && (rc == 0 || rc == ERR_REFUSED || rc == ERR_TIME)) {
+    const bool is_lasting = rc == 0 || rc == ERR_REFUSED || rc == ERR_TIME;
+    if (r->verdicts != NULL && r->verdict_count < VERDICTS_MAX && is_lasting) {
         struct repair_verdict *v = &r->verdicts[r->verdict_count++];
         *v = (struct repair_verdict){
             .successor = t->route.successor, .members = members, .refusing = *ret_refusing, .err = *err};
@@ -146,8 +147,11 @@ static size_t select_tasks(struct batch *b, const char *successor, uint32_t memb
             continue;
         t->route = (struct repair_route){.stage = 0};
         t->err = (struct err){.code = 0};
-        int rc = members != 0 ? repair_route_make(&t->world, &request, members, now_ms, &t->route, &t->err)
-                              : repair_route_first(&t->world, &request, now_ms, &t->route, &t->err);
+        int rc;
+        if (members != 0)
+            rc = repair_route_make(&t->world, &request, members, now_ms, &t->route, &t->err);
+        else
+            rc = repair_route_first(&t->world, &request, now_ms, &t->route, &t->err);
         if (rc != 0) {
             note_refusal(&b->progress[i], t, successor);
             continue;
@@ -163,11 +167,11 @@ static size_t select_tasks(struct batch *b, const char *successor, uint32_t memb
 static bool try_route(struct batch *b, const char *successor, uint32_t members, uint32_t *refusing, uint32_t *asked)
 {
     struct repair_task *tasks[REPAIR_SLOTS_MAX];
-    struct err verdict = {.code = 0};
-    uint32_t lacking = 0;
     size_t count = select_tasks(b, successor, members, tasks);
     if (count == 0)
         return false;
+    struct err verdict = {.code = 0};
+    uint32_t lacking = 0;
     int rc = check(b->routing, tasks[0], members, &lacking, &verdict);
     bool runs = !b->routing->wishes->is_dry_run && rc != ERR_REFUSED && rc != ERR_TIME;
     struct repair_plans *plans = b->routing->plans;
@@ -199,9 +203,10 @@ static void note_consents(struct batch *b, const char *successor, uint32_t refus
         struct progress *p = &b->progress[i];
         const struct repair_task *t = &b->tasks[i];
         const struct successor_request request = request_of(b, t, successor);
-        if (p->outcome == REPAIR_DONE || asked == 0 ||
-            (p->route.method != 0 && consenting_count <= p->consenting_count) ||
-            repair_route_first(&t->world, &request, clock_system_now_ms(), &p->route, NULL) != 0)
+        const bool is_better = p->route.method == 0 || consenting_count > p->consenting_count;
+        if (p->outcome == REPAIR_DONE || asked == 0 || !is_better)
+            continue;
+        if (repair_route_first(&t->world, &request, clock_system_now_ms(), &p->route, NULL) != 0)
             continue;
         p->refusing = refusing;
         p->consenting_count = consenting_count;
@@ -217,12 +222,16 @@ static bool try_successor(struct batch *b, const char *successor)
     bool is_allowed = false;
     unsigned tries = 0;
     do {
-        if (tries >= SETS_MAX / 2 && (members & refusing) != 0)
-            continue;
-        tries++;
-        is_allowed = try_route(b, successor, members, &refusing, &asked) || is_allowed;
-    } while (members != 0 && tries < SETS_MAX &&
-             (members = repair_route_next_members(&first->world, &request, members)) != 0);
+        const bool is_omitted = tries >= SETS_MAX / 2 && (members & refusing) != 0;
+        if (!is_omitted) {
+            tries++;
+            is_allowed |= try_route(b, successor, members, &refusing, &asked);
+        }
+
+        if (members == 0 || tries == SETS_MAX)
+            break;
+        members = repair_route_next_members(&first->world, &request, members);
+    } while (members != 0);
     note_consents(b, successor, refusing, asked);
     return is_allowed;
 }
@@ -272,11 +281,12 @@ static bool find_consent(struct repair_routing *r, const struct repair_task *t, 
     struct past_nodes *past = remote_rosters_past(&r->plans->rosters, r->link.remote);
     for (size_t i = 0; r->wishes->is_dry_run && i < r->consents.count; i++) {
         const struct remote_consent *c = &r->consents.at[i];
-        char earliest[CLOCK_TEXT_LEN + 1];
-        if (!remote_consents_covers(c, &t->world, t->stage, holder_of(t), past) ||
-            (needs_successor(r->wishes, &t->world, holder_of(t)) &&
-             roster_find(t->world.roster, bytes_str(c->pair.successor)) != NULL))
+        if (!remote_consents_covers(c, &t->world, t->stage, holder_of(t), past))
             continue;
+        if (needs_successor(r->wishes, &t->world, holder_of(t)) &&
+            roster_find(t->world.roster, bytes_str(c->pair.successor)) != NULL)
+            continue;
+        char earliest[CLOCK_TEXT_LEN + 1];
         clock_text(c->given_ms + t->world.policy->policy.repair.wait_ms, earliest);
         (void)err_set(ret, ERR_TIME,
                       "the operator of %s has consented to give it to %s from %s on; `enfilade policy object %s` "
@@ -290,7 +300,9 @@ static bool find_consent(struct repair_routing *r, const struct repair_task *t, 
 int repair_routing_report_consent(struct repair_routing *r, const struct repair_task *t, struct err *err)
 {
     struct err why = {.code = 0};
-    return find_consent(r, t, &why) ? repair_report_add(r->report, t, REPAIR_WAITING, &why, err) : 0;
+    if (!find_consent(r, t, &why))
+        return 0;
+    return repair_report_add(r->report, t, REPAIR_WAITING, &why, err);
 }
 
 /* ---- a pass */

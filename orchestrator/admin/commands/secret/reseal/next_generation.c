@@ -1,5 +1,6 @@
 /* next_generation: copies the secret from the old payload to the new one through locked buffers of 64 KiB. */
 #include "orchestrator/admin/commands/secret/reseal/next_generation.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/recovery.h"
 #include "orchestrator/admin/commands/secret/reseal/reseal_number.h"
@@ -33,12 +34,9 @@ struct making {
 static int read_present(const struct making *m, struct document **ret, struct err *err)
 {
     struct document_trust trust = {.policy = m->world.policy};
-    struct buf note = {0};
-    int rc = file_read(m->path, NOTE_MAX, &note, err);
-    if (rc == 0)
-        rc = document_open(buf_view(&note), trust, m->path, ret, err);
-    buf_done(&note);
-    return rc;
+    CLEANUP(buf_done) struct buf note = {0};
+    TRY(file_read(m->path, NOTE_MAX, &note, err));
+    return document_open(buf_view(&note), trust, m->path, ret, err);
 }
 
 /* Is the envelope exposed, and would resealing fix that? */
@@ -86,7 +84,6 @@ static bool look_up(struct making *m)
 static int plan(struct making *m, struct err *err)
 {
     struct next_generation *r = m->result;
-    struct document *present = NULL;
     if (!look_up(m))
         return err_set(err, ERR_STALE, "its documents are no longer current");
     TRY(next_members_choose(&m->world, &m->terms->overrides, &r->members, err));
@@ -100,6 +97,7 @@ static int plan(struct making *m, struct err *err)
     r->generation = m->world.envelope->version + is_due;
     if (access(m->path, F_OK) != 0 && errno == ENOENT)
         return 0;
+    struct document *present = NULL;
     TRY(read_present(m, &present, err));
     int rc = check_present(m, present, err);
     document_unref(present);
@@ -123,7 +121,9 @@ static int read_piece(void *arg, struct secret *buffer, size_t *ret_len, struct 
 {
     struct making *m = arg;
     *ret_len = 0;
-    return m->old_payload.left > 0 ? payload_read(&m->old_payload, buffer, ret_len, err) : 0;
+    if (m->old_payload.left == 0)
+        return 0;
+    return payload_read(&m->old_payload, buffer, ret_len, err);
 }
 
 static int write_chunk(void *arg, struct bytes chunk, struct err *err)
@@ -147,10 +147,10 @@ static int create_payload(struct making *m, struct err *err)
 
 static int open_remote(const struct making *m, struct err *err)
 {
-    struct invitation invitation;
-    const struct remote_source source = {.invitation = &invitation, .opened_key = m->terms->owner, .is_quiet = true};
     if (*m->terms->remote != NULL)
         return 0;
+    struct invitation invitation;
+    const struct remote_source source = {.invitation = &invitation, .opened_key = m->terms->owner, .is_quiet = true};
     TRY(invitation_from_shelf(depot_shelf(m->e->depot), &invitation, err));
     return remote_open(&source, m->terms->remote, err);
 }
@@ -174,8 +174,10 @@ static int check_members(const struct making *m, struct err *err)
                            .verifier = verifier_of(m)};
     struct err why = {0};
     int rc = seal_check(&o, &why);
+    if (rc == 0)
+        return 0;
     if (rc != ERR_DOCUMENTS || *m->terms->remote != NULL || open_remote(m, &(struct err){0}) != 0)
-        return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+        return err_set(err, rc, "%s", why.text);
     o.verifier = verifier_of(m); /* now the nodes can be asked for an attestation */
     return seal_check(&o, err);
 }
@@ -193,7 +195,9 @@ static int check_still_current(struct making *m, struct err *err)
     if (rc == 0 && now.envelope->version != m->papers.envelope->version)
         rc = err_set(err, ERR_BUSY, "a new version was stored while it was opened");
     gather_result_done(&now);
-    return rc != 0 ? rc : plan(m, err); /* the shelf may have other documents now */
+    TRY(rc);
+
+    return plan(m, err); /* the shelf may have other documents now */
 }
 
 /* `secret put` may number a new value at any time, also before this generation is published. */
@@ -201,9 +205,9 @@ static int reserve_generation(struct making *m, struct err *err)
 {
     const struct envelope *old = &m->papers.envelope->envelope;
     struct remote **remote = m->terms->remote;
-    uint64_t number = 0;
     if (old->secret_name[0] == '\0' && !m->terms->publishes)
         return 0;
+    uint64_t number = 0;
     TRY(open_remote(m, err));
     int rc = reseal_number_reserve(*remote, old, has_origins(m), &number, err);
     if (rc != 0) { /* the next attempt starts from the newest roster */
@@ -329,7 +333,9 @@ static int make(struct making *m, struct bytes note, struct err *err)
     TRY(reserve_generation(m, err));
     TRY(seal_again(m, err));
     m->result->outcome = NEXT_GENERATION_CREATED;
-    return m->terms->publishes && !needs_review ? publish(m, err) : 0;
+    if (m->terms->publishes && !needs_review)
+        return publish(m, err);
+    return 0;
 }
 
 /* Takes the name of the owner's key from the signature, because the policy may not be available yet. */
@@ -351,11 +357,11 @@ int next_generation_make(struct enf *e, const struct next_generation_options *te
 {
     struct making m = {.e = e, .terms = terms, .result = ret};
     const struct client_config usual = *e->config;
-    struct bytes text;
     ret->is_published = false;
     words_copy(m.wanted.name, sizeof(m.wanted.name), given->envelope.operation);
     memcpy(m.wanted.envelope, given->envelope.id, ENVELOPE_ID_LEN);
     memcpy(m.wanted.owner.public, terms->owner->signer.public, ED25519_PUBLIC_LEN);
+    struct bytes text;
     TRY(note_each(note, take_name, &m.wanted.owner, &text, err));
     if (snprintf(m.path, PATH_MAX, "%s/envelope-%s.note", terms->directory, given->name) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");

@@ -146,7 +146,6 @@ static int replace(const struct choosing *c, size_t stage, const struct envelope
     const char *node = old->node;
     const struct member_override *override = override_for(c, node);
     struct seal_stage *s = &c->m->stages[stage];
-    struct err why = {0};
     if (override != NULL && override->drop) {
         describe_change(c->m, node, "dropped", "");
         return 0;
@@ -163,6 +162,7 @@ static int replace(const struct choosing *c, size_t stage, const struct envelope
                        "stage %s: no node can replace %s: add one that the policy admits, name one with --replace, or "
                        "use --drop %s",
                        s->name, node, node);
+    struct err why = {0};
     if (may_join(c, stage, successor, &why) != 0)
         return err_set(err, ERR_POLICY, "--replace %s=%s: %s", node, successor, why.text);
     add(s, successor);

@@ -113,8 +113,8 @@ static int connect_as_owner(struct batch *b, struct err *err)
 
 static int fetch_own_envelopes(struct batch *b, struct err *err)
 {
-    struct remote_envelopes list;
     TRY(connect_as_owner(b, err));
+    struct remote_envelopes list;
     int rc = remote_envelopes_list(b->remote, b->owner.signer.public, NULL, &list, err);
     if (rc == 0)
         rc = remote_batches_fetch(b->remote, list.at, list.count, on_fetched, &b->envelopes, err);
@@ -172,7 +172,9 @@ static int prepare(struct batch *b, struct err *err)
     if (b->count > MANY && !b->is_newest && !b->terms.all && !b->json)
         (void)fprintf(stderr, "enfilade: a server is asked about each of the %zu envelopes; --newest is faster\n",
                       b->count);
-    return b->terms.dry_run ? 0 : lock_directory(b, err);
+    if (b->terms.dry_run)
+        return 0;
+    return lock_directory(b, err);
 }
 
 /* ---- the batch */
@@ -233,7 +235,8 @@ static void run_job(struct batch *b, const struct indexed_envelope *job)
         why = (struct err){0};
         int rc = next_generation_make(b->e, &b->terms, job->note, job->document, &s, &why);
         why.code = rc;
-        if (tries == TRIES || (rc != ERR_RATE && rc != ERR_BUSY && (rc != ERR_STALE || tries > 1)))
+        const bool is_temporary = rc == ERR_RATE || rc == ERR_BUSY || (rc == ERR_STALE && tries == 1);
+        if (tries == TRIES || !is_temporary)
             break;
         loop_pause(b->e->loop, PAUSE_MS << (tries - 1));
     }
@@ -255,7 +258,9 @@ static void run_job(struct batch *b, const struct indexed_envelope *job)
 static int on_job(void *arg, const struct indexed_envelope *job, struct err *err)
 {
     struct batch *b = arg;
-    if (b->done++ % PER_CLIENT == 0) {
+    const bool needs_new_client = b->done % PER_CLIENT == 0;
+    b->done++;
+    if (needs_new_client) {
         open_free(b->e);
         b->e = NULL;
         b->terms.is_newest = false;

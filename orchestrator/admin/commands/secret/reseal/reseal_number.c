@@ -33,16 +33,20 @@ static int check_not_withdrawn(struct remote *r, const struct envelope *old, str
 {
     struct withdrawal w = {.least_generation = 0};
     char topic[WITHDRAWAL_TOPIC_SIZE];
-    struct remote_items items;
     memcpy(w.owner, old->owner, sizeof(w.owner));
     memcpy(w.envelope, old->id, sizeof(w.envelope));
     withdrawal_request_topic(&w, topic);
+    struct remote_items items;
     int rc = remote_items_list(r, topic, true, &items, err);
-    for (size_t i = 0; rc == 0 && i < items.count; i++)
-        if (withdrawal_request_open(r->network, items.at[i].body, &w, NULL) == 0 &&
-            memcmp(w.owner, old->owner, sizeof(w.owner)) == 0 && memcmp(w.envelope, old->id, sizeof(w.envelope)) == 0 &&
-            w.least_generation > old->generation)
+    for (size_t i = 0; rc == 0 && i < items.count; i++) {
+        if (withdrawal_request_open(r->network, items.at[i].body, &w, NULL) != 0)
+            continue;
+
+        const bool is_same_secret =
+            memcmp(w.owner, old->owner, sizeof(w.owner)) == 0 && memcmp(w.envelope, old->id, sizeof(w.envelope)) == 0;
+        if (is_same_secret && w.least_generation > old->generation)
             rc = err_set(err, ERR_REVOKED, "its owner has removed it, and the signer service has yet to enter that");
+    }
     remote_items_done(&items);
     return rc;
 }

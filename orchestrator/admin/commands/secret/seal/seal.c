@@ -71,7 +71,6 @@ struct given {
 static int fill_order(const struct given *g, struct loader *shelf, struct seal_order *o, struct work *w,
                       struct err *err)
 {
-    uint64_t span_ms;
     struct seal_request request = {.operation = g->operation,
                                    .id = g->id,
                                    .generation = g->generation,
@@ -86,6 +85,7 @@ static int fill_order(const struct given *g, struct loader *shelf, struct seal_o
     o->secret_name = w->target.secret_name;
     o->generation = w->target.generation;
     memcpy(o->id, w->target.id, sizeof(o->id));
+    uint64_t span_ms;
     TRY(cli_span(g->expires != NULL ? g->expires : "365d", "expires", &span_ms, err));
     o->issued_ms = cli_now_s_ms();
     o->expires_ms = o->issued_ms + span_ms;
@@ -110,11 +110,15 @@ static int check_consent(const struct document *policy, const uint8_t *owner, st
 static int offer_policy(const char *path, struct loader *shelf, const uint8_t *owner, const struct document **ret,
                         struct err *err)
 {
+    const bool may_be_name = shelf->config != NULL && shelf->config->is_connected && access(path, F_OK) != 0;
+    if (may_be_name) {
+        *ret = shelf_policy_in_force(shelf->shelf, bytes_str(path));
+        if (*ret != NULL)
+            return check_consent(*ret, owner, err);
+    }
+
     struct buf note;
     enum shelf_outcome outcome;
-    bool may_be_name = shelf->config != NULL && shelf->config->is_connected && access(path, F_OK) != 0;
-    if (may_be_name && (*ret = shelf_policy_in_force(shelf->shelf, bytes_str(path))) != NULL)
-        return check_consent(*ret, owner, err);
     int rc = cli_read_note(path, &note, err);
     if (rc == 0)
         rc = shelf_offer(shelf->shelf, buf_view(&note), path, now_ms(), &outcome, ret, err);
@@ -151,13 +155,13 @@ static int take_pins(const struct given *g, const struct loader *shelf, struct s
 
 static int open_files(const struct given *g, const struct seal_order *o, struct work *w, struct err *err)
 {
-    struct stat st;
-    char name[PAYLOAD_NAME_MAX], *path = w->made;
     w->in = strcmp(g->in, "-") == 0 ? STDIN_FILENO : open(g->in, O_RDONLY | O_CLOEXEC);
     if (w->in < 0)
         return err_set(err, ERR_NOT_FOUND, "--in %s: %s", g->in, strerror(errno));
     if (g->payload == NULL)
         return 0;
+    struct stat st;
+    char name[PAYLOAD_NAME_MAX], *path = w->made;
     payload_file_name(o->id, o->generation, name);
     bool folder = stat(g->payload, &st) == 0 && S_ISDIR(st.st_mode);
     int n = snprintf(path, PATH_MAX, "%s%s%s", g->payload, folder ? "/" : "", folder ? name : "");
@@ -186,31 +190,40 @@ static int close_files(struct work *w, struct err *err)
     return ok ? 0 : err_set(err, ERR_IO, "the payload cannot be written: %s", strerror(errno));
 }
 
+static int make_envelope(const struct given *g, struct loader *shelf, struct seal_stage *stages, struct seal_order *o,
+                         struct work *w, struct buf *note, struct err *err)
+{
+    if (stages == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    const struct user_key *owner = NULL;
+    TRY(loader_key(shelf, &owner, err));
+    o->owner = owner->signer;
+    TRY(fill_order(g, shelf, o, w, err));
+    TRY(offer_policy(g->policy, shelf, o->owner.public, &o->policy, err));
+    TRY(stage_options_parse(&g->stages, g->weakest, &o->policy->policy, stages, &o->stage_count, err));
+
+    if (g->self)
+        TRY(take_pins(g, shelf, o, w, err));
+    if (g->use != NULL)
+        TRY(take_key(g, o, w, err));
+    else
+        TRY(open_files(g, o, w, err));
+
+    o->write = w->payload != NULL ? write_chunk : NULL;
+    TRY(seal(o, note, err));
+    if (seal_warning(o) != NULL)
+        (void)fprintf(stderr, "enfilade: warning: %s\n", seal_warning(o));
+    return 0;
+}
+
 static int seal_given(const struct given *g, struct loader *shelf, struct work *w, struct buf *note, struct err *err)
 {
     struct seal_stage *stages = calloc(STAGES_ALL_MAX, sizeof(*stages));
-    const struct user_key *owner = NULL;
     struct attestation_source source = {.files = &g->attestations, .config = shelf->config, .remote = shelf->remote};
     struct seal_order o = {
         .stages = stages, .verifier = attestation_source_verifier(&source), .read = read_piece, .arg = w};
-    int rc = stages != NULL ? loader_key(shelf, &owner, err) : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0) {
-        o.owner = owner->signer;
-        rc = fill_order(g, shelf, &o, w, err);
-    }
-    if (rc == 0)
-        rc = offer_policy(g->policy, shelf, o.owner.public, &o.policy, err);
-    if (rc == 0)
-        rc = stage_options_parse(&g->stages, g->weakest, &o.policy->policy, stages, &o.stage_count, err);
-    if (rc == 0 && g->self)
-        rc = take_pins(g, shelf, &o, w, err);
-    if (rc == 0)
-        rc = g->use != NULL ? take_key(g, &o, w, err) : open_files(g, &o, w, err);
-    o.write = w->payload != NULL ? write_chunk : NULL;
-    if (rc == 0)
-        rc = seal(&o, note, err);
-    if (rc == 0 && seal_warning(&o) != NULL)
-        (void)fprintf(stderr, "enfilade: warning: %s\n", seal_warning(&o));
+    int rc = make_envelope(g, shelf, stages, &o, w, note, err);
     struct err close_err = {0};
     int close_rc = close_files(w, &close_err);
     if (rc == 0 && close_rc != 0) {
@@ -243,10 +256,17 @@ static int seal_out(const struct given *g)
     if (rc == 0 && g->out != NULL)
         rc = file_write(g->out, buf_view(&note), 0644, &err);
     const bool publishes = rc == 0 && shelf.remote != NULL;
-    if (publishes && (rc = remote_publish_note(shelf.remote, buf_view(&note), &err)) != 0)
-        (void)err_wrap(&err, rc, "envelope %s", w.id);
+    if (publishes) {
+        rc = remote_publish_note(shelf.remote, buf_view(&note), &err);
+        if (rc != 0)
+            (void)err_wrap(&err, rc, "envelope %s", w.id);
+    }
     loader_close(&shelf);
-    int exit_code = rc != 0 ? cli_fail(&err, g->json) : g->out == NULL && !publishes ? cli_print(&note) : EXIT_DONE;
+    int exit_code = EXIT_DONE;
+    if (rc != 0)
+        exit_code = cli_fail(&err, g->json);
+    else if (g->out == NULL && !publishes)
+        exit_code = cli_print(&note);
     buf_done(&note);
     if (exit_code != EXIT_DONE && !publishes) /* some node may have the envelope */
         remove_payload(&w);
@@ -259,8 +279,8 @@ static int seal_out(const struct given *g)
 static const char *misuse(const struct given *g)
 {
     bool has_key = g->owner_key != NULL || loader_is_connected(cli_config(g->config), NULL);
-    if (g->operation == NULL || g->policy == NULL || !has_key || g->stages.count == 0 ||
-        (g->in == NULL && g->use == NULL && g->public_key == NULL))
+    const bool has_input = g->in != NULL || g->use != NULL || g->public_key != NULL;
+    if (g->operation == NULL || g->policy == NULL || !has_key || g->stages.count == 0 || !has_input)
         return "--operation, --policy, --stage, --owner-key and --in are needed";
     if (g->pcrs.count > 0 && !g->self)
         return "--pcr requires --self";
@@ -268,15 +288,18 @@ static const char *misuse(const struct given *g)
         return NULL;
     if (g->use == NULL || g->public_key == NULL || (strcmp(g->use, "sign") != 0 && strcmp(g->use, "decrypt") != 0))
         return "a key needs --use sign or --use decrypt, and --public-key";
-    return g->in != NULL || g->payload != NULL || g->self ? "--use cannot be combined with --in, --payload or --self"
-                                                          : NULL;
+    if (g->in != NULL || g->payload != NULL || g->self)
+        return "--use cannot be combined with --in, --payload or --self";
+    return NULL;
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct given *g = arguments;
     (void)operands;
-    return misuse(g) != NULL ? err_set(err, ERR_USAGE, "seal: %s (see --help)", misuse(g)) : seal_out(g);
+    if (misuse(g) != NULL)
+        return err_set(err, ERR_USAGE, "seal: %s (see --help)", misuse(g));
+    return seal_out(g);
 }
 
 static const struct command_option options[] = {
@@ -327,11 +350,9 @@ static const char description[] =
     "--owner-key is then your own key, and --policy may be the name of an active policy.\n"
     "\n"
     "--self pins the measurement at every stage that requires one. The policy must allow that measurement too. A pin "
-    "keeps "
-    "the secret confidential, but the owner can still replace it. To carry such a secret across an update, have the "
-    "old "
-    "image open it and seal it without --self, have the new image seal it with --self, and withdraw the version in "
-    "between.";
+    "keeps the secret confidential, but the owner can still replace it. To carry such a secret across an update, have "
+    "the old image open it and seal it without --self, have the new image seal it with --self, and withdraw the "
+    "version in between.";
 static const char exit_codes[] = "0 done, 1 internal, 2 usage, or it is unclear which secret is meant, 3 the policy "
                                  "does not allow the envelope, 4 unavailable, 5 integrity.";
 

@@ -1,6 +1,7 @@
 /* seal_target: derives the id and generation of a new envelope from the options, the configuration and the
  * documents. */
 #include "orchestrator/admin/commands/secret/seal/seal_target.h"
+#include "common/base/cleanup.h"
 #include "common/base/rng.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/envelope_index.h"
@@ -62,13 +63,10 @@ static int on_envelope(void *arg, const struct indexed_envelope *found, struct e
  * envelopes. This is safe, since a match can only lead to a refusal. */
 static int search_envelopes(struct search *s, const struct loader *documents, struct err *err)
 {
-    struct envelope_index envelopes = {.is_quiet = true};
-    int rc = envelope_index_add(&envelopes, documents,
-                                ENVELOPE_INDEX_SHELF | ENVELOPE_INDEX_DIRECTORY | ENVELOPE_INDEX_STRICT, err);
-    if (rc == 0)
-        rc = envelope_index_each(&envelopes, NULL, is_wanted, on_envelope, s, err);
-    envelope_index_done(&envelopes);
-    return rc;
+    CLEANUP(envelope_index_done) struct envelope_index envelopes = {.is_quiet = true};
+    TRY(envelope_index_add(&envelopes, documents,
+                           ENVELOPE_INDEX_SHELF | ENVELOPE_INDEX_DIRECTORY | ENVELOPE_INDEX_STRICT, err));
+    return envelope_index_each(&envelopes, NULL, is_wanted, on_envelope, s, err);
 }
 
 static int refuse_unnamed(const struct seal_request *r, const struct loader *documents, struct err *err)
@@ -122,12 +120,12 @@ static int from_envelope(const struct seal_request *r, const struct loader *docu
 {
     struct buf file;
     struct document *old = NULL;
-    struct search s = {.request = r, .config = documents->config, .id = t->id};
     int rc = cli_read_typed(r->replaces, &file, &old, err);
     if (rc == 0)
         rc = follow(r, old, t, err);
     document_unref(old);
     buf_done(&file);
+    struct search s = {.request = r, .config = documents->config, .id = t->id};
     if (rc == 0)
         rc = search_envelopes(&s, documents, err);
     if (rc == 0 && s.generation >= t->generation)
@@ -139,20 +137,21 @@ static int from_envelope(const struct seal_request *r, const struct loader *docu
 /* That file may be the only copy of the other secret. Scripts from before --new and --replaces reuse their file. */
 static int check_out(const struct seal_request *r, const struct seal_target *t, struct err *err)
 {
-    struct buf file = {.p = NULL};
-    struct document_claim claim;
     struct stat st;
-    char id[2 * ENVELOPE_ID_LEN + 1];
     if (r->out == NULL || (!r->is_new && r->replaces == NULL) || stat(r->out, &st) != 0 || !S_ISREG(st.st_mode))
         return 0;
+    char id[2 * ENVELOPE_ID_LEN + 1];
     hex_encode(BYTES_OF(t->id), id);
+    struct buf file = {.p = NULL};
+    struct document_claim claim;
     bool is_another = file_read(r->out, NOTE_MAX, &file, NULL) == 0 &&
                       document_peek(buf_view(&file), &claim, NULL) == 0 && claim.type == DOCUMENT_ENVELOPE &&
                       strcmp(claim.name, id) != 0;
     buf_done(&file);
-    return is_another ? err_set(err, ERR_USAGE, "--out %s holds another secret, envelope %s: name another file", r->out,
-                                claim.name)
-                      : 0;
+    if (is_another)
+        return err_set(err, ERR_USAGE, "--out %s holds another secret, envelope %s: name another file", r->out,
+                       claim.name);
+    return 0;
 }
 
 /* This text ends the line from which scripts read the id, so it must not contain a second id. */
@@ -189,13 +188,13 @@ int seal_target_find(const struct seal_request *r, const struct loader *document
     const struct client_operation *entry =
         documents->config != NULL ? config_operation(documents->config, r->operation) : NULL;
     struct seal_target t = {.generation = 1};
-    struct rng rng = rng_system();
     if ((r->id != NULL) + (r->replaces != NULL) + r->is_new > 1)
         return err_set(err, ERR_USAGE, "give only one of --id, --replaces and --new");
     if (r->generation != NULL)
         TRY(cli_value(text_u64(r->generation, "--generation", 1, UINT64_MAX, &t.generation, err), err));
     if (r->is_new && t.generation > 1)
         return err_set(err, ERR_USAGE, "--new: a new secret begins with generation 1");
+    struct rng rng = rng_system();
     if (r->id != NULL)
         TRY(cli_value(text_hex(r->id, "--id", t.id, sizeof(t.id), err), err));
     else if (r->replaces != NULL)

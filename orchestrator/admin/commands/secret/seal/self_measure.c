@@ -26,7 +26,8 @@ static int read_piece(const struct msg_piece *given, const struct evidence_forma
     struct verification q = {
         .piece = &piece, .now_ms = now_ms(), .anchors = &(struct anchors){.key_count = 0}, .err = &why};
     TRY(piece_view(given, &piece, err));
-    int verified = evidence_verify(f, &q), rc = measurement_pin_add(pin, f, &q.claims, err);
+    const int verified = evidence_verify(f, &q);
+    const int rc = measurement_pin_add(pin, f, &q.claims, err);
     claims_done(&q.claims);
     return rc != 0 && verified != 0 ? err_wrap(err, rc, "%s", why.text) : rc;
 }
@@ -42,11 +43,13 @@ static bool has_format(const struct measurement_pin *pin, const char *format)
 static int read_made(const struct attest_made *made, struct measurement_pin *pin, struct err *err)
 {
     const struct evidence_format *f = evidence_find(bytes_str(made->format));
-    struct message *m = NULL;
     if (!measurement_pin_supports(f) || has_format(pin, f->name))
         return 0;
+    struct message *m = NULL;
     TRY(message_unpack(MESSAGE_PIECES, buf_view(&made->data), &m, err));
-    int rc = m->pieces.pieces.count > 0 ? read_piece(m->pieces.pieces.at, f, pin, err) : 0;
+    int rc = 0;
+    if (m->pieces.pieces.count > 0)
+        rc = read_piece(m->pieces.pieces.at, f, pin, err);
     message_free(m);
     return rc;
 }
@@ -57,25 +60,25 @@ static int check_pcrs(const struct measuring *m, const struct measurement_pin *p
     struct registers pinned = {.bank = {0}};
     for (size_t i = 0; i < order->count; i++)
         measurement_pin_registers(pin, order->wants[i].format, &pinned);
-    return pinned.bank[BANK_SHA256] == 0 || (m->pcrs & ~pinned.bank[BANK_SHA256]) == 0
-               ? 0
-               : err_set(err, ERR_EVIDENCE, "--pcr: the attester has not quoted all of them");
+    if (pinned.bank[BANK_SHA256] != 0 && (m->pcrs & ~pinned.bank[BANK_SHA256]) != 0)
+        return err_set(err, ERR_EVIDENCE, "--pcr: the attester has not quoted all of them");
+    return 0;
 }
 
 static int measure_stage(const struct measuring *m, const struct policy_stage *stage, struct measurement_pin *pin,
                          struct err *err)
 {
     struct attest_order order = {.bound = true, .as_pieces = true};
-    struct attest_result made = {.count = 0};
     struct rng rng = rng_system();
-    name_text lacking;
     needed_evidence_add(&stage->factors, &order);
     for (size_t i = 0; i < order.count; i++)
         order.wants[i].registers.bank[BANK_SHA256] |= m->pcrs;
     TRY(rng.fill(rng.arg, order.bind, sizeof(order.bind)));
+    struct attest_result made = {.count = 0};
     int rc = attesters_make(m->attesters, &order, &made, err);
     for (size_t i = 0; rc == 0 && i < made.count; i++)
         rc = read_made(&made.at[i], pin, err);
+    name_text lacking;
     needed_evidence_missing(&stage->factors, &made, lacking);
     attest_result_done(&made);
     if (rc == 0 && pin->count == 0)
@@ -130,9 +133,9 @@ int self_measure(const struct client_config *c, const struct seal_order *o, cons
                  struct self_pins *ret, struct err *err)
 {
     const struct policy *p = &o->policy->policy;
-    struct measuring m = {.pcrs = 0};
     if (c == NULL)
         return err_set(err, ERR_USAGE, "--self needs --config: the attesters are configured in client.yaml");
+    struct measuring m = {.pcrs = 0};
     TRY(read_pcrs(pcrs, &m.pcrs, err));
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our own error message is enough */
     TRY(attesters_new(&m.attesters, err));

@@ -6,7 +6,6 @@
 static int parse_stage(const char *text, struct seal_stage *ret, struct err *err)
 {
     char copy[NAME_MAX_LEN * (SLOT_MAX + 3)];
-    uint64_t need = 0;
     *ret = (struct seal_stage){.count = 0};
     if (strlen(text) >= sizeof(copy))
         return err_set(err, ERR_USAGE, "--stage: too long");
@@ -22,6 +21,7 @@ static int parse_stage(const char *text, struct seal_stage *ret, struct err *err
         memcpy(ret->template, name, strlen(name) + 1);
         name = slash + 1;
     }
+    uint64_t need = 0;
     TRY(cli_value(text_name(name, "--stage", err), err));
     TRY(cli_value(text_u64(count, "--stage", 1, SLOT_MAX, &need, err), err));
     memcpy(ret->name, name, strlen(name) + 1);
@@ -76,8 +76,6 @@ int stage_options_parse(const struct cli_list *options, const char *weakest, con
                         struct seal_stage ret[STAGES_ALL_MAX], size_t *ret_count, struct err *err)
 {
     const struct policy_template *t = policy_template(p, weakest != NULL ? weakest : "");
-    bool used[CLI_LIST_MAX] = {false};
-    size_t count = 0;
     if (t == NULL && weakest == NULL)
         return err_set(err, ERR_USAGE,
                        "policy %s has templates: name the weakest that may open this secret, as in --weakest %s",
@@ -86,6 +84,8 @@ int stage_options_parse(const struct cli_list *options, const char *weakest, con
         return err_set(err, ERR_USAGE, "--weakest: policy %s has no template '%s'", p->name, weakest);
     if (t->name[0] == '\0')
         return read_plain(options, ret, ret_count, err);
+    bool used[CLI_LIST_MAX] = {false};
+    size_t count = 0;
     for (; t < p->templates + p->template_count; t++)
         for (size_t i = 0; i < t->stage_count; i++)
             TRY(choose_option(options, t, &t->stages[i], used, &ret[count++], err));
