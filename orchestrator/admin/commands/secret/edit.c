@@ -76,10 +76,12 @@ static int withdraw(const struct edit *e, const struct remote_secret *s, struct 
         return err_set(err, ERR_USAGE,
                        "the current version of '%s' is %" PRIu64 ". To withdraw it too, use `enfilade secret rm`",
                        e->name, s->current->version);
+
     if (e->version > o->bounds.withdrawn_below)
         o->bounds.withdrawn_below = e->version;
     if (e->version > o->bounds.removed_below && has_copy_of_older_value(s, e->version))
         o->bounds.removed_below = e->version;
+
     o->current = s->current->envelope.origin;
     o->as_of = next->version;
     return 0;
@@ -115,6 +117,7 @@ static int restore(const struct edit *e, const struct remote_secret *s, struct d
         next->record.bounds = bounds_after_undo(s);
         return 0;
     }
+
     const struct document *oldest = NULL;
     TRY(find_version(e, s, &oldest, err));
     reopen(&next->record.bounds, oldest);
@@ -129,8 +132,10 @@ static int roll_back(const struct edit *e, const struct remote_secret *s, struct
     TRY(find_version(e, s, &wanted, err));
     if (e->restores)
         reopen(&next->record.bounds, wanted);
+
     next->record.current = wanted->envelope.origin;
     next->record.as_of = next->version;
+
     const struct secret_state state = edit_state(s, next);
     const struct document *current = secret_state_current(&state, s->envelopes, s->count);
     if (current == NULL && wanted->version < state.blocked_below)
@@ -167,6 +172,7 @@ int edit_check_effect(const struct edit *e, const struct remote_secret *s, struc
         return named_absent(e->name, s, err);
     if (e->kind != EDIT_RESTORE || e->version > 0 || count_closed(s, bounds_after_undo(s)) < closed_count)
         return 0;
+
     if (s->count == 0 && s->highest > 0)
         return err_set(err, ERR_NOT_FOUND,
                        "the nodes have deleted all versions of '%s'; only a backup may have them. Unless they were "
@@ -197,13 +203,16 @@ int edit_apply(const struct edit *e, const struct remote_secret *s, struct docum
         TRY(destroy(e, s, next, err));
         break;
     }
+
     const size_t closed_before = count_closed(s, s->state.bounds), closed_after = count_closed(s, next->record.bounds);
     if (s->record != NULL && s->record->record.destroys && closed_after < closed_before)
         return err_set(err, ERR_NOT_FOUND,
                        "the removed versions of '%s' were destroyed, and the nodes are deleting them", e->name);
+
     /* A restore undoes the last record that closed something, so any other record passes that on. */
     if (s->record != NULL && closed_after <= closed_before)
         next->record.undo = s->record->record.undo;
+
     secret_state_lock(next, s->envelopes, s->count);
     return 0;
 }

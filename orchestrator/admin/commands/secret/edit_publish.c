@@ -59,20 +59,24 @@ int edit_publish_prepare(struct edit_job *j, struct err *err)
 {
     TRY(named_check_name(j->edit.name, err));
     TRY(cli_span(j->timeout != NULL ? j->timeout : "60s", "timeout", &j->timeout_ms, err));
+
     TRY(named_connect(&j->options, &j->remote, err));
     if (!closes(&j->edit))
         TRY(named_require_records(j->remote, "this command", err));
     TRY(named_own(j->remote, j->edit.name, &j->secret, err));
     TRY(read_secret(j, err));
+
     const struct remote_secret *held = &j->held;
     const struct root_owner *owner = named_root_owner(j->remote, j->edit.name);
     if (held->count == 0 && owner != NULL && memcmp(owner->key.public, j->secret.owner, ED25519_PUBLIC_LEN) != 0)
         return err_set(err, ERR_POLICY, "the name '%s' belongs to the owner %s", j->edit.name, owner->key.name);
     if (!has_records(j) && held->current == NULL)
         return named_absent(j->edit.name, held, err);
+
     /* A record that only a minority has comes from a command that failed, so its repetition must do the work again. */
     if (held->record == NULL || held->list.record_holder_count >= j->remote->majority)
         TRY(edit_check_effect(&j->edit, held, err));
+
     struct document next;
     TRY(draft(j, held->highest + 1, &next, err));
     if (has_records(j))
@@ -94,10 +98,12 @@ static int withdraw_in_status(struct edit_job *j, struct err *err)
                                   .is_quiet = j->options.json};
     memcpy(w.row.owner, n->owner, sizeof(n->owner));
     memcpy(w.row.envelope, n->id, sizeof(n->id));
+
     if (j->edit.kind == EDIT_REMOVE)
         TRY(remote_reserve_peek(j->remote, n->owner, n->id, j->held.highest, &w.row.least_generation, err));
     w.row.least_generation = max_u64(w.row.least_generation, j->held.state.blocked_below);
     j->state.blocked_below = w.row.least_generation;
+
     if (w.row.least_generation <= 1)
         return 0;
     return status_withdrawal_run(&w, err);
@@ -111,6 +117,7 @@ static int check_named_value(const struct edit_job *j, struct err *err)
     const struct document *current = secret_state_current(&j->state, j->held.envelopes, j->held.count);
     if (j->state.as_of != j->state.number || current == NULL)
         return 0;
+
     const struct remote_envelope *entry = remote_secret_entry(&j->held.list, current);
     if (entry != NULL && entry->holder_count >= j->remote->majority)
         return 0;
@@ -123,6 +130,7 @@ static int send_record(struct edit_job *j, const struct document *next, struct b
     struct err reason = {0};
     if (secret_state_check_unapproved(j->held.record, next, j->held.envelopes, j->held.count, &reason) != 0)
         return change_record_propose(j->remote, note, j->change_id, err);
+
     j->may_have_effect = true;
     return fence_publish(j->remote, note, closes(&j->edit) ? fewest_nodes(&j->held) : SIZE_MAX, err);
 }
@@ -133,10 +141,12 @@ static int attempt(struct edit_job *j, struct fence *f, struct err *err)
     uint64_t number = 0;
     remote_secret_done(&j->held);
     TRY(fence_reserve(f, j->remote, &j->secret, least, &number, &j->held, err));
+
     struct document next;
     TRY(draft(j, number, &next, err));
     j->state = edit_state(&j->held, &next);
     TRY(check_named_value(j, err));
+
     CLEANUP(buf_done) struct buf note = {0};
     TRY(owner_record_sign(&next, &j->remote->key->signer, &note, err));
     return send_record(j, &next, buf_view(&note), err);
@@ -147,10 +157,12 @@ static int write_record(struct edit_job *j, struct err *err)
     struct fence f;
     fence_init(&f, j->edit.kind == EDIT_WITHDRAW ? RESERVE_FENCE_VALUES : RESERVE_FENCE_RECORDS, j->timeout_ms);
     f.reads_all_versions = true;
+
     for (;;) {
         int rc = attempt(j, &f, err);
         if (rc != ERR_BUSY || !fence_pause(&f))
             return rc;
+
         *err = (struct err){0};
         TRY(remote_sync(j->remote, err));
         TRY(read_secret(j, err));
@@ -161,9 +173,11 @@ int edit_publish(struct edit_job *j, struct err *err)
 {
     if (!has_records(j))
         return withdraw_in_status(j, err);
+
     int rc = write_record(j, err);
     if (rc == 0 || !j->may_have_effect)
         return rc;
+
     if (closes(&j->edit))
         return err_wrap(err, ERR_UNAVAILABLE,
                         "%s is signed, but '%s' may stay readable until more nodes have received it",
@@ -178,6 +192,7 @@ int edit_publish_finish(struct edit_job *j, int rc, const struct err *err, struc
         result = cli_print(out);
     else if (rc == ERR_APPROVALS)
         result = named_fail(err, j->options.json, (int)err_exit(rc), "change", j->change_id);
+
     buf_done(out);
     remote_secret_done(&j->held);
     remote_close(j->remote);

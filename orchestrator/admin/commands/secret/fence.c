@@ -38,6 +38,7 @@ static int read_from_granters(const struct fence *f, struct remote *r, const str
         TRY(remote_secret_get(r, n->owner, n->id, ret, has_listed, err));
     else
         TRY(remote_secret_get_latest(r, n->owner, n->id, ret, has_listed, err));
+
     size_t count = 0;
     for (size_t i = 0; i < r->count; i++)
         count += has_granted[i] && has_listed[i];
@@ -59,6 +60,7 @@ int fence_reserve(struct fence *f, struct remote *r, const struct named *n, uint
     *ret_secret = (struct remote_secret){.count = 0};
     if (flags == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     int rc = remote_reserve(r, &wanted, &f->next_free, err);
     if (rc == 0) {
         *ret_number = f->next_free++;
@@ -101,6 +103,7 @@ int fence_publish(struct remote *r, struct bytes note, size_t fewest_nodes, stru
         (void)poll(NULL, 0, COPY_MS);
         rc = remote_publish(r, &batch, NULL, err);
     }
+
     if (outcome.has_majority && count_lacking(r) < fewest_nodes)
         return 0;
     if (fence_was_hit(r))
@@ -112,6 +115,7 @@ bool fence_pause(struct fence *f)
 {
     if (clock_system_monotonic_ms() >= f->until_ms)
         return false;
+
     const struct rng rng = rng_system();
     const unsigned doublings = f->pause_count < PAUSE_DOUBLINGS_MAX ? f->pause_count : PAUSE_DOUBLINGS_MAX;
     const unsigned least_ms = PAUSE_FIRST_MS << doublings;

@@ -55,11 +55,13 @@ static int add_row(void *arg, struct document *d, struct err *err)
     const char *name = l->name != NULL ? l->name : e->secret_name;
     if (name[0] == '\0' || strncmp(name, l->prefix, strlen(l->prefix)) != 0 || l->count == l->max)
         return 0;
+
     struct secret_state state;
     TRY(remote_envelopes_state(l->remote, l->list, e->owner, e->id, &state, err));
     const bool wants_current = l->name == NULL && !l->is_of_removed;
     if (wants_current && !secret_state_prefers(&state, secret_version_of(d), (struct secret_version){0}))
         return 0;
+
     const struct remote_envelope *entry = remote_secret_entry(l->list, d);
     struct row *row = &l->rows[l->count++];
     *row = (struct row){.version = d->version,
@@ -70,6 +72,7 @@ static int add_row(void *arg, struct document *d, struct err *err)
                         .access = secret_state_access(&state, secret_version_of(d)),
                         .delete_ms = entry != NULL ? entry->delete_ms : 0,
                         .is_current = wants_current || d == l->secret.current};
+
     if (secret_kind_of(e) == SECRET_KIND_ENCRYPTING)
         words_copy(row->bridge_key, sizeof(row->bridge_key), e->bridge_key);
     row->is_unverified = holders_have_unverified(e);
@@ -117,6 +120,7 @@ static void sort_and_drop_repeats(struct listing *l)
                          (before->version == row->version || (before->is_current && row->is_current));
         if (is_repeat)
             continue;
+
         l->closed_count += row->access != SECRET_READABLE;
         l->rows[kept++] = *row;
     }
@@ -174,6 +178,7 @@ static int collect_history(struct listing *l, struct err *err)
     TRY(remote_secret_get(l->remote, n.owner, n.id, &l->secret, NULL, err));
     if (l->secret.highest == 0)
         return named_absent(l->name, &l->secret, err);
+
     TRY(begin_rows(l, &l->secret.list, err));
     for (size_t i = 0; i < l->secret.count; i++)
         TRY(add_row(l, l->secret.envelopes[i], err));
@@ -196,6 +201,7 @@ static int find(struct listing *l, struct err *err)
         TRY(collect_secrets(l, l->is_of_all_owners ? NULL : l->remote->key->signer.public, err));
     else
         TRY(collect_history(l, err));
+
     sort_and_drop_repeats(l);
     return 0;
 }
@@ -223,6 +229,7 @@ static void write_row(const struct listing *l, const struct row *row, struct jso
     clock_text(row->issued_ms, issued);
     clock_text(row->expires_ms, expires);
     clock_text(row->delete_ms, until);
+
     json_open(j, NULL, '{');
     json_text(j, "name", row->name);
     json_number(j, "version", row->version);
@@ -262,6 +269,7 @@ static int write_json(const struct listing *l, struct buf *out, struct err *err)
         json_text(&j, "name", l->name);
         json_number(&j, "withdrawn_up_to", named_withdrawn_up_to(&l->secret.state));
     }
+
     json_open(&j, l->name != NULL ? "versions" : "secrets", '[');
     for (size_t i = 0; i < l->count; i++)
         write_row(l, &l->rows[i], &j);
@@ -272,6 +280,7 @@ static int write_json(const struct listing *l, struct buf *out, struct err *err)
             write_row(l, &l->rows[i], &j);
         json_close(&j, ']');
     }
+
     const int rc = write_access(l, &j, out, err);
     json_close(&j, '}');
     return rc;
@@ -340,6 +349,7 @@ static int write_table(const struct listing *l, struct buf *out, struct err *err
         width = (int)strlen(l->rows[i].name) > width ? (int)strlen(l->rows[i].name) : width;
         version_width = digits > version_width ? digits : version_width;
     }
+
     if (l->count > 0)
         buf_printf(out, "%-*s  %*s  %-7s  %9s  %-20s  %-14s  %s\n", width, "NAME", version_width, "VERSION", "STATE",
                    "BYTES", "ISSUED", "SEALING", "POLICY");
@@ -350,6 +360,7 @@ static int write_table(const struct listing *l, struct buf *out, struct err *err
         buf_printf(out, "%-*s  %*" PRIu64 "  %-7s  %9" PRIu64 "  %-20s  %-14s  %s\n", width, row->name, version_width,
                    row->version, state_of(l, row), row->size, issued, row->sealing, row->policy);
     }
+
     write_values_to_change(l, out);
     for (size_t i = 0; i < l->count; i++) {
         const struct row *row = &l->rows[i];
@@ -363,6 +374,7 @@ static int write_table(const struct listing *l, struct buf *out, struct err *err
     write_recovery(l, out);
     write_bounds(l, out);
     write_closed(l, out);
+
     if (l->name == NULL && l->count + l->closed_count == 0)
         (void)fprintf(stderr, "enfilade: no %s were found\n", l->is_of_removed ? "removed versions" : "secrets");
     return write_access(l, NULL, out, err);
@@ -384,6 +396,7 @@ static int find_and_print(struct listing *l, struct err *err)
 static int print_listing(struct listing *l, struct err *err)
 {
     int result = find_and_print(l, err);
+
     free(l->rows);
     remote_secret_done(&l->secret);
     remote_close(l->remote);

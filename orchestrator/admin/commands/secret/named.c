@@ -70,6 +70,7 @@ int named_absent(const char *name, const struct remote_secret *s, struct err *er
 {
     if (named_withdrawn_up_to(&s->state) == 0)
         return err_set(err, ERR_NOT_FOUND, "there is no secret '%s'; `enfilade secret list` shows the names", name);
+
     char advice[SECRET_NAME_MAX + 96] = "";
     if (s->record != NULL && s->record->record.destroys && s->state.blocked_below == 0)
         (void)snprintf(advice, sizeof(advice), " and destroyed");
@@ -98,6 +99,7 @@ int named_fail(const struct err *err, bool json, int exit_code, const char *key,
         (void)cli_fail(err, false);
         return exit_code;
     }
+
     struct buf out;
     struct json j;
     buf_init(&out, (size_t)8 * ERR_TEXT_MAX + WARNINGS_JSON_MAX);
@@ -109,6 +111,7 @@ int named_fail(const struct err *err, bool json, int exit_code, const char *key,
     json_text(&j, key, value);
     warnings_take(&j);
     json_close(&j, '}');
+
     const char *text = buf_cstr(&out);
     (void)fprintf(stderr, "%s\n", text != NULL ? text : "{}");
     buf_done(&out);
@@ -119,6 +122,7 @@ void named_report_missing(const struct remote *r, const char *what, struct json 
 {
     if (j != NULL)
         json_open(j, "missing_at", '[');
+
     for (size_t i = 0; i < r->count; i++) {
         const struct remote_node *node = r->nodes[i];
         if (!node->is_voter || node->err.code == 0)
@@ -128,6 +132,7 @@ void named_report_missing(const struct remote *r, const char *what, struct json 
         else
             (void)fprintf(stderr, "enfilade: warning: %s does not have %s yet: %s\n", node->name, what, node->err.text);
     }
+
     if (j != NULL)
         json_close(j, ']');
 }

@@ -55,6 +55,7 @@ static int store(struct put_command *c, struct err *err)
     if (c->random != NULL && p->condition == PUT_ALWAYS)
         TRY(require_new_name(p, err));
     TRY(put_version_check_condition(p, err));
+
     uint64_t planned_ms = clock_system_monotonic_ms();
     TRY(get_value(c, err));
     if (clock_system_monotonic_ms() - planned_ms > PLAN_FRESH_MS)
@@ -75,6 +76,7 @@ static void write_json(const struct put *p, struct buf *out)
     json_hex(&j, "envelope", BYTES_OF(p->plan.secret.id));
     json_text(&j, "policy", p->plan.policy->name);
     secret_tolerance_write_json(&p->tolerance, &j);
+
     json_open(&j, "stages", '[');
     for (const struct seal_stage *s = p->plan.stages; s < p->plan.stages + p->plan.stage_count; s++) {
         json_open(&j, NULL, '{');
@@ -88,6 +90,7 @@ static void write_json(const struct put *p, struct buf *out)
         json_close(&j, '}');
     }
     json_close(&j, ']');
+
     named_report_missing(p->remote, "the new version", &j);
     json_close(&j, '}');
 }
@@ -105,6 +108,7 @@ static void write_kept(const struct put *p, bool is_json, struct buf *out)
         buf_printf(out, "%s has version %" PRIu64 " already. Nothing was stored.\n", p->name, p->found);
         return;
     }
+
     struct json j;
     json_start(&j, out);
     json_open(&j, NULL, '{');
@@ -121,6 +125,7 @@ static int fail(const struct put *p, bool is_json, struct err *err)
         return named_fail(err, is_json, (int)err_exit(err->code), "stored", "no");
     if (p->stored == PUT_STORED_YES)
         return named_fail(err, is_json, EXIT_STORED, "stored", "yes");
+
     (void)err_wrap(err, err->code,
                    "version %" PRIu64 " reached too few nodes, but may still take effect; see `enfilade secret "
                    "history`, or put it again",
@@ -154,6 +159,7 @@ static int read_token_key(struct put_command *c, struct err *err)
     struct put *p = &c->put;
     if (c->from != NULL || p->choices.policy != NULL)
         return err_set(err, ERR_USAGE, "secret put: --token-key takes the place of --from and --policy");
+
     TRY(token_key_parse(c->key_reference, p->name, &c->token_key, err));
     p->choices.token_key = &c->token_key;
     p->choices.policy = c->token_key.policy;
@@ -178,6 +184,7 @@ static int read_arguments(struct put_command *c, struct operands operands, struc
     if (operands.count != 1)
         return err_set(err, ERR_USAGE,
                        "secret put: give exactly one name; the value is read from stdin or from a prompt");
+
     p->name = operands.at[0];
     p->is_quiet = c->options.json;
     p->is_lifetime_chosen = c->expires != NULL;
@@ -185,9 +192,11 @@ static int read_arguments(struct put_command *c, struct operands operands, struc
     TRY(read_random(c, err));
     if (c->key_reference != NULL)
         TRY(read_token_key(c, err));
+
     TRY(cli_span(c->expires != NULL ? c->expires : PUT_LIFETIME, "expires", &p->lifetime_ms, err));
     if (c->if_absent && c->if_version != NULL)
         return err_set(err, ERR_USAGE, "secret put: give either --if-absent or --if-version");
+
     if (c->if_absent)
         p->condition = PUT_IF_ABSENT;
     if (c->if_version == NULL)
@@ -201,6 +210,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct put_command *c = arguments;
     struct put *p = &c->put;
     TRY(read_arguments(c, operands, err));
+
     struct buf out;
     buf_init(&out, OUTPUT_MAX);
     int rc = store(c, err);
@@ -215,14 +225,17 @@ static int run(void *arguments, struct operands operands, struct err *err)
     }
     if (p->stored != PUT_STORED_NO && p->plan.warning != NULL)
         (void)fprintf(stderr, "enfilade: warning: %s\n", p->plan.warning);
+
     const bool is_kept = rc == ERR_STALE && c->if_absent && p->found > 0 && p->stored == PUT_STORED_NO;
     if (is_kept && p->difference.code != 0)
         (void)fprintf(stderr, "enfilade: warning: %s\n", p->difference.text);
     if (is_kept)
         write_kept(p, c->options.json, &out);
+
     int exit_code = rc == 0 || is_kept ? cli_print(&out) : fail(p, c->options.json, err);
     if (rc == 0 && exit_code != EXIT_DONE) /* only the output has failed */
         exit_code = EXIT_STORED;
+
     buf_done(&out);
     put_version_done(p);
     remote_close(p->remote);

@@ -24,11 +24,13 @@ int put_plan_check_name(const struct remote *r, const struct named *n, struct er
     const struct root_owner *owner = named_root_owner(r, n->name);
     if (owner != NULL && memcmp(owner->key.public, n->owner, sizeof(n->owner)) == 0)
         return 0;
+
     const struct root *root = &shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
     char own[LIST_TEXT_MAX] = "";
     for (size_t i = 0; i < root->owner_count; i++)
         if (memcmp(root->owners[i].key.public, n->owner, sizeof(n->owner)) == 0)
             list_add(own, root->owners[i].prefix);
+
     if (owner != NULL)
         return err_set(err, ERR_POLICY, "the name '%s' belongs to the owner %s%s%s", n->name, owner->key.name,
                        own[0] != '\0' ? ". Your names begin with " : "", own);
@@ -60,6 +62,7 @@ static int find_only_policy(const struct remote *r, const struct put_plan *plan,
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
         if (e->type != DOCUMENT_POLICY)
             continue;
+
         enum consent consent = consent_of(shelf_policy_in_force(r->shelf, bytes_str(e->name)), &plan->secret);
         if (consent == CONSENT_SIGNED || (consent == CONSENT_MISSING && found == NULL))
             found = e->name;
@@ -68,6 +71,7 @@ static int find_only_policy(const struct remote *r, const struct put_plan *plan,
             signed_count++;
         }
     }
+
     if (found == NULL)
         return err_set(err, ERR_POLICY,
                        "no active policy lists your key as an owner: add one to the network with `enfilade plan`");
@@ -89,6 +93,7 @@ static int choose_policy(const struct remote *r, const char *name, struct put_pl
                        "there is no active policy '%s'; choose one with --policy. `enfilade change list` shows whether "
                        "a new one still waits for signatures",
                        name);
+
     enum consent consent = consent_of(policy, &plan->secret);
     if (consent == CONSENT_NOT_OWNER)
         return err_set(err, ERR_POLICY, "policy %s does not list your key as an owner", name);
@@ -97,6 +102,7 @@ static int choose_policy(const struct remote *r, const char *name, struct put_pl
                        "you have not signed version %llu of policy %s, so nothing is put under it. Review it with "
                        "`enfilade document show`, and sign it if you agree",
                        (unsigned long long)policy->version, name);
+
     plan->policy = document_ref(policy);
     return 0;
 }
@@ -125,7 +131,9 @@ static int probe_nodes(struct remote *r, struct put_plan *plan, struct err *err)
     plan->is_leaving = calloc(roster->count + 1, sizeof(*plan->is_leaving));
     if (plan->is_up == NULL || plan->has_failed_token == NULL || plan->is_leaving == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     TRY(change_leaving_find(r, plan->roster, plan->is_leaving, err));
+
     (void)remote_ask_all(r, &status_get, MESSAGE_STATUS, REMOTE_WAIT_MAJORITY);
     for (size_t i = 0; i < roster->count; i++) {
         const struct remote_node *node = remote_find(r, roster->nodes[i].name);
@@ -145,10 +153,12 @@ static void verify_nodes(struct remote *r, const struct put_plan *plan, bool *re
     bool is_required = false;
     for (size_t i = 0; i < p->stage_count; i++)
         is_required |= p->stages[i].hsm_keys == HSM_KEYS_ATTESTED;
+
     for (size_t i = 0; is_required && i < plan->roster->roster.count; i++) {
         const struct roster_node *node = &plan->roster->roster.nodes[i];
         if (!roster_attestation_exists(node))
             continue;
+
         struct key_statement statement;
         struct err why = {0};
         ret_is_attested[i] = attestation_source_verify(&source, node, p->hsm_roots, &statement, &why) == 0;
@@ -164,10 +174,12 @@ static int choose_members(struct remote *r, const struct put_choices *c, struct 
     const struct policy_template *first = weakest != NULL ? policy_template(p, weakest) : p->templates;
     if (first == NULL)
         return err_set(err, ERR_USAGE, "policy %s has no template '%s'; choose one with --weakest", p->name, weakest);
+
     bool *is_attested = calloc(plan->roster->roster.count + 1, sizeof(*is_attested));
     if (is_attested == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     verify_nodes(r, plan, is_attested);
+
     struct members_request request = {.policy = plan->policy,
                                       .roster = plan->roster,
                                       .status = plan->status,
@@ -178,11 +190,14 @@ static int choose_members(struct remote *r, const struct put_choices *c, struct 
                                       .holders = c->token_key != NULL ? c->token_key->holders : NULL,
                                       .holder_count = c->token_key != NULL ? c->token_key->holder_count : 0};
     int rc = members_choose(&request, plan->stages, &plan->stage_count, err);
+
+    /* If the choice would succeed with the nodes that are leaving, the error says so. */
     request.is_leaving = NULL;
     if (rc != 0 && members_choose(&request, plan->stages, &plan->stage_count, &(struct err){0}) == 0)
         rc = err_set(err, ERR_UNAVAILABLE,
                      "a signed change removes nodes that this secret would need. Store it after that change is "
                      "applied; see `enfilade change list`");
+
     free(is_attested);
     if (rc == ERR_POLICY && c->token_key != NULL)
         return err_wrap(err, rc, "the last stage must have need 1 and admit %s, which holds the key",
@@ -232,11 +247,13 @@ static int inherit(const struct remote *r, struct put_plan *plan, struct put_cho
         return err_set(err, ERR_USAGE,
                        "the previous version is pinned to a measurement or refers to a token key: replace it with "
                        "`enfilade seal --replaces`, or remove it first");
+
     if (loses_protection)
         plan->warning = "the removed version was pinned to a measurement or referred to a token key, unlike this one";
     if (held->current != NULL && put_plan_check_kept(c, &held->current->envelope, NULL) != 0)
         plan->warning = "the earlier versions keep their own rules, and open under them until you run `enfilade secret "
                         "withdraw NAME --before N` with the new version";
+
     if (c->policy != NULL && strcmp(c->policy, previous->policy_name) != 0)
         return 0;
     if (held->current == NULL && consent_of(policy, &plan->secret) == CONSENT_NOT_OWNER) {
@@ -245,6 +262,7 @@ static int inherit(const struct remote *r, struct put_plan *plan, struct put_cho
     }
     if (c->weakest == NULL && !has_same_choices(previous, &held->envelopes[0]->envelope))
         plan->warning = "this version keeps the rules of the one that you rolled back to, and a later one had others";
+
     bool has_templates = policy != NULL && policy->policy.templates[0].name[0] != '\0';
     c->policy = previous->policy_name;
     if (c->operation == NULL)
@@ -260,6 +278,7 @@ static int decide(struct remote *r, struct put_choices c, struct put_plan *plan,
         TRY(inherit(r, plan, &c, err));
     TRY(choose_policy(r, c.policy, plan, err));
     TRY(choose_operation(c.operation, plan, err));
+
     const bool was_deleted = plan->held.latest == NULL && plan->held.highest > 0;
     if (was_deleted && c.weakest == NULL && plan->policy->policy.template_count > 1)
         plan->warning = "the earlier versions of this name are deleted, and their rules are unknown. This one opens "
@@ -284,9 +303,11 @@ int put_plan_make(struct remote *r, const char *name, const struct put_choices *
     put_plan_done(plan);
     TRY(named_own(r, name, n, err));
     TRY(put_plan_check_name(r, n, err));
+
     int rc = shelf_fresh(r->shelf, now_ms(), err);
     if (rc != 0)
         return err_wrap(err, rc, "no secret can be opened now");
+
     plan->roster = document_ref(shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE));
     plan->status = document_ref(shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE));
     TRY(probe_nodes(r, plan, err));

@@ -38,12 +38,14 @@ static int check_condition(struct put *p, const struct remote_secret *held, stru
         return 0;
     if (p->expected == 0 && held->count == 0)
         return 0;
+
     if (p->condition == PUT_IF_ABSENT && current > 0)
         (void)!put_plan_check_kept(&p->choices, &held->current->envelope, &p->difference);
     p->found = current;
     if (current > 0)
         return err_set(err, ERR_STALE, "--if-version %" PRIu64 ": the current version of '%s' is %" PRIu64, p->expected,
                        p->name, current);
+
     (void)named_absent(p->name, held, err);
     if (p->condition == PUT_IF_ABSENT)
         return err_wrap(err, ERR_STALE, "--if-absent needs a name that is new");
@@ -67,6 +69,7 @@ static int reserve(struct put *p, struct err *err)
     const struct remote_reservation plain = {.owner = n->owner, .id = n->id, .least = p->plan.held.highest + 1};
     if (p->condition == PUT_ALWAYS)
         return fence_retry_if_stale(remote_reserve(p->remote, &plain, &p->version, err), err);
+
     struct remote_secret held = {.count = 0};
     int rc = fence_reserve(&p->fence, p->remote, n, plain.least, &p->version, &held, err);
     if (rc == 0)
@@ -94,16 +97,19 @@ int put_version_seal(struct put *p, struct err *err)
                                .read = value_read,
                                .write = p->value.payload != NULL ? value_write : NULL,
                                .arg = &p->value};
+
     order.expires_ms = order.issued_ms + p->lifetime_ms;
     if (p->choices.token_key != NULL)
         order.key = p->choices.token_key->key;
     if (p->bridge_key.is_key && !p->is_lifetime_chosen)
         order.expires_ms = SECRET_KIND_NEVER_MS;
     secret_name_id(p->remote->network, plan->secret.owner, p->name, order.id);
+
     document_unref(p->envelope);
     p->envelope = NULL;
     buf_done(&p->note);
     buf_init(&p->note, NOTE_MAX);
+
     TRY(seal(&order, &p->note, err));
     TRY(value_finish(&p->value, err));
     return document_open(buf_view(&p->note), (struct document_trust){.policy = plan->policy}, "the new envelope",
@@ -184,10 +190,12 @@ int put_version_publish(struct put *p, const struct bytes *notes, size_t count, 
     if (rc != 0 && fence_was_hit(p->remote))
         return fence_retry(err);
     TRY(rc);
+
     p->stored = PUT_STORED_YES;
     batch.wait = REMOTE_WAIT_ALL;
     if (has_slow_member(p))
         (void)!remote_publish(p->remote, &batch, NULL, &(struct err){0}); /* the nodes' errors count below */
+
     TRY(count_tolerance(p, err));
     if (p->tolerance.nodes.bears < 0)
         return err_set(err, ERR_UNAVAILABLE,
@@ -208,11 +216,13 @@ static int attempt(struct put *p, struct err *err)
     TRY(put_version_check_condition(p, err));
     if (p->unconfirmed == 0) /* otherwise it has passed, and would now find its own key in the way */
         TRY(put_version_check_value(p, err));
+
     TRY(reserve(p, err));
     TRY(put_version_seal(p, err));
     if (p->value.payload != NULL)
         TRY(remote_payload_upload(p->remote, p->envelope, p->value.payload,
                                   p->is_quiet ? NULL : transfer_progress_print, &p->copy_count, err));
+
     const struct bytes note = buf_view(&p->note);
     return put_version_publish(p, &note, 1, err);
 }

@@ -43,15 +43,18 @@ static int write_result(const struct edit_job *j, struct buf *out, struct err *e
                        "the nodes have deleted the value of '%s' that was current; choose another with `enfilade "
                        "secret rollback`",
                        name);
+
     int rc = check_opens(j, current, err);
     if (rc != 0)
         return err_wrap(err, rc, "the nodes keep '%s' now, but you must store a new value or roll back", name);
+
     if (!j->options.json) {
         named_report_missing(j->remote, "the change", NULL);
         buf_printf(out, "%s %s. Version %" PRIu64 " is current.\n",
                    j->edit.kind == EDIT_RESTORE ? "Restored" : "Rolled back", name, current->version);
         return 0;
     }
+
     struct json json;
     json_start(&json, out);
     json_open(&json, NULL, '{');

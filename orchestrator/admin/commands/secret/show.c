@@ -66,6 +66,7 @@ static void write_members(const struct showing *s, struct buf *out)
         }
         buf_str(out, "\n");
     }
+
     if (s->tolerance.nodes.bears < 0) /* write_text has said why */
         return;
 
@@ -92,6 +93,7 @@ static void write_workloads(const struct showing *s, struct buf *out)
     struct access_names names = {.count = 0};
     const bool is_complete =
         access_workloads_each(s->access.network, s->access.policy, &s->envelope->envelope, access_names_add, &names);
+
     buf_printf(out, "\nWorkloads that can open it, if they meet the factors of policy %s\n", s->access.policy->name);
     buf_printf(out, "  %s\n", names.count > 0 ? access_names_describe(&names).text : "No enrolled workload");
     buf_str(out, is_complete ? "" : "  This machine lacks a part of the inventory, so workloads may be missing.\n");
@@ -110,6 +112,7 @@ static void write_groups(const struct access_groups *all, struct buf *out)
         }
         buf_printf(out, "%s, %s\n", g->count == 1 ? " alone" : "", all->at[i].way->how);
     }
+
     if (all->total > all->count)
         buf_printf(out, "  and %zu more groups of that size\n", all->total - all->count);
     if (all->total == 0)
@@ -125,8 +128,10 @@ static void write_text(const struct showing *s, struct buf *out)
         buf_printable(out, bytes_str(s->closed.why));
         buf_str(out, ". See `enfilade network status`. The rest applies once that is resolved.\n");
     }
+
     write_members(s, out);
     write_workloads(s, out);
+
     for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
         buf_printf(out, "\nThe smallest groups of people who could %s\n", headings[effect]);
         if (effect == ACCESS_READS && s->unnamed != NULL)
@@ -177,6 +182,7 @@ static void write_workloads_json(const struct showing *s, struct json *j)
     json_number(j, "workload_count", list.count);
     json_flag(j, "workloads_complete", is_complete && list.count <= WORKLOADS_LISTED);
     json_flag(j, "admits_unenrolled", admits_unenrolled(s));
+
     json_open(j, "builds", '[');
     for (size_t i = 0; i < s->build_count; i++) {
         json_open(j, NULL, '{');
@@ -211,9 +217,11 @@ static void write_json(const struct showing *s, struct json *j)
     json_text(j, "policy", s->access.policy->name);
     if (s->closed.why[0] != '\0')
         json_text(j, "closed", s->closed.why);
+
     write_members_json(s, j);
     secret_tolerance_write_json(&s->tolerance, j);
     write_workloads_json(s, j);
+
     json_open(j, "groups", '{');
     for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
         json_open(j, access_ways_effect_name(effect), '[');
@@ -279,6 +287,7 @@ int show_write(struct remote *r, struct document *envelope, struct json *j, stru
         write_json(&s, j);
     else if (rc == 0)
         write_text(&s, out);
+
     access_close(&s.access);
     access_network_close(&n);
     return rc;

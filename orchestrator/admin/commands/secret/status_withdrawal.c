@@ -19,6 +19,7 @@ static int post(const struct status_withdrawal *w, struct err *err)
 {
     char topic[WITHDRAWAL_TOPIC_SIZE];
     withdrawal_request_topic(&w->row, topic);
+
     CLEANUP(buf_done) struct buf note = {0};
     TRY(withdrawal_request_sign(w->remote->network, &w->row, &w->remote->key->signer, &note, err));
 
@@ -40,6 +41,7 @@ static int explain_timeout(const struct status_withdrawal *w, struct err *err)
     char topic[WITHDRAWAL_TOPIC_SIZE], refused[WITHDRAWAL_TOPIC_SIZE + sizeof(WITHDRAWAL_TOPIC_REFUSED)];
     withdrawal_request_topic(&w->row, topic);
     (void)snprintf(refused, sizeof(refused), "%s" WITHDRAWAL_TOPIC_REFUSED, topic);
+
     struct remote_items items = {0};
     struct buf reason;
     buf_init(&reason, ERR_TEXT_MAX * (size_t)2);
@@ -52,6 +54,7 @@ static int explain_timeout(const struct status_withdrawal *w, struct err *err)
     } else {
         buf_str(&reason, "The request stays pending for 7 days; `enfilade network status` shows whether it runs");
     }
+
     err_set(err, ERR_UNAVAILABLE, "'%s' is still readable: the signer service has not entered the withdrawal. %.*s",
             w->name, (int)reason.len, (const char *)reason.p);
     buf_done(&reason);
@@ -66,10 +69,12 @@ static int await_status(const struct status_withdrawal *w, uint64_t until_ms, st
         const uint64_t spent_ms = clock_system_monotonic_ms() - began_ms;
         if (began_ms + spent_ms >= until_ms)
             return explain_timeout(w, err);
+
         if (spent_ms >= PROGRESS_MS && !has_said) {
             (void)fputs("enfilade: waiting for the signer service\n", stderr);
             has_said = true;
         }
+
         (void)poll(NULL, 0, POLL_MS);
         (void)!remote_sync(w->remote, &(struct err){0}); /* the next one may succeed */
     }
@@ -89,11 +94,13 @@ int status_withdrawal_run(const struct status_withdrawal *w, struct err *err)
     const uint64_t until_ms = clock_system_monotonic_ms() + w->timeout_ms;
     if (!is_entered(w))
         TRY(post(w, err));
+
     for (;;) {
         TRY(await_status(w, until_ms, err));
         int rc = deliver_status(w, err);
         if (rc == 0)
             return 0;
+
         /* Nodes that have an even newer status refuse this one. That one should list the withdrawal too. */
         if (rc != ERR_BUSY || clock_system_monotonic_ms() >= until_ms)
             return err_wrap(err, ERR_UNAVAILABLE,

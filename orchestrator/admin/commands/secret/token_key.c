@@ -44,6 +44,7 @@ static bool read_key(struct bytes use, struct bytes base64, struct envelope_key 
     if (base64_decode(base64, spki, sizeof(spki), &len) != 0 ||
         key_type_from_spki(BYTES(spki, len), &key->type, &public) != 0)
         return false;
+
     memcpy(key->public, public.p, public.len);
     key->use = bytes_is(use, "sign") ? KEY_USE_SIGN : KEY_USE_DECRYPT;
     return bytes_is(use, "sign") || (bytes_is(use, "decrypt") && key->type == KEY_TYPE_P256);
@@ -56,6 +57,7 @@ int token_key_parse(const char *text, const char *name, struct token_key *ret, s
     const struct bytes policy = take_field(&rest, ':');
     const struct bytes use = take_field(&rest, ':');
     const struct bytes holders = take_field(&rest, ':');
+
     struct token_key k = {.holder_count = 0};
     if (!copy_name(policy, k.policy) || !read_holders(holders, &k) || !read_key(use, rest, &k.key))
         return err_set(err, ERR_USAGE, "--token-key: give the whole line that `enfilade node key` printed");
@@ -63,6 +65,7 @@ int token_key_parse(const char *text, const char *name, struct token_key *ret, s
         return err_set(err, ERR_USAGE,
                        "--token-key: this key was generated for another name than '%s'; the line begins with its name",
                        name);
+
     *ret = k;
     return 0;
 }

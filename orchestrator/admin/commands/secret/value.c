@@ -30,6 +30,7 @@ static int prompt(const char *name, struct value *v, struct err *err)
     int rc = terminal_secret("Value for ", name, &v->head);
     if (rc != 0)
         return err_set(err, rc, "no value was typed, so nothing was stored");
+
     v->len = secret_len(v->head);
     if (v->len > TYPED_MAX)
         return err_set(err, ERR_USAGE, "a typed value may have up to %u bytes: pass a longer one on stdin", TYPED_MAX);
@@ -44,6 +45,7 @@ static int open_path(const char *path, struct value *v, struct err *err)
         v->fd = archive_fd(v->archive);
         return 0;
     }
+
     v->fd = open(path, O_RDONLY | O_CLOEXEC);
     return v->fd >= 0 ? 0 : file_fault(path, errno, "read", err);
 }
@@ -55,11 +57,13 @@ int value_open(const char *name, const char *path, struct value *ret, struct err
         TRY(open_path(path, ret, err));
     else if (isatty(STDIN_FILENO) == 1)
         return prompt(name, ret, err);
+
     if (secret_new(SECRET_MAX, &ret->head) != 0)
         return secret_fault((size_t)SECRET_MAX, err);
     TRY(read_more(ret, secret_write(ret->head), SECRET_MAX, &ret->len, err));
     if (ret->len == 0) /* usually the command before the pipe has failed */
         return err_set(err, ERR_USAGE, "%s is empty, so nothing was stored", path != NULL ? path : "stdin");
+
     if (ret->len > VALUE_INLINE_MAX)
         TRY(payload_temporary_file(NULL, &ret->payload, err));
     return 0;
@@ -108,6 +112,7 @@ int value_read(void *arg, struct secret *room, size_t *ret_len, struct err *err)
     size_t len = min_size(left, wanted);
     memcpy(secret_write(room), secret_borrow(v->head).p + v->used, len);
     v->used += len;
+
     if (len < wanted && v->len == SECRET_MAX)
         TRY(read_more(v, secret_write(room) + len, wanted - len, &more, err));
     *ret_len = len + more;
@@ -174,8 +179,10 @@ void value_warn(const struct value *v)
     const uint8_t *p = secret_borrow(v->head).p;
     if (v->len > SHORT_MAX || v->archive != NULL)
         return;
+
     if (v->len >= 4 && memcmp(p, "\xff\xfe", 2) == 0 && p[3] == 0)
         warn("begins with a byte order mark of UTF-16", "save it as UTF-8 without one, and put it again");
+
     bool is_blank = false;
     if (!is_text(BYTES(p, v->len), &is_blank))
         return;
@@ -183,8 +190,10 @@ void value_warn(const struct value *v)
         warn("is only white space", "check the command that printed it, and put it again");
         return;
     }
+
     if (v->len >= 3 && memcmp(p, "\xef\xbb\xbf", 3) == 0)
         warn("begins with a byte order mark", "save it as UTF-8 without one, and put it again");
+
     if (p[v->len - 1] != '\n')
         return;
     size_t line_len = v->len; /* a text of several lines, such as a PEM file, ends with a newline on purpose */

@@ -25,10 +25,12 @@ static int confirm(const struct edit_job *j, struct err *err)
         consequence = " This cannot be undone.";
     else if (shelf_level(j->remote->shelf) < LEVEL_OWNER_RECORDS)
         consequence = " You cannot undo this.";
+
     char question[SECRET_NAME_MAX + 256];
     (void)snprintf(question, sizeof(question), "%s %s?%s%s [y/N] ",
                    destroys ? "Delete the removed versions of" : "Remove all versions of", j->edit.name,
                    bridge_warning(j), consequence);
+
     if (terminal_confirm(question))
         return 0;
     return err_set(err, ERR_USAGE, "nothing was %s", destroys ? "deleted" : "removed");
@@ -55,6 +57,7 @@ static void say_how_to_undo(const struct edit_job *j)
                       LEVEL_OWNER_RECORDS);
         return;
     }
+
     const bool is_kept = latest != NULL && secret_kind_is_kept(&latest->envelope);
     (void)fprintf(stderr, "enfilade: `enfilade secret restore %s` undoes this until %s\n", j->edit.name,
                   is_kept ? "the versions are destroyed" : "the time that `enfilade secret history` shows");
@@ -67,11 +70,13 @@ static void write_text(const struct edit_job *j, struct buf *out)
         buf_printf(out, "%s has no version before 1, so nothing was withdrawn.\n", name);
         return;
     }
+
     named_report_missing(j->remote, edit_noun(&j->edit), NULL);
     if (j->edit.kind == EDIT_DESTROY) {
         buf_printf(out, "The nodes delete the removed and withdrawn versions of %s.\n", name);
         return;
     }
+
     if (j->edit.kind == EDIT_REMOVE)
         buf_printf(out, "Removed %s.%s\n", name, bridge_warning(j));
     else
@@ -99,6 +104,7 @@ static int close_versions(struct edit_job *j, struct err *err)
     if (!j->is_confirmed && !terminal_is_there())
         return err_set(err, ERR_USAGE, "there is no terminal to ask for confirmation: add --yes to %s the secret",
                        j->edit.kind == EDIT_DESTROY ? "destroy" : "remove");
+
     struct buf out;
     buf_init(&out, OUTPUT_MAX);
     int rc = edit_and_report(j, &out, err);

@@ -56,6 +56,7 @@ int entries_value(const struct entry *e, struct secret **ret_value, size_t *ret_
         *ret_value = value;
         return 0;
     }
+
     secret_free(value);
     if (rc == ERR_NOMEM)
         return err_set(err, rc, "out of memory");
@@ -75,6 +76,7 @@ static int check_value(const struct collector *c, struct entry *e, struct err *e
     struct secret *value = NULL;
     size_t len = 0;
     int rc = e->is_empty ? 0 : entries_value(e, &value, &len, err);
+
     if (rc == ERR_TOO_LONG || len > c->rules.value_max)
         rc = err_set(err, ERR_TOO_LONG, "%s has a value of about 256 KiB or more: store that with `secret put`",
                      place_of(c, e).text);
@@ -88,6 +90,7 @@ static int check_value(const struct collector *c, struct entry *e, struct err *e
                      "%s has \\n outside quotes: put the value in double quotes if that is a newline, and in single "
                      "quotes if not. For a file of SOPS, use `sops -d --output-type json`",
                      place_of(c, e).text);
+
     e->is_empty = len == 0;
     secret_free(value);
     return rc;
@@ -100,6 +103,7 @@ static int refuse_name(const struct collector *c, const struct field *f, const c
     if (!c->has_certain_keys)
         return err_set(err, ERR_CONFIG, "the key on line %zu gives no valid name. With the prefix, %s", f->line,
                        secret_name_fault(name).text);
+
     CLEANUP(buf_done) struct buf shown;
     buf_init(&shown, (size_t)4 * SECRET_NAME_MAX + 1);
     buf_printable(&shown, BYTES(name, strnlen(name, SECRET_NAME_MAX)));
@@ -114,12 +118,14 @@ static int make_name(const struct collector *c, const char *parent, const struct
 {
     if (f->is_key_unusable)
         return err_set(err, ERR_CONFIG, "the key on line %zu is too long, or has a zero byte", f->line);
+
     char name[SECRET_NAME_MAX + 2 + FIELD_KEY_MAX + 1];
     const char *key = f->key + strspn(f->key, "._-"); /* as in .dockerconfigjson; no part of a name begins with these */
     (void)snprintf(name, sizeof(name), "%.*s%s", SECRET_NAME_MAX + 1, parent, key[0] != '\0' ? key : f->key);
     for (char *p = name; *p != '\0'; p++)
         if (*p >= 'A' && *p <= 'Z')
             *p = (char)(*p - 'A' + 'a');
+
     if (!secret_name_is_valid(name))
         return refuse_name(c, f, name, err);
     memcpy(ret, name, strlen(name) + 1);
@@ -154,6 +160,7 @@ static bool has_comment_after_unquoted_value(const struct field *f, struct bytes
 {
     if (f->kind != FIELD_DOTENV || f->raw.len == 0 || f->raw.p[0] == '"' || f->raw.p[0] == '\'')
         return false;
+
     const uint8_t *end = f->raw.p + f->raw.len;
     return memchr(end, '#', (size_t)(rest.p - end)) != NULL;
 }
@@ -238,6 +245,7 @@ static int collect_kubernetes_secret(struct collector *c, struct fields all, con
 {
     if (!is_of_kind(all, "\"Secret\""))
         return err_set(err, ERR_CONFIG, "the Kubernetes object at line %zu is not a Secret", all.line);
+
     for (struct field f; fields_next(&all, &f);) {
         const bool is_base64 = strcmp(f.key, "data") == 0;
         if ((is_base64 || strcmp(f.key, "stringData") == 0) && f.kind == FIELD_OBJECT)
@@ -251,6 +259,7 @@ static int collect_kubernetes_item(struct collector *c, const struct field *item
     struct field f;
     if (item->kind != FIELD_OBJECT || !find(fields_inside(item), "/metadata/name", FIELD_STRING, &f))
         return err_set(err, ERR_CONFIG, "the Kubernetes object at line %zu has no name", item->line);
+
     char name[SECRET_NAME_MAX + 1], folder[SECRET_NAME_MAX + 2];
     (void)snprintf(f.key, sizeof(f.key), "%.*s", (int)f.raw.len - 2, (const char *)f.raw.p + 1);
     TRY(make_name(c, c->rules.prefix, &f, name, err));
@@ -263,6 +272,7 @@ static int collect_kubernetes(struct collector *c, struct fields all, struct err
     struct field f;
     if (!is_of_kind(all, "\"List\"") || !find(all, "items", FIELD_ARRAY, &f))
         return collect_kubernetes_secret(c, all, c->rules.prefix, err);
+
     for (struct fields items = fields_inside(&f); fields_next(&items, &f);)
         TRY(collect_kubernetes_item(c, &f, err));
     return 0;
@@ -273,6 +283,7 @@ static int collect_any(struct collector *c, struct fields all, const char **ret_
     *ret_source = "file";
     if (all.kind == FIELD_ARRAY)
         return err_set(err, ERR_CONFIG, "it begins with '[', but its entries must be keys with values");
+
     if (all.kind == FIELD_OBJECT && has_key(all, "request_id") && has_key(all, "lease_duration")) {
         *ret_source = "vault";
         return collect_vault(c, all, err);
@@ -291,6 +302,7 @@ static bool is_yaml(struct bytes text)
 {
     if (fields_is_json(text) || (text.len > 0 && memchr(text.p, '\0', text.len) != NULL))
         return false;
+
     bool is_in_comment = false;
     for (size_t i = 0; i < text.len; i++) {
         const uint8_t c = text.p[i];
@@ -319,6 +331,7 @@ static int sort_and_check(const struct collector *c, struct entries *all, struct
 {
     if (all->count == 0)
         return err_set(err, ERR_CONFIG, "it has no entries");
+
     qsort(all->at, all->count, sizeof(*all->at), compare_entries);
     for (const struct entry *e = all->at + 1; e < all->at + all->count; e++)
         if (strcmp(e[-1].name, e->name) == 0)
@@ -335,8 +348,10 @@ int entries_read(struct bytes text, struct entries_rules rules, struct entries *
         TRY(yaml_json_convert(text, &ret->json, err));
         text = secret_borrow(ret->json);
     }
+
     struct fields all;
     TRY(fields_init(&all, text, err));
+
     buf_init(&c.found, ENTRIES_MAX * sizeof(struct entry));
     int rc = collect_any(&c, all, &ret->source, err);
     ret->at = (struct entry *)(void *)c.found.p;

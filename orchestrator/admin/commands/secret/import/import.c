@@ -40,6 +40,7 @@ static int read_text(struct import_command *c, int fd, struct err *err)
             memcpy(secret_write(larger), secret_borrow(c->text).p, c->text_len);
         secret_free(c->text);
         c->text = larger;
+
         size_t len = 0;
         if (io_read_full(fd, secret_write(larger) + c->text_len, size - c->text_len, &len) != 0)
             return err_set(err, errno == EISDIR ? ERR_USAGE : ERR_IO, "it cannot be read: %s", strerror(errno));
@@ -55,11 +56,13 @@ static int read_entries(struct import_command *c, const char *path, struct err *
     const bool is_stdin = strcmp(path, "-") == 0;
     if (is_stdin && isatty(STDIN_FILENO) == 1)
         return err_set(err, ERR_USAGE, "secret import: name a file after the prefix, or pipe its text in");
+
     const int fd = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 && strpbrk(path, "=:{\n") != NULL)
         return err_set(err, ERR_CONFIG, "what follows the prefix is no file that can be read: pipe a text in instead");
     if (fd < 0)
         return file_fault(path, errno, "read", err);
+
     const struct entries_rules rules = {
         .prefix = c->prefix, .value_max = VALUE_INLINE_MAX, .allows_empty = c->skips_empty};
     int rc = read_text(c, fd, err);
@@ -67,6 +70,7 @@ static int read_entries(struct import_command *c, const char *path, struct err *
         (void)close(fd);
     if (rc == 0)
         rc = entries_read(BYTES(secret_borrow(c->text).p, c->text_len), rules, &c->entries, err);
+
     if (rc == ERR_TOO_LONG)
         rc = ERR_CONFIG;
     return rc != 0 ? err_wrap(err, rc, "%s", is_stdin ? "stdin" : path) : 0;
@@ -111,6 +115,7 @@ static void write_json(const struct import_command *c, struct buf *out)
     json_number(&j, "stored", im->stored_count);
     if (im->stored_count > 0)
         secret_tolerance_write_json(&im->tolerance, &j);
+
     json_open(&j, "secrets", '[');
     for (const struct import_item *item = im->items; item < im->items + c->entries.count; item++) {
         json_open(&j, NULL, '{');
@@ -150,11 +155,13 @@ static void write_text(const struct import_command *c, struct buf *out)
     const size_t kept = count_of(im, IMPORT_KEEP), count = c->entries.count;
     for (const struct import_item *item = im->items; item < im->items + count; item++)
         write_item(c, item, out);
+
     if (c->is_dry_run)
         buf_printf(out, "This was a dry run. %zu of %zu entries would be stored.\n",
                    count_of(im, IMPORT_CREATE) + count_of(im, IMPORT_REPLACE), count);
     else
         buf_printf(out, "Stored %zu of %zu entries.\n", im->stored_count, count);
+
     const int failures = im->tolerance.nodes.bears;
     if (im->stored_count > 0 && failures > 0)
         buf_printf(out, "Each tolerates at least %d node failure%s.\n", failures, failures == 1 ? "" : "s");
@@ -199,6 +206,7 @@ static int print_result(const struct import_command *c)
         write_json(c, &out);
     else
         write_text(c, &out);
+
     if (im->stored_count > 0 && im->tolerance.nodes.bears == 0)
         (void)fprintf(stderr,
                       "enfilade: warning: the failure of one node can close these secrets: %s. `enfilade network "
@@ -209,6 +217,7 @@ static int print_result(const struct import_command *c)
             stderr,
             "enfilade: warning: no workload can open these secrets now, because %s. See `enfilade network status`\n",
             im->tolerance.nodes.why);
+
     const int exit_code = cli_print(&out);
     buf_done(&out);
     warn_of_differences(c);
@@ -222,6 +231,7 @@ static int fail(const struct import_command *c, struct err *err)
         (void)err_wrap(err, err->code, "nothing was stored");
         return named_fail(err, c->options.json, (int)err_exit(err->code), "stored", "no");
     }
+
     (void)err_wrap(err, err->code, "the import stopped after %zu of %zu entries, and running it again stores the rest",
                    im->stored_count, c->entries.count);
     return named_fail(err, c->options.json, EXIT_INCOMPLETE, "stored", "some");
@@ -236,9 +246,11 @@ static int import_file(struct import_command *c, struct operands operands, struc
     im->entries = &c->entries;
     im->settings.is_quiet = c->options.json;
     im->settings.is_lifetime_chosen = c->expires != NULL;
+
     TRY(read_prefix(c, operands.at[0], err));
     TRY(cli_span(c->expires != NULL ? c->expires : PUT_LIFETIME, "expires", &im->settings.lifetime_ms, err));
     TRY(read_entries(c, operands.count > 1 ? operands.at[1] : "-", err));
+
     if (c->entries.commented_line > 0) /* SOPS writes values without quotes, and has no such comments */
         (void)fprintf(
             stderr,
@@ -264,6 +276,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct import_command *c = arguments;
     const int exit_code = import_file(c, operands, err) == 0 ? print_result(c) : fail(c, err);
+
     import_store_done(&c->import);
     remote_close(c->import.settings.remote);
     entries_done(&c->entries);

@@ -74,6 +74,7 @@ static int keep_if_current(void *search, struct document *d, struct err *err)
     if (item == NULL || item->action == IMPORT_SKIP || !is_at_majority(im->settings.remote, s->list, d) ||
         !secret_state_prefers(&state, secret_version_of(d), (struct secret_version){0}))
         return 0;
+
     if (put_plan_check_kept(&im->settings.choices, &d->envelope, NULL) != 0)
         item->may_differ = true;
     item->action = IMPORT_KEEP;
@@ -119,6 +120,7 @@ static int plan_alone(const struct import *im, struct import_item *item, struct 
     const struct remote_secret *held = &p->plan.held;
     TRY(load(p, item, err));
     TRY(put_version_plan(p, err));
+
     if (held->current != NULL && !im->replaces) {
         struct err why = {0};
         if (put_plan_check_kept(&p->choices, &held->current->envelope, &why) != 0)
@@ -128,6 +130,7 @@ static int plan_alone(const struct import *im, struct import_item *item, struct 
         item->is_scarce = !is_at_majority(p->remote, &held->list, held->current);
         return 0;
     }
+
     if (held->count > 0 && !im->replaces)
         return err_set(err, ERR_STALE,
                        "this secret was removed. Restore it, or store the file's values with --replace");
@@ -144,6 +147,7 @@ static int check_item(const struct import *im, struct import_item *item, struct 
         put_version_done(&p);
         return rc != 0 ? err_wrap(err, rc, "%s", item->entry->name) : 0;
     }
+
     TRY(load(shared, item, err));
     if (shared->plan.policy == NULL)
         TRY(put_version_plan(shared, err));
@@ -155,6 +159,7 @@ static int make_items(struct import *im, struct err *err)
     im->items = calloc(im->entries->count, sizeof(*im->items));
     if (im->items == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < im->entries->count; i++) {
         const struct entry *e = &im->entries->at[i];
         struct named n;
@@ -171,9 +176,11 @@ int import_store_check(struct import *im, struct err *err)
     struct put shared = im->settings;
     shared.choices.is_for_new_secrets = true;
     im->progress_ms = clock_system_monotonic_ms() + PROGRESS_FIRST_MS;
+
     TRY(remote_sync(im->settings.remote, err));
     TRY(make_items(im, err));
     TRY(find_used_names(im, err));
+
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < im->entries->count; i++) {
         if (im->items[i].action == IMPORT_CREATE || im->items[i].may_differ)
@@ -220,16 +227,20 @@ static int put_alone(struct import *im, struct import_item *item, struct put *p,
     TRY(plan_alone(im, item, p, err));
     if (item->action == IMPORT_KEEP && item->version != p->unconfirmed)
         return spread(item, p, err);
+
     if (item->action == IMPORT_KEEP)
         item->action = IMPORT_CREATE;
     if (!im->replaces && shelf_level(p->remote->shelf) >= LEVEL_OWNER_RECORDS)
         p->condition = PUT_IF_ABSENT;
+
     int rc = put_version_store(p, err);
     note_outcome(im, p, rc);
     if (p->stored == PUT_STORED_YES)
         mark_stored(im, item, p->version);
     if (p->stored != PUT_STORED_NO && p->plan.warning != NULL)
         (void)fprintf(stderr, "enfilade: warning: %s: %s\n", p->name, p->plan.warning);
+
+    /* Another command may have stored the secret in the meantime. It is then kept. */
     if (rc != ERR_STALE || p->found == 0 || p->stored == PUT_STORED_YES)
         return rc;
     if (p->difference.code != 0)
@@ -262,6 +273,7 @@ static int reserve(struct remote *r, struct group *g, struct err *err)
     uint8_t ids[GROUP_MAX][ENVELOPE_ID_LEN];
     for (size_t i = 0; i < g->count; i++)
         memcpy(ids[i], g->items[i]->id, ENVELOPE_ID_LEN);
+
     for (size_t i = 0; i < g->count; i += step) {
         const struct bytes some = BYTES(ids + i, step * ENVELOPE_ID_LEN);
         TRY(fence_retry_if_stale(remote_reserve_first(r, r->key->signer.public, some, &g->version, err), err));
@@ -277,11 +289,13 @@ static int publish_next(struct import *im, struct group *g, struct put *p, struc
     size_t count = 0, size = 0;
     p->name = items[0]->entry->name;
     TRY(put_version_plan(p, err));
+
     const uint64_t until_ms = clock_system_monotonic_ms() + SEALING_MS;
     do {
         TRY(load(p, items[count], err));
         TRY(put_version_check_value(p, err));
         TRY(put_version_seal(p, err));
+
         uint8_t *copy = arena_alloc(texts, p->note.len, 1);
         if (copy == NULL)
             return err_set(err, ERR_NOMEM, "out of memory");
@@ -289,6 +303,7 @@ static int publish_next(struct import *im, struct group *g, struct put *p, struc
         notes[count++] = BYTES(memcpy(copy, p->note.p, p->note.len), p->note.len);
         size += p->note.len;
     } while (g->published_count + count < g->count && size < SEALED_MAX && clock_system_monotonic_ms() < until_ms);
+
     int rc = put_version_publish(p, notes, count, err);
     note_outcome(im, p, rc);
     for (size_t i = 0; p->stored == PUT_STORED_YES && i < count; i++)
@@ -310,6 +325,7 @@ static int store_group(struct import *im, struct group *g, struct err *err)
         arena_done(&texts);
         put_version_done(&p);
     }
+
     if (rc != ERR_BUSY)
         return rc;
     *err = (struct err){0}; /* an interrupted import or another command has used a number */
@@ -329,6 +345,7 @@ int import_store_all(struct import *im, struct err *err)
         if (g.count > 0)
             TRY(store_group(im, &g, err));
     }
+
     for (struct import_item *item = im->items; item < end; item++)
         if (item->is_scarce || (!item->is_stored && is_to_store(item)))
             TRY(store_alone(im, item, err));

@@ -35,6 +35,7 @@ static void put_string(struct writer *w, struct bytes text)
             put(w, BYTES(text.p + i, 1));
             continue;
         }
+
         char escape[8];
         (void)snprintf(escape, sizeof(escape), "\\u%04x", text.p[i]);
         put(w, bytes_str(escape));
@@ -94,13 +95,16 @@ static int begin_node(struct writer *w, const yaml_event_t *e, struct err *err)
     const bool is_scalar = e->type == YAML_SCALAR_EVENT, is_mapping = e->type == YAML_MAPPING_START_EVENT;
     if (w->depth == 0 && is_scalar && is_null(e)) /* an empty document, as after a final --- */
         return 0;
+
     const char *fault = fault_of(w, e, is_key);
     if (fault != NULL)
         return err_set(err, ERR_CONFIG, "line %zu %s", e->start_mark.line + 1, fault);
+
     if (level->count++ > 0)
         put(w, bytes_str(level->is_mapping && !is_key ? ":" : ","));
     for (; w->line < e->start_mark.line; w->line++)
         put(w, bytes_str("\n"));
+
     if (!is_scalar) {
         put(w, bytes_str(is_mapping ? "{" : "["));
         w->levels[++w->depth] = (struct level){.is_mapping = is_mapping};
@@ -147,6 +151,7 @@ static int write_all(struct writer *w, struct bytes yaml, struct err *err)
     if (yaml_parser_initialize(&parser) == 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     yaml_parser_set_input_string(&parser, yaml.p, yaml.len);
+
     int rc = 0;
     for (bool is_at_end = false; rc == 0 && !is_at_end;) {
         yaml_event_t e;
@@ -154,13 +159,17 @@ static int write_all(struct writer *w, struct bytes yaml, struct err *err)
             rc = take_event(w, &e, err);
         else
             rc = explain(&parser, err);
+
         is_at_end = e.type == YAML_STREAM_END_EVENT;
         if (e.type == YAML_SCALAR_EVENT)
             wipe(e.data.scalar.value, e.data.scalar.length);
         yaml_event_delete(&e);
     }
+
     if (w->levels[0].count == 0)
         put(w, bytes_str("{}"));
+
+    /* libyaml's buffers hold copies of the text, and it does not wipe them. */
     wipe(parser.raw_buffer.start, (size_t)(parser.raw_buffer.end - parser.raw_buffer.start));
     wipe(parser.buffer.start, (size_t)(parser.buffer.end - parser.buffer.start));
     yaml_parser_delete(&parser);
@@ -171,9 +180,11 @@ int yaml_json_convert(struct bytes yaml, struct secret **ret_json, struct err *e
 {
     struct writer measured = {.json = NULL};
     TRY(write_all(&measured, yaml, err));
+
     struct secret *json = NULL;
     if (secret_new_long(measured.len, &json) != 0)
         return secret_fault(measured.len, err);
+
     int rc = write_all(&(struct writer){.json = secret_write(json), .max = measured.len}, yaml, err);
     if (rc == 0)
         *ret_json = json;

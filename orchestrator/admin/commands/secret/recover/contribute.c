@@ -49,11 +49,14 @@ static bool ask_for_fingerprint(const struct contributing *c, char ret[TYPED_MAX
 static int confirm(const struct contributing *c, struct err *err)
 {
     TRY(request_summary_print(&c->request, SUMMARY_TEXT, c->json ? NULL : stdout, err));
+
     char typed[TYPED_MAX] = "";
     if (c->fingerprint == NULL && !ask_for_fingerprint(c, typed))
         return err_set(
             err, ERR_USAGE,
             "nothing was contributed. Ask the requester for the fingerprint, and type it or give --fingerprint");
+
+    /* Without this check, whoever replaced the file on its way would get the shares under a key of their own. */
     if (!is_fingerprint(c->fingerprint != NULL ? c->fingerprint : typed, c->request.fingerprint))
         return err_set(err, ERR_INTEGRITY,
                        "this is not the request's fingerprint, so nothing was contributed. If you typed it correctly, "
@@ -68,6 +71,7 @@ static int add_share(void *arg, const struct requested_envelope *e, struct err *
     const char *name = recovery_request_name_of(e->document);
     if (index >= 0 && e->document->envelope.is_hybrid && c->key.private.mlkem_seed == NULL)
         return err_set(err, ERR_USAGE, "%s is post-quantum: give the other half of your key with --mlkem-key", name);
+
     struct secret *share = NULL;
     struct err why = {0};
     int rc = 0;
@@ -79,6 +83,7 @@ static int add_share(void *arg, const struct requested_envelope *e, struct err *
     } else if (rc != 0) {
         return err_set(err, rc, "%s", why.text);
     }
+
     contribution_add(c->wrapping_key, share, &c->text);
     c->share_count += share != NULL;
     secret_free(share);
@@ -89,12 +94,15 @@ static int contribute(struct contributing *c, struct err *err)
 {
     if (path_is_file(c->out)) /* it might be the key */
         return err_set(err, ERR_USAGE, "%s exists: name a new file with --out", c->out);
+
     TRY(recovery_request_read(c->path, &c->request_text, &c->request, err));
     TRY(confirm(c, err));
+
     TRY(recovery_key_open(&c->source, &c->key, err));
     TRY(contribution_begin(&c->request, c->key.private.point, &c->text, &c->wrapping_key, err));
     TRY(recovery_request_each(&c->request, add_share, c, err));
     contribution_end(&c->text);
+
     if (c->share_count == 0 && c->altered_count > 0)
         return err_set(err, ERR_INTEGRITY, "none of your shares opens, so nothing was contributed");
     if (c->share_count == 0)
@@ -111,6 +119,7 @@ static int report(const struct contributing *c)
                c->request.count);
         return EXIT_DONE;
     }
+
     struct buf out;
     struct json j;
     buf_init(&out, OUTPUT_MAX + PATH_MAX);
@@ -130,11 +139,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct contributing *c = arguments;
     if (c->source.key == NULL || c->out == NULL)
         return err_set(err, ERR_USAGE, "recover contribute: --key and --out are required");
+
     c->path = operands.at[0];
     buf_init(&c->text, CONTRIBUTION_MAX);
     int result = contribute(c, err);
     if (result == 0)
         result = report(c);
+
     secret_free(c->wrapping_key);
     recovery_key_close(&c->key);
     buf_done(&c->text);

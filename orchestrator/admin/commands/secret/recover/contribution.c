@@ -22,6 +22,7 @@ int contribution_begin(const struct recovery_request *r, const uint8_t key[EC_PO
     struct ec_key *ephemeral = NULL;
     if (ec_key_new(&ephemeral) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     struct contribution c = {.ciphertext.len = 0};
     uint8_t ctx[HASH_LEN];
     memcpy(c.request_hash, r->hash, HASH_LEN);
@@ -32,6 +33,7 @@ int contribution_begin(const struct recovery_request *r, const uint8_t key[EC_PO
                                        ret_wrapping_key, err);
     ec_key_free(ephemeral);
     TRY(rc);
+
     buf_str(out, "enfilade: " TYPE "/v1\nrequest: ");
     buf_hex(out, BYTES_OF(c.request_hash));
     buf_str(out, "\n");
@@ -63,6 +65,7 @@ bool contribution_next(struct contribution *c, uint8_t ret[RECOVERY_SEALED_LEN])
 {
     if (recovery_request_take_base64(&c->shares, "share", ret, RECOVERY_SEALED_LEN))
         return true;
+
     struct bytes line = BYTES_NONE;
     memset(ret, 0, RECOVERY_SEALED_LEN);
     return cursor_line(&c->shares, &line) == 0 && !bytes_is(line, "share: none");
@@ -74,14 +77,17 @@ int contribution_parse(struct bytes text, const struct recovery_request *r, stru
     char type[WORD_MAX];
     if (!change_lines_text(&in, "enfilade", type, sizeof(type)) || strcmp(type, TYPE "/v1") != 0)
         return err_set(err, ERR_FORMAT, "it is not a contribution");
+
     bool is_whole = change_lines_hex(&in, "request", ret->request_hash, HASH_LEN);
     if (is_whole && memcmp(ret->request_hash, r->hash, HASH_LEN) != 0)
         return err_set(err, ERR_FORMAT, "it answers another request");
+
     ret->ciphertext.len = r->mlkem_len > 0 ? MLKEM_CIPHERTEXT_LEN : 0;
     is_whole =
         is_whole && recovery_request_take_base64(&in, "key", ret->key, EC_POINT_LEN) &&
         recovery_request_take_base64(&in, "point", ret->point, EC_POINT_LEN) &&
         (r->mlkem_len == 0 || recovery_request_take_base64(&in, "mlkem", ret->ciphertext.at, MLKEM_CIPHERTEXT_LEN));
+
     struct bytes line;
     ret->shares = in;
     for (size_t i = 0; is_whole && i < r->count; i++)

@@ -37,6 +37,7 @@ static int fetch_chunks(struct remote *r, struct remote_node *node, const struct
         const struct message get = {.type = MESSAGE_PAYLOAD_GET, .payload_get = {BYTES_OF(d->hash), offset, wanted}};
         struct message *answer = NULL;
         TRY(remote_ask(r, node, &get, MESSAGE_PAYLOAD, &answer, err));
+
         int rc = 0;
         if (answer->payload.data.len != wanted)
             rc = err_set(err, ERR_PAYLOAD, "%s sent a piece of the wrong length", node->name);
@@ -45,6 +46,7 @@ static int fetch_chunks(struct remote *r, struct remote_node *node, const struct
         message_free(answer);
         TRY(rc);
     }
+
     if (fflush(file) != 0 || fsync(fileno(file)) != 0)
         return err_set(err, ERR_IO, "it cannot be written: %s", strerror(errno));
     return 0;
@@ -64,9 +66,11 @@ static int save_payload(const struct exporting *x, const struct document *d, str
     char name[PAYLOAD_NAME_MAX];
     payload_file_name(d->envelope.id, d->version, name);
     const struct path path = path_in(x->directory, name);
+
     int rc = check_payload(d, x->directory, err);
     if (rc != 0 && !payload_is_on_nodes(&d->envelope))
         return err_set(err, rc, "the nodes do not store its payload: copy %s into %s yourself", name, x->directory);
+
     const struct shelf *shelf = x->remote->shelf;
     struct payload_holders holders;
     payload_holders_find(shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE), shelf_last_status(shelf),
@@ -75,6 +79,7 @@ static int save_payload(const struct exporting *x, const struct document *d, str
         FILE *file = fopen(path.text, "we");
         if (file == NULL)
             return file_fault(path.text, errno, "written", err);
+
         rc = fetch_chunks(x->remote, remote_find(x->remote, holders.at[i]->name), d, file, err);
         (void)fclose(file);
         if (rc == 0)
@@ -91,6 +96,7 @@ static int save_note(const struct exporting *x, const struct document *d, struct
     hex_encode(BYTES(d->hash, HASH_PREFIX_LEN), hash);
     (void)snprintf(name, sizeof(name), "%.32s-%" PRIu64 "-%s.note", d->name, d->version, hash);
     const struct path path = path_in(x->directory, name);
+
     struct buf old = {0};
     const bool is_there = file_read(path.text, NOTE_MAX, &old, NULL) == 0 && bytes_equal(buf_view(&old), d->note);
     buf_done(&old);
@@ -108,11 +114,13 @@ static void report(struct exporting *x, const struct document *d, const struct e
     const struct document *policy = shelf_policy_in_force(x->remote->shelf, bytes_str(d->envelope.policy_name));
     const enum recovery_state state = recovery_state_on(&d->envelope, policy);
     const char *remark = fault->code != 0 ? fault->text : remarks[state];
+
     if (!x->options.json) {
         if (remark != NULL)
             buf_printf(&x->output, "%s: %s\n", recovery_request_name_of(d), remark);
         return;
     }
+
     json_open(&x->j, NULL, '{');
     json_text(&x->j, "name", recovery_request_name_of(d));
     json_number(&x->j, "version", d->version);
@@ -130,6 +138,7 @@ static int save(struct exporting *x, const struct document *d, struct err *err)
     if (e->payload.len == 0)
         fault.code = save_payload(x, d, &fault);
     TRY(save_note(x, d, err));
+
     x->count++;
     x->recoverable_count += e->recovery.count > 0 && fault.code == 0;
     x->failed_count += fault.code != 0 && payload_is_on_nodes(e);
@@ -164,12 +173,15 @@ static int copy_all(struct exporting *x, struct err *err)
 {
     TRY(named_connect(&x->options, &x->remote, err));
     TRY(path_make_directories(x->directory, 0700, err));
+
     if (shelf_level(x->remote->shelf) >= LEVEL_OWNER_RECORDS)
         TRY(save_records(x, err));
+
     TRY(remote_envelopes_list(x->remote, NULL, NULL, &x->list, err));
     x->detached = (struct document **)calloc(x->list.count + 1, sizeof(struct document *));
     if (x->detached == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     int rc = remote_batches_fetch(x->remote, x->list.at, x->list.count, on_envelope, x, err);
     for (size_t i = 0; i < x->detached_count; i++) {
         if (rc == 0)
@@ -190,7 +202,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
         json_open(&x->j, NULL, '{');
         json_open(&x->j, "secrets", '[');
     }
+
     int result = copy_all(x, err);
+
     if (x->options.json) {
         json_close(&x->j, ']');
         json_number(&x->j, "recoverable", x->recoverable_count);
@@ -200,8 +214,10 @@ static int run(void *arguments, struct operands operands, struct err *err)
                    x->count, x->recoverable_count);
     }
     buf_str(&x->output, "\n");
+
     if (result == 0)
         result = cli_print(&x->output);
+
     buf_done(&x->output);
     remote_envelopes_done(&x->list);
     remote_close(x->remote);

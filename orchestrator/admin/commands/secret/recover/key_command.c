@@ -17,12 +17,14 @@ static int test_key(const struct recovery_private *own, struct bytes mlkem, stru
     struct ec_key *r = NULL;
     if (ec_key_new(&r) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     ec_key_point(r, point);
     int rc = recovery_share_sender_key(r, own->point, mlkem, ctx, &ciphertext, &sent, err);
     if (rc == 0)
         rc = recovery_share_recipient_key(own, point, BYTES(ciphertext.at, ciphertext.len), ctx, &received, err);
     if (rc == 0 && !secret_equal(sent, received))
         rc = err_set(err, ERR_KEYS, "the private key does not belong to the public key");
+
     secret_free(sent);
     secret_free(received);
     ec_key_free(r);
@@ -72,7 +74,9 @@ static int describe(const char *name, const struct recovery_private *own, bool j
         TRY(mlkem_public(own->mlkem_seed, public, err));
         mlkem = BYTES_OF(public);
     }
+
     TRY(test_key(own, mlkem, err));
+
     struct buf out;
     buf_init(&out, OUTPUT_MAX);
     if (json)
@@ -95,6 +99,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (a->source.key == NULL || (a->is_plain && !a->is_new))
         return err_set(err, ERR_USAGE, "recover key: --key is required, and --no-passphrase needs --new");
     TRY(cli_value(text_name(operands.at[0], "NAME", err), err));
+
     struct opened_recovery_key key = {.close = NULL};
     int result;
     if (a->is_new)

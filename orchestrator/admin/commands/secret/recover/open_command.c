@@ -63,11 +63,13 @@ static int read_inputs(struct opening *o, struct err *err)
                               err));
     if (o->out == NULL && o->request.count > 1)
         return err_set(err, ERR_USAGE, "the request is for %zu secrets: name a directory with --out", o->request.count);
+
     const struct path key = path_in(o->operands.at[0], RECOVER_REQUEST_KEY);
     TRY(recovery_key_open(&(struct recovery_key_source){key.text, NULL}, &o->key, err));
     if (memcmp(o->key.private.point, o->request.key, EC_POINT_LEN) != 0 ||
         (o->request.mlkem_len > 0 && o->key.private.mlkem_seed == NULL))
         return err_set(err, ERR_USAGE, "%s is not the key of this request", key.text);
+
     for (size_t i = 1; i < o->operands.count; i++) {
         struct answer *a = &o->answers[o->answer_count++];
         a->path = o->operands.at[i];
@@ -85,9 +87,11 @@ static bool take_share(struct answer *a, const struct document *d, struct secret
     uint8_t wrapped[RECOVERY_SEALED_LEN];
     if (!contribution_next(&a->contribution, wrapped))
         return true;
+
     const int index = recovery_find_share(&d->envelope, a->contribution.key);
     if (index >= 0 && a->holder[0] == '\0')
         words_copy(a->holder, sizeof(a->holder), d->envelope.recovery.shares[index].name);
+
     struct secret *share = NULL;
     if (index < 0 || recovery_share_unwrap(d, (size_t)index, a->key, wrapped, &share) != 0) {
         if (a->wrong_count++ == 0)
@@ -95,6 +99,7 @@ static bool take_share(struct answer *a, const struct document *d, struct secret
                           recovery_request_name_of(d));
         return false;
     }
+
     secret_free(shares[index]);
     shares[index] = share;
     return true;
@@ -106,6 +111,7 @@ static int combine(struct opening *o, const struct document *d, struct secret **
     bool are_right = true;
     for (size_t i = 0; i < o->answer_count; i++)
         are_right &= take_share(&o->answers[i], d, shares);
+
     int rc = recovery_share_combine(&d->envelope, shares, ret_key, err);
     for (size_t i = 0, named = 0; i < d->envelope.recovery.count; i++) {
         const size_t used = strlen(err->text);
@@ -129,6 +135,7 @@ static int deliver(const struct opening *o, const struct document *d, const stru
 {
     if (d->envelope.payload.len == 0 && o->payloads == NULL)
         return err_set(err, ERR_USAGE, "its value is in a separate file: name that file's directory with --payloads");
+
     struct payload_source source = {.left = 0};
     int rc = payload_find(d, o->payloads, &source, err);
     if (rc == 0)
@@ -146,11 +153,13 @@ static int write_file(const struct opening *o, const struct document *d, const s
     char partial[PATH_MAX + 8];
     (void)snprintf(partial, sizeof(partial), "%.*s", (int)(strrchr(path, '/') - path), path);
     TRY(path_make_directories(partial, 0700, err));
+
     (void)snprintf(partial, sizeof(partial), "%s.part", path);
     (void)unlink(partial);
     const int fd = open(partial, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
         return file_fault(partial, errno, "written", err);
+
     int rc = deliver(o, d, key, fd, err);
     if (rc == 0 && (fsync(fd) != 0 || rename(partial, path) != 0))
         rc = file_fault(path, errno, "written", err);
@@ -191,6 +200,7 @@ static int recover_one(void *arg, const struct requested_envelope *e, struct err
     if (o->out != NULL && snprintf(path, sizeof(path), "%s/%s@%" PRIu64, o->out, recovery_request_name_of(d),
                                    d->version) >= (int)sizeof(path))
         return err_set(err, ERR_USAGE, "--out: the path is too long");
+
     struct secret *key = NULL;
     struct err why = {0};
     const bool exists = o->out != NULL && access(path, F_OK) == 0;
@@ -200,6 +210,7 @@ static int recover_one(void *arg, const struct requested_envelope *e, struct err
     else if (rc == 0 && !exists)
         rc = deliver(o, d, key, STDOUT_FILENO, &why);
     secret_free(key);
+
     why.code = rc;
     report_secret(o, d, path, exists ? "kept" : "recovered", &why);
     o->recovered_count += rc == 0;
@@ -221,6 +232,7 @@ static void report_wrong(struct opening *o, const struct answer *a)
         json_close(&o->j, '}');
         return;
     }
+
     (void)fprintf(stderr, "enfilade: the contribution %s%s%s is wrong: %s", a->path,
                   a->holder[0] != '\0' ? " in the name of " : "", a->holder, a->fault.text);
     if (a->wrong_count > 1)
@@ -231,11 +243,13 @@ static void report_wrong(struct opening *o, const struct answer *a)
 static int recover_all(struct opening *o, struct err *err)
 {
     TRY(read_inputs(o, err));
+
     json_start(&o->j, &o->output);
     json_open(&o->j, NULL, '{');
     json_open(&o->j, "secrets", '[');
     int rc = recovery_request_each(&o->request, recover_one, o, err);
     json_close(&o->j, ']');
+
     json_open(&o->j, "wrong", '[');
     for (size_t i = 0; i < o->answer_count; i++)
         if (o->answers[i].fault.code != 0)
@@ -244,6 +258,7 @@ static int recover_all(struct opening *o, struct err *err)
     json_close(&o->j, '}');
     buf_str(&o->output, "\n");
     TRY(rc);
+
     if (o->json && cli_print(&o->output) != EXIT_DONE)
         return EXIT_INTERNAL;
     if (!o->json)
@@ -258,9 +273,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct opening *o = arguments;
     if ((o->json && o->out == NULL) || (o->out != NULL && o->out[0] == '\0'))
         return err_set(err, ERR_USAGE, "recover open: name a directory with --out; --json needs one");
+
     o->operands = operands;
     buf_init(&o->output, RECOVERY_REQUEST_MAX);
     const int result = recover_all(o, err);
+
     for (size_t i = 0; i < o->answer_count; i++) {
         secret_free(o->answers[i].key);
         buf_done(&o->answers[i].text);

@@ -24,6 +24,7 @@ bool recovery_request_take_base64(struct cursor *in, const char *key, uint8_t *r
     if (!change_lines_text(&ahead, key, value, sizeof(value)) ||
         base64_decode(bytes_str(value), ret, len, &decoded) != 0 || decoded != len)
         return false;
+
     *in = ahead;
     return true;
 }
@@ -56,6 +57,7 @@ static int read_head(struct cursor *in, struct recovery_request *r, struct err *
         return err_set(err, ERR_FORMAT, "the request's time or reason is missing or malformed");
     if (!recovery_request_take_base64(in, "key", r->key, sizeof(r->key)) || ec_point_check(BYTES_OF(r->key)) != 0)
         return err_set(err, ERR_FORMAT, "the request's key is missing or malformed");
+
     r->mlkem_len = recovery_request_take_base64(in, "mlkem", r->mlkem, sizeof(r->mlkem)) ? sizeof(r->mlkem) : 0;
     if (r->mlkem_len > 0 && !mlkem_public_is_valid(BYTES_OF(r->mlkem)))
         return err_set(err, ERR_FORMAT, "the request's ML-KEM key is malformed");
@@ -67,6 +69,7 @@ int recovery_request_parse(struct bytes text, struct recovery_request *ret, stru
     struct cursor in = {text};
     *ret = (struct recovery_request){.count = 0};
     TRY(read_head(&in, ret, err));
+
     struct bytes note;
     ret->envelopes = in.left;
     while (change_lines_block(&in, "envelope", &note))
@@ -74,6 +77,7 @@ int recovery_request_parse(struct bytes text, struct recovery_request *ret, stru
     ret->envelopes.len -= in.left.len;
     if (ret->count == 0 || !bytes_is(in.left, "end: " TYPE "\n"))
         return err_set(err, ERR_FORMAT, "the request is truncated or damaged: copy it again");
+
     sha256(text, ret->hash);
     hex_encode(BYTES(ret->hash, RECOVERY_FINGERPRINT_LEN / 2), ret->fingerprint);
     return 0;
@@ -84,6 +88,7 @@ int recovery_request_read(const char *path, struct buf *ret_text, struct recover
     TRY(file_read(path, RECOVERY_REQUEST_MAX, ret_text, err));
     if (recovery_request_parse(buf_view(ret_text), ret, NULL) == 0)
         return 0;
+
     struct buf raw = *ret_text;
     int rc = normalize_text(buf_view(&raw), ret_text, NULL, err);
     buf_done(&raw);
@@ -100,10 +105,12 @@ static int match_key_id(void *arg, struct bytes text, struct bytes name, struct 
     char label[NOTE_NAME_MAX + 1] = "";
     (void)text;
     (void)err;
+
     if (name.len < sizeof(label))
         memcpy(label, name.p, name.len);
     if (note_key_make(label, owner->public, &named) != 0)
         return 0;
+
     uint8_t id[4];
     note_key_id(&named, id);
     if (memcmp(id, blob.p, sizeof(id)) == 0)
@@ -117,6 +124,7 @@ int recovery_request_find_owner(struct bytes note, const struct envelope *e, str
     bool has_signed = false;
     *ret = (struct note_key){.name = ""};
     memcpy(ret->public, e->owner, sizeof(ret->public));
+
     TRY(note_each(note, match_key_id, ret, &text, err));
     if (ret->name[0] != '\0')
         TRY(note_verify(note, ret, 1, &has_signed, &text, err));
@@ -135,6 +143,7 @@ static int open_envelope(const struct recovery_request *r, struct bytes note, st
     struct bytes text;
     TRY(note_text(note, &text, err));
     TRY(document_parse(text, "envelope", &ret->document, err));
+
     if (ret->document->type != DOCUMENT_ENVELOPE || ret->document->envelope.recovery.count == 0)
         return err_set(err, ERR_FORMAT, "it is not an envelope with recovery shares");
     if (ret->document->envelope.is_hybrid && r->mlkem_len == 0)

@@ -60,11 +60,13 @@ static int add_envelope(void *arg, const struct indexed_envelope *e, struct err 
         q->is_found[i] |= is_selected && has_shares;
         is_wanted |= is_selected;
     }
+
     if (is_wanted && !has_shares)
         (void)fprintf(stderr, "enfilade: warning: %s cannot be recovered, because it is not sealed to recovery keys\n",
                       recovery_request_name_of(e->document));
     if (!is_wanted || !has_shares)
         return 0;
+
     q->is_hybrid |= e->document->envelope.is_hybrid;
     recovery_request_add_envelope(e->note, &q->blocks);
     return buf_ok(&q->blocks) ? 0 : err_set(err, ERR_USAGE, "the request exceeds 1 GiB: divide it with --secret");
@@ -75,9 +77,11 @@ static int collect(struct requesting *q, struct err *err)
     for (size_t i = 0; i < q->owners.count; i++)
         if (note_key_parse(q->owners.at[i], &q->owner_keys[i], err) != 0)
             return err_wrap(err, ERR_USAGE, "--owner");
+
     for (size_t i = 0; i < q->sources.count; i++)
         TRY(envelope_index_add_path(&q->index, q->sources.at[i], err));
     TRY(envelope_index_each(&q->index, NULL, is_of_owner, add_envelope, q, err));
+
     for (size_t i = 0; i < q->secrets.count; i++)
         if (!q->is_found[i])
             return err_set(err, ERR_NOT_FOUND, "no envelope with recovery shares matches --secret %s",
@@ -90,6 +94,7 @@ static int write_request(struct requesting *q, struct recovery_request *r, struc
     const struct path key = path_in(q->out, RECOVER_REQUEST_KEY);
     *r = (struct recovery_request){.created_ms = cli_now_s_ms(), .envelopes = buf_view(&q->blocks)};
     words_copy(r->reason, sizeof(r->reason), q->reason);
+
     TRY(recovery_key_create(&(struct recovery_key_source){key.text, NULL}, q->is_hybrid, q->asks_passphrase, &q->key,
                             err));
     memcpy(r->key, q->key.private.point, EC_POINT_LEN);
@@ -97,9 +102,11 @@ static int write_request(struct requesting *q, struct recovery_request *r, struc
         TRY(mlkem_public(q->key.private.mlkem_seed, r->mlkem, err));
         r->mlkem_len = MLKEM_PUBLIC_LEN;
     }
+
     recovery_request_write(r, &q->text);
     if (!buf_ok(&q->text))
         return err_set(err, ERR_USAGE, "the request exceeds 1 GiB: divide it with --secret");
+
     TRY(recovery_request_parse(buf_view(&q->text), r, err));
     TRY(request_summary_print(r, q->json ? SUMMARY_JSON : SUMMARY_TEXT, stdout, err));
     return file_write(path_in(q->out, RECOVER_REQUEST_FILE).text, buf_view(&q->text), 0644, err);
@@ -112,6 +119,7 @@ static int make_request(struct requesting *q, struct err *err)
     if (!path_is_empty_directory(q->out))
         return err_set(err, ERR_USAGE, "%s is not empty: name a new directory, because each request has its own key",
                        q->out);
+
     struct recovery_request r;
     int rc = write_request(q, &r, err);
     if (rc != 0)
@@ -139,11 +147,13 @@ static int run_request(void *arguments, struct operands operands, struct err *er
     if (!is_reason(q->reason))
         return err_set(err, ERR_USAGE,
                        "recover request: --reason takes 1 to 200 printable ASCII characters, with no space at the end");
+
     q->sources = operands;
     q->index.verify = verify;
     buf_init(&q->blocks, RECOVERY_REQUEST_MAX);
     buf_init(&q->text, RECOVERY_REQUEST_MAX);
     int rc = make_request(q, err);
+
     recovery_key_close(&q->key);
     envelope_index_done(&q->index);
     buf_done(&q->blocks);

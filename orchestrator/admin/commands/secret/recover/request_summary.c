@@ -71,6 +71,7 @@ static int sort(struct summary *s, struct err *err)
             return err_set(err, ERR_USAGE,
                            "two envelopes have the name %s: make the request with --owner %s or --owner %s",
                            s->order[i]->name, s->order[i - 1]->owner, s->order[i]->owner);
+
     qsort((void *)s->order, s->count, sizeof(struct row *), compare_rows);
     return 0;
 }
@@ -79,6 +80,7 @@ static void write_text(const struct recovery_request *r, const struct summary *s
 {
     buf_printf(out, "Request of %s to recover %zu secret%s\nThe requester's reason: %s\n", created, s->count,
                s->count == 1 ? "" : "s", r->reason);
+
     for (size_t i = 0; i < s->count; i++) {
         const struct row *row = s->order[i];
         if (i == 0 || compare_headings(s->order[i - 1], row) != 0)
@@ -86,6 +88,7 @@ static void write_text(const struct recovery_request *r, const struct summary *s
         buf_printf(out, "  %s, version %" PRIu64 ", operation %s, needs %u\n", row->name, row->version, row->operation,
                    row->need);
     }
+
     buf_str(out,
             "\nWhoever has the request's key will read these secrets. No stage checks that, and no log records it.\n");
 }
@@ -99,6 +102,7 @@ static void write_json(const struct recovery_request *r, const struct summary *s
     json_text(&j, "created", created);
     json_text(&j, "reason", r->reason);
     json_flag(&j, "post_quantum", r->mlkem_len > 0);
+
     json_open(&j, "secrets", '[');
     for (size_t i = 0; i < s->count; i++) {
         const struct row *row = s->order[i];

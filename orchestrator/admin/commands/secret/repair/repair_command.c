@@ -49,10 +49,12 @@ static int add_named(struct invocation *c, const char *word, struct err *err)
     *r = (struct repair_replacement){.is_preferred = false};
     if (!name_ok(node))
         return err_set(err, ERR_USAGE, "--replace: give the name of a node, or OLD=NEW");
+
     memcpy(r->node, node.p, node.len);
     if (roster_find(roster, node) == NULL && !is_former_node(&roster->roster, r->node) &&
         !status_revokes(shelf_last_status(c->remote->shelf), REVOKED_NODE, node))
         return err_set(err, ERR_USAGE, "--replace: the network has no node %s, and has not removed one", r->node);
+
     if (equals == NULL)
         return 0;
     const struct roster_node *successor = roster_find(roster, bytes_str(equals + 1));
@@ -69,6 +71,7 @@ static void add_planned(struct repair_wishes *wishes, const struct change *chang
         const struct roster_node *successor = change_repair_successor(change, before->nodes[i].name);
         if (successor == NULL)
             continue;
+
         struct repair_replacement *r = &wishes->replacements[wishes->replacement_count++];
         words_copy(r->node, sizeof(r->node), before->nodes[i].name);
         words_copy(r->successor, sizeof(r->successor), successor->name);
@@ -81,6 +84,7 @@ static int find_replacements(struct invocation *c, struct err *err)
     c->wishes.replacement_count = 0;
     for (size_t i = 0; i < c->replacements.count; i++)
         TRY(add_named(c, c->replacements.at[i], err));
+
     struct change_pending pending = {.count = 0};
     int rc = change_pending_read(c->remote, c->remote->shelf, &pending, err);
     for (size_t i = 0; rc == 0 && i < pending.count; i++)
@@ -110,6 +114,7 @@ static void send_documents(struct remote *r)
     struct document *status = shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE);
     if (status == NULL)
         return;
+
     struct document *sent[2 + SHELF_POLICIES_MAX];
     struct bytes notes[2 + SHELF_POLICIES_MAX];
     size_t count = 0;
@@ -120,6 +125,7 @@ static void send_documents(struct remote *r)
         sent[count] = e->type == DOCUMENT_POLICY ? shelf_policy_in_force(r->shelf, bytes_str(e->name)) : NULL;
         count += sent[count] != NULL;
     }
+
     struct err ignored = {.code = 0};
     for (size_t i = 0; i < count; i++)
         notes[i] = document_ref(sent[i])->note;
@@ -177,6 +183,7 @@ static int open_remote(struct invocation *c, struct err *err)
     struct remote_source source = c->source;
     remote_close(c->remote);
     c->remote = NULL;
+
     if (c->network != NULL)
         TRY(connect_to_test_network(c->network, &c->test_config, err));
     source.config = c->network != NULL ? c->test_config.text : cli_config(source.config);
@@ -192,6 +199,7 @@ static int act_for_others(struct invocation *c, bool *ret_has_acted, struct err 
     TRY(give_consents(c, ret_has_acted, err));
     if (c->report.unnamed_count == 0)
         return 0;
+
     for (size_t i = 0; i < c->report.unnamed_count; i++)
         TRY(name_successor(c->network, &c->report.unnamed[i], err));
     *ret_has_acted = true;
@@ -208,11 +216,13 @@ static int run_passes(struct invocation *c, struct err *err)
         TRY(repair_pass_run(c->remote, &c->wishes, &c->report, err));
         if (c->wishes.is_dry_run)
             break;
+
         outdated_count += c->report.may_be_outdated;
         if (c->report.may_be_outdated && outdated_count <= OUTDATED_PASSES_MAX) {
             (void)usleep(SETTLE_US);
             continue;
         }
+
         bool has_given = false;
         fruitless_count = c->report.counts[REPAIR_DONE] > repaired_before ? 0 : fruitless_count + 1;
         if (c->network != NULL && fruitless_count <= CONSENT_PASSES_MAX)
@@ -227,6 +237,7 @@ static int repair(struct invocation *c, struct err *err)
 {
     TRY(open_remote(c, err));
     TRY(run_passes(c, err));
+
     if (c->network != NULL && !c->wishes.is_dry_run)
         TRY(repair_files_update(c->remote, path_in(c->network, "config").text, err));
     if (c->update != NULL)
@@ -244,6 +255,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return err_set(err, ERR_USAGE, "repair: --update needs a directory");
     if (c->network != NULL && c->source.config != NULL)
         return err_set(err, ERR_USAGE, "repair: give --network or --config, not both");
+
     int result = repair(c, err);
     if (result == 0)
         result = repair_report_print(&c->report, c->wishes.is_dry_run, c->json);

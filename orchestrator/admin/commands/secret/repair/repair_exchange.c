@@ -71,10 +71,12 @@ static struct exchange *exchange_new(const struct repair_link *link, struct repa
         arena_done(&memory);
         return NULL;
     }
+
     *x = (struct exchange){.link = link, .tasks = tasks, .count = count, .route = route, .memory = memory};
     x->members = parties;
     x->successor = &parties[route->member_count];
     x->questions = questions;
+
     x->successor->node = index_of(link->remote, route->successor->name);
     for (size_t i = 0; i < route->member_count; i++) {
         x->names[i].name = bytes_str(route->members[i]->node);
@@ -117,6 +119,7 @@ static void prepare(struct exchange *x, struct party *p, enum repair_action acti
                                                .is_skipped = !is_open(x, i),
                                                .parcels.at = p->parcels[i]};
     }
+
     p->question = (struct message){.type = MESSAGE_REPAIR_ASK,
                                    .repair_ask = {.step = action,
                                                   .replaced = bytes_str(x->route->holder->node),
@@ -144,6 +147,7 @@ static void take_result(const char *node, const struct msg_repair_result *result
     const bool may_replace = err->code == 0 || (err->code == ERR_BUSY && code != ERR_BUSY);
     if (code == 0 || !may_replace)
         return;
+
     struct buf text;
     buf_init(&text, 4 * NODE_TEXT_MAX + 1);
     buf_printable(&text, BYTES(result->text.p, min_size(result->text.len, NODE_TEXT_MAX)));
@@ -161,6 +165,7 @@ static void take_answer(struct exchange *x, struct party *p)
         (void)err_set(silence, n->err.code == ERR_REFUSED ? ERR_USAGE : ERR_UNAVAILABLE, "%s", n->err.text);
     else if (n->answer->repair_answer.results.count != x->count)
         (void)err_set(silence, ERR_FORMAT, "its answer does not match the request");
+
     for (size_t i = 0; silence->code == 0 && i < x->count; i++)
         if (p->slots[i].is_skipped == 0)
             take_result(n->name, &n->answer->repair_answer.results.at[i], &x->tasks[i]->err);
@@ -176,9 +181,11 @@ static bool send_prepared(struct exchange *x)
             x->questions[x->members[i].node] = NULL;
             take_answer(x, &x->members[i]);
         }
+
     struct err err = {.code = 0};
     if (check_reachable(x, &err) != 0)
         fail_all(x, &err);
+
     bool has_open = false;
     for (size_t i = 0; i < x->count; i++)
         has_open = has_open || is_open(x, i);
@@ -198,6 +205,7 @@ static bool agree(struct exchange *x)
     prepare_members(x, REPAIR_ACTION_AGREE);
     if (!send_prepared(x))
         return false;
+
     for (; x->proof_count < x->route->member_count; x->proof_count++)
         x->proofs[x->proof_count] = x->members[x->proof_count].answers[REPAIR_ACTION_AGREE]->repair_answer.proof;
     return true;
@@ -211,6 +219,7 @@ static bool move(struct exchange *x)
     prepare(x, &x->members[donor], REPAIR_ACTION_MOVE);
     if (!send_prepared(x))
         return false;
+
     prepare(x, x->successor, REPAIR_ACTION_ACCEPT);
     forward(x, x->members[donor].answers[REPAIR_ACTION_MOVE], 0, x->successor);
     return send_prepared(x);
@@ -222,12 +231,14 @@ static bool rebuild(struct exchange *x)
     prepare_members(x, REPAIR_ACTION_SPLIT);
     if (!send_prepared(x))
         return false;
+
     prepare_members(x, REPAIR_ACTION_SUM);
     for (size_t to = 0; to < count; to++)
         for (size_t from = 0; from < count; from++)
             forward(x, x->members[from].answers[REPAIR_ACTION_SPLIT], to, &x->members[to]);
     if (!send_prepared(x))
         return false;
+
     prepare(x, x->successor, REPAIR_ACTION_ACCEPT);
     for (size_t from = 0; from < count; from++)
         forward(x, x->members[from].answers[REPAIR_ACTION_SUM], 0, x->successor);
@@ -259,6 +270,7 @@ static void make_records(struct exchange *x)
         bool has_commitment = repair_route_record(&t->world, &t->route, &x->records[i]);
         repair_member_statement(t->envelope, &x->records[i], statement);
         repair_batch_add(&x->agreed, statement);
+
         if (!is_open(x, i) || repair_route_take_result(&answer->results.at[i], has_commitment, &x->records[i], &t->err))
             continue;
         repair_successor_statement(t->envelope, &x->records[i], statement);
@@ -285,6 +297,7 @@ static int open_note(struct repair_task *t, const struct repair_record *record, 
     document_unref(opened);
     if (rc != 0)
         return err_set(&t->err, rc, "out of memory");
+
     const struct envelope_member *m = repair_route_find_slot(&effective->envelope.stages[t->stage], t->slot);
     if (memcmp(m->seal, record->member.seal, EC_POINT_LEN) == 0) {
         t->repaired = effective;
@@ -301,6 +314,7 @@ static void attach_record(const struct exchange *x, size_t i, unsigned accepted_
     struct repair_record record = x->records[i];
     uint8_t paths[2][REPAIR_PATH_MAX * HASH_LEN];
     const struct bytes agreed = repair_batch_path(&x->agreed, (unsigned)i, paths[0]);
+
     for (size_t k = 0; k < x->proof_count; k++)
         proofs[k] = proof_of(t, x->route->members[k]->node, &x->proofs[k], (unsigned)i, agreed);
     proofs[x->proof_count] =
@@ -308,6 +322,7 @@ static void attach_record(const struct exchange *x, size_t i, unsigned accepted_
                  accepted_index, repair_batch_path(&x->accepted, accepted_index, paths[1]));
     record.proofs = proofs;
     record.proof_count = x->proof_count + 1;
+
     struct buf note = {.p = NULL};
     if (repair_record_attach(t->envelope, &record, 1, &note, &t->err) == 0)
         (void)open_note(t, &record, buf_view(&note));
@@ -320,15 +335,18 @@ static void publish(struct exchange *x)
     struct remote_batch batch = {.notes = notes};
     unsigned accepted_index = 0;
     make_records(x);
+
     for (size_t i = 0; i < x->count; i++) {
         if (is_open(x, i))
             attach_record(x, i, accepted_index++);
         if (x->tasks[i]->repaired != NULL)
             notes[batch.count++] = x->tasks[i]->repaired->note;
     }
+
     struct err err = {.code = 0};
     if (batch.count == 0 || remote_publish(x->link->remote, &batch, NULL, &err) == 0)
         return;
+
     (void)err_wrap(&err, err.code, "the record could not be published");
     fail_all(x, &err);
     for (size_t i = 0; i < x->count; i++) {
@@ -345,6 +363,7 @@ void repair_exchange_run(const struct repair_link *link, struct repair_task *con
         tasks[i]->err = x != NULL ? err : (struct err){.code = ERR_NOMEM, .text = "out of memory"};
     if (x == NULL)
         return;
+
     if (check_reachable(x, &err) != 0)
         fail_all(x, &err);
     else if (transfer(x))
@@ -359,18 +378,21 @@ int repair_exchange_check(const struct repair_link *link, struct repair_task *ta
     struct exchange *x = exchange_new(link, tasks, 1);
     if (x == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     copy.err = (struct err){.code = 0};
     *ret_refusing = 0;
     if (check_reachable(x, &copy.err) == 0 && x->route->method != REPAIR_BY_RESEAL) {
         prepare_members(x, REPAIR_ACTION_CHECK);
         (void)send_prepared(x);
     }
+
     for (size_t i = 0; i < x->route->member_count; i++) {
         const struct message *m = x->members[i].answers[REPAIR_ACTION_CHECK];
         if (m != NULL && m->repair_answer.results.count == 1 &&
             remote_code(m->repair_answer.results.at[0].code) == ERR_REFUSED)
             *ret_refusing |= UINT32_C(1) << x->route->members[i]->slot;
     }
+
     exchange_free(x);
     *err = copy.err;
     if (*ret_refusing != 0)

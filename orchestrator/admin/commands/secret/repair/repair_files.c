@@ -22,6 +22,7 @@ static int add_file(void *arg, const struct indexed_envelope *e, struct err *err
     char *path = arena_alloc(&f->paths, strlen(e->path) + 1, 1);
     if (path == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     struct envelope_file file = {.path = memcpy(path, e->path, strlen(e->path) + 1)};
     memcpy(file.hash, e->document->hash, HASH_LEN);
     memcpy(file.repairs, e->document->envelope.repairs.digest, HASH_LEN);
@@ -53,11 +54,13 @@ static int update(struct remote *r, struct files *f, struct err *err)
     size_t count = 0;
     qsort(f->list.p, f->list.len / sizeof(struct envelope_file), sizeof(struct envelope_file), compare_hashes);
     int rc = remote_envelopes_list(r, NULL, NULL, &listed, err);
+
     for (size_t i = 0; i < listed.count; i++) {
         const struct envelope_file *file = find_file(f, listed.at[i].hash);
         if (file != NULL && memcmp(file->repairs, listed.at[i].repairs, HASH_LEN) != 0)
             listed.at[count++] = listed.at[i];
     }
+
     if (rc == 0)
         rc = remote_batches_fetch(r, listed.at, count, write_file, f, err);
     remote_envelopes_done(&listed);
@@ -69,12 +72,15 @@ int repair_files_update(struct remote *r, const char *directory, struct err *err
     struct envelope_index index = {.policy = NULL};
     struct files f = {.paths.first = NULL};
     buf_init(&f.list, (size_t)ENVELOPE_INDEX_MAX * sizeof(struct envelope_file));
+
     int rc = envelope_index_add_path(&index, directory, err);
     if (rc == 0)
         rc = envelope_index_each(&index, NULL, NULL, add_file, &f, err);
     envelope_index_done(&index);
+
     if (rc == 0 && f.list.len > 0)
         rc = update(r, &f, err);
+
     buf_done(&f.list);
     arena_done(&f.paths);
     return rc;

@@ -39,11 +39,13 @@ static void find_kind(struct repair_task *t)
         uint8_t owner[ED25519_PUBLIC_LEN], slot, need, seals[SLOT_MAX + 1][EC_POINT_LEN];
         name_text policy, nodes[SLOT_MAX + 1];
     } kind;
+
     memset(&kind, 0, sizeof(kind));
     memcpy(kind.owner, e->owner, sizeof(kind.owner));
     memcpy(kind.policy, e->policy_name, strlen(e->policy_name));
     kind.slot = (uint8_t)t->slot;
     kind.need = (uint8_t)s->need;
+
     for (size_t i = 0; i < s->count; i++) {
         memcpy(kind.nodes[s->members[i].slot], s->members[i].node, strlen(s->members[i].node));
         memcpy(kind.seals[s->members[i].slot], s->members[i].seal, EC_POINT_LEN);
@@ -92,6 +94,7 @@ static int on_envelope(void *arg, struct document *d, struct err *err)
     const struct envelope *e = &d->envelope;
     const struct document *policy = shelf_policy_in_force(p->remote->shelf, bytes_str(e->policy_name));
     (void)err;
+
     if (policy == NULL) /* successor_check then says that it is not active */
         policy = shelf_find(p->remote->shelf, DOCUMENT_POLICY, bytes_str(e->policy_name));
     if (policy != NULL && !replaces_renewal(p, d))
@@ -113,8 +116,10 @@ static int advance_all(struct pass *p, struct err *err)
             t->envelope = t->repaired;
             t->repaired = NULL;
         }
+
         if (rc == 0)
             rc = advance(p, t, err);
+
         if (t->stage < t->envelope->envelope.stage_count)
             p->tasks[kept++] = *t;
         else
@@ -144,6 +149,7 @@ static int run_portion(struct pass *p, const struct remote_envelope *wanted, siz
     TRY(remote_batches_fetch(p->remote, wanted, count, on_envelope, p, err));
     p->routing.report->envelope_count += p->task_count;
     TRY(advance_all(p, err));
+
     while (p->task_count > 0) {
         qsort(p->tasks, p->task_count, sizeof(*p->tasks), compare_kinds);
         for (size_t first = 0, end = 0; first < p->task_count; first = end) {
@@ -189,6 +195,7 @@ static int list_older(const struct pass *p, const struct remote_envelope *oldest
 {
     if (oldest->generation < 2 || revoked_is_withdrawn(p->status, oldest->owner, oldest->id, oldest->generation - 1))
         return 0;
+
     struct remote_envelopes all;
     int rc = remote_envelopes_list(p->remote, oldest->owner, oldest->id, &all, err);
     for (size_t i = 0; i < all.count; i++)
@@ -232,6 +239,7 @@ static int run_lists(struct pass *p, const struct remote_envelopes *all, struct 
     TRY(repair_routing_start(&p->routing, err));
     if (p->routing.wishes->is_dry_run && unknown->code != 0)
         (void)fprintf(stderr, "enfilade: a repair that waits may not be shown, because %s\n", unknown->text);
+
     for (size_t i = 0; i < all->count; i++)
         p->secret_count += versions_of(all, i) == VERSIONS_NEWEST;
     for (p->versions = VERSIONS_OLDER; p->versions < VERSIONS_COUNT; p->versions++)
@@ -248,6 +256,7 @@ int repair_pass_run(struct remote *r, const struct repair_wishes *wishes, struct
                      .progress_ms = clock_system_monotonic_ms() + PROGRESS_MS};
     if (p.status == NULL)
         return err_set(err, ERR_DOCUMENTS, "the network has no status document");
+
     struct remote_envelopes all = {.count = 0};
     p.tasks = calloc(PORTION_MAX, sizeof(*p.tasks));
     p.routing.link.silence = calloc(r->count, sizeof(struct err));
@@ -258,6 +267,7 @@ int repair_pass_run(struct remote *r, const struct repair_wishes *wishes, struct
         rc = remote_envelopes_list_all(r, NULL, NULL, &all, NULL, err);
     if (rc == 0)
         rc = run_lists(&p, &all, err);
+
     for (size_t i = 0; i < p.task_count; i++) {
         document_unref(p.tasks[i].envelope);
         document_unref(p.tasks[i].repaired);

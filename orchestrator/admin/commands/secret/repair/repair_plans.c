@@ -24,6 +24,7 @@ void repair_plans_add(struct repair_plans *p, const char *replaced, const char *
     const size_t i = find(p, replaced, successor);
     if (i == REPAIR_PLANS_MAX || strcmp(replaced, successor) == 0)
         return;
+
     words_copy(p->at[i].replaced, sizeof(name_text), replaced);
     words_copy(p->at[i].successor, sizeof(name_text), successor);
     p->is_open[i] = p->is_open[i] || is_open;
@@ -92,17 +93,20 @@ static int find_conflicts(struct repair_plans *p, const char *replaced, uint32_t
         if (strcmp(p->searched[k], replaced) == 0)
             return 0;
     }
+
     const size_t place = p->search_count++ % REPAIR_PLANS_SEARCHES;
     struct search search = {p, replaced, UINT32_C(1) << place};
     for (size_t i = 0; i < p->count; i++)
         p->conflicts[i] &= ~search.bit;
     (void)remote_rosters_past(&p->rosters, p->remote);
     remote_rosters_fetch(&p->rosters);
+
     struct remote_envelopes all = {.count = 0};
     int rc = remote_envelopes_list_all(p->remote, NULL, NULL, &all, NULL, err);
     if (rc == 0)
         rc = remote_batches_fetch(p->remote, all.at, all.count, mark_envelope, &search, err);
     remote_envelopes_done(&all);
+
     words_copy(p->searched[place], sizeof(name_text), rc == 0 ? replaced : "");
     *ret_bit = search.bit;
     return rc;
@@ -114,6 +118,7 @@ int repair_plans_check_free(struct repair_plans *p, const char *replaced, const 
     for (size_t i = 0; i < own; i++) {
         if (strcmp(p->at[i].successor, successor) != 0)
             continue;
+
         uint32_t bit = 0;
         if (!p->is_open[i])
             TRY(find_conflicts(p, replaced, &bit, err));

@@ -43,6 +43,7 @@ int repair_report_add(struct repair_report *r, const struct repair_task *t, enum
     const struct envelope *e = &t->envelope->envelope;
     const struct envelope_stage *stage = &e->stages[t->stage];
     const struct note_key *owner = impact_owner(t->world.policy, e->owner);
+
     r->counts[outcome]++;
     const bool suggests_old_documents =
         why->code == ERR_STALE || why->code == ERR_DOCUMENTS || why->code == ERR_PROOF || why->code == ERR_CONFIG;
@@ -50,15 +51,18 @@ int repair_report_add(struct repair_report *r, const struct repair_task *t, enum
         r->may_be_outdated = true;
     if (outcomes[outcome].heading == NULL || r->listed_count == REPAIR_LISTED_MAX)
         return 0;
+
     struct repair_leftover *l = arena_alloc(&r->memory, 1, sizeof(*l));
     if (l == NULL || !keep(r, t->envelope->name, &l->id) || !keep(r, e->secret_name, &l->secret) ||
         !keep(r, owner != NULL ? owner->name : "", &l->owner_name) || !keep(r, stage->name, &l->stage) ||
         !keep(r, repair_route_find_slot(stage, t->slot)->node, &l->node) || !keep(r, why->text, &l->reason))
         return err_set(err, ERR_NOMEM, "out of memory");
+
     l->outcome = outcome;
     l->code = why->code;
     l->generation = e->generation;
     memcpy(l->owner, e->owner, sizeof(l->owner));
+
     if (r->last != NULL)
         r->last->next = l;
     else
@@ -75,6 +79,7 @@ void repair_report_add_unnamed(struct repair_report *r, const char *replaced, co
             return;
     if (r->unnamed_count == REPAIR_UNNAMED_MAX)
         return;
+
     words_copy(r->unnamed[r->unnamed_count].replaced, sizeof(name_text), replaced);
     words_copy(r->unnamed[r->unnamed_count].successor, sizeof(name_text), successor);
     r->unnamed_count++;
@@ -98,6 +103,7 @@ static void put_consent(struct json *j, const struct wanted_consent *c)
     struct buf command;
     buf_init(&command, OUTPUT_MAX);
     consent_list_write_command(c, &command);
+
     json_open(j, NULL, '{');
     json_text(j, "node", c->node);
     json_text(j, "operator", c->operator_);
@@ -135,11 +141,13 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
     json_number(&j, "envelopes", r->envelope_count);
     for (size_t i = 0; i < REPAIR_OUTCOMES; i++)
         json_number(&j, outcomes[i].key, r->counts[i]);
+
     json_open(&j, "consents", '[');
     for (size_t i = 0; i < r->consents.count; i++)
         if (r->consents.at[i]->is_missing)
             put_consent(&j, r->consents.at[i]);
     json_close(&j, ']');
+
     json_open(&j, "shares", '[');
     for (const struct repair_leftover *l = r->first; l != NULL; l = l->next)
         put_leftover(&j, l);
@@ -154,11 +162,13 @@ static void write_leftovers(const struct repair_report *r, enum repair_outcome o
 {
     if (r->counts[outcome] == 0)
         return;
+
     size_t shown = 0;
     buf_printf(out, "\n%s\n", outcomes[outcome].heading);
     for (const struct repair_leftover *l = r->first; l != NULL; l = l->next) {
         if (l->outcome != outcome || (outcome != REPAIR_IMPOSSIBLE && shown == SHOWN_MAX))
             continue;
+
         shown++;
         buf_printf(out, "  %s (version %" PRIu64 ", owner ", l->secret[0] != '\0' ? l->secret : l->id, l->generation);
         if (l->owner_name[0] != '\0')
@@ -169,6 +179,7 @@ static void write_leftovers(const struct repair_report *r, enum repair_outcome o
         buf_printable(out, bytes_str(l->reason));
         buf_str(out, "\n");
     }
+
     if (shown < r->counts[outcome])
         buf_printf(out, "  and %zu more\n", r->counts[outcome] - shown);
 }
@@ -180,11 +191,13 @@ static void write_consents(const struct consent_list *consents, struct buf *out)
         const struct wanted_consent *c = consents->at[i];
         if (!c->is_missing)
             continue;
+
         if (is_first)
             buf_str(out, "\nConsent is missing\n"
                          "  Each operator first compares every key hash with the one that the operator of that\n"
                          "  node reads out from `enfilade node consent --show`.\n");
         is_first = false;
+
         buf_printf(out, "  Operator %s runs on the host of %s:\n    ", c->operator_, c->node);
         consent_list_write_command(c, out);
         buf_str(out, "\n");
@@ -206,9 +219,11 @@ static void write_text(const struct repair_report *r, bool is_dry_run, struct bu
     if (r->counts[REPAIR_NEEDS_CONSENT] > 0)
         buf_printf(out, ", of which %zu need consent", r->counts[REPAIR_NEEDS_CONSENT]);
     buf_str(out, ".\n");
+
     if (r->needs_level)
         buf_str(out, "Below level 4, whoever runs a repair can give one node or operator shares of two stages; raise "
                      "the level first.\n");
+
     write_consents(&r->consents, out);
     write_leftovers(r, REPAIR_WAITING, out);
     write_leftovers(r, REPAIR_FAILED, out);
@@ -223,6 +238,7 @@ int repair_report_print(const struct repair_report *r, bool is_dry_run, bool jso
         write_json(r, is_dry_run, &out);
     else
         write_text(r, is_dry_run, &out);
+
     int exit_code = cli_print(&out);
     if (exit_code != EXIT_DONE || left_count(r) == 0)
         return exit_code;

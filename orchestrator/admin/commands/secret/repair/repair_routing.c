@@ -73,7 +73,9 @@ static int check(struct repair_routing *r, struct repair_task *t, uint32_t membe
             return err->code;
         }
     }
+
     int rc = repair_exchange_check(&r->link, t, ret_refusing, err);
+
     if (r->verdicts == NULL)
         r->verdicts = calloc(VERDICTS_MAX, sizeof(*r->verdicts));
     const bool is_lasting = rc == 0 || rc == ERR_REFUSED || rc == ERR_TIME;
@@ -92,6 +94,7 @@ static void exchange(const struct repair_routing *r, struct repair_task *const *
     struct repair_task *left[REPAIR_SLOTS_MAX];
     for (size_t i = 0; i < count; i++)
         left[i] = tasks[i];
+
     for (size_t before = count + 1; count > 0 && count < before;) {
         repair_exchange_run(&r->link, left, count);
         before = count;
@@ -145,6 +148,7 @@ static size_t select_tasks(struct batch *b, const char *successor, uint32_t memb
         const struct successor_request request = request_of(b, t, successor);
         if (b->progress[i].outcome == REPAIR_DONE)
             continue;
+
         t->route = (struct repair_route){.stage = 0};
         t->err = (struct err){.code = 0};
         int rc;
@@ -156,6 +160,7 @@ static size_t select_tasks(struct batch *b, const char *successor, uint32_t memb
             note_refusal(&b->progress[i], t, successor);
             continue;
         }
+
         ret[count++] = t;
         if (t->world.status->status.level < LEVEL_SUCCESSORS && successor_needs_line(&t->world, &request))
             b->routing->report->needs_level = true;
@@ -170,15 +175,18 @@ static bool try_route(struct batch *b, const char *successor, uint32_t members, 
     size_t count = select_tasks(b, successor, members, tasks);
     if (count == 0)
         return false;
+
     struct err verdict = {.code = 0};
     uint32_t lacking = 0;
     int rc = check(b->routing, tasks[0], members, &lacking, &verdict);
     bool runs = !b->routing->wishes->is_dry_run && rc != ERR_REFUSED && rc != ERR_TIME;
+
     struct repair_plans *plans = b->routing->plans;
     const char *replaced = holder_of(tasks[0])->node;
     const bool may_ask = rc != ERR_REFUSED || repair_plans_check_free(plans, replaced, successor, &verdict) == 0;
     *refusing |= lacking;
     *asked |= may_ask ? members : 0;
+
     if (runs)
         exchange(b->routing, tasks, count);
     for (size_t i = 0; i < count; i++) {
@@ -208,6 +216,7 @@ static void note_consents(struct batch *b, const char *successor, uint32_t refus
             continue;
         if (repair_route_first(&t->world, &request, clock_system_now_ms(), &p->route, NULL) != 0)
             continue;
+
         p->refusing = refusing;
         p->consenting_count = consenting_count;
     }
@@ -221,6 +230,7 @@ static bool try_successor(struct batch *b, const char *successor)
     uint32_t members = repair_route_next_members(&first->world, &request, 0), refusing = 0, asked = 0;
     bool is_allowed = false;
     unsigned tries = 0;
+
     do {
         const bool is_omitted = tries >= SETS_MAX / 2 && (members & refusing) != 0;
         if (!is_omitted) {
@@ -232,6 +242,7 @@ static bool try_successor(struct batch *b, const char *successor)
             break;
         members = repair_route_next_members(&first->world, &request, members);
     } while (members != 0);
+
     note_consents(b, successor, refusing, asked);
     return is_allowed;
 }
@@ -253,6 +264,7 @@ static void try_successors(struct batch *b)
     const struct roster *roster = &t->world.roster->roster;
     const char *holder = holder_of(t)->node;
     const struct repair_replacement *wish = find_replacement(wishes, holder);
+
     if (!needs_successor(wishes, &t->world, holder_of(t))) {
         (void)try_successor(b, holder);
         return;
@@ -261,9 +273,11 @@ static void try_successors(struct batch *b)
         (void)try_successor(b, wish->successor);
         return;
     }
+
     for (size_t i = 0; i < plans->count && !is_complete(b); i++)
         if (strcmp(plans->at[i].replaced, holder) == 0 && find_replacement(wishes, plans->at[i].successor) == NULL)
             (void)try_successor(b, plans->at[i].successor);
+
     for (size_t i = roster->count, tried = 0; i-- > 0 && tried < SUCCESSORS_MAX && !is_complete(b);) {
         const struct roster_node *n = &roster->nodes[i];
         if ((n->roles & NODE_HSM) != 0 && strcmp(n->name, holder) != 0 && !repair_plans_has(plans, holder, n->name) &&
@@ -286,6 +300,7 @@ static bool find_consent(struct repair_routing *r, const struct repair_task *t, 
         if (needs_successor(r->wishes, &t->world, holder_of(t)) &&
             roster_find(t->world.roster, bytes_str(c->pair.successor)) != NULL)
             continue;
+
         char earliest[CLOCK_TEXT_LEN + 1];
         clock_text(c->given_ms + t->world.policy->policy.repair.wait_ms, earliest);
         (void)err_set(ret, ERR_TIME,
@@ -313,17 +328,21 @@ int repair_routing_start(struct repair_routing *r, struct err *err)
     r->plans = calloc(1, sizeof(*r->plans));
     if (r->plans == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     r->plans->remote = r->link.remote;
     TRY(remote_consents_list(r->link.remote, &r->consents, err));
+
     for (size_t i = 0; i < roster->roster.successor_count; i++) {
         const struct successor_pair *pair = &roster->roster.successors[i];
         repair_plans_add(r->plans, pair->replaced, pair->successor, false);
     }
+
     for (size_t i = 0; i < r->consents.count; i++) {
         const struct successor_pair *pair = &r->consents.at[i].pair;
         if (roster_find(roster, bytes_str(pair->successor)) != NULL)
             repair_plans_add(r->plans, pair->replaced, pair->successor, false);
     }
+
     for (size_t i = 0; i < r->wishes->replacement_count; i++) {
         const struct repair_replacement *wish = &r->wishes->replacements[i];
         if (wish->successor[0] != '\0')
@@ -339,6 +358,7 @@ static int report_task(struct repair_routing *r, const struct repair_task *t, st
         (void)err_set(&p->why, ERR_CHAIN, "no node is left to take the share; add one");
     if (find_consent(r, t, &p->why))
         p->outcome = REPAIR_WAITING;
+
     if (p->outcome == REPAIR_IMPOSSIBLE && t->is_removed && p->unnamed == NULL)
         return 0;
     TRY(repair_report_add(r->report, t, p->outcome, &p->why, err));
@@ -346,6 +366,7 @@ static int report_task(struct repair_routing *r, const struct repair_task *t, st
         repair_plans_add(r->plans, holder_of(t)->node, p->unnamed, false);
         repair_report_add_unnamed(r->report, holder_of(t)->node, p->unnamed);
     }
+
     if (p->route.method == 0 || p->outcome == REPAIR_DONE)
         return 0;
     repair_plans_add(r->plans, p->route.holder->node, p->route.successor->name, true);
@@ -358,11 +379,13 @@ int repair_routing_run(struct repair_routing *r, struct repair_task *tasks, size
     struct batch *b = calloc(1, sizeof(*b));
     if (b == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     b->routing = r;
     b->tasks = tasks;
     b->count = count;
     for (size_t i = 0; i < count; i++)
         b->progress[i].outcome = REPAIR_IMPOSSIBLE;
+
     try_successors(b);
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < count; i++)

@@ -56,6 +56,7 @@ static int check_present(const struct making *m, const struct document *present,
     bool is_next =
         old->secret_name[0] != '\0' ? there->generation > old->generation : there->generation == old->generation + 1;
     bool has_other_value = is_ours && there->origin != there->generation && there->origin != old->origin;
+
     if (fits && (is_old || (is_next && !has_other_value))) {
         m->result->outcome = NEXT_GENERATION_EXISTS;
         m->result->generation = there->generation;
@@ -86,7 +87,9 @@ static int plan(struct making *m, struct err *err)
     struct next_generation *r = m->result;
     if (!look_up(m))
         return err_set(err, ERR_STALE, "its documents are no longer current");
+
     TRY(next_members_choose(&m->world, &m->terms->overrides, &r->members, err));
+
     struct envelope next = m->world.envelope->envelope;
     r->binds = can_bind(m, &next);
     bool is_due =
@@ -95,6 +98,7 @@ static int plan(struct making *m, struct err *err)
     r->stays_exposed = envelope_is_exposed(&next, &m->world.policy->policy);
     r->outcome = is_due ? NEXT_GENERATION_DUE : NEXT_GENERATION_UNCHANGED;
     r->generation = m->world.envelope->version + is_due;
+
     if (access(m->path, F_OK) != 0 && errno == ENOENT)
         return 0;
     struct document *present = NULL;
@@ -141,6 +145,7 @@ static int create_payload(struct making *m, struct err *err)
     payload_file_name(m->wanted.envelope, m->result->generation, name);
     if (snprintf(m->payload_path, PATH_MAX, "%s/%s", m->terms->directory, name) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");
+
     m->payload = fopen(m->payload_path, "w+e");
     return m->payload != NULL ? 0 : file_fault(m->payload_path, errno, "written", err);
 }
@@ -149,6 +154,7 @@ static int open_remote(const struct making *m, struct err *err)
 {
     if (*m->terms->remote != NULL)
         return 0;
+
     struct invitation invitation;
     const struct remote_source source = {.invitation = &invitation, .opened_key = m->terms->owner, .is_quiet = true};
     TRY(invitation_from_shelf(depot_shelf(m->e->depot), &invitation, err));
@@ -172,12 +178,14 @@ static int check_members(const struct making *m, struct err *err)
                            .stage_count = m->result->members.stage_count,
                            .earlier = &m->world.envelope->envelope,
                            .verifier = verifier_of(m)};
+
     struct err why = {0};
     int rc = seal_check(&o, &why);
     if (rc == 0)
         return 0;
     if (rc != ERR_DOCUMENTS || *m->terms->remote != NULL || open_remote(m, &(struct err){0}) != 0)
         return err_set(err, rc, "%s", why.text);
+
     o.verifier = verifier_of(m); /* now the nodes can be asked for an attestation */
     return seal_check(&o, err);
 }
@@ -207,6 +215,7 @@ static int reserve_generation(struct making *m, struct err *err)
     struct remote **remote = m->terms->remote;
     if (old->secret_name[0] == '\0' && !m->terms->publishes)
         return 0;
+
     uint64_t number = 0;
     TRY(open_remote(m, err));
     int rc = reseal_number_reserve(*remote, old, has_origins(m), &number, err);
@@ -215,6 +224,7 @@ static int reserve_generation(struct making *m, struct err *err)
         *remote = NULL;
         return rc;
     }
+
     if (!has_origins(m) && old->secret_name[0] != '\0')
         TRY(check_still_current(m, err));
     m->result->generation = number;
@@ -241,6 +251,7 @@ static int seal_again(struct making *m, struct err *err)
     struct measurement_pin pins[STAGES_ALL_MAX];
     for (size_t i = 0; i < old->envelope.stage_count; i++)
         pins[i] = old->envelope.stages[i].pin;
+
     struct seal_order o = {.operation = old->envelope.operation,
                            .secret_name = old->envelope.secret_name,
                            .policy = m->papers.policy,
@@ -262,12 +273,15 @@ static int seal_again(struct making *m, struct err *err)
                            .write = m->old_payload.file != NULL ? write_chunk : NULL,
                            .arg = m};
     memcpy(o.id, old->envelope.id, sizeof(o.id));
+
     TRY(payload_unlock(old, &m->old_payload, m->key, err));
     if (o.write != NULL)
         TRY(create_payload(m, err));
     TRY(seal(&o, &m->note, err));
+
     if (m->payload != NULL && (fflush(m->payload) != 0 || fsync(fileno(m->payload)) != 0))
         return file_fault(m->payload_path, errno, "written", err);
+
     if (m->payload != NULL && o.secret_name[0] != '\0')
         TRY(upload_payload(m, err));
     return file_write(m->path, buf_view(&m->note), 0644, err);
@@ -283,6 +297,7 @@ static bool warn_of_unopened(const struct making *m)
     for (const struct policy_template *t = p->templates; opened != NULL && t < opened; t++) {
         if (envelope_sharing(&m->papers.envelope->envelope, t->name) == NULL)
             continue;
+
         has_warned = true;
         (void)fprintf(stderr,
                       "enfilade: warning: envelope %s was opened under template %s, and is also sealed for the "
@@ -297,6 +312,7 @@ static int publish(struct making *m, struct err *err)
 {
     if (m->payload != NULL && m->papers.envelope->envelope.secret_name[0] == '\0')
         return 0;
+
     struct err why = {0};
     int rc = remote_publish_note(*m->terms->remote, buf_view(&m->note), &why);
     m->result->is_published = rc == 0;
@@ -313,22 +329,27 @@ static int make(struct making *m, struct bytes note, struct err *err)
     if (is_taken && m->terms->is_newest && plan(m, &(struct err){0}) == 0 &&
         (m->result->outcome != NEXT_GENERATION_DUE || m->terms->dry_run))
         return 0;
+
     TRY(ask_servers(m, err));
     int rc = depot_offer(m->e->depot, note, "the file", err);
     if (rc != 0 && rc != ERR_EXPIRED) /* the servers may have a renewed one */
         return rc;
+
     TRY(plan(m, err));
     if (m->result->outcome != NEXT_GENERATION_DUE || m->terms->dry_run)
         return 0;
+
     TRY(check_members(m, err));
     const struct payload_download from = {m->e->config, m->e->depot, m->e->loop, &m->e->until_ms,
                                           transfer_progress_print};
     TRY(payload_download(&from, m->papers.envelope, &m->old_payload, err));
     TRY(open_key(m->e, &m->papers, &m->key, err));
+
     TRY(plan(m, err)); /* the walk may have brought newer documents */
     if (memcmp(m->world.envelope->hash, m->papers.envelope->hash, HASH_LEN) != 0 ||
         m->result->outcome != NEXT_GENERATION_DUE)
         return err_set(err, ERR_STALE, "its documents were replaced while it was opened");
+
     const bool needs_review = warn_of_unopened(m);
     TRY(reserve_generation(m, err));
     TRY(seal_again(m, err));
@@ -357,19 +378,23 @@ int next_generation_make(struct enf *e, const struct next_generation_options *te
 {
     struct making m = {.e = e, .terms = terms, .result = ret};
     const struct client_config usual = *e->config;
+
     ret->is_published = false;
     words_copy(m.wanted.name, sizeof(m.wanted.name), given->envelope.operation);
     memcpy(m.wanted.envelope, given->envelope.id, ENVELOPE_ID_LEN);
     memcpy(m.wanted.owner.public, terms->owner->signer.public, ED25519_PUBLIC_LEN);
     struct bytes text;
     TRY(note_each(note, take_name, &m.wanted.owner, &text, err));
+
     if (snprintf(m.path, PATH_MAX, "%s/envelope-%s.note", terms->directory, given->name) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");
+
     buf_init(&m.note, NOTE_MAX);
     e->config->operations = &m.wanted; /* the owner's key replaces an entry in client.yaml */
     e->config->operation_count = 1;
     int rc = make(&m, note, err);
     *e->config = usual;
+
     if (m.payload != NULL)
         (void)fclose(m.payload);
     payload_source_done(&m.old_payload);

@@ -50,6 +50,7 @@ static int may_hold(const struct choosing *c, size_t stage, const char *node, st
         return err_set(err, ERR_POLICY, "the roster has no HSM node %s", node);
     if (status_revokes(c->w->status, REVOKED_NODE, bytes_str(node)) || override_for(c, node) != NULL)
         return err_set(err, ERR_POLICY, "%s is revoked, or is being removed too", node);
+
     if (post_quantum_applies(&c->w->policy->policy, &c->w->envelope->envelope))
         TRY(post_quantum_check_node(n, err));
     return rules_filters(c->rules[stage], n, err);
@@ -71,10 +72,12 @@ static int may_join(const struct choosing *c, size_t stage, const char *node, st
     TRY(may_hold(c, stage, node, err));
     TRY(rules_in_service(c->w->status, s->name, node, err));
     TRY(check_device(c, roster_find(c->w->roster, bytes_str(node)), err));
+
     for (size_t i = 0; i < c->m->stage_count; i++)
         for (size_t k = 0; k < c->m->stages[i].count; k++)
             if (strcmp(c->m->stages[i].nodes[k], node) == 0 && strcmp(c->m->stages[i].template, s->template) == 0)
                 return err_set(err, ERR_POLICY, "%s holds a share of it already", node);
+
     for (size_t i = 0; i <= s->count; i++)
         nodes[i] = roster_find(c->w->roster, bytes_str(i < s->count ? s->nodes[i] : node));
     return rules_diverse(c->rules[stage], nodes, s->count + 1, s->need, err);
@@ -86,6 +89,7 @@ static bool keeps_stages_apart(const struct choosing *c, size_t stage, const str
     const struct policy_template *t = c->templates[stage];
     if (t == NULL)
         return false;
+
     for (size_t i = 0; i < c->m->stage_count; i++)
         for (size_t k = 0; i != stage && c->templates[i] == t && k < c->m->stages[i].count; k++) {
             const struct roster_node *other = roster_find(c->w->roster, bytes_str(c->m->stages[i].nodes[k]));
@@ -108,6 +112,7 @@ static struct preference preference_for(const struct choosing *c, size_t stage, 
     add(&with, n->name);
     struct preference p = {.largest_operator = (uint8_t)members_largest_group(c->w->roster, &with, TRAIT_OPERATOR),
                            .largest_region = (uint8_t)members_largest_group(c->w->roster, &with, TRAIT_REGION)};
+
     p.operator_is_fatal = with.count - p.largest_operator < with.need;
     p.region_is_fatal = with.count - p.largest_region < with.need;
     members_rank(&c->w->policy->policy, n, p.rank);
@@ -124,6 +129,7 @@ static const char *find_successor(const struct choosing *c, size_t stage, const 
             continue;
         if (may_join(c, stage, n->name, NULL) != 0 || !keeps_stages_apart(c, stage, n))
             continue;
+
         const struct preference p = preference_for(c, stage, n);
         if (chosen == NULL || memcmp(&p, &best, sizeof(p)) < 0) {
             best = p;
@@ -150,12 +156,14 @@ static int replace(const struct choosing *c, size_t stage, const struct envelope
         describe_change(c->m, node, "dropped", "");
         return 0;
     }
+
     bool is_named = override != NULL && override->successor[0] != '\0';
     if (!is_named && holds_key(c, stage))
         return err_set(err, ERR_POLICY,
                        "stage %s: the key is in the token of %s and cannot be moved: generate a new one, or name a "
                        "node whose HSM has a replica: --replace %s=NODE",
                        s->name, node, node);
+
     const char *successor = is_named ? override->successor : find_successor(c, stage, old);
     if (successor == NULL)
         return err_set(err, ERR_POLICY,
@@ -165,6 +173,7 @@ static int replace(const struct choosing *c, size_t stage, const struct envelope
     struct err why = {0};
     if (may_join(c, stage, successor, &why) != 0)
         return err_set(err, ERR_POLICY, "--replace %s=%s: %s", node, successor, why.text);
+
     add(s, successor);
     describe_change(c->m, node, "by ", successor);
     return 0;
@@ -177,6 +186,7 @@ static void keep(const struct choosing *c, size_t stage)
     *s = (struct seal_stage){.need = old->need};
     words_copy(s->name, sizeof(s->name), old->name);
     words_copy(s->template, sizeof(s->template), envelope_template_of(&c->w->envelope->envelope, stage));
+
     for (const struct envelope_member *m = old->members; m < old->members + old->count; m++) {
         if (may_hold(c, stage, m->node, NULL) != 0)
             continue;
@@ -200,6 +210,7 @@ static int refill(const struct choosing *c, size_t stage, struct err *err)
                 "stage %s: %s has new tokens, and the key was in the old ones: generate a new one, or --drop %s",
                 old->name, m->node, m->node);
     }
+
     if (c->m->stages[stage].count < old->need)
         return err_set(err, ERR_POLICY, "stage %s needs %u members: use --replace, not --drop", old->name, old->need);
     return 0;
@@ -229,6 +240,7 @@ int next_members_choose(const struct chain_world *w, const struct member_overrid
     ret->changes[0] = '\0';
     if (!find_rules(&c))
         return err_set(err, ERR_POLICY, "policy %s has different stages than the envelope", w->policy->name);
+
     for (size_t i = 0; i < ret->stage_count; i++)
         keep(&c, i);
     for (size_t i = 0; i < ret->stage_count; i++)

@@ -53,9 +53,11 @@ static int add_override(struct member_overrides *all, const char *text, bool dro
     struct member_override *w = &all->at[all->count++];
     if (!name_ok(BYTES(text, len)) || (text[len] != '\0' && !name_ok(bytes_str(text + len + 1))))
         return err_set(err, ERR_USAGE, "%s: '%s' is not a valid node name", option, text);
+
     *w = (struct member_override){.drop = drop};
     memcpy(w->node, text, len);
     words_copy(w->successor, sizeof(w->successor), text[len] != '\0' ? text + len + 1 : "");
+
     for (const struct member_override *other = all->at; other < w; other++)
         if (strcmp(other->node, w->node) == 0)
             return err_set(err, ERR_USAGE, "%s: %s is named twice", option, w->node);
@@ -105,6 +107,7 @@ static int connect_as_owner(struct batch *b, struct err *err)
 {
     struct invitation invitation;
     const struct remote_source source = {.invitation = &invitation, .opened_key = &b->owner, .is_quiet = b->json};
+
     TRY(open_new(cli_config(b->config), &b->e, err));
     TRY(invitation_from_shelf(depot_shelf(b->e->depot), &invitation, err));
     TRY(remote_open(&source, &b->remote, err));
@@ -114,6 +117,7 @@ static int connect_as_owner(struct batch *b, struct err *err)
 static int fetch_own_envelopes(struct batch *b, struct err *err)
 {
     TRY(connect_as_owner(b, err));
+
     struct remote_envelopes list;
     int rc = remote_envelopes_list(b->remote, b->owner.signer.public, NULL, &list, err);
     if (rc == 0)
@@ -132,6 +136,7 @@ static int read_jobs(struct batch *b, struct err *err)
         TRY(fetch_own_envelopes(b, err));
     for (size_t i = 0; i < b->inputs.count; i++)
         TRY(envelope_index_add_path(&b->envelopes, b->inputs.at[i], err));
+
     TRY(envelope_index_each(&b->envelopes, NULL, count_other, count_job, b, err));
     if (b->count == 0)
         return err_set(err, ERR_USAGE, "none of the %zu envelopes is signed by %s", b->others, b->owner_key);
@@ -146,6 +151,7 @@ static int lock_directory(struct batch *b, struct err *err)
     b->lock = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (b->lock < 0 || access(directory, W_OK) != 0)
         return file_fault(directory, errno, "written", err);
+
     if (flock(b->lock, LOCK_EX | LOCK_NB) != 0)
         return err_set(err, ERR_BUSY, "another reseal is writing to %s: wait until it finishes", directory);
     return 0;
@@ -158,20 +164,25 @@ static int prepare(struct batch *b, struct err *err)
         TRY(add_override(overrides, b->replace.at[i], false, err));
     for (size_t i = 0; i < b->drop.count; i++)
         TRY(add_override(overrides, b->drop.at[i], true, err));
+
     if (b->expires != NULL)
         TRY(cli_span(b->expires, "expires", &b->terms.span_ms, err));
+
     TRY(user_key_open(b->owner_key, &b->owner, err));
     b->terms.owner = &b->owner;
     b->terms.remote = &b->remote;
     b->attestations.files = &b->attestation_files;
     b->terms.attestations = &b->attestations;
+
     TRY(read_jobs(b, err));
     for (size_t i = 0; i < overrides->count; i++)
         if (!b->is_member[i])
             (void)fprintf(stderr, "enfilade: none of these envelopes is sealed to %s\n", overrides->at[i].node);
+
     if (b->count > MANY && !b->is_newest && !b->terms.all && !b->json)
         (void)fprintf(stderr, "enfilade: a server is asked about each of the %zu envelopes; --newest is faster\n",
                       b->count);
+
     if (b->terms.dry_run)
         return 0;
     return lock_directory(b, err);
@@ -184,6 +195,7 @@ static void put_line(const struct document *d, const struct next_generation *s, 
     struct buf line;
     struct json j;
     buf_init(&line, (size_t)8 * ERR_TEXT_MAX);
+
     json_start(&j, &line);
     json_open(&j, NULL, '{');
     json_text(&j, "id", d->name);
@@ -199,6 +211,7 @@ static void put_line(const struct document *d, const struct next_generation *s, 
         json_flag(&j, "was_exposed", s->binds);
         json_flag(&j, "exposed", s->stays_exposed);
     }
+
     json_close(&j, '}');
     buf_str(&line, "\n");
     (void)cli_print(&line);
@@ -218,6 +231,7 @@ static void report(const struct batch *b, const struct document *d, const struct
         put_line(d, s, failure);
         return;
     }
+
     const struct envelope *e = &d->envelope;
     printf("%zu/%zu %s %s: ", b->done, b->count, d->name, e->secret_name[0] != '\0' ? e->secret_name : e->operation);
     if (failure != NULL)
@@ -240,6 +254,7 @@ static void run_job(struct batch *b, const struct indexed_envelope *job)
             break;
         loop_pause(b->e->loop, PAUSE_MS << (tries - 1));
     }
+
     report(b, job->document, &s, why.code != 0 ? &why : NULL);
     (void)fflush(stdout);
     if (why.code == 0) {
@@ -250,6 +265,7 @@ static void run_job(struct batch *b, const struct indexed_envelope *job)
         b->terms.is_newest = b->is_newest; /* now this client has roster and status from a server */
         return;
     }
+
     b->failed++;
     if ((int)err_exit(why.code) > b->exit_code)
         b->exit_code = (int)err_exit(why.code);
@@ -267,6 +283,7 @@ static int on_job(void *arg, const struct indexed_envelope *job, struct err *err
         TRY(open_new(cli_config(b->config), &b->e, err));
         depot_save_no_envelopes(b->e->depot);
     }
+
     run_job(b, job);
     return 0;
 }
@@ -276,12 +293,14 @@ static int reseal_all(struct batch *b, struct err *err)
     TRY(prepare(b, err));
     b->envelopes.is_quiet = true; /* each envelope prints its own line */
     TRY(envelope_index_each(&b->envelopes, NULL, is_own, on_job, b, err));
+
     enum next_generation_outcome work = b->terms.dry_run ? NEXT_GENERATION_DUE : NEXT_GENERATION_CREATED;
     (void)fprintf(stderr, "enfilade: %zu %s, %zu done before, %zu unchanged, %zu failed, %zu of other owners\n",
                   b->outcome_counts[work], outcomes[work], b->outcome_counts[NEXT_GENERATION_EXISTS],
                   b->outcome_counts[NEXT_GENERATION_UNCHANGED], b->failed, b->others);
     if (b->terms.publishes)
         (void)fprintf(stderr, "enfilade: %zu published\n", b->published);
+
     size_t unsent = b->outcome_counts[NEXT_GENERATION_CREATED] - b->published;
     if (unsent > 0 || (b->terms.publishes && b->outcome_counts[NEXT_GENERATION_EXISTS] > 0))
         (void)fprintf(stderr, "enfilade: next, publish the files in %s\n", b->terms.directory);
@@ -303,9 +322,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct batch *b = arguments;
     if (b->owner_key == NULL || b->terms.directory == NULL)
         return err_set(err, ERR_USAGE, "reseal: --owner-key and --out are required");
+
     b->inputs = operands;
     b->lock = -1;
     int rc = reseal_all(b, err);
+
     remote_close(b->remote);
     open_free(b->e);
     envelope_index_done(&b->envelopes);

@@ -36,6 +36,7 @@ static int check_not_withdrawn(struct remote *r, const struct envelope *old, str
     memcpy(w.owner, old->owner, sizeof(w.owner));
     memcpy(w.envelope, old->id, sizeof(w.envelope));
     withdrawal_request_topic(&w, topic);
+
     struct remote_items items;
     int rc = remote_items_list(r, topic, true, &items, err);
     for (size_t i = 0; rc == 0 && i < items.count; i++) {
@@ -59,6 +60,7 @@ int reseal_number_reserve(struct remote *r, const struct envelope *old, bool has
     int rc = remote_reserve(r, &wanted, ret_number, err);
     if (has_origin)
         return rc;
+
     if (rc == ERR_BUSY && *ret_number > wanted.least) {
         wanted.least = *ret_number;
         TRY(await_newer_version(r, old, err));
@@ -71,5 +73,6 @@ int reseal_number_reserve(struct remote *r, const struct envelope *old, bool has
     } else if (rc != 0) {
         return rc;
     }
+
     return check_not_withdrawn(r, old, err);
 }

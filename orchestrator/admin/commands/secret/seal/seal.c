@@ -39,6 +39,7 @@ static int read_piece(void *arg, struct secret *room, size_t *ret_len, struct er
                        strerror(errno));
     if (!w->begun && len == 0) /* whoever opened it would go on with nothing */
         return err_set(err, ERR_USAGE, "--in: it is empty: there is no secret to seal");
+
     w->begun = true;
     *ret_len = len;
     return 0;
@@ -81,14 +82,17 @@ static int fill_order(const struct given *g, struct loader *shelf, struct seal_o
     TRY(seal_target_find(&request, shelf, &w->target, err));
     if (shelf->remote != NULL)
         TRY(seal_connected_reserve(shelf->remote, o->owner.public, &w->target, err));
+
     o->operation = g->operation;
     o->secret_name = w->target.secret_name;
     o->generation = w->target.generation;
     memcpy(o->id, w->target.id, sizeof(o->id));
+
     uint64_t span_ms;
     TRY(cli_span(g->expires != NULL ? g->expires : "365d", "expires", &span_ms, err));
     o->issued_ms = cli_now_s_ms();
     o->expires_ms = o->issued_ms + span_ms;
+
     o->roster = shelf_find(shelf->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     o->status = shelf_find(shelf->shelf, DOCUMENT_STATUS, BYTES_NONE);
     return o->roster != NULL ? 0 : err_set(err, ERR_DOCUMENTS, "no roster among the documents");
@@ -100,6 +104,7 @@ static int check_consent(const struct document *policy, const uint8_t *owner, st
     const struct note_key *listed = impact_owner(policy, owner);
     if (listed == NULL || policy->policy.owner_signed[listed - policy->policy.owners]) /* seal refuses a stranger */
         return 0;
+
     return err_set(
         err, ERR_POLICY,
         "you have not signed version %llu of policy %s. Review it with `enfilade document show`, and sign it "
@@ -138,6 +143,7 @@ static int take_key(const struct given *g, struct seal_order *o, struct work *w,
     if (rc == 0 && w->key.type != KEY_TYPE_P256 && o->status != NULL && o->status->status.level < LEVEL_KEY_TYPES)
         return err_set(err, ERR_POLICY, "a key of type %s needs a network of level %u", key_type_name(w->key.type),
                        LEVEL_KEY_TYPES);
+
     o->key = w->key;
     o->read = read_public_half;
     return rc != 0 ? err_wrap(err, rc, "--public-key") : 0;
@@ -160,6 +166,7 @@ static int open_files(const struct given *g, const struct seal_order *o, struct 
         return err_set(err, ERR_NOT_FOUND, "--in %s: %s", g->in, strerror(errno));
     if (g->payload == NULL)
         return 0;
+
     struct stat st;
     char name[PAYLOAD_NAME_MAX], *path = w->made;
     payload_file_name(o->id, o->generation, name);
@@ -167,6 +174,7 @@ static int open_files(const struct given *g, const struct seal_order *o, struct 
     int n = snprintf(path, PATH_MAX, "%s%s%s", g->payload, folder ? "/" : "", folder ? name : "");
     if (n < 0 || n >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--payload: path too long");
+
     w->payload = fopen(path, "wxe");
     bool own = errno != ENOSPC && errno != EIO && errno != EROFS; /* the caller's to mend */
     return w->payload != NULL ? 0 : err_set(err, own ? ERR_USAGE : ERR_IO, "--payload %s: %s", path, strerror(errno));
@@ -185,6 +193,7 @@ static int close_files(struct work *w, struct err *err)
         close(w->in);
     if (w->payload == NULL)
         return 0;
+
     bool ok = fflush(w->payload) == 0 && fsync(fileno(w->payload)) == 0;
     ok = fclose(w->payload) == 0 && ok;
     return ok ? 0 : err_set(err, ERR_IO, "the payload cannot be written: %s", strerror(errno));
@@ -224,12 +233,14 @@ static int seal_given(const struct given *g, struct loader *shelf, struct work *
     struct seal_order o = {
         .stages = stages, .verifier = attestation_source_verifier(&source), .read = read_piece, .arg = w};
     int rc = make_envelope(g, shelf, stages, &o, w, note, err);
+
     struct err close_err = {0};
     int close_rc = close_files(w, &close_err);
     if (rc == 0 && close_rc != 0) {
         rc = close_rc;
         *err = close_err;
     }
+
     hex_encode(BYTES_OF(o.id), w->id);
     free(stages);
     free(w->self);
@@ -243,6 +254,7 @@ static int seal_out(const struct given *g)
     struct loader shelf = {0};
     struct work w = {.in = -1};
     buf_init(&note, NOTE_MAX);
+
     const char *config = g->config == NULL && g->documents.count > 0 ? NULL : cli_config(g->config);
     const struct loader_source source = {.config = config,
                                          .key = g->owner_key,
@@ -250,11 +262,13 @@ static int seal_out(const struct given *g)
                                          .suggests_offline = true,
                                          .paths = g->documents.at,
                                          .path_count = g->documents.count};
+
     int rc = loader_open(&source, &shelf, &err);
     if (rc == 0)
         rc = seal_given(g, &shelf, &w, &note, &err);
     if (rc == 0 && g->out != NULL)
         rc = file_write(g->out, buf_view(&note), 0644, &err);
+
     const bool publishes = rc == 0 && shelf.remote != NULL;
     if (publishes) {
         rc = remote_publish_note(shelf.remote, buf_view(&note), &err);
@@ -262,12 +276,14 @@ static int seal_out(const struct given *g)
             (void)err_wrap(&err, rc, "envelope %s", w.id);
     }
     loader_close(&shelf);
+
     int exit_code = EXIT_DONE;
     if (rc != 0)
         exit_code = cli_fail(&err, g->json);
     else if (g->out == NULL && !publishes)
         exit_code = cli_print(&note);
     buf_done(&note);
+
     if (exit_code != EXIT_DONE && !publishes) /* some node may have the envelope */
         remove_payload(&w);
     if (exit_code == EXIT_DONE)
@@ -284,6 +300,7 @@ static const char *misuse(const struct given *g)
         return "--operation, --policy, --stage, --owner-key and --in are needed";
     if (g->pcrs.count > 0 && !g->self)
         return "--pcr requires --self";
+
     if (g->use == NULL && g->public_key == NULL)
         return NULL;
     if (g->use == NULL || g->public_key == NULL || (strcmp(g->use, "sign") != 0 && strcmp(g->use, "decrypt") != 0))

@@ -16,11 +16,13 @@ int seal_connected_reserve(struct remote *r, const uint8_t owner[ED25519_PUBLIC_
         memcpy(target->secret_name, secret.latest->envelope.secret_name, sizeof(target->secret_name));
     remote_secret_done(&secret);
     TRY(rc);
+
     if (target->generation < least)
         return err_set(err, ERR_USAGE,
                        "the network has a secret with this id, up to generation %" PRIu64
                        ". To add another secret, give --new. To replace this one, give --generation %" PRIu64,
                        least - 1, least);
+
     const struct remote_reservation wanted = {.owner = owner, .id = target->id, .least = target->generation};
     TRY(remote_reserve(r, &wanted, &target->generation, err));
     if (held > 0)

@@ -76,6 +76,7 @@ static int refuse_unnamed(const struct seal_request *r, const struct loader *doc
     for (size_t i = 0; c != NULL && i < c->operation_count; i++)
         if (strcmp(c->operations[i].name, r->operation) == 0)
             add_candidate(&s, c->operations[i].envelope, config_secret_name(&c->operations[i]));
+
     TRY(search_envelopes(&s, documents, err));
     return err_set(err, ERR_USAGE,
                    "--generation %s replaces a secret, but no option identifies it: give --replaces with its envelope, "
@@ -89,6 +90,7 @@ static int from_config(const struct seal_request *r, const struct loader *docume
     struct search s = {.request = r, .config = documents->config, .id = entry->envelope};
     memcpy(t->id, entry->envelope, sizeof(t->id));
     TRY(search_envelopes(&s, documents, err));
+
     if (s.generation < t->generation)
         return 0;
     return err_set(err, ERR_USAGE,
@@ -106,10 +108,12 @@ static int follow(const struct seal_request *r, const struct document *old, stru
         return err_set(err, ERR_USAGE, "it has another owner than --owner-key, so workloads would keep it");
     if (strcmp(e->operation, r->operation) != 0)
         return err_set(err, ERR_USAGE, "its operation is '%s', not '%s'", e->operation, r->operation);
+
     if (r->generation == NULL)
         t->generation = e->generation + 1;
     if (t->generation <= e->generation)
         return err_set(err, ERR_USAGE, "it has generation %" PRIu64 ", and --generation must be higher", e->generation);
+
     memcpy(t->id, e->id, sizeof(t->id));
     memcpy(t->secret_name, e->secret_name, sizeof(t->secret_name));
     return 0;
@@ -125,6 +129,7 @@ static int from_envelope(const struct seal_request *r, const struct loader *docu
         rc = follow(r, old, t, err);
     document_unref(old);
     buf_done(&file);
+
     struct search s = {.request = r, .config = documents->config, .id = t->id};
     if (rc == 0)
         rc = search_envelopes(&s, documents, err);
@@ -140,6 +145,7 @@ static int check_out(const struct seal_request *r, const struct seal_target *t, 
     struct stat st;
     if (r->out == NULL || (!r->is_new && r->replaces == NULL) || stat(r->out, &st) != 0 || !S_ISREG(st.st_mode))
         return 0;
+
     char id[2 * ENVELOPE_ID_LEN + 1];
     hex_encode(BYTES_OF(t->id), id);
     struct buf file = {.p = NULL};
@@ -148,6 +154,7 @@ static int check_out(const struct seal_request *r, const struct seal_target *t, 
                       document_peek(buf_view(&file), &claim, NULL) == 0 && claim.type == DOCUMENT_ENVELOPE &&
                       strcmp(claim.name, id) != 0;
     buf_done(&file);
+
     if (is_another)
         return err_set(err, ERR_USAGE, "--out %s holds another secret, envelope %s: name another file", r->out,
                        claim.name);
@@ -162,6 +169,7 @@ static void describe(const struct seal_request *r, const struct loader *document
     char secret[SECRET_NAME_MAX + 64] = "the secret with this id";
     if (name != NULL)
         (void)snprintf(secret, sizeof(secret), "the secret '%s' of the configuration", name);
+
     if (t->secret_name[0] != '\0' && (held == NULL || held->version < t->generation))
         (void)snprintf(t->effect, sizeof(t->effect),
                        "it replaces the secret '%s'; warning: its number is not reserved, so do not use `enfilade "
@@ -194,6 +202,7 @@ int seal_target_find(const struct seal_request *r, const struct loader *document
         TRY(cli_value(text_u64(r->generation, "--generation", 1, UINT64_MAX, &t.generation, err), err));
     if (r->is_new && t.generation > 1)
         return err_set(err, ERR_USAGE, "--new: a new secret begins with generation 1");
+
     struct rng rng = rng_system();
     if (r->id != NULL)
         TRY(cli_value(text_hex(r->id, "--id", t.id, sizeof(t.id), err), err));
@@ -205,6 +214,7 @@ int seal_target_find(const struct seal_request *r, const struct loader *document
         return refuse_unnamed(r, documents, err);
     else
         TRY(rng.fill(rng.arg, t.id, sizeof(t.id)));
+
     TRY(check_out(r, &t, err));
     describe(r, documents, &t);
     *ret = t;

@@ -45,6 +45,7 @@ static int read_made(const struct attest_made *made, struct measurement_pin *pin
     const struct evidence_format *f = evidence_find(bytes_str(made->format));
     if (!measurement_pin_supports(f) || has_format(pin, f->name))
         return 0;
+
     struct message *m = NULL;
     TRY(message_unpack(MESSAGE_PIECES, buf_view(&made->data), &m, err));
     int rc = 0;
@@ -60,6 +61,7 @@ static int check_pcrs(const struct measuring *m, const struct measurement_pin *p
     struct registers pinned = {.bank = {0}};
     for (size_t i = 0; i < order->count; i++)
         measurement_pin_registers(pin, order->wants[i].format, &pinned);
+
     if (pinned.bank[BANK_SHA256] != 0 && (m->pcrs & ~pinned.bank[BANK_SHA256]) != 0)
         return err_set(err, ERR_EVIDENCE, "--pcr: the attester has not quoted all of them");
     return 0;
@@ -74,13 +76,16 @@ static int measure_stage(const struct measuring *m, const struct policy_stage *s
     for (size_t i = 0; i < order.count; i++)
         order.wants[i].registers.bank[BANK_SHA256] |= m->pcrs;
     TRY(rng.fill(rng.arg, order.bind, sizeof(order.bind)));
+
     struct attest_result made = {.count = 0};
     int rc = attesters_make(m->attesters, &order, &made, err);
     for (size_t i = 0; rc == 0 && i < made.count; i++)
         rc = read_made(&made.at[i], pin, err);
+
     name_text lacking;
     needed_evidence_missing(&stage->factors, &made, lacking);
     attest_result_done(&made);
+
     if (rc == 0 && pin->count == 0)
         rc = err_set(err, ERR_CONFIG,
                      "no attester of client.yaml produces evidence of format %s: seal inside the workload", lacking);
@@ -97,6 +102,7 @@ static int measure_template(const struct measuring *m, const struct seal_order *
     for (size_t i = 0; i < o->stage_count && given < t->stage_count; i++) {
         if (strcmp(o->stages[i].template, t->name) != 0)
             continue;
+
         const struct policy_stage *stage = &t->stages[given++];
         self->pins[i].values = self->values[i];
         if (!measurement_pin_is_enforceable(&stage->factors))
@@ -104,6 +110,7 @@ static int measure_template(const struct measuring *m, const struct seal_order *
         TRY(measure_stage(m, stage, &self->pins[i], err));
         pinned++;
     }
+
     if (given < t->stage_count || pinned > 0)
         return 0;
     return err_set(err, ERR_POLICY, "--self: every stage of policy %s%s%s can be passed without a measurement",
@@ -135,9 +142,11 @@ int self_measure(const struct client_config *c, const struct seal_order *o, cons
     const struct policy *p = &o->policy->policy;
     if (c == NULL)
         return err_set(err, ERR_USAGE, "--self needs --config: the attesters are configured in client.yaml");
+
     struct measuring m = {.pcrs = 0};
     TRY(read_pcrs(pcrs, &m.pcrs, err));
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our own error message is enough */
+
     TRY(attesters_new(&m.attesters, err));
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < c->attester_count; i++)
@@ -145,6 +154,7 @@ int self_measure(const struct client_config *c, const struct seal_order *o, cons
     for (size_t i = 0; rc == 0 && i < p->template_count; i++)
         rc = measure_template(&m, o, &p->templates[i], ret, err);
     attesters_free(m.attesters);
+
     if (rc == 0 && m.pcrs != 0 && !has_tpm(ret))
         rc = err_set(err, ERR_USAGE, "--pcr: no stage is pinned to the quote of a TPM");
     return rc;

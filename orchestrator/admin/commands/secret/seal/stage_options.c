@@ -10,10 +10,12 @@ static int parse_stage(const char *text, struct seal_stage *ret, struct err *err
     if (strlen(text) >= sizeof(copy))
         return err_set(err, ERR_USAGE, "--stage: too long");
     memcpy(copy, text, strlen(text) + 1);
+
     char *save = NULL, *name = strtok_r(copy, ":", &save), *count = strtok_r(NULL, ":", &save),
          *nodes = strtok_r(NULL, ":", &save);
     if (name == NULL || count == NULL || nodes == NULL || strtok_r(NULL, ":", &save) != NULL)
         return err_set(err, ERR_USAGE, "--stage: '%s' is not NAME:NEED:NODE,NODE…", text);
+
     char *slash = strchr(name, '/');
     if (slash != NULL) {
         *slash = '\0';
@@ -21,11 +23,13 @@ static int parse_stage(const char *text, struct seal_stage *ret, struct err *err
         memcpy(ret->template, name, strlen(name) + 1);
         name = slash + 1;
     }
+
     uint64_t need = 0;
     TRY(cli_value(text_name(name, "--stage", err), err));
     TRY(cli_value(text_u64(count, "--stage", 1, SLOT_MAX, &need, err), err));
     memcpy(ret->name, name, strlen(name) + 1);
     ret->need = (unsigned)need;
+
     for (char *n = strtok_r(nodes, ",", &save); n != NULL; n = strtok_r(NULL, ",", &save)) {
         if (ret->count == SLOT_MAX)
             return err_set(err, ERR_USAGE, "--stage %s: more than %d members", name, SLOT_MAX);
@@ -62,9 +66,11 @@ static int choose_option(const struct cli_list *options, const struct policy_tem
             taken = i;
         }
     }
+
     if (taken == options->count)
         return err_set(err, ERR_USAGE, "template %s has a stage %s: give --stage %s:%u:NODE,NODE…", t->name,
                        stage->name, stage->name, stage->need);
+
     used[taken] = true;
     if (ret->template[0] == '\0' && ret->need < stage->need)
         ret->need = stage->need;
@@ -84,11 +90,13 @@ int stage_options_parse(const struct cli_list *options, const char *weakest, con
         return err_set(err, ERR_USAGE, "--weakest: policy %s has no template '%s'", p->name, weakest);
     if (t->name[0] == '\0')
         return read_plain(options, ret, ret_count, err);
+
     bool used[CLI_LIST_MAX] = {false};
     size_t count = 0;
     for (; t < p->templates + p->template_count; t++)
         for (size_t i = 0; i < t->stage_count; i++)
             TRY(choose_option(options, t, &t->stages[i], used, &ret[count++], err));
+
     for (size_t i = 0; i < options->count; i++)
         if (!used[i])
             return err_set(err, ERR_USAGE, "--stage %s: matches no stage in template %s or the ones after it",
