@@ -104,13 +104,13 @@ int survey_payloads_count(struct survey *s, struct survey_secret *secret)
     const struct message last_byte = {.type = MESSAGE_PAYLOAD_GET,
                                       .payload_get = {BYTES_OF(d->hash), d->envelope.payload_len - 1, 1}};
     const struct message **questions = new_questions(s);
-    struct payload_holders holders;
-    bool has_questions = false;
     if (questions == NULL)
         return ERR_NOMEM;
+    struct payload_holders holders;
     payload_holders_find(s->roster, s->status, d->envelope.payload_hash, &holders);
     secret->is_large = true;
     secret->intended_copy_count = (unsigned)holders.holder_count;
+    bool has_questions = false;
     for (size_t i = 0; i < holders.count; i++) {
         const struct survey_node *n = survey_nodes_find(s, holders.at[i]->name);
         if (lists_as_held(n, d->hash)) {
@@ -132,8 +132,9 @@ struct survey_payloads_summary survey_payloads_summarize(const struct survey *s)
         const struct survey_secret *secret = &s->secrets[i];
         if (!secret->is_large)
             continue;
-        if (sum.count++ == 0 || secret->copy_count < sum.least_copy_count)
+        if (sum.count == 0 || secret->copy_count < sum.least_copy_count)
             sum.least_copy_count = secret->copy_count;
+        sum.count++;
         sum.lost_count += secret->copy_count == 0;
         sum.incomplete_count += secret->copy_count > 0 && secret->copy_count < secret->intended_copy_count;
     }

@@ -25,12 +25,12 @@ static const struct policy_stage *rules_of(const struct survey_secret *secret, s
 static const char *fault_of(const struct survey *s, const struct policy_stage *rules, const struct envelope_member *m)
 {
     const struct survey_node *n = survey_nodes_find(s, m->node);
-    const struct roster_node *entry = NULL;
     if (n == NULL)
         return "removed";
     const struct impact_node *impact = &s->impact[n - s->nodes];
     if (!impact->serves)
         return survey_nodes_state_name(n->state);
+    const struct roster_node *entry = NULL;
     if (rules != NULL && rules_node(rules, m, s->roster, &entry, NULL) != 0)
         return "not admitted";
     return rules != NULL && impact->have < impact_need(impact, rules->audit) ? "lacks mirrors" : NULL;
@@ -118,7 +118,9 @@ static int check_documents(const struct survey *s, const struct survey_secret *s
         return err_set(err, ERR_POLICY, "its policy %s is not active", policy);
     if (secret->policy->expires_ms <= s->now_ms)
         return err_set(err, ERR_EXPIRED, "its policy %s has expired", policy);
-    return secret->envelope->expires_ms <= s->now_ms ? err_set(err, ERR_EXPIRED, "its envelope has expired") : 0;
+    if (secret->envelope->expires_ms <= s->now_ms)
+        return err_set(err, ERR_EXPIRED, "its envelope has expired");
+    return 0;
 }
 
 static void evaluate_copies(struct survey_secret *secret)
@@ -138,7 +140,6 @@ static void evaluate_copies(struct survey_secret *secret)
 static void evaluate(const struct survey *s, struct survey_secret *secret)
 {
     const struct envelope *e = &secret->envelope->envelope;
-    struct err why = {0};
     secret->policy = shelf_policy_in_force(s->remote->shelf, bytes_str(e->policy_name));
     for (size_t i = 0; i < e->sharing_count; i++) { /* one usable template is enough */
         struct survey_secret other = *secret;
@@ -147,6 +148,7 @@ static void evaluate(const struct survey *s, struct survey_secret *secret)
         if (i == 0 || other.bears > secret->bears)
             *secret = other;
     }
+    struct err why = {0};
     int rc = check_documents(s, secret, &why);
     if (rc == 0 && secret->bears >= 0) /* the owner's signature, and the rules on which nodes may serve together */
         rc = impact_opens(&(struct impact_state){s->roster, s->status, s->impact}, secret->policy, secret->envelope,
@@ -218,11 +220,11 @@ static struct remote_node *best_connected(const struct survey *s)
 
 static int ask_for_worst(const struct survey *s, struct message **ret, struct err *err)
 {
-    struct msg_health_line lost[CONFIG_NODES_MAX];
-    struct message question = {.type = MESSAGE_MARGINS_GET, .margins_get.lost.at = lost};
     struct remote_node *node = best_connected(s);
     if (node == NULL)
         return err_set(err, ERR_UNAVAILABLE, "no node with the current documents answers");
+    struct msg_health_line lost[CONFIG_NODES_MAX];
+    struct message question = {.type = MESSAGE_MARGINS_GET, .margins_get.lost.at = lost};
     for (size_t i = 0; i < s->node_count && question.margins_get.lost.count < CONFIG_NODES_MAX; i++)
         if (s->nodes[i].state != SURVEY_SERVING && s->nodes[i].state != SURVEY_UNKNOWN)
             lost[question.margins_get.lost.count++].text = bytes_str(s->nodes[i].entry->name);
@@ -240,18 +242,18 @@ static int by_id(const void *a, const void *b)
 static void keep_worst(struct survey *s, struct remote_envelopes *list)
 {
     struct message *worst = NULL;
-    size_t count = 0;
     if (ask_for_worst(s, &worst, &s->secrets_error) != 0 || worst->margins.margins.count == 0) {
         list->count = SURVEY_SECRETS_MAX;
         message_free(worst);
         return;
     }
     qsort(worst->margins.margins.at, worst->margins.margins.count, sizeof(struct msg_margin), by_id);
+    size_t count = 0;
     for (size_t i = 0; i < list->count; i++) {
         const struct msg_margin key = {.id = BYTES_OF(list->at[i].id), .owner = BYTES_OF(list->at[i].owner)};
         /* Nodes that list different versions may hold two values under one number. */
-        bool is_disputed = (i + 1 < list->count && is_same_secret(&list->at[i], &list->at[i + 1])) ||
-                           (count > 0 && is_same_secret(&list->at[i], &list->at[count - 1]));
+        const bool is_like_next = i + 1 < list->count && is_same_secret(&list->at[i], &list->at[i + 1]);
+        const bool is_disputed = is_like_next || (count > 0 && is_same_secret(&list->at[i], &list->at[count - 1]));
         if (is_disputed ||
             bsearch(&key, worst->margins.margins.at, worst->margins.margins.count, sizeof(key), by_id) != NULL)
             list->at[count++] = list->at[i];

@@ -26,8 +26,9 @@ void exposure_report_query(struct exposure_report *x, const struct client_config
 void exposure_report_add(struct exposure_report *x, const char *node, struct message *answer)
 {
     const struct msg_exposures *m = answer != NULL ? &answer->exposures : NULL;
-    if (m == NULL || x->count == CONFIG_NODES_MAX ||
-        (m->envelopes.count == 0 && m->keys.count == 0 && m->unprotected.len == 0))
+    if (m == NULL || x->count == CONFIG_NODES_MAX)
+        return;
+    if (m->envelopes.count == 0 && m->keys.count == 0 && m->unprotected.len == 0)
         return;
     x->names[x->count] = node;
     x->answers[x->count++] = answer;

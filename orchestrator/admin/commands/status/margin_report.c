@@ -48,7 +48,9 @@ static int newest_first(const void *x, const void *y)
     const struct msg_margin *a = x, *b = y;
     if (by_name(a, b) != 0)
         return by_name(a, b);
-    return a->generation == b->generation ? worst_first(a, b) : a->generation > b->generation ? -1 : 1;
+    if (a->generation != b->generation)
+        return a->generation > b->generation ? -1 : 1;
+    return worst_first(a, b);
 }
 
 static void margins_done(struct margin_list *s)
@@ -175,10 +177,16 @@ static int put_all(const struct margin_list *s, const struct exposure_report *ex
 void margin_report_summary(const struct client_config *c, const struct cli_list *lost)
 {
     struct margin_list s = {.count = 0};
-    size_t degraded = 0, count = collect(c, lost, &s, NULL) == 0 ? s.count : 0;
-    for (size_t i = 0; i < count; i++)
-        if (s.at[i].lost.count > 0 && degraded++ < SHOWN)
+    const size_t count = collect(c, lost, &s, NULL) == 0 ? s.count : 0;
+
+    size_t degraded = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (s.at[i].lost.count == 0)
+            continue;
+        if (degraded < SHOWN)
             print_one(&s.at[i]);
+        degraded++;
+    }
     if (degraded > 0 && is_truncated(&s))
         printf("at least %zu envelopes lack a member (--envelopes lists the worst); if the node is lost permanently, "
                "run `enfilade reseal`\n",
@@ -192,11 +200,15 @@ void margin_report_summary(const struct client_config *c, const struct cli_list 
 
 int margin_report_list(const struct client_config *c, const struct cli_list *lost, bool json)
 {
-    struct margin_list s = {.count = 0};
-    struct err err = {0};
     struct exposure_report exposed = {.codes = {0}};
     exposure_report_query(&exposed, c);
-    int code = collect(c, lost, &s, &err) != 0 ? cli_fail(&err, json) : json ? put_all(&s, &exposed) : EXIT_DONE;
+    struct margin_list s = {.count = 0};
+    struct err err = {0};
+    int code = EXIT_DONE;
+    if (collect(c, lost, &s, &err) != 0)
+        code = cli_fail(&err, json);
+    else if (json)
+        code = put_all(&s, &exposed);
     assert(s.count == 0 || s.at != NULL);
     for (size_t i = 0; !json && i < s.count; i++)
         print_one(&s.at[i]);

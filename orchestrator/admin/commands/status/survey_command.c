@@ -1,5 +1,6 @@
 /* survey_command: opens the connections, takes a survey once or repeatedly, and writes it. */
 #include "orchestrator/admin/commands/status/survey_command.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
@@ -38,11 +39,11 @@ static void link_sockets(const struct client_config *c, const char *directory, s
 static int write_temporary(const struct survey_options *o, const char *directory, struct err *err)
 {
     struct loader l;
-    struct buf yaml;
-    const struct path path = path_in(directory, "client.yaml");
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .config = o->config}, &l, err));
+    struct buf yaml;
     buf_init(&yaml, CONFIG_FILE_MAX);
     link_sockets(l.config, directory, &yaml);
+    const struct path path = path_in(directory, "client.yaml");
     int rc = 0;
     if (yaml.len == 0 && o->key == NULL)
         rc = err_set(err, ERR_UNAVAILABLE,
@@ -71,22 +72,24 @@ static int make_temporary(const struct survey_options *o, struct path *ret_direc
 
 static int write_page(const struct survey *s, const char *path, struct err *err)
 {
-    struct buf page;
+    CLEANUP(buf_done) struct buf page;
     buf_init(&page, OUTPUT_MAX);
     survey_page_write(s, &page);
-    int rc = buf_ok(&page) ? file_write(path, buf_view(&page), 0600, err) /* it names secrets and people */
-                           : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&page);
-    return rc;
+    if (!buf_ok(&page))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return file_write(path, buf_view(&page), 0600, err); /* it names secrets and people */
 }
 
 static int print_secrets(const struct survey *s, bool json, struct err *err)
 {
-    struct buf out;
     if (s->secrets_error.code != 0 && s->secret_count == 0)
         return err_set(err, s->secrets_error.code, "%s", s->secrets_error.text);
+    struct buf out;
     buf_init(&out, OUTPUT_MAX);
-    (json ? survey_json_write_secrets : survey_text_write_secrets)(s, &out);
+    if (json)
+        survey_json_write_secrets(s, &out);
+    else
+        survey_text_write_secrets(s, &out);
     int exit_code = cli_print(&out);
     if (s->secrets_error.code != 0)
         (void)fprintf(stderr, "enfilade: the list may be incomplete: %s\n", s->secrets_error.text);
@@ -117,14 +120,14 @@ static int print_report(const struct survey *s, const struct survey_options *o)
 
 static int report(struct remote *r, const struct survey_options *o, struct err *err)
 {
-    struct survey s;
-    int result = survey_take(r, &o->without, &s, err);
-    if (result == 0 && o->html != NULL)
-        result = write_page(&s, o->html, err);
-    if (result == 0)
-        result = o->envelopes ? print_secrets(&s, o->json, err) : print_report(&s, o);
-    survey_take_done(&s);
-    return result;
+    CLEANUP(survey_take_done) struct survey s = {.remote = r};
+    TRY(survey_take(r, &o->without, &s, err));
+    if (o->html != NULL)
+        TRY(write_page(&s, o->html, err));
+
+    if (o->envelopes)
+        return print_secrets(&s, o->json, err);
+    return print_report(&s, o);
 }
 
 /* A watch outlasts an unavailable network, so it prints that error itself. */
@@ -144,18 +147,20 @@ static int survey(const char *config, const struct survey_options *o, struct err
 {
     struct remote *r = NULL;
     int result = remote_open(&(struct remote_source){.config = config, .key = o->key, .is_quiet = true}, &r, err);
-    if (result == 0)
-        result = o->watch ? watch(r, o) : report(r, o, err);
+    if (result == 0 && o->watch)
+        result = watch(r, o);
+    else if (result == 0)
+        result = report(r, o, err);
     remote_close(r);
     return result;
 }
 
 int survey_command_run(const struct client_config *c, const struct survey_options *o, struct err *err)
 {
-    struct path temporary = {""};
     TRY(secret_setup(err));
     if (c->is_connected)
         return survey(o->config, o, err);
+    struct path temporary = {""};
     int result = make_temporary(o, &temporary, err);
     if (result == 0)
         result = survey(path_in(temporary.text, "client.yaml").text, o, err);

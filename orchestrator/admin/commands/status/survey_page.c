@@ -71,7 +71,8 @@ static void put_totals(const struct survey *s, struct buf *out)
     buf_printf(out, "<div class=\"totals\"><p><b class=\"%s\">%zu of %zu</b>nodes serve</p>\n",
                serving == s->node_count ? "good" : "warn", serving, s->node_count);
     put_total("", has_list, s->secret_total, s->secret_total == 1 ? "secret" : "secrets", out);
-    put_total(at_risk == 0 ? "good" : least < 0 ? "bad" : "warn", has_list, at_risk, "at risk", out);
+    const char *risk_class = least < 0 ? "bad" : "warn";
+    put_total(at_risk == 0 ? "good" : risk_class, has_list, at_risk, "at risk", out);
     if (s->secret_count > 0)
         put_total(survey_picture_margin_class(least), true, least > 0 ? (size_t)least : 0,
                   least == 1 ? "more failure tolerated" : "more failures tolerated", out);
@@ -147,7 +148,11 @@ static void put_changes(const struct survey *s, struct buf *out)
 
 static void put_expiry(const struct survey *s, const struct survey_expiry *e, struct buf *out)
 {
-    const char *class = e->step == EXPIRY_FAR ? "good" : e->step == EXPIRY_OVER ? "bad" : "warn";
+    const char *class = "warn";
+    if (e->step == EXPIRY_FAR)
+        class = "good";
+    else if (e->step == EXPIRY_OVER)
+        class = "bad";
     buf_str(out, "<tr><td class=\"words\">");
     html_text(out, e->type);
     buf_str(out, " ");

@@ -96,7 +96,6 @@ static void put_policy(const struct survey *s, size_t first, bool *is_drawn, str
 {
     const struct survey_secret *secret = &s->secrets[first];
     const char *class = survey_picture_margin_class(secret->bears);
-    size_t count = 0, other_count = 0;
     buf_str(out, "<figure><figcaption><span>Policy <b>");
     html_text(out, secret->envelope->envelope.policy_name);
     buf_str(out, secret->sharing->template[0] != '\0' ? "</b>, template <b>" : "");
@@ -108,13 +107,15 @@ static void put_policy(const struct survey *s, size_t first, bool *is_drawn, str
     for (size_t i = 0; i < secret->sharing->stage_count; i++)
         put_stage(s, secret, i, out);
     buf_printf(out, "<div class=\"end %s\">", class);
+    size_t count = 0, other_count = 0;
     for (size_t i = first; i < s->secret_count; i++) {
         if (strcmp(secret->envelope->envelope.policy_name, s->secrets[i].envelope->envelope.policy_name) != 0)
             continue;
         is_drawn[i] = true;
         const bool is_same = is_same_group(secret, &s->secrets[i]);
         other_count += !is_same;
-        if (!is_same || count++ >= NAMES_SHOWN)
+        count += is_same;
+        if (!is_same || count > NAMES_SHOWN)
             continue;
         buf_str(out, "<code>");
         html_text(out, s->secrets[i].name);

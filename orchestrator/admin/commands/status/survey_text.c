@@ -180,13 +180,13 @@ static void put_expiries(const struct survey *s, struct buf *out)
     buf_str(out, "\nExpiries:\n");
     for (size_t i = 0; i < s->expiry_count; i++) {
         const struct survey_expiry *e = &s->expiries[i];
-        char time[CLOCK_TEXT_LEN + 1];
         if (i >= EXPIRIES_SHOWN && e->step == EXPIRY_FAR) {
             omitted++;
             continue;
         }
         if (e->expires_ms == 0) /* missing collateral has a finding, and no date */
             continue;
+        char time[CLOCK_TEXT_LEN + 1];
         clock_text(e->expires_ms, time);
         buf_printf(out, "  %s  %s%s%s", time, e->type, e->name[0] != '\0' ? " " : "", e->name);
         if (e->version > 0)
@@ -230,7 +230,8 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
     buf_str(out, "\n\n");
     put_nodes(s, out);
     buf_str(out, "\nStatus signer: ");
-    buf_printable(out, bytes_str(s->signer[0] != '\0' ? s->signer : s->sync_error.code != 0 ? "unknown" : "none"));
+    const char *no_signer = s->sync_error.code != 0 ? "unknown" : "none";
+    buf_printable(out, bytes_str(s->signer[0] != '\0' ? s->signer : no_signer));
     buf_str(out, "\n");
     put_backup(s, out);
     put_payloads(s, out);
