@@ -51,14 +51,17 @@ int survey_payloads_take(struct survey *s)
     const struct message question = {.type = MESSAGE_PAYLOADS_GET}, **questions = new_questions(s);
     if (questions == NULL)
         return ERR_NOMEM;
+
     for (size_t i = 0; i < s->node_count; i++)
         questions[i] =
             can_deliver(&s->nodes[i]) && s->remote->nodes[i]->level >= LEVEL_PAYLOAD_LISTS ? &question : NULL;
     (void)remote_ask_each(s->remote, questions, MESSAGE_PAYLOADS, REMOTE_WAIT_ALL);
+
     for (size_t i = 0; i < s->node_count; i++) {
         struct message *answer = s->remote->nodes[i]->answer;
         if (questions[i] == NULL || answer == NULL)
             continue;
+
         s->remote->nodes[i]->answer = NULL;
         s->nodes[i].payloads = answer;
         sort_list(answer->payloads.held);
@@ -89,6 +92,7 @@ static unsigned count_answers(struct survey *s, const struct message *const *que
         const struct remote_node *node = s->remote->nodes[i];
         if (questions[i] == NULL)
             continue;
+
         count += node->answer != NULL;
         s->nodes[i].ignores_payload_requests = node->err.code == ERR_DEADLINE || node->err.code == ERR_UNAVAILABLE;
     }
@@ -101,15 +105,18 @@ int survey_payloads_count(struct survey *s, struct survey_secret *secret)
     const struct document *d = secret->envelope;
     if (!payload_is_on_nodes(&d->envelope))
         return 0;
+
     const struct message last_byte = {.type = MESSAGE_PAYLOAD_GET,
                                       .payload_get = {BYTES_OF(d->hash), d->envelope.payload_len - 1, 1}};
     const struct message **questions = new_questions(s);
     if (questions == NULL)
         return ERR_NOMEM;
+
     struct payload_holders holders;
     payload_holders_find(s->roster, s->status, d->envelope.payload_hash, &holders);
     secret->is_large = true;
     secret->intended_copy_count = (unsigned)holders.holder_count;
+
     bool has_questions = false;
     for (size_t i = 0; i < holders.count; i++) {
         const struct survey_node *n = survey_nodes_find(s, holders.at[i]->name);
@@ -120,6 +127,7 @@ int survey_payloads_count(struct survey *s, struct survey_secret *secret)
             has_questions = true;
         }
     }
+
     if (has_questions)
         secret->copy_count += count_answers(s, questions);
     return 0;
@@ -132,6 +140,7 @@ struct survey_payloads_summary survey_payloads_summarize(const struct survey *s)
         const struct survey_secret *secret = &s->secrets[i];
         if (!secret->is_large)
             continue;
+
         if (sum.count == 0 || secret->copy_count < sum.least_copy_count)
             sum.least_copy_count = secret->copy_count;
         sum.count++;

@@ -27,9 +27,11 @@ static const char *fault_of(const struct survey *s, const struct policy_stage *r
     const struct survey_node *n = survey_nodes_find(s, m->node);
     if (n == NULL)
         return "removed";
+
     const struct impact_node *impact = &s->impact[n - s->nodes];
     if (!impact->serves)
         return survey_nodes_state_name(n->state);
+
     const struct roster_node *entry = NULL;
     if (rules != NULL && rules_node(rules, m, s->roster, &entry, NULL) != 0)
         return "not admitted";
@@ -67,13 +69,16 @@ struct survey_stage survey_secrets_stage(const struct survey *s, const struct su
         }
         if (result.fault[i] != NULL)
             continue;
+
         result.unverified_count += stage->members[i].is_unverified;
         const struct impact_node *impact = &s->impact[survey_nodes_find(s, stage->members[i].node) - s->nodes];
         spare_mirrors[result.serving_count++] = (int)impact->have - (int)impact_need(impact, audit);
     }
+
     result.bears = tolerance_of_stage(stage->need, result.serving_count, result.unverified_count);
     if (result.bears <= 0 || audit == AUDIT_LOCAL)
         return result;
+
     /* The stage works as long as `need` of its members keep their quorum of mirrors. */
     qsort(spare_mirrors, (size_t)result.serving_count, sizeof(int), descending);
     result.is_limited_by_mirrors = spare_mirrors[stage->need - 1] < result.bears;
@@ -94,6 +99,7 @@ static void evaluate_sharing(const struct survey *s, struct survey_secret *secre
         secret->lost_count += stage->count - (size_t)state.serving_count;
         if (state.bears >= secret->bears)
             continue;
+
         secret->bears = state.bears;
         if (state.bears < 0 && state.closure != NULL)
             (void)snprintf(secret->why, sizeof(secret->why), "nobody can pass policy %s: %.*s",
@@ -114,6 +120,7 @@ static int check_documents(const struct survey *s, const struct survey_secret *s
     const char *policy = secret->envelope->envelope.policy_name;
     TRY(shelf_fresh(s->remote->shelf, s->now_ms, err));
     TRY(rules_not_halted(s->status, policy, err));
+
     if (secret->policy == NULL)
         return err_set(err, ERR_POLICY, "its policy %s is not active", policy);
     if (secret->policy->expires_ms <= s->now_ms)
@@ -128,6 +135,7 @@ static void evaluate_copies(struct survey_secret *secret)
     const unsigned count = secret->copy_count;
     if (!secret->is_large || (count > 0 && (int)count > secret->bears))
         return;
+
     if (count == 0) {
         secret->bears = secret->bears < 0 ? secret->bears : -1;
         words_copy(secret->why, sizeof(secret->why), "no reachable node has a copy of its large value");
@@ -148,6 +156,7 @@ static void evaluate(const struct survey *s, struct survey_secret *secret)
         if (i == 0 || other.bears > secret->bears)
             *secret = other;
     }
+
     struct err why = {0};
     int rc = check_documents(s, secret, &why);
     if (rc == 0 && secret->bears >= 0) /* the owner's signature, and the rules on which nodes may serve together */
@@ -155,6 +164,7 @@ static void evaluate(const struct survey *s, struct survey_secret *secret)
                           &why);
     if (rc == 0)
         return;
+
     secret->bears = secret->bears < 0 ? secret->bears : -1;
     words_copy(secret->why, sizeof(secret->why), why.text);
 }
@@ -179,10 +189,12 @@ static void set_names(const struct survey *s, struct survey_secret *secret)
     for (size_t i = 0; i < root->owner_count; i++)
         if (memcmp(root->owners[i].key.public, e->owner, sizeof(e->owner)) == 0)
             owner = &root->owners[i].key;
+
     if (owner != NULL)
         words_copy(secret->owner, sizeof(secret->owner), owner->name);
     else
         hex_encode(BYTES_OF(e->owner), secret->owner);
+
     if (e->secret_name[0] != '\0')
         words_copy(secret->name, sizeof(secret->name), e->secret_name);
     else
@@ -223,6 +235,7 @@ static int ask_for_worst(const struct survey *s, struct message **ret, struct er
     struct remote_node *node = best_connected(s);
     if (node == NULL)
         return err_set(err, ERR_UNAVAILABLE, "no node with the current documents answers");
+
     struct msg_health_line lost[CONFIG_NODES_MAX];
     struct message question = {.type = MESSAGE_MARGINS_GET, .margins_get.lost.at = lost};
     for (size_t i = 0; i < s->node_count && question.margins_get.lost.count < CONFIG_NODES_MAX; i++)
@@ -247,6 +260,7 @@ static void keep_worst(struct survey *s, struct remote_envelopes *list)
         message_free(worst);
         return;
     }
+
     qsort(worst->margins.margins.at, worst->margins.margins.count, sizeof(struct msg_margin), by_id);
     size_t count = 0;
     for (size_t i = 0; i < list->count; i++) {
@@ -258,6 +272,7 @@ static void keep_worst(struct survey *s, struct remote_envelopes *list)
             bsearch(&key, worst->margins.margins.at, worst->margins.margins.count, sizeof(key), by_id) != NULL)
             list->at[count++] = list->at[i];
     }
+
     list->count = count;
     message_free(worst);
 }
@@ -273,6 +288,7 @@ static int add_envelope(void *arg, struct document *d, struct err *err)
         secret++;
     if (secret == s->secrets + SURVEY_SECRETS_MAX)
         return 0;
+
     const struct document *held = secret->envelope;
     if (held != NULL && held->version == d->version) {
         secret->has_two_values |= memcmp(held->envelope.dek_commitment, d->envelope.dek_commitment, HASH_LEN) != 0;
@@ -283,6 +299,7 @@ static int add_envelope(void *arg, struct document *d, struct err *err)
             return 0;
         secret->has_two_values = false;
     }
+
     document_unref(secret->envelope);
     secret->envelope = document_ref(d);
     s->secret_count += secret == end;
@@ -306,6 +323,7 @@ static void fetch(struct survey *s)
     struct remote_envelopes list = {0};
     if (remote_envelopes_list(s->remote, NULL, NULL, &list, &s->secrets_error) == 0)
         remote_listed_prune(s->remote, NULL, &list);
+
     size_t listed = 0;
     for (size_t i = 0; i < list.count; i++)
         listed += i == 0 || !is_same_secret(&list.at[i - 1], &list.at[i]);
@@ -314,6 +332,7 @@ static void fetch(struct survey *s)
         fetch_scarce(s, &list, 1);
         keep_worst(s, &list);
     }
+
     if (list.count > 0)
         (void)!remote_listed_fetch(s->remote, list.at, list.count, add_envelope, s, &s->secrets_error);
     s->secret_total = listed > SURVEY_SECRETS_MAX ? listed : s->secret_count;
@@ -340,9 +359,11 @@ int survey_secrets_take(struct survey *s, struct err *err)
         (void)err_set(&s->secrets_error, ERR_STATUS, "there is no valid status");
         return 0;
     }
+
     if (survey_payloads_take(s) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     fetch(s);
+
     for (size_t i = 0; i < s->secret_count; i++) {
         TRY(survey_secrets_examine(s, &s->secrets[i], err));
         set_names(s, &s->secrets[i]);

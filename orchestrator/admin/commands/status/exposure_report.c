@@ -30,6 +30,7 @@ void exposure_report_add(struct exposure_report *x, const char *node, struct mes
         return;
     if (m->envelopes.count == 0 && m->keys.count == 0 && m->unprotected.len == 0)
         return;
+
     x->names[x->count] = node;
     x->answers[x->count++] = answer;
 }
@@ -113,6 +114,7 @@ static size_t print_envelopes(const struct exposure_report *x, const struct msg_
         uint64_t newest = 0;
         if (find_highest(x, m, &newest) != m)
             continue;
+
         print_envelope(m, out);
         if (newest > m->generation)
             (void)fprintf(out, " is exposed until it is withdrawn; version %" PRIu64 " replaces it\n", newest);
@@ -130,6 +132,7 @@ static size_t print_keys(const struct exposure_report *x, const struct msg_expos
         struct msg_exposure m;
         if (!find_key(x, of, i, &m))
             continue;
+
         if (m.id.len > 0) {
             (void)fprintf(out, "the key to %.*s of ", TEXT(m.use));
             print_envelope(&m, out);
@@ -167,11 +170,13 @@ void exposure_report_print(const struct exposure_report *x, FILE *out)
             "the owner key alone can move an exposed envelope to a weaker template. At level %u run `enfilade "
             "reseal`, publish, then `enfilade document status --withdraw-older`\n",
             LEVEL_BOUND);
+
     for (size_t i = 0; i < x->count; i++)
         keys += print_keys(x, answer_of(x, i), x->names[i], out);
     if (keys > 0)
         (void)fprintf(out, "the owner key alone can allow such a key to be used under any template. On its node, run "
                            "`enfilade-tokend key` again with --weakest TEMPLATE\n");
+
     for (size_t i = 0; i < x->count; i++)
         print_gaps(x, i, x->names[i], out);
 }
@@ -199,11 +204,13 @@ void exposure_report_json(const struct exposure_report *x, size_t node, struct j
         json_close(j, '}');
     }
     json_close(j, ']');
+
     json_open(j, "unprotected_keys", '[');
     for (size_t i = 0; i < of->unprotected.len / HASH_LEN; i++) {
         struct msg_exposure m;
         if (!find_key(x, of, i, &m))
             continue;
+
         json_open(j, NULL, '{');
         json_hex(j, "key_id", m.key_id);
         if (m.id.len > 0) {

@@ -11,12 +11,15 @@ void findings_add(struct survey *s, enum survey_state state, const struct survey
     va_start(arguments, format);
     (void)vsnprintf(line, sizeof(line), format, arguments);
     va_end(arguments);
+
     s->state = state > s->state ? state : s->state;
     char *text = s->finding_count < SURVEY_FINDINGS_MAX ? arena_alloc(&s->memory, strlen(line) + 1, 1) : NULL;
     if (text == NULL)
         return;
+
     for (size_t i = 0; line[i] != '\0'; i++)
         text[i] = (char)(line[i] >= ' ' && line[i] <= '~' ? line[i] : '?');
+
     size_t place = s->finding_count++;
     for (; place > 0 && s->findings[place - 1].state < state; place--)
         s->findings[place] = s->findings[place - 1];

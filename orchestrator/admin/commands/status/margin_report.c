@@ -77,6 +77,7 @@ static void ask_all(const struct client_config *c, struct margin_list *s, struct
         bool *down = &s->is_down[n - c->nodes];
         if (n->control == NULL || *down)
             continue;
+
         int rc = control_ask(n->control, &question, MESSAGE_MARGINS, &s->answers[s->answer_count], err);
         s->answer_count += rc == 0;
         *down = rc == ERR_DEADLINE || (rc != 0 && is_down(n->control));
@@ -93,6 +94,7 @@ static int merge(struct margin_list *s, struct err *err)
     s->at = calloc(capacity, sizeof(*s->at));
     if (s->at == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < s->answer_count; i++)
         for (size_t k = 0; k < s->answers[i]->margins.margins.count; k++) {
             const struct msg_margin *m = &s->answers[i]->margins.margins.at[k];
@@ -100,6 +102,8 @@ static int merge(struct margin_list *s, struct err *err)
                 return err_set(err, ERR_FORMAT, "a node names an envelope without its id or owner");
             s->at[count++] = *m;
         }
+
+    /* Of each envelope, keep the newest version with its worst margin. */
     qsort(s->at, count, sizeof(*s->at), newest_first);
     for (size_t i = 0; i < count; i++)
         if (s->count == 0 || by_name(&s->at[s->count - 1], &s->at[i]) != 0)
@@ -118,6 +122,7 @@ static int collect(const struct client_config *c, const struct cli_list *lost, s
         margins_done(s);
         ask_all(c, s, &last);
     }
+
     if (s->answer_count == 0)
         return err_set(err, ERR_UNAVAILABLE, "no node of release 0.2 or later answers here: %s", last.text);
     return merge(s, err);
@@ -141,6 +146,7 @@ static void print_one(const struct msg_margin *m)
         printf("cannot be opened");
     else
         printf("tolerates %" PRIu64 " more node failure%s", m->bears, m->bears == 1 ? "" : "s");
+
     for (size_t i = 0; i < m->lost.count; i++)
         printf("%s %.*s", i == 0 ? "; it depends on" : ",", (int)m->lost.at[i].text.len,
                (const char *)m->lost.at[i].text.p);
@@ -154,6 +160,7 @@ static int put_all(const struct margin_list *s, const struct exposure_report *ex
     buf_init(&b, JSON_MAX);
     json_start(&j, &b);
     json_open(&j, NULL, '[');
+
     for (const struct msg_margin *m = s->at; m < s->at + s->count; m++) {
         json_open(&j, NULL, '{');
         json_hex(&j, "id", m->id);
@@ -169,6 +176,7 @@ static int put_all(const struct margin_list *s, const struct exposure_report *ex
         json_close(&j, ']');
         json_close(&j, '}');
     }
+
     json_close(&j, ']');
     buf_str(&b, "\n");
     return cli_print(&b);
@@ -187,6 +195,7 @@ void margin_report_summary(const struct client_config *c, const struct cli_list 
             print_one(&s.at[i]);
         degraded++;
     }
+
     if (degraded > 0 && is_truncated(&s))
         printf("at least %zu envelopes lack a member (--envelopes lists the worst); if the node is lost permanently, "
                "run `enfilade reseal`\n",
@@ -202,6 +211,7 @@ int margin_report_list(const struct client_config *c, const struct cli_list *los
 {
     struct exposure_report exposed = {.codes = {0}};
     exposure_report_query(&exposed, c);
+
     struct margin_list s = {.count = 0};
     struct err err = {0};
     int code = EXIT_DONE;
@@ -209,12 +219,14 @@ int margin_report_list(const struct client_config *c, const struct cli_list *los
         code = cli_fail(&err, json);
     else if (json)
         code = put_all(&s, &exposed);
+
     assert(s.count == 0 || s.at != NULL);
     for (size_t i = 0; !json && i < s.count; i++)
         print_one(&s.at[i]);
     if (!json)
         exposure_report_print(&exposed, stdout);
     exposure_report_done(&exposed);
+
     if (is_truncated(&s))
         fprintf(stderr, "note: each node reports only its %d worst envelopes\n", ANSWER_MAX);
     if (code == EXIT_DONE && s.count > 0 && s.at[0].lacks > 0)

@@ -25,6 +25,7 @@ int survey_access_take(struct survey *s, struct err *err)
                                          .status = s->status,
                                          .roster = &s->roster->roster};
     access_network_open(&s->network);
+
     for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
         const struct status_entry *e = &s->status->status.documents[i];
         const struct document *policy = shelf_policy_in_force(shelf, bytes_str(e->name));
@@ -53,6 +54,7 @@ static struct description summary_of(const struct survey *s)
     for (size_t i = 0; i < s->access.count; i++)
         if (is_first_of_person(&s->access, i))
             description_add(&names, ", ", "%s", s->access.at[i].who);
+
     if (s->access.count > 0)
         description_add(&text, "", "A single person can read or destroy another's secret: %s%s.", names.text,
                         s->access.has_more ? " and others" : "");

@@ -40,9 +40,11 @@ static int write_temporary(const struct survey_options *o, const char *directory
 {
     struct loader l;
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .config = o->config}, &l, err));
+
     struct buf yaml;
     buf_init(&yaml, CONFIG_FILE_MAX);
     link_sockets(l.config, directory, &yaml);
+
     const struct path path = path_in(directory, "client.yaml");
     int rc = 0;
     if (yaml.len == 0 && o->key == NULL)
@@ -53,6 +55,7 @@ static int write_temporary(const struct survey_options *o, const char *directory
     else
         rc = remote_config_write(&(struct remote_config){.path = path.text, .shelf = l.shelf, .extra = buf_cstr(&yaml)},
                                  err);
+
     buf_done(&yaml);
     loader_close(&l);
     return rc;
@@ -64,6 +67,7 @@ static int make_temporary(const struct survey_options *o, struct path *ret_direc
     struct path directory = path_in(parent != NULL && parent[0] != '\0' ? parent : "/tmp", "enfilade-XXXXXX");
     if (mkdtemp(directory.text) == NULL)
         return file_fault(directory.text, errno, "made", err);
+
     *ret_directory = directory;
     return write_temporary(o, directory.text, err);
 }
@@ -84,6 +88,7 @@ static int print_secrets(const struct survey *s, bool json, struct err *err)
 {
     if (s->secrets_error.code != 0 && s->secret_count == 0)
         return err_set(err, s->secrets_error.code, "%s", s->secrets_error.text);
+
     struct buf out;
     buf_init(&out, OUTPUT_MAX);
     if (json)
@@ -91,6 +96,7 @@ static int print_secrets(const struct survey *s, bool json, struct err *err)
     else
         survey_text_write_secrets(s, &out);
     int exit_code = cli_print(&out);
+
     if (s->secrets_error.code != 0)
         (void)fprintf(stderr, "enfilade: the list may be incomplete: %s\n", s->secrets_error.text);
     if (s->secret_total > s->secret_count)
@@ -114,6 +120,7 @@ static int print_report(const struct survey *s, const struct survey_options *o)
     else
         survey_text_write(s, o->watch ? WATCH_SECRETS : SIZE_MAX, &out);
     buf_str(&out, o->watch ? "\n" : "");
+
     int exit_code = cli_print(&out);
     return exit_code == EXIT_DONE && s->state >= SURVEY_DEGRADED ? EXIT_UNAVAILABLE : exit_code;
 }
@@ -160,6 +167,7 @@ int survey_command_run(const struct client_config *c, const struct survey_option
     TRY(secret_setup(err));
     if (c->is_connected)
         return survey(o->config, o, err);
+
     struct path temporary = {""};
     int result = make_temporary(o, &temporary, err);
     if (result == 0)

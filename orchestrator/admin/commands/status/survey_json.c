@@ -18,6 +18,7 @@ static void put_node(const struct survey *s, size_t index, struct json *j)
     if (n->status != NULL)
         health_report_status_json(j, &n->status->status, n->endings != NULL ? &n->endings->endings : NULL,
                                   n->health != NULL ? &n->health->health : NULL);
+
     json_text(j, "node", n->entry->name); /* the roster's word replaces the node's own */
     json_text(j, "role", survey_nodes_role_name(n));
     json_text(j, "region", n->entry->region);
@@ -28,6 +29,7 @@ static void put_node(const struct survey *s, size_t index, struct json *j)
     json_text(j, "reason", n->why);
     json_text(j, "documents_state", survey_nodes_documents_name(n->documents));
     json_text(j, "documents_difference", n->difference);
+
     if (n->audit != NULL) {
         json_number(j, "mirrors", n->mirror_count);
         json_number(j, "mirrors_connected", n->mirrors_connected);
@@ -65,6 +67,7 @@ static void put_secrets(const struct survey *s, const char *key, struct json *j)
     struct exposure_report exposed = {.count = 0};
     for (size_t i = 0; i < s->node_count; i++)
         exposure_report_add(&exposed, s->nodes[i].entry->name, s->nodes[i].exposures);
+
     json_open(j, key, '[');
     for (size_t i = 0; i < s->secret_count; i++) {
         const struct survey_secret *secret = &s->secrets[i];
@@ -101,6 +104,7 @@ static void put_change(const struct survey *s, const struct pending_change *p, s
     change_pending_write_summary(p, &summary);
     if (p->progress.state == CHANGE_WAITING)
         change_signatures_write_missing(&p->signatures, &missing);
+
     json_open(j, NULL, '{');
     json_text(j, "id", p->change->id);
     json_text(j, "state", change_state_name(p->progress.state));
@@ -108,6 +112,7 @@ static void put_change(const struct survey *s, const struct pending_change *p, s
     json_bytes(j, "missing", buf_view(&missing));
     json_text(j, "conflicts_with", other != NULL ? other->change->id : "");
     json_close(j, '}');
+
     buf_done(&summary);
     buf_done(&missing);
 }
@@ -143,29 +148,36 @@ void survey_json_write(const struct survey *s, struct buf *out)
     json_number(&j, "network_level", shelf_level(s->remote->shelf));
     json_flag(&j, "has_majority", s->sync_error.code == 0);
     json_text(&j, "signer", s->signer);
+
     const char *backup_node = NULL;
     json_number(&j, "last_backup_ms", survey_backups_newest(s, &backup_node));
     json_text(&j, "last_backup_node", backup_node);
+
     json_open(&j, "nodes", '[');
     for (size_t i = 0; i < s->node_count; i++)
         put_node(s, i, &j);
     json_close(&j, ']');
+
     json_number(&j, "secret_count", s->secret_total);
     put_secrets(s, "secrets", &j);
     survey_access_write_json(s, &j);
+
     json_open(&j, "changes", '[');
     for (size_t i = 0; i < s->changes.count; i++)
         if (change_pending_is_open(&s->changes.at[i]))
             put_change(s, &s->changes.at[i], &j);
     json_close(&j, ']');
+
     json_open(&j, "expiries", '[');
     for (size_t i = 0; i < s->expiry_count; i++)
         put_expiry(&s->expiries[i], &j);
     json_close(&j, ']');
+
     json_open(&j, "findings", '[');
     for (size_t i = 0; i < s->finding_count; i++)
         put_finding(&s->findings[i], &j);
     json_close(&j, ']');
+
     json_close(&j, '}');
     buf_str(out, "\n");
 }

@@ -28,6 +28,7 @@ static void put_verdict(const struct survey *s, struct buf *out)
                "times are UTC.</p>\n<div class=\"verdict %s\"><p><b>%s</b> ",
                shelf_level(s->remote->shelf), state_class(s->state), titles[s->state]);
     survey_text_verdict(s, out);
+
     buf_str(out, s->finding_count > 0 ? "</p><ul>\n" : "</p>");
     for (size_t i = 0; i < s->finding_count; i++) {
         const struct survey_finding *f = &s->findings[i];
@@ -68,6 +69,7 @@ static void put_totals(const struct survey *s, struct buf *out)
         at_risk += survey_secrets_is_at_risk(&s->secrets[i]);
     const bool has_list = s->secret_count > 0 || s->secrets_error.code == 0;
     const int least = s->secret_count > 0 ? s->secrets[0].bears : 0;
+
     buf_printf(out, "<div class=\"totals\"><p><b class=\"%s\">%zu of %zu</b>nodes serve</p>\n",
                serving == s->node_count ? "good" : "warn", serving, s->node_count);
     put_total("", has_list, s->secret_total, s->secret_total == 1 ? "secret" : "secrets", out);
@@ -76,14 +78,17 @@ static void put_totals(const struct survey *s, struct buf *out)
     if (s->secret_count > 0)
         put_total(survey_picture_margin_class(least), true, least > 0 ? (size_t)least : 0,
                   least == 1 ? "more failure tolerated" : "more failures tolerated", out);
+
     const struct survey_payloads_summary large = survey_payloads_summarize(s);
     if (large.count > 0)
         put_total(survey_picture_margin_class((int)large.least_copy_count - 1), true, large.least_copy_count,
                   large.least_copy_count == 1 ? "copy of the scarcest large value"
                                               : "copies of the scarcest large value",
                   out);
+
     put_total("", s->changes_error.code == 0, count_open_changes(s),
               count_open_changes(s) == 1 ? "pending change" : "pending changes", out);
+
     if (s->signer[0] != '\0')
         buf_str(out, "<p><b class=\"good\">active</b>status signer<small>");
     else
@@ -102,6 +107,7 @@ static void put_secrets_at_risk(const struct survey *s, struct buf *out)
         if (count++ == 0)
             buf_str(out, "<h2>Secrets at risk</h2>\n<div class=\"risks\"><table>"
                          "<tr><th>Secret</th><th>Owner</th><th>Margin</th><th>Reason</th></tr>\n");
+
         buf_str(out, "<tr><td><code>");
         html_text(out, secret->name);
         buf_str(out, "</code></td><td>");
@@ -122,11 +128,13 @@ static void put_change(const struct survey *s, const struct pending_change *p, s
     buf_init(&progress, WORDS_MAX);
     change_pending_write_summary(p, &summary);
     survey_findings_write_progress(s, p, &progress);
+
     buf_printf(out, "<tr><td class=\"words\"><p><small><code>%s</code></small></p>", p->change->id);
     html_bytes(out, buf_view(&summary));
     buf_printf(out, "<p class=\"%s\">", change_pending_conflict(&s->changes, p) != NULL ? "warn" : "dim");
     html_bytes(out, buf_view(&progress));
     buf_str(out, "</p></td></tr>\n");
+
     buf_done(&summary);
     buf_done(&progress);
 }
@@ -139,6 +147,7 @@ static void put_changes(const struct survey *s, struct buf *out)
                    s->changes_error.code != 0 ? "They could not be read." : "There are none.");
         return;
     }
+
     buf_str(out, "<table>\n");
     for (size_t i = 0; i < s->changes.count; i++)
         if (change_pending_is_open(&s->changes.at[i]))
@@ -153,16 +162,19 @@ static void put_expiry(const struct survey *s, const struct survey_expiry *e, st
         class = "good";
     else if (e->step == EXPIRY_OVER)
         class = "bad";
+
     buf_str(out, "<tr><td class=\"words\">");
     html_text(out, e->type);
     buf_str(out, " ");
     html_text(out, e->name);
     if (e->version > 0)
         buf_printf(out, " <small>version %" PRIu64 "</small>", e->version);
+
     buf_str(out, "</td><td>");
     html_time(out, HTML_DAY, e->expires_ms);
     buf_printf(out, "</td><td class=\"%s\">", e->step == EXPIRY_FAR ? "" : class);
     survey_text_time_left(e->expires_ms, s->now_ms, out);
+
     buf_str(out, "</td><td>");
     if (e->issued_ms != 0 && e->issued_ms < e->expires_ms) {
         uint64_t span_ms = e->expires_ms - e->issued_ms;
@@ -179,16 +191,20 @@ void survey_page_write(const struct survey *s, struct buf *out)
     put_verdict(s, out);
     survey_access_write_html(s, out);
     put_totals(s, out);
+
     buf_str(out, s->secret_count > 0 ? "<h2>Policies</h2>\n" : "");
     if (s->secret_total > s->secret_count)
         buf_printf(out, "<p class=\"dim\">Only the %zu secrets with the smallest margins were examined.</p>\n",
                    s->secret_count);
     survey_picture_stages(s, out);
     put_secrets_at_risk(s, out);
+
     buf_str(out, "<h2>Nodes</h2>\n");
     survey_picture_nodes(s, out);
+
     buf_str(out, "<div class=\"pair\">");
     put_changes(s, out);
+
     buf_str(out, "<section><h2>Expiries</h2>\n<table><tr><th>Document</th><th colspan=\"2\">Expires</th>"
                  "<th>Lifetime left</th></tr>\n");
     for (size_t i = 0; i < s->expiry_count; i++)

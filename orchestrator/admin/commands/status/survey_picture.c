@@ -33,6 +33,7 @@ static bool is_same_group(const struct survey_secret *a, const struct survey_sec
 {
     if (a->bears != b->bears || a->sharing->stage_count != b->sharing->stage_count)
         return false;
+
     for (size_t i = 0; i < a->sharing->stage_count; i++) {
         const struct envelope_stage *x = &a->sharing->stages[i], *y = &b->sharing->stages[i];
         if (strcmp(x->name, y->name) != 0 || x->need != y->need || x->count != y->count)
@@ -63,6 +64,7 @@ static void put_stage(const struct survey *s, const struct survey_secret *secret
     buf_printf(out, "</b> <small>needs %u of %zu</small></p><ul>", stage->need, stage->count);
     for (size_t i = 0; i < stage->count; i++)
         put_member(s, stage->members[i].node, state.fault[i], out);
+
     const char *what = state.is_limited_by_mirrors ? "mirror" : "member";
     if (state.bears < 0)
         buf_printf(out, "</ul><em>%d member%s missing</em></div>\n", -state.bears, state.bears == -1 ? "" : "s");
@@ -82,6 +84,7 @@ static void put_workloads(const struct survey *s, const struct survey_secret *se
         has_others = !access_workloads_each(&s->network, p, e, access_names_add, &names) ||
                      access_workloads_admission(p, e, NULL) != ACCESS_REFUSED;
     }
+
     buf_str(out, "<div class=\"start\">");
     html_text(out, access_names_describe(&names).text);
     if (has_others)
@@ -96,31 +99,37 @@ static void put_policy(const struct survey *s, size_t first, bool *is_drawn, str
 {
     const struct survey_secret *secret = &s->secrets[first];
     const char *class = survey_picture_margin_class(secret->bears);
+
     buf_str(out, "<figure><figcaption><span>Policy <b>");
     html_text(out, secret->envelope->envelope.policy_name);
     buf_str(out, secret->sharing->template[0] != '\0' ? "</b>, template <b>" : "");
     html_text(out, secret->sharing->template);
     buf_printf(out, "</b></span><span class=\"badge %s\">", class);
     survey_text_margin(secret->bears, out);
+
     buf_str(out, "</span></figcaption>\n<div class=\"walk\">");
     put_workloads(s, secret, out);
     for (size_t i = 0; i < secret->sharing->stage_count; i++)
         put_stage(s, secret, i, out);
+
     buf_printf(out, "<div class=\"end %s\">", class);
     size_t count = 0, other_count = 0;
     for (size_t i = first; i < s->secret_count; i++) {
         if (strcmp(secret->envelope->envelope.policy_name, s->secrets[i].envelope->envelope.policy_name) != 0)
             continue;
+
         is_drawn[i] = true;
         const bool is_same = is_same_group(secret, &s->secrets[i]);
         other_count += !is_same;
         count += is_same;
         if (!is_same || count > NAMES_SHOWN)
             continue;
+
         buf_str(out, "<code>");
         html_text(out, s->secrets[i].name);
         buf_str(out, "</code>");
     }
+
     if (count > NAMES_SHOWN)
         buf_printf(out, "<small>and %zu more</small>", count - NAMES_SHOWN);
     buf_str(out, "</div></div>");
@@ -166,6 +175,7 @@ static void put_card(const struct survey *s, size_t index, struct buf *out)
     buf_str(out, "</small><small>");
     html_text(out, n->entry->addresses[0]);
     buf_str(out, "</small>");
+
     if (n->documents != SURVEY_NOT_REPORTED)
         buf_printf(out, "<small%s>documents %s</small>", n->documents != SURVEY_CURRENT ? " class=\"bad\"" : "",
                    survey_nodes_documents_name(n->documents));
@@ -173,6 +183,7 @@ static void put_card(const struct survey *s, size_t index, struct buf *out)
         buf_printf(out, "<small%s>%u of %u mirrors, needs %u</small>",
                    s->impact[index].have < n->mirrors_needed ? " class=\"bad\"" : "", s->impact[index].have,
                    n->mirror_count, n->mirrors_needed);
+
     if (n->status != NULL) {
         buf_str(out, "<small>release ");
         html_bytes(out, n->status->status.version);
@@ -210,6 +221,7 @@ static void put_links(const struct survey *s, struct buf *out)
     const struct survey_node *end = s->nodes + s->node_count;
     buf_str(out, "<div class=\"links\"><table><caption>Connections between nodes, as each row's node reports them"
                  "</caption>\n<tr><th></th>");
+
     for (const struct survey_node *to = s->nodes; to < end; to++) {
         if (!is_mirror(to))
             continue;
@@ -217,6 +229,7 @@ static void put_links(const struct survey *s, struct buf *out)
         html_text(out, to->entry->name);
         buf_str(out, "</th>");
     }
+
     for (const struct survey_node *from = s->nodes; from < end; from++) {
         if (!is_mirror(from))
             continue;
@@ -239,6 +252,7 @@ void survey_picture_nodes(const struct survey *s, struct buf *out)
         mirror_count += is_mirror(&s->nodes[i]);
     }
     buf_str(out, "</div>\n");
+
     if (mirror_count > 1 && mirror_count <= LINKS_NODES_MAX)
         put_links(s, out);
     buf_str(out, "</div>\n");

@@ -22,6 +22,7 @@ static void add_document(struct survey *s, const struct document *d)
 {
     if (d == NULL)
         return;
+
     struct survey_expiry e = {.version = d->version,
                               .issued_ms = d->issued_ms,
                               .expires_ms = d->expires_ms,
@@ -37,6 +38,7 @@ static void add_ending(struct survey *s, const struct msg_ending *m)
     struct survey_expiry e = {.version = m->version, .expires_ms = m->expires_ms};
     if (bytes_is(m->type, EXPIRY_POLICY_END)) /* it is listed already, as a policy */
         return;
+
     e.step = m->expires_ms <= s->now_ms ? EXPIRY_OVER : EXPIRY_DAYS_14;
     (void)snprintf(e.type, sizeof(e.type), "%.*s", (int)m->type.len, m->type.len > 0 ? (const char *)m->type.p : "");
     (void)snprintf(e.name, sizeof(e.name), "%.*s", (int)m->name.len, m->name.len > 0 ? (const char *)m->name.p : "");
@@ -58,15 +60,18 @@ static int take_expiries(struct survey *s, struct err *err)
     s->expiries = arena_alloc(&s->memory, SURVEY_EXPIRIES_MAX, sizeof(*s->expiries));
     if (s->expiries == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     add_document(s, shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE));
     add_document(s, s->roster);
     add_document(s, shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE));
     add_document(s, s->status);
     for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++)
         add_document(s, shelf_find_hash(shelf, DOCUMENT_POLICY, s->status->status.documents[i].hash));
+
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
         for (size_t i = 0; n->endings != NULL && i < n->endings->endings.endings.count; i++)
             add_ending(s, &n->endings->endings.endings.at[i]);
+
     qsort(s->expiries, s->expiry_count, sizeof(*s->expiries), earliest_first);
     return 0;
 }
@@ -92,6 +97,7 @@ int survey_take(struct remote *r, const struct cli_list *without, struct survey 
     *ret = (struct survey){.remote = r};
     TRY(survey_nodes_take(ret, without, err));
     ret->is_development = is_development(ret);
+
     if (has_answer(ret)) {
         TRY(survey_secrets_take(ret, err));
         TRY(remote_consents_list(r, &ret->consents, err));
@@ -100,6 +106,7 @@ int survey_take(struct remote *r, const struct cli_list *without, struct survey 
         (void)err_set(&ret->secrets_error, ERR_UNAVAILABLE, "no node answers");
         ret->changes_error = ret->secrets_error;
     }
+
     TRY(survey_access_take(ret, err));
     TRY(take_expiries(ret, err));
     return survey_findings_take(ret, err);

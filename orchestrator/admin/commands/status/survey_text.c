@@ -81,6 +81,7 @@ static void put_nodes(const struct survey *s, struct buf *out)
         name_width = widen(name_width, s->nodes[i].entry->name);
         region_width = widen(region_width, s->nodes[i].entry->region);
     }
+
     buf_printf(out, "%-*s  role    %-*s  state        documents  mirrors  entries  release\n", name_width, "node",
                region_width, "region");
     for (size_t i = 0; i < s->node_count; i++) {
@@ -91,6 +92,7 @@ static void put_nodes(const struct survey *s, struct buf *out)
             (void)snprintf(mirrors, sizeof(mirrors), "%u/%u", s->impact[i].have, n->mirror_count);
         if (n->status != NULL && (n->entry->roles & NODE_HSM) != 0)
             (void)snprintf(entries, sizeof(entries), "%" PRIu64, n->status->status.tree_size);
+
         buf_printf(out, "%-*s  %-6s  %-*s  %-11s  %-9s  %7s  %7s  ", name_width, n->entry->name,
                    survey_nodes_role_name(n), region_width, n->entry->region, survey_nodes_state_name(n->state),
                    survey_nodes_documents_name(n->documents), mirrors, entries);
@@ -106,6 +108,7 @@ static void put_secret(const struct survey_secret *secret, size_t other_count, c
         buf_printf(out, "%seach of %s and %zu more, owned by ", indent, secret->name, other_count);
     else
         buf_printf(out, "%s%s, owned by ", indent, secret->name);
+
     buf_printable(out, bytes_str(secret->owner));
     buf_str(out, ", ");
     survey_text_margin(secret->bears, out);
@@ -164,12 +167,14 @@ static void put_changes(const struct survey *s, struct buf *out)
         const struct pending_change *p = &s->changes.at[i];
         if (!change_pending_is_open(p))
             continue;
+
         buf_printf(out, "%s  %s  ", count++ == 0 ? "\nPending changes:\n" : "", p->change->id);
         change_pending_write_summary(p, out);
         buf_printf(out, "\n  %*s  ", (int)CHANGE_ID_LEN, "");
         survey_findings_write_progress(s, p, out);
         buf_str(out, "\n");
     }
+
     if (count == 0)
         buf_printf(out, "Pending changes: %s\n", s->changes_error.code != 0 ? "unknown" : "none");
 }
@@ -186,6 +191,7 @@ static void put_expiries(const struct survey *s, struct buf *out)
         }
         if (e->expires_ms == 0) /* missing collateral has a finding, and no date */
             continue;
+
         char time[CLOCK_TEXT_LEN + 1];
         clock_text(e->expires_ms, time);
         buf_printf(out, "  %s  %s%s%s", time, e->type, e->name[0] != '\0' ? " " : "", e->name);
@@ -195,6 +201,7 @@ static void put_expiries(const struct survey *s, struct buf *out)
         survey_text_time_left(e->expires_ms, s->now_ms, out);
         buf_str(out, "\n");
     }
+
     if (omitted > 0)
         buf_printf(out, "  and %zu later\n", omitted);
 }
@@ -207,6 +214,7 @@ static void put_backup(const struct survey *s, struct buf *out)
         buf_str(out, "No node reports a backup of the data.\n");
         return;
     }
+
     buf_str(out, "Last backup: ");
     put_span(time_ms < s->now_ms ? s->now_ms - time_ms : 0, out);
     buf_printf(out, " ago, on %s\n", node);
@@ -228,21 +236,26 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
     if (shelf_level(s->remote->shelf) < LEVEL_NEWEST) /* The level matters only until an upgrade is complete. */
         buf_printf(out, ", level %u", shelf_level(s->remote->shelf));
     buf_str(out, "\n\n");
+
     put_nodes(s, out);
+
     buf_str(out, "\nStatus signer: ");
     const char *no_signer = s->sync_error.code != 0 ? "unknown" : "none";
     buf_printable(out, bytes_str(s->signer[0] != '\0' ? s->signer : no_signer));
     buf_str(out, "\n");
+
     put_backup(s, out);
     put_payloads(s, out);
     put_changes(s, out);
     put_expiries(s, out);
     survey_access_write(s, out);
     put_secrets_at_risk(s, secret_max, out);
+
     buf_str(out, s->finding_count > 0 ? "\nFindings:\n" : "");
     for (size_t i = 0; i < s->finding_count; i++)
         if (s->findings[i].line != NULL)
             buf_printf(out, "  %-8s  %s\n", survey_findings_state_name(s->findings[i].state), s->findings[i].line);
+
     buf_printf(out, "\n%s: ", survey_findings_state_name(s->state));
     survey_text_verdict(s, out);
     buf_str(out, "\n");
