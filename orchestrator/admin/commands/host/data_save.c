@@ -263,8 +263,8 @@ static void save_row(struct saving *s, uint8_t kind, struct bytes row)
 /* `row` has room for DATA_EXPORT_ROW_MAX bytes. */
 static int read_rows(struct saving *s, int fd, uint8_t *row, struct err *err)
 {
+    uint8_t head[DATA_EXPORT_HEAD_LEN];
     for (size_t head_len = 0, row_len = 0;;) {
-        uint8_t head[DATA_EXPORT_HEAD_LEN];
         if (io_read_full(fd, head, sizeof(head), &head_len) == 0 && head_len == 0)
             return 0;
 
