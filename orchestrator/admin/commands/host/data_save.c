@@ -265,7 +265,9 @@ static int read_rows(struct saving *s, int fd, uint8_t *row, struct err *err)
 {
     uint8_t head[DATA_EXPORT_HEAD_LEN];
     for (size_t head_len = 0, row_len = 0;;) {
-        if (io_read_full(fd, head, sizeof(head), &head_len) == 0 && head_len == 0)
+        if (io_read_full(fd, head, sizeof(head), &head_len) != 0)
+            return err_set(err, ERR_IO, "the output of enfilade-node export-data cannot be read");
+        if (head_len == 0)
             return 0;
 
         struct cursor length = {BYTES(head + 1, sizeof(head) - 1)};

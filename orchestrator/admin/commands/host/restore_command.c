@@ -95,7 +95,7 @@ static int await(struct restoring *r, int (*check)(struct restoring *r, struct e
 {
     for (struct err why = {0}; check(r, &why) != 0; why = (struct err){0}) {
         if (clock_system_monotonic_ms() >= r->until_ms)
-            return err_set(err, ERR_DEADLINE, "%.800s. Run this command again to continue", why.text);
+            return err_set(err, ERR_DEADLINE, "%.700s. Run this command again to continue", why.text);
 
         if (strcmp(why.text, r->shown.text) != 0)
             node_command_progress(r->host->command, "%s", why.text);
