@@ -50,8 +50,10 @@ endforeach()
 
 # What tests in any directory may run, besides the product and tests/lib.
 add_custom_target(test_programs)
-add_dependencies(test_programs flip-entry walk_bench disk_bench receipts test-enfilade test-enfilade-node test-enfilade-collateral
-                 test-enfilade-manifest)
+add_dependencies(test_programs flip-entry walk_bench receipts test-enfilade test-enfilade-node test-enfilade-collateral test-enfilade-manifest)
+if(NOT SANITIZE)
+  add_dependencies(test_programs disk_bench)
+endif()
 
 # The rules on which directory may include which, and a test that this check can fail.
 add_test(NAME structure COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_structure ${CMAKE_SOURCE_DIR})
