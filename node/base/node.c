@@ -20,7 +20,7 @@ static uint64_t signed_ms(const struct node *n)
     return floor;
 }
 
-/* Likewise: something was signed then, or written here. */
+/* Like signed_ms, but the newest entry of this node's log counts too. */
 static uint64_t passed_ms(const struct node *n)
 {
     uint64_t floor = signed_ms(n), written = n->log != NULL ? node_log_last_time(n->log) : 0;
@@ -49,11 +49,14 @@ static int read_clock(const struct node *n, uint64_t floor, uint64_t *ret_ms, st
         return err_set(err, ERR_STATUS, "this node has no status document yet");
     if (now + CLOCK_SKEW_MS < floor && !mutant("CLOCK_FLOOR"))
         return clock_behind_error(n, floor, err);
+
+    /* A clock that is set could otherwise open a time window, or keep an expired document in use. */
     if (llabs(moved) > CLOCK_SKEW_MS && !mutant("CLOCK_MOVED"))
         return err_set(err, ERR_CLOCK,
                        "the system clock was set %s by %lld s: nothing is granted until it is corrected or has been "
                        "stable for %u minutes",
                        moved > 0 ? "forward" : "back", (llabs(moved) + 500) / 1000, CLOCK_SETTLE_MS / 60000u);
+
     *ret_ms = now > floor ? now : floor;
     return 0;
 }
@@ -75,6 +78,7 @@ int node_stamp(const struct node *n, uint64_t *ret_ms, struct err *err)
     int rc = node_now(n, &now, err);
     if (rc == 0 && now >= status->expires_ms)
         rc = err_set(err, ERR_STATUS, "the newest status has expired");
+
     *ret_ms = rc == 0 ? now : signed_ms(n); /* the log itself keeps its times from falling */
     return rc;
 }
@@ -104,7 +108,7 @@ bool node_may_delete(const struct node *n, uint64_t age_ms)
     return node_steady_ms(n) >= node_steady_needed_ms(age_ms);
 }
 
-/* A clock that is wrong from the start, and shows it, is not what later ones are measured by. */
+/* The watch starts only once the clock agrees with the documents, so that a correction does not count as a jump. */
 void node_watch(struct node *n)
 {
     uint64_t stamp = 0;

@@ -13,6 +13,7 @@ int witness_config_read_peer(const char *key, const char *url, struct witness_pe
     if (http_url_parse(url, &p->url) != 0)
         return err_set(err, ERR_CONFIG,
                        "field witnesses[%zu].url: '%s' does not have the form https://HOST[:PORT][/PATH]", count, url);
+
     for (size_t i = 0; i < count; i++)
         if (strcmp(all[i].key.name, p->key.name) == 0 ||
             memcmp(all[i].key.public, p->key.public, sizeof(p->key.public)) == 0)
@@ -29,12 +30,14 @@ int witness_config_read_log(const char *key, const char *origin, const char *net
     size_t len = strlen(network);
     if (note_key_parse(key, &l->key, &why) != 0)
         return err_set(err, ERR_CONFIG, "field witness_logs[%zu].key: %s", count, why.text);
+
     (void)snprintf(l->origin, sizeof(l->origin), "%s", origin != NULL ? origin : l->key.name);
     if (strncmp(l->origin, network, len) == 0 && l->origin[len] == '/')
         return err_set(err, ERR_CONFIG,
                        "field witness_logs[%zu].key: %s belongs to this node's own network, whose logs the mirrors "
                        "cosign; remove it",
                        count, l->origin);
+
     for (size_t i = 0; i < count; i++)
         if (strcmp(all[i].origin, l->origin) == 0)
             return err_set(err, ERR_CONFIG, "field witness_logs[%zu].key: %s is listed twice; keep only its newest key",

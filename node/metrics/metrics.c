@@ -13,6 +13,7 @@ static enum http_code get_metrics(struct metrics *m, struct buf *body)
             return HTTP_UNAVAILABLE;
         m->page_until_ms = clock_monotonic_ms(c) + METRICS_KEEP_MS;
     }
+
     buf_put(body, buf_view(&m->page));
     return HTTP_OK;
 }
@@ -29,6 +30,7 @@ static enum http_code get_readyz(const struct metrics *m, struct buf *body)
     int rc = readiness_check(&m->sources, &why);
     if (rc == 0)
         return get_livez(body);
+
     buf_printf(body, "%s: %s\n", err_name(rc), why.text);
     return HTTP_UNAVAILABLE;
 }
@@ -41,6 +43,7 @@ static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
         return get_readyz(arg, body);
     if (bytes_is(path, "/livez"))
         return get_livez(body);
+
     buf_str(body, "not found; use /metrics, /livez or /readyz\n");
     return HTTP_NOT_FOUND;
 }
@@ -50,6 +53,7 @@ int metrics_start(struct metrics *m, uv_loop_t *loop, const struct metrics_sourc
     const struct http_handlers handlers = {
         .get = on_get, .content_type = "text/plain; version=0.0.4; charset=utf-8", .arg = m};
     m->sources = *w;
+
     int rc = http_server_start(loop, w->node->config->metrics_listen, &handlers, &m->http, err);
     return rc == 0 ? 0 : err_wrap(err, rc, "field metrics_listen");
 }

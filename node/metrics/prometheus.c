@@ -70,15 +70,18 @@ static void write_node(const struct metrics_sources *w, struct buf *out)
     const struct node_config *c = n->config;
     struct err why = {.code = 0};
     int refusal = readiness_check(w, &why);
+
     struct family f = gauge(out, "node_info", "The network, name, role and version of this node.");
     buf_printf(out, "enfilade_%s{network=\"%s\",node=\"%s\",role=\"%s\",version=\"%s\"} 1\n", f.name, c->network,
                c->name, c->hsm ? "hsm" : "config", ENFILADE_VERSION);
     put(gauge(out, "uptime_seconds", "Time since the node started."),
         seconds(clock_monotonic_ms(&n->clock) - n->started_ms));
     put(gauge(out, "ready", "1 if the node can serve workloads, 0 if it refuses all of them."), refusal == 0);
+
     f = gauge(out, "refusing", "The reason why the node refuses all workloads. Absent while it is ready.");
     if (refusal != 0)
         put_by(f, "code", err_name(refusal), 1);
+
     put(counter(out, "connections_total", "Connections to the port for workloads."), (double)n->counters.connections);
     put(counter(out, "connections_refused_total", "Connections that were closed because of a limit."),
         (double)n->counters.refused);
@@ -99,10 +102,12 @@ static void write_documents(const struct node *n, const struct msg_health *healt
     expiry_each(n->shelf, UINT64_MAX, track_first_expiry, first_ms); /* at that time, every document has expired */
     if (envelope_summary_covers_expiry(n->envelope_summary))
         first_ms[DOCUMENT_ENVELOPE] = n->envelope_summary->first_end_ms;
+
     struct family f = gauge(out, "document_remaining_seconds", "Time until the first document of each type expires.");
     for (enum document_type type = 0; type < DOCUMENT_TYPE_COUNT; type++)
         if (first_ms[type] != 0)
             put_by(f, "type", document_type_name(type), ((double)first_ms[type] - now_ms) / 1000);
+
     put(gauge(out, "documents_left_out", "Documents that the node skipped because it could not accept them."),
         (double)health->left_out_count);
     put(gauge(out, "secrets_closed",
@@ -165,6 +170,7 @@ static void write_endings(const struct metrics_sources *w, struct buf *out)
         [EXPIRY_DAYS_14] = "14d", [EXPIRY_DAYS_3] = "3d", [EXPIRY_DAY_1] = "1d", [EXPIRY_OVER] = "over"};
     uint64_t count[COUNT(steps)] = {0};
     expiry_monitor_each(w->expiry_monitor, w->node, count_expiring, count);
+
     struct family f = gauge(out, "endings",
                             "Documents, certificates, collateral and issuer keys that expire within 14d, 3d or 1d. "
                             "Expired and missing ones count as over.");
@@ -184,9 +190,11 @@ static void write_visits(const struct visits *v, struct buf *out)
     put(counter(out, "releases_total", "Visits answered with shares, including reissues."), (double)c->releases);
     put(counter(out, "reissues_total", "Granted answers that were sent again."), (double)c->reissues);
     put(counter(out, "busy_total", "Visits that were told to retry because the node was busy."), (double)c->busy);
+
     struct family f = counter(out, "denials_total", "Visits denied, including those without a log entry.");
     for (size_t i = 0; i < COUNT(codes); i++)
         put_by(f, "code", err_name(codes[i]), (double)v->stats.denied[err_wire(codes[i])]);
+
     f = family(out, "histogram", "phase_seconds", "A histogram of the duration of each phase of a visit.");
     for (enum visit_phase p = PHASE_PARSE; p < PHASE_COUNT; p++)
         put_times(f, visit_stats_phase_name(p), &v->stats.phase[p]);
@@ -198,6 +206,7 @@ static void write_token(const struct metrics_sources *w, struct buf *out)
     put(gauge(out, "token_up", "1 if the token works, otherwise 0. It is checked every 10 s."),
         token_monitor_is_healthy(w->token_monitor));
     put(gauge(out, "token_queue", "Requests that are waiting for the token."), (double)a.queue);
+
     struct family f = counter(out, "token_restarts_total", "Restarts of tokend and its workers.");
     put_by(f, "process", "tokend", (double)a.tokend_restarts);
     put_by(f, "process", "worker", (double)a.worker_restarts);
@@ -208,6 +217,7 @@ static void write_store(struct store *s, struct buf *out)
     struct store_fill fill;
     if (store_fill(s, &fill, NULL) != 0)
         return;
+
     put(gauge(out, "store_used_bytes", "Space that the store uses."), (double)fill.used);
     put(gauge(out, "store_limit_bytes", "The maximum size of the store, limited by store_gib and by the disk."),
         (double)fill.limit);
@@ -235,6 +245,7 @@ static void write_ledger(const struct mesh *m, const struct tolerance *losses, s
     struct msg_audit a;
     mesh_audit(m, &a);
     write_peers(&a, out);
+
     put(gauge(out, "log_entries", "Signed entries in this node's log."), (double)a.signed_size);
     put(gauge(out, "unverified_entries", "Stored entries that have not been verified yet."), (double)scrub_left(m));
     if (losses->why[0] != '\0')
@@ -244,10 +255,12 @@ static void write_ledger(const struct mesh *m, const struct tolerance *losses, s
             losses->bears);
     put(gauge(out, "cosigning", "1 if this node would store and cosign new entries of other nodes, otherwise 0."),
         mesh_fault(m)->code == 0);
+
     if (a.mirrors == 0)
         return;
     size_t able = 0;
     (void)mesh_cosigners(m, &able);
+
     put(gauge(out, "mirrors_cosigning", "Mirrors of this node's log that would cosign now."), (double)able);
     put(gauge(out, "log_unconfirmed_entries",
               "Entries in this node's log that a quorum of mirrors has not cosigned yet."),
@@ -266,6 +279,7 @@ int prometheus_write(const struct metrics_sources *w, struct buf *out)
     if (health == NULL)
         return ERR_NOMEM;
     health_fill(w->papers, w->visits->mesh, NULL, health);
+
     write_node(w, out);
     write_documents(w->node, &health->message.health, out);
     write_backups(w->node, w->backup_monitor, out);
@@ -278,6 +292,7 @@ int prometheus_write(const struct metrics_sources *w, struct buf *out)
     }
     if (w->visits->mesh != NULL)
         write_ledger(w->visits->mesh, &health->losses, out);
+
     free(health);
     return buf_ok(out) ? 0 : ERR_NOMEM;
 }

@@ -12,6 +12,7 @@ static int check_policy(const struct metrics_sources *w, const struct document *
         return err_set(err, ERR_HALTED, "no policy is usable: halted by the status document");
     if (d == NULL) /* a workload can supply the missing policy */
         return 0;
+
     if (d->expires_ms <= now_ms)
         return err_set(err, ERR_EXPIRED, "no policy is usable: renew those that have expired");
     enum audit_level weakest = audit_levels_weakest(audit_levels_of_policy(d));
@@ -35,6 +36,7 @@ static int check_documents(const struct metrics_sources *w, struct err *err)
     uint64_t now_ms = 0;
     TRY(node_now(n, &now_ms, err));
     TRY(shelf_fresh(n->shelf, now_ms, err));
+
     const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (roster_find(roster, bytes_str(n->config->name)) == NULL)
         return err_set(err, ERR_REVOKED, "this node has been removed from the roster");
@@ -51,6 +53,7 @@ int readiness_check(const struct metrics_sources *w, struct err *err)
         return err_set(err, ERR_TOKEN, "the token does not work: see the log of enfilade-tokend");
     if (!*w->is_listening && !is_broken)
         return err_set(err, ERR_UNAVAILABLE, "starting: %s", w->waits_for);
+
     if (n->config->hsm)
         TRY(health_refusal(n, w->visits->mesh, &w->sweep->disk, err));
     return check_documents(w, err);

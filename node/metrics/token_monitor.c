@@ -18,10 +18,12 @@ void token_monitor_tick(struct token_monitor *p)
     bool is_suspect = p->has_failed || strcmp(n->token->health(n->token), "ok") != 0;
     if (p->is_asking || (now_ms < p->next_ms && !is_suspect))
         return;
+
     struct message m = {.type = MESSAGE_TOKEN_PUBLIC_GET};
     p->is_asking = n->token->ask(n->token, &m, TOKEN_MONITOR_DEADLINE_MS, on_answer, p) == 0;
     if (!p->is_asking)
         on_answer(p, NULL, NULL);
+
     p->next_ms = now_ms + TOKEN_MONITOR_PERIOD_MS;
     p->releases = n->counters.releases;
 }

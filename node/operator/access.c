@@ -32,6 +32,7 @@ static unsigned rights_in_root(const struct root *root, const uint8_t *key)
     for (size_t role = 0; role < ROLE_COUNT; role++)
         if (has_key(root->role[role].keys, root->role[role].count, key))
             rights |= LOGIN_READ | LOGIN_PUBLISH | LOGIN_ROLE | extra[role];
+
     for (size_t i = 0; i < root->owner_count; i++)
         if (has_key(&root->owners[i].key, 1, key))
             rights |= OWNER_RIGHTS;
@@ -47,6 +48,7 @@ static unsigned rights_in_policies(const struct shelf *shelf, const uint8_t *key
         const struct document *p = e->type == DOCUMENT_POLICY ? shelf_find_hash(shelf, e->type, e->hash) : NULL;
         if (p == NULL || !status_entry_names(e, p))
             continue;
+
         if (has_key(p->policy.owners, p->policy.owner_count, key))
             return OWNER_RIGHTS;
         if (approval_find_approver(p, key) != NULL &&
@@ -80,6 +82,7 @@ static unsigned rights_of_login(const struct node *n, const struct access *a)
     }
     if (a->proof != ACCESS_KEY)
         return 0;
+
     unsigned invited = coordination_is_invited(n, a->id, may_invite, n->shelf) ? LOGIN_INVITED : 0;
     return rights_in_documents(n->shelf, a->id) | invited;
 }
@@ -92,6 +95,7 @@ static unsigned rights_of_certificate(const struct node *n, const struct visit_p
         return 0;
     if (peer_is_member(n->shelf, peer))
         return CALLER_MEMBER;
+
     bool is_device = peer_has_device_ca(shelf_find(n->shelf, DOCUMENT_ROOT, BYTES_NONE), peer);
     return is_device && peer_check_revoked(n->shelf, peer, NULL) == 0 ? CALLER_WORKLOAD : 0;
 }
@@ -130,14 +134,18 @@ static int verify_node_leaf(const struct node *n, const struct msg_login *login,
     uint64_t from_ms = 0, to_ms = 0;
     TRY(certificate_name(login->leaf, name));
     TRY(certificate_times(login->leaf, &from_ms, &to_ms));
+
     const struct roster_node *issuer = roster != NULL ? roster_find(roster, bytes_str(name)) : NULL;
     if (issuer == NULL)
         return ERR_REFUSED;
+
     struct bytes identity = BYTES(issuer->identity.der, issuer->identity.len);
     TRY(identity_issued(identity, login->leaf));
     TRY(identity_verify(login->leaf, text, login->signature));
+
     if (!is_valid_at(a, node_believed_ms(n)))
         return ERR_EXPIRED;
+
     a->proof = ACCESS_NODE_LEAF;
     a->expires_ms = to_ms < a->expires_ms ? to_ms : a->expires_ms;
     sha256(identity, a->id);
@@ -147,9 +155,12 @@ static int verify_node_leaf(const struct node *n, const struct msg_login *login,
 static int verify_login(const struct node *n, const struct msg_login *login, struct access *a)
 {
     char storage[LOGIN_TEXT_MAX];
+
+    /* The text names this connection's TLS key, so a node that has received the login cannot use it at another node. */
     struct bytes text = login_text(n->config->network, a->peer.key_hash, login->expires_ms, storage);
     if (login->key.len != (login->leaf.len > 0 ? 0 : ED25519_PUBLIC_LEN))
         return ERR_FORMAT;
+
     a->expires_ms = login->expires_ms;
     if (login->leaf.len > 0) {
         TRY(verify_node_leaf(n, login, text, a));
@@ -158,6 +169,7 @@ static int verify_login(const struct node *n, const struct msg_login *login, str
         a->proof = ACCESS_KEY;
         memcpy(a->id, login->key.p, ED25519_PUBLIC_LEN);
     }
+
     if (access_has_expired(n, a))
         return ERR_EXPIRED;
     return rights_of_login(n, a) != 0 ? 0 : ERR_REFUSED;
@@ -169,6 +181,7 @@ static bool knows_root(const struct node *n, const uint8_t hash[HASH_LEN])
     struct bytes note;
     if (shelf_find_hash(n->shelf, DOCUMENT_ROOT, hash) != NULL)
         return true;
+
     bool is_stored = n->store != NULL && store_begin(n->store, false, &t, NULL) == 0 &&
                      stored_notes_find(t, DOCUMENT_ROOT, hash, &note) == 0;
     store_abort(t);
@@ -180,6 +193,7 @@ int access_prove(const struct node *n, const struct message *m, struct access *a
     struct access next = {.peer = a->peer, .proof = ACCESS_INTRODUCTION};
     if (shelf_level(n->shelf) < LEVEL_ONLINE)
         return ERR_VERSION;
+
     if (m->type == MESSAGE_LOGIN) {
         TRY(verify_login(n, &m->login, &next));
     } else {
@@ -189,6 +203,7 @@ int access_prove(const struct node *n, const struct message *m, struct access *a
         if (a->proof != ACCESS_CERTIFICATE)
             return 0; /* a login remains valid */
     }
+
     *a = next;
     return 0;
 }

@@ -75,6 +75,8 @@ static void sort_notes(struct worker_job *job)
     struct publication *p = (struct publication *)job;
     struct err ignored = {.code = 0};
     size_t with_parts = 0;
+
+    /* Each document counts as malformed until the sorting has kept it. */
     for (size_t i = 0; i < p->count; i++) {
         struct bytes text = p->message->notes.at[i].text;
         char position[24];
@@ -85,6 +87,7 @@ static void sort_notes(struct worker_job *job)
         (void)err_set(&p->outcomes[i].err, rc != 0 ? rc : ERR_FORMAT, "%s",
                       rc != 0 ? err_advice_text(rc) : "this is not a signed document");
     }
+
     notes_sort(&p->notes, &ignored); /* drops what is not a document */
     for (size_t i = 0; i < p->notes.count; i++) {
         struct outcome *o = outcome_of(p, &p->notes.at[i]);
@@ -92,6 +95,7 @@ static void sort_notes(struct worker_job *job)
         o->err = (struct err){.code = 0};
         if (!p->are_replicas && (type == DOCUMENT_ENVELOPE || type == DOCUMENT_RECORD))
             (void)!document_parse_note(p->notes.at[i].text, p->source, &o->of_secret, &o->err);
+
         if (with_parts < WITH_PARTS_MAX && parts_from_text(p->notes.at[i].text, p->source, &o->parts, &ignored) == 0 &&
             o->parts != NULL) {
             with_parts++;
@@ -141,11 +145,13 @@ static bool settle(const struct publication *p, const struct note_item *item)
     struct err *err = &o->err;
     if (err->code != 0)
         return true;
+
     if (papers_is_written(papers, item)) {
         if (o->of_secret != NULL)
             (void)!publish_check_after(n, o->of_secret, err);
         return true;
     }
+
     bool is_held = shelf_find_hash(n->shelf, item->claim.type, item->hash) != NULL;
     bool is_writing = papers->unwritten_count + papers->writing > 0;
     bool may_be_evicted = item->claim.type == DOCUMENT_ENVELOPE || item->claim.type == DOCUMENT_ROOT;
@@ -185,6 +191,7 @@ static int offer(struct publication *p, struct bytes text)
     struct notes replica = {.are_replicas = true};
     if (!p->are_replicas)
         return intake_offer(p->host->papers, &(struct msg_note){text}, 1, p->source, on_offered, p, &intake);
+
     int rc = notes_add(&replica, text, p->source);
     if (rc == 0)
         rc = intake_notes(p->host->papers, &replica, NULL, on_offered, p, &intake);
@@ -217,6 +224,7 @@ static void offer_next(struct publication *p)
             return;
         (void)err_set(&o->err, rc, "the node is too busy to verify this document, or is stopping");
     }
+
     if (!papers->node->draining)
         p->host->papers_changed(p->host->arg);
     p->deadline_ms = uv_now(p->host->loop) + DISK_DEADLINE_MS;
@@ -228,6 +236,7 @@ static void on_sorted(struct worker_job *job, bool cancelled)
     struct publication *p = (struct publication *)job;
     (void)uv_timer_init(p->host->loop, &p->timer);
     p->timer.data = p;
+
     for (size_t i = 0; cancelled && i < p->count; i++)
         (void)err_set(&p->outcomes[i].err, ERR_BUSY, "the node is stopping");
     offer_next(p);
@@ -239,6 +248,7 @@ int publish_start(struct session_host *host, const struct msg_publish *m, const 
     struct publication *p = malloc(sizeof(*p));
     if (p == NULL)
         return ERR_NOMEM;
+
     *p = (struct publication){.job = {.run = sort_notes, .done = on_sorted},
                               .host = host,
                               .message = m,
@@ -248,6 +258,7 @@ int publish_start(struct session_host *host, const struct msg_publish *m, const 
                               .posted = calloc(m->notes.count + 1, sizeof(*p->posted)),
                               .reply = reply,
                               .arg = arg};
+
     int rc = p->outcomes != NULL && p->posted != NULL ? 0 : ERR_NOMEM;
     p->count = rc == 0 ? m->notes.count : 0;
     if (rc == 0 && worker_submit(host->papers->node->workers, &p->job) != 0)

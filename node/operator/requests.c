@@ -69,6 +69,7 @@ static int on_login_get(const struct call *c)
         return ERR_FORMAT;
     if (leaf == NULL || leaf_key(leaf) == NULL)
         return ERR_UNAVAILABLE;
+
     struct msg_login login = {.expires_ms = node_believed_ms(c->node) + LOGIN_LIFETIME_MS_MAX,
                               .signature.p = signature,
                               .leaf = leaf_der(leaf)};
@@ -106,12 +107,14 @@ static int on_view(const struct call *c)
     struct msg_document_version documents[VIEW_MAX];
     uint8_t digest[HASH_LEN];
     coordination_items_digest(c->node, digest);
+
     struct message m = {.type = MESSAGE_VIEW,
                         .view = {.documents.at = documents,
                                  .is_catching_up = c->node->is_catching_up,
                                  .time_ms = node_believed_ms(c->node),
                                  .items_digest = BYTES_OF(digest),
                                  .signer = bytes_str(coordination_signer(c->node))}};
+
     add_to_view(&m.view, shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE));
     add_to_view(&m.view, shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE));
     add_to_view(&m.view, shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE));
@@ -138,6 +141,7 @@ static int on_get_documents(const struct call *c)
         notes[m.documents.notes.count++] = (struct msg_note){buf_view(&attestation)};
     else
         papers_find(c->node->shelf, false, g->wants.at, g->wants.count, notes, &m.documents.notes.count);
+
     int rc = answer(c, &m);
     buf_done(&attestation);
     return rc;
@@ -166,6 +170,7 @@ static int on_health(const struct call *c)
     struct health *h = calloc(1, sizeof(*h));
     if (h == NULL)
         return ERR_NOMEM;
+
     health_fill(c->context->host->papers, c->mesh, c->who, h);
     c->reply(c->arg, &h->message, NULL);
     free(h);
@@ -194,6 +199,7 @@ static void add_ending(void *arg, const struct expiry_item *i, enum expiry_step 
     (void)step;
     if (l->count == ENDINGS_MAX)
         return;
+
     (void)snprintf(l->names[l->count], sizeof(l->names[0]), "%s", i->name);
     l->at[l->count] = (struct msg_ending){bytes_str(i->type), bytes_str(l->names[l->count]), i->version, i->expires_ms};
     l->count++;
@@ -204,6 +210,7 @@ static int on_endings(const struct call *c)
     struct ending_list *l = calloc(1, sizeof(*l));
     if (l == NULL)
         return ERR_NOMEM;
+
     expiry_monitor_each(c->context->host->expiry_monitor, c->node, add_ending, l);
     c->reply(c->arg, &(struct message){.type = MESSAGE_ENDINGS, .endings = {.endings = {l->at, l->count}}}, NULL);
     free(l);
@@ -248,6 +255,7 @@ static int on_audit(const struct call *c)
     struct message m = {.type = MESSAGE_AUDIT};
     if (c->mesh == NULL)
         return ERR_NOT_FOUND;
+
     mesh_audit(c->mesh, &m.audit);
     return answer(c, &m);
 }
@@ -277,8 +285,10 @@ static void on_imported(void *arg, const struct msg_collateral_taken *taken)
     size_t count = 0;
     for (size_t i = 0; i < taken->outcomes.count; i++)
         count += taken->outcomes.at[i].is_new;
+
     if (count > 0)
         log_info("%zu new items of collateral were imported", count);
+
     c->reply(c->arg, &(struct message){.type = MESSAGE_COLLATERAL_TAKEN, .collateral_taken = *taken}, NULL);
     free(c);
 }
@@ -290,6 +300,7 @@ static bool may_import(const struct call *c)
     const struct msg_collateral *m = &c->m->collateral;
     if ((c->who->rights & (LOGIN_PUBLISH | CALLER_LOCAL)) != 0)
         return true;
+
     for (size_t i = 0; i < m->items.count; i++)
         if (!bytes_is(m->items.at[i].format, BUILD_ITEM_FORMAT) && !bytes_is(m->items.at[i].format, ISSUER_KEYS_FORMAT))
             return false;
@@ -300,10 +311,12 @@ static int on_import(const struct call *c)
 {
     if (!may_import(c))
         return ERR_REFUSED;
+
     struct call *kept = malloc(sizeof(*kept));
     if (kept == NULL)
         return ERR_NOMEM;
     *kept = *c;
+
     const uint8_t *owner = (c->who->rights & (LOGIN_ROLE | CALLER_LOCAL)) == 0 ? c->who->key : NULL;
     int rc = collateral_batch_start(c->context->collateral_batches, &c->m->collateral, owner, on_imported, kept);
     if (rc != 0)
@@ -379,9 +392,11 @@ int requests_start(const struct request_context *x, const struct caller *who, co
     const struct row *row = find_row(m->type);
     if (row == NULL)
         return ERR_ORDER;
+
     const bool is_public = m->type == MESSAGE_GET_DOCUMENTS && asks_for_root_page(&m->get_documents);
     if (((row->rights | (is_public ? CALLER_INTRODUCED : 0)) & who->rights) == 0)
         return ERR_REFUSED;
+
     if (row->other != NULL)
         return row->other(x->node, who, m, reply, arg);
     return row->own(&(struct call){x, x->node, x->host->visits->mesh, who, m, reply, arg});

@@ -46,6 +46,7 @@ static void finish(struct query *q)
     struct node *n = q->visits->node;
     struct mesh *mesh = q->visits->mesh;
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
+
     struct backup_state backups;
     backup_state_read(n->config, &backups);
     struct msg_counter counters[] = {
@@ -62,6 +63,7 @@ static void finish(struct query *q)
         {bytes_str("backup_fault_ms"), backups.fault_ms},
         {bytes_str("keys_unsaved"), backup_state_keys(&backups, n) == BACKUP_KEYS_UNSAVED},
     };
+
     uint8_t root[HASH_LEN] = {0};
     char ledger[ERR_TEXT_MAX + 16];
     struct err refusal = {.code = 0};
@@ -77,12 +79,14 @@ static void finish(struct query *q)
                                    .counters = {counters, sizeof(counters) / sizeof(counters[0])},
                                    .ledger = bytes_str(describe_ledger(mesh, ledger)),
                                    .status_expires_ms = status != NULL ? status->expires_ms : 0}};
+
     if (n->log != NULL) {
         node_log_head(n->log, &m.status.tree_size, root);
         m.status.root_hash = BYTES_OF(root);
     }
     if (n->config->hsm && health_refusal(n, mesh, &q->disk, &refusal) != 0)
         m.status.refuses = bytes_str(refusal.text);
+
     q->reply(q->arg, &m, NULL);
     free(q);
 }
@@ -94,6 +98,7 @@ static void try_write(struct worker_job *job)
     struct store_txn *t = NULL;
     if (store_check_writes(q->visits->node->store, &q->disk) != 0)
         return;
+
     if (store_begin(q->visits->node->store, true, &t, &q->disk) == 0) {
         q->most_secrets = reservation_most_secrets(t);
         (void)!store_put(t, STORE_META, bytes_str("room"), bytes_str("?"), false, &q->disk);
@@ -113,11 +118,13 @@ int status_query_start(const struct visits *visits, const struct sweep *sweep, c
     struct query *q = calloc(1, sizeof(*q));
     if (q == NULL)
         return ERR_NOMEM;
+
     q->job = (struct worker_job){.run = try_write, .done = on_tried};
     q->visits = visits;
     q->lists_secrets = request->without_secrets == 0;
     q->reply = reply;
     q->arg = arg;
+
     if (sweep->late_ticks > 0) { /* the store's thread is stuck, and the job would wait behind it */
         q->disk = sweep->disk;
         finish(q);

@@ -68,6 +68,7 @@ static struct path path_of(const struct payload_files *f, const struct payload_i
 {
     struct path p;
     char owner[HEX_LEN + 1], hash[HEX_LEN + 1];
+
     hex_encode(BYTES_OF(id->owner), owner);
     hex_encode(BYTES_OF(id->hash), hash);
     (void)snprintf(p.text, sizeof(p.text), "%s/payloads/%s-%s-%" PRIu64 "%s", f->node->config->state, owner, hash,
@@ -84,6 +85,7 @@ static bool next_file(DIR *directory, struct payload_id *ret, bool *ret_is_part)
         if (strlen(name) <= 2 * (HEX_LEN + 1) || hex_decode(BYTES(name, HEX_LEN), ret->owner, HASH_LEN) != 0 ||
             hex_decode(BYTES(name + HEX_LEN + 1, HEX_LEN), ret->hash, HASH_LEN) != 0)
             continue;
+
         ret->len = strtoull(name + 2 * (HEX_LEN + 1), &end, 10);
         *ret_is_part = strcmp(end, PART) == 0;
         if (*ret_is_part || *end == '\0')
@@ -136,6 +138,7 @@ static int check_quotas(const struct payload_files *f, const struct payload_id *
     uint64_t own_len = id->len, all_len = id->len, own_count = 1, all_count = 1, own_removed = 0, all_removed = 0;
     struct payload_id other;
     bool is_part = false;
+
     const struct path path = directory_of(f);
     DIR *directory = opendir(path.text);
     if (directory == NULL)
@@ -144,6 +147,7 @@ static int check_quotas(const struct payload_files *f, const struct payload_id *
         bool is_own = memcmp(other.owner, id->owner, ED25519_PUBLIC_LEN) == 0;
         if (payload_id_compare(&other, id) == 0)
             continue;
+
         all_len += other.len;
         all_count++;
         own_len += is_own ? other.len : 0;
@@ -154,6 +158,7 @@ static int check_quotas(const struct payload_files *f, const struct payload_id *
         }
     }
     (void)closedir(directory);
+
     own_len = record_admission_charged(own_len, own_removed, store_len / STORE_DIVISOR_REMOVED_PER_OWNER);
     all_len = record_admission_charged(all_len, all_removed, store_len / STORE_DIVISOR_REMOVED_ALL_OWNERS);
     if (id->len > store_len || own_len > store_len / STORE_DIVISOR_PER_OWNER || own_count > FILES_PER_OWNER_MAX)
@@ -169,6 +174,7 @@ static int check_disk(const struct payload_files *f, uint64_t wanted_len, struct
     struct statvfs disk;
     if (statvfs(path.text, &disk) != 0)
         return storage_error(&path, err);
+
     uint64_t reserve_len = (uint64_t)disk.f_blocks * disk.f_frsize / 20;
     reserve_len = reserve_len < DISK_RESERVE_LEN ? reserve_len : DISK_RESERVE_LEN;
     if ((uint64_t)disk.f_bavail * disk.f_frsize < reserve_len + wanted_len)
@@ -181,6 +187,7 @@ static int begin_upload(struct payload_files *f, const struct payload_id *id, st
     const struct path directory = directory_of(f);
     struct upload *slot = NULL;
     size_t own_count = 0;
+
     end_idle_uploads(f);
     for (struct upload *u = f->uploads; u < f->uploads + UPLOADS_MAX; u++) {
         slot = u->hash == NULL ? u : slot;
@@ -188,9 +195,11 @@ static int begin_upload(struct payload_files *f, const struct payload_id *id, st
     }
     if (slot == NULL || own_count >= UPLOADS_PER_OWNER_MAX)
         return err_set(err, ERR_BUSY, "too many payloads are being uploaded");
+
     if (mkdir(directory.text, 0700) == 0 ? file_sync_folder(directory.text, NULL) != 0 : errno != EEXIST)
         return storage_error(&directory, err);
     TRY(check_quotas(f, id, err));
+
     *slot = (struct upload){.id = *id, .hash = EVP_MD_CTX_new()};
     if (slot->hash == NULL || EVP_DigestInit_ex(slot->hash, EVP_sha256(), NULL) != 1) {
         end_upload(f, slot);
@@ -206,11 +215,13 @@ static int append(const struct payload_files *f, struct upload *u, struct bytes 
     uint64_t end = u->stored + data.len;
     bool syncs = end == u->id.len || end / SYNC_LEN != u->stored / SYNC_LEN;
     TRY(check_disk(f, u->id.len - u->stored, err));
+
     int fd = open(path.text, O_WRONLY | O_CLOEXEC | (u->stored == 0 ? O_CREAT | O_TRUNC : O_APPEND), 0600);
     if (fd < 0)
         return storage_error(&path, err);
     int rc = io_write_all(fd, data) == 0 && (!syncs || fdatasync(fd) == 0) ? 0 : storage_error(&path, err);
     (void)close(fd);
+
     if (rc == 0 && EVP_DigestUpdate(u->hash, data.p, data.len) != 1)
         rc = err_set(err, ERR_INTERNAL, "cannot hash a payload");
     u->stored = end;
@@ -229,6 +240,7 @@ static int complete(const struct payload_files *f, const struct upload *u, struc
     const struct path path = path_of(f, &u->id, "");
     if (!has_hash_of(u->hash, &u->id))
         return err_set(err, ERR_PAYLOAD, "the payload does not have the expected hash");
+
     if (rename(path_of(f, &u->id, PART).text, path.text) != 0 || file_sync_folder(path.text, NULL) != 0)
         return storage_error(&path, err);
     return 0;
@@ -245,12 +257,14 @@ int payload_files_write(struct payload_files *f, const struct payload_id *id, ui
     *ret_stored = u != NULL ? u->stored : is_stored ? id->len : 0;
     if (offset != *ret_stored)
         return 0;
+
     if (u == NULL)
         TRY(begin_upload(f, id, &u, err));
     int rc = append(f, u, data, err);
     *ret_stored = u->stored;
     if (rc == 0 && u->stored == id->len)
         rc = complete(f, u, err);
+
     if (rc != 0 || u->stored == id->len)
         end_upload(f, u);
     return rc;
@@ -275,6 +289,7 @@ int payload_files_read(const struct payload_files *f, const struct payload_id *i
     if (fd < 0)
         return errno == ENOENT ? err_set(err, ERR_NOT_FOUND, "%s does not exist", path.text)
                                : storage_error(&path, err);
+
     bool is_read = lseek(fd, (off_t)offset, SEEK_SET) >= 0 && io_read_full(fd, ret_data, len, &read_len) == 0;
     int rc = is_read ? 0 : storage_error(&path, err);
     (void)close(fd);
@@ -304,6 +319,7 @@ size_t payload_files_prune(struct payload_files *f,
     bool is_part = false;
     size_t count = 0;
     end_idle_uploads(f);
+
     DIR *directory = opendir(directory_of(f).text);
     while (next_file(directory, &id, &is_part)) {
         const struct path path = path_of(f, &id, is_part ? PART : "");
@@ -313,6 +329,7 @@ size_t payload_files_prune(struct payload_files *f,
         else if (!is_part && stat(path.text, &st) == 0 && !keeps(arg, &id, (uint64_t)st.st_mtime * 1000u))
             count += unlink(path.text) == 0;
     }
+
     if (directory != NULL)
         (void)closedir(directory);
     return count;

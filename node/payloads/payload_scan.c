@@ -35,6 +35,7 @@ static void make_room(struct payload_scan *s)
 {
     size_t kept = 0, own_count = 0;
     qsort(s->references, s->count, sizeof(*s->references), compare_owners);
+
     for (size_t i = 0; i < s->count; i++) {
         const struct payload_reference *r = &s->references[i];
         if (kept > 0 && memcmp(r->id.owner, s->references[kept - 1].id.owner, ED25519_PUBLIC_LEN) != 0)
@@ -44,6 +45,7 @@ static void make_room(struct payload_scan *s)
         else
             s->has_cut[r->id.owner[0]] = true;
     }
+
     s->sorted_count = 0;
     s->has_overflowed = true;
     s->is_full = kept == s->count;
@@ -58,6 +60,7 @@ static int add_reference(struct payload_scan *s, const struct feed_row *row, con
         s->has_cut[row->owner[0]] = true;
         return 0;
     }
+
     s->is_full = false;
     if (s->count == s->size) {
         size_t size = s->size > 0 ? 2 * s->size : 16;
@@ -67,6 +70,7 @@ static int add_reference(struct payload_scan *s, const struct feed_row *row, con
         s->references = grown;
         s->size = size;
     }
+
     struct payload_reference *r = &s->references[s->count++];
     *r = (struct payload_reference){.id.len = e->payload_len, .generation = row->version};
     memcpy(r->id.owner, row->owner, ED25519_PUBLIC_LEN);
@@ -86,6 +90,7 @@ static int read_envelope(const struct reading *r, const struct feed_row *row)
     TRY(envelope_store_note(r->txn, row->hash, &note));
     if (memmem(note.p, note.len, inline_key, sizeof(inline_key) - 1) != NULL)
         return 0;
+
     TRY(note_text(note, &text, NULL));
     TRY(document_parse(text, "store", &d, NULL));
     int rc = d->type == DOCUMENT_ENVELOPE && payload_is_on_nodes(&d->envelope)
@@ -103,6 +108,7 @@ static bool on_row(void *arg, const struct feed_row *row)
         r->scan->has_more = true;
         return false;
     }
+
     r->row_count++;
     int rc = row->type == DOCUMENT_ENVELOPE ? read_envelope(r, row) : 0;
     return rc != ERR_NOMEM && rc != ERR_STORAGE;
@@ -277,12 +283,14 @@ static void check_present(struct payload_scan *s, struct payload_reference *r, u
         r->attempt_count = 0;
         return;
     }
+
     if (r->retry_ms <= now_ms && has_room_for_missing(s, &r->id)) {
         unsigned doublings = r->attempt_count < RETRY_DOUBLINGS_MAX ? r->attempt_count : RETRY_DOUBLINGS_MAX;
         r->retry_ms = now_ms + ((uint64_t)RETRY_MS << doublings);
         r->attempt_count++;
         s->missing[s->missing_count++] = *r;
     }
+
     s->due_ms = r->retry_ms < s->due_ms ? r->retry_ms : s->due_ms;
 }
 
@@ -292,10 +300,12 @@ static void compare(struct payload_scan *s, uint64_t now_ms)
     s->due_ms = now_ms + PERIOD_MS;
     memcpy(s->roster_hash, s->roster->hash, HASH_LEN);
     memcpy(s->status_hash, s->status->hash, HASH_LEN);
+
     s->sorted_count = s->count;
     if (s->count > 0)
         qsort(s->references, s->count, sizeof(*s->references), compare_references);
     s->deleted_count = payload_files_prune(s->files, keeps, s);
+
     for (size_t i = 0; i < s->count; i++) {
         struct payload_reference *r = &s->references[i];
         if (r->use == PAYLOAD_USE_DELETED)
@@ -329,6 +339,7 @@ void payload_scan_step(struct payload_scan *s)
     uint64_t removed_bytes = 0;
     s->missing_count = s->deleted_count = 0;
     s->has_more = false;
+
     bool compares = store_begin(s->node->store, false, &t, NULL) == 0 && read_feed(s, t) &&
                     removals_bytes(t, NULL, &removed_bytes) == 0 &&
                     (now_ms >= s->due_ms || removed_bytes != s->removed_bytes ||
@@ -337,8 +348,10 @@ void payload_scan_step(struct payload_scan *s)
     if (compares)
         read_uses(s, t);
     store_abort(t);
+
     if (!compares)
         return;
+
     s->removed_bytes = removed_bytes;
     compare(s, now_ms);
 }

@@ -54,11 +54,13 @@ static void next_payload(struct payload_upkeep *u)
     const struct payload_reference *r = current(u);
     char id[2 * ENVELOPE_ID_LEN + 1];
     hex_encode(BYTES_OF(r->secret_id), id);
+
     if (u->stored == r->id.len)
         log_info("copied the payload of envelope %s, version %" PRIu64 ", from another node", id, r->generation);
     else if (r->attempt_count == WARN_AT_ATTEMPT)
         log_warn("the payload of envelope %s, version %" PRIu64 ", is missing or damaged, and cannot be copied yet: %s",
                  id, r->generation, u->err.code != 0 ? u->err.text : "there is no other node");
+
     u->next_missing++;
     u->next_source = 0;
     u->stored = 0;
@@ -93,6 +95,7 @@ static void on_chunk(void *arg, struct bytes chunk, const struct err *err)
     struct payload_upkeep *u = arg;
     if (err != NULL)
         u->err = *err;
+
     buf_done(&u->chunk);
     buf_put(&u->chunk, chunk);
     u->job = (struct worker_job){.run = write_chunk, .done = on_written};
@@ -108,6 +111,7 @@ static int connect_to(struct payload_upkeep *u, const struct roster_node *node)
     struct payload_fetch_order order = {.len = current(u)->id.len, .on_chunk = on_chunk, .arg = u};
     struct tls_context *tls = NULL;
     memcpy(order.envelope_hash, current(u)->envelope_hash, HASH_LEN);
+
     u->offset = 0;
     u->err = (struct err){.code = 0};
     TRY(tls_context_new(&settings, &tls, &u->err));
@@ -127,6 +131,7 @@ static void try_next_source(struct payload_upkeep *u)
             next_payload(u);
             continue;
         }
+
         size_t turn = current(u)->attempt_count - 1 + u->next_source++;
         const struct roster_node *node = u->sources.at[turn % u->sources.count];
         if (strcmp(node->name, u->scan.node->config->name) != 0 && connect_to(u, node) == 0)
@@ -153,6 +158,7 @@ static void on_scanned(struct worker_job *job, bool cancelled)
         log_warn("too many envelopes have large payloads, so some are not copied or deleted: withdraw old "
                  "versions, and restart this node after their recovery window");
     u->has_reported_overflow = u->scan.has_overflowed;
+
     u->next_missing = u->next_source = 0;
     if (u->is_stopped || !u->scan.has_more || worker_submit(u->thread, &u->job) != 0)
         try_next_source(u);
@@ -167,10 +173,12 @@ void payload_upkeep_tick(struct payload_upkeep *u, const struct leaf *leaf)
     if (u->scan.roster != NULL || u->is_stopped || roster == NULL || status == NULL || n->is_catching_up ||
         shelf_level(n->shelf) < LEVEL_ONLINE || leaf == NULL || leaf_key(leaf) == NULL)
         return;
+
     u->leaf = leaf;
     u->scan.roster = document_ref(roster);
     u->scan.status = document_ref(status);
     u->scan.abandoned_ms = node_may_delete(n, UNREFERENCED_MS) ? node_believed_ms(n) - UNREFERENCED_MS : 0;
+
     u->job = (struct worker_job){.run = run_scan, .done = on_scanned};
     if (worker_submit(u->thread, &u->job) != 0)
         become_idle(u);
@@ -182,6 +190,7 @@ int payload_upkeep_new(const struct node *n, uv_loop_t *loop, struct worker_pool
     struct payload_upkeep *u = calloc(1, sizeof(*u));
     if (u == NULL)
         return ERR_NOMEM;
+
     u->loop = loop;
     u->thread = thread;
     u->scan.node = n;

@@ -63,6 +63,7 @@ static void on_transferred(struct worker_job *job, bool cancelled)
     if ((code == ERR_STORAGE || code == ERR_FULL || code == ERR_QUOTA) &&
         log_once_is_new(&t->payloads->logged, t->err.text))
         log_warn("payloads: %s", t->err.text);
+
     t->reply(t->arg, code == 0 ? &answer : NULL, code == 0 ? NULL : &t->err);
     free(t->download);
     free(t);
@@ -73,9 +74,11 @@ static int submit(const struct transfer *wanted, const uint8_t *owner, const uin
     struct transfer *t = malloc(sizeof(*t));
     if (t == NULL)
         return ERR_NOMEM;
+
     *t = *wanted;
     memcpy(t->id.owner, owner, ED25519_PUBLIC_LEN);
     memcpy(t->id.hash, hash, HASH_LEN);
+
     if (worker_submit(t->payloads->thread, &t->job) == 0)
         return 0;
     free(t);
@@ -87,6 +90,7 @@ int payloads_put(struct node *n, const struct caller *who, const struct message 
     const struct msg_payload_put *put = &m->payload_put;
     if (put->hash.len != HASH_LEN)
         return ERR_FORMAT;
+
     const struct transfer t = {.job = {.run = run_put, .done = on_transferred},
                                .payloads = n->payloads,
                                .id.len = put->length,
@@ -102,15 +106,18 @@ int payloads_get(struct node *n, const struct caller *who, const struct message 
     const struct msg_payload_get *get = &m->payload_get;
     if (get->envelope_hash.len != HASH_LEN || get->length > PAYLOAD_TRANSFER_LEN)
         return ERR_FORMAT;
+
     shelf_load_archived(n->shelf, DOCUMENT_ENVELOPE, BYTES_NONE, get->envelope_hash.p);
     const struct document *d = shelf_find_hash(n->shelf, DOCUMENT_ENVELOPE, get->envelope_hash.p);
     if (d == NULL || !payload_is_on_nodes(&d->envelope) ||
         ((who->rights & CALLER_GUEST) != 0 && !guest_may_read(n->shelf, d)) ||
         ((who->rights & (LOGIN_READ | CALLER_MEMBER)) == 0 && !shelf_is_readable(n->shelf, d)))
         return ERR_NOT_FOUND;
+
     const struct envelope *e = &d->envelope;
     if (get->offset > e->payload_len || get->length > e->payload_len - get->offset)
         return ERR_FORMAT;
+
     const struct transfer t = {.job = {.run = run_get, .done = on_transferred},
                                .payloads = n->payloads,
                                .id.len = e->payload_len,
@@ -145,6 +152,7 @@ static void on_listed(struct worker_job *job, bool cancelled)
         l->reply(l->arg, NULL, &(struct err){.code = cancelled ? ERR_UNAVAILABLE : ERR_NOMEM});
     else
         l->reply(l->arg, &answer, NULL);
+
     buf_done(&l->held);
     buf_done(&l->lacking);
     free(l);
@@ -157,12 +165,14 @@ int payloads_list(struct node *n, const struct caller *who, const struct message
     (void)m;
     if (l == NULL)
         return ERR_NOMEM;
+
     *l = (struct listing){.job = {.run = run_list, .done = on_listed},
                           .scan = payload_upkeep_scan(n->payloads->upkeep),
                           .reply = reply,
                           .arg = arg};
     buf_init(&l->held, (size_t)PAYLOAD_SCAN_REFERENCES_MAX * PAYLOAD_LISTED_LEN);
     buf_init(&l->lacking, (size_t)PAYLOAD_SCAN_REFERENCES_MAX * PAYLOAD_LISTED_LEN);
+
     if (worker_submit(n->payloads->thread, &l->job) == 0)
         return 0;
     free(l);
@@ -176,10 +186,12 @@ static void on_thread_stopped(void *arg)
     struct payloads *p = arg;
     void (*stopped)(void *arg) = p->stopped;
     arg = p->arg;
+
     p->node->payloads = NULL;
     payload_upkeep_free(p->upkeep);
     payload_files_free(p->files);
     free(p);
+
     if (stopped != NULL)
         stopped(arg);
 }
@@ -190,14 +202,17 @@ int payloads_start(struct node *n, uv_loop_t *loop)
     if (p == NULL)
         return ERR_NOMEM;
     p->node = n;
+
     if (worker_start(loop, 1, QUEUE_MAX, &p->thread) != 0) {
         free(p);
         return ERR_NOMEM;
     }
+
     if (payload_files_new(n, &p->files) != 0 || payload_upkeep_new(n, loop, p->thread, p->files, &p->upkeep) != 0) {
         worker_stop(p->thread, on_thread_stopped, p);
         return ERR_NOMEM;
     }
+
     n->payloads = p;
     return 0;
 }

@@ -90,6 +90,7 @@ static void session_free(struct session *s)
 {
     uncount(s);
     s->host->headers_awaited -= s->awaits_header;
+
     if (s->previous != NULL)
         s->previous->next = s->next;
     else
@@ -126,6 +127,7 @@ static void become_idle(struct session *s)
         conn_close(s->conn);
         return;
     }
+
     conn_pause(s->conn, false);
     conn_deadline(s->conn, IDLE_MS, "idle");
 }
@@ -141,6 +143,7 @@ static void send_nonce(struct session *s, bool acknowledges)
         conn_abort(s->conn, ERR_INTERNAL, "cannot create a nonce");
         return;
     }
+
     nonces_add(&s->nonces, nonce, monotonic_ms(s));
     send_message(s, &m);
 }
@@ -158,6 +161,7 @@ static void on_visit_send(void *arg, const struct message *m)
     struct session *s = arg;
     if (m->type == MESSAGE_WORKING && s->nonces.issued_count == 0)
         return; /* only a client that takes nonces expects frames between a request and its answer */
+
     bool answers_report = m->type == MESSAGE_RELEASE && m->release.answer.len == 0; /* the new record follows */
     s->was_asked = m->type == MESSAGE_NEED_DOCUMENTS || answers_report;
     if (m->type == MESSAGE_CHALLENGE) {
@@ -201,6 +205,7 @@ static void on_listen(struct session *s, struct message *m)
              : m->type == MESSAGE_AWAIT
                  ? subscriber_await(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->await)
                  : subscriber_watch(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->watch);
+
     const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(rc)}};
     message_free(m);
     conn_deadline(s->conn, rc == 0 ? 0 : BEGIN_MS, "idle");
@@ -216,7 +221,7 @@ static void on_post(struct session *s, struct message *m)
 
 /* ---- messages */
 
-/* The handshake was checked by the documents and the time of its moment. */
+/* The certificate may have expired since the handshake, or its CA may have been removed. */
 static bool is_certificate_stale(const struct session *s)
 {
     struct node *n = s->host->visits->node;
@@ -236,14 +241,17 @@ static bool refuse_if_revoked(struct session *s, const struct message *m)
         conn_abort(s->conn, ERR_TLS, "its certificate has expired, or its CA was removed from the root document");
         return true;
     }
+
     s->is_revoked = peer_check_revoked(s->host->visits->node->shelf, &s->peer, &why) != 0;
     if (!s->is_revoked || (m != NULL && peer_may_send_while_revoked(m)))
         return false;
+
     subscriber_leave(&s->subscriber);
     if (log_throttle_allows(&s->host->log_throttle, why.text))
         log_warn("a request from %s is refused: %s", s->peer.address_text, why.text);
     visit_stats_add_denial(&s->host->visits->stats, why.code);
     refusals_note_key(s->host->visits->node, s->peer.key_hash, why.code == ERR_REVOKED);
+
     send_message(s, &(struct message){.type = MESSAGE_DENY, .deny = {.code = err_wire(why.code)}});
     s->closing = true;
     conn_close(s->conn);
@@ -288,6 +296,7 @@ static bool allowed(void *arg, enum message_type type)
     if (subscriber_is_active(&s->subscriber))
         return type == MESSAGE_POST ? subscriber_may_post(&s->subscriber)
                                     : type == MESSAGE_GET_DOCUMENTS && subscriber_is_approver(&s->subscriber);
+
     if (type == MESSAGE_WATCH || is_for_successor(s, type) || is_unwanted_guest(s, type))
         return true;
     if (s->peer.is_guest && (!s->host->admits_guests || (type == MESSAGE_DOCUMENTS && !s->was_asked)))
@@ -304,6 +313,7 @@ static void on_begin(struct session *s, struct message *m)
     uint64_t now_ms = monotonic_ms(s);
     if (m->begin.nonce.len > 0 && s->peer.level >= LEVEL_ONE_FLIGHT)
         send_nonce(s, true);
+
     bool within = limits_begin(limits_of(s), s->peer.address, now_ms, &busy.busy.retry_after_ms);
     within = within && !s->was_dropped;
     s->was_dropped = false;
@@ -311,6 +321,7 @@ static void on_begin(struct session *s, struct message *m)
         within = false;
         busy.busy.retry_after_ms = BUSY_RETRY_MS;
     }
+
     if (within && n->log != NULL && !n->draining && !s->host->is_disk_hung) {
         conn_pause(s->conn, true);
         conn_deadline(s->conn, 0, "");
@@ -321,11 +332,13 @@ static void on_begin(struct session *s, struct message *m)
         conn_abort(s->conn, ERR_NOMEM, "out of memory");
         return;
     }
+
     message_free(m);
     if (n->log == NULL || s->host->is_disk_hung) {
-        deny(s, n->log == NULL ? ERR_STAGE : ERR_STORAGE); /* a configuration server has no door */
+        deny(s, n->log == NULL ? ERR_STAGE : ERR_STORAGE); /* a configuration server has no stages */
         return;
     }
+
     n->counters.busy++;
     send_message(s, &busy);
 }
@@ -343,10 +356,12 @@ static void on_taken_in(void *arg, unsigned accepted, const struct err *err)
     s->intake = NULL;
     s->peer.has_offered = true;
     s->peer.refused = err != NULL ? err->code : 0;
+
     if (err != NULL && may_log(s, err))
         log_warn("%s offered a document that is not accepted: %s", s->peer.address_text, err->text);
     if (accepted > 0)
         s->host->papers_changed(s->host->arg);
+
     conn_pause(s->conn, false);
     conn_deadline(s->conn, BEGIN_MS, "waiting for Begin");
 }
@@ -368,6 +383,7 @@ static void on_documents(struct session *s, struct message *m)
         message_free(m);
         return;
     }
+
     conn_pause(s->conn, true);
     conn_deadline(s->conn, 0, "");
     int rc = intake_offer(s->host->papers, m->documents.notes.at, m->documents.notes.count, s->peer.address_text,
@@ -403,14 +419,17 @@ static void on_get_documents(struct session *s, struct message *m)
         close_with_error(s, ERR_BUSY);
         return;
     }
+
     reply.documents.notes.at = notes;
     enum papers_audience audience = peer_is_member(n->shelf, &s->peer) ? PAPERS_FOR_NETWORK : PAPERS_FOR_DEVICE;
     if (s->is_revoked || (s->peer.is_guest && !is_approver))
         audience = PAPERS_FOR_GUEST;
+
     papers_find(n->shelf, audience, m->get_documents.wants.at, m->get_documents.wants.count, notes,
                 &reply.documents.notes.count);
     send_message(s, &reply);
     message_free(m);
+
     conn_deadline(s->conn, is_approver ? 0 : IDLE_MS, "idle");
 }
 
@@ -449,6 +468,7 @@ static void hand_over(struct session *s, struct message *m)
         session_free(s);
         return;
     }
+
     if (log_throttle_allows(&s->host->log_throttle, err_name(rc)))
         log_info("%s from %s is refused: %s", message_name(m->type), s->peer.address_text, err_name(rc));
     message_free(m);
@@ -460,7 +480,7 @@ static void on_message(struct conn *c, void *arg, struct message *m)
     struct session *s = arg;
     static const struct {
         enum message_type type;
-        bool (*within_limits)(struct session *s); /* NULL: it looks itself */
+        bool (*within_limits)(struct session *s); /* NULL: the handler checks any limit itself */
         void (*handle)(struct session *s, struct message *m);
     } handlers[] = {
         {MESSAGE_BEGIN, NULL, on_begin},
@@ -473,6 +493,7 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         {MESSAGE_COLLATERAL_LIST_GET, may_exchange, on_get_collateral},
         {MESSAGE_COLLATERAL_GET, may_exchange, on_get_collateral},
     };
+
     size_t i = 0, count = sizeof(handlers) / sizeof(handlers[0]);
     s->asked_ms = monotonic_ms(s);
     if (is_for_successor(s, m->type)) {
@@ -484,6 +505,7 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         close_with_error(s, ERR_TLS);
         return;
     }
+
     while (i < count && handlers[i].type != m->type)
         i++;
     bool expected = i < count && allowed(s, m->type);
@@ -494,6 +516,7 @@ static void on_message(struct conn *c, void *arg, struct message *m)
             message_free(m);
         return;
     }
+
     bool is_question = m->type == MESSAGE_GET_DOCUMENTS && !subscriber_is_active(&s->subscriber);
     message_free(m);
     if (expected && is_question)
@@ -507,16 +530,18 @@ static void on_message(struct conn *c, void *arg, struct message *m)
 
 static void make_room(const struct session_host *host, bool among_guests);
 
-/* From a stranger's place to a guest's. One that is refused has had a handshake that failed. */
+/* Moves the connection to the guests' limits. If it is refused, it counts as a failed handshake. */
 static bool seat_guest(struct session *s)
 {
     struct session_host *host = s->host;
     if (!limits_arrival(host->guest_limits, s->peer.address, monotonic_ms(s)))
         return false;
+
     if (limits_lack_room(host->guest_limits, s->peer.address, monotonic_ms(s)))
         make_room(host, true);
     if (!limits_connect(host->guest_limits, s->peer.address, monotonic_ms(s)))
         return false;
+
     limits_disconnect(host->limits, s->peer.address);
     s->peer.is_guest = true;
     conn_share(s->conn, &host->guests_held, GUESTS_HELD_MAX);
@@ -533,11 +558,13 @@ static void on_ready(struct conn *c, void *arg)
         conn_abort(c, ERR_TLS, err.text);
         return;
     }
+
     if (peer.is_guest && !seat_guest(s)) {
         s->host->visits->node->counters.refused++;
         conn_abort(c, ERR_RATE, "too many guests");
         return;
     }
+
     memcpy(s->peer.leaf_hash, peer.leaf_hash, HASH_LEN);
     memcpy(s->peer.key_hash, peer.key_hash, HASH_LEN);
     sha256(peer.issuer_der, s->peer.issuer_hash);
@@ -545,21 +572,24 @@ static void on_ready(struct conn *c, void *arg)
     memcpy(s->peer.uri, peer.uri, sizeof(s->peer.uri));
     s->peer.not_after_ms = peer.not_after_ms;
     s->peer.needs_inventory = peer.needs_inventory;
+
     s->is_device = peer_has_device_ca(shelf_find(s->host->visits->node->shelf, DOCUMENT_ROOT, BYTES_NONE), &s->peer);
     if (s->is_device)
         refusals_note_handshake(s->host->visits->node, peer.key_hash, peer.uri);
     if (s->host->expiry_monitor != NULL && !peer.is_guest)
         expiry_monitor_add_peer(s->host->expiry_monitor, s->host->visits->node, &peer);
+
     s->ready = true;
     s->peer.level = tls_level(conn_tls(c));
     s->peer.is_hybrid = tls_is_hybrid(conn_tls(c));
+
     const uint8_t *nonce = tls_nonce(conn_tls(c));
     if (nonce != NULL) /* the workload makes its quote before it sends anything */
         nonces_add(&s->nonces, nonce, s->accepted_ms);
     conn_deadline(c, nonce != NULL ? NONCE_TTL_MS : BEGIN_MS, "waiting for the first request");
 }
 
-/* Nobody hears any more which were accepted. */
+/* The documents are still verified, but the session is not told the result. */
 static void detach_intake(struct session *s)
 {
     intake_detach(s->intake);
@@ -603,6 +633,7 @@ static void on_close(struct conn *c, void *arg, const struct err *why)
         report_outdated_certificate(s->host->visits->node, conn_tls(c));
     if (why->code != 0 && why->code != ERR_CLOSED && may_log(s, why))
         log_info("connection from %s closed: %s", s->peer.address_text, why->text);
+
     if (s->visit != NULL)
         visit_detach(s->visit);
     if (s->intake != NULL)
@@ -613,8 +644,8 @@ static void on_close(struct conn *c, void *arg, const struct err *why)
 
 static const struct conn_events events = {on_ready, on_message, on_close, allowed};
 
-/* Who leaves first when there is no room: whose handshake is not done, who asks nothing, who still reads an answer, who
- * owes one or waits for approval events. */
+/* The order in which connections are closed when there is no room: unfinished handshakes, idle peers, peers that still
+ * read an answer, and peers that owe an Attest or wait for approval events. Those at work are never closed. */
 enum rank { STRANGER, IDLE, READING, CHALLENGED, AT_WORK };
 
 static enum rank rank_of(const struct session *s)
@@ -635,6 +666,7 @@ static void make_room(const struct session_host *host, bool among_guests)
         found = rank <= least ? s : found;
         least = rank <= least ? rank : least;
     }
+
     if (found == NULL)
         return;
     uncount(found);
@@ -655,6 +687,7 @@ static void make_room_at_address(const struct session *newcomer)
         limits_source(s->peer.address, other);
         found = memcmp(source, other, sizeof(source)) == 0 ? s : found;
     }
+
     if (found == NULL || monotonic_ms(found) < found->asked_ms + RESTING_MS)
         return;
     uncount(found);
@@ -709,19 +742,23 @@ void session_accept(struct session_host *host, uv_stream_t *listener, struct tls
         free(s);
         return;
     }
+
     s->host = host;
     s->accepted_ms = monotonic_ms(s);
+
     if (n->log != NULL)
         tls_offer_nonce(conn_tls(s->conn));
     if (host->admits_guests || host->admits_approvers || admits_logins(host))
         tls_admit_guest(conn_tls(s->conn));
     tls_own_key_hash(tls, s->peer.own_key_hash);
     conn_share(s->conn, &host->held, HELD_MAX);
+
     s->next = host->sessions;
     if (s->next != NULL)
         s->next->previous = s;
     host->sessions = s;
     n->counters.connections++;
+
     conn_address(s->conn, s->peer.address, s->peer.address_text);
     if (network_holds(&n->config->proxies, s->peer.address))
         await_header(s);
@@ -734,7 +771,7 @@ void session_accept_again(struct session_host *host, struct tls_context *tls)
     size_t count = host->deaf_count;
     host->deaf_count = 0;
     for (size_t i = 0; i < count; i++)
-        session_accept(host, host->deaf[i], tls); /* who stays deaf moves to a place that was read already */
+        session_accept(host, host->deaf[i], tls); /* if it fails again, it takes a slot that was read already */
 }
 
 /* A workload whose connection is only closed would reconnect until its time runs out. */
@@ -772,6 +809,7 @@ void session_set_disk_hung(struct session_host *host, bool is_hung)
     for (struct session *s = host->sessions; is_hung && s != NULL; s = s->next) {
         if (s->visit == NULL || visit_is_challenged(s->visit))
             continue;
+
         visit_detach(s->visit);
         deny(s, ERR_STORAGE);
         become_idle(s);

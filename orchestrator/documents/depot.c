@@ -113,6 +113,7 @@ static int accept_note(struct depot *d, struct bytes note, const char *source, u
     enum shelf_outcome outcome;
     const struct document *doc = NULL;
     TRY(deferred_policies_load(&d->deferred, note, load_deferred, d, err));
+
     const struct document *root = shelf_find(d->shelf, DOCUMENT_ROOT, BYTES_NONE);
     const uint64_t floor = root != NULL ? restore_floor_of(root->version) : 0;
     note_listed_servers(d, note);
@@ -123,15 +124,18 @@ static int accept_note(struct depot *d, struct bytes note, const char *source, u
         see_refused(d, note, source);
     if (rc != 0)
         return rc;
+
     d->accepted_count += outcome == SHELF_ACCEPTED;
     if (doc->type == DOCUMENT_ROOT && restore_floor_of(doc->version) > floor)
         forget_large_values(d);
     if (doc->type == DOCUMENT_RECORD) /* not saved, because an older release may read the state directory */
         return 0;
+
     if (outcome == SHELF_ACCEPTED && doc->type == DOCUMENT_STATUS && doc->status.clock_resets > 0)
         d->signed_ms = 0; /* an earlier status may have been dated by a wrong clock */
     if (doc->type == DOCUMENT_STATUS || !was_clock_reset(d))
         see_time(d, doc);
+
     struct err why = {0};
     if (outcome == SHELF_ACCEPTED)
         save = share(d, doc) && save;
@@ -148,6 +152,7 @@ static int offer(struct depot *d, struct bytes note, const char *source, uint64_
 {
     if (d->shared.notes == NULL)
         return accept_note(d, note, source, at_ms, save, err);
+
     shared_notes_lock(&d->shared);
     if (d->shared.lock_count == 1)
         shared_notes_read(&d->shared, NULL, NULL, take_shared, d);
@@ -172,8 +177,8 @@ static int keep_chain(struct depot *d, const struct folder_file *f, struct err *
     return 0;
 }
 
-/* What was accepted once is taken again whatever the time is now, so that floors survive: shelf_fresh judges its age.
- * Only one that is not valid now is parsed for its dates. */
+/* A document that was accepted once is accepted again at any time, so that no older version can take its place.
+ * shelf_fresh checks its age. Only a document that is not valid now is parsed for its dates. */
 static int offer_timeless(struct depot *d, struct bytes note, const char *source, bool save, struct err *err)
 {
     struct document *doc = NULL;
@@ -182,6 +187,7 @@ static int offer_timeless(struct depot *d, struct bytes note, const char *source
     int rc = offer(d, note, source, now, save, err);
     if (rc != ERR_EXPIRED || note_text(note, &text, NULL) != 0 || document_parse(text, source, &doc, NULL) != 0)
         return rc;
+
     uint64_t at = now < doc->expires_ms ? now : doc->expires_ms - 1;
     at = at < doc->issued_ms ? doc->issued_ms : at;
     document_unref(doc);
@@ -206,7 +212,7 @@ static void judge_by(void *arg, struct document *root)
     document_unref(d);
 }
 
-/* No owner that the policy lists now has a false signature under it: then it is whole, whoever signed it. */
+/* An envelope counts as undamaged unless it has a wrong signature of an owner that the policy lists now. */
 static bool is_whole(const struct document *policy, struct bytes envelope)
 {
     struct bytes text;
@@ -217,8 +223,8 @@ static bool is_whole(const struct document *policy, struct bytes envelope)
     return true;
 }
 
-/* Refused, but right once: its signers have lost their role, or its policy has left. Such a document must not keep all
- * others from being used; one that is damaged, or was never right, is for people to mend. */
+/* Returns true for a refused document that was valid once: its signers have lost their role, or its policy is gone.
+ * Such a document must not prevent the use of the others. One that is damaged, or was never valid, is an error. */
 static bool is_outlived(const struct depot *d, const struct folder_file *f, bool state, int rc)
 {
     struct judging j = {.note = buf_view(&f->note)};
@@ -228,7 +234,8 @@ static bool is_outlived(const struct depot *d, const struct folder_file *f, bool
                 is_whole(shelf_find(d->shelf, DOCUMENT_POLICY, bytes_str(f->claim.policy)), j.note));
     if (f->claim.type == DOCUMENT_ROOT || rc != ERR_THRESHOLD)
         return false;
-    if (!state) /* what the state folder has was accepted by somebody: us */
+
+    if (!state) /* this client has accepted everything in the state directory before */
         shelf_each(d->shelf, judge_by, &j);
     return state || j.right || shelf_roots_are_pruned(d->shelf); /* then its root may have been dropped */
 }
@@ -243,6 +250,7 @@ static bool is_last_known_roster(const struct depot *d, const struct folder_file
     if (d->pool == NULL || f->claim.type != DOCUMENT_ROSTER || (held != NULL && held->expires_ms > now_ms()) ||
         note_text(buf_view(&f->note), &text, NULL) != 0 || document_parse(text, f->path, &doc, NULL) != 0)
         return false;
+
     bool has_expired = doc->expires_ms <= now_ms();
     document_unref(doc);
     return has_expired;
@@ -253,6 +261,7 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
     struct err why = {0};
     if (f->claim.type == DOCUMENT_CHAIN)
         return keep_chain(d, f, err);
+
     shelf_search_parts_near(d->shelf, f->path);
     int rc = state ? offer_timeless(d, buf_view(&f->note), f->path, false, &why)
                    : depot_offer(d, buf_view(&f->note), f->path, &why);
@@ -261,6 +270,7 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
         (void)offer_timeless(d, buf_view(&f->note), f->path, false, NULL);
     if (rc == 0 || rc == ERR_EXPIRED)
         return 0;
+
     if (why.code == 0)
         err_set(&why, rc, "%s: %s", f->path, err_advice_text(rc));
     if (f->claim.type == DOCUMENT_ENVELOPE && d->skips_envelope != NULL && !is_outlived(d, f, state, rc)) {
@@ -269,6 +279,7 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
     }
     if ((d->strict && f->claim.type != DOCUMENT_ENVELOPE) || !is_outlived(d, f, state, rc))
         return err_set(err, rc, "%s", why.text);
+
     d->passed_over = why;
     if (f->claim.type == DOCUMENT_STATUS) { /* what it revoked stays revoked */
         enum shelf_outcome outcome;
@@ -330,6 +341,7 @@ static int load_folder(struct depot *d, const char *path, bool state, struct err
     int rc = folder_read(path, &folder, err);
     if (rc == 0 && d->pool != NULL)
         deferred_policies_take(&d->deferred, state, &folder, d->shelf);
+
     while (rc == 0 && !state && d->chain_count > 0) /* of an earlier reading */
         document_unref(d->chains[--d->chain_count]);
     for (size_t i = 0; rc == 0 && i < folder.count; i++)
@@ -384,12 +396,14 @@ static int load_device(struct depot *d, struct err *err)
     struct certificate_summary device;
     if (d->config->device_certificate == NULL)
         return become_guest(d, err);
+
     d->device_stamp = stamp_device(d->config);
     int rc = read_device(d->config, &leaf, &key, &device, err);
     buf_done(rc == 0 ? &d->leaf : &leaf);
     identity_key_free(rc == 0 ? d->leaf_key : key);
     if (rc != 0)
         return rc;
+
     d->leaf = leaf;
     d->leaf_key = key;
     d->device = device;
@@ -419,10 +433,12 @@ static int load_all(struct depot *d, bool device, struct err *err)
         TRY(check_folder("state", c->state, err));
     if (c->documents != NULL && c->host == NULL)
         TRY(check_folder("documents", c->documents, err));
+
     buf_init(&root, NOTE_MAX);
     d->keeps = c->state != NULL && (mkdir(c->state, 0700) == 0 || errno == EEXIST);
     if (c->state != NULL && !d->keeps)
         err_set(&d->unsaved, ERR_IO, "%s: cannot be created: %s", c->state, strerror(errno));
+
     int rc = file_read(c->root, NOTE_MAX, &root, err);
     if (rc == 0)
         rc = offer_timeless(d, buf_view(&root), c->root, true, err);
@@ -431,6 +447,7 @@ static int load_all(struct depot *d, bool device, struct err *err)
         rc = ERR_CONFIG;
     if (rc != 0)
         return err_wrap(err, rc, "root");
+
     if (d->keeps)
         TRY(load_folder(d, c->state, true, err));
     if (c->documents != NULL)
@@ -444,6 +461,7 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
     struct depot *d = calloc(1, sizeof(*d));
     if (d == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     d->config = config;
     d->loop = loop;
     d->skips_envelope = skip;
@@ -451,6 +469,7 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
     buf_init(&d->leaf, CONFIG_FILE_MAX);
     buf_init(&d->chain, CHAIN_MAX);
     buf_init(&d->envelope, NOTE_MAX);
+
     int rc = shelf_new(config->network, config->root_hash, &d->shelf);
     if (rc == 0)
         shelf_follow_clock_resets(d->shelf);
@@ -468,6 +487,7 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
         shelf_postpone_inventory(d->shelf, postpones);
         rc = load_all(d, device, err);
     }
+
     if (rc != 0) {
         depot_close(d);
         return rc;
@@ -519,7 +539,7 @@ static bool is_no_long_inventory(struct bytes text)
     return !is_long_inventory(text);
 }
 
-/* What cannot be taken is fetched. */
+/* Errors are ignored, because a missing inventory is fetched from the nodes. */
 static void load_long_inventories(struct depot *d, const char *path, bool state)
 {
     struct folder folder = {.omits_text = is_no_long_inventory};
@@ -542,6 +562,7 @@ bool depot_need_inventory(struct depot *d)
 {
     if (!d->postpones_inventory || depot_is_guest(d))
         return false;
+
     d->postpones_inventory = false;
     d->parts.needs_device = true;
     shelf_postpone_inventory(d->shelf, false);
@@ -576,6 +597,7 @@ bool depot_other_source(const struct depot *d, const char *node, unsigned turn, 
             *ret = d->config->servers[i];
             return true;
         }
+
     for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
         const struct roster_node *n = &roster->roster.nodes[i];
         if ((n->roles & NODE_HSM) != 0 && strcmp(n->name, node) != 0 && turn-- == 0) {
@@ -589,7 +611,7 @@ bool depot_other_source(const struct depot *d, const char *node, unsigned turn, 
 
 /* ---- while it is open */
 
-/* What was not valid may be now: when the clock has been set, or has caught up with it. */
+/* A document that was not valid may be valid now, because the clock has been set or has reached its date. */
 static bool is_time_to_read(const struct depot *d)
 {
     uint64_t now = now_ms();
@@ -613,6 +635,7 @@ static void take_shared(void *arg, enum document_type type, const uint8_t *hash,
     const struct document *held = shelf_find_hash(d->shelf, type, hash);
     if (held == NULL || !bytes_equal(held->note, note))
         (void)offer_timeless(d, note, "another thread of this handle", false, NULL);
+
     held = type == DOCUMENT_ENVELOPE ? shelf_find_hash(d->shelf, type, hash) : NULL;
     if (held != NULL && held->version < restore_floor(d->shelf) && payload_is_on_nodes(&held->envelope))
         forget_large_values(d);
@@ -697,6 +720,7 @@ int depot_clock(const struct depot *d, uint64_t at_ms, struct err *err)
     char now[CLOCK_TEXT_LEN + 1], then[CLOCK_TEXT_LEN + 1];
     if (d->signed_ms <= at_ms + CLOCK_SKEW_MS)
         return 0;
+
     clock_text(at_ms, now);
     clock_text(d->signed_ms, then);
     return err_set(
@@ -739,6 +763,7 @@ bool depot_remember_chain(struct depot *d, const char *operation)
     struct bytes known, text = fetched_chain(d, operation);
     if (served_chains_get(&d->served_chains, state, operation, &known) && bytes_equal(known, text))
         return false;
+
     served_chains_put(&d->served_chains, state, operation, text);
     return true;
 }
@@ -748,6 +773,7 @@ bool depot_recall_chain(struct depot *d, const char *operation)
     struct bytes text;
     if (!served_chains_get(&d->served_chains, d->keeps ? d->config->state : NULL, operation, &text))
         return false;
+
     depot_forget_chain(d);
     buf_put(&d->chain, text);
     return buf_ok(&d->chain);

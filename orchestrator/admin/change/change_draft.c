@@ -82,6 +82,7 @@ static int write_own_parts(const char *key, struct parts *p, const struct parts 
 {
     if (p == NULL)
         return 0;
+
     write_part(key, p, p->hash, out);
     for (unsigned i = 0; i < p->count; i++) {
         if (parts_have_in_common(p, other, i))
@@ -98,6 +99,7 @@ int change_draft_parts(struct change_draft *d, struct parts *next, struct err *e
     struct parts *base = inventory != NULL ? inventory->parts : NULL;
     if (base != NULL)
         TRY(parts_load_index(base, err));
+
     TRY(write_own_parts("base-part", base, next, &d->base_parts, err));
     return write_own_parts("part", next, base, &d->phases, err);
 }
@@ -111,6 +113,7 @@ int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, 
     change_draft_document(d, buf_view(&text));
     buf_done(&text);
     TRY(rc);
+
     /* Every reader builds the next parts from those of the base, to see that nothing else is lifted. */
     if (change_lifts_device(lifts, count)) {
         TRY(write_own_parts("base-part", status->parts, NULL, &d->base_parts, err));
@@ -118,6 +121,7 @@ int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, 
         rc = write_own_parts("part", next, status->parts, &d->phases, err);
         parts_unref(next);
     }
+
     for (size_t i = 0; i < count; i++)
         change_draft_edit(d, lifts[i].kind, lifts[i].name);
     return rc;
@@ -149,6 +153,7 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
     struct buf text;
     if (status == NULL)
         return err_set(err, ERR_DOCUMENTS, "the network's status document is missing");
+
     clock_text(now_ms, created);
     buf_init(&text, CHANGE_MAX);
     buf_printf(&text, "enfilade: change/v1\nnetwork: %s\ncreated: %s\n", status->network, created);
@@ -157,6 +162,7 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
         clock_text(d->restore_since_ms, since);
         buf_printf(&text, "restore-since: %s\n", since);
     }
+
     buf_put(&text, buf_view(&d->older_roots));
     shelf_roots_each_of_tail(d->base, write_root, &text);
     shelf_each(d->base, write_base, &(struct writing){d->base, &text});
@@ -164,6 +170,7 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
     buf_put(&text, buf_view(&d->base_parts));
     buf_put(&text, buf_view(&d->phases));
     buf_str(&text, "end: change\n");
+
     int rc = buf_ok(&text) && buf_ok(&d->phases) && buf_ok(&d->base_parts) && buf_ok(&d->older_roots)
                  ? change_parse(buf_view(&text), "the new change", ret, NULL, err)
                  : err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
@@ -226,6 +233,7 @@ static int renew_all(struct change_draft *d, uint64_t now_ms, struct err *err)
             return err_set(err, ERR_DOCUMENTS, "the network's %s is missing", document_type_name(type));
         TRY(change_draft_renew(d, old, now_ms, err));
     }
+
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct document *policy = change_draft_policy(d->base, &status->status.documents[i]);
         if (change_draft_policy_is_due(d->base, policy, now_ms))

@@ -105,6 +105,7 @@ static int read_change(struct change_pending *list, const struct remote_item *it
             words_copy(list->superseded[list->superseded_count++], CHANGE_ID_LEN + 1, item->topic + strlen(PREFIX));
         return 0;
     }
+
     int rc = change_parse(item->body, item->topic, &p.change, NULL, NULL);
     if (rc == 0)
         rc = strcmp(p.change->network, r->network) == 0 ? change_signatures_init(&p.signatures, p.change, NULL)
@@ -113,6 +114,7 @@ static int read_change(struct change_pending *list, const struct remote_item *it
         pending_done(&p);
         return rc;
     }
+
     bool is_cancelled = read_attachments(&p, item, end);
     p.progress = change_progress_of(&p.signatures, live);
     const bool is_unbegun = p.progress.state == CHANGE_WAITING || p.progress.state == CHANGE_READY;
@@ -120,6 +122,7 @@ static int read_change(struct change_pending *list, const struct remote_item *it
         p.progress.state = CHANGE_CANCELLED;
     else if (is_unbegun && is_dated_ahead(p.change, live))
         p.progress = (struct change_progress){CHANGE_OUTDATED, 0, "it was planned by a clock that was ahead"};
+
     p.is_from_role = root != NULL && change_pending_is_from_role(root, item);
     list->at[list->count++] = p;
     return 0;
@@ -150,12 +153,14 @@ static int read_changes(const struct remote *r, const struct shelf *live, const 
     size_t *unshared_counts = calloc(r->count, sizeof(*unshared_counts));
     ret->at = calloc(items->count + 1, sizeof(*ret->at));
     int rc = ret->at != NULL && unshared_counts != NULL ? 0 : ERR_NOMEM;
+
     for (size_t i = 0; rc == 0 && i < items->count; i++) {
         const struct remote_item *item = &items->at[i];
         if (is_named_by_hash(item) && is_within_limit(r, item, unshared_counts) &&
             read_change(ret, item, items->at + items->count, r, live) == ERR_NOMEM)
             rc = ERR_NOMEM;
     }
+
     free(unshared_counts);
     return rc;
 }
@@ -195,6 +200,7 @@ int change_pending_read(struct remote *r, const struct shelf *live, struct chang
     if (rc == 0 && read_changes(r, live, &items, ret) != 0)
         rc = err_set(err, ERR_NOMEM, "out of memory");
     remote_items_done(&items);
+
     if (ret->count > 0)
         qsort(ret->at, ret->count, sizeof(*ret->at), by_age);
     find_applied(ret, live);
@@ -277,9 +283,11 @@ static void mention_document(struct summary *s, const struct change_document *d)
         mention_nodes(s, "add node", next, d->before);
         mention_nodes(s, "remove node", d->before, next);
     }
+
     for (size_t i = 0; next->type == DOCUMENT_INVENTORY && i < next->inventory.count; i++)
         if (inventory_find(d->before, bytes_str(next->inventory.devices[i].id)) == NULL)
             mention(s, "add workload", next->inventory.devices[i].id);
+
     if (next->type == DOCUMENT_POLICY)
         mention(s, d->before == NULL ? "add policy" : "update policy", next->name);
     else if (s->count == count && next->type != DOCUMENT_STATUS)
@@ -296,6 +304,7 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
                                                          "lift the withdrawal of envelope",
                                                          "lift the revocation of workload",
                                                          "make clock reset"};
+
     const struct change *c = p->change;
     struct summary s = {.out = out};
     for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
@@ -306,6 +315,7 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
             if (e->kind != CHANGE_REVOKE_NODE || phase->document_count == 0 || roster_find(roster, bytes_str(e->name)))
                 mention(&s, verbs[e->kind], e->name);
     }
+
     if (s.count > SUMMARY_NAMES_MAX)
         buf_printf(out, ", and %zu more", s.count - SUMMARY_NAMES_MAX);
 }
@@ -329,6 +339,7 @@ static void add_reader(struct msg_item *item, const struct root *base, const str
     for (size_t i = 0; i < item->readers.count; i++)
         if (bytes_equal(item->readers.at[i].hash, BYTES_OF(key->public)))
             return;
+
     if (item->readers.count < READERS_MAX)
         item->readers.at[item->readers.count++].hash = BYTES_OF(key->public);
 }
@@ -338,6 +349,8 @@ int change_pending_post(struct remote *r, const struct change_signatures *s, str
     const struct change *c = s->change;
     struct msg_hash readers[READERS_MAX];
     struct msg_item item = {.body = c->text, .readers.at = readers};
+
+    /* The change names as its readers the status keys and the signers that have no role yet. */
     for (size_t i = 0; i < c->phase_count; i++) {
         const struct role_keys *status = &c->phases[i].root->root.role[ROLE_STATUS];
         for (size_t k = 0; k < status->count; k++)
@@ -345,6 +358,7 @@ int change_pending_post(struct remote *r, const struct change_signatures *s, str
     }
     for (size_t i = 0; i < s->signer_count; i++)
         add_reader(&item, &c->base_root->root, s->signers[i].key);
+
     TRY(put(r, c, "", item, err));
     for (size_t i = 0; i < s->signer_count; i++)
         if (s->signers[i].record.len > 0)

@@ -46,6 +46,7 @@ static bool has_edit(const struct document *status, const struct change_edit *e)
         return revoked_check_device(status, bytes_str(e->name), NULL) == 0;
     if (e->kind == CHANGE_REVOKE_DEVICE)
         return revoked_check_device(status, bytes_str(e->name), NULL) == ERR_REVOKED;
+
     (void)snprintf(halt, sizeof(halt), "policy/%s", e->name);
     return e->kind == CHANGE_HALT_POLICY ? change_has_halt(status, halt) : !change_has_halt(status, e->name);
 }
@@ -69,6 +70,7 @@ static bool is_done(const struct change_phase *phase, const struct shelf *live)
                                        : held == NULL || held->version < d->version || !is_named(status, d))
             return false;
     }
+
     for (size_t i = 0; i < phase->edit_count; i++)
         if (!has_edit(status, &phase->edits[i]))
             return false;
@@ -93,6 +95,7 @@ static void compare(struct comparing *k, enum document_type type, const char *na
                                     : is_same(held, base) || (k->has_begun && is_published_by(k->change, held));
     if (is_expected || k->progress->state == CHANGE_OUTDATED)
         return;
+
     k->progress->state = CHANGE_OUTDATED;
     (void)snprintf(k->progress->why, sizeof(k->progress->why), "it does not start from the current %s%s%s",
                    document_type_name(type), name[0] != '\0' ? " " : "", name);
@@ -104,6 +107,7 @@ static void compare_documents(struct comparing *k)
     const struct change *c = k->change;
     const struct status *status = &shelf_last_status(k->live)->status;
     compare(k, DOCUMENT_ROOT, "");
+
     for (size_t i = 0; i < c->document_count; i++)
         if (c->documents[i].next->type != DOCUMENT_STATUS)
             compare(k, c->documents[i].next->type, c->documents[i].next->name);
@@ -118,6 +122,7 @@ static bool was_status_overridden(const struct change *c, const struct shelf *li
     bool has_edits = false;
     for (size_t i = 0; i < c->phase_count; i++)
         has_edits = has_edits || c->phases[i].edit_count > 0;
+
     if (shelf_last_status(live)->version > c->base_status->version + CHANGE_LIFT_GAP / 2)
         return has_edits;
     return has_edits && baseline != NULL && baseline->version > c->base_status->version &&
@@ -132,6 +137,7 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
     struct comparing k = {.change = c, .live = live, .progress = &p};
     if (shelf_last_status(live) == NULL || shelf_find(live, DOCUMENT_ROOT, BYTES_NONE) == NULL)
         return (struct change_progress){CHANGE_OUTDATED, 0, "it does not start from a root and status known here"};
+
     for (size_t i = 0; is_complete && i < c->document_count; i++)
         k.has_begun = k.has_begun || is_published_by(c, find_live(live, c->documents[i].next));
     compare_documents(&k);
@@ -140,6 +146,7 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
                                         "this machine has newer documents, so copy its cache to the backups"};
     if (p.state == CHANGE_OUTDATED)
         return p;
+
     while (is_complete && p.phases_done < c->phase_count && is_done(&c->phases[p.phases_done], live))
         p.phases_done++;
     if (p.phases_done == c->phase_count)

@@ -29,6 +29,7 @@ void roster_entry_init(struct roster_entry *l, const struct roster_node *from)
         memcpy(l->identity, from->identity.der, from->identity.len);
         roster_entry_keep_mlkem(l, from);
     }
+
     l->node.addresses = l->addresses;
     l->node.identity.der = l->identity;
 }
@@ -41,6 +42,7 @@ static int take_address(const char *given, const char *option, char ret[64], str
         return err_set(err, ERR_USAGE, "%s: %s", option, why.text);
     if (strlen(given) >= 64)
         return err_set(err, ERR_USAGE, "%s: longer than 63 characters", option);
+
     words_copy(ret, 64, given);
     return 0;
 }
@@ -67,10 +69,12 @@ int roster_entry_apply_options(struct roster_entry *l, const struct node_command
         if (gossip == NULL && (n->roles & NODE_MIRROR) != 0)
             gossip = usual;
     }
+
     if (gossip != NULL)
         TRY(take_address(gossip, "--gossip", n->gossip, err));
     if (strcmp(n->gossip, l->addresses[0]) == 0)
         return err_set(err, ERR_USAGE, "--address and --gossip need different ports");
+
     TRY(take_name(o->region, "--region", n->region, err));
     TRY(take_name(o->operator_, "--operator", n->operator_, err));
     return take_name(o->vendor, "--vendor", n->vendor, err);
@@ -87,6 +91,7 @@ int roster_entry_read(const char *path, const char *network, struct roster_entry
         rc = err_set(err, ERR_CONFIG, "%s is for network %s, not %s", path, d->network, network);
     if (rc == 0)
         roster_entry_init(ret, &d->roster.nodes[0]);
+
     document_unref(d);
     buf_done(&file);
     return rc;
@@ -100,6 +105,7 @@ int roster_entry_write(struct roster_entry *l, const char *network, const char *
     TRY(join_request_of_node(&l->node, network, &text, err));
     sha256(buf_view(&text), hash);
     hex_encode(BYTES_OF(hash), ret_fingerprint);
+
     int rc = path != NULL ? file_write(path, buf_view(&text), 0644, err) : 0;
     buf_done(&text);
     return rc;
@@ -152,6 +158,7 @@ bool roster_entry_differs(const struct roster_node *a, const struct roster_node 
         {" vendor", strcmp(a->vendor, b->vendor) == 0},
         {" attestation", roster_attestation_equal(a, b)},
     };
+
     ret_fields[0] = '\0';
     for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
         size_t len = strlen(ret_fields);
@@ -174,11 +181,13 @@ int roster_entry_check_name(const struct shelf *s, const struct roster_node *n, 
     const struct roster_node *listed = roster_entry_current(s, n->name);
     if (status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(n->name)))
         return err_set(err, ERR_USAGE, "%s was removed or revoked: join under a new name", n->name);
+
     if (listed != NULL && !may_replace(s, listed, n))
         return err_set(err, ERR_USAGE,
                        "the roster has %s with other keys, on which its log and its shares depend: restore "
                        "its backup, or join under a new name and admit that with --replace %s",
                        n->name, n->name);
+
     if (listed != NULL && listed->mlkem.len > 0 && !bytes_equal(listed->mlkem, n->mlkem))
         return err_set(
             err, ERR_USAGE,

@@ -33,6 +33,7 @@ static void find_new(struct holding *h, uint64_t issued_ms)
         if (was == NULL || was->version >= is->version || !shelf_binds(h->change.documents->shelf, is->type) ||
             (is->type != DOCUMENT_ROSTER && is->type != DOCUMENT_POLICY))
             continue;
+
         struct document *previous = active_versions_find(h->change.documents, was);
         h->can_wait[i] = previous == NULL || previous->expires_ms > issued_ms;
         document_unref(previous);
@@ -62,16 +63,20 @@ static void hold_roster_if_harmful(struct holding *h)
         roster++;
     if (roster == h->next->document_count || !h->can_wait[roster])
         return;
+
     struct guard_report r;
     bool is_harmful = has_findings(h, &r);
     guard_report_done(&r);
     if (!is_harmful)
         return;
+
+    /* Start again from the draft's own entries, and check its policies under the previous roster. */
     memcpy(h->next->documents, h->newest, h->next->document_count * sizeof(*h->newest));
     keep_previous(h, roster);
     if (h->change.before.roster == NULL) /* policies are then compared under the only roster that is known */
         h->change.before.roster = h->after.roster;
     h->after.roster = h->change.before.roster;
+
     if (has_findings(h, &r))
         hold_blamed_policies(h, &r);
     guard_report_done(&r);
@@ -93,6 +98,7 @@ static void print_held_back(const struct holding *h, const struct guard_report *
                                          "use it at once; sign a higher version that corrects it"
                                        : "");
     }
+
     if (!is_any_held)
         (void)fputs("enfilade: warning: the previous versions are no longer valid, so the new ones become active:\n",
                     stderr);
@@ -107,6 +113,7 @@ static void hold_harmful(struct holding *h, const struct hold_back_options *o)
     bool is_harmful = has_findings(h, &r);
     if (!is_harmful || !o->allows_outage)
         guard_report_warn(&r);
+
     if (is_harmful && o->allows_outage) {
         for (size_t i = 0; i < h->next->document_count; i++)
             r.blames[i] = r.blames[i] && o->is_approved != NULL && !o->is_approved(o->approval, &h->newest[i]);
@@ -131,10 +138,12 @@ static bool hold_root(const struct shelf *s, bool is_allowed, const struct docum
     halted.status.halt_count = next->status.halt_count;
     if (guard_root_check(s, &halted, false, &why) == 0)
         return false;
+
     if (is_allowed || shelf_find(s, DOCUMENT_STATUS, BYTES_NONE) == NULL || last->status.document_count > ENTRIES_MAX) {
         (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
         return false;
     }
+
     memcpy(next->status.documents, last->status.documents, last->status.document_count * sizeof(struct status_entry));
     next->status.document_count = last->status.document_count;
     (void)fprintf(stderr,
@@ -149,6 +158,7 @@ void hold_back(const struct loader *l, const struct hold_back_options *o, const 
 {
     if (hold_root(l->shelf, o->allows_outage, last, next))
         return;
+
     const struct status_entry *roster = active_versions_entry(&next->status, DOCUMENT_ROSTER, "");
     struct document *after = active_versions_find(l, roster);
     struct document *before = active_versions_find(
@@ -158,6 +168,7 @@ void hold_back(const struct loader *l, const struct hold_back_options *o, const 
         .after = {.roster = after, .status = next},
         .last = &last->status,
         .next = &next->status};
+
     find_new(&h, next->issued_ms);
     if (o->is_emergency) {
         for (size_t i = 0; i < h.next->document_count; i++)
@@ -165,6 +176,7 @@ void hold_back(const struct loader *l, const struct hold_back_options *o, const 
     } else {
         hold_harmful(&h, o);
     }
+
     document_unref(before);
     document_unref(after);
 }

@@ -34,6 +34,7 @@ static int preload_parts(const struct attempt *a, struct bytes note, struct err 
         for (size_t i = 0; i < a->request->note_count; i++)
             if (parts_is_text(a->request->notes[i]))
                 (void)!parts_add(parts, a->request->notes[i], "a new part", NULL);
+
     shelf_preload_parts(a->documents.shelf, parts);
     parts_unref(parts);
     return 0;
@@ -101,6 +102,7 @@ static void repair_nodes(struct remote *r)
         if (is_lacking_somewhere(r, shelf_baseline(r->shelf, with_baselines[i]), true))
             p.notes[p.count++] = shelf_baseline(r->shelf, with_baselines[i])->note;
     shelf_each(r->shelf, add_if_lacking, &p);
+
     if (p.count > 0)
         (void)!remote_publish(r, &(struct remote_batch){.notes = p.notes, .count = p.count}, NULL, NULL);
 }
@@ -113,6 +115,7 @@ static int find_name(const struct attempt *a, const struct document *root, const
     const struct user_key *key = a->remote->key;
     if (key == NULL)
         return err_set(err, ERR_USAGE, "signing a status needs a status key: give --key");
+
     *ret = signing_find_name(role->keys, role->count, key->signer.public);
     if (*ret != NULL)
         return 0;
@@ -128,6 +131,7 @@ static uint64_t highest_version(const struct attempt *a, const struct document *
     uint64_t highest = current != NULL ? current->version : 0;
     if (baseline != NULL && baseline->version > highest)
         highest = baseline->version;
+
     for (size_t i = 0; i < a->remote->status_count; i++) {
         const struct document *d = a->remote->statuses[i];
         struct document *verified = NULL; /* the versions of a key that has lost the role do not count */
@@ -179,13 +183,16 @@ static int write_and_sign(struct attempt *a, struct err *err)
     struct renew_changes changes = q->changes != NULL ? *q->changes : (struct renew_changes){.is_renewal = true};
     const char *name = NULL;
     TRY(find_name(a, root, &name, err));
+
     int rc = remote_reserve_status(a->remote, root->version, highest_version(a, root) + 1, &changes.version, err);
     a->may_repeat = rc == ERR_STALE;
     TRY(rc);
+
     changes.merged = a->remote->statuses;
     changes.merged_count = a->remote->status_count;
     choose_dates(a, changes.is_emergency);
     TRY(renew_status(&a->documents, &changes, a->issued_ms, a->span_ms, &a->note, err));
+
     if (q->before_signing != NULL)
         TRY(q->before_signing(q->arg, changes.version, err));
     TRY(status_publish_check_jump(a->remote, err)); /* only now, because the text has its dates */
@@ -210,16 +217,19 @@ static int publish(struct attempt *a, struct document *status, struct err *err)
     struct bytes *notes = calloc(q->note_count + 2, sizeof(*notes));
     if (notes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < q->note_count; i++)
         notes[i] = q->notes[i];
     size_t count = q->note_count;
     if (q->baseline.len > 0)
         notes[count++] = q->baseline;
     notes[count++] = status->note;
+
     const struct remote_batch batch = {
         .notes = notes, .count = count, .parts_shelf = a->documents.shelf, .wait = q->wait};
     int rc = remote_publish(a->remote, &batch, &a->result->outcome, err);
     free(notes);
+
     a->may_repeat = rc != 0 && was_overtaken(a->remote);
     if (a->result->outcome.stored_count > 0) {
         document_unref(a->result->status);
@@ -238,7 +248,9 @@ static int run(struct attempt *a, struct err *err)
     TRY(offer_notes(a, err));
     if (a->request->baseline.len > 0)
         TRY(offer_baseline(a, err));
+
     TRY(write_and_sign(a, err));
+
     int rc = shelf_offer(a->documents.shelf, buf_view(&a->note), SOURCE, a->issued_ms, &outcome, &status, &why);
     if (rc == ERR_THRESHOLD && a->request->on_incomplete != NULL)
         return a->request->on_incomplete(a->request->arg, &a->documents, buf_view(&a->note), err);
@@ -260,12 +272,14 @@ int status_publish(struct remote *r, const struct status_request *request, struc
         buf_done(&a.note);
         if (rc == 0 || !a.may_repeat || count == ATTEMPTS_MAX)
             break;
+
         /* Another attempt is useless unless the nodes show what the refusal was about. */
         const uint64_t change_count = r->change_count;
         if (remote_sync(r, NULL) != 0 || (r->change_count == change_count && r->status_count < 2))
             break;
         rc = 0;
     }
+
     if (ret != NULL)
         *ret = result;
     else

@@ -67,6 +67,7 @@ int node_probe_run(const struct client_config *config, struct node_probe *nodes,
         free(all);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     (void)signal(SIGPIPE, SIG_IGN); /* nodes disconnect a client that has no certificate */
     for (size_t i = 0; i < count; i++) {
         all[i] = (struct asked){.probes = &probes, .result = &nodes[i]};
@@ -75,9 +76,11 @@ int node_probe_run(const struct client_config *config, struct node_probe *nodes,
         if (nodes[i].node != NULL)
             ask(loop, config != NULL ? config->proxy : environment, &all[i]);
     }
+
     (void)!loop_run_while(loop, &probes.is_busy, loop_now_ms(loop) + limit_ms);
     for (size_t i = 0; i < count; i++)
         dial_close(all[i].dial);
+
     loop_free(loop, CLOSE_MS);
     http_proxy_free(environment);
     free(all);

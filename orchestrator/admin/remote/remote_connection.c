@@ -52,6 +52,7 @@ int remote_connection_set_error(struct remote_node *n, const struct msg_posted *
     struct buf text;
     if (code == 0)
         return 0;
+
     buf_init(&text, 4 * NODE_TEXT_MAX + 1);
     buf_printable(&text, BYTES(posted->text.p, posted->text.len < NODE_TEXT_MAX ? posted->text.len : NODE_TEXT_MAX));
     const char *words = text.len > 0 ? buf_cstr(&text) : NULL;
@@ -83,11 +84,13 @@ static int borrow_login(struct remote *r, const uint8_t key_hash[HASH_LEN], stru
         const char *control = r->config->nodes[i].control;
         if (control == NULL || control_ask(control, &question, MESSAGE_LOGIN, &answer, &why) != 0)
             continue;
+
         message_free(p->node_login);
         p->node_login = answer;
         p->login.login = answer->login;
         return 0;
     }
+
     if (why.code == 0)
         return err_set(err, ERR_CONFIG, "%s has no `key` with which to log in at the nodes", r->config_path);
     return err_set(err, ERR_UNAVAILABLE, "the node on this host must be running to log in without a key: %s", why.text);
@@ -100,6 +103,7 @@ int remote_connection_prepare_login(struct remote *r, struct err *err)
     uint64_t now = now_ms(), expires_ms = p->login.login.expires_ms;
     if (!logs_in(r) || (expires_ms > now + LOGIN_RENEW_MS && expires_ms <= now + LOGIN_LIFETIME_MS_MAX))
         return 0;
+
     p->login.type = MESSAGE_LOGIN;
     identity_spki_hash(p->tls_key, key_hash);
     return r->key != NULL ? sign_login(r, key_hash, err) : borrow_login(r, key_hash, err);
@@ -129,9 +133,11 @@ static void on_close(void *arg, const struct err *reason)
     const struct err why = *reason; /* it may be stored in the dial */
     bool was_ready = c->is_ready;
     bool tries_again = c->may_redial || c->due_ms > time_ms(c->remote) || (why.code == ERR_DEADLINE && !was_ready);
+
     c->remote->private->is_waiting = false;
     c->may_redial = false;
     disconnect(c);
+
     if (tries_again)
         return;
     if (why.code == ERR_TLS && was_ready)
@@ -162,6 +168,7 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
     c->node->level = tls_level(conn_tls(conn));
     if (c->node->level >= LEVEL_ONLINE)
         return;
+
     fail(c, ERR_VERSION, "it runs an older release: " RAISE_LEVEL);
     disconnect(c);
 }
@@ -209,6 +216,7 @@ static void on_message(void *arg, struct message *m)
     c->remote->private->is_waiting = false;
     c->sent_count--; /* `allowed` has made sure that there is one */
     memmove(c->sent, c->sent + 1, c->sent_count * sizeof(*c->sent));
+
     if (m->type == MESSAGE_BUSY) {
         on_busy(c, m->busy.retry_after_ms);
         if (request.kind == REMOTE_SENT_GREETING) /* the question is repeated together with it */
@@ -265,6 +273,7 @@ static int start_dial(struct remote_connection *c, struct err *err)
                                    .source = r->config != NULL ? r->config->source : NULL,
                                    .peer = is_known ? DIAL_THAT_NODE : DIAL_ANYBODY,
                                    .proxy = r->proxy};
+
     struct tls_context *tls = NULL;
     TRY(tls_context_new(&settings, &tls, err));
     if (r->private->tolerates_clock)
@@ -314,6 +323,7 @@ static int send_next(struct remote_connection *c, struct err *err)
     } else if (!c->is_introduced && c->question->type != MESSAGE_INTRODUCE) {
         return greet(c, &introduce, MESSAGE_DOCUMENTS, err);
     }
+
     if (c->question->type == MESSAGE_VIEW_GET) /* what a caller reads after a View must not be older than that View */
         remote_early_drop_answers(c);
     TRY(send_request(c, c->question, request, err));
@@ -325,6 +335,7 @@ static void step(struct remote_connection *c, uint64_t now)
     struct err why = {0};
     if (c->question == NULL || c->sent_count > 0 || now < c->due_ms)
         return;
+
     if (c->is_ready && send_next(c, &why) != 0)
         on_close(c, &why);
     if (c->question != NULL && c->dial == NULL && start_dial(c, &why) != 0)
@@ -359,11 +370,13 @@ static struct tally step_all(struct remote *r, const struct remote_round *round,
         bool counts = round->revoker == NULL || !status_revokes(round->revoker, REVOKED_NODE, bytes_str(n->name));
         if (round->only != NULL && round->only != n)
             continue;
+
         step(c, now);
         t.answered += n->answer != NULL;
         t.positive += counts && n->answer != NULL && (round->counts_refusals || is_positive(n->answer));
         if (c->question == NULL)
             continue;
+
         t.pending++;
         t.pending_counted += counts;
         t.pending_fast += !c->is_slow;
@@ -378,16 +391,19 @@ static void begin_round(struct remote *r, const struct remote_round *round)
     struct err no_login = {0};
     (void)!remote_connection_prepare_login(r, &no_login);
     loop_pause(r->private->loop, 0); /* takes late answers, and notices connections that were closed meanwhile */
+
     for (size_t i = 0; i < r->count; i++) {
         struct remote_node *n = r->nodes[i];
         struct remote_connection *c = n->connection;
         if (round->only != NULL && round->only != n)
             continue;
+
         message_free(n->answer);
         n->answer = NULL;
         n->err = (struct err){0};
         if (c->sent_count > 0 && time_ms(r) - c->sent_ms > REMOTE_ANSWER_MS)
             disconnect(c);
+
         if (round->questions != NULL)
             c->question = round->questions[i];
         else if (n->is_voter || round->only != NULL)
@@ -407,6 +423,7 @@ static void end_round(struct remote *r, bool is_early)
         struct remote_connection *c = r->nodes[i]->connection;
         if (c->question == NULL)
             continue;
+
         abandon_question(c);
         c->is_slow = true;
         c->was_late = is_early;
@@ -449,6 +466,7 @@ size_t remote_round_run(struct remote *r, const struct remote_round *round)
 {
     struct remote_private *p = r->private;
     begin_round(r, round);
+
     const uint64_t start_ms = time_ms(r);
     const uint64_t limit_ms = start_ms + (round->limit_ms != 0 ? round->limit_ms : REMOTE_ANSWER_MS);
     uint64_t end_ms = limit_ms, progress_ms = p->is_quiet ? LOOP_FOR_EVER : start_ms + PROGRESS_MS;
@@ -459,14 +477,17 @@ size_t remote_round_run(struct remote *r, const struct remote_round *round)
         const bool is_hopeless = !round->waits_for_all && t.positive + t.pending_counted < round->need;
         if (has_enough || is_hopeless)
             end_ms = earlier(end_ms, now + (has_enough ? grace_ms(round, now - start_ms) : GRACE_MAX_MS));
+
         if (t.pending == 0 || now >= end_ms || ((has_enough || is_hopeless) && t.pending_fast == 0 && t.answered > 0)) {
             end_round(r, now < limit_ms);
             return t.answered;
         }
+
         if (now >= progress_ms) {
             print_progress(r);
             progress_ms = LOOP_FOR_EVER;
         }
+
         p->is_waiting = true;
         (void)!loop_run_while(p->loop, &p->is_waiting, earlier(earlier(end_ms, progress_ms), t.next_due_ms));
     }
@@ -479,6 +500,7 @@ void remote_use_key(struct remote *r, const struct user_key *key)
     bool is_same = r->key != NULL && memcmp(r->key->signer.public, key->signer.public, ED25519_PUBLIC_LEN) == 0;
     if (is_same)
         return;
+
     r->key = key;
     r->private->login.login.expires_ms = 0;
     for (size_t i = 0; i < r->count; i++)
@@ -494,6 +516,7 @@ struct remote_node *remote_node_new(struct remote *r, const struct roster_node *
         free(c);
         return NULL;
     }
+
     *c = (struct remote_connection){.remote = r, .node = n, .entry = entry};
     *n = (struct remote_node){.roles = entry->roles, .is_voter = true, .connection = c};
     memcpy(n->name, entry->name, sizeof(n->name));

@@ -74,6 +74,7 @@ static void assess_node(const struct remote *r, struct remote_node *n, struct ce
 {
     const struct document *root = newest_root(r);
     const struct msg_document_version *own = remote_view_entry(n, DOCUMENT_ROOT);
+
     n->err = n->connection->view_error;
     if (n->view == NULL) {
         census->late += n->connection->is_view_late;
@@ -104,6 +105,7 @@ static struct census assess(struct remote *r)
             assess_node(r, r->nodes[i], &census);
         holders += status != NULL && remote_view_lists(r->nodes[i], status->hash);
     }
+
     r->is_ahead = status != NULL && holders == 0 && census.confirming >= r->majority;
     return census;
 }
@@ -150,6 +152,7 @@ static int pin(struct remote *r, const struct document *next, struct err *err)
         TRY(remote_config_pin(r->config_path, next, err));
         TRY(config_load(r->config_path, &config, err));
     }
+
     char *old_root = r->config->root; /* the configuration stays in place, because callers borrow from it */
     r->config->root = config->root;
     config->root = old_root;
@@ -167,6 +170,7 @@ static int leave_founding_root(struct remote *r, struct err *err)
         i++;
     if (i == 0 || i == shelf_roots_count(r->shelf))
         return 0;
+
     const struct document *next = shelf_roots_at(r->shelf, i);
     return memcmp(next->hash, r->private->root_hash, HASH_LEN) == 0 ? 0 : pin(r, next, err);
 }
@@ -182,6 +186,7 @@ static void shorten_chain(struct remote *r)
     if (!shelf_roots_are_pruned(r->shelf) || count <= CHAIN_MAX_ROOTS ||
         config_load(r->config_path, &config, &ignored) != 0)
         return;
+
     if (memcmp(config->root_hash, r->private->root_hash, HASH_LEN) == 0 &&
         remote_config_keep_first_root(r->config_path, config->root_hash, &ignored) == 0 &&
         pin(r, shelf_roots_at(r->shelf, count - CHAIN_KEPT_ROOTS), &ignored) == 0)
@@ -225,6 +230,7 @@ static int sync_without_login(struct remote *r, struct err *err)
         change_count = r->change_count;
         TRY(introduce_all(r, err));
     }
+
     for (size_t i = 0; i < r->count; i++) {
         struct remote_node *n = r->nodes[i];
         if (has_sent(n, newest_root(r)))
@@ -241,17 +247,20 @@ int remote_sync(struct remote *r, struct err *err)
     bool waits_for_all = false;
     if (r->config == NULL && r->key == NULL)
         return sync_without_login(r, err);
+
     TRY(remote_connection_prepare_login(r, err));
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         collect_views(r, waits_for_all);
         TRY(remote_fetch_listed(r, agreed_root_version(r), err));
         census = assess(r);
+
         if (census.unasked > 0 && attempt + 1 < ATTEMPTS_MAX)
             continue;
         if (census.confirming >= r->majority) {
             TRY(check_clock(r, err));
             return repin(r, err);
         }
+
         if (census.unsettled == 0 || census.confirming + census.unsettled + census.late < r->majority)
             break;
         waits_for_all = census.confirming > 0 && census.confirming + census.late >= r->majority;

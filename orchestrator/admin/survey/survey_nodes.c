@@ -163,10 +163,12 @@ static int ask(struct survey *s, enum message_type type, enum message_type expec
     const struct message **questions = (const struct message **)calloc(s->node_count + 1, sizeof(void *));
     if (questions == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < s->node_count; i++)
         if (is_asked(s, i, type))
             questions[i] = &question;
     (void)remote_ask_each(s->remote, questions, expected, s->is_brief ? REMOTE_WAIT_MAJORITY : REMOTE_WAIT_ALL);
+
     for (size_t i = 0; i < s->node_count; i++) {
         struct remote_node *asked = s->remote->nodes[i];
         struct survey_node *n = &s->nodes[i];
@@ -200,6 +202,7 @@ static void compare_document(struct survey_node *n, const struct document *d)
     }
     if (has_it && newest <= d->version)
         return;
+
     size_t len = strlen(n->difference);
     char *end = n->difference + len;
     const char *comma = len > 0 ? ", " : "";
@@ -209,6 +212,7 @@ static void compare_document(struct survey_node *n, const struct document *d)
     else
         (void)snprintf(end, sizeof(n->difference) - len, "%s%s%s%s %" PRIu64 " %s", comma, type, space, d->name, newest,
                        newest == d->version ? "with another text" : "that could not be verified");
+
     if (n->documents != SURVEY_DIFFERENT)
         n->documents = newest < d->version ? SURVEY_BEHIND : SURVEY_DIFFERENT;
 }
@@ -221,6 +225,7 @@ static void compare_documents(const struct survey *s, struct survey_node *n)
     n->documents = n->view != NULL ? SURVEY_CURRENT : SURVEY_NOT_REPORTED;
     if (n->view == NULL)
         return;
+
     for (size_t i = 0; i < sizeof(current) / sizeof(current[0]); i++)
         if (current[i] != NULL)
             compare_document(n, current[i]);
@@ -242,6 +247,7 @@ static int list_nodes(struct survey *s, struct err *err)
         return err_set(err, ERR_NOMEM, "out of memory");
     if (s->roster == NULL || s->roster->roster.count != r->count)
         return err_set(err, ERR_DOCUMENTS, "there is no valid roster. %s", s->sync_error.text);
+
     for (; s->node_count < r->count; s->node_count++)
         s->nodes[s->node_count].entry = &s->roster->roster.nodes[s->node_count];
     return 0;
@@ -317,6 +323,7 @@ static enum survey_node_state reported_state(struct survey_node *n)
         return set_why(n, SURVEY_REFUSING, "it is catching up with the other nodes", BYTES_NONE);
     if (n->status == NULL)
         return SURVEY_UNKNOWN; /* `why` has the error of the request */
+
     static const enum survey_node_state states[] = {
         [OBSTACLE_NONE] = SURVEY_SERVING, [OBSTACLE_SOME] = SURVEY_UNCONFIRMED, [OBSTACLE_ALL] = SURVEY_REFUSING};
     const struct obstacle o = obstacle_find(&n->status->status, n->health != NULL ? &n->health->health : NULL);
@@ -342,13 +349,16 @@ static enum survey_node_state state_of(const struct survey *s, struct survey_nod
     for (size_t i = 0; i < without->count; i++)
         if (bytes_is(name, without->at[i]))
             return set_why(n, SURVEY_EXCLUDED, "--without treats it as lost", BYTES_NONE);
+
     if (!n->is_reachable) {
         explain_silence(s, n);
         return SURVEY_UNREACHABLE;
     }
+
     enum survey_node_state state = reported_state(n);
     if (state == SURVEY_UNKNOWN)
         state = state_by_peers(s, n);
+
     /* Workloads avoid a halted node even if that node has not received the status. */
     if (state != SURVEY_REFUSING && s->status != NULL && status_halts(s->status, name, BYTES_NONE))
         return set_why(n, SURVEY_REFUSING, "the status halts it", BYTES_NONE);
@@ -361,10 +371,12 @@ static void count_mirrors(const struct survey *s, struct survey_node *n, struct 
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
     size_t count =
         (n->entry->roles & NODE_HSM) != 0 ? roster_mirrors(s->roster, bytes_str(n->entry->name), mirrors) : 0;
+
     n->mirror_count = (unsigned)count;
     *ret = (struct impact_node){.serves = n->state <= SURVEY_UNKNOWN, .mirror_count = (unsigned)count};
     enum audit_level strongest = audit_levels_strongest(audit_levels_in_force(s->remote->shelf));
     n->mirrors_needed = impact_need(ret, strongest == AUDIT_LOCAL ? AUDIT_CONFIRMED : strongest);
+
     for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++) {
         bool is_mirror = false;
         for (size_t i = 0; i < count; i++)
@@ -384,6 +396,7 @@ static void find_signer(struct survey *s)
         size_t count = 0;
         if (n->view == NULL || n->view->view.signer.len == 0)
             continue;
+
         for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++)
             count += other->view != NULL && bytes_equal(other->view->view.signer, n->view->view.signer);
         if (count >= s->remote->majority) {
@@ -398,6 +411,7 @@ static int check_access(const struct survey *s, const struct cli_list *without, 
     for (size_t i = 0; i < without->count; i++)
         if (survey_nodes_find(s, without->at[i]) == NULL)
             return err_set(err, ERR_USAGE, "--without: the roster has no node '%.70s'", without->at[i]);
+
     for (size_t i = 0; i < s->node_count; i++)
         if (s->nodes[i].view != NULL)
             return 0;

@@ -37,12 +37,14 @@ static int check_signer(struct job *j, struct err *err)
     const struct user_key *key = j->documents.remote->key;
     for (size_t i = 0; i < role->count; i++)
         buf_printf(&j->holders, " %s", role->keys[i].name);
+
     if (role->threshold > 1)
         return err_set(err, ERR_USAGE,
                        "nothing was %s, because %u of these must sign:%.*s. One runs `enfilade document status%.*s "
                        "--out FILE`, and the others `enfilade document sign FILE`",
                        j->command->verb, role->threshold, (int)j->holders.len, (const char *)j->holders.p,
                        (int)j->equivalent.len, (const char *)j->equivalent.p);
+
     if (key != NULL && signing_find_name(role->keys, role->count, key->signer.public) != NULL)
         return 0;
     return err_set(err, ERR_USAGE,
@@ -73,6 +75,7 @@ static int publish(struct job *j, struct err *err)
     int rc = status_publish(j->documents.remote, &request, &j->result, &why);
     if (rc == 0)
         return 0;
+
     if (j->result.status == NULL)
         return err_set(err, rc, "%s", why.text);
     return err_set(err, rc,
@@ -86,6 +89,7 @@ static void put_json(const struct job *j, struct buf *out)
     struct json json;
     json_start(&json, out);
     json_open(&json, NULL, '{');
+
     json_open(&json, j->command->verb, '[');
     for (const struct emergency_target *t = j->targets; t < j->targets + j->count; t++) {
         json_open(&json, NULL, '{');
@@ -96,6 +100,7 @@ static void put_json(const struct job *j, struct buf *out)
         json_close(&json, '}');
     }
     json_close(&json, ']');
+
     json_number(&json, "status", j->result.status->version);
     json_number(&json, "nodes", j->result.outcome.stored_count);
     json_close(&json, '}');
@@ -130,6 +135,7 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
     TRY(check_signer(j, err));
     TRY(check_majority(j, err));
     TRY(publish(j, err));
+
     buf_init(&out, OUTPUT_MAX);
     (json ? put_json : put_text)(j, &out);
     return cli_print(&out);
@@ -150,10 +156,12 @@ int emergency_run(const struct emergency *e, const struct emergency_options *o, 
                        "signer, or after `enfilade connect`. In a network that is run with files, use `enfilade "
                        "document status` with %s",
                        source.config, e->by_file);
+
     TRY(loader_open(&source, &j.documents, err));
     buf_init(&j.holders, ERR_TEXT_MAX / 2);
     buf_init(&j.equivalent, OUTPUT_MAX);
     int result = run(&j, o->json, operands, err);
+
     document_unref(j.result.status);
     buf_done(&j.holders);
     buf_done(&j.equivalent);

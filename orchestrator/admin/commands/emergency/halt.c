@@ -20,6 +20,7 @@ static int resolve(const void *arg, const struct shelf *s, const char *operand, 
     const char *node = after(operand, "node/"), *policy = after(operand, "policy/");
     const bool is_network = strcmp(operand, "network") == 0;
     (void)arg;
+
     if (!is_network && node == NULL && policy == NULL) {
         node = revoke_names_is_known(s, REVOKE_NODE, operand) ? operand : NULL;
         policy = shelf_find(s, DOCUMENT_POLICY, bytes_str(operand)) != NULL ? operand : NULL;
@@ -27,6 +28,7 @@ static int resolve(const void *arg, const struct shelf *s, const char *operand, 
     if (node != NULL && policy != NULL)
         return err_set(err, ERR_USAGE, "nothing was halted, because '%s' has two meanings: write node/%s or policy/%s",
                        operand, operand, operand);
+
     if (is_network) {
         changes->halt_network = true;
         *ret = (struct emergency_target){.kind = "network", .option = "halt-network"};
@@ -42,6 +44,7 @@ static int resolve(const void *arg, const struct shelf *s, const char *operand, 
                        "stops everything, and `enfilade revoke` stops a workload",
                        operand);
     }
+
     (void)snprintf(ret->undo, sizeof(ret->undo),
                    "The root holders can undo this with `enfilade plan --lift-halt %s%s%.70s --sign`.", ret->kind,
                    is_network ? "" : "/", is_network ? "" : ret->name);

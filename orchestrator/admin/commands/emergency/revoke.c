@@ -29,6 +29,7 @@ static int find_kind(const struct arguments *a, const struct shelf *s, const cha
     for (*ret = 0; *ret < REVOKE_KIND_COUNT; (*ret)++)
         if (a->is_kind[*ret])
             return 0;
+
     for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++) {
         if (!revoke_names_is_known(s, kind, name))
             continue;
@@ -37,6 +38,7 @@ static int find_kind(const struct arguments *a, const struct shelf *s, const cha
                            name, kinds[*ret].flag, kinds[kind].flag);
         *ret = kind;
     }
+
     if (*ret != REVOKE_KIND_COUNT)
         return 0;
     return err_set(err, ERR_NOT_FOUND,
@@ -52,6 +54,7 @@ static int resolve(const void *arguments, const struct shelf *s, const char *nam
     enum revoke_kind kind;
     TRY(find_kind(arguments, s, name, &kind, err));
     *ret = (struct emergency_target){.kind = kinds[kind].word, .name = name, .option = kinds[kind].option};
+
     if (kinds[kind].remedy == NULL)
         (void)snprintf(ret->undo, sizeof(ret->undo),
                        "The root holders can undo this with `enfilade plan --lift-revocation %s%.70s --sign`.",
@@ -66,6 +69,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     const struct arguments *a = arguments;
     const struct emergency command = {
         .verb = "revoked", .by_file = "--revoke-device or --revoke-node", .resolve = resolve, .arg = a};
+
     size_t flag_count = 0;
     for (size_t i = 0; i < REVOKE_KIND_COUNT; i++)
         flag_count += a->is_kind[i];

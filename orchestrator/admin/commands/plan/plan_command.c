@@ -53,6 +53,7 @@ static int name_revocation(const struct document *status, const char *what, stru
         return err_set(err, ERR_USAGE, "--lift-revocation: give NAME, node/NAME or workload/NAME");
     if (slash != NULL)
         words_copy(edit->name, sizeof(edit->name), slash + 1);
+
     const bool is_only_workload = !status_revokes(status, REVOKED_NODE, bytes_str(what)) &&
                                   status_revokes(status, REVOKED_DEVICE, bytes_str(what));
     if (slash != NULL ? bytes_is(kind, "workload") : is_only_workload)
@@ -67,6 +68,7 @@ static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, s
     struct halt halt;
     if (status == NULL)
         return err_set(err, ERR_DOCUMENTS, "the network's status document is missing");
+
     for (size_t i = 0; i < lifts->count; i++) {
         if (kind == CHANGE_LIFT_HALT && !change_halt_parse(lifts->at[i], &halt))
             return err_set(err, ERR_USAGE, "--lift-halt: give network, node/NAME or policy/NAME");
@@ -109,6 +111,7 @@ static int make_change(const struct invocation *o, struct change **ret, struct e
     struct change_draft draft;
     if (o->lifts.count + o->returning.count + o->reopened.count == 0 && !o->resets_clock)
         return plan_make(&o->session.loader, &o->plan, ret, err);
+
     change_draft_init(&draft, o->session.loader.shelf);
     int rc = 0;
     if (o->resets_clock)
@@ -119,6 +122,7 @@ static int make_change(const struct invocation *o, struct change **ret, struct e
         rc = add_lifts(&o->returning, CHANGE_LIFT_REVOCATION, &draft, err);
     else
         rc = add_lifts(&o->reopened, CHANGE_LIFT_WITHDRAWAL, &draft, err);
+
     if (rc == 0)
         rc = change_draft_finish(&draft, cli_now_s_ms(), ret, err);
     change_draft_done(&draft);
@@ -133,6 +137,7 @@ static int list_closing(const struct loader *live, struct change **c, struct err
     struct buf list;
     change_words_init(&words);
     change_guard_list_init(&list);
+
     int rc = change_impact(*c, 0, live, &words, &list, err);
     if (rc == 0 && list.len > 0 && shelf_level(live->shelf) < LEVEL_CLOSES)
         (void)fprintf(stderr,
@@ -143,6 +148,7 @@ static int list_closing(const struct loader *live, struct change **c, struct err
         rc = change_guard_list_attach(*c, &list, &listing, err);
     buf_done(&list);
     change_words_done(&words);
+
     if (rc != 0 || listing != NULL) {
         change_free(*c);
         *c = listing;
@@ -162,6 +168,7 @@ static bool is_same_phase(const struct change_phase *a, const struct change_phas
         is_same = bytes_equal(x->text, y->text) ||
                   (succession_renews(x, y) && has_same_end && (has_same_span || policy_end_ms(x) != 0));
     }
+
     for (size_t i = 0; is_same && i < a->edit_count; i++)
         is_same = a->edits[i].kind == b->edits[i].kind && strcmp(a->edits[i].name, b->edits[i].name) == 0;
     return is_same;
@@ -189,6 +196,7 @@ static int check_deliverable(const struct invocation *o, struct err *err)
         if (p->progress.state == CHANGE_APPLYING && change_pending_are_in_conflict(p, s->chosen) &&
             !change_guard_is_urgent(s->chosen->change))
             return err_set(err, ERR_BUSY, "change %s is half applied; plan again when it is finished", p->change->id);
+
     if (o->allows_outage || s->chosen != &s->own)
         return 0;
     if (s->words.is_unchecked)
@@ -211,10 +219,12 @@ static int deliver(struct invocation *o, struct err *err)
     const struct change *c = s->chosen->change;
     struct bytes record = BYTES_NONE;
     TRY(check_deliverable(o, err));
+
     const int rc = o->signs ? change_signing_sign(s, &o->signing, true, &record, err) : 0;
     if (rc != 0 && s->chosen == &s->own)
         return err_wrap(err, rc, "nothing was proposed; to propose the change unsigned, leave out --sign");
     TRY(rc);
+
     if (o->out != NULL) {
         TRY(change_session_write_file(s, o->out, err));
         change_signing_say_missing(s);
@@ -223,11 +233,13 @@ static int deliver(struct invocation *o, struct err *err)
             o->out, o->out);
         return 0;
     }
+
     if (s->chosen == &s->own)
         TRY(change_pending_post(s->loader.remote, &s->chosen->signatures, err));
     else if (record.len > 0)
         TRY(change_pending_post_signature(s->loader.remote, c, record, err));
     s->has_changed |= s->chosen == &s->own;
+
     change_session_say(s, "%s Holders run `enfilade change sign %s`.",
                        s->chosen == &s->own ? "The change is posted." : "This change was pending already.", c->id);
     return change_signing_await(s, &o->signing, err);
@@ -241,6 +253,7 @@ static int open_session(struct invocation *o, struct err *err)
     if (posts && o->is_offline)
         return err_set(err, ERR_USAGE,
                        "--" LOADER_OFFLINE_OPTION " cannot post a change; give --out FILE or --dry-run");
+
     s->accepts_unconnected = !posts;
     return change_session_open(s, o->is_offline, err);
 }
@@ -252,6 +265,7 @@ static int plan(struct invocation *o, struct err *err)
     TRY(open_session(o, err));
     if (o->exports)
         return export_network(s->loader.shelf, o->plan.path, err);
+
     /* Without a list, a change may close what was stored in an earlier second. */
     if (o->allows_outage && shelf_level(s->loader.shelf) < LEVEL_CLOSES)
         (void)sleep(1);
@@ -260,15 +274,18 @@ static int plan(struct invocation *o, struct err *err)
         return err_set(err, ERR_NOMEM, "out of memory");
     if (c == NULL)
         return 0;
+
     if (o->allows_outage)
         TRY(list_closing(&s->loader, &c, err));
     TRY(change_session_adopt(s, c, err));
     TRY(returning_node_check(c, s->loader.remote, o->may_lose_log, err));
+
     struct pending_change *same = find_same(&s->pending, c);
     if (same != NULL)
         s->chosen = same;
     else if (change_session_choose(s, c->id, NULL) == 0)
         return err_set(err, ERR_BUSY, "this very change was cancelled a moment ago; run the command again");
+
     TRY(change_session_show(s, err));
     return o->plan.is_dry_run ? 0 : deliver(o, err);
 }
@@ -286,6 +303,7 @@ static int print_json(const struct invocation *o, bool matches)
         json_text(output.json, "id", NULL);
         json_text(output.json, "state", "unchanged");
     }
+
     json_flag(output.json, "changed", s->has_changed);
     json_flag(output.json, "matches", matches);
     json_open(output.json, "not_applied", '[');
@@ -301,6 +319,7 @@ static int print_result(struct invocation *o)
     struct change_session *s = &o->session;
     const bool matches = s->chosen == NULL && o->not_applied.len == 0;
     const int code = s->json ? print_json(o, matches) : EXIT_DONE;
+
     if (matches)
         change_session_say(s, "no changes: the network matches the file%s",
                            s->loader.remote == NULL ? ", as far as the documents on this machine show" : "");
@@ -308,6 +327,7 @@ static int print_result(struct invocation *o)
         change_session_say(s, "nothing to propose, but the network does not match the file");
     else if (o->checks)
         change_session_say(s, "The network does not match the file.");
+
     s->chosen = NULL; /* it has been printed */
     return code == EXIT_DONE && o->checks && !matches ? EXIT_DENIED : code;
 }
@@ -322,10 +342,12 @@ static int plan_restore(struct invocation *o, struct err *err)
     TRY(restore_plan(&o->restore, &file, err));
     TRY(change_session_open_file(s, file.text, true, err));
     TRY(change_session_show(s, err));
+
     if (o->signs) {
         TRY(change_signing_sign(s, &o->signing, true, &record, err));
         TRY(change_session_write_file(s, file.text, err));
     }
+
     change_signing_say_missing(s);
     change_session_say(s, "Holders run `enfilade change sign %s`, one after the other.", file.text);
     return 0;
@@ -343,6 +365,7 @@ static const char *misuse(const struct invocation *o)
     if (o->exports && (o->plan.renews || o->lifts.count > 0 || o->signs || o->out != NULL || o->plan.is_dry_run ||
                        o->allows_outage || o->session.json))
         return "--export makes no change, so it takes only FILE, --config, --key and --" LOADER_OFFLINE_OPTION;
+
     if (o->lifts.count > 0 && (o->plan.path != NULL || o->plan.renews))
         return "--lift-halt is a change of its own, without FILE and --renew";
     if (o->returning.count > 0 && (o->plan.path != NULL || o->plan.renews || o->exports || o->lifts.count > 0))
@@ -363,6 +386,7 @@ static const char *misuse(const struct invocation *o)
                                    o->lifts.count + o->returning.count + o->reopened.count > 0;
     if (o->resets_clock && has_other_subject)
         return "--reset-clock is a change of its own, without FILE, --renew, --export, --check, --restore and lifts";
+
     if (o->plan.is_dry_run && (o->signs || o->out != NULL))
         return "--dry-run neither signs nor writes a change";
     if (o->plan.skips_policies && !o->plan.renews)
@@ -378,11 +402,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return err_set(err, ERR_USAGE, "plan: %s", misuse(o));
     if (o->restore.backups != NULL)
         return change_session_finish(&o->session, plan_restore(o, err));
+
     if (o->plan.path == NULL && !o->exports && !o->plan.renews)
         o->plan.path = "network.yaml";
     o->plan.is_dry_run |= o->checks;
     o->plan.not_applied = &o->not_applied;
     buf_init(&o->not_applied, DIAGNOSTICS_OUTPUT_MAX);
+
     int rc = plan(o, err);
     if (rc == 0 && !o->exports)
         rc = print_result(o);

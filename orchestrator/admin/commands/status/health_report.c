@@ -39,6 +39,7 @@ static void add_level(struct health_report *sum, struct bytes node, uint64_t lev
 {
     if (level >= newest)
         return;
+
     sum->least_level = level < sum->least_level ? level : sum->least_level;
     add_name(&sum->older, node);
 }
@@ -50,9 +51,10 @@ void health_report_add(struct health_report *sum, const struct msg_status *s, co
         add_level(sum, node, LEVEL_FIRST, LEVEL_NEWEST);
         return;
     }
+
     add_level(sum, node, h->level, h->network_level > LEVEL_NEWEST ? h->network_level : LEVEL_NEWEST);
-    for (size_t i = 0; i < h->peers.count;
-         i++) /* a connection's level is the peer's only where it is below the node's */
+    /* A connection's level is the peer's only where it is below the node's. */
+    for (size_t i = 0; i < h->peers.count; i++)
         add_level(sum, h->peers.at[i].node, h->peers.at[i].level, h->level);
     for (size_t i = 0; i < h->in_host.count; i++)
         add_name(&sum->in_host, h->in_host.at[i].text);
@@ -82,6 +84,7 @@ void health_report_print(const struct health_report *sum)
     else if (sum->bears_why[0] != '\0')
         printf("the network tolerates %" PRId64 " more node failure%s: %s\n", sum->bears, sum->bears == 1 ? "" : "s",
                sum->bears_why);
+
     if (sum->network_level > 0)
         printf("the network is at level %" PRIu64 "; this release supports up to %u\n", sum->network_level,
                LEVEL_NEWEST);
@@ -119,6 +122,7 @@ void health_report_print_node(const struct msg_status *s, const struct msg_healt
         printf("%-14s published secrets that cannot be opened: %" PRIu64
                "; its diagnostic log lists them with their owners and the reasons\n",
                "", health_report_closed_secrets(s));
+
     if (h == NULL)
         return;
     if (h->unconfirmed.len > 0 && s->refuses.len == 0)
@@ -135,6 +139,7 @@ static void put_health(struct json *j, const struct msg_health *h)
     json_number(j, "level", h != NULL ? h->level : LEVEL_FIRST);
     if (h == NULL)
         return;
+
     json_number(j, "network_level", h->network_level);
     json_open(j, "peers", '[');
     for (size_t i = 0; i < h->peers.count; i++) {
@@ -145,15 +150,18 @@ static void put_health(struct json *j, const struct msg_health *h)
         json_close(j, '}');
     }
     json_close(j, ']');
+
     if (h->bears_why.len > 0) {
         json_number(j, "bears", h->bears);
         json_number(j, "lacks", h->lacks);
         json_bytes(j, "bears_why", h->bears_why);
     }
+
     json_open(j, "shares_in_host", '[');
     for (size_t i = 0; i < h->in_host.count; i++)
         json_bytes(j, NULL, h->in_host.at[i].text);
     json_close(j, ']');
+
     json_bytes(j, "unconfirmed", h->unconfirmed);
     json_number(j, "left_out_count", h->left_out_count);
     json_open(j, "left_out", '[');
@@ -162,7 +170,7 @@ static void put_health(struct json *j, const struct msg_health *h)
     json_close(j, ']');
 }
 
-/* The strings of the message have no NUL: they move into these. */
+/* Holds copies of the message's strings, which have no NUL. */
 struct ending {
     char type[NAME_MAX_LEN + 1], name[NAME_MAX_LEN + 1];
     struct expiry_item item;
@@ -219,6 +227,7 @@ void health_report_status_json(struct json *j, const struct msg_status *s, const
     json_bytes(j, "ledger", s->ledger);
     json_bytes(j, "refuses", s->refuses);
     json_number(j, "status_expires_ms", s->status_expires_ms);
+
     json_open(j, "documents", '[');
     for (size_t i = 0; i < s->documents.count; i++) {
         json_open(j, NULL, '{');
@@ -229,6 +238,7 @@ void health_report_status_json(struct json *j, const struct msg_status *s, const
         json_close(j, '}');
     }
     json_close(j, ']');
+
     json_open(j, "counters", '{');
     for (size_t i = 0; i < s->counters.count; i++) {
         char name[NAME_MAX_LEN + 1];
@@ -237,6 +247,7 @@ void health_report_status_json(struct json *j, const struct msg_status *s, const
         json_number(j, name, s->counters.at[i].value);
     }
     json_close(j, '}');
+
     if (endings != NULL)
         put_endings(j, endings);
     put_health(j, health);

@@ -17,13 +17,16 @@ static void print_row(const struct msg_status *s)
     printf("%-14.*s %-7.*s %-8.*s %9" PRIu64 "s %10" PRIu64 "  ", (int)s->node.len, (const char *)s->node.p,
            (int)s->role.len, (const char *)s->role.p, (int)s->token.len, (const char *)s->token.p, s->uptime_ms / 1000,
            s->tree_size);
+
     for (size_t i = 0; i < s->documents.count; i++) {
         const struct msg_document_version *d = &s->documents.at[i];
         if (d->name.len == 0)
             printf("%s%.*s %" PRIu64, i > 0 ? ", " : "", (int)d->type.len, (const char *)d->type.p, d->version);
     }
+
     clock_text(s->status_expires_ms, until);
     printf("%s%s\n", s->status_expires_ms != 0 ? " until " : "", s->status_expires_ms != 0 ? until : "");
+
     if (s->ledger.len > 0 && !bytes_is(s->ledger, "ready"))
         printf("%-14s ledger %.*s\n", "", (int)s->ledger.len, (const char *)s->ledger.p);
     if (s->refuses.len > 0)
@@ -54,12 +57,14 @@ static int ask_node(const struct client_node *n, const struct exposure_report *e
             printf("%-14s %s\n", n->node, err.text);
         return EXIT_UNAVAILABLE;
     }
+
     const struct msg_status *s = &answer->status;
     struct message *endings = control_get(n->control, MESSAGE_ENDINGS_GET, MESSAGE_ENDINGS, NULL);
     struct message *more = control_get(n->control, MESSAGE_HEALTH_GET, MESSAGE_HEALTH, NULL);
     const struct msg_health *health = more != NULL ? &more->health : NULL;
     health_report_add(sum, s, health);
     bool well = obstacle_find(s, health).refuses == OBSTACLE_NONE && health_report_closed_secrets(s) == 0;
+
     if (j != NULL) {
         json_open(j, NULL, '{');
         health_report_status_json(j, s, endings != NULL ? &endings->endings : NULL, health);
@@ -72,6 +77,7 @@ static int ask_node(const struct client_node *n, const struct exposure_report *e
         health_report_print_node(s, health);
     if (j == NULL && endings != NULL)
         health_report_print_endings(&endings->endings);
+
     message_free(more);
     message_free(endings);
     message_free(answer);
@@ -86,24 +92,29 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
     struct exposure_report exposed = {.codes = {0}};
     exposure_report_query(&exposed, c);
     health_report_init(&sum);
+
     buf_init(&b, 16u * 1024 * 1024);
     json_start(&j, &b);
     json_open(&j, NULL, '[');
     if (!json)
         printf("%-14s %-7s %-8s %10s %10s  %s\n", "node", "role", "token", "uptime", "entries", "documents");
+
     int exit_code = EXIT_DONE;
     for (size_t i = 0; i < c->node_count; i++) {
         int rc = ask_node(&c->nodes[i], &exposed, i, json ? &j : NULL, &sum);
         exit_code = rc != EXIT_DONE ? rc : exit_code;
     }
+
     if (!json) {
         margin_report_summary(c, lost);
         exposure_report_print(&exposed, stdout);
         health_report_print(&sum);
     }
     exit_code = health_report_is_ok(&sum) ? exit_code : EXIT_UNAVAILABLE;
+
     health_report_done(&sum);
     exposure_report_done(&exposed);
+
     json_close(&j, ']');
     buf_str(&b, "\n");
     if (!json)
@@ -119,6 +130,7 @@ static int show_local(const struct client_config *c, const struct survey_options
         return err_set(err, ERR_USAGE, "network status: --watch can be combined only with --config");
     if (o->json && o->without.count > 0 && !o->envelopes)
         return err_set(err, ERR_USAGE, "network status: with --json, --without needs --envelopes");
+
     if (o->watch)
         return network_watch(c);
     return o->envelopes ? margin_report_list(c, &o->without, o->json) : show_nodes(c, &o->without, o->json);
@@ -134,8 +146,10 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return err_set(err, ERR_USAGE, "network status: --watch cannot be combined with --json or --envelopes");
     if (o->local && all)
         return err_set(err, ERR_USAGE, "network status: --local cannot be combined with --all, --key or --html");
+
     o->config = cli_config(o->config);
     TRY(config_load(o->config, &c, err));
+
     int result;
     if (o->local && c->node_count == 0)
         result = err_set(err, ERR_USAGE, "network status: --local needs a client.yaml with `nodes`, and %s has none",

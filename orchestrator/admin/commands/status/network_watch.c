@@ -19,11 +19,13 @@ static void poll_node(const struct client_node *n, struct node_snapshot *s)
     message_free(s->health);
     message_free(s->audit);
     *s = (struct node_snapshot){.before = s->status};
+
     if (n->control == NULL)
         return;
     s->status = control_get(n->control, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
     if (s->status == NULL)
         return;
+
     s->health = control_get(n->control, MESSAGE_HEALTH_GET, MESSAGE_HEALTH, NULL);
     s->audit = control_get(n->control, MESSAGE_AUDIT_GET, MESSAGE_AUDIT, NULL);
 }
@@ -54,10 +56,12 @@ static void print_local(const char *node, const struct node_snapshot *s)
         printf("%-14s %49s  no answer\n", node, "");
         return;
     }
+
     for (size_t i = 0; s->audit != NULL && i < s->audit->audit.peers.count; i++) {
         connected += bytes_is(s->audit->audit.peers.at[i].state, "connected");
         peers += !bytes_is(s->audit->audit.peers.at[i].state, "gone");
     }
+
     printf("%-14s %9" PRIu64 " %3zu/%-3zu", node, s->status->status.tree_size, connected, peers);
     print_counter(s, "releases");
     print_counter(s, "denials");
@@ -84,8 +88,10 @@ static void draw(const struct client_config *c, const struct node_snapshot *all)
     size_t observer = 0;
     clock_text(clock_system_now_ms(), now);
     health_report_init(&sum);
+
     printf("%s%s at %s\n", isatty(STDOUT_FILENO) ? CLEAR_SCREEN : "", c->network, now);
     printf("%-14s %9s %7s %9s %15s %5s  %s\n", "node", "entries", "peers ", "releases", "denials", "", "state");
+
     for (size_t i = 0; i < c->node_count; i++) {
         print_local(c->nodes[i].node, &all[i]);
         if (all[i].status != NULL)
@@ -95,6 +101,7 @@ static void draw(const struct client_config *c, const struct node_snapshot *all)
     }
     if (all[observer].audit != NULL && all[observer].audit->audit.peers.count > 0)
         print_remote(c, c->nodes[observer].node, &all[observer].audit->audit);
+
     health_report_print(&sum);
     health_report_done(&sum);
     printf("\n");

@@ -53,6 +53,7 @@ void survey_findings_write_progress(const struct survey *s, const struct pending
         buf_printf(out, "has all signatures, and %zu of %zu steps are applied", p->progress.phases_done,
                    p->change->phase_count);
     }
+
     if (other != NULL)
         buf_printf(out, "; it conflicts with %s", other->change->id);
     if (p->result[0] != '\0')
@@ -106,11 +107,13 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
     if (n->state != SURVEY_SERVING)
         findings_add(s, n->state >= SURVEY_REVOKED ? SURVEY_WARNING : state, n, "%s %s: %s", name, verbs[n->state],
                      n->why);
+
     find_cosigning_fault(s, n);
     if (n->documents >= SURVEY_BEHIND)
         findings_add(s, SURVEY_DEGRADED, n, "%s %s: it has %s", name,
                      n->documents == SURVEY_BEHIND ? "lags behind" : "disagrees with the other nodes", n->difference);
     survey_clock_find(s, n);
+
     const struct msg_health *h = n->health != NULL ? &n->health->health : NULL;
     if (h != NULL && h->left_out.count > 0)
         findings_add(s, SURVEY_WARNING, n, "%s skipped %" PRIu64 " document%s, such as %.*s", name, h->left_out_count,
@@ -132,6 +135,7 @@ static void find_link_faults(struct survey *s, const struct survey_node *n)
         if (bytes_is(link, "lost") && n->state == SURVEY_SERVING && other->state == SURVEY_SERVING)
             (void)snprintf(lost + len, sizeof(lost) - len, "%s%s", len > 0 ? ", " : "", other->entry->name);
     }
+
     if (lost[0] != '\0')
         findings_add(s, SURVEY_WARNING, n, "%s has lost its connection to %s", n->entry->name, lost);
 }
@@ -143,6 +147,7 @@ static void find_exposures(struct survey *s)
     size_t len = 0;
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
         exposure_report_add(&report, n->entry->name, n->exposures);
+
     FILE *out = open_memstream(&text, &len);
     if (out == NULL)
         return;
@@ -218,6 +223,7 @@ static void find_secret_faults(struct survey *s)
                          " of %s; its owner must store the right one again",
                          secret->envelope->version, secret->name);
     }
+
     const char *lead = is_cut ? "at least " : "";
     find_closed_secrets(s, closed);
     if (is_cut && closed_at_nodes(s) > closed)
@@ -225,6 +231,7 @@ static void find_secret_faults(struct survey *s)
                      "the current documents close %" PRIu64
                      " secrets; the nodes' diagnostic logs list them with their owners",
                      closed_at_nodes(s));
+
     if (fragile > 0)
         findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s no further node failure", lead, fragile,
                      fragile == 1 ? " tolerates" : "s tolerate");
@@ -234,6 +241,7 @@ static void find_secret_faults(struct survey *s)
     if (unverified > 0)
         findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s a rebuilt share that no walk has verified yet", lead,
                      unverified, unverified == 1 ? " has" : "s have");
+
     if (s->secrets_error.code != 0 && s->sync_error.code == 0)
         findings_add(s, SURVEY_DEGRADED, NULL, "the list of secrets is incomplete: %s", s->secrets_error.text);
 }
@@ -263,6 +271,7 @@ static void find_waiting_repairs(struct survey *s)
         char given[CLOCK_TEXT_LEN + 1];
         for (size_t k = 0; k < s->secret_count && !is_shown; k++)
             is_shown = covers_secret(s, c, &s->secrets[k], remote_rosters_past(&rosters, s->remote));
+
         clock_text(c->given_ms, given);
         if (is_shown)
             findings_add(
@@ -272,6 +281,7 @@ static void find_waiting_repairs(struct survey *s)
                 c->node, c->pair.replaced, c->pair.successor, given);
         is_any_shown = is_any_shown || is_shown;
     }
+
     if (is_any_shown && s->status->status.level < LEVEL_SUCCESSORS)
         findings_add(
             s, SURVEY_WARNING, NULL,
@@ -353,6 +363,7 @@ static void find_document_faults(struct survey *s)
     }
     if (hsm_count > 0 && serving == 0)
         findings_add(s, SURVEY_OUTAGE, NULL, "no HSM node serves workloads");
+
     if (s->sync_error.code != 0)
         findings_add(s, SURVEY_DEGRADED, NULL, "nothing can be published, and this report may be out of date: %s",
                      s->sync_error.text);
@@ -360,6 +371,7 @@ static void find_document_faults(struct survey *s)
         findings_add(s, SURVEY_DEGRADED, NULL,
                      "the nodes hold %zu statuses that have diverged; the next status merges them",
                      s->remote->status_count);
+
     for (size_t i = 0; i < s->expiry_count; i++) {
         const struct expiry_item item = survey_findings_expiry_item(&s->expiries[i]);
         char words[EXPIRY_MESSAGE_MAX];
@@ -427,6 +439,7 @@ static void find_change_faults(struct survey *s)
     for (const struct pending_change *p = s->changes.at; p != NULL && p < s->changes.at + s->changes.count; p++) {
         if (!change_pending_is_open(p))
             continue;
+
         const struct pending_change *other = change_pending_conflict(&s->changes, p);
         if (other != NULL && other < p)
             findings_add(s, SURVEY_WARNING, NULL, "the changes %s and %s conflict; cancel one of them",
@@ -457,6 +470,7 @@ static void find_low_capacity(struct survey *s)
     uint64_t names_percent = 0;
     size_t worn = 0;
     capacity_each_warning(s->remote->shelf, add_warning, s);
+
     for (size_t i = 0; i < s->secret_count; i++)
         worn += has_worn_repairs(s, s->secrets[i].envelope);
     if (worn > 0)
@@ -464,6 +478,7 @@ static void find_low_capacity(struct survey *s)
             s, SURVEY_WARNING, NULL,
             "the repair records of %zu secrets are approaching a limit: their owners should run `enfilade reseal`",
             worn);
+
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
         if (n->status != NULL && health_report_owner_names_percent(&n->status->status) > names_percent)
             names_percent = health_report_owner_names_percent(&n->status->status);
@@ -480,6 +495,7 @@ int survey_findings_take(struct survey *s, struct err *err)
     s->findings = arena_alloc(&s->memory, SURVEY_FINDINGS_MAX, sizeof(*s->findings));
     if (s->findings == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     find_common_causes(s);
     for (size_t i = 0; i < s->node_count; i++)
         find_node_faults(s, &s->nodes[i]);
