@@ -1,5 +1,6 @@
 /* node: the node's own reading of the time. */
 #include "node/base/node.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include <stdlib.h>
 
@@ -24,7 +25,7 @@ static uint64_t signed_ms(const struct node *n)
 static uint64_t passed_ms(const struct node *n)
 {
     uint64_t floor = signed_ms(n), written = n->log != NULL ? node_log_last_time(n->log) : 0;
-    return written > floor ? written : floor;
+    return max_u64(written, floor);
 }
 
 /* The node cannot know which of the two times is the wrong one. The text has no seconds, so that the nodes' texts are
@@ -57,7 +58,7 @@ static int read_clock(const struct node *n, uint64_t floor, uint64_t *ret_ms, st
                        "stable for %u minutes",
                        moved > 0 ? "forward" : "back", (llabs(moved) + 500) / 1000, CLOCK_SETTLE_MS / 60000u);
 
-    *ret_ms = now > floor ? now : floor;
+    *ret_ms = max_u64(now, floor);
     return 0;
 }
 

@@ -35,8 +35,8 @@ const uint8_t *past_peers_find(const struct past_peers *p, const struct roster_n
     /* The entry that ended first, but not before that version, has the key of that time. */
     for (size_t i = 0; i < p->added && i < PAST_PEERS_MAX; i++) {
         const struct past_peer *past = &p->at[i];
-        if (past->last_version >= version && strcmp(past->node, node->name) == 0 &&
-            (found == NULL || past->last_version < found->last_version))
+        const bool is_candidate = past->last_version >= version && strcmp(past->node, node->name) == 0;
+        if (is_candidate && (found == NULL || past->last_version < found->last_version))
             found = past;
     }
     return found != NULL ? found->point : node->peer;
