@@ -4,6 +4,7 @@
  *   parse their parts     │   (intake)    │   accepted are on the disk
  *   (worker)              └───────◄───────┘   (timer) */
 #include "node/operator/publish.h"
+#include "common/base/cleanup.h"
 #include "common/documents/shelf_parts.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/intake.h"
@@ -187,16 +188,16 @@ static void on_offered(void *arg, unsigned accepted, const struct err *err)
 
 static int offer(struct publication *p, struct bytes text)
 {
+    if (p->host->papers->node->draining)
+        return ERR_BUSY;
+
     struct intake *intake = NULL;
-    struct notes replica = {.are_replicas = true};
     if (!p->are_replicas)
         return intake_offer(p->host->papers, &(struct msg_note){text}, 1, p->source, on_offered, p, &intake);
 
-    int rc = notes_add(&replica, text, p->source);
-    if (rc == 0)
-        rc = intake_notes(p->host->papers, &replica, NULL, on_offered, p, &intake);
-    notes_done(&replica);
-    return rc;
+    CLEANUP(notes_done) struct notes replica = {.are_replicas = true};
+    TRY(notes_add(&replica, text, p->source));
+    return intake_notes(p->host->papers, &replica, NULL, on_offered, p, &intake);
 }
 
 static bool is_stored(const struct node *n, const uint8_t hash[HASH_LEN])
@@ -213,13 +214,14 @@ static void offer_next(struct publication *p)
     for (; p->offered_count < p->notes.count; p->offered_count++) {
         const struct note_item *item = &p->notes.at[p->offered_count];
         struct outcome *o = outcome_of(p, item);
-        if (o->err.code != 0 ||
-            (o->of_secret != NULL && publish_check_before(papers->node, o->of_secret, &o->err) != 0))
+        if (o->err.code != 0)
+            continue;
+        if (o->of_secret != NULL && publish_check_before(papers->node, o->of_secret, &o->err) != 0)
             continue;
 
         o->is_new = p->are_replicas && item->claim.type == DOCUMENT_ENVELOPE && !is_stored(papers->node, item->hash);
         shelf_preload_parts(papers->node->shelf, o->parts);
-        int rc = papers->node->draining ? ERR_BUSY : offer(p, item->text);
+        int rc = offer(p, item->text);
         if (rc == 0)
             return;
         (void)err_set(&o->err, rc, "the node is too busy to verify this document, or is stopping");
@@ -259,11 +261,15 @@ int publish_start(struct session_host *host, const struct msg_publish *m, const 
                               .reply = reply,
                               .arg = arg};
 
-    int rc = p->outcomes != NULL && p->posted != NULL ? 0 : ERR_NOMEM;
-    p->count = rc == 0 ? m->notes.count : 0;
-    if (rc == 0 && worker_submit(host->papers->node->workers, &p->job) != 0)
-        rc = ERR_BUSY;
-    if (rc != 0)
+    if (p->outcomes == NULL || p->posted == NULL) {
         publication_free(p);
-    return rc;
+        return ERR_NOMEM;
+    }
+
+    p->count = m->notes.count;
+    if (worker_submit(host->papers->node->workers, &p->job) != 0) {
+        publication_free(p);
+        return ERR_BUSY;
+    }
+    return 0;
 }

@@ -394,7 +394,8 @@ int requests_start(const struct request_context *x, const struct caller *who, co
         return ERR_ORDER;
 
     const bool is_public = m->type == MESSAGE_GET_DOCUMENTS && asks_for_root_page(&m->get_documents);
-    if (((row->rights | (is_public ? CALLER_INTRODUCED : 0)) & who->rights) == 0)
+    const unsigned sufficient = row->rights | (is_public ? CALLER_INTRODUCED : 0);
+    if ((who->rights & sufficient) == 0)
         return ERR_REFUSED;
 
     if (row->other != NULL)
