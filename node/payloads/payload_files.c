@@ -182,9 +182,19 @@ static int check_disk(const struct payload_files *f, uint64_t wanted_len, struct
     return 0;
 }
 
-static int begin_upload(struct payload_files *f, const struct payload_id *id, struct upload **ret, struct err *err)
+static int make_directory(const struct payload_files *f, struct err *err)
 {
     const struct path directory = directory_of(f);
+    const bool is_new = mkdir(directory.text, 0700) == 0;
+    if (!is_new && errno != EEXIST)
+        return storage_error(&directory, err);
+    if (is_new && file_sync_folder(directory.text, NULL) != 0)
+        return storage_error(&directory, err);
+    return 0;
+}
+
+static int begin_upload(struct payload_files *f, const struct payload_id *id, struct upload **ret, struct err *err)
+{
     struct upload *slot = NULL;
     size_t own_count = 0;
 
@@ -196,8 +206,7 @@ static int begin_upload(struct payload_files *f, const struct payload_id *id, st
     if (slot == NULL || own_count >= UPLOADS_PER_OWNER_MAX)
         return err_set(err, ERR_BUSY, "too many payloads are being uploaded");
 
-    if (mkdir(directory.text, 0700) == 0 ? file_sync_folder(directory.text, NULL) != 0 : errno != EEXIST)
-        return storage_error(&directory, err);
+    TRY(make_directory(f, err));
     TRY(check_quotas(f, id, err));
 
     *slot = (struct upload){.id = *id, .hash = EVP_MD_CTX_new()};
@@ -219,7 +228,9 @@ static int append(const struct payload_files *f, struct upload *u, struct bytes 
     int fd = open(path.text, O_WRONLY | O_CLOEXEC | (u->stored == 0 ? O_CREAT | O_TRUNC : O_APPEND), 0600);
     if (fd < 0)
         return storage_error(&path, err);
-    int rc = io_write_all(fd, data) == 0 && (!syncs || fdatasync(fd) == 0) ? 0 : storage_error(&path, err);
+    int rc = 0;
+    if (io_write_all(fd, data) != 0 || (syncs && fdatasync(fd) != 0))
+        rc = storage_error(&path, err);
     (void)close(fd);
 
     if (rc == 0 && EVP_DigestUpdate(u->hash, data.p, data.len) != 1)
@@ -254,7 +265,8 @@ int payload_files_write(struct payload_files *f, const struct payload_id *id, ui
         return err_set(err, ERR_FORMAT, "the chunk is empty or lies outside the payload");
 
     const bool is_stored = !replaces && payload_files_stamp(f, id) != 0;
-    *ret_stored = u != NULL ? u->stored : is_stored ? id->len : 0;
+    const uint64_t complete_len = is_stored ? id->len : 0;
+    *ret_stored = u != NULL ? u->stored : complete_len;
     if (offset != *ret_stored)
         return 0;
 
@@ -286,14 +298,18 @@ int payload_files_read(const struct payload_files *f, const struct payload_id *i
     const struct path path = path_of(f, id, "");
     size_t read_len = 0;
     int fd = open(path.text, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT)
+        return err_set(err, ERR_NOT_FOUND, "%s does not exist", path.text);
     if (fd < 0)
-        return errno == ENOENT ? err_set(err, ERR_NOT_FOUND, "%s does not exist", path.text)
-                               : storage_error(&path, err);
+        return storage_error(&path, err);
 
-    bool is_read = lseek(fd, (off_t)offset, SEEK_SET) >= 0 && io_read_full(fd, ret_data, len, &read_len) == 0;
-    int rc = is_read ? 0 : storage_error(&path, err);
+    int rc = 0;
+    if (lseek(fd, (off_t)offset, SEEK_SET) < 0 || io_read_full(fd, ret_data, len, &read_len) != 0)
+        rc = storage_error(&path, err);
+    else if (read_len < len)
+        rc = err_set(err, ERR_STORAGE, "%s is too short", path.text);
     (void)close(fd);
-    return rc == 0 && read_len < len ? err_set(err, ERR_STORAGE, "%s is too short", path.text) : rc;
+    return rc;
 }
 
 int payload_files_verify(struct payload_files *f, const struct payload_id *id, uint64_t *offset, struct err *err)

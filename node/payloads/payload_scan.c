@@ -93,9 +93,9 @@ static int read_envelope(const struct reading *r, const struct feed_row *row)
 
     TRY(note_text(note, &text, NULL));
     TRY(document_parse(text, "store", &d, NULL));
-    int rc = d->type == DOCUMENT_ENVELOPE && payload_is_on_nodes(&d->envelope)
-                 ? add_reference(r->scan, row, &d->envelope)
-                 : 0;
+    int rc = 0;
+    if (d->type == DOCUMENT_ENVELOPE && payload_is_on_nodes(&d->envelope))
+        rc = add_reference(r->scan, row, &d->envelope);
     document_unref(d);
     return rc;
 }
@@ -110,7 +110,10 @@ static bool on_row(void *arg, const struct feed_row *row)
     }
 
     r->row_count++;
-    int rc = row->type == DOCUMENT_ENVELOPE ? read_envelope(r, row) : 0;
+    if (row->type != DOCUMENT_ENVELOPE)
+        return true;
+
+    const int rc = read_envelope(r, row);
     return rc != ERR_NOMEM && rc != ERR_STORAGE;
 }
 
@@ -328,6 +331,14 @@ static void read_uses(struct payload_scan *s, struct store_txn *t)
     }
 }
 
+static bool is_comparison_due(const struct payload_scan *s, uint64_t removed_bytes, uint64_t now_ms)
+{
+    if (now_ms >= s->due_ms || removed_bytes != s->removed_bytes)
+        return true;
+    return memcmp(s->roster_hash, s->roster->hash, HASH_LEN) != 0 ||
+           memcmp(s->status_hash, s->status->hash, HASH_LEN) != 0;
+}
+
 void payload_scan_step(struct payload_scan *s)
 {
     uint64_t now_ms = clock_monotonic_ms(&s->node->clock);
@@ -340,11 +351,9 @@ void payload_scan_step(struct payload_scan *s)
     s->missing_count = s->deleted_count = 0;
     s->has_more = false;
 
-    bool compares = store_begin(s->node->store, false, &t, NULL) == 0 && read_feed(s, t) &&
-                    removals_bytes(t, NULL, &removed_bytes) == 0 &&
-                    (now_ms >= s->due_ms || removed_bytes != s->removed_bytes ||
-                     memcmp(s->roster_hash, s->roster->hash, HASH_LEN) != 0 ||
-                     memcmp(s->status_hash, s->status->hash, HASH_LEN) != 0);
+    const bool is_read = store_begin(s->node->store, false, &t, NULL) == 0 && read_feed(s, t) &&
+                         removals_bytes(t, NULL, &removed_bytes) == 0;
+    const bool compares = is_read && is_comparison_due(s, removed_bytes, now_ms);
     if (compares)
         read_uses(s, t);
     store_abort(t);

@@ -170,8 +170,11 @@ void payload_upkeep_tick(struct payload_upkeep *u, const struct leaf *leaf)
     const struct node *n = u->scan.node;
     struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    if (u->scan.roster != NULL || u->is_stopped || roster == NULL || status == NULL || n->is_catching_up ||
-        shelf_level(n->shelf) < LEVEL_ONLINE || leaf == NULL || leaf_key(leaf) == NULL)
+    const bool is_idle = u->scan.roster == NULL && !u->is_stopped;
+    const bool has_documents = roster != NULL && status != NULL && !n->is_catching_up;
+    if (!is_idle || !has_documents)
+        return;
+    if (shelf_level(n->shelf) < LEVEL_ONLINE || leaf == NULL || leaf_key(leaf) == NULL)
         return;
 
     u->leaf = leaf;

@@ -49,9 +49,10 @@ static void run_get(struct worker_job *job)
 
     t->stored = t->id.len;
     t->download = malloc(t->download_len + 1);
-    t->err.code = t->download != NULL
-                      ? payload_files_read(t->payloads->files, &t->id, t->offset, t->download, t->download_len, &t->err)
-                      : ERR_NOMEM;
+    if (t->download == NULL)
+        t->err.code = ERR_NOMEM;
+    else
+        t->err.code = payload_files_read(t->payloads->files, &t->id, t->offset, t->download, t->download_len, &t->err);
 }
 
 static void on_transferred(struct worker_job *job, bool cancelled)
@@ -59,9 +60,12 @@ static void on_transferred(struct worker_job *job, bool cancelled)
     struct transfer *t = (struct transfer *)job;
     const struct message answer = {.type = MESSAGE_PAYLOAD,
                                    .payload = {t->stored, BYTES(t->download, t->download_len)}};
-    int code = cancelled ? err_set(&t->err, ERR_UNAVAILABLE, "the node is stopping") : t->err.code;
-    if ((code == ERR_STORAGE || code == ERR_FULL || code == ERR_QUOTA) &&
-        log_once_is_new(&t->payloads->logged, t->err.text))
+    if (cancelled)
+        (void)err_set(&t->err, ERR_UNAVAILABLE, "the node is stopping");
+
+    const int code = t->err.code;
+    const bool concerns_operator = code == ERR_STORAGE || code == ERR_FULL || code == ERR_QUOTA;
+    if (concerns_operator && log_once_is_new(&t->payloads->logged, t->err.text))
         log_warn("payloads: %s", t->err.text);
 
     t->reply(t->arg, code == 0 ? &answer : NULL, code == 0 ? NULL : &t->err);
@@ -101,6 +105,14 @@ int payloads_put(struct node *n, const struct caller *who, const struct message 
     return submit(&t, who->key, put->hash.p);
 }
 
+/* A guest gets nothing under a policy that admits no guests, and a workload nothing that was removed or withdrawn. */
+static bool may_read(const struct node *n, const struct caller *who, const struct document *envelope)
+{
+    if ((who->rights & CALLER_GUEST) != 0 && !guest_may_read(n->shelf, envelope))
+        return false;
+    return (who->rights & (LOGIN_READ | CALLER_MEMBER)) != 0 || shelf_is_readable(n->shelf, envelope);
+}
+
 int payloads_get(struct node *n, const struct caller *who, const struct message *m, caller_reply reply, void *arg)
 {
     const struct msg_payload_get *get = &m->payload_get;
@@ -109,9 +121,7 @@ int payloads_get(struct node *n, const struct caller *who, const struct message 
 
     shelf_load_archived(n->shelf, DOCUMENT_ENVELOPE, BYTES_NONE, get->envelope_hash.p);
     const struct document *d = shelf_find_hash(n->shelf, DOCUMENT_ENVELOPE, get->envelope_hash.p);
-    if (d == NULL || !payload_is_on_nodes(&d->envelope) ||
-        ((who->rights & CALLER_GUEST) != 0 && !guest_may_read(n->shelf, d)) ||
-        ((who->rights & (LOGIN_READ | CALLER_MEMBER)) == 0 && !shelf_is_readable(n->shelf, d)))
+    if (d == NULL || !payload_is_on_nodes(&d->envelope) || !may_read(n, who, d))
         return ERR_NOT_FOUND;
 
     const struct envelope *e = &d->envelope;
