@@ -201,10 +201,11 @@ static const struct subscriber_io subscriber_io = {on_subscriber_send, is_sendin
 static void on_listen(struct session *s, struct message *m)
 {
     struct approval_state *b = s->host->visits->approvals;
-    int rc = b == NULL ? ERR_STAGE
-             : m->type == MESSAGE_AWAIT
-                 ? subscriber_await(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->await)
-                 : subscriber_watch(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->watch);
+    int rc = ERR_STAGE;
+    if (b != NULL && m->type == MESSAGE_AWAIT)
+        rc = subscriber_await(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->await);
+    else if (b != NULL)
+        rc = subscriber_watch(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->watch);
 
     const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(rc)}};
     message_free(m);
@@ -272,16 +273,17 @@ static bool admits_logins(const struct session_host *host)
 static bool is_for_successor(const struct session *s, enum message_type type)
 {
     const struct session_successor *next = &s->host->successor;
-    return next->wants != NULL && s->visit == NULL && s->intake == NULL && !subscriber_is_active(&s->subscriber) &&
-           next->wants(next->arg, &s->peer, type);
+    const bool is_between_requests = s->visit == NULL && s->intake == NULL && !subscriber_is_active(&s->subscriber);
+    return next->wants != NULL && is_between_requests && next->wants(next->arg, &s->peer, type);
 }
 
 /* Returns true for a workload whose self-signed certificate passed the handshake only because people log in with such
  * certificates. */
 static bool is_unwanted_guest(const struct session *s, enum message_type type)
 {
-    return s->peer.is_guest && !s->host->admits_guests && !subscriber_is_active(&s->subscriber) &&
-           (type == MESSAGE_BEGIN || type == MESSAGE_GET_DOCUMENTS) && admits_logins(s->host);
+    if (!s->peer.is_guest || s->host->admits_guests || subscriber_is_active(&s->subscriber))
+        return false;
+    return (type == MESSAGE_BEGIN || type == MESSAGE_GET_DOCUMENTS) && admits_logins(s->host);
 }
 
 static bool allowed(void *arg, enum message_type type)
@@ -299,7 +301,8 @@ static bool allowed(void *arg, enum message_type type)
 
     if (type == MESSAGE_WATCH || is_for_successor(s, type) || is_unwanted_guest(s, type))
         return true;
-    if (s->peer.is_guest && (!s->host->admits_guests || (type == MESSAGE_DOCUMENTS && !s->was_asked)))
+    const bool is_unasked_offer = type == MESSAGE_DOCUMENTS && !s->was_asked;
+    if (s->peer.is_guest && (!s->host->admits_guests || is_unasked_offer))
         return false;
     if (type == MESSAGE_COLLATERAL_LIST_GET || type == MESSAGE_COLLATERAL_GET)
         return peer_is_member(s->host->visits->node->shelf, &s->peer);
@@ -322,14 +325,14 @@ static void on_begin(struct session *s, struct message *m)
         busy.busy.retry_after_ms = BUSY_RETRY_MS;
     }
 
-    if (within && n->log != NULL && !n->draining && !s->host->is_disk_hung) {
+    const bool can_serve = n->log != NULL && !n->draining && !s->host->is_disk_hung;
+    if (within && can_serve) {
         conn_pause(s->conn, true);
         conn_deadline(s->conn, 0, "");
-        if (visit_start(s->host->visits, &s->peer, &visit_io, s, m, &s->visit) == 0) {
+        if (visit_start(s->host->visits, &s->peer, &visit_io, s, m, &s->visit) == 0)
             visit_judge(s->visit);
-            return;
-        }
-        conn_abort(s->conn, ERR_NOMEM, "out of memory");
+        else
+            conn_abort(s->conn, ERR_NOMEM, "out of memory");
         return;
     }
 
@@ -521,9 +524,10 @@ static void on_message(struct conn *c, void *arg, struct message *m)
     message_free(m);
     if (expected && is_question)
         close_as_busy(s);
+    else if (expected)
+        conn_abort(c, ERR_RATE, "too many document requests");
     else
-        conn_abort(c, expected ? ERR_RATE : ERR_ORDER,
-                   expected ? "too many document requests" : "a message out of order");
+        conn_abort(c, ERR_ORDER, "a message out of order");
 }
 
 /* ---- connection */
@@ -654,7 +658,9 @@ static enum rank rank_of(const struct session *s)
         return CHALLENGED;
     if (!s->counted || s->visit != NULL || s->intake != NULL)
         return AT_WORK;
-    return !s->ready ? STRANGER : conn_is_sending(s->conn) ? READING : IDLE;
+    if (!s->ready)
+        return STRANGER;
+    return conn_is_sending(s->conn) ? READING : IDLE;
 }
 
 static void make_room(const struct session_host *host, bool among_guests)
@@ -663,8 +669,10 @@ static void make_room(const struct session_host *host, bool among_guests)
     enum rank least = CHALLENGED;
     for (struct session *s = host->sessions; s != NULL; s = s->next) { /* the newest comes first */
         enum rank rank = s->peer.is_guest == among_guests ? rank_of(s) : AT_WORK;
-        found = rank <= least ? s : found;
-        least = rank <= least ? rank : least;
+        if (rank <= least) {
+            found = s;
+            least = rank;
+        }
     }
 
     if (found == NULL)
@@ -681,8 +689,8 @@ static void make_room_at_address(const struct session *newcomer)
     uint8_t source[16], other[16];
     limits_source(newcomer->peer.address, source);
     for (struct session *s = newcomer->host->sessions; s != NULL; s = s->next) {
-        if (s->asked_ms == 0 || s->peer.is_guest || rank_of(s) != IDLE ||
-            (found != NULL && found->asked_ms < s->asked_ms))
+        const bool is_idle = s->asked_ms != 0 && !s->peer.is_guest && rank_of(s) == IDLE;
+        if (!is_idle || (found != NULL && found->asked_ms < s->asked_ms))
             continue;
         limits_source(s->peer.address, other);
         found = memcmp(source, other, sizeof(source)) == 0 ? s : found;
@@ -735,7 +743,9 @@ void session_accept(struct session_host *host, uv_stream_t *listener, struct tls
 {
     struct node *n = host->visits->node;
     struct session *s = calloc(1, sizeof(*s));
-    int rc = s != NULL ? conn_accept(host->loop, listener, tls, HANDSHAKE_MS, &events, s, &s->conn) : ERR_NOMEM;
+    int rc = ERR_NOMEM;
+    if (s != NULL)
+        rc = conn_accept(host->loop, listener, tls, HANDSHAKE_MS, &events, s, &s->conn);
     if (rc == ERR_NOMEM)
         host->deaf[host->deaf_count++] = listener;
     if (rc != 0) {
