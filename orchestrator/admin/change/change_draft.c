@@ -1,5 +1,6 @@
 /* change_draft: collects the phases, and puts the base before them at the end. */
 #include "orchestrator/admin/change/change_draft.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/shelf_roots.h"
@@ -150,11 +151,11 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
 {
     const struct document *status = shelf_last_status(d->base);
     char created[CLOCK_TEXT_LEN + 1];
-    struct buf text;
     if (status == NULL)
         return err_set(err, ERR_DOCUMENTS, "the network's status document is missing");
 
     clock_text(now_ms, created);
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, CHANGE_MAX);
     buf_printf(&text, "enfilade: change/v1\nnetwork: %s\ncreated: %s\n", status->network, created);
     if (d->restore_since_ms != 0) {
@@ -171,11 +172,10 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
     buf_put(&text, buf_view(&d->phases));
     buf_str(&text, "end: change\n");
 
-    int rc = buf_ok(&text) && buf_ok(&d->phases) && buf_ok(&d->base_parts) && buf_ok(&d->older_roots)
-                 ? change_parse(buf_view(&text), "the new change", ret, NULL, err)
-                 : err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
-    buf_done(&text);
-    return rc;
+    const bool are_pieces_whole = buf_ok(&d->phases) && buf_ok(&d->base_parts) && buf_ok(&d->older_roots);
+    if (!buf_ok(&text) || !are_pieces_whole)
+        return err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
+    return change_parse(buf_view(&text), "the new change", ret, NULL, err);
 }
 
 /* ---- renewal */
@@ -217,8 +217,8 @@ bool change_draft_renewal_is_due(const struct shelf *base, uint64_t now_ms)
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *d = shelf_find(base, e->type, bytes_str(e->name));
-        if (d != NULL && policy_end_ms(d) == 0 && d->expires_ms < now_ms + CHANGE_RENEW_AHEAD_MS &&
-            !is_halted(base, d->name))
+        const bool expires_soon = d != NULL && policy_end_ms(d) == 0 && d->expires_ms < now_ms + CHANGE_RENEW_AHEAD_MS;
+        if (expires_soon && !is_halted(base, d->name))
             return true;
     }
     return false;
@@ -244,11 +244,8 @@ static int renew_all(struct change_draft *d, uint64_t now_ms, struct err *err)
 
 int change_draft_renewal(const struct shelf *base, uint64_t now_ms, struct change **ret, struct err *err)
 {
-    struct change_draft d;
+    CLEANUP(change_draft_done) struct change_draft d;
     change_draft_init(&d, base);
-    int rc = renew_all(&d, now_ms, err);
-    if (rc == 0)
-        rc = change_draft_finish(&d, now_ms, ret, err);
-    change_draft_done(&d);
-    return rc;
+    TRY(renew_all(&d, now_ms, err));
+    return change_draft_finish(&d, now_ms, ret, err);
 }

@@ -1,5 +1,6 @@
 /* change_pending: turns the items under change/ into verified changes, and back. */
 #include "orchestrator/admin/change/change_pending.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_items.h"
@@ -107,9 +108,10 @@ static int read_change(struct change_pending *list, const struct remote_item *it
     }
 
     int rc = change_parse(item->body, item->topic, &p.change, NULL, NULL);
+    if (rc == 0 && strcmp(p.change->network, r->network) != 0)
+        rc = ERR_CONFIG;
     if (rc == 0)
-        rc = strcmp(p.change->network, r->network) == 0 ? change_signatures_init(&p.signatures, p.change, NULL)
-                                                        : ERR_CONFIG;
+        rc = change_signatures_init(&p.signatures, p.change, NULL);
     if (rc != 0) {
         pending_done(&p);
         return rc;
@@ -374,14 +376,13 @@ int change_pending_post_signature(struct remote *r, const struct change *c, stru
 int change_pending_cancel(struct remote *r, const struct change_signatures *s, const struct ed25519_signer *key,
                           struct err *err)
 {
-    struct buf body;
+    CLEANUP(buf_done) struct buf body;
     buf_init(&body, 512);
-    int rc = change_signatures_cancel(s, key, &body, err);
-    if (rc == 0)
-        rc = buf_ok(&body) ? put(r, s->change, "/cancelled", (struct msg_item){.body = buf_view(&body)}, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&body);
-    return rc;
+    TRY(change_signatures_cancel(s, key, &body, err));
+    if (!buf_ok(&body))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    return put(r, s->change, "/cancelled", (struct msg_item){.body = buf_view(&body)}, err);
 }
 
 int change_pending_report(struct remote *r, const struct change_signatures *s, const char *failure, struct err *err)

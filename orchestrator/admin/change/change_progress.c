@@ -91,8 +91,9 @@ static void compare(struct comparing *k, enum document_type type, const char *na
     const struct document *held = shelf_find(k->live, type, bytes_str(name));
     const struct document *base = shelf_find(k->change->base, type, bytes_str(name));
     /* A new root removes the documents of the keys that it replaces, until their successors arrive. */
-    bool is_expected = held == NULL ? base == NULL || k->has_begun
-                                    : is_same(held, base) || (k->has_begun && is_published_by(k->change, held));
+    const bool may_be_missing = base == NULL || k->has_begun;
+    const bool is_from_change = k->has_begun && is_published_by(k->change, held);
+    const bool is_expected = held == NULL ? may_be_missing : is_same(held, base) || is_from_change;
     if (is_expected || k->progress->state == CHANGE_OUTDATED)
         return;
 
@@ -125,8 +126,8 @@ static bool was_status_overridden(const struct change *c, const struct shelf *li
 
     if (shelf_last_status(live)->version > c->base_status->version + CHANGE_LIFT_GAP / 2)
         return has_edits;
-    return has_edits && baseline != NULL && baseline->version > c->base_status->version &&
-           !is_published_by(c, baseline);
+    const bool has_newer_baseline = baseline != NULL && baseline->version > c->base_status->version;
+    return has_edits && has_newer_baseline && !is_published_by(c, baseline);
 }
 
 struct change_progress change_progress_of(const struct change_signatures *s, const struct shelf *live)
@@ -141,7 +142,8 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
     for (size_t i = 0; is_complete && i < c->document_count; i++)
         k.has_begun = k.has_begun || is_published_by(c, find_live(live, c->documents[i].next));
     compare_documents(&k);
-    if (c->restore_since_ms != 0 && !k.has_begun && (p.state == CHANGE_OUTDATED || !change_restore_covers(c, live)))
+    const bool is_unbegun_restore = c->restore_since_ms != 0 && !k.has_begun;
+    if (is_unbegun_restore && (p.state == CHANGE_OUTDATED || !change_restore_covers(c, live)))
         return (struct change_progress){CHANGE_OUTDATED, 0,
                                         "this machine has newer documents, so copy its cache to the backups"};
     if (p.state == CHANGE_OUTDATED)
