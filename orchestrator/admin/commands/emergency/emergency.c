@@ -137,7 +137,10 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
     TRY(publish(j, err));
 
     buf_init(&out, OUTPUT_MAX);
-    (json ? put_json : put_text)(j, &out);
+    if (json)
+        put_json(j, &out);
+    else
+        put_text(j, &out);
     return cli_print(&out);
 }
 

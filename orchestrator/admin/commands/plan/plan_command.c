@@ -1,4 +1,5 @@
 /* plan_command: `enfilade plan` makes a change, shows it, and posts it or writes it to a file. */
+#include "common/base/cleanup.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/base/admin.h"
@@ -92,11 +93,10 @@ static int add_clock_reset(const struct remote *r, struct change_draft *d, struc
         const bool differs = view != NULL ? llabs((int64_t)(view->view.time_ms - now_ms)) > CLOCK_SKEW_MS
                                           : code == ERR_CLOCK || code == ERR_EXPIRED;
         if (differs)
-            return err_set(
-                err, ERR_CLOCK,
-                "the clocks of %s and of this machine differ; correct the wrong one, and wait five minutes. `enfilade "
-                "network status` names it",
-                r->nodes[i]->name);
+            return err_set(err, ERR_CLOCK,
+                           "the clocks of %s and of this machine differ; correct the wrong one, and wait five minutes. "
+                           "`enfilade network status` names it",
+                           r->nodes[i]->name);
     }
 
     const struct document *status = shelf_last_status(d->base);
@@ -106,27 +106,28 @@ static int add_clock_reset(const struct remote *r, struct change_draft *d, struc
     return change_draft_lifts(d, &edit, 1, err);
 }
 
+static bool has_lifts(const struct invocation *o)
+{
+    return o->lifts.count + o->returning.count + o->reopened.count > 0;
+}
+
 static int make_change(const struct invocation *o, struct change **ret, struct err *err)
 {
-    struct change_draft draft;
-    if (o->lifts.count + o->returning.count + o->reopened.count == 0 && !o->resets_clock)
+    if (!has_lifts(o) && !o->resets_clock)
         return plan_make(&o->session.loader, &o->plan, ret, err);
 
+    CLEANUP(change_draft_done) struct change_draft draft;
     change_draft_init(&draft, o->session.loader.shelf);
-    int rc = 0;
     if (o->resets_clock)
-        rc = add_clock_reset(o->session.loader.remote, &draft, err);
+        TRY(add_clock_reset(o->session.loader.remote, &draft, err));
     else if (o->lifts.count > 0)
-        rc = add_lifts(&o->lifts, CHANGE_LIFT_HALT, &draft, err);
+        TRY(add_lifts(&o->lifts, CHANGE_LIFT_HALT, &draft, err));
     else if (o->returning.count > 0)
-        rc = add_lifts(&o->returning, CHANGE_LIFT_REVOCATION, &draft, err);
+        TRY(add_lifts(&o->returning, CHANGE_LIFT_REVOCATION, &draft, err));
     else
-        rc = add_lifts(&o->reopened, CHANGE_LIFT_WITHDRAWAL, &draft, err);
+        TRY(add_lifts(&o->reopened, CHANGE_LIFT_WITHDRAWAL, &draft, err));
 
-    if (rc == 0)
-        rc = change_draft_finish(&draft, cli_now_s_ms(), ret, err);
-    change_draft_done(&draft);
-    return rc;
+    return change_draft_finish(&draft, cli_now_s_ms(), ret, err);
 }
 
 /* Replaces *c by the same change with the list of the versions that it closes. */
@@ -165,8 +166,8 @@ static bool is_same_phase(const struct change_phase *a, const struct change_phas
         const struct document *x = a->documents[i].next, *y = b->documents[i].next;
         const bool has_same_span = x->expires_ms - x->issued_ms == y->expires_ms - y->issued_ms;
         const bool has_same_end = policy_end_ms(x) == policy_end_ms(y);
-        is_same = bytes_equal(x->text, y->text) ||
-                  (succession_renews(x, y) && has_same_end && (has_same_span || policy_end_ms(x) != 0));
+        const bool has_same_dates = has_same_end && (has_same_span || policy_end_ms(x) != 0);
+        is_same = bytes_equal(x->text, y->text) || (succession_renews(x, y) && has_same_dates);
     }
 
     for (size_t i = 0; is_same && i < a->edit_count; i++)
@@ -220,10 +221,12 @@ static int deliver(struct invocation *o, struct err *err)
     struct bytes record = BYTES_NONE;
     TRY(check_deliverable(o, err));
 
-    const int rc = o->signs ? change_signing_sign(s, &o->signing, true, &record, err) : 0;
-    if (rc != 0 && s->chosen == &s->own)
-        return err_wrap(err, rc, "nothing was proposed; to propose the change unsigned, leave out --sign");
-    TRY(rc);
+    if (o->signs) {
+        const int rc = change_signing_sign(s, &o->signing, true, &record, err);
+        if (rc != 0 && s->chosen == &s->own)
+            return err_wrap(err, rc, "nothing was proposed; to propose the change unsigned, leave out --sign");
+        TRY(rc);
+    }
 
     if (o->out != NULL) {
         TRY(change_session_write_file(s, o->out, err));
@@ -359,35 +362,34 @@ static const char *misuse(const struct invocation *o)
     const bool has_signing_options = g->yes || g->allows_absent || g->skips_tpm_proof ||
                                      g->devices.ek_roots.count > 0 || g->devices.ca_certificate != NULL ||
                                      g->devices.ca_key != NULL;
-    if (o->checks && (o->plan.renews || o->exports || o->signs || o->out != NULL || o->restore.backups != NULL ||
-                      o->lifts.count + o->returning.count + o->reopened.count > 0))
+    const bool has_file_or_renews = o->plan.path != NULL || o->plan.renews;
+    const bool signs_or_writes = o->signs || o->out != NULL;
+    const bool restores = o->restore.backups != NULL;
+    if (o->checks && (o->plan.renews || o->exports || signs_or_writes || restores || has_lifts(o)))
         return "--check only compares FILE with the network, so it cannot renew, export, restore, lift, sign or write";
-    if (o->exports && (o->plan.renews || o->lifts.count > 0 || o->signs || o->out != NULL || o->plan.is_dry_run ||
+    if (o->exports && (o->plan.renews || o->lifts.count > 0 || signs_or_writes || o->plan.is_dry_run ||
                        o->allows_outage || o->session.json))
         return "--export makes no change, so it takes only FILE, --config, --key and --" LOADER_OFFLINE_OPTION;
 
-    if (o->lifts.count > 0 && (o->plan.path != NULL || o->plan.renews))
+    if (o->lifts.count > 0 && has_file_or_renews)
         return "--lift-halt is a change of its own, without FILE and --renew";
-    if (o->returning.count > 0 && (o->plan.path != NULL || o->plan.renews || o->exports || o->lifts.count > 0))
+    if (o->returning.count > 0 && (has_file_or_renews || o->exports || o->lifts.count > 0))
         return "--lift-revocation is a change of its own, without FILE, --renew, --export and --lift-halt";
-    if (o->restore.backups != NULL && (o->plan.path != NULL || o->plan.renews || o->exports || o->out != NULL ||
-                                       o->plan.is_dry_run || o->lifts.count + o->returning.count > 0))
+    if (restores && (has_file_or_renews || o->exports || o->out != NULL || o->plan.is_dry_run ||
+                     o->lifts.count + o->returning.count > 0))
         return "--restore is a change of its own, and takes only --without, --status-key, --allow-incomplete and "
                "--sign";
-    if (o->restore.backups == NULL && (o->restore.without.count > 0 || o->restore.status_key != NULL))
+    if (!restores && (o->restore.without.count > 0 || o->restore.status_key != NULL))
         return "--without and --status-key need --restore";
-    if (o->restore.backups == NULL && o->restore.allows_incomplete)
+    if (!restores && o->restore.allows_incomplete)
         return "--" BACKUP_CHECK_OPTION " needs --restore";
-    if (o->reopened.count > 0 &&
-        (o->plan.path != NULL || o->plan.renews || o->exports || o->lifts.count + o->returning.count > 0))
+    if (o->reopened.count > 0 && (has_file_or_renews || o->exports || o->lifts.count + o->returning.count > 0))
         return "--lift-withdrawal is a change of its own, without FILE, --renew, --export and other lifts";
-    const bool has_other_subject = o->plan.path != NULL || o->plan.renews || o->exports || o->checks ||
-                                   o->restore.backups != NULL ||
-                                   o->lifts.count + o->returning.count + o->reopened.count > 0;
+    const bool has_other_subject = has_file_or_renews || o->exports || o->checks || restores || has_lifts(o);
     if (o->resets_clock && has_other_subject)
         return "--reset-clock is a change of its own, without FILE, --renew, --export, --check, --restore and lifts";
 
-    if (o->plan.is_dry_run && (o->signs || o->out != NULL))
+    if (o->plan.is_dry_run && signs_or_writes)
         return "--dry-run neither signs nor writes a change";
     if (o->plan.skips_policies && !o->plan.renews)
         return "--skip-policies needs --renew";

@@ -63,7 +63,8 @@ void health_report_add(struct health_report *sum, const struct msg_status *s, co
 
     /* A node counts itself as serving, so one that refuses overstates what the network still tolerates. */
     const bool is_overstated = obstacle_find(s, h).refuses == OBSTACLE_ALL && margin_of(h) >= 0;
-    if (h->bears_why.len > 0 && !is_overstated && (sum->bears_why[0] == '\0' || margin_of(h) < sum->bears)) {
+    const bool is_worst = sum->bears_why[0] == '\0' || margin_of(h) < sum->bears;
+    if (h->bears_why.len > 0 && !is_overstated && is_worst) {
         sum->bears = margin_of(h);
         snprintf(sum->bears_why, sizeof(sum->bears_why), "%.*s", TEXT(h->bears_why));
     }

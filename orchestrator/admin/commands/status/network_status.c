@@ -48,8 +48,11 @@ static int ask_node(const struct client_node *n, const struct exposure_report *e
 {
     struct message question = {.type = MESSAGE_STATUS_GET}, *answer = NULL;
     struct err err = {0};
-    int rc = n->control != NULL ? control_ask(n->control, &question, MESSAGE_STATUS, &answer, &err)
-                                : err_set(&err, ERR_CONFIG, "no control socket is configured");
+    int rc;
+    if (n->control == NULL)
+        rc = err_set(&err, ERR_CONFIG, "no control socket is configured");
+    else
+        rc = control_ask(n->control, &question, MESSAGE_STATUS, &answer, &err);
     if (rc != 0) {
         if (j != NULL)
             put_failure(j, n->node, &err);
@@ -72,11 +75,10 @@ static int ask_node(const struct client_node *n, const struct exposure_report *e
         json_close(j, '}');
     } else {
         print_row(s);
-    }
-    if (j == NULL)
         health_report_print_node(s, health);
-    if (j == NULL && endings != NULL)
-        health_report_print_endings(&endings->endings);
+        if (endings != NULL)
+            health_report_print_endings(&endings->endings);
+    }
 
     message_free(more);
     message_free(endings);
@@ -133,7 +135,9 @@ static int show_local(const struct client_config *c, const struct survey_options
 
     if (o->watch)
         return network_watch(c);
-    return o->envelopes ? margin_report_list(c, &o->without, o->json) : show_nodes(c, &o->without, o->json);
+    if (o->envelopes)
+        return margin_report_list(c, &o->without, o->json);
+    return show_nodes(c, &o->without, o->json);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

@@ -67,8 +67,8 @@ void survey_clock_find(struct survey *s, const struct survey_node *n)
 void survey_clock_find_documents(struct survey *s)
 {
     const uint64_t latest_ms = s->now_ms + CLOCK_SKEW_MS;
-    if (s->status == NULL || s->status->status.clock_resets == 0 || s->status->issued_ms > latest_ms ||
-        !is_shown_by_most(s, s->now_ms))
+    const bool was_reset = s->status != NULL && s->status->status.clock_resets != 0;
+    if (!was_reset || s->status->issued_ms > latest_ms || !is_shown_by_most(s, s->now_ms))
         return;
 
     for (size_t i = 0; i < s->status->status.document_count; i++) {

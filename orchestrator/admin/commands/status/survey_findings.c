@@ -124,14 +124,16 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
 static void find_link_faults(struct survey *s, const struct survey_node *n)
 {
     char lost[FINDING_MAX / 2] = "";
-    size_t fault_count = 0;
+    bool has_reported_copy = false;
     for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++) {
         struct bytes link = survey_nodes_link(n, other);
         size_t len = strlen(lost);
-        if ((bytes_is(link, "frozen") || bytes_is(link, "damaged")) && other->state != SURVEY_REVOKED &&
-            fault_count++ == 0)
+        const bool is_unusable = bytes_is(link, "frozen") || bytes_is(link, "damaged");
+        if (is_unusable && other->state != SURVEY_REVOKED && !has_reported_copy) {
             findings_add(s, SURVEY_DEGRADED, n, "the copy of the log of %s at %s is %.*s; run `enfilade audit status`",
                          other->entry->name, n->entry->name, TEXT(link));
+            has_reported_copy = true;
+        }
         if (bytes_is(link, "lost") && n->state == SURVEY_SERVING && other->state == SURVEY_SERVING)
             (void)snprintf(lost + len, sizeof(lost) - len, "%s%s", len > 0 ? ", " : "", other->entry->name);
     }
@@ -426,8 +428,10 @@ static void find_missing_certificates(struct survey *s)
 {
     struct certificate_search c = {.survey = s};
     const struct document *inventory = shelf_find(s->remote->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
-    if (s->changes_error.code == 0 && s->status != NULL && inventory != NULL &&
-        remote_items_list(s->remote, "request/", false, &c.requests, &(struct err){0}) == 0 && c.requests.count > 0)
+    if (s->changes_error.code != 0 || s->status == NULL || inventory == NULL)
+        return;
+
+    if (remote_items_list(s->remote, "request/", false, &c.requests, &(struct err){0}) == 0 && c.requests.count > 0)
         (void)!devices_each(inventory, check_certificate, &c, NULL);
     remote_items_done(&c.requests);
 }
@@ -484,9 +488,8 @@ static void find_low_capacity(struct survey *s)
             names_percent = health_report_owner_names_percent(&n->status->status);
     if (capacity_is_low(names_percent, 100))
         findings_add(s, SURVEY_WARNING, NULL,
-                     "an owner has used %" PRIu64
-                     " %% of the secret names that one key may ever use: reuse names, or give new "
-                     "secrets a prefix with another owner key",
+                     "an owner has used %" PRIu64 " %% of the secret names that one key may ever use: "
+                     "reuse names, or give new secrets a prefix with another owner key",
                      names_percent);
 }
 
