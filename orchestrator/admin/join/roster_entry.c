@@ -106,7 +106,9 @@ int roster_entry_write(struct roster_entry *l, const char *network, const char *
     sha256(buf_view(&text), hash);
     hex_encode(BYTES_OF(hash), ret_fingerprint);
 
-    int rc = path != NULL ? file_write(path, buf_view(&text), 0644, err) : 0;
+    int rc = 0;
+    if (path != NULL)
+        rc = file_write(path, buf_view(&text), 0644, err);
     buf_done(&text);
     return rc;
 }

@@ -30,8 +30,9 @@ static void find_new(struct holding *h, uint64_t issued_ms)
         const struct status_entry *is = &h->next->documents[i],
                                   *was = active_versions_entry(h->last, is->type, is->name);
         h->newest[i] = *is;
-        if (was == NULL || was->version >= is->version || !shelf_binds(h->change.documents->shelf, is->type) ||
-            (is->type != DOCUMENT_ROSTER && is->type != DOCUMENT_POLICY))
+        const bool is_newer = was != NULL && was->version < is->version;
+        const bool is_guarded = is->type == DOCUMENT_ROSTER || is->type == DOCUMENT_POLICY;
+        if (!is_newer || !shelf_binds(h->change.documents->shelf, is->type) || !is_guarded)
             continue;
 
         struct document *previous = active_versions_find(h->change.documents, was);

@@ -87,8 +87,8 @@ static void add_if_lacking(void *arg, struct document *d)
 {
     struct repair *p = arg;
     bool is_named = d->type == DOCUMENT_ROSTER || d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_POLICY;
-    if (is_named && d == shelf_find(p->remote->shelf, d->type, bytes_str(d->name)) && d->expires_ms > now_ms() &&
-        is_lacking_somewhere(p->remote, d, false))
+    const bool is_newest = is_named && d == shelf_find(p->remote->shelf, d->type, bytes_str(d->name));
+    if (is_newest && d->expires_ms > now_ms() && is_lacking_somewhere(p->remote, d, false))
         p->notes[p->count++] = d->note;
 }
 

@@ -7,6 +7,7 @@
  * A round may end before a slow node has answered. Its connection stays open, and the late answer is discarded.
  * With early questions (remote_early.h), the Login, the question and those are sent without waiting in between. */
 #include "orchestrator/admin/remote/remote_connection.h"
+#include "common/base/minmax.h"
 #include "common/net/identity.h"
 #include "common/net/tls_dates.h"
 #include "orchestrator/admin/base/control.h"
@@ -106,7 +107,9 @@ int remote_connection_prepare_login(struct remote *r, struct err *err)
 
     p->login.type = MESSAGE_LOGIN;
     identity_spki_hash(p->tls_key, key_hash);
-    return r->key != NULL ? sign_login(r, key_hash, err) : borrow_login(r, key_hash, err);
+    if (r->key != NULL)
+        return sign_login(r, key_hash, err);
+    return borrow_login(r, key_hash, err);
 }
 
 /* ---- events */
@@ -190,8 +193,7 @@ static const char *denial_text(int code, bool is_greeting, bool has_login)
 
 static void on_busy(struct remote_connection *c, uint64_t pause_ms)
 {
-    pause_ms = pause_ms < PAUSE_MIN_MS ? PAUSE_MIN_MS : pause_ms;
-    c->due_ms = time_ms(c->remote) + (pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms);
+    c->due_ms = time_ms(c->remote) + min_u64(max_u64(pause_ms, PAUSE_MIN_MS), PAUSE_MAX_MS);
 }
 
 static void on_deny(struct remote_connection *c, uint64_t wire_code, bool is_greeting)
@@ -449,17 +451,12 @@ static void print_progress(const struct remote *r)
     buf_done(&names);
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* On a slow network the remaining nodes get as long again as the first ones took. */
 static uint64_t grace_ms(const struct remote_round *round, uint64_t elapsed_ms)
 {
     if (round->grace_ms != 0)
         return round->grace_ms;
-    return elapsed_ms < GRACE_MIN_MS ? GRACE_MIN_MS : earlier(elapsed_ms, GRACE_MAX_MS);
+    return min_u64(max_u64(elapsed_ms, GRACE_MIN_MS), GRACE_MAX_MS);
 }
 
 size_t remote_round_run(struct remote *r, const struct remote_round *round)
@@ -475,10 +472,12 @@ size_t remote_round_run(struct remote *r, const struct remote_round *round)
         const struct tally t = step_all(r, round, now);
         const bool has_enough = t.positive >= round->need;
         const bool is_hopeless = !round->waits_for_all && t.positive + t.pending_counted < round->need;
-        if (has_enough || is_hopeless)
-            end_ms = earlier(end_ms, now + (has_enough ? grace_ms(round, now - start_ms) : GRACE_MAX_MS));
+        const bool is_decided = has_enough || is_hopeless;
+        if (is_decided)
+            end_ms = min_u64(end_ms, now + (has_enough ? grace_ms(round, now - start_ms) : GRACE_MAX_MS));
 
-        if (t.pending == 0 || now >= end_ms || ((has_enough || is_hopeless) && t.pending_fast == 0 && t.answered > 0)) {
+        const bool awaits_only_slow = is_decided && t.pending_fast == 0 && t.answered > 0;
+        if (t.pending == 0 || now >= end_ms || awaits_only_slow) {
             end_round(r, now < limit_ms);
             return t.answered;
         }
@@ -489,7 +488,7 @@ size_t remote_round_run(struct remote *r, const struct remote_round *round)
         }
 
         p->is_waiting = true;
-        (void)!loop_run_while(p->loop, &p->is_waiting, earlier(earlier(end_ms, progress_ms), t.next_due_ms));
+        (void)!loop_run_while(p->loop, &p->is_waiting, min_u64(min_u64(end_ms, progress_ms), t.next_due_ms));
     }
 }
 

@@ -116,7 +116,8 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
     (void)snprintf(what, sizeof(what), "%zu of %zu nodes confirm the network's current state, and %zu are needed",
                    confirming, r->voter_count, r->majority);
     const int rc = remote_explain(r, what, err);
-    if (err == NULL || confirming > 0 || r->config == NULL || rc == ERR_CLOCK || rc == ERR_EXPIRED)
+    const bool blames_clock = rc == ERR_CLOCK || rc == ERR_EXPIRED;
+    if (err == NULL || confirming > 0 || r->config == NULL || blames_clock)
         return rc;
 
     /* Nothing on this machine can tell it of other nodes, so waiting may not help. */
@@ -172,7 +173,9 @@ static int leave_founding_root(struct remote *r, struct err *err)
         return 0;
 
     const struct document *next = shelf_roots_at(r->shelf, i);
-    return memcmp(next->hash, r->private->root_hash, HASH_LEN) == 0 ? 0 : pin(r, next, err);
+    if (memcmp(next->hash, r->private->root_hash, HASH_LEN) == 0)
+        return 0;
+    return pin(r, next, err);
 }
 
 /* Every command verifies the chain from the pinned root, so a long chain is shortened. Some roots stay, for holders who
