@@ -140,8 +140,10 @@ static int accept_note(struct depot *d, struct bytes note, const char *source, u
     if (outcome == SHELF_ACCEPTED)
         save = share(d, doc) && save;
     save = save && !(d->saves_no_envelopes && doc->type == DOCUMENT_ENVELOPE) && !is_fetched_on_demand(d, doc);
-    if (outcome == SHELF_ACCEPTED && save && d->keeps && state_save(d->config->state, d->shelf, doc, &why) != 0 &&
-        d->unsaved.code == 0)
+    if (outcome != SHELF_ACCEPTED || !save || !d->keeps)
+        return 0;
+
+    if (state_save(d->config->state, d->shelf, doc, &why) != 0 && d->unsaved.code == 0)
         d->unsaved = why;
     return 0;
 }
@@ -247,8 +249,9 @@ static bool is_last_known_roster(const struct depot *d, const struct folder_file
     struct document *doc = NULL;
     struct bytes text;
     const struct document *held = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    if (d->pool == NULL || f->claim.type != DOCUMENT_ROSTER || (held != NULL && held->expires_ms > now_ms()) ||
-        note_text(buf_view(&f->note), &text, NULL) != 0 || document_parse(text, f->path, &doc, NULL) != 0)
+    if (d->pool == NULL || f->claim.type != DOCUMENT_ROSTER || (held != NULL && held->expires_ms > now_ms()))
+        return false;
+    if (note_text(buf_view(&f->note), &text, NULL) != 0 || document_parse(text, f->path, &doc, NULL) != 0)
         return false;
 
     bool has_expired = doc->expires_ms <= now_ms();
@@ -263,8 +266,11 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
         return keep_chain(d, f, err);
 
     shelf_search_parts_near(d->shelf, f->path);
-    int rc = state ? offer_timeless(d, buf_view(&f->note), f->path, false, &why)
-                   : depot_offer(d, buf_view(&f->note), f->path, &why);
+    int rc;
+    if (state)
+        rc = offer_timeless(d, buf_view(&f->note), f->path, false, &why);
+    else
+        rc = depot_offer(d, buf_view(&f->note), f->path, &why);
     d->has_untimely = d->has_untimely || rc == ERR_EXPIRED;
     if (rc == ERR_EXPIRED && is_last_known_roster(d, f))
         (void)offer_timeless(d, buf_view(&f->note), f->path, false, NULL);
@@ -297,9 +303,9 @@ static int load_deferred(void *arg, const struct folder_file *f, bool state, str
 static int check_folder(const char *field, const char *path, struct err *err)
 {
     struct stat st;
-    return stat(path, &st) != 0 || S_ISDIR(st.st_mode)
-               ? 0
-               : err_set(err, ERR_CONFIG, "%s: %s is a file, not a directory", field, path);
+    if (stat(path, &st) != 0 || S_ISDIR(st.st_mode))
+        return 0;
+    return err_set(err, ERR_CONFIG, "%s: %s is a file, not a directory", field, path);
 }
 
 static bool is_long_inventory(struct bytes text)
@@ -399,11 +405,14 @@ static int load_device(struct depot *d, struct err *err)
 
     d->device_stamp = stamp_device(d->config);
     int rc = read_device(d->config, &leaf, &key, &device, err);
-    buf_done(rc == 0 ? &d->leaf : &leaf);
-    identity_key_free(rc == 0 ? d->leaf_key : key);
-    if (rc != 0)
+    if (rc != 0) {
+        buf_done(&leaf);
+        identity_key_free(key);
         return rc;
+    }
 
+    buf_done(&d->leaf);
+    identity_key_free(d->leaf_key);
     d->leaf = leaf;
     d->leaf_key = key;
     d->device = device;
