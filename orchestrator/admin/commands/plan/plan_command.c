@@ -375,8 +375,7 @@ static const char *misuse(const struct invocation *o)
         return "--lift-halt is a change of its own, without FILE and --renew";
     if (o->returning.count > 0 && (has_file_or_renews || o->exports || o->lifts.count > 0))
         return "--lift-revocation is a change of its own, without FILE, --renew, --export and --lift-halt";
-    if (restores && (has_file_or_renews || o->exports || o->out != NULL || o->plan.is_dry_run ||
-                     o->lifts.count + o->returning.count > 0))
+    if (restores && (has_file_or_renews || o->exports || o->out != NULL || o->plan.is_dry_run || has_lifts(o)))
         return "--restore is a change of its own, and takes only --without, --status-key, --allow-incomplete and "
                "--sign";
     if (!restores && (o->restore.without.count > 0 || o->restore.status_key != NULL))
