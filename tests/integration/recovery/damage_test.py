@@ -276,6 +276,15 @@ class Damage(Case):
             shutil.rmtree(keys)
             w.node("n2", "backup", keys)
             self.assertEqual((self.warnings(), self.check(keys, 0, "n2", on_host)["secrets"]), ("", len(VALUES)))
+
+        key_files = [path for path in w.etc("n2").rglob("*.object") if path.name != "token.object"]
+        with contextlib.ExitStack() as lost:
+            for path in key_files:
+                path.rename(path.with_suffix(".lost"))
+                lost.callback(path.with_suffix(".lost").rename, path)
+            self.assertIn("Keep your earlier backup", w.node("n2", "backup", w.dir / "no-keys", code=2).err)
+        self.assertFalse((w.dir / "no-keys").exists())
+
         shutil.rmtree(keys / "data")  # the next case needs c1's backup to be the only one with secrets
 
     def step_8_a_restore_gives_the_right_value_or_names_the_secret(self):

@@ -269,9 +269,31 @@ static int backup_import(struct host *h, struct err *err)
 
     const struct node_command_result result = {
         .node = h->name, .state = "imported", .add_json = add_import_counts, .arg = &imported};
-    return node_command_finish(h->command, result, err,
-                               "see `enfilade network status`; versions that came back: %zu; skipped files: %zu",
-                               imported.returned_count, imported.skipped_count);
+    return node_command_finish(
+        h->command, result, err,
+        "see `enfilade network status`. A version that was removed stays so until its owner runs "
+        "`enfilade secret restore`; versions that came back: %zu; skipped files: %zu",
+        imported.returned_count, imported.skipped_count);
+}
+
+/* A running tokend still has keys whose files were lost, so only a new process shows what a backup would hold. */
+static int check_token_files(const struct host *h, struct err *err)
+{
+    struct host_token token;
+    TRY(host_config_read_token(h, h->etc.text, &token, err));
+    if (token.softhsm.text[0] == '\0')
+        return 0;
+
+    char program[CLI_PROGRAM_MAX];
+    const struct path config = path_in(h->etc.text, "tokend.yaml");
+    const struct user_command load = {
+        .words = {cli_program("enfilade-tokend", program), "consent", "--show", "--config", config.text}};
+    if (user_run(&h->token_user, &load, NULL) != 0)
+        return err_set(err, ERR_KEYS,
+                       "nothing was saved, because the keys of %s cannot be loaded from its token. Keep your earlier "
+                       "backup, and restore the node from it if the keys are lost",
+                       h->name);
+    return 0;
 }
 
 static int backup_run(struct host *h, struct err *err)
@@ -281,6 +303,8 @@ static int backup_run(struct host *h, struct err *err)
     if (h->command->is_data_only)
         return backup_data_only(h, err);
 
+    if (h->is_hsm)
+        TRY(check_token_files(h, err));
     TRY(begin(to, err));
     if (h->is_connected) /* a restore finds the other nodes by the roster in the backup */
         TRY(host_network_import(h, err));
@@ -360,7 +384,8 @@ const struct command command_node_backup = {
     HOST_COMMAND(backup_options),
     .description = "The backup has the configuration, the PIN, SoftHSM's tokens and the network's data, which is all "
                    "documents, envelopes, large values and collateral. It does not include the log, which the mirrors "
-                   "have. DIR must be new, and is not encrypted. The node keeps running.\n\n"
+                   "have. DIR must be new, and is not encrypted. The node keeps running. The command saves nothing if "
+                   "SoftHSM's files lack a key.\n\n"
                    "The backup has the host's status key, if there is one. It lacks systemd drop-ins, and the module, "
                    "settings and keys of any other HSM. With --data-only, what the nodes have deleted leaves DIR a "
                    "week later.",
