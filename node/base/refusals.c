@@ -254,8 +254,8 @@ void refusals_note_outdated(const struct node *n, const uint8_t key_hash[HASH_LE
 {
     char cause[CAUSE_MAX];
     (void)snprintf(cause, sizeof(cause),
-                   "it %s. Issue a new one; on an enrolled workload, run `enfilade enroll` again, and then `enfilade "
-                   "device certify NAME` here",
+                   "it %s. Issue a new one; on an enrolled workload, run `enfilade enroll` again with the same "
+                   "options, and then `enfilade device certify NAME` here",
                    has_expired ? "has expired" : "is not valid yet");
 
     const struct refusal_party p = party_of_certificate(n, key_hash, uri);

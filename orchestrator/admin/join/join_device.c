@@ -69,8 +69,8 @@ static int find_keys(struct remote *r, struct search *s, struct err *err)
     if (rc != 0 && s->refusal.code != 0)
         return err_set(err, s->refusal.code, "the TPM of %s: %s", s->wanted->id, s->refusal.text);
     if (rc == ERR_NOT_FOUND)
-        return err_set(err, rc, "the workload %s has not posted these keys: run `enfilade enroll` on it",
-                       s->wanted->id);
+        return err_set(err, rc, "the workload %s has not posted these keys: run `enfilade enroll` on it%s",
+                       s->wanted->id, s->tpm != NULL ? ", with --tcti and the other options that enrolled it" : "");
     return rc;
 }
 

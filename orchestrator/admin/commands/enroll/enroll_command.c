@@ -410,7 +410,8 @@ const struct command command_enroll = {
         "run it again with the same options.\n"
         "\n"
         "The first run needs the INVITATION that `enfilade invite` prints, and --name. On an enrolled machine the "
-        "command updates the root, the owners and the servers in client.yaml, and needs no arguments. If client.yaml "
+        "command updates the root, the owners and the servers in client.yaml, and needs no arguments. For a new "
+        "certificate, repeat the TPM's options, and have `enfilade device certify` run meanwhile. If client.yaml "
         "has `host`, it belongs to an image and stays as it is. With an INVITATION, the machine also forgets the "
         "documents of a restored copy of the network.",
     .notes = "With --json, the request and the result are one line each.",

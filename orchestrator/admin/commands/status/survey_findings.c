@@ -296,10 +296,10 @@ static void find_payload_faults(struct survey *s)
 {
     const struct survey_payloads_summary sum = survey_payloads_summarize(s);
     if (sum.lost_count > 0)
-        findings_add(
-            s, SURVEY_OUTAGE, NULL,
-            "%zu large value%s no copy on a reachable node; start the nodes that are down, or restore a backup",
-            sum.lost_count, sum.lost_count == 1 ? " has" : "s have");
+        findings_add(s, SURVEY_OUTAGE, NULL,
+                     "%zu large value%s no copy on a reachable node; start any nodes that are down, or run `enfilade "
+                     "node import` with a backup",
+                     sum.lost_count, sum.lost_count == 1 ? " has" : "s have");
     if (sum.incomplete_count > 0)
         findings_add(s, SURVEY_WARNING, NULL,
                      "%zu large value%s lost a copy; the nodes that should have one fetch it when they run",
