@@ -142,6 +142,7 @@ class Damage(Case):
                     self.save_data("c1")
                 finally:
                     w.jump(0)
+                until(lambda: self.status()["state"] != "outage", 10, "the nodes have seen that the clock is back")
                 self.assertAlmostEqual(self.check(self.shared)["saved_ms"] / 1000, time.time() + w.ahead_s, delta=600)
                 self.assertEqual(self.warnings(), "")
 
