@@ -34,8 +34,13 @@ bool background_stop(const char *const *pid_files, size_t count, int signal_numb
     const uint64_t until_ms = clock_system_monotonic_ms() + wait_ms;
     for (size_t i = 0; i < count; i++) {
         const pid_t pid = holder_of(pid_files[i]);
-        if (pid > 0 && kill(pid, signal_number) == 0)
-            (void)kill(pid, SIGCONT); /* a suspended program would not see the first signal */
+        if (pid <= 0)
+            continue;
+
+        /* A suspended program would not see the signal. Sent afterwards, SIGCONT could cancel the SIGSTOP for which a
+         * leak checker waits at the program's exit. */
+        (void)kill(pid, SIGCONT);
+        (void)kill(pid, signal_number);
     }
 
     for (size_t i = 0; i < count; i++) {
