@@ -2,6 +2,7 @@
 """    old = releases.programs("0.3")          # the directory with enfilade, enfilade-node and the others of that release"""
 import fcntl
 import hashlib
+import pathlib
 import shutil
 import subprocess
 
@@ -15,12 +16,12 @@ ninja --quiet -C build
 find build -name '*.[oa]' -delete"""
 
 
-def loads(programs):
+def loads(programs: pathlib.Path) -> bool:
     """Returns whether the system still has the libraries that the programs were linked with."""
     return all("not found" not in subprocess.check_output(["ldd", program], text=True) for program in programs.iterdir())
 
 
-def programs(release):
+def programs(release: str) -> pathlib.Path:
     """Takes the number of a release, or any commit. Tests that run at the same time wait for one build."""
     commit = COMMITS.get(release, release)
     recipe = hashlib.sha256(BUILD.encode() + subprocess.check_output(["cc", "--version"])).hexdigest()[:16]
