@@ -96,12 +96,17 @@ class Lying(unittest.TestCase):
         def endless(request, _):
             one = {"owner": request["owner"], "id": request["id"]}
             return "Secrets", {"versions": [one | {"generation": 2**40 + i, "hash": os.urandom(32)} for i in range(1024)], "next": os.urandom(8)}
-        self.liar.lies["SecretsGet"] = endless
+
+        def count_envelopes(request, honest):  # the nodes ask for other documents meanwhile
+            fetches.append(any(want["type"] == "envelope" for want in request["wants"]))
+            return honest()
+        fetches = []
+        self.liar.lies = {"SecretsGet": endless, "GetDocuments": count_envelopes}
         done = self.owner.run("seal", "--operation", "unlock", "--policy", "plain", "--stage", "gate:1:n1", "--stage", "final:1:n3", "--in", "-",
                               "--id", self.w.secrets["unlock"].id, "--generation", 2, stdin=b"true")
         self.assertIn("generation 2 (it replaces generation 1)", done.err)
         self.assertIn(self.liar.asked.count("SecretsGet"), range(1, 5))
-        self.assertIn(self.liar.asked.count("GetDocuments"), range(1, 5))
+        self.assertIn(sum(fetches), range(1, 5))
 
     def test_invented_items_do_not_block_the_list_of_changes(self):
         def page(hash_of):
