@@ -65,9 +65,9 @@ class Verdict(unittest.TestCase):
     def run_case(self, t, case):
         unknowable = set()
         with contextlib.ExitStack() as failures:
-            for kind, node in case:
+            for injected_count, (kind, node) in enumerate(case):
                 if kind == "stopped":
-                    self.compare(t, unknowable, has_failure=len(case) > 1)
+                    self.compare(t, unknowable, has_failure=injected_count > 0)
                     predicted = t.await_report(knows_every_node, "no node's state is unknown", "--without", node)["open"] - unknowable
                 failures.enter_context(getattr(t, kind)(node))
                 unknowable |= {OF_WORKLOADS[kind]} if kind in OF_WORKLOADS else set()
