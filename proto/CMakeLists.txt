@@ -13,5 +13,8 @@ add_custom_command(
 # Generated code is not held to our warnings.
 set_source_files_properties(${PROJECT_BINARY_DIR}/proto/enfilade.pb-c.c PROPERTIES COMPILE_OPTIONS -w)
 
+include(message_structs.cmake)
+enf_message_structs(${CMAKE_CURRENT_SOURCE_DIR}/enfilade.proto ${PROJECT_BINARY_DIR}/proto/message_structs.h)
+
 add_library(enf_proto STATIC frame.c message.c message_table.c prescan.c shape.c ${generated})
 target_link_libraries(enf_proto PUBLIC enf_base PRIVATE PkgConfig::PROTOBUFC)

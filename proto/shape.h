@@ -20,7 +20,7 @@ enum shape_kind {
     SHAPE_LIST,    /* struct shape_list */
 };
 
-struct shape_list { /* the layout of every {at, count} in message_table.h */
+struct shape_list { /* the layout of every {at, count} in message_structs.h */
     void *at;
     size_t count;
 };
