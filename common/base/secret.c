@@ -1,7 +1,6 @@
 /* secret: locked, undumpable, wiped memory. */
 #include "common/base/secret.h"
 #include "common/base/mutant.h"
-#include "common/base/secret_long.h"
 #include <errno.h>
 #include <openssl/crypto.h>
 #include <openssl/rand.h>

@@ -31,6 +31,9 @@ MUST_CHECK int secret_forbid(bool may_trace, struct err *err);
 /* For one that is kept long: over a page it gets locked pages of its own, so that the heap stays free for keys.
  * ERR_NOMEM: the limit of locked memory is reached. ERR_TOO_LONG. */
 MUST_CHECK int secret_new_apart(size_t len, struct secret **ret_secret);
+/* Like secret_new_apart, for a text that holds many secrets: the length may exceed SECRET_MAX. */
+#define SECRET_LONG_MAX ((size_t)128 * 1024 * 1024)
+MUST_CHECK int secret_new_long(size_t len, struct secret **ret_secret);
 MUST_CHECK int secret_new(size_t len, struct secret **ret_secret);         /* zeroed; ERR_NOMEM, ERR_TOO_LONG */
 MUST_CHECK int secret_copy(struct bytes from, struct secret **ret_secret); /* the caller wipes `from` */
 MUST_CHECK int secret_random(size_t len, struct secret **ret_secret);      /* RAND_priv_bytes */

@@ -12,8 +12,6 @@
 #include "common/net/alpn.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
-#include "common/net/tls_dates.h"
-#include "common/net/tls_outdated.h"
 #include "common/net/trust_store.h"
 #include "common/walk/context.h"
 #include "proto/level.h"
@@ -350,7 +348,7 @@ int tls_context_toward(const struct tls_context *c, struct bytes anchor, struct 
     return rc;
 }
 
-void tls_dates_ignore(struct tls_context *c)
+void tls_context_ignore_dates(struct tls_context *c)
 {
     (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(c->ssl), X509_V_FLAG_NO_CHECK_TIME);
 }

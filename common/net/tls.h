@@ -33,6 +33,9 @@ MUST_CHECK int tls_context_new(const struct tls_settings *s, struct tls_context 
 /* A client's context with c's leaf and versions, which trusts this one anchor (DER). */
 MUST_CHECK int tls_context_toward(const struct tls_context *c, struct bytes anchor, struct tls_context **ret,
                                   struct err *err);
+/* For a client whose clock may be wrong: the context verifies everything about a peer's certificate except its dates,
+ * which the caller must check in tls_peer. Call it before the context's first use. */
+void tls_context_ignore_dates(struct tls_context *c);
 struct tls_context *tls_context_ref(struct tls_context *c);
 void tls_context_unref(struct tls_context *c);
 
@@ -84,5 +87,19 @@ MUST_CHECK int tls_peer(struct tls *t, struct tls_peer *ret,
 bool tls_is_issued_by(struct tls *t, struct bytes anchor);
 void tls_own_key_hash(const struct tls_context *c, uint8_t ret[HASH_LEN]); /* SPKI of our own leaf */
 void tls_own_leaf_hash(const struct tls_context *c, uint8_t ret[HASH_LEN]);
+
+/* A certificate that a server has refused because of a date. TLS refuses it before the client proves that it has the
+ * key, and a certificate is public. Anybody may therefore have sent it, and it must decide nothing. */
+struct tls_outdated {
+    uint8_t key_hash[HASH_LEN];        /* SHA-256 of the leaf key's SPKI */
+    uint8_t issuer_hash[HASH_LEN];     /* SHA-256 of the anchor (DER) that has signed the leaf */
+    char uri[CERTIFICATE_URI_MAX + 1]; /* see certificate_uri_of */
+    bool needs_inventory;              /* see certificate_needs_inventory */
+    bool has_expired;                  /* otherwise it is not valid yet */
+};
+
+/* Call this after a failed handshake. It returns false unless an anchor has signed the client's certificate, and one of
+ * the two is not valid now. */
+bool tls_outdated_find(struct tls *t, struct tls_outdated *ret);
 
 #endif

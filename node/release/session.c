@@ -19,7 +19,6 @@
 #include "node/release/session.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"
-#include "common/net/tls_outdated.h"
 #include "node/approvals/subscriber.h"
 #include "node/base/refusals.h"
 #include "node/collateral/collateral_reply.h"

@@ -1,6 +1,5 @@
 /* link: virtual connections with delay, loss and partitions. */
 #include "tests/sim/link.h"
-#include "common/net/tls_outdated.h"
 #include "tests/sim/node.h"
 #include "tests/sim/oracle.h"
 #include <arpa/inet.h>

@@ -9,7 +9,6 @@
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "common/base/minmax.h"
 #include "common/net/identity.h"
-#include "common/net/tls_dates.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/base/loop.h"
@@ -279,7 +278,7 @@ static int start_dial(struct remote_connection *c, struct err *err)
     struct tls_context *tls = NULL;
     TRY(tls_context_new(&settings, &tls, err));
     if (r->private->tolerates_clock)
-        tls_dates_ignore(tls);
+        tls_context_ignore_dates(tls);
     int rc = dial_start(r->private->loop, tls, &to, &events, c, &c->dial, err);
     tls_context_unref(tls);
     return rc;

@@ -1,7 +1,7 @@
 /* import: `enfilade secret import`, which reads its options and the file, and reports what was stored. */
 #include "common/base/file.h"
 #include "common/base/io.h"
-#include "common/base/secret_long.h"
+#include "common/base/secret.h"
 #include "orchestrator/admin/commands/secret/import/dialects.h"
 #include "orchestrator/admin/commands/secret/import/env_file.h"
 #include "orchestrator/admin/commands/secret/import/import_store.h"

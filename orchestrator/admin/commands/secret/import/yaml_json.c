@@ -1,6 +1,6 @@
 /* yaml_json: parses the text twice with libyaml, first to measure the JSON and then to write it. */
 #include "orchestrator/admin/commands/secret/import/yaml_json.h"
-#include "common/base/secret_long.h"
+#include "common/base/secret.h"
 #include <stdio.h>
 #include <string.h>
 #include <yaml.h>
