@@ -7,10 +7,12 @@
 
 #include "common/documents/document.h"
 
-/* The network's level must allow it, and no stage may take standing approvals, because those name one secret. */
+/* Checks that a chain of this template may list several envelopes. The network's level must allow it, and no stage may
+ * take standing approvals. A standing approval names one secret, and must not release the others. */
 MUST_CHECK int batch_check_template(const struct policy_template *t, unsigned level, struct err *err);
-/* May this envelope follow the `count` earlier ones? It must be bound to its template, have no key and no pin, belong
- * to another secret of the same owner, and be hybrid exactly if they are. */
+
+/* Checks that this envelope may follow the `count` earlier ones. It must be bound to its template, have no key and no
+ * pin, and belong to another secret of the same owner. Either all envelopes are hybrid, or none is. */
 MUST_CHECK int batch_check_envelope(const struct document *envelope, struct document *const *earlier, size_t count,
                                     struct err *err);
 

@@ -18,8 +18,10 @@ bool holders_match_chain(const struct document *envelope, const struct chain *ch
 bool holders_suffice(const struct document *envelope, const struct document *roster, const struct document *status);
 
 bool holders_have_unverified(const struct envelope *e);
-/* Returns a present or earlier holder for which is_retired is true, if another slot of its stage has an unverified
- * share. *ret_unverified is then the member with that share. Otherwise it returns NULL. */
+
+/* Looks for a node that is being retired but may still be needed. That is a present or earlier holder of a slot for
+ * which is_retired is true, while another slot of its stage has an unverified share. Returns its name, and sets
+ * *ret_unverified to the member with that share. Returns NULL if there is none. */
 const char *holders_find_needed(const struct document *envelope, bool (*is_retired)(const void *arg, const char *node),
                                 const void *arg, const struct envelope_member **ret_unverified);
 

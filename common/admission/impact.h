@@ -24,8 +24,10 @@ struct impact_state {                /* the network before or after a change; al
 void impact_count_mirrors(const struct document *roster, struct impact_node *nodes);
 /* How many of its mirrors the node needs for a stage of this level: 0 for AUDIT_LOCAL, otherwise at least 1. */
 unsigned impact_need(const struct impact_node *node, enum audit_level level);
-/* If this node of after->roster is serving but loses the quorum of one of these levels (audit_levels.h), returns that
- * quorum, and otherwise 0. after->nodes must not be NULL. */
+
+/* Returns the number of mirrors that a node needs if the change leaves it with too few, and otherwise 0. `node` is an
+ * index in after->roster, and only a serving node counts. `audit_levels` is the set of levels to check
+ * (audit_levels.h). after->nodes must not be NULL. */
 unsigned impact_broken_quorum(const struct impact_state *before, const struct impact_state *after, size_t node,
                               unsigned audit_levels);
 
@@ -50,13 +52,14 @@ enum impact_effect {
 struct impact_policies {
     const struct document *before, *after; /* the versions of the envelope's policy; NULL: not known */
 };
-/* ret_why is set unless the effect is IMPACT_NONE. If there is no answer, the secret counts as closed. The
- * envelope's repair records are applied again for each state. */
+
+/* Returns what the change does to one secret. ret_why is set unless the effect is IMPACT_NONE. If the effect cannot be
+ * determined, the secret counts as closed. The envelope's repair records are applied again for each state. */
 enum impact_effect impact_on_secret(const struct impact_state *before, const struct impact_state *after,
                                     struct impact_policies policies, const struct document *envelope,
                                     struct err *ret_why);
 
-/* The owner with this public key, or NULL; policy may be NULL. */
+/* Returns the policy's owner with this public key, or NULL. policy may be NULL. */
 const struct note_key *impact_owner(const struct document *policy, const uint8_t public[ED25519_PUBLIC_LEN]);
 
 #endif

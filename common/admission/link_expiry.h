@@ -21,8 +21,9 @@ uint64_t link_expiry_time(const struct link_expiry_walk *w, uint64_t stage, cons
                           uint64_t issued_ms, uint64_t visit_approvals_expiry_ms);
 /* Returns the milliseconds that the stages after this one may spend waiting for approvals. */
 uint64_t link_expiry_allowance(const struct link_expiry_walk *w, uint64_t stage);
-bool link_expiry_is_limited(const struct link_expiry_walk *w,
-                            uint64_t stage); /* true if its links can expire before the chain */
+
+/* Returns whether the stage's links can expire before the chain does. */
+bool link_expiry_is_limited(const struct link_expiry_walk *w, uint64_t stage);
 
 /* Checks that these links are still valid at now_ms. It verifies no signature or proof; common/ledger/links.h does
  * that. If ret_end_ms is not NULL, it receives the earliest expiry among the links and the chain.

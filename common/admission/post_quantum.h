@@ -4,16 +4,21 @@
 
 #include "common/documents/types.h"
 
-/* May this policy open the envelope in a network of this level? ERR_POLICY. */
+/* Checks that this policy may open the envelope in a network of this level. Errors: ERR_POLICY. */
 MUST_CHECK int post_quantum_check_envelope(const struct document *policy, const struct envelope *e, unsigned level,
                                            struct err *err);
-/* Can the node hold a hybrid share? ERR_POLICY says how its operator adds the key. */
+
+/* Checks that the node can hold a hybrid share. Errors: ERR_POLICY, with a message that says how its operator adds the
+ * key. */
 MUST_CHECK int post_quantum_check_node(const struct roster_node *node, struct err *err);
-/* Must a walk that opens `e` use hybrid TLS, and must a new envelope for its value be hybrid? `e` is NULL for a new
- * value. A hybrid envelope needs both under any policy, because either would otherwise expose the value. */
+
+/* Returns whether a walk that opens `e` must use hybrid TLS, and a new envelope for its value must be hybrid. `e` is
+ * NULL for a new value. If `e` is hybrid, this is true under any policy, because a classical connection or envelope
+ * would expose the value to a quantum computer. */
 bool post_quantum_applies(const struct policy *p, const struct envelope *e);
-/* Returns "hybrid", "classical", or "once-classical" for a hybrid envelope whose value was sealed classically before.
- */
+
+/* Returns "hybrid" or "classical". For a hybrid envelope whose value was sealed classically before, it returns
+ * "once-classical". */
 const char *post_quantum_sealing(const struct envelope *e);
 
 #endif

@@ -47,10 +47,12 @@ MUST_CHECK int successor_check_envelope(const struct chain_world *w, uint64_t no
  */
 MUST_CHECK int successor_check(const struct chain_world *w, const struct successor_request *r, uint64_t now_ms,
                                struct err *err);
+
 /* Checks only the rules about those who hold or once held other slots. ERR_CHAIN, ERR_POLICY. */
 MUST_CHECK int successor_check_holders(const struct chain_world *w, const struct successor_request *r, struct err *err);
-/* Returns true if, with this repair's record withheld, only a line in the roster can keep the successor or its operator
- * from getting a share of another stage too. */
+
+/* Returns whether the roster must name this successor. That is so if a coordinator could otherwise withhold this
+ * repair's record, and then get the successor or its operator a share of another stage too. */
 bool successor_needs_line(const struct chain_world *w, const struct successor_request *r);
 
 #endif

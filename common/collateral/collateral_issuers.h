@@ -17,7 +17,7 @@ const struct note_key *collateral_issuers_signer(const struct shelf *s, const ch
 /* Returns ERR_POLICY unless a current factor uses the keys of this name and signer for tokens of this issuer. */
 MUST_CHECK int collateral_issuers_check_issuer(const struct shelf *s, const struct issuer_keys *k, struct err *err);
 
-/* Both return 0 for other kinds of items. */
+/* The next two functions return 0 for items that are not issuer keys. */
 MUST_CHECK int collateral_issuers_check(const struct shelf *s, const char *item_name, struct err *err); /* ERR_POLICY */
 /* Returns ERR_CONFIG if the item was signed for another network, and the errors of issuer_keys_open. */
 MUST_CHECK int collateral_issuers_check_network(const struct piece *item, const char *network, struct err *err);

@@ -37,8 +37,9 @@ void collateral_missing_add(struct collateral_missing *m, struct collateral_note
                             bool is_guest);
 /* Frees the samples whose item the set has and that is valid at now_ms. */
 void collateral_missing_prune(struct collateral_missing *m, const struct collateral_set *s, uint64_t now_ms);
-const struct collateral_item *collateral_missing_find(const struct collateral_missing *m,
-                                                      struct bytes name); /* or NULL */
+
+/* Returns the sample with this name, or NULL. */
+const struct collateral_item *collateral_missing_find(const struct collateral_missing *m, struct bytes name);
 void collateral_missing_done(struct collateral_missing *m);
 
 #endif

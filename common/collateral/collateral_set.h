@@ -42,8 +42,9 @@ void collateral_set_remove(struct collateral_set *s, size_t index);
 bool collateral_set_lacks(const struct collateral_set *s, const struct collateral_label *label);
 
 size_t collateral_set_count(const struct collateral_set *s);
-const struct collateral_item *collateral_set_at(const struct collateral_set *s,
-                                                size_t index);                  /* in the order of names */
+
+/* Returns the item at this index. The items are sorted by name. */
+const struct collateral_item *collateral_set_at(const struct collateral_set *s, size_t index);
 size_t collateral_set_after(const struct collateral_set *s, struct bytes name); /* index of the first greater name */
 const struct collateral_item *collateral_set_find(const struct collateral_set *s, struct bytes name); /* or NULL */
 /* Sets with equal labels have equal digests. The digest only detects changes and is not collision resistant. */

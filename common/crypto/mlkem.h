@@ -30,6 +30,7 @@ MUST_CHECK int mlkem_public_from_line(struct bytes line, const char *source, uin
 MUST_CHECK int mlkem_public(const struct secret *seed, uint8_t ret_public[MLKEM_PUBLIC_LEN], struct err *err);
 MUST_CHECK int mlkem_encapsulate(struct bytes public, uint8_t ret_ciphertext[MLKEM_CIPHERTEXT_LEN],
                                  struct secret **ret_shared, struct err *err);
+
 /* A ciphertext that was modified, or made for another key, gives an unrelated secret and no error. */
 MUST_CHECK int mlkem_decapsulate(const struct secret *seed, struct bytes ciphertext,
                                  uint8_t ret_public[MLKEM_PUBLIC_LEN], struct secret **ret_shared, struct err *err);

@@ -21,7 +21,7 @@ struct wake {
 };
 
 struct dial_pool {
-    struct dial *first; /* parked most lately */
+    struct dial *first; /* the one that was parked last */
     size_t count;
     struct http_proxy *proxy;
 };
@@ -31,28 +31,33 @@ struct dial {
     struct tls_context *tls;
     const struct dial_events *events;
     void *arg;
+
     name_text name;
     uint8_t *identity;
     size_t identity_len;
     enum dial_peer peer;
+
     char addresses[ADDRESSES_MAX][64];
     size_t address_count, next;
-    struct sockaddr_storage found[RESOLVE_FOUND_MAX]; /* what the last address stands for */
+    struct sockaddr_storage found[RESOLVE_FOUND_MAX]; /* what the current address resolves to */
     size_t found_count, found_next;
     struct resolve *resolve;
     struct sockaddr_storage from;
+
     bool has_from, ready, orphan, warm, was_turned_away;
-    struct dial_pool *pool; /* where it may be parked, or is: then `parked` */
+    struct dial_pool *pool; /* where it may be parked; NULL: none */
     bool parked;
     struct dial *next_parked;
+
     struct wake *wake;
     struct conn *conn;
-    struct err why;                       /* of what was tried last */
+    struct err why;                       /* why the last attempt failed */
     uint64_t connecting_ms, handshake_ms; /* when the last attempt began; how long it took */
     bool is_unproven;                     /* it is warm, and the node has not answered since it was taken */
     bool is_replacement;                  /* it was parked for the owner of a dead connection, and is not warm */
     bool was_verified_late;               /* by dial_pool_verify */
     struct dial *rival;
+
     struct http_proxy *proxy;
     struct tunnel *tunnel;
     bool uses_proxy, has_tried_proxy;

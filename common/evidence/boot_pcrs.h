@@ -8,7 +8,9 @@
 typedef void (*boot_pcrs_warn)(void *arg, const char *code, const char *subject, const char *text);
 /* Calls `warn` for each weakness. */
 void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *arg);
-/* Returns why the factor admits its image with a changed kernel command line and what to add, or NULL. */
+
+/* If the factor also admits its image with a changed kernel command line, returns a text that says why and what to add.
+ * Otherwise it returns NULL. */
 const char *boot_pcrs_command_line_gap(const struct reference *want);
 /* Returns why an SEV-SNP or TDX factor may identify nothing but firmware that strangers can run too, or NULL. */
 const char *boot_pcrs_firmware_only(const struct reference *want);

@@ -12,7 +12,7 @@
  *   pcrs.4: HEX
  *
  * A statement has one valid spelling and one signature. Nodes hold it as an item of collateral. The statements of one
- * signer for one name and format are a series, and an item's name is the name of its series and its version. */
+ * signer for one name and format are a series. An item's name consists of the name of its series and the version. */
 #ifndef ENFILADE_EVIDENCE_BUILD_STATEMENT_H
 #define ENFILADE_EVIDENCE_BUILD_STATEMENT_H
 
@@ -58,10 +58,13 @@ MUST_CHECK int build_statement_peek(struct bytes note, struct build_statement *r
 /* Checks the spelling, the values and the signature of what build_statement_peek has read. This says nothing about
  * whether a policy trusts the signer. Returns ERR_FORMAT, ERR_SIGNATURE or ERR_NOMEM. */
 MUST_CHECK int build_statement_verify(const struct build_statement *s, struct err *err);
-bool build_statement_lists(const struct build_statement *s, const char *key, const char *hex); /* NULL: any value */
 
-/* The hash by which a status revokes a version, for all signers and formats. */
+/* Returns whether the statement lists this value for the key. If hex is NULL, any value counts. */
+bool build_statement_lists(const struct build_statement *s, const char *key, const char *hex);
+
+/* Computes the hash by which a status revokes a version, for all signers and formats. */
 void build_statement_id(const char *name, uint64_t version, uint8_t ret[HASH_LEN]);
+
 void build_statement_series(const char *name, const char *format, const uint8_t signer[ED25519_PUBLIC_LEN],
                             name_text ret);
 void build_statement_item_name(const char *series, uint64_t version, name_text ret);

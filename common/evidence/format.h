@@ -66,6 +66,7 @@ struct fetch_request {
     const char *post_type;
     const char *header; /* NULL, or the response header to return, percent-decoded */
 };
+
 struct fetcher {
     MUST_CHECK int (*ask)(void *arg, struct verification *q, const struct fetch_request *r, struct bytes *ret_body,
                           struct bytes *ret_header);
@@ -79,6 +80,7 @@ enum evidence_subject {
     OF_ACCESSORY, /* attests itself but not its host, so a policy must also require a TEE */
     OF_CALLER,    /* a platform names the caller, and no hardware signs for it */
 };
+
 enum evidence_binding {
     BY_NONCE,  /* the evidence carries bind in a nonce of the same length */
     BY_FIELD,  /* it carries bind in a fixed 64-byte field, in which shorter nonces are padded with zeros */
@@ -103,6 +105,7 @@ struct evidence_format { /* Each format defines <name>_format in the directory <
     const char *const *item_parts;
     const char *manifests; /* NULL, or a glob for files with signed reference values */
 };
+
 /* Each format also defines <name>_verifier. Nothing in struct evidence_format points to it, so the linker leaves the
  * verifiers out of a program that only reads policies, such as libenfilade. */
 struct evidence_verifier {
@@ -112,6 +115,7 @@ struct evidence_verifier {
     MUST_CHECK int (*endorse)(struct verification *q, struct collateral_label *label); /* q->piece is an item */
     MUST_CHECK int (*fetch)(struct verification *q, const struct fetcher *f);          /* q->piece is evidence */
 };
+
 #define LIST_OF(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define CAVEATS_OF(...) ((const struct caveat *const[]){__VA_ARGS__, NULL})
 
@@ -129,6 +133,7 @@ struct rule_value {
     struct value_list *lists; /* one list; for RULE_REGISTERS, one per index in ascending order */
     size_t count;
 };
+
 struct reference {
     name_text format;
     const struct build_terms *builds;    /* NULL unless signers decide on some values (build_terms.h) */

@@ -25,7 +25,9 @@ bool issuer_signers_use_item(const struct issuer_signers *s, const char *item_na
 
 /* Records in the claims that this signer has published the token's key. Returns ERR_NOMEM. */
 MUST_CHECK int issuer_signers_record(const struct issuer_signers *s, size_t signer, struct claims *to);
-/* Writes an explanation if too few signers are recorded. `revoked` has a bit for each signer who does not count. */
+
+/* Returns whether the claims record enough signers, and writes an explanation if they do not. `revoked` has a bit for
+ * each signer who does not count. */
 bool issuer_signers_hold(const struct issuer_signers *s, const struct claims *c, unsigned revoked,
                          struct explanation *ret);
 

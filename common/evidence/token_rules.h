@@ -31,7 +31,7 @@ extern const cyaml_schema_value_t token_path_schema, token_patterns_schema, toke
 MUST_CHECK int token_rules_read(struct reader *r, struct raw_token_list subject, struct raw_token_list subject_claim,
                                 struct raw_token_list claims, const struct token_rules **ret);
 
-/* Writes an explanation if a rule is not met. */
+/* Returns whether the claims meet all rules, and writes an explanation if they do not. */
 bool token_rules_hold(const struct token_rules *rules, const struct claims *c, struct explanation *ret);
 /* Returns true only if every token that meets `a` also meets `b`. */
 bool token_rules_imply(const struct token_rules *a, const struct token_rules *b);
@@ -39,7 +39,8 @@ bool token_rules_imply(const struct token_rules *a, const struct token_rules *b)
  * if one path is the beginning of another. */
 MUST_CHECK int token_rules_example(const struct reference *want, const struct reference *const *others,
                                    size_t other_count, struct claims *to);
-/* Returns the first rule for this path, whose names end with NULL, or NULL. */
+
+/* Returns the first rule for this path, or NULL if there is none. `path` is a list of names that ends with NULL. */
 const struct token_rule *token_rules_find(const struct token_rules *rules, const char *const *path);
 
 #endif

@@ -1,14 +1,14 @@
-/* tpm2_wire: the three TPM structures of a quote, read strictly and judged by their own rules.
+/* tpm2_wire: parses and checks the three TPM structures of a quote: the key, the signature and the attested data.
  *
- * Big endian, walked with a cursor, nothing may follow. Only what we accept anywhere has a place in
- * these structs: RSA, NIST P-256 and P-384, SHA-2; every other algorithm is a named refusal. Both
- * ends use it: nodes on evidence, operators on enrolment requests.
+ * The structures are big-endian, and trailing bytes are refused. Only RSA, NIST P-256 and P-384, and SHA-2 are
+ * accepted. Any other algorithm is refused with a message that names it. Nodes use these functions on evidence, and
+ * operators' commands use them on enrolment requests. Views in the results borrow from the input.
  *
- * Errors of all: ERR_FORMAT (malformed, truncated, trailing bytes), ERR_EVIDENCE (well formed, not
- * acceptable; the text says why), ERR_SIGNATURE. Views in the results borrow from the input.
- * Source: TCG TPM 2.0 Library, Part 2: TPMS_ATTEST §10.12, TPMT_SIGNATURE §11.3, TPMT_PUBLIC §12.2;
- * Part 1 §16 (names).
- */
+ * Errors: ERR_FORMAT (malformed, truncated, or trailing bytes), ERR_EVIDENCE (well formed but not acceptable; the
+ * message says why), ERR_SIGNATURE.
+ *
+ * Source: TCG TPM 2.0 Library, Part 2: TPMS_ATTEST §10.12, TPMT_SIGNATURE §11.3, TPMT_PUBLIC §12.2; Part 1 §16
+ * (names). */
 #ifndef ENFILADE_EVIDENCE_TPM2_WIRE_H
 #define ENFILADE_EVIDENCE_TPM2_WIRE_H
 
@@ -43,7 +43,7 @@
 #define TPM_DECRYPT (1u << 17)
 #define TPM_SIGN (1u << 18)
 
-/* Of an AK as ours. */
+/* The attributes of the attestation keys (AKs) that Enfilade creates. */
 #define TPM_AK_ATTRIBUTES                                                                                              \
     (TPM_FIXED_TPM | TPM_FIXED_PARENT | TPM_SENSITIVE_ORIGIN | TPM_USER_WITH_AUTH | TPM_NO_DA | TPM_RESTRICTED |       \
      TPM_SIGN)
@@ -63,7 +63,7 @@ struct tpm2_public {         /* a TPMT_PUBLIC */
     uint16_t symmetric, bits, mode; /* bits and mode 0 when symmetric is TPM_NULL */
     uint16_t scheme, scheme_hash;   /* hash 0 when scheme is TPM_NULL */
     uint16_t curve;                 /* 0 for RSA */
-    union {                         /* uncompressed; checked: on the curve */
+    union {                         /* uncompressed; the parser checks that it is on the curve */
         uint8_t point[EC_POINT_LEN];
         uint8_t point_384[1 + 2 * 48];
     };
@@ -71,9 +71,11 @@ struct tpm2_public {         /* a TPMT_PUBLIC */
 };
 MUST_CHECK int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct err *err);
 EVP_PKEY *tpm2_public_key(const struct tpm2_public *p); /* for EVP_PKEY_free; or NULL */
-/* Restricted signing key that cannot leave its TPM: fixedTPM, fixedParent, sensitiveDataOrigin,
- * restricted, sign; not decrypt; no symmetric; ECDSA, RSASSA or RSAPSS with SHA-2. ERR_EVIDENCE
- * names the first thing that differs. */
+
+/* Checks that this is a restricted signing key that cannot leave its TPM. Any other key could sign a forged quote. It
+ * must have fixedTPM, fixedParent, sensitiveDataOrigin, restricted and sign, and must have neither decrypt nor a
+ * symmetric algorithm. Its scheme must be ECDSA, RSASSA or RSAPSS with SHA-2. The message of ERR_EVIDENCE names the
+ * first difference. */
 MUST_CHECK int tpm2_public_check_ak(const struct tpm2_public *p, struct err *err);
 
 struct tpm2_signature {
@@ -83,16 +85,17 @@ struct tpm2_signature {
     struct bytes rsa;
 };
 MUST_CHECK int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret, struct err *err);
-/* ERR_SIGNATURE; ERR_FORMAT: r or s is longer than the key's curve. */
+
+/* Errors: ERR_SIGNATURE, and ERR_FORMAT if r or s is too long for the key's curve. */
 MUST_CHECK int tpm2_signature_verify(EVP_PKEY *key, struct bytes attest, const struct tpm2_signature *sig,
                                      struct err *err);
 
 struct tpm2_attest { /* a TPMS_ATTEST of type quote over at least one PCR */
-    bool has_head;   /* all down to `safe` was read */
+    bool has_head;   /* the members from `magic` to `safe` were read */
     uint32_t magic;
     uint16_t type;
     struct bytes signer;     /* qualifiedSigner, informative, 0..66 bytes */
-    struct bytes extra_data; /* qualifyingData, 0..66 bytes: the caller demands its length */
+    struct bytes extra_data; /* qualifyingData, 0..66 bytes; the caller checks its length */
     uint64_t clock, firmware;
     uint32_t reset_count, restart_count;
     bool safe;
@@ -104,8 +107,9 @@ struct tpm2_attest { /* a TPMS_ATTEST of type quote over at least one PCR */
     size_t bank_count;
     struct bytes digest; /* of the selected values, by the signature's hash */
 };
-/* data is the signed range: without the length of a TPM2B_ATTEST. After a refusal *ret has what was
- * read until then, for people. */
+
+/* `data` is what the TPM signed, without the length field of a TPM2B_ATTEST. After an error, *ret holds the fields that
+ * were read until then, for display only. */
 MUST_CHECK int tpm2_attest_parse(struct bytes data, struct tpm2_attest *ret, struct err *err);
 
 struct tpm2_time {           /* a TPMS_ATTEST of type time: what TPM2_GetTime signs */
