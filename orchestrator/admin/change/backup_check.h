@@ -22,11 +22,13 @@ void backup_check_print(const struct backup_check *c); /* on stderr */
 void backup_check_done(struct backup_check *c);
 
 enum backup_use {
-    BACKUP_FOR_IMPORT, /* lost large values and collateral are accepted, because they bring no older value back */
-    BACKUP_FOR_PLAN,   /* it records in the directory which faults were accepted */
-    BACKUP_FOR_HOST,   /* it accepts those faults */
+    BACKUP_FOR_IMPORT, /* accepts lost large values and collateral, because their loss brings no older value back */
+    BACKUP_FOR_PLAN,   /* records in the directory which faults the user has accepted */
+    BACKUP_FOR_HOST,   /* accepts the faults that BACKUP_FOR_PLAN has recorded */
 };
-/* Prints what the backups lack, with the secrets concerned. ERR_INTEGRITY if they lack anything, unless is_allowed. */
+
+/* Prints what the backups lack, and which secrets that affects. Returns ERR_INTEGRITY for a fault that `use` does not
+ * accept, unless is_allowed is set. */
 MUST_CHECK int backup_check_require(const char *directory, enum backup_use use, bool is_allowed, struct err *err);
 /* Tells those who sign a restore what its plan has accepted. */
 void backup_check_describe(const char *change_file, struct change_words *w);

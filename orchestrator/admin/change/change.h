@@ -34,7 +34,7 @@
 #define CHANGE_DOCUMENTS_MAX 512u /* in all phases together */
 #define CHANGE_EDITS_MAX 64u      /* in one phase */
 
-#define CHANGE_LIFT_GAP 1000000u /* how far a status that lifts halts is ahead, so that no renewal overtakes it */
+#define CHANGE_LIFT_GAP 1000000u /* added to the version of a status that lifts halts, so no renewal overtakes it */
 
 #define CHANGE_DAY_MS (24ull * 3600 * 1000)
 #define CHANGE_LIFETIME_MS (425 * CHANGE_DAY_MS) /* of a new root, roster or inventory */
@@ -96,16 +96,18 @@ struct change { /* immutable; it owns everything that it points to */
     char id[CHANGE_ID_LEN + 1];
     name_text network;
     uint64_t created_ms;       /* as its author claims */
-    uint64_t restore_since_ms; /* from when a restore may have missed something; 0 for any other change */
+    uint64_t restore_since_ms; /* a restore may lack what happened after this time; 0 for any other change */
 
     struct bytes *base_notes; /* not verified */
     size_t base_note_count;
     struct shelf *base;                             /* verified from its own newest root, which nothing pins */
     const struct document *base_root, *base_status; /* the newest on that shelf */
+
     struct change_phase *phases;
     size_t phase_count;
     struct change_document *documents; /* of all phases, in order */
     size_t document_count;
+
     struct bytes *attestations; /* not verified */
     size_t attestation_count;
     struct bytes may_close; /* see change_guard.h */
@@ -118,8 +120,8 @@ struct change { /* immutable; it owns everything that it points to */
 MUST_CHECK int change_parse(struct bytes input, const char *source, struct change **ret, struct bytes *ret_rest,
                             struct err *err);
 void change_free(struct change *c); /* NULL is fine */
-/* Returns true if the text claims only roots that are far older than the current one. Such a change is outdated, and
- * need not be parsed. No signature is verified. */
+/* Returns true if the text starts from a root that is far older than the current one, root_version. Such a change is
+ * outdated, and need not be parsed. No signature is verified. */
 bool change_is_superseded(struct bytes text, uint64_t root_version);
 
 /* Returns the version that is current after the first `phases` phases, or NULL. `name` is "" except for a policy. */
@@ -139,12 +141,12 @@ const struct withdrawal *change_find_withdrawal(const struct document *status, c
 
 struct change_edit change_next_clock_reset(const struct document *status);
 bool change_lifts_device(const struct change_edit *lifts, size_t count);
-/* Returns a reference to the parts of the status below, or NULL. ERR_DOCUMENTS: a device is lifted, which needs all
- * parts of `status`, and one is missing. */
+/* Sets *ret to a reference to the parts for change_lifting_status, or to NULL if there are none. Lifting the revocation
+ * of a device needs all parts of `status`, and returns ERR_DOCUMENTS if one is missing. */
 MUST_CHECK int change_lifting_parts(const struct document *status, const struct change_edit *lifts, size_t count,
                                     struct parts **ret, struct err *err);
-/* Initialises ret_text with the status that lifts these halts and revocations of `status`. ERR_NOT_FOUND: it lacks one.
- * ERR_USAGE: the network's level is too low. */
+/* Initialises ret_text with the status that lifts these halts and revocations of `status`. ERR_NOT_FOUND: `status` does
+ * not have one of them. ERR_USAGE: the network's level is too low. */
 MUST_CHECK int change_lifting_status(const struct document *status, const struct change_edit *lifts, size_t count,
                                      struct buf *ret_text, struct err *err);
 

@@ -11,8 +11,8 @@
 bool change_apply_has_key(const struct remote *r, const struct change *c, size_t phase);
 
 enum change_skip {
-    CHANGE_SKIP_REPAIR = 1, /* does not wait for a repair, and so not for the guard either */
-    CHANGE_SKIP_GUARD = 2,  /* also for a phase that somebody has claimed, which must be finished in any case */
+    CHANGE_SKIP_REPAIR = 1, /* waits neither for a repair nor for the guard */
+    CHANGE_SKIP_GUARD = 2,  /* skips the guard; also used for a claimed phase, which must be finished anyway */
 };
 
 /* Applies the next phase of a change. Call remote_sync before it. A status_span_ms of 0 selects the default.

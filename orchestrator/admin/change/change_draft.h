@@ -41,8 +41,8 @@ MUST_CHECK int change_draft_finish(const struct change_draft *d, uint64_t now_ms
 /* Returns the newest version of the policy that this entry of the status names, or NULL if the entry is of another
  * type. */
 const struct document *change_draft_policy(const struct shelf *base, const struct status_entry *e);
-/* True if the policy is not halted, has no end date, and is dated ahead or expires before a root that is renewed now.
- */
+/* Returns true if the policy should be renewed: it is dated in the future, or it would expire before a root that is
+ * renewed now. A policy that is halted or has an end date is never due. */
 bool change_draft_policy_is_due(const struct shelf *base, const struct document *policy, uint64_t now_ms);
 /* True if the root, the roster, the inventory or a current policy expires within CHANGE_RENEW_AHEAD_MS. */
 bool change_draft_renewal_is_due(const struct shelf *base, uint64_t now_ms);

@@ -12,8 +12,8 @@
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/guard/guard.h"
 
-/* Completes the question with the phases from `first` up to `end`, and calls guard_check. The caller has set its
- * `documents`, and may have set counts_stops and the callbacks. Call guard_report_done also after a failure. */
+/* Calls guard_check for the phases from `first` up to, but not including, `end`. The caller sets q->documents, and may
+ * set counts_stops and the callbacks. Call guard_report_done also after a failure. */
 MUST_CHECK int change_guard_ask(const struct change *c, size_t first, size_t end, const struct guard_question *q,
                                 struct guard_report *ret, struct err *err);
 
@@ -30,12 +30,17 @@ bool change_guard_allows(const struct change *c, const struct document *envelope
 bool change_guard_has_policies(const struct document *status); /* without one, there are no secrets */
 /* Does the root `next` take a role, a prefix or the right to read from a key? */
 bool change_guard_root_drops_key(const struct root *before, const struct root *next);
-/* Does the change revoke a workload, halt a policy, or replace a key of a holder or a node? It may then be planned and
- * signed although a conflicting change is complete, because that one may be waiting. */
+
+/* Returns true if the change revokes a workload, halts a policy, or replaces a key of a holder or a node. Such a change
+ * may be planned and signed even if a conflicting change has all its signatures, because the other change may be
+ * waiting. */
 bool change_guard_is_urgent(const struct change *c);
-/* False if the phase (from 0) cannot close a secret, and also if it revokes a workload, halts a policy or takes a key
- * out of the root. `plan` gives those a phase of their own. */
+
+/* Returns true if the guard must check this phase (from 0). It does not check a phase that cannot close a secret. Nor
+ * does it check one that revokes a workload, halts a policy or takes a key out of the root; `plan` puts those edits
+ * into a phase of their own. */
 bool change_guard_applies(const struct change *c, size_t phase);
+
 /* Call this before applying a phase. ERR_BUSY: it would close a version that the change does not allow, or the secrets
  * could not be checked. The message says what to do. */
 MUST_CHECK int change_guard_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err);

@@ -39,7 +39,8 @@ MUST_CHECK int change_pending_read(struct remote *r, const struct shelf *live, s
 /* Sends the request of change_pending_read ahead (remote_early.h). */
 void change_pending_ask_early(struct remote *r);
 void change_pending_done(struct change_pending *p);
-/* True if the nodes name a key that has a role in this root as the item's author. One node can falsify that. */
+/* True if the nodes name a key that has a role in this root as the item's author. A single node can falsify the
+ * author. */
 bool change_pending_is_from_role(const struct document *root, const struct remote_item *item);
 /* True for CHANGE_WAITING, CHANGE_READY and CHANGE_APPLYING. */
 bool change_pending_is_open(const struct pending_change *p);

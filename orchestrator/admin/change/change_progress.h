@@ -22,8 +22,9 @@ struct change_progress {
 
 /* `live` is the caller's own verified shelf. Only a change that is CHANGE_READY or CHANGE_APPLYING may be applied. */
 struct change_progress change_progress_of(const struct change_signatures *s, const struct shelf *live);
-/* Returns whether a change that seems outdated was in fact applied, because `proof` has the last document that it
- * publishes, or a status with its lifts. `proof` is `live`, or the base of a later change that was applied. */
+/* Returns true if a change that seems outdated was in fact applied. For that, `proof` must have the last document that
+ * the change publishes, or a status with its lifts. `proof` is `live`, or the base of a later change that was
+ * applied. */
 bool change_progress_was_applied(const struct change_signatures *s, const struct shelf *live,
                                  const struct shelf *proof);
 /* Given that both start from the current documents, does applying one of them make the other outdated? */

@@ -1,8 +1,8 @@
 /* change_repair: the repairs that belong to a change which replaces nodes.
  *
  * A dead node is removed first, and its shares are repaired once the successor runs. A running node is removed in a
- * phase of its own, which waits until its shares have moved. Nothing in the change's text says so: it follows from the
- * rosters, so every holder derives the same. */
+ * phase of its own, which waits until its shares have moved. The change's text does not list the repairs. They follow
+ * from the rosters, so every holder derives the same ones. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_REPAIR_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_REPAIR_H
 
@@ -37,9 +37,11 @@ struct change_repairs { /* set the first two, zero the rest, and call change_rep
     struct arena pair_memory;
 };
 
-/* Predicts the members of w->envelope after the repairs, and counts them. w has the documents before the phase
- * change_repair_phase, but the status need not name the policy. *ret is valid until the next call. It is w->envelope
- * itself if nothing can be repaired. ret_why is set if a share cannot be. Errors: ERR_NOMEM, ERR_FULL. */
+/* Predicts w->envelope as it will be after the repairs, and adds those repairs to the counts in r. w has the documents
+ * as they are before the phase that change_repair_phase returns; its status need not name the policy.
+ *
+ * *ret is valid until the next call, and is w->envelope itself if nothing can be repaired. ret_why is set if a share
+ * cannot be repaired. Errors: ERR_NOMEM, ERR_FULL. */
 MUST_CHECK int change_repair_predict(struct change_repairs *r, const struct chain_world *w, const struct document **ret,
                                      struct err *ret_why, struct err *err);
 /* Adds the totals and the consents to WORDS_REPAIR. */

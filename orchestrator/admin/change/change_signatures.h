@@ -61,8 +61,9 @@ bool change_signatures_are_complete(const struct change_signatures *s);
 /* Appends who has yet to sign, as in "1 of alice, bob (root role); dave (roster role)". */
 void change_signatures_write_missing(const struct change_signatures *s, struct buf *out);
 
-/* A cancellation is a signed text too. A role holder or one of the change's signers may sign it, unless the change
- * takes a role from that key; otherwise a stolen key could prevent its own replacement. ERR_USAGE: this key may not. */
+/* Appends a signed cancellation to `out`. A role holder or one of the change's signers may sign it, unless the change
+ * takes a role from that key. Without that exception, a stolen key could prevent its own replacement. ERR_USAGE: this
+ * key may not cancel it. */
 MUST_CHECK int change_signatures_cancel(const struct change_signatures *s, const struct ed25519_signer *key,
                                         struct buf *out, struct err *err);
 bool change_signatures_is_cancellation(const struct change_signatures *s, struct bytes body);
