@@ -30,15 +30,16 @@ struct inbox_item { /* a request, or a standing approval */
     struct approval_context c;             /* c.asked is what an approval signs, or the standing approval itself */
     struct document *policy;               /* holds a reference */
     char secret_name[SECRET_NAME_MAX + 1]; /* "" if it has none */
-    struct inbox_secret others[CHAIN_ENVELOPES_MAX - 1]; /* that the same approval opens */
+    struct inbox_secret others[CHAIN_ENVELOPES_MAX - 1]; /* other secrets that the same approval opens */
     size_t other_count;
+
     struct inbox_member members[SLOT_MAX];
     size_t member_count;
     uint64_t until_ms;
     bool is_awaited;
     struct approval_tally tally; /* tally.no is the refusal or the withdrawal */
-    const struct approver *me;
-    const char *obstacle; /* why the user's approval would have no effect; NULL if it would count */
+    const struct approver *me;   /* the user's entry among the approvers, or NULL */
+    const char *obstacle;        /* why the user's approval would have no effect; NULL if it would count */
 };
 
 struct inbox { /* zero it before the first use */

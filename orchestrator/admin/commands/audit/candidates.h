@@ -13,9 +13,10 @@ struct candidate {
 
 struct candidates;
 /* Collects candidates from the history's inventories, the shelf, the directory `envelopes` and client.yaml. Returns
- * NULL if memory runs out. With a `name`, the only secrets are those that any known owner may have had by that name. */
+ * NULL if memory runs out. With a `name`, the candidates for secrets are only the secret of that name for each known
+ * owner. */
 struct candidates *candidates_new(const struct history *h, const char *name);
-/* Returns those secrets, until the next call of candidates_secret. */
+/* Returns the candidates for that name. They are valid until the next call of candidates_secret. */
 const struct candidate *candidates_named(const struct candidates *c, size_t *ret_count);
 /* Is this the commitment TH(label, salt, a, b)? */
 bool candidates_match(const char *label, struct bytes salt, struct bytes a, struct bytes b,

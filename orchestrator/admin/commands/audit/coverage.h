@@ -26,9 +26,9 @@ struct coverage {
     const struct cli_list *without; /* logs that the user allows to be missing */
     struct covered_log *logs;       /* those with a key first */
     size_t keyed_count, count;
-    uint64_t now_ms, unlisted_left_ms;
-    bool may_hold_more; /* a node of this host cannot list its copies */
-    bool is_full;       /* there are more names than fit */
+    uint64_t now_ms, unlisted_left_ms; /* the second is the left_ms of a log that no known roster lists */
+    bool may_hold_more;                /* a node of this host cannot list its copies */
+    bool is_full;                      /* there are more names than fit */
 };
 
 /* Call coverage_done afterwards, also after an error. ERR_NOMEM. */

@@ -1,7 +1,8 @@
 /* node_access: sends an auditor's request to a node, over its control socket or over the network.
  *
  * A node that has a control socket in client.yaml is asked there. With a connected configuration, every other node of
- * the roster is asked through the loader's remote. A process runs one command, so that remote is kept here. */
+ * the roster is asked through the loader's remote. A process runs only one command, so this module keeps the remote in
+ * a static variable. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_NODE_ACCESS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_NODE_ACCESS_H
 

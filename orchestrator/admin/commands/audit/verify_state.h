@@ -17,11 +17,12 @@
 #define VERIFY_STATE_TAIL 4096u /* this many of a long log's newest entries are always read */
 #define VERIFY_STATE_DAYS 30u   /* after this time, a copy is read completely again */
 
-struct verify_state { /* One for each run. Zeroed, it saves nothing. */
+struct verify_state { /* one for each run; a zeroed one saves nothing */
     char directory[PATH_MAX - 64];
     uint64_t skipped, oldest_ms; /* how many entries were skipped; when the oldest of them were read */
     bool rereads_all, has_warned;
 };
+
 /* If `state` is NULL, nothing is saved. rereads_all deletes all resume points, but no checkpoints. */
 void verify_state_open(struct verify_state *v, const char *state, bool rereads_all);
 bool verify_state_is_enabled(const struct verify_state *v);
@@ -29,22 +30,27 @@ bool verify_state_is_enabled(const struct verify_state *v);
 /* The state while one copy of a log is read. */
 struct verify_resume {
     struct verify_state *verified;
-    char head_path[PATH_MAX], policy_location_path[PATH_MAX];
+    char head_path[PATH_MAX], policy_location_path[PATH_MAX]; /* the files LOG.checkpoint and LOG-COPY.place */
     struct checkpoint head; /* the checkpoint that was verified earlier; size 0 if there is none */
     bool contradicts;       /* this copy has another root at that size */
     uint64_t from;          /* the entry at which reading resumed; 0 if it did not resume */
     uint64_t since_ms;      /* when the skipped entries were first read */
 };
+
 /* *ret_place is the resume point, and is empty if there is none. `copy` is any name that identifies the copy. */
 void verify_resume_open(struct verify_resume *r, struct verify_state *v, const struct note_key *log, const char *copy,
                         struct tiles_place *ret_place);
+
 /* Call this when reading begins at `place`, in a copy whose first stored entry is `minimum`. */
 void verify_resume_begin(struct verify_resume *r, const struct tiles_place *place, uint64_t minimum);
+
 /* Call this after each entry while no error has been found. `size` is the size of the log. */
 void verify_resume_step(struct verify_resume *r, const struct tiles_place *place, uint64_t size);
+
 /* Call this when the copy has been verified against this checkpoint, to save it. ERR_INTEGRITY if the copy
  * contradicts the earlier checkpoint. */
 MUST_CHECK int verify_resume_finish(struct verify_resume *r, struct bytes note, uint64_t minimum, struct err *err);
+
 /* Call this if the copy failed, so that the next run reads all of it. */
 void verify_resume_forget(const struct verify_resume *r);
 

@@ -33,7 +33,9 @@ struct log_event { /* one log entry, of any type except FRONTIER */
     size_t node;   /* the index of its log in the coverage */
     uint64_t index, time_ms, type, code, count;
     uint8_t walk_id[WALK_ID_LEN], subject[HASH_LEN], secret[HASH_LEN], link_hash[HASH_LEN];
-    bool has_walk; /* A DOCUMENT entry has its hash as link_hash, and is grouped by the start of that as walk_id. */
+    /* For a DOCUMENT entry, link_hash is the document's hash, and walk_id is the start of that hash. This groups the
+     * entries of one document. */
+    bool has_walk;
     const struct document *policy;   /* the policy that the node applied, if it is on the shelf */
     uint64_t entry_at, entry_len;    /* its position in the file `entries`; only if it names approvers or builds */
     struct walk_record *walk_record; /* while it is in a batch */
@@ -66,11 +68,13 @@ struct walk_record {           /* a walk, a denial that belongs to no walk, or t
     const char *action;                                 /* of a document, as in EntryDetails; NULL for a walk */
     uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN]; /* of a document's secret */
     const struct document *envelope;                        /* of its secret, if that is on the shelf */
+
     struct walk_approver *approvers;
     struct walk_build *builds;
     struct chain_input input; /* the input to the envelope's token key, checked against an entry */
     bool has_input, has_false_input;
     bool has_details, has_false_details; /* has_details: those of a grant, which match its commitments */
+
     bool has_salt;    /* a node still has the salt of one of its grants, whether or not it showed it */
     bool is_deferred; /* to the next batch */
     bool is_wanted;   /* it is processed in this batch, and may match the filter */
@@ -203,28 +207,32 @@ const char *walk_history_use_name(const struct walk_record *p);
 bool walk_history_needs_names(const struct walk_history_filter *f); /* Does the filter need the names of every walk? */
 void walk_history_group(struct walk_history *c);                    /* groups the batch's events into `found` */
 int walk_history_newest_first(const void *a, const void *b);        /* compares walk records, for qsort */
-/* Has it fewer grants than its policy needs? */
+/* Returns true if the walk has fewer grants than its policy needs. */
 bool walk_history_lacks_grants(const struct walk_history *c, const struct walk_record *p);
-bool walk_history_may_pass(const struct walk_history *c,
-                           const struct walk_record *p); /* Checks the parts of the filter that need no names. */
+/* Checks the parts of the filter that need no names. */
+bool walk_history_may_pass(const struct walk_history *c, const struct walk_record *p);
 /* Sets the walk's outcome, and returns true if it matches the filter. */
 bool walk_history_classify(struct walk_history *c, struct walk_record *p);
+
 /* walk_history_names.c: resolves the names of walks with wants_names, and the approvers of walks with is_wanted. */
 MUST_CHECK int walk_history_resolve_names(struct walk_history *c, struct err *err);
+
 /* walk_history_details.c: checks the EntryDetails in a node's row against the entry, and adds them to its walk. */
 MUST_CHECK int walk_history_take_details(struct walk_history *c, const struct log_event *e, const struct msg_salt *row,
                                          struct err *err);
+
 /* walk_history_changes.c */
 /* Decides whether the filter wants changes. With a filter by secret, it creates c->candidates and fetches `held`. Call
  * it before the logs are read. ERR_NOMEM. */
 MUST_CHECK int walk_history_changes_begin(struct walk_history *c, struct err *err);
 /* Adds a document's entries, unless it belongs to no secret or to one that the filter excludes. ERR_NOMEM. */
 MUST_CHECK int walk_history_changes_add(struct walk_history *c, const struct walk_record *p, struct err *err);
-/* Sorts them, and drops renewals and what later nodes have logged again. */
+/* Sorts the changes, and drops renewals and the changes that other nodes have logged again later. */
 void walk_history_changes_finish(struct secret_changes *s);
 void walk_history_changes_done(struct secret_changes *s);
 /* Returns true for a put or a reseal, and false for a record. */
 bool walk_history_change_has_version(const struct secret_change *change);
+
 /* walk_history_stats.c */
 void walk_history_count(struct walk_stats *f, const struct walk_record *p);
 void walk_history_mark(struct walk_history *c, const struct log_event *e);

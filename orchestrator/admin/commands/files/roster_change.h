@@ -30,8 +30,8 @@ void roster_change_close(struct roster_change *a);
  * (guard.h). In the last two cases nothing was written. */
 MUST_CHECK int roster_change_publish(struct roster_change *a, const struct roster_node *added, const char *removed,
                                      struct err *err);
-/* Would that roster break a quorum, or close a secret until more nodes serve? Nothing is written.
- * Errors: guard_check's. */
+/* Sets *ret if that roster would break a quorum, or close a secret until more nodes serve. It writes nothing. Errors:
+ * those of guard_check. */
 MUST_CHECK int roster_change_would_interrupt(const struct roster_change *a, const struct roster_node *added,
                                              const char *removed, bool *ret, struct err *err);
 /* Publishes a status that names the roster, unless the last one does or the network has none yet. ERR_UNAVAILABLE:

@@ -4,7 +4,8 @@
 
 #include "orchestrator/admin/host/host.h"
 
-/* If the roster lists h->me, this prints `result` and `next`. Otherwise it posts or writes the entry. */
+/* If the roster lists h->me, this prints `result` and `next`. Otherwise it posts the entry to the nodes, or writes it
+ * to a file for `node admit`. */
 MUST_CHECK int entry_hand_out(struct host *h, struct node_command_result result, const char *next, struct err *err);
 
 #endif

@@ -22,7 +22,8 @@ MUST_CHECK int host_network_import(struct host *h, struct err *err);
  * hour. It touches no file. */
 bool host_network_poll(struct host *h);
 
-/* ERR_UNAVAILABLE unless a majority answers without this node, which they need to admit its next entry. */
+/* Returns ERR_UNAVAILABLE unless a majority of the nodes answers without this one. That majority is needed to admit the
+ * node's next entry while the node is stopped. */
 MUST_CHECK int host_network_check_spare(const struct host *h, struct err *err);
 MUST_CHECK int host_network_post_entry(struct host *h, struct err *err);
 /* Prints the result with h->me's fingerprint, the status key if there is one, and the lines for the network file. */

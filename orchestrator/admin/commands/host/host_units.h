@@ -11,8 +11,9 @@ bool host_units_exist(const struct host *h);
 /* Stops and disables the node and tokend, and locks the store so that no node can start. ERR_BUSY: a node is running
  * outside systemd. */
 MUST_CHECK int host_units_stop(struct host *h, struct err *err);
-/* Enables and starts them, and the signer if a connected host has a status key. A running node is restarted if
- * is_changed, else reloaded. Waits until it serves: ERR_DEADLINE, ERR_CONFIG. */
+/* Enables and starts the node and tokend, and also the signer if a connected host has a status key. A running node is
+ * restarted if is_changed is set, and otherwise reloaded. Waits until the node serves. Errors: ERR_DEADLINE,
+ * ERR_CONFIG. */
 MUST_CHECK int host_units_start(struct host *h, bool is_changed, struct err *err);
 /* Starts only the signer, if a connected host has a status key. It works without the host's node. */
 MUST_CHECK int host_units_start_signer(const struct host *h, struct err *err);

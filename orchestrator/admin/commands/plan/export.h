@@ -5,8 +5,8 @@
 #include "common/documents/shelf.h"
 
 /* Writes the file, and the policies into the directory `policies` next to it. It replaces no file. If path is NULL, it
- * prints the file and writes no policies. Errors: ERR_USAGE if a file exists, ERR_DOCUMENTS, and those of file_write.
- */
+ * prints the file and writes no policies. Errors: ERR_USAGE if a file exists already, ERR_DOCUMENTS, and those of
+ * file_write. */
 MUST_CHECK int export_network(const struct shelf *s, const char *path, struct err *err);
 
 #endif

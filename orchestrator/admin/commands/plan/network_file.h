@@ -75,8 +75,8 @@ bool network_file_has_several_owners(const struct network_file *f); /* one holde
 /* Does the workload's `for` name this holder or one of their prefixes? */
 bool network_file_is_for(const struct network_file *f, const struct file_member *workload, const char *holder);
 const char *network_file_removal_word(enum removal_kind kind); /* "workload/" */
-bool network_file_removal(const char *item,
-                          struct file_removal *ret); /* false if it is malformed; *ret borrows `item` */
+/* Parses an item of `removed`, from which *ret borrows. Returns false if it is malformed. */
+bool network_file_removal(const char *item, struct file_removal *ret);
 /* Resolves a path that is written in the file at `path`. */
 struct path network_file_path(const char *path, const char *relative);
 

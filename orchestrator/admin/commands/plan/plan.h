@@ -10,7 +10,7 @@ struct plan_options {
     bool renews; /* the root, roster and inventory get next versions in any case, and so do policies that are due */
     bool skips_policies;     /* policies are not renewed */
     bool is_dry_run;         /* no first policy is written */
-    bool allows_removals;    /* of what the file lacks, without an item in `removed` */
+    bool allows_removals;    /* removes what the file lacks even if `removed` does not list it */
     struct buf *not_applied; /* gets a line for each difference from the file that the change does not remove */
 };
 

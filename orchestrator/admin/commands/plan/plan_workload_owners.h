@@ -5,8 +5,8 @@
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 
 /* Call it when the drafts are read and the first policies are added. It edits no policy, because only its authors know
- * which measurements a workload should have. It names each difference with the lines to edit. One that contradicts a
- * `for` counts as not applied, and one that concerns a workload without that key is only a warning. */
+ * which measurements a workload should have. It names each difference with the lines to edit. A difference that
+ * contradicts a `for` counts as not applied. For a workload without `for`, it is only a warning. */
 void plan_workload_owners(const struct planning *p);
 
 #endif

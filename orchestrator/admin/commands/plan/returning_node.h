@@ -5,9 +5,10 @@
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/remote/remote.h"
 
-/* Looks at each removed node whose revocation the change lifts, or that it adds again. r is NULL without a connection.
- * Errors: ERR_CONFIG if other keys would take over its name; unless accepts_risk, ERR_CONFIG if its mirrors could let
- * it start without all of its log. */
+/* Checks each removed node that the change adds again, or whose revocation it lifts. r is NULL without a connection.
+ *
+ * Returns ERR_CONFIG if other keys would take over the node's name. Unless accepts_risk is set, it also returns
+ * ERR_CONFIG if the node's mirrors could let it start without all of its log. */
 MUST_CHECK int returning_node_check(const struct change *c, struct remote *r, bool accepts_risk, struct err *err);
 
 #endif

@@ -8,14 +8,15 @@ struct new_defaults {
     bool is_connected; /* otherwise the rest is zero */
     name_text name;
     char owner[1024];    /* a key; empty if it is unclear whose policy this is */
-    bool is_owner_named; /* `owners` was that owner's prefix */
+    bool is_owner_named; /* the option `owners` was the prefix of this owner */
     bool has_several_owners;
     struct policy_shape shape;
     char needs[32]; /* of the shape, such as "1,2" */
 };
 
 /* config, network and owners are the options, or NULL. A machine counts as not connected if it belongs to another
- * network, or if its documents cannot be loaded and the options make up for that. Errors: those of loader_open. */
+ * network. It also does if its documents cannot be loaded but both `network` and `owners` are given; that causes a
+ * warning. Errors: ERR_USAGE if `config` is given and is not connected to the network, and those of loader_open. */
 MUST_CHECK int new_defaults_load(const char *config, const char *network, const char *owners, struct new_defaults *ret,
                                  struct err *err);
 

@@ -9,8 +9,9 @@ enum edit_kind { EDIT_REMOVE, EDIT_WITHDRAW, EDIT_RESTORE, EDIT_ROLLBACK, EDIT_D
 struct edit {
     enum edit_kind kind;
     const char *name;
-    uint64_t
-        version; /* withdraw and restore: the oldest that is to be readable, or 0. rollback: the one to make current */
+    /* For withdraw and restore, the oldest version that is to be readable, or 0. For rollback, the version to make
+     * current. */
+    uint64_t version;
     bool restores; /* rollback: the version may be removed or withdrawn */
 };
 

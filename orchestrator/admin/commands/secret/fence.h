@@ -19,21 +19,28 @@ struct fence { /* the state of one command across its attempts */
 };
 
 void fence_init(struct fence *f, enum reserve_fence kind, uint64_t timeout_ms);
+
 /* Reserves a number of at least `least`, and then reads the secret. Call remote_secret_done in any case. Errors:
  * ERR_BUSY, and those of remote_reserve and remote_secret_get. */
 MUST_CHECK int fence_reserve(struct fence *f, struct remote *r, const struct named *n, uint64_t least,
                              uint64_t *ret_number, struct remote_secret *ret_secret, struct err *err);
+
 /* Sends a record or a status to all nodes. It succeeds if a majority has it, and fewer than `fewest_nodes` HSM nodes
  * lack it. Errors: ERR_BUSY, and those of remote_publish. */
 MUST_CHECK int fence_publish(struct remote *r, struct bytes note, size_t fewest_nodes, struct err *err);
-/* After remote_publish: has this node, or any node, withheld its acknowledgement because of a higher number? Its code
- * is then ERR_BUSY if it has copied the note from another node, and otherwise ERR_STALE. */
+
+/* Call these after remote_publish. They return true if this node, or any node, has withheld its acknowledgement because
+ * a higher number is reserved. The node's error is then ERR_BUSY if it has copied the note from another node, and
+ * otherwise ERR_STALE. */
 bool fence_was_hit_at(const struct remote_node *node);
 bool fence_was_hit(const struct remote *r);
+
 /* Changes the error's code to ERR_BUSY, and returns that. */
 int fence_retry(struct err *err);
-/* Does so if rc is the ERR_STALE of remote_reserve, and otherwise returns rc. */
+
+/* Calls fence_retry if rc is the ERR_STALE of remote_reserve, and otherwise returns rc. */
 int fence_retry_if_stale(int rc, struct err *err);
+
 /* Waits for a random time that grows with each call. Returns false, without waiting, after the timeout. */
 bool fence_pause(struct fence *f);
 

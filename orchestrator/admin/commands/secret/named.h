@@ -32,15 +32,15 @@ MUST_CHECK int named_connect(const struct named_options *o, struct remote **ret,
 
 /* Returns the owner that the root gives this name, or NULL. */
 const struct root_owner *named_root_owner(const struct remote *r, const char *name);
-/* The secret of this name that belongs to the remote's key. ERR_CONFIG if there is no key. */
+/* Identifies the secret of this name that belongs to the remote's key. ERR_CONFIG if there is no key. */
 MUST_CHECK int named_own(const struct remote *r, const char *name, struct named *ret, struct err *err);
-/* The secret of this name that belongs to the owner in the root, or else to the remote's key. */
+/* The same for the owner that the root gives this name, or for the remote's key if there is no such owner. */
 MUST_CHECK int named_find(const struct remote *r, const char *name, struct named *ret, struct err *err);
 
 /* Returns the highest number up to which all versions are removed or withdrawn, or 0. */
 uint64_t named_withdrawn_up_to(const struct secret_state *state);
-/* For a secret without a current version. Returns ERR_NOT_FOUND, with a message that says whether it was removed or
- * never existed, and what brings it back. */
+/* Call this for a secret without a current version. It returns ERR_NOT_FOUND, with a message that says whether it was
+ * removed or never existed, and what brings it back. */
 int named_absent(const char *name, const struct remote_secret *s, struct err *err);
 /* Returns ERR_VERSION, with the command that raises the level, unless the network has owner records. */
 MUST_CHECK int named_require_records(const struct remote *r, const char *what, struct err *err);

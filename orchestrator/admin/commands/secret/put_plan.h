@@ -34,8 +34,8 @@ MUST_CHECK int put_plan_check_name(const struct remote *r, const struct named *n
  * ERR_USAGE if a choice is wrong or needed. Also those of members_choose and of the remote. */
 MUST_CHECK int put_plan_make(struct remote *r, const char *name, const struct put_choices *choices,
                              struct put_plan *plan, struct err *err);
-/* For a command that keeps this version of a secret. ERR_STALE if it has another policy, operation or weakest template
- * than one that the choices name. */
+/* Call this before keeping an existing version in place of a new one. Returns ERR_STALE if the choices name a policy,
+ * an operation or a weakest template that differs from that version's. */
 MUST_CHECK int put_plan_check_kept(const struct put_choices *choices, const struct envelope *kept, struct err *err);
 void put_plan_done(struct put_plan *plan);
 

@@ -16,7 +16,8 @@ struct exposure_report { /* zeroed at first; indexed like the configuration's no
 /* Asks every node of this host, because one node may hold the envelope of a key that is in another node's token. */
 void exposure_report_query(struct exposure_report *x, const struct client_config *c);
 void exposure_report_done(struct exposure_report *x);
-/* In place of the two above: borrows an answer that the caller has, unless it is NULL or empty. */
+/* A caller that has the answers already uses this in place of the two functions above. It borrows the answer, and
+ * ignores one that is NULL or empty. */
 void exposure_report_add(struct exposure_report *x, const char *node, struct message *answer);
 
 /* Is a generation of this envelope exposed? */

@@ -9,9 +9,9 @@
 
 struct health_report {         /* of all nodes that answered */
     uint64_t network_level;    /* 0 if no node reported it */
-    struct buf older, in_host; /* " n2, n5," */
+    struct buf older, in_host; /* nodes with an older release, and with shares in host memory: " n2, n5," */
     uint64_t least_level;
-    int64_t bears;
+    int64_t bears; /* further node failures that the network tolerates, by the worst report */
     char bears_why[ERR_TEXT_MAX];
 };
 
@@ -32,7 +32,7 @@ void health_report_status_json(struct json *j, const struct msg_status *s, const
 uint64_t health_report_counter(const struct msg_status *s, const char *name); /* 0 if the node has none */
 /* Returns how many published secrets cannot be opened with the node's documents. */
 uint64_t health_report_closed_secrets(const struct msg_status *s);
-/* How many of the names that an owner may ever use has the busiest owner used? */
+/* An owner may only ever use a limited number of names. Returns the highest percentage that an owner has used. */
 uint64_t health_report_owner_names_percent(const struct msg_status *s);
 /* Returns the time of the last complete data backup on the node's host, or 0. */
 uint64_t health_report_backup_ms(const struct msg_status *s);

@@ -4,10 +4,9 @@
 
 #include "orchestrator/admin/survey/survey.h"
 
-/* Blocks, and succeeds also if no majority answers. `without` names nodes to treat as lost. Call survey_take_done also
+/* Blocks, and succeeds even if no majority answers. `without` names nodes to treat as lost. Call survey_take_done also
  * after a failure. Errors: ERR_NOMEM, ERR_USAGE for an unknown node, and those of remote_sync if no node lets this user
- * in.
- */
+ * in. */
 MUST_CHECK int survey_take(struct remote *r, const struct cli_list *without, struct survey *ret, struct err *err);
 void survey_take_done(struct survey *s);
 

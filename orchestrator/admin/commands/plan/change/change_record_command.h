@@ -9,8 +9,8 @@ enum change_record_verb { CHANGE_RECORD_SHOW, CHANGE_RECORD_SIGN, CHANGE_RECORD_
 
 /* Appends the waiting records, or all, as lines or as the array "secrets". A failure is only a warning. */
 void change_record_command_list(const struct change_session *s, bool lists_all, struct diagnostics_output *o);
-/* Call it with the result of looking for a change. If that is ERR_NOT_FOUND and a record has this id, it carries out
- * the verb and prints the result. Otherwise it returns rc. id may be NULL. */
+/* `rc` is the result of looking for a change with this id, which may be NULL. If rc is ERR_NOT_FOUND and a record has
+ * the id, this carries out the verb and prints the result. Otherwise it returns rc. */
 MUST_CHECK int change_record_command_run(int rc, struct change_session *s, const char *id, enum change_record_verb verb,
                                          struct err *err);
 

@@ -1,5 +1,4 @@
-/* change_session: what the commands `plan` and `change` share: choosing a change, showing it, and printing the result.
- */
+/* change_session: chooses a change, shows it and prints the result, for the commands `plan` and `change`. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_CHANGE_CHANGE_SESSION_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_CHANGE_CHANGE_SESSION_H
 
@@ -32,8 +31,8 @@ struct change_session { /* zero it, and then set the options */
     struct user_key bare_key; /* with root_hash, where there is no configuration */
 };
 
-/* Loads the configuration and its documents. Unless is_offline is set, it syncs and reads the pending changes, and
- * returns ERR_USAGE if the configuration is not connected, unless accepts_unconnected is set. */
+/* Loads the configuration and its documents. Unless is_offline is set, it also syncs and reads the pending changes. A
+ * configuration that is not connected is then ERR_USAGE, unless accepts_unconnected is set. */
 MUST_CHECK int change_session_open(struct change_session *s, bool is_offline, struct err *err);
 MUST_CHECK int change_session_key(struct change_session *s, const struct ed25519_signer **ret, struct err *err);
 
@@ -48,7 +47,7 @@ MUST_CHECK int change_session_open_file(struct change_session *s, const char *pa
 /* Writes the chosen change and its signatures. */
 MUST_CHECK int change_session_write_file(const struct change_session *s, const char *path, struct err *err);
 
-/* Computes the words and, unless `json` is set, prints them with the signers and the conflicts. */
+/* Describes the chosen change in `words`. Unless `json` is set, it prints them with the signers and the conflicts. */
 MUST_CHECK int change_session_show(struct change_session *s, struct err *err);
 /* Appends the keys id, state, summary, missing, conflicts and so on to an open object. */
 void change_session_write_json(const struct change_session *s, const struct pending_change *p, struct json *j);

@@ -35,9 +35,11 @@ MUST_CHECK int change_signing_check_state(const struct change_session *s, struct
 MUST_CHECK int change_signing_check_conflicts(const struct change_session *s, const struct note_key *key,
                                               struct err *err);
 
-/* Signs the chosen change, which change_session_show has shown, and sends nothing. It asks on a terminal. Without one
- * it needs --yes or is_named, which says that the user has named this very change. For the inventory role it
- * challenges and certifies new workloads. *ret_record is borrowed from the session. ERR_REFUSED: the user said no. */
+/* Signs the chosen change, and does not post the signature. Call change_session_show first. On a terminal it asks for
+ * confirmation. Without a terminal it needs --yes or is_named, which means that the user has named this very change.
+ * For the inventory role it also challenges and certifies new workloads.
+ *
+ * *ret_record is borrowed from the session. ERR_REFUSED: the user said no. */
 MUST_CHECK int change_signing_sign(struct change_session *s, const struct change_signing *o, bool is_named,
                                    struct bytes *ret_record, struct err *err);
 /* Call this after posting signatures. It says who is missing or, if nobody is, waits until the change is applied.

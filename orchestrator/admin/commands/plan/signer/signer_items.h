@@ -10,8 +10,8 @@
 /* Returns true if the nodes reported different items at the last remote_sync. */
 bool signer_items_differ(const struct remote *r);
 /* Sends the items that a majority holds to the nodes that lack them. An item that only a minority holds may have been
- * deleted, and is left to expire. A call sends a few, and the next continues at *position, so that items which the
- * nodes refuse hold up no others. Errors: those of remote_items_list. */
+ * deleted, and is left to expire. Each call sends a few items, and the next call continues at *position, so that
+ * refused items do not block the others. Errors: those of remote_items_list. */
 MUST_CHECK int signer_items_resend(struct remote *r, size_t *position, struct err *err);
 
 struct signer_cleanup { /* zeroed at the start */
@@ -22,8 +22,8 @@ struct signer_cleanup { /* zeroed at the start */
  * because a slow signer on another host may still need to see its claim. Errors: those of the remote library. */
 MUST_CHECK int signer_items_clean_up(struct signer_cleanup *c, struct remote *r, const struct change_pending *pending,
                                      struct err *err);
-/* Deletes the items of changes that start from a far older root, for which no claim matters. The errors are the same.
- */
+/* Deletes the items of changes that start from a far older root, whose claims no longer matter. Errors: those of the
+ * remote library. */
 MUST_CHECK int signer_items_delete_superseded(struct remote *r, const struct change_pending *pending, struct err *err);
 
 #endif

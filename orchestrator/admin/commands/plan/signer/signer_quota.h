@@ -1,4 +1,4 @@
-/* signer_quota: limits what owners can do to the status, which everybody shares. It does no I/O. */
+/* signer_quota: keeps one owner from filling the shared status, or from causing too many new ones. It does no I/O. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_SIGNER_SIGNER_QUOTA_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_SIGNER_SIGNER_QUOTA_H
 

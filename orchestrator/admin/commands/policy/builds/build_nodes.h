@@ -11,10 +11,10 @@ bool build_nodes_read(const struct remote *r, const struct msg_piece *item, stru
  * note is appended to ret_note, unless that is NULL. Returns ERR_EQUIVOCATION if it has other values. */
 MUST_CHECK int build_nodes_find_same(struct remote *r, const struct build_statement *s, struct buf *ret_note,
                                      struct err *err);
-/* Makes the same check if this file of collateral is one statement. Each node checks that too, but one that has missed
- * the published statement would take the other values. */
+/* Makes the same check if this file of collateral is one statement. Each node checks that too, but a node that has
+ * missed the published statement would accept the conflicting values. */
 MUST_CHECK int build_nodes_check_file(struct remote *r, struct bytes file, struct err *err);
-/* Returns 0 only if every node has stored it, and otherwise the reason of the nodes that have not. */
+/* Sends the statement to all nodes. Returns 0 only if every node has stored it, and otherwise the others' reason. */
 MUST_CHECK int build_nodes_publish(struct remote *r, struct bytes note, size_t *ret_stored, struct err *err);
 
 /* ---- reading the statements of one node */

@@ -12,8 +12,8 @@
  * value that another has, or the event log that the phases need. */
 MUST_CHECK int fleet_values(const struct sample *samples, size_t count, size_t piece, unsigned needed_in,
                             struct buf *notes, struct json_t **ret, struct err *err);
-/* Returns the values that list those of all images, each as suggest_of_text returned it. Errors: ERR_USAGE if an image
- * lacks a value that another has, or if a register gets too many. */
+/* Merges the values of several images, each as suggest_of_text returned them, into lists that cover all images. Errors:
+ * ERR_USAGE if an image lacks a value that another has, or if a register gets too many. */
 MUST_CHECK int fleet_of_images(struct json_t *const *images, size_t count, struct json_t **ret, struct err *err);
 
 #endif

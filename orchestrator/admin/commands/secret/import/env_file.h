@@ -1,5 +1,4 @@
-/* env_file: writes the file for `enfilade run --env-file`, which gives each imported secret the name that its key had.
- */
+/* env_file: writes a file for `enfilade run --env-file` that maps each imported key to its secret. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_IMPORT_ENV_FILE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_IMPORT_ENV_FILE_H
 

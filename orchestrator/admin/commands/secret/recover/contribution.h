@@ -15,9 +15,8 @@
 #include "orchestrator/admin/commands/secret/recover/request.h"
 #include "orchestrator/seal/recovery_share.h"
 
-#define CONTRIBUTION_MAX                                                                                               \
-    (RECOVERY_REQUEST_MAX / 8) /* bytes; a share's line is shorter than an eighth of an envelope                       \
-                                */
+/* In bytes. A share's line is shorter than an eighth of an envelope. */
+#define CONTRIBUTION_MAX (RECOVERY_REQUEST_MAX / 8)
 
 struct contribution {
     uint8_t request_hash[HASH_LEN], key[EC_POINT_LEN], point[EC_POINT_LEN];

@@ -8,7 +8,8 @@
  *   envelope: LENGTH         a signed note follows; once or more
  *   end: recovery-request
  *
- * It is not signed. Its fingerprint, which holders get over a second channel, covers all of it. */
+ * It is not signed. Its fingerprint covers all of it, and holders get that over a second channel, so they notice a key
+ * that was replaced in transit. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_RECOVER_REQUEST_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_RECOVER_REQUEST_H
 

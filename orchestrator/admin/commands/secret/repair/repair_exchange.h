@@ -23,8 +23,8 @@ struct repair_link {
     struct err *silence; /* for each of remote.nodes: why it gave no answer. Such a node is not asked again */
 };
 
-/* Asks the members of the task's route whether they would agree, which changes nothing. *ret_refusing gets the members
- * that lack their operator's consent, and the result is then ERR_REFUSED. Other errors are the first member's. */
+/* Asks the members of the task's route whether they would agree, and changes nothing. If some lack their operator's
+ * consent, it returns ERR_REFUSED and names them in *ret_refusing. Other errors are the first member's. */
 MUST_CHECK int repair_exchange_check(const struct repair_link *link, struct repair_task *task, uint32_t *ret_refusing,
                                      struct err *err);
 /* Sets `repaired` or `err` in each of 1 to REPAIR_SLOTS_MAX tasks, whose routes must name the same nodes. */

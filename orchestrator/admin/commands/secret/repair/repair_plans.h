@@ -17,7 +17,8 @@ struct repair_plans { /* set `remote`, and zero the rest */
     bool is_open[REPAIR_PLANS_MAX]; /* this pass has found a share that is still to be repaired in this way */
     size_t count;
 
-    /* Bit k of conflicts[i]: plan i could be followed in an envelope in which searched[k] is in another stage. */
+    /* Bit k of conflicts[i] is set if plan i could repair a share of an envelope that has the node searched[k] in
+     * another stage. */
     name_text searched[REPAIR_PLANS_SEARCHES];
     uint32_t conflicts[REPAIR_PLANS_MAX];
     size_t search_count;
@@ -30,8 +31,9 @@ bool repair_plans_has(const struct repair_plans *p, const char *replaced, const 
 /* Returns a request that respects all plans. */
 struct successor_request repair_plans_request(struct repair_plans *p, size_t stage, unsigned slot,
                                               const char *successor);
-/* Call this before asking operators for a consent, which covers all envelopes. ERR_CHAIN if an earlier plan has the
- * same successor, and is open or concerns another stage of any envelope. Other errors are those of fetching them. */
+/* Call this before asking operators for a consent, because a consent covers all envelopes. Returns ERR_CHAIN if an
+ * earlier plan has the same successor, and either is open or applies to an envelope that has `replaced` in another
+ * stage. Other errors are those of fetching the envelopes. */
 MUST_CHECK int repair_plans_check_free(struct repair_plans *p, const char *replaced, const char *successor,
                                        struct err *err);
 void repair_plans_done(struct repair_plans *p);

@@ -33,7 +33,7 @@ struct next_generation {
     uint64_t generation; /* the newest, afterwards */
     struct next_members members;
     bool is_published;
-    bool binds;         /* the old generation is exposed, and the new one is not */
+    bool binds;         /* the old generation is exposed (exposure_report.h), and the new one is not */
     bool stays_exposed; /* the network's level is too low to bind the shares */
 };
 

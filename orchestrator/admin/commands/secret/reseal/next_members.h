@@ -20,10 +20,10 @@ struct next_members {
     char changes[512]; /* such as "n2 by n5, n3 dropped"; empty if no member changes */
 };
 
-/* Thresholds never change. A member stays unless an override names it, it is revoked, or the roster or policy no
- * longer admits it. A successor is chosen as in members_choose: so that the stage survives the loss of an operator and
- * of a region, and alike for all envelopes of a policy. A member that has the envelope's key in its token is replaced
- * only by a node that an override names. ERR_POLICY. */
+/* Thresholds never change. A member stays unless an override names it, it is revoked, or the roster or policy no longer
+ * admits it. A successor is chosen as in members_choose, so that the stage survives the loss of an operator and of a
+ * region. The choice is the same for all envelopes of a policy. A member that has the envelope's key in its token is
+ * replaced only by a node that an override names. ERR_POLICY. */
 MUST_CHECK int next_members_choose(const struct chain_world *w, const struct member_overrides *overrides,
                                    struct next_members *ret, struct err *err);
 /* Is the envelope sealed to these members, with the keys that the roster lists for them? */

@@ -1,4 +1,4 @@
-/* seal_target: which secret `enfilade seal` creates or replaces.
+/* seal_target: decides which secret `enfilade seal` creates or replaces.
  *
  * The id comes from --id, from the envelope that --replaces names, or from the entry of client.yaml that has the
  * operation's name. Otherwise it is random, which is only right for a new secret. */
@@ -21,7 +21,8 @@ struct seal_target {
     char effect[ERR_TEXT_MAX];             /* for the user: what this envelope replaces */
 };
 
-/* ERR_USAGE when the request does not identify the secret, or would collide with one that exists; errors of files. */
+/* Errors: ERR_USAGE if the request does not identify the secret or would collide with an existing one, and those of
+ * reading files. */
 MUST_CHECK int seal_target_find(const struct seal_request *r, const struct loader *documents, struct seal_target *ret,
                                 struct err *err);
 

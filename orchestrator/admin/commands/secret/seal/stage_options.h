@@ -5,7 +5,7 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/seal/seal.h"
 
-/* weakest: NULL for a policy without templates. ERR_USAGE. */
+/* `weakest` is NULL for a policy without templates. ERR_USAGE. */
 MUST_CHECK int stage_options_parse(const struct cli_list *options, const char *weakest, const struct policy *p,
                                    struct seal_stage ret[STAGES_ALL_MAX], size_t *ret_count, struct err *err);
 
