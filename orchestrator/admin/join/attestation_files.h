@@ -5,9 +5,9 @@
 #include "common/base/options.h"
 #include "common/key_attestation/key_attestation.h"
 
-/* The caller decides whether the roots are trusted. ret_text gets the key attestation with all that the statements
- * need; call buf_done also after an error. Errors: ERR_CONFIG for a file of an unknown kind, and those of file_read
- * and key_attestation_read. */
+/* Fills ret_text with the key attestation, which includes everything that the statements need. The caller decides
+ * whether their roots are trusted. Call buf_done also after an error. Errors: ERR_CONFIG for a file of an unknown kind,
+ * and those of file_read and key_attestation_read. */
 MUST_CHECK int attestation_files_read(const struct cli_list *paths, struct key_statements *ret, struct buf *ret_text,
                                       struct err *err);
 

@@ -22,15 +22,16 @@ struct attestation_source { /* all members are borrowed, and may be NULL */
     bool has_warned;
 };
 
-/* What the nodes send is saved in one of the directories. Call buf_done(ret_text) also after an error. Errors:
- * ERR_DOCUMENTS, and those of file_read for `files`. */
+/* Looks for the attestation in the files, then in the directories, and then asks the nodes. What the nodes send is
+ * saved in one of the directories. Call buf_done(ret_text) also after an error. Errors: ERR_DOCUMENTS, and those of
+ * file_read for `files`. */
 MUST_CHECK int attestation_source_find(const struct attestation_source *s, const struct roster_node *node,
                                        struct buf *ret_text, struct err *err);
-/* The errors are those above and those of key_attestation_verify. */
+/* Finds the attestation and verifies it. Errors: those of attestation_source_find and key_attestation_verify. */
 MUST_CHECK int attestation_source_verify(const struct attestation_source *s, const struct roster_node *node,
                                          struct bytes roots, struct key_statement *ret, struct err *err);
-/* For a seal_order. If the policy does not require an attestation, one that is missing or has an unknown root is only a
- * warning on stderr. A false one is always an error. */
+/* Returns the verifier for a seal_order. If the policy does not require an attestation, one that is missing or has an
+ * unknown root is only a warning on stderr. A false one is always an error. */
 struct seal_verifier attestation_source_verifier(struct attestation_source *s);
 
 /* Initialises ret_roots with the hsm_roots of the shelf's newest policies, for key_attestation_verify. */

@@ -1,4 +1,6 @@
-/* enroll: a device's identity: its certified key, which an inventory lists. */
+/* enroll: creates the keys of devices, and issues and renews their certificates.
+ *
+ * ca_certificate, ca_key, certificate and the parameters out_* are paths of PEM files. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_JOIN_ENROLL_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_JOIN_ENROLL_H
 
@@ -6,28 +8,37 @@
 
 #define ENROLL_CERTIFICATE_MS (365ull * 24 * 3600 * 1000)
 
-/* A certificate for this public key, from the device CA, into a PEM file. It ends with the CA at
- * the latest. */
+/* Issues a certificate for the public key `spki` from the device CA, and writes it to out_certificate. It is valid for
+ * ENROLL_CERTIFICATE_MS, but not longer than the CA's own certificate. */
 MUST_CHECK int enroll_certify(const char *ca_certificate, const char *ca_key, const char *id, struct bytes spki,
                               const char *out_certificate, struct err *err);
-/* The same in memory, with a chosen lifetime. For needs_inventory, see certificate_needs_inventory. The caller calls
- * buf_done(ret_der), also after an error. */
+
+/* Like enroll_certify, but with a chosen lifetime, and `ca` and ret_der are certificates in DER. With needs_inventory,
+ * the certificate counts only while the inventory lists its key. Call buf_done(ret_der) also after an error. */
 MUST_CHECK int enroll_issue(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, uint64_t span_ms,
                             bool needs_inventory, struct buf *ret_der, struct err *err);
 MUST_CHECK int enroll_save_certificate(struct bytes der, const char *path, struct err *err); /* as PEM */
+
 /* Loads a P-256 key, or generates and saves one if the file does not exist. Free it with identity_key_free. */
 MUST_CHECK int enroll_load_or_make_key(const char *path, void **ret_key, struct err *err);
-/* Another one for the same name and key, with new dates. The old one must be of this CA, or its id
- * and key must stand in the inventory (NULL: none). ERR_DEVICE. */
+
+/* Issues a certificate with the name and key of `certificate`, and with new dates. `inventory` may be NULL.
+ *
+ * Returns ERR_DEVICE unless this CA issued the old certificate, or the inventory lists its name and key. Otherwise
+ * anybody could get a certificate by presenting a self-made one for renewal. */
 MUST_CHECK int enroll_renew(const char *ca_certificate, const char *ca_key, const char *certificate,
                             const struct document *inventory, const char *out_certificate, struct err *err);
-/* A new key in a file (0600, never over) and its certificate. */
+
+/* Generates a key, saves it with mode 0600, and certifies it. An existing key file is never overwritten. */
 MUST_CHECK int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *id,
                               const char *out_certificate, const char *out_key, uint8_t ret_key_hash[HASH_LEN],
                               struct err *err);
-/* The inventory in force, unverified: who signs the next one answers for it. */
+
+/* Reads an inventory from a file, and does not verify it. Whoever signs the next version is responsible for giving the
+ * current one. ERR_USAGE: the file has another type of document. */
 MUST_CHECK int enroll_inventory(const char *path, struct document **ret, struct err *err);
-/* SHA-256 of the SPKI of the key in a certificate file. */
+
+/* Computes the SHA-256 of the SubjectPublicKeyInfo in a certificate file. */
 MUST_CHECK int enroll_key_hash(const char *certificate, uint8_t ret_key_hash[HASH_LEN], struct err *err);
 
 #endif

@@ -5,15 +5,20 @@
 #include "orchestrator/admin/join/node_command.h"
 #include "orchestrator/admin/remote/remote.h"
 
-/* The node that the roster lists must be down (else ERR_BUSY), and every mirror of its log must be up (else
- * ERR_UNAVAILABLE). An absent mirror may hold entries that the others lack, and the new copy would sign different
- * entries at those positions. Nodes named with --down are not contacted. */
+/* Returns ERR_BUSY unless the node that the roster lists is down, because two running copies would fork its log.
+ * Neither this function nor the next contacts a node that --down names. */
 MUST_CHECK int fork_guard_check_down(const struct node_command *o, const struct roster_node *n, struct err *err);
+
+/* Returns ERR_UNAVAILABLE unless every mirror of the author's log is up. An absent mirror may hold entries that the
+ * others lack, and the new copy would sign different entries at those positions. */
 MUST_CHECK int fork_guard_check_mirrors(const struct node_command *o, const struct document *roster, const char *author,
                                         struct err *err);
-/* If `entry` gives an HSM node of the roster another identity, the copy with the old one must be down (else ERR_BUSY).
- * It is up if `remote` has reached it. With `o`, it is also up if fork_guard_check_down says so. `plan` passes no `o`,
- * because it has no --down for an address at which a proxy answers. `listed` and `remote` may be NULL too. */
+
+/* Returns ERR_BUSY if `entry` gives the HSM node `listed` another identity while the copy with the old identity is up.
+ * That copy counts as up if `remote` has reached it, or if `o` is given and fork_guard_check_down finds it.
+ *
+ * `o`, `remote` and `listed` may be NULL. `plan` passes no `o`, because it has no option --down with which the user
+ * could exclude an address at which a proxy answers. */
 MUST_CHECK int fork_guard_check_replaced(const struct node_command *o, const struct remote *remote,
                                          const struct roster_node *listed, const struct roster_node *entry,
                                          struct err *err);

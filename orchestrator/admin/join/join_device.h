@@ -30,8 +30,8 @@ struct join_device_options {
 struct join_proof {
     struct device device;
     bool is_proven;
-    struct err why; /* if it is not */
-    uint8_t expected[HASH_LEN];
+    struct err why;             /* why it is not proven */
+    uint8_t expected[HASH_LEN]; /* the correct answer to its challenge */
 };
 
 /* Call this before signing, with the devices that the next inventory adds or whose TPM it changes. It challenges all
@@ -50,14 +50,15 @@ MUST_CHECK int join_device_prove(struct remote *r, struct join_proof *proofs, si
  * ERR_CONFIG: the CA in the options cannot be used. */
 MUST_CHECK int join_device_certify(struct remote *r, const struct document *root, const char *config,
                                    const struct device *d, const struct join_device_options *o, struct err *err);
-/* The same, but it is ERR_KEYS if the holder has no such CA, and ERR_NOT_FOUND without the keys. */
+/* Like join_device_certify, but returns ERR_KEYS if the holder has no such CA, and ERR_NOT_FOUND if the device's keys
+ * are no longer posted. */
 MUST_CHECK int join_device_issue(struct remote *r, const struct document *root, const char *config,
                                  const struct device *d, const struct join_device_options *o, struct err *err);
 
 /* Tells the other administrators that this signer issues no certificate for the device. A failure is ignored. */
 void join_device_mark_uncertified(struct remote *r, const struct device *d);
-/* Is the device marked like that, and still without a certificate? `requests` lists the items under request/. The
- * answer is false once the device's keys have expired there, until `enfilade enroll` posts them again. */
+/* Returns true if the device has that mark and still has no certificate. `requests` lists the items under request/. It
+ * returns false once the device's keys have expired there, until `enfilade enroll` posts them again. */
 bool join_device_lacks_certificate(const struct remote_items *requests, const struct device *d);
 #define JOIN_DEVICE_UNCERTIFIED_FORMAT                                                                                 \
     "workload %s has no certificate; run `enfilade enroll` on it, and then `enfilade device certify %s` as the "       \

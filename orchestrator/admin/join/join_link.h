@@ -19,8 +19,8 @@ MUST_CHECK int join_link_refresh(struct join_link *l, struct err *err);
 /* Sleeps between two polls: a second at first, and longer once the wait has lasted some minutes. */
 void join_link_pause(const struct join_link *l);
 
-/* A request must be posted again before it expires, and when the root or roster has changed, because nodes do not
- * copy it. */
+/* Returns true if the request must be posted again: before it expires, and after the root or roster has changed,
+ * because nodes do not copy requests from each other. Call join_link_posted after each post. */
 bool join_link_is_post_due(const struct join_link *l);
 void join_link_posted(struct join_link *l);
 

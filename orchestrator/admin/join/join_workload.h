@@ -32,12 +32,12 @@ void join_workload_done(struct join_workload *w);
 /* Initialises ret_body. ERR_TOO_LONG. */
 MUST_CHECK int join_workload_write(const struct join_workload *w, const char *network, struct buf *ret_body,
                                    struct err *err);
-/* Call join_workload_init before. ERR_FORMAT, ERR_TOO_LONG, ERR_CONFIG (it is for another network). */
+/* Call join_workload_init(ret) first. Errors: ERR_FORMAT, ERR_TOO_LONG, ERR_CONFIG (it is for another network). */
 MUST_CHECK int join_workload_parse(struct bytes body, const char *network, struct join_workload *ret, struct err *err);
 
-/* A network file outlives the request that its fingerprint names, and the inventory does not have the request. So the
- * body ends with a number that is chosen to give its fingerprint 12 check bits for this device. They detect a mistyped
- * or misplaced fingerprint, and are no protection against forgery. ERR_TOO_LONG. */
+/* Ends the body with a number that is chosen so that 12 bits of its fingerprint are a checksum of this device. These
+ * bits detect a mistyped or misplaced fingerprint in a network file after the request has expired, since the inventory
+ * does not keep the request. They are no protection against forgery. ERR_TOO_LONG. */
 MUST_CHECK int join_workload_add_check(const struct device *d, struct buf *body, struct err *err);
 bool join_workload_has_check(const struct device *d, const char *fingerprint);
 

@@ -10,20 +10,22 @@
 #include "common/net/identity.h"
 #include "orchestrator/admin/join/node_command.h"
 
-#define ROSTER_ENTRY_ADDRESSES_MAX 8 /* both as in a roster */
+#define ROSTER_ENTRY_ADDRESSES_MAX 8 /* this limit and the next are those of a roster */
 #define ROSTER_ENTRY_IDENTITY_MAX 8192
 #define ROSTER_ENTRY_CHANGES_MAX 128
 #define ROSTER_ENTRY_ATTESTATION ".attestation" /* appended to an entry's path for the file of its key attestation */
 
-struct roster_entry { /* node points into it: never copy one */
+struct roster_entry { /* `node` points into this struct, so never copy one */
     struct roster_node node;
     char addresses[ROSTER_ENTRY_ADDRESSES_MAX][64];
     uint8_t identity[ROSTER_ENTRY_IDENTITY_MAX];
     uint8_t mlkem[MLKEM_PUBLIC_LEN];
 };
 
-void roster_entry_init(struct roster_entry *l, const struct roster_node *from);       /* NULL: empty */
-void roster_entry_keep_mlkem(struct roster_entry *l, const struct roster_node *from); /* copies its key, if any */
+/* Copies the node `from`, or makes an empty entry if that is NULL. */
+void roster_entry_init(struct roster_entry *l, const struct roster_node *from);
+/* Copies the ML-KEM key of `from`, if it has one. */
+void roster_entry_keep_mlkem(struct roster_entry *l, const struct roster_node *from);
 /* Applies the addresses and names from the command's options. ERR_USAGE. */
 MUST_CHECK int roster_entry_apply_options(struct roster_entry *l, const struct node_command *o, struct err *err);
 /* ERR_CONFIG: the file is not an entry, or belongs to another network. */
@@ -32,7 +34,7 @@ MUST_CHECK int roster_entry_read(const char *path, const char *network, struct r
 MUST_CHECK int roster_entry_write(struct roster_entry *l, const char *network, const char *path,
                                   char ret_fingerprint[2 * HASH_LEN + 1], struct err *err);
 
-const struct roster_node *roster_entry_current(const struct shelf *s, const char *name); /* NULL */
+const struct roster_node *roster_entry_current(const struct shelf *s, const char *name); /* NULL if not listed */
 /* Do the entries differ? ret_fields gets the fields that do, as in " mirror addresses". */
 bool roster_entry_differs(const struct roster_node *a, const struct roster_node *b,
                           char ret_fields[ROSTER_ENTRY_CHANGES_MAX]);

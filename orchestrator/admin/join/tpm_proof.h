@@ -11,6 +11,7 @@ struct tpm_proof_options {
     struct cli_list roots;
     bool software;
 };
+
 /* Rows for a command's options, except --tcti. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `member` is a member's name */
 #define TPM_PROOF_ROWS(type, member)                                                                                   \
@@ -30,16 +31,21 @@ struct tpm_proof_options {
 /* Runs on the device, and fills ek, ak and ek_certificates. Returns ERR_EVIDENCE for a software TPM that the user
  * did not declare, or if roots are given and do not certify the TPM. */
 MUST_CHECK int tpm_proof_request(const struct tpm_proof_options *o, struct enroll_file *request, struct err *err);
+
 /* Runs on the operator's machine. Verifies the EK's certificate and reports the root on stderr. Without roots it
  * only prints a warning. */
 MUST_CHECK int tpm_proof_check_vendor(const struct tpm_proof_options *o, const struct enroll_file *request,
                                       struct err *err);
+
 /* Runs on the operator's machine. Calls tpm_proof_check_vendor and fills blob. Also fills ek if the device needs to
  * know which key is meant. */
 MUST_CHECK int tpm_proof_challenge(const struct tpm_proof_options *o, const struct enroll_file *request,
                                    struct enroll_file *challenge, struct secret **ret_secret, struct err *err);
+
+/* Runs on the device. Its TPM decrypts the secret in the challenge. */
 MUST_CHECK int tpm_proof_answer(const struct tpm_proof_options *o, const struct enroll_file *challenge,
                                 struct secret **ret_secret, struct err *err);
+
 /* Runs all steps on this machine, and sets ak_hash and ek_hash. Without a TCTI it does nothing, and any other TPM
  * option is ERR_USAGE. */
 MUST_CHECK int tpm_proof_local(const struct tpm_proof_options *o, struct device *d, struct err *err);

@@ -10,11 +10,11 @@ bool capacity_is_low(uint64_t count, uint64_t limit);
 typedef void (*capacity_warn)(void *arg, const char *text);
 /* Calls `warn` for each such count, with a text that says what to do. */
 void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg);
-/* Calls `warn` if this next root is one of the last that releases before 0.4 can follow, or the first that they cannot.
- */
+/* Releases before 0.4 can follow only a limited number of roots. This calls `warn` if the next root is one of the last
+ * that they can follow, or the first that they cannot. */
 void capacity_warn_of_root(const struct document *next, capacity_warn warn, void *arg);
 
-/* ERR_FULL if the status could not name so many more policies. */
+/* Returns ERR_FULL if the status has no room for new_count more policies. */
 MUST_CHECK int capacity_check_policies(const struct shelf *s, size_t new_count, struct err *err);
 /* ERR_FULL if this next roster adds a node, and the status would then lack the room to revoke every node. */
 MUST_CHECK int capacity_check_roster(const struct shelf *s, const struct document *next, struct err *err);

@@ -2,9 +2,9 @@
  *
  *   web-1 KEY AK EK CHIP     # a comment
  *
- * Columns are separated by commas, semicolons, tabs or else spaces; a header row (id,
- * key, ak, ek, chip) may give another order, and name more columns, which are ignored. A missing value
- * is empty or "-". Hashes may have colons between their bytes. Excel's line "sep=;" may come first. */
+ * Columns are separated by commas, semicolons, tabs or else spaces. A header row (id, key, ak, ek, chip) may give
+ * another order. Columns with other names are ignored. A missing value is empty or "-". Hashes may have colons between
+ * their bytes. Excel's line "sep=;" may come first. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_DEVICE_TABLE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_DEVICE_TABLE_H
 

@@ -6,8 +6,8 @@
 #include "orchestrator/admin/loader/loader.h"
 
 /* Call this before the shelf's newest status or inventory overwrites the previous one in `directory`. If the root role
- * signed the previous one but not the newest, it is kept as TYPE-step.note for readers that missed it (shelf_baseline).
- */
+ * signed the previous one but not the newest, the previous one is kept as TYPE-step.note for readers that missed it
+ * (shelf_baseline). */
 MUST_CHECK int document_files_keep_baseline(const struct shelf *s, enum document_type type, const char *directory,
                                             struct err *err);
 /* Call this before a document is written to `path`. It saves the document's parts (p may be NULL) next to it. */

@@ -1,14 +1,14 @@
 /* issuing: signs a new document with a keyring, and puts it where the loader's documents came from.
  *
- * That is the nodes, every directory of a test network, or a single directory. */
+ * That place is either the nodes, every directory of a test network, or a single directory. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_ISSUING_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_ISSUING_H
 
 #include "orchestrator/admin/publish/keyring.h"
 
-/* Signs the text in place. ret_missing is initialised here, unless the call fails, with the signers that the ring
- * lacks (next_version_missing_signers). In a test network the root role also signs each status and each changed
- * inventory, so that a reader accepts them whatever it has missed. */
+/* Signs the text in place. On success, ret_missing is initialised with the signers that the ring lacks
+ * (next_version_missing_signers). In a test network the root role also signs each status and each changed inventory, so
+ * that a reader accepts them whatever it has missed. */
 MUST_CHECK int issuing_sign(const struct loader *l, const struct keyring *k, struct buf *text, struct buf *ret_missing,
                             struct err *err);
 /* Verifies a signed note, puts it on the shelf and publishes it. In a single directory it overwrites the file of `old`,

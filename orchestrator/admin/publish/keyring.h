@@ -17,8 +17,8 @@ struct keyring {
  * no key, and those of user_key_open. */
 MUST_CHECK int keyring_open(const char *directory, struct keyring *ret, struct err *err);
 /* The same for a command that has loaded its documents. Without a directory, the ring has the key of a connected
- * configuration. l's remote then logs in with the ring's status key, or with any other that has a role if it had no
- * key. Close the ring before the loader. */
+ * configuration. l's remote then logs in with the ring's status key. If the ring has none and the remote has no key
+ * yet, it uses another key of the ring, preferably one that has a role. Close the ring before the loader. */
 MUST_CHECK int keyring_open_for(struct loader *l, const char *directory, struct keyring *ret, struct err *err);
 bool keyring_has_role(const struct keyring *k, const struct shelf *s, enum role role);
 void keyring_close(struct keyring *k); /* empty is fine */

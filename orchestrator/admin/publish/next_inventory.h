@@ -4,9 +4,9 @@
 
 #include "common/documents/devices.h"
 
-/* The text of an inventory or a status lists this many rows, where people can read them. With more it would exceed
- * INVENTORY_SHORT_MAX. Later rows go into parts if the network's level allows it. A row stays in the text unless the
- * root threshold signs, because workloads of release 0.1 would consider a moved row removed. */
+/* The number of rows that an inventory or a status lists in its text, where people can read them. With more, the text
+ * would exceed INVENTORY_SHORT_MAX. Later rows go into parts if the network's level allows it. A row stays in the text
+ * unless the root threshold signs, because workloads of release 0.1 would consider a moved row removed. */
 #define NEXT_LISTED_MAX 24u
 
 struct device_changes {
@@ -19,11 +19,11 @@ struct device_changes {
     void *arg;
 };
 
-/* An enrolled device keeps its hashes, and only missing ones may be filled in. ret_text is initialised here.
- * *ret_parts is complete and owned by the caller, or NULL.
+/* Initialises ret_text with the next inventory. An enrolled device keeps its hashes, and only missing ones may be
+ * filled in. *ret_parts is complete and owned by the caller, or NULL.
  *
- * ERR_DEVICE: a change would take over an id, or use another device's key or hardware. ERR_FULL: the message says
- * what to do. ERR_DOCUMENTS: parts of `inventory` are missing. */
+ * ERR_DEVICE: a change would take over an id, or use another device's key or hardware. ERR_FULL: the message says what
+ * to do. ERR_DOCUMENTS: parts of `inventory` are missing. */
 MUST_CHECK int next_inventory(const struct document *inventory, const struct device_changes *changes, uint64_t now_ms,
                               uint64_t span_ms, struct buf *ret_text, struct parts **ret_parts, struct err *err);
 

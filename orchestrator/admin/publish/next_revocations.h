@@ -33,8 +33,8 @@ struct next_revocations {
 MUST_CHECK int next_revocations_init(struct next_revocations *r, const struct document *last,
                                      const struct revoked_drops *drops, struct status *next, struct err *err);
 MUST_CHECK int next_revocations_device(struct next_revocations *r, const char *id);
-MUST_CHECK int next_revocations_withdraw(struct next_revocations *r,
-                                         const struct withdrawal *w); /* each envelope once */
+/* Call it at most once for each envelope. */
+MUST_CHECK int next_revocations_withdraw(struct next_revocations *r, const struct withdrawal *w);
 /* Returns the next status's parts, owned by the caller, or NULL. If they are unchanged, last's parts are reused
  * without being read. */
 MUST_CHECK int next_revocations_parts(struct next_revocations *r, struct parts **ret);

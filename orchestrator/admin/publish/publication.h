@@ -13,7 +13,7 @@ struct publication_options {
     bool allows_outage;
     bool is_checked; /* the caller has run guard_check */
     bool is_quiet;
-    bool *ret_lacks_signatures; /* if not NULL, it is set when that is why nothing was sent */
+    bool *ret_lacks_signatures; /* may be NULL; set if nothing was sent because signatures are missing */
 };
 
 /* Verifies one note and its parts as a node would, and puts it on the shelf. *ret_held is borrowed from there. */
