@@ -1,16 +1,16 @@
 /* guard: finds the versions of secrets that new documents would close, and the quorums that they would break.
  *
  * Every command that changes a roster, a policy or a node's keys asks guard_check. It checks every version that can be
- * read, not only the newest, and counts a node only if its HSM works. What it cannot find out is a finding too. The
- * verdict on one envelope comes from common/admission/impact.h. */
+ * read, not only the newest, and counts a node only if its HSM works. If it cannot check something, it reports that as
+ * a finding too. The verdict on one envelope comes from common/admission/impact.h. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_GUARD_GUARD_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_GUARD_GUARD_H
 
 #include "orchestrator/admin/guard/guard_question.h"
 #include "orchestrator/admin/guard/guard_report.h"
 
-/* It contacts no node and reads no envelope if neither the nodes nor a policy change. Call guard_report_done also after
- * a failure. ERR_NOMEM. */
+/* Fills *ret with the findings. If neither the nodes nor a policy change, it contacts no node and reads no envelope.
+ * Call guard_report_done also after a failure. ERR_NOMEM. */
 MUST_CHECK int guard_check(const struct guard_question *q, struct guard_report *ret, struct err *err);
 
 #endif

@@ -9,9 +9,9 @@ struct guard_nodes { /* a zeroed one is empty; it borrows the question's rosters
     size_t count;
 };
 
-/* With a remote, a node works if it reports that its token does. Without one, it works if it answers a TLS handshake,
- * and if no node answers, those of the roster before the change are assumed to work. It waits a few seconds at most.
- * Call guard_nodes_done also after a failure. ERR_NOMEM. */
+/* With a remote, a node counts as working if it reports that its token works. Without a remote, a TLS handshake is
+ * enough; if no node answers that, the nodes of the roster before the change are assumed to work. The call waits a few
+ * seconds at most. Call guard_nodes_done also after a failure. ERR_NOMEM. */
 MUST_CHECK int guard_nodes_ask(const struct guard_question *q, struct guard_nodes *ret, struct err *err);
 void guard_nodes_done(struct guard_nodes *nodes);
 

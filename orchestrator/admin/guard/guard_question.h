@@ -40,8 +40,8 @@ struct guard_question {             /* all borrowed; unused members are zero */
     const char *replaced; /* a node that is assumed to be down if none answers */
     const uint8_t *seal;  /* only versions that have a share under this seal key are checked */
 
-    /* Predicts the envelope after the repairs that follow the first `repair_phase` phases. `w` has the documents then.
-     */
+    /* Predicts the envelope after the repairs that follow the first `repair_phase` phases. `w` has the documents as
+     * they are at that point. */
     int (*predict_repair)(void *arg, const struct guard_version *v, const struct chain_world *w,
                           const struct document **ret, struct err *err);
     size_t repair_phase;

@@ -24,7 +24,7 @@ struct guard_report {
     } lines[GUARD_FINDINGS];
     struct err unknown; /* why the secrets could not be checked, which counts as a finding; code 0 if they were */
     bool is_offline;    /* only the envelopes on this machine were checked, and no HSM */
-    bool blames[SHELF_POLICIES_MAX + 3]; /* for each entry of the last status: a new policy that has findings */
+    bool blames[SHELF_POLICIES_MAX + 3]; /* for each entry of the last status: is it a new policy with findings? */
 };
 
 void guard_report_init(struct guard_report *r);

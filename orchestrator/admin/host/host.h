@@ -25,22 +25,25 @@ struct host {
     const struct node_command *command;
     bool is_installed; /* otherwise one plain directory, with one user and no systemd units */
     struct user node_user, token_user;
-    struct path etc, vault, run; /* configuration; tokend's files; its socket */
+    struct path etc, vault, run; /* the directories of the configuration, of tokend's files and of its socket */
     struct path dev_network;     /* see host_dev.h; "" on other hosts */
     const char *tokend;          /* the program; NULL: the one that was installed with this one */
     int lock, store_lock;
+
     bool is_connected;              /* it fetches documents from the other nodes, and posts its entry there */
     struct join_link link;          /* to those nodes; closed unless they were asked */
     struct path given;              /* the directory of --documents, or HOST_FETCHED; "" if there is none */
     uint8_t files_before[HASH_LEN]; /* see host_command_change */
     bool has_started_node;
+
     /* The defaults, or what node.yaml says. */
     name_text network, name;
     bool is_hsm;
     uint8_t root_hash[HASH_LEN];
     struct path state, documents, root, identity, identity_key;
+
     struct loader loaded;
-    struct roster_entry me;
+    struct roster_entry me; /* this node's entry for the roster */
 };
 
 /* Fills in the default paths for a plain directory, or for the installed layout if `directory` is NULL. It takes no
@@ -61,8 +64,8 @@ MUST_CHECK int host_new_entry(struct host *h, struct err *err);
 MUST_CHECK int host_read_entry(struct host *h, struct err *err);
 /* Saves `me` as the pending entry, unless the roster already has exactly that entry. */
 MUST_CHECK int host_save_entry(struct host *h, struct err *err);
-/* Gives `me` the key attestation of the pending entry or the roster, if that is about the same keys and vendor.
- * It also keeps their ML-KEM key. */
+/* Copies the key attestation from the pending entry or the roster into `me`, if it is about the same keys and vendor.
+ * It also copies the ML-KEM key from there. */
 void host_keep_attestation(struct host *h);
 /* Writes `me` to a file for `node admit`, and its key attestation next to it. */
 MUST_CHECK int host_export_entry(struct host *h, const char *path, char ret_fingerprint[2 * HASH_LEN + 1],

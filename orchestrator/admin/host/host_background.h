@@ -13,8 +13,8 @@ bool host_background_is_running(const struct host *h, enum host_program program)
 /* Neither does anything if the program is already in that state. ERR_IO; ERR_DEADLINE if it does not end. */
 MUST_CHECK int host_background_start(const struct host *h, enum host_program program, struct err *err);
 MUST_CHECK int host_background_stop(const struct host *h, enum host_program program, struct err *err);
-MUST_CHECK int host_background_check(const struct host *h, enum host_program program,
-                                     struct err *err); /* ERR_CONFIG: it has ended */
+/* Returns ERR_CONFIG if the program has ended. */
+MUST_CHECK int host_background_check(const struct host *h, enum host_program program, struct err *err);
 /* Waits until the node serves. ERR_CONFIG: it or its tokend has ended. ERR_DEADLINE. */
 MUST_CHECK int host_background_await_node(const struct host *h, unsigned timeout_s, struct err *err);
 

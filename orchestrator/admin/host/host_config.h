@@ -47,7 +47,8 @@ MUST_CHECK int host_config_write(const struct host *h, const char *from, struct 
 MUST_CHECK int host_config_write_operator(const struct host *h, struct err *err);
 /* Changes only the pinned root in node.yaml. */
 MUST_CHECK int host_config_write_pin(const struct host *h, struct err *err);
-/* The `documents` of a connected operator.yaml. The node must not read it, because it may hold unpublished files. */
+/* Returns the directory `documents` of a connected operator.yaml. The node must not read that directory, because it may
+ * hold unpublished files. */
 struct path host_config_cache(const struct host *h);
 
 #endif

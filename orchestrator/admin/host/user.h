@@ -20,7 +20,7 @@ struct user {
 MUST_CHECK int user_find(const char *name, struct user *ret, struct err *err); /* ERR_CONFIG */
 /* Creates the directory and makes the user its owner. Its parent must belong to the caller. */
 MUST_CHECK int user_make_directory(const struct user *u, const char *path, unsigned mode, struct err *err);
-/* file_read, file_write (mode 0600) and cli_remove_folder with the user's rights. */
+/* These are file_read, file_write (mode 0600) and cli_remove_folder with the user's rights. */
 MUST_CHECK int user_read(const struct user *u, const char *path, struct buf *ret, struct err *err);
 MUST_CHECK int user_write(const struct user *u, const char *path, struct bytes text, struct err *err);
 void user_remove(const struct user *u, const char *path);
@@ -36,7 +36,7 @@ struct user_command {
     const char *words[USER_WORDS_MAX]; /* program and arguments; the last stays NULL */
     const char *directory;             /* where it runs; NULL: the user's directory */
     const char *in, *out;              /* files, opened with our rights; NULL: /dev/null */
-    bool prints;                       /* its output is ours, in place of `out` */
+    bool prints;                       /* it writes to this process's output, in place of `out` */
 };
 /* These append to `words`, unless the value is NULL or the flag is not set. */
 void user_command_add_option(struct user_command *c, const char *name, const char *value);

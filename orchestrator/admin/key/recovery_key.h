@@ -17,8 +17,9 @@ struct opened_recovery_key {
     void (*close)(void *holder);
 };
 
-/* Creates the key and leaves it open. Nothing is overwritten. A key in a token gets a seed only with `mlkem_key`, and
- * one in a file also with `wants_mlkem`. Errors: ERR_VERSION without ML-KEM, and those of recovery_key_open. */
+/* Creates the key and leaves it open. Nothing is overwritten. The key gets an ML-KEM seed if source->mlkem_key is set.
+ * A key in a file also gets one if wants_mlkem is set. Errors: ERR_VERSION without ML-KEM, and those of
+ * recovery_key_open. */
 MUST_CHECK int recovery_key_create(const struct recovery_key_source *source, bool wants_mlkem, bool asks_passphrase,
                                    struct opened_recovery_key *ret, struct err *err);
 /* It may ask for a passphrase or PIN on the terminal. ERR_USAGE, ERR_CONFIG, ERR_NOT_FOUND, ERR_TOKEN, ERR_IO. */

@@ -9,11 +9,11 @@ struct token_session {
     bool has_initialized; /* false if another open key has initialised the module */
     CK_SESSION_HANDLE session;
     CK_OBJECT_HANDLE key; /* the private key */
-    CK_BBOOL always_asks;
-    struct secret *pin; /* kept only if the key needs it for each use; NULL with a PIN pad */
+    CK_BBOOL always_asks; /* the key's CKA_ALWAYS_AUTHENTICATE */
+    struct secret *pin;   /* kept only if the key needs it for each use; NULL with a PIN pad */
 };
 
-/* flags is 0 or CKF_RW_SESSION. If *ret_session, a struct token_session, was set, close it also after an error.
+/* flags is 0 or CKF_RW_SESSION. *ret_session is a struct token_session. If it was set, close it also after an error.
  * Errors: ERR_CONFIG, ERR_NOT_FOUND, ERR_USAGE, ERR_TOKEN, ERR_NOMEM. */
 MUST_CHECK int token_session_open(const struct token_selector *s, CK_FLAGS flags, void **ret_session, struct err *err);
 void token_session_close(void *session);

@@ -22,7 +22,8 @@ struct user_key {
 /* Opens a KEY. It may ask for a passphrase or PIN on the terminal. ERR_USAGE, ERR_CONFIG, ERR_NOT_FOUND, ERR_TOKEN,
  * ERR_IO. Keys that are open at the same time must be closed in reverse order, because they may share a module. */
 MUST_CHECK int user_key_open(const char *key, struct user_key *ret, struct err *err);
-/* The same, and until this key is closed, user_key_open lends it out for the same KEY and asks for no passphrase. */
+/* The same, but the key is shared: until it is closed, user_key_open returns it for the same KEY, and does not ask for
+ * the passphrase again. */
 MUST_CHECK int user_key_open_shared(const char *key, struct user_key *ret, struct err *err);
 /* The same for the commands that also have --module and its options. */
 MUST_CHECK int user_key_open_source(const struct user_key_source *source, struct user_key *ret, struct err *err);
@@ -38,10 +39,10 @@ MUST_CHECK int user_key_save_encrypted(const struct ed25519_key *key, const char
 
 /* The backends of user_key_open. After an error, *ret must still be closed. */
 MUST_CHECK int user_key_open_pem(const char *path, struct user_key *ret, struct err *err);
-MUST_CHECK int user_key_open_ssh_public(const char *path, struct user_key *ret,
-                                        struct err *err); /* the user's agent signs */
-MUST_CHECK int user_key_open_ssh_private(const char *path, struct user_key *ret,
-                                         struct err *err); /* a private agent signs */
+/* The user's ssh-agent signs. */
+MUST_CHECK int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err *err);
+/* A private ssh-agent signs. */
+MUST_CHECK int user_key_open_ssh_private(const char *path, struct user_key *ret, struct err *err);
 MUST_CHECK int user_key_open_uri(const char *uri, struct user_key *ret, struct err *err);
 MUST_CHECK int user_key_open_module(const struct user_key_source *source, struct user_key *ret, struct err *err);
 

@@ -1,4 +1,4 @@
-/* backup_damage: finds the files that a directory of backups should have, and of which it has no intact copy. */
+/* backup_damage: finds the files that are missing or damaged in all backups of a directory. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_LOADER_BACKUP_DAMAGE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_LOADER_BACKUP_DAMAGE_H
 
@@ -6,8 +6,8 @@
 
 struct backup_damage {
     struct buf lost;    /* a struct backup_entry for each such file, sorted by path */
-    struct buf faults;  /* a line for each of them, and for each backup of which nobody can tell what it lacks */
-    struct buf notices; /* lines about what does not keep anything from being restored */
+    struct buf faults;  /* a line for each of them, and for each backup whose losses cannot be determined */
+    struct buf notices; /* lines about problems that do not affect a restore */
     bool may_go_back;   /* a fault concerns more than large values and collateral, so an older value may return */
     uint64_t saved_ms;  /* of the newest complete backup, or 0 */
     struct buf intact;  /* private */

@@ -21,8 +21,8 @@ struct indexed_envelope { /* borrowed for one call */
 };
 
 typedef bool (*envelope_index_filter)(void *arg, const struct envelope_header *c);
-typedef int (*envelope_index_visit)(void *arg, const struct indexed_envelope *e,
-                                    struct err *err); /* nonzero stops the iteration */
+/* A result other than 0 stops the iteration. */
+typedef int (*envelope_index_visit)(void *arg, const struct indexed_envelope *e, struct err *err);
 
 struct envelope_index { /* zero it, set the first four members, and call envelope_index_done also after a failure */
     const char *policy; /* only envelopes of the policy with this name are added; NULL: all */
@@ -57,8 +57,9 @@ MUST_CHECK int envelope_index_add_path(struct envelope_index *p, const char *pat
 /* Adds a verified envelope, and takes a reference to it. Errors: ERR_FULL, ERR_NOMEM. */
 MUST_CHECK int envelope_index_add_document(struct envelope_index *p, struct document *envelope, struct err *err);
 
-/* Visits the current envelope of each id and owner, ordered by id, if `wants` is NULL or accepts it. The owners'
- * records among the files and on the verifier's shelf count (secret_state.h), except with visits_older.
+/* Visits the current envelope of each id and owner, ordered by id, if `wants` is NULL or accepts it. Unless
+ * visits_older is set, the owners' records among the files and on the verifier's shelf help to decide which envelope is
+ * current (secret_state.h).
  *
  * With a `verifier`, only envelopes that an owner signed under a policy on that shelf count, so a forged file cannot
  * hide a real one. Envelopes that its status withdraws are omitted, and the others are effective ones (repair.h).

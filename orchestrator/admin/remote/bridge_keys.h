@@ -18,8 +18,8 @@ struct bridge_keys_put {
 MUST_CHECK int bridge_keys_check_put(struct remote *r, const char *name, const struct remote_secret *held,
                                      struct bytes value, struct bridge_keys_put *ret, struct err *err);
 
-/* Checks that the removed and withdrawn versions may be destroyed. ERR_USAGE if they are the last ones of NAME/ID, and
- * NAME may have that key as its current one, or would have it after a restore. */
+/* Checks that the removed and withdrawn versions may be destroyed. Returns ERR_USAGE if they are the last versions of
+ * NAME/ID while that key may be the current key of NAME, or would be after a restore. */
 MUST_CHECK int bridge_keys_check_destroy(struct remote *r, const struct remote_secret *held, struct err *err);
 
 #endif

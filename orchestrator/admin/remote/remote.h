@@ -61,7 +61,7 @@ struct remote {
      * the statuses have diverged, and the next one must merge them. */
     struct document *statuses[REMOTE_STATUSES_MAX];
     size_t status_count;
-    bool is_ahead;         /* at the last sync no node had the first of them, so a new status is needed too */
+    bool is_ahead;         /* at the last sync no node had statuses[0], so a new status is needed too */
     uint64_t change_count; /* grows whenever the documents change */
 
     struct clock_watch watch; /* a service that signs statuses keeps it current; zero otherwise */
@@ -98,9 +98,10 @@ enum remote_wait {
     REMOTE_WAIT_MAJORITY, /* once a majority has answered, the others get only a moment longer */
     REMOTE_WAIT_ALL,      /* every node gets REMOTE_ANSWER_MS */
 };
-/* Asks all voters in parallel, and sets each node's `answer` or `err`. Returns the number of answers. An answer whose
- * own code is not 0 (Posted, Reserved, Leased, any outcome of Published), or a View that is catching up, is kept and
- * counted, but does not shorten the wait. */
+/* Asks all voters in parallel, and sets each node's `answer` or `err`. Returns the number of answers.
+ *
+ * A negative answer is kept and counted, but does not shorten the wait. That is a View of a node that is catching up,
+ * or an answer whose own code is not 0 (Posted, Reserved, Leased, or any outcome of Published). */
 size_t remote_ask_all(struct remote *r, const struct message *question, enum message_type expected,
                       enum remote_wait wait);
 /* The same with one question for each node: questions[i] goes to r->nodes[i], unless it is NULL. */

@@ -30,8 +30,8 @@ typedef int (*remote_envelope_visit)(void *arg, struct document *envelope, struc
  * only one node listed it, because that node may have invented it. Otherwise that is ERR_UNAVAILABLE. */
 MUST_CHECK int remote_batches_fetch(struct remote *r, const struct remote_envelope *wanted, size_t count,
                                     remote_envelope_visit visit, void *arg, struct err *err);
-/* For a note that was not requested by its hash. Returns a new reference if it verifies and is the wanted one, with the
- * listed repair records. Otherwise it returns NULL. */
+/* Checks a note that was not requested by its hash. Returns a new reference if the note verifies, is the wanted
+ * envelope, and has the listed repair records. Otherwise it returns NULL. */
 struct document *remote_batches_recognize(const struct remote *r, struct bytes note,
                                           const struct remote_envelope *wanted);
 

@@ -11,7 +11,7 @@ MUST_CHECK int remote_cache_load(struct remote *r, struct err *err);
 MUST_CHECK int remote_cache_update(struct remote *r, struct remote_candidates *candidates,
                                    struct remote_state_rules rules, struct err *err);
 /* The same with the roots and rosters in the nodes' answers to Introduce. Nothing else is taken, because honest nodes
- * send nothing else, and a liar's status would then decide who the voters are. */
+ * send nothing else, and the status of a lying node would then decide who the voters are. */
 MUST_CHECK int remote_cache_take_introductions(struct remote *r, struct err *err);
 /* Makes the directory hold exactly this state, apart from envelopes and chains. */
 MUST_CHECK int remote_cache_write(const char *directory, const struct remote_state *state, struct err *err);

@@ -1,7 +1,7 @@
 /* remote_chunks: keeps the chunks of a list of secrets on disk, so that the nodes need to send only those that changed.
  *
- * A chunk counts for a node only if that node has sent it or named its digest in this listing. So the cache saves
- * bytes, and decides nothing. A cache that cannot be read or written is no error. */
+ * A chunk counts for a node only if that node has sent it or named its digest in this listing. So the cache only saves
+ * traffic, and cannot change the result. A cache that cannot be read or written is no error. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_CHUNKS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_CHUNKS_H
 

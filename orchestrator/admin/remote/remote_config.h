@@ -20,9 +20,10 @@ struct remote_config {
 MUST_CHECK int remote_config_write(const struct remote_config *c, struct err *err);
 /* Makes an existing client.yaml, connected or not, pin this root. All its other lines stay as they are. */
 MUST_CHECK int remote_config_pin(const char *path, const struct document *root, struct err *err);
-/* Before a newer root is pinned, a comment line keeps the hash of the first one, from which `audit` verifies past
- * rosters. An existing line is not changed. The second function returns false if there is none. */
+/* Call this before a newer root is pinned. It keeps the hash of the first pinned root in a comment line, so that
+ * `audit` can verify past rosters from that root. An existing line is not changed. */
 MUST_CHECK int remote_config_keep_first_root(const char *path, const uint8_t hash[HASH_LEN], struct err *err);
+/* Reads that line. Returns false if there is none. */
 bool remote_config_first_root(const char *path, uint8_t ret_hash[HASH_LEN]);
 
 #endif

@@ -10,7 +10,7 @@
 struct remote_round {
     const struct message *const *questions; /* one for each node, or NULL for a node that is not asked */
     const struct message *question;         /* without `questions`: for all voters */
-    const struct remote_node *only;         /* with `question`: for this node alone, whose state alone changes */
+    const struct remote_node *only;         /* with `question`: only this node is asked; the others keep their state */
     enum message_type expected;
     /* After this many positive answers, or once that has become impossible, the others get a grace period. */
     size_t need;

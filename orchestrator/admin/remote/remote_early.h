@@ -1,8 +1,8 @@
 /* remote_early: sends reads ahead of the rounds that need them, so that those rounds cost no round trip.
  *
- * An early question goes out directly behind the question of the next round. A node answers in order. When a later
- * round has the same question, it takes that answer, once. Nothing else depends on this: a question that was not sent
- * early, or was refused, is asked in the usual way. */
+ * An early question is sent directly after the question of the next round, and a node answers both in order. The first
+ * later round that has the same question takes the early answer. This is only an optimisation: a question that was not
+ * sent early, or was refused, is asked in the usual way. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_EARLY_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_EARLY_H
 
@@ -16,7 +16,8 @@ void remote_early_forget(struct remote *r);
 /* ---- for remote_connection */
 
 void remote_early_keep(struct remote_connection *c, size_t index, struct message *answer); /* takes the answer */
-/* At the start of a round: if its question was sent early, that request takes the question's place. */
+/* Call this at the start of a round. If the round's question was sent early, the round uses that request or its
+ * answer. */
 void remote_early_match(struct remote_connection *c);
 void remote_early_drop_answers(struct remote_connection *c);
 

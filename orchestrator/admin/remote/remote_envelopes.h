@@ -14,23 +14,29 @@ struct remote_envelopes {
     size_t record_holder_count; /* in a list of one secret: the nodes that listed its record */
 };
 
-/* Returns the union of the nodes' lists of readable versions. With owner and id, it has every such version of that
- * secret. With id NULL, it has each node's current version of each secret of that owner, or of all owners if owner is
- * NULL too, and only the records about which the nodes disagree. It fails unless a majority answers (remote_explain),
- * but *ret then still has what the others sent. Call remote_envelopes_done in any case. */
+/* Returns the union of the nodes' lists of readable versions. With owner and id, the list has every readable version of
+ * that secret. If id is NULL, it has each node's current version of each secret of that owner, or of all owners if
+ * owner is NULL too. In that case it has only those records about which the nodes disagree.
+ *
+ * It fails unless a majority answers (remote_explain), but *ret then still has what the others sent. Call
+ * remote_envelopes_done in any case. */
 MUST_CHECK int remote_envelopes_list(struct remote *r, const uint8_t *owner, const uint8_t *id,
                                      struct remote_envelopes *ret, struct err *err);
+
 /* The same with every stored version, also older, removed and withdrawn ones, and with all records. A node of release
- * 0.3 lists only what it lists for remote_envelopes_list. ret_complete may be NULL, and is remote_pages_read's. */
+ * 0.3 lists only what it lists for remote_envelopes_list. ret_complete is as for remote_pages_read, and may be NULL. */
 MUST_CHECK int remote_envelopes_list_all(struct remote *r, const uint8_t *owner, const uint8_t *id,
                                          struct remote_envelopes *ret, bool *ret_complete, struct err *err);
-/* Either of those lists, of the secrets whose names begin with the prefix. A node of release 0.3 lists the others too.
- */
+
+/* Lists the secrets whose names begin with the prefix, like remote_envelopes_list_all if wants_all is set, and
+ * otherwise like remote_envelopes_list. A node of release 0.3 ignores the prefix. */
 MUST_CHECK int remote_envelopes_list_prefix(struct remote *r, const uint8_t *owner, const char *prefix, bool wants_all,
                                             struct remote_envelopes *ret, struct err *err);
+
 /* Returns the list's record of this secret, or NULL. */
 struct document *remote_envelopes_record(const struct remote_envelopes *list, const uint8_t owner[ED25519_PUBLIC_LEN],
                                          const uint8_t id[ENVELOPE_ID_LEN]);
+
 /* Combines that record with all statuses that the nodes have. Errors: secret_state_read's. */
 MUST_CHECK int remote_envelopes_state(const struct remote *r, const struct remote_envelopes *list,
                                       const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
@@ -42,6 +48,7 @@ void remote_envelopes_done(struct remote_envelopes *list);
 MUST_CHECK int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
                                     const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation, struct document **ret,
                                     struct err *err);
+
 /* Makes the cache's directory `envelopes` hold the current envelope of every secret, and fetches only those that it
  * lacks. envelope_index_add calls this for a connected loader. */
 MUST_CHECK int remote_envelopes_sync(struct remote *r, struct err *err);

@@ -7,15 +7,16 @@
 struct remote_pages {
     struct message question; /* an ItemsGet or a SecretsGet, without `after` */
     const char *what;        /* begins the message of an error */
-    /* Takes a page of the node with this index. After an error, which it writes to *err, that node is not asked again.
-     */
+    /* Takes a page from the node with this index. If it returns an error, which it writes to *err, that node is not
+     * asked again. */
     int (*take)(void *arg, size_t node, const struct message *page, struct err *err);
     /* May be NULL. Completes the question for this node's next page. */
     void (*prepare)(void *arg, size_t node, struct message *question);
     void *arg;
 };
 
-/* ret_complete, which may be NULL, has one element for each node. It fails unless a majority has sent its last page. */
+/* Fails unless a majority has sent its last page. ret_complete may be NULL. Otherwise it has one element for each node,
+ * which is set to whether that node has sent its last page. */
 MUST_CHECK int remote_pages_read(struct remote *r, const struct remote_pages *pages, bool *ret_complete,
                                  struct err *err);
 

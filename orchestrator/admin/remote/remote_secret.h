@@ -15,8 +15,8 @@ struct remote_secret {           /* all documents are verified, and belong to th
     uint64_t highest; /* the highest number that these documents and the statuses show to be used */
 };
 
-/* Succeeds with a count of 0 if there is no such secret. ret_complete may be NULL, and is remote_pages_read's. Call
- * remote_secret_done in any case. Errors: those of remote_envelopes_list_all and remote_batches_fetch. */
+/* Succeeds with a count of 0 if there is no such secret. ret_complete is as for remote_pages_read, and may be NULL.
+ * Call remote_secret_done in any case. Errors: those of remote_envelopes_list_all and remote_batches_fetch. */
 MUST_CHECK int remote_secret_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
                                  const uint8_t id[ENVELOPE_ID_LEN], struct remote_secret *ret, bool *ret_complete,
                                  struct err *err);

@@ -4,7 +4,8 @@
 
 #include "proto/message.h"
 
-/* What keeps a node from serving, in the one wording that all forms of the report use: `what`, and then `detail`. */
+/* Why a node does not serve. All forms of the report print `what` and then `detail`, so that they use the same
+ * words. */
 struct obstacle {
     enum { OBSTACLE_NONE, OBSTACLE_SOME, OBSTACLE_ALL } refuses; /* which workloads */
     const char *what;

@@ -1,8 +1,8 @@
 /* survey: the state of a whole network, as seen from this machine.
  *
  * A node counts as serving only if its port for workloads answers here and the node itself reports no obstacle. What
- * one node says about another never decides that, because the speaker may be the one that is cut off. Margins are
- * computed here from the signed envelopes. The nodes say which mirrors cosign and which stages nobody can pass. */
+ * one node says about another never decides that, because the reporting node may be the one that is cut off. Margins
+ * are computed here from the signed envelopes. The nodes say which mirrors cosign and which stages nobody can pass. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_H
 
@@ -13,7 +13,7 @@
 #include "orchestrator/admin/remote/remote_consents.h"
 #include "orchestrator/cli/cli.h"
 
-#define SURVEY_SECRETS_MAX 1024u /* of more secrets, only the worst are examined */
+#define SURVEY_SECRETS_MAX 1024u /* if there are more secrets, only the worst are examined */
 #define SURVEY_FINDINGS_MAX 4096u
 #define SURVEY_EXPIRIES_MAX 1024u
 #define SURVEY_TEXT_MAX 512u
@@ -113,7 +113,7 @@ struct survey {
     struct survey_expiry *expiries; /* the earliest first */
     size_t expiry_count;
 
-    struct survey_finding *findings; /* the worst first, and among those the causes */
+    struct survey_finding *findings; /* the worst first; among equally bad ones, the causes first */
     size_t finding_count;
     enum survey_state state; /* of the worst finding */
     struct arena memory;

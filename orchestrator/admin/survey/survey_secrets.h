@@ -10,7 +10,7 @@ void survey_secrets_done(struct survey *s);
 /* Fills in a secret of which only `envelope` is set. A brief survey ignores the copies of a large value. ERR_NOMEM. */
 MUST_CHECK int survey_secrets_examine(struct survey *s, struct survey_secret *secret, struct err *err);
 
-/* It cannot be opened, tolerates no failure, has lost a member, or has an unverified share. */
+/* Returns true if the secret cannot be opened, tolerates no failure, has lost a member, or has an unverified share. */
 bool survey_secrets_is_at_risk(const struct survey_secret *secret);
 
 struct survey_stage {            /* one stage of survey_secret.sharing */
