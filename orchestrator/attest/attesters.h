@@ -39,6 +39,7 @@ void attesters_free(struct attesters *all); /* the last reference closes them, w
 MUST_CHECK int attesters_add(struct attesters *all, const char *const *settings, struct err *err);
 MUST_CHECK int attesters_add_kind(struct attesters *all, const struct attester_kind *kind, const char *const *settings,
                                   struct err *err);
+
 /* Each attester adds the wanted formats that it can produce. The first failure stops the call, and the error names
  * that attester. The caller calls attest_result_done(out), also after an error. */
 MUST_CHECK int attesters_make(struct attesters *all, const struct attest_order *order, struct attest_result *out,
@@ -48,8 +49,9 @@ MUST_CHECK int attesters_make(struct attesters *all, const struct attest_order *
 bool attesters_may_make(const struct attesters *all, const struct attest_order *order);
 void attesters_stop(struct attesters *all);               /* makes attesters return early where they can */
 uint64_t attesters_quote_ms(const struct attesters *all); /* an estimate of one call of attesters_make; never 0 */
+
 struct attester_name {
-    const char *label, *source; /* its device, program or kind, and the kind's `source` */
+    const char *label, *source; /* `label` is its device, program or kind; `source` is that of its kind */
 };
 struct attester_name attesters_latest(const struct attesters *all); /* the attester that is running, or ran last */
 

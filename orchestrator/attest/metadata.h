@@ -15,7 +15,8 @@ struct metadata {
     const char *name; /* borrowed */
     struct sockaddr_in address;
 };
-/* "IPV4" or "IPV4:PORT". ERR_CONFIG. */
+
+/* `address` is "IPV4" or "IPV4:PORT". Errors: ERR_CONFIG. */
 MUST_CHECK int metadata_init(struct metadata *m, const char *address, struct err *err);
 /* Sends a POST with this JSON, or a GET if it is NULL. Appends the body of a 200 response. Errors: ERR_UNAVAILABLE,
  * ERR_DEADLINE, ERR_NOMEM. */

@@ -21,6 +21,7 @@ struct quote;
 MUST_CHECK int quoter_new(struct attesters *attesters, void (*wake)(void *arg), void *arg, struct quoter **ret,
                           struct err *err);
 const struct attesters *quoter_attesters(const struct quoter *q);
+
 /* Queues a call of attesters_make with a copy of the order. quoter_collect calls `done` once. The result is
  * borrowed, and `why` is NULL on success. Errors: ERR_FULL, ERR_NOMEM. */
 typedef void (*quote_done)(void *arg, const struct attest_result *result, const struct err *why);
@@ -28,6 +29,7 @@ MUST_CHECK int quoter_ask(struct quoter *q, const struct attest_order *order, qu
                           struct quote **ret, struct err *err);
 void quote_cancel(struct quote *quote); /* `done` is not called. NULL is fine. Not allowed after `done` */
 void quoter_collect(struct quoter *q);
+
 /* Tells the thread to close the attesters and exit. NULL is fine. */
 void quoter_stop(struct quoter *q);
 /* Call it after quoter_stop. Waits at most timeout_ms for the thread. NULL is fine. */

@@ -25,8 +25,8 @@ void tpm_close(struct tpm *t); /* NULL is fine */
 /* Asks the TPM for its vendor string. This guards against mistakes but proves nothing. */
 MUST_CHECK int tpm_is_software(struct tpm *t, bool *ret, struct err *err);
 
-/* Loads the attestation key; appends its TPMT_PUBLIC unless out is NULL. ERR_NOT_FOUND: nothing
- * is at that handle. */
+/* Loads the attestation key, and appends its TPMT_PUBLIC unless `out` is NULL. Returns ERR_NOT_FOUND if the TPM has
+ * nothing at the key's handle. */
 MUST_CHECK int tpm_ak(struct tpm *t, struct buf *out, struct err *err);
 /* Appends all of an NV index. ERR_NOT_FOUND: it is not defined, or was never written. */
 MUST_CHECK int tpm_nv_read(struct tpm *t, uint32_t index, struct buf *out, struct err *err);

@@ -15,14 +15,15 @@ struct gather_request { /* borrowed */
     const struct client_operation *wanted; /* one of several secrets of the operation; NULL: config_operation's */
     const struct needs *needs;             /* NULL: none */
     struct node_hints *health;             /* what is known about nodes, or NULL; required for a latency budget */
-    uint64_t spread;                       /* random, for chain_wish; 0: equal members stay in order */
+    uint64_t spread;                       /* random, for chain_request; 0: equal members stay in order */
     struct buf *explanation;               /* if not NULL, it gets lines that explain the choice */
     bool needs_answer; /* if no configuration server answers, a node is asked even if no document is missing */
 };
+
 struct gather_result { /* references are the caller's */
     struct document *chain, *policy, *envelope;
     struct err fetch_error; /* which servers failed to supply documents, and why; code 0 if none */
-    bool is_generated;      /* the chain */
+    bool is_generated;      /* the chain was generated here */
     bool is_spread;         /* the order of members is not binding: each walk picks its own */
     bool is_confirmed;      /* a configuration server has answered */
     bool is_absent;         /* set on failure: the secret does not exist, or was removed */

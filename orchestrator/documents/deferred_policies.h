@@ -9,9 +9,8 @@
 #include "common/documents/folder.h"
 #include "common/documents/shelf.h"
 
-#define DEFERRED_POLICIES_THRESHOLD                                                                                    \
-    8u /* up to this many policies are verified at once, so that mistakes show early                                   \
-        */
+/* Up to this many policies are verified at once, so that mistakes show early. */
+#define DEFERRED_POLICIES_THRESHOLD 8u
 
 struct deferred_policies { /* zeroed: empty */
     struct folder of_state, of_documents;

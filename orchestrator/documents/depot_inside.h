@@ -25,11 +25,13 @@ struct depot {
     const struct client_config *config;
     uv_loop_t *loop;
     struct shelf *shelf;
+
     struct buf leaf; /* DER */
     void *leaf_key;
     struct certificate_summary device; /* all zero for a guest */
     struct tls_context *tls;
-    uint8_t tls_roster[HASH_LEN];              /* the roster that tls was made from */
+    uint8_t tls_roster[HASH_LEN]; /* the roster that tls was made from */
+
     struct document *chains[SHELF_CHAINS_MAX]; /* of the documents directory */
     size_t chain_count;
     struct deferred_policies deferred; /* only for a workload */
@@ -38,21 +40,25 @@ struct depot {
     struct err passed_over;            /* otherwise: why the last such document was skipped */
     bool keeps;                        /* there is a state directory */
     bool saves_no_envelopes, postpones_inventory;
+
     uint64_t documents_stamp, device_stamp; /* taken before the last reading */
     bool has_untimely;                      /* the directory had a document that was expired or not yet valid ... */
     uint64_t read_ms;                       /* ... at this time */
     struct err unsaved;                     /* the first error in writing the state directory */
     uint64_t signed_ms;                     /* when the latest document that we have seen was signed ... */
     char signed_name[2 * NAME_MAX_LEN];     /* ... and which one that is */
-    struct buf chain, envelope;             /* fetched */
-    struct client_operation expected;       /* the secret that is being opened */
-    struct secret_version fetched;          /* of `envelope`, if the expected owner has signed it; else zero */
+
+    struct buf chain, envelope;       /* fetched */
+    struct client_operation expected; /* the secret that is being opened */
+    struct secret_version fetched;    /* of `envelope`, if the expected owner has signed it; else zero */
     struct depot_other *others;
     size_t other_count;
+
     struct depot_parts parts;
     struct shared_notes_reader shared; /* its `notes` is NULL unless the depot belongs to a handle */
     struct served_chains served_chains;
-    uint64_t accepted_count;              /* of documents that were new to the shelf */
+    uint64_t accepted_count; /* of documents that were new to the shelf */
+
     struct depot_request request, beside; /* of depot_fetch and depot_fetch_beside */
     struct dial_pool *pool;               /* only for a workload, which asks the same server repeatedly */
     uint64_t again_ms;                    /* when the last server that answered Busy may be asked again (loop.h) */

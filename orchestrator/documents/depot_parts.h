@@ -21,8 +21,9 @@ struct depot_parts { /* all zero: none */
 void depot_parts_add_envelope(struct depot_parts *n, const uint8_t id[ENVELOPE_ID_LEN]);
 /* Lists the parts that are needed and are neither in memory nor in a directory. */
 size_t depot_parts_wants(const struct depot_parts *n, const struct shelf *s, struct fetch_want ret[FETCH_WANTS_MAX]);
-bool depot_parts_take(const struct shelf *s,
-                      const struct msg_documents *answer); /* true if it brought a missing part */
+
+/* Takes the parts from a server's answer. Returns true if one of them was missing. */
+bool depot_parts_take(const struct shelf *s, const struct msg_documents *answer);
 /* Saves the loaded parts in the state directory, for the next process and for other commands. */
 MUST_CHECK int depot_parts_save(const struct shelf *s, const char *state, uint64_t now_ms, struct err *err);
 /* Checks that all parts for a walk for this envelope are available. ERR_DOCUMENTS. */

@@ -13,8 +13,8 @@
 #include "common/crypto/recovery_private.h"
 #include "common/documents/recovery.h"
 
-/* The wrapping key for one message, at its sender and at its recipient. `mlkem` and `ciphertext` may be empty. Errors:
- * ERR_FORMAT for a bad point, those of hybrid.h and those of own->ecdh. */
+/* These derive the wrapping key for one message, at its sender and at its recipient. `mlkem` and `ciphertext` may be
+ * empty. Errors: ERR_FORMAT for a bad point, those of hybrid.h and those of own->ecdh. */
 MUST_CHECK int recovery_share_sender_key(const struct ec_key *r, const uint8_t to[EC_POINT_LEN], struct bytes mlkem,
                                          const uint8_t ctx[HASH_LEN], struct hybrid_ciphertext *ret_ciphertext,
                                          struct secret **ret_key, struct err *err);
@@ -33,8 +33,9 @@ MUST_CHECK int recovery_share_unwrap(const struct document *d, size_t index, con
 /* The same for the share in the envelope. Also the errors of recovery_share_recipient_key. */
 MUST_CHECK int recovery_share_open(const struct document *d, size_t index, const struct recovery_private *own,
                                    struct secret **ret_share, struct err *err);
-/* shares[index] is NULL for an absent one. Errors: ERR_QUORUM if too few are there, ERR_SHARES if they do not give the
- * data key that the envelope commits to. */
+
+/* Combines the shares, and returns the payload key. shares[index] is NULL for an absent share. Errors: ERR_QUORUM if
+ * too few are there, ERR_SHARES if they do not give the data key that the envelope commits to. */
 MUST_CHECK int recovery_share_combine(const struct envelope *e, struct secret *const shares[RECOVERY_KEYS_MAX],
                                       struct secret **ret_payload_key, struct err *err);
 

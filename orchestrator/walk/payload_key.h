@@ -1,5 +1,6 @@
-/* payload_key: walks a chain, again with other members if one lied, and derives the payload key from the stages'
- * secrets. */
+/* payload_key: walks a chain, and derives the payload key from the stages' secrets.
+ *
+ * If a member has lied, it walks the chain again with other members. */
 #ifndef ENFILADE_ORCHESTRATOR_WALK_PAYLOAD_KEY_H
 #define ENFILADE_ORCHESTRATOR_WALK_PAYLOAD_KEY_H
 

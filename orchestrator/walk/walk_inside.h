@@ -1,4 +1,4 @@
-/* walk_inside: one walk, shared by walk.c (stages, attempts) and the files below it; private. */
+/* walk_inside: declares the state of a walk, for walk.c and the other walk_*.c files. */
 #ifndef ENFILADE_ORCHESTRATOR_WALK_INSIDE_H
 #define ENFILADE_ORCHESTRATOR_WALK_INSIDE_H
 
@@ -9,7 +9,7 @@
 
 #define VERSIONS_MAX 64 /* that a Begin can name */
 
-struct attempt { /* at one member of the stage under way */
+struct attempt { /* a visit to one member of the current stage */
     struct walk *walk;
     unsigned member; /* of the plan, from 0 */
     struct client *client;
@@ -17,10 +17,10 @@ struct attempt { /* at one member of the stage under way */
     struct msg_document_version versions[VERSIONS_MAX];
     uint8_t version_hash[VERSIONS_MAX][HASH_LEN];
     uint64_t started_us;
-    bool behind;             /* waits for newer documents */
-    bool asked;              /* for those that it named */
+    bool behind;             /* it waits for newer documents */
+    bool asked;              /* the member was asked for the documents that it named */
     bool disagrees;          /* it failed for a reason that other documents could explain */
-    bool was_turned_away;    /* the last time */
+    bool was_turned_away;    /* on the last try */
     bool lacked_quorum;      /* its last refusal said so */
     uint64_t retry_after_ms; /* as its refusal said */
     char why[256];           /* of the last failure */
@@ -35,14 +35,14 @@ struct walk {
     struct document *envelopes[CHAIN_ENVELOPES_MAX]; /* those of `in`, with the newest repair records */
     size_t refused_secret;                           /* in this stage; as in Deny.secret */
     struct member_pool listed;                       /* the chain's members */
-    struct document *listed_by;                      /* the roster that they point into */
+    struct document *listed_by;                      /* the roster that `listed` points into */
     struct report report;
     struct walk_quotes *quotes; /* NULL before the first visit */
 
     unsigned stage; /* from 1 */
     struct plan plan;
-    struct approval_wait *approval_wait; /* of the stage; NULL: it asks nobody */
-    uint64_t waits_since_ms;             /* for them; 0: it does not */
+    struct approval_wait *approval_wait; /* of the stage; NULL: it needs no approvals */
+    uint64_t waits_since_ms;             /* when the wait for approvals began; 0: it is not waiting */
     struct attempt attempts[SLOT_MAX];   /* by the plan's members */
     struct harvested grants[STAGE_MAX][SLOT_MAX];
     size_t grant_count[STAGE_MAX]; /* in slot order once the stage is done */
@@ -54,7 +54,7 @@ struct walk {
 
     uint64_t round_trip_ms;    /* as the earlier stages measured it */
     uint64_t no_quorum_ms;     /* when a member of this stage first lacked its quorum, or 0 */
-    uint64_t patient_until_ms; /* walk_backoff.c's, with the next two */
+    uint64_t patient_until_ms; /* walk_backoff.c sets this and the next two */
     bool heard_busy;
     bool sought_other_chain; /* in this stage */
     unsigned refreshes, errands;
@@ -92,25 +92,28 @@ void walk_errors_add_suspects(const struct walk *w, const struct route_set *susp
 
 /* walk_members.c */
 MUST_CHECK int walk_members_init(struct walk *w, struct err *err);
-void walk_members_plan(struct walk *w); /* tells the new plan of the stage what policy and needs allow */
+void walk_members_plan(struct walk *w); /* applies the policy's rules and the needs to a stage's new plan */
 /* Lists the members that a stage will ask first, and returns their number. Here `stage` counts from 0. */
 unsigned walk_members_first(const struct walk *w, unsigned stage, uint8_t ret[SLOT_MAX]);
 void walk_members_dial_ahead(const struct walk *w, unsigned stage_count); /* dials them for the next stages */
 
 /* walk_backoff.c */
-void walk_backoff_plan(struct walk *w); /* tells the new plan of the stage what earlier ones have seen */
+void walk_backoff_plan(struct walk *w); /* gives a stage's new plan the round trip and load seen so far */
 void walk_backoff_answered(const struct attempt *a, bool is_release); /* call it before the plan is updated */
 void walk_backoff_busy(const struct attempt *a, uint64_t named_ms);
 /* Returns true if the member will be asked again until the deadline. Otherwise it has failed. */
 bool walk_backoff_postpones(const struct attempt *a, int code, bool denied, uint64_t named_ms);
-void walk_backoff_seek_other_chain(struct walk *w); /* if there is one, a stalled stage is not waited for */
+void walk_backoff_seek_other_chain(struct walk *w); /* if another chain exists, a stalled stage is given up */
 
 /* walk_grants.c */
 MUST_CHECK int walk_grants_take(struct attempt *a, const struct msg_release *release, struct harvested *g,
                                 struct err *err);
-/* link_expiry_check of the links of the stages that are done. */
+
+/* Applies link_expiry_check to the links of the completed stages. */
 MUST_CHECK int walk_grants_check_links(const struct walk *w, uint64_t at_ms, struct err *err);
-/* `need` shares into the stage's secret; then nobody needs the shares, nor the tags that led here. Words in w->err. */
+
+/* Combines `need` shares into the stage's secret, and then wipes the shares and the previous stage's tags. An error's
+ * message is in w->err. */
 MUST_CHECK int walk_grants_combine(struct walk *w);
 
 /* walk_begin.c */
@@ -124,8 +127,10 @@ struct shared_quotes *walk_quotes_get(struct walk *w); /* call it for each visit
 void walk_quotes_end(struct walk *w);                  /* after all clients are freed */
 
 /* walk_documents.c */
+/* Switches the walk to the depot's current documents, and checks that they still admit its chain. */
 MUST_CHECK int documents_judge(struct walk *w, struct err *err);
-/* What struct client_events asks for; arg is the attempt. */
+
+/* These are `is_newer` and `find` of struct client_events. `arg` is the attempt. */
 bool documents_newer(void *arg, const struct msg_document_version *v);
 size_t documents_find(void *arg, const struct msg_document_want *want, struct msg_note *ret, size_t max);
 
