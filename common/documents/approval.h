@@ -32,24 +32,24 @@ struct approval {
     uint8_t subject[HASH_LEN]; /* yes, no: the session id; otherwise the hash of the standing approval */
     approval_string comment;   /* written by the approver; may be empty */
 
-    /* all but a withdrawal */
+    /* For all kinds except a withdrawal. */
     name_text operation, stage;
     uint8_t secret[ENVELOPE_ID_LEN];
     approval_string text; /* from the policy */
 
-    /* yes, no */
+    /* For APPROVAL_YES and APPROVAL_NO. */
     name_text device;      /* "": not enrolled */
     approval_string input; /* what the secret's key is to sign or decrypt; empty: the secret is opened */
     char from[APPROVAL_FROM_MAX + 1];
     approval_string reason; /* written by the workload; may be empty */
 
-    /* standing */
+    /* For APPROVAL_STANDING. */
     name_text devices[STANDING_DEVICES_MAX]; /* none: any */
     struct standing_share shares[SLOT_MAX];
     size_t device_count, share_count;
     uint64_t uses;
 
-    /* once it is signed */
+    /* Set once it is signed. */
     uint8_t hash[HASH_LEN]; /* of the text */
     struct note_key signer;
     uint8_t signature[ED25519_SIGNATURE_LEN];

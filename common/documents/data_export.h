@@ -1,4 +1,4 @@
-/* data_export: what a node and the commands on its host exchange for backups and restores.
+/* data_export: defines the data that a node and the commands on its host exchange for backups and restores.
  *
  * `enfilade-node export-data` prints a sequence of rows, each of which is u8 kind ‖ u64be length ‖ bytes. */
 #ifndef ENFILADE_DOCUMENTS_DATA_EXPORT_H

@@ -14,7 +14,7 @@ struct reader;
 
 #define FORMER_NODES_MAX 2048u
 
-/* For the roster's schema. */
+/* The roster's parser and writer call these. */
 MUST_CHECK int former_nodes_read(struct reader *r, struct roster *roster);
 void former_nodes_write(const struct roster *roster, struct buf *out);
 

@@ -11,15 +11,16 @@
 #define LOGIN_LIFETIME_MS_MAX (3600u * 1000u) /* how far in the future Login.expires_ms may be */
 #define LOGIN_TEXT_MAX 256u
 
-enum login_right {                     /* bits */
-                   LOGIN_READ = 1,     /* documents, pending items, and a node's state and logs */
-                   LOGIN_AUDIT = 2,    /* salts and explanations of denials, which identify devices and secrets */
-                   LOGIN_PUBLISH = 4,  /* sending documents and pending items */
-                   LOGIN_OWNER = 8,    /* reservations, payloads, salts and denials of its own secrets */
-                   LOGIN_STATUS = 16,  /* reservations for the status, and the lease */
-                   LOGIN_ROLE = 32,    /* the key has one of the root's roles */
-                   LOGIN_INVITED = 64, /* a pending item names the key as a reader */
-                   LOGIN_BUILDS = 128, /* sending build statements and issuer keys; for their signers */
+/* Each right is one bit. */
+enum login_right {
+    LOGIN_READ = 1,     /* documents, pending items, and a node's state and logs */
+    LOGIN_AUDIT = 2,    /* salts and explanations of denials, which identify devices and secrets */
+    LOGIN_PUBLISH = 4,  /* sending documents and pending items */
+    LOGIN_OWNER = 8,    /* reservations, payloads, salts and denials of its own secrets */
+    LOGIN_STATUS = 16,  /* reservations for the status, and the lease */
+    LOGIN_ROLE = 32,    /* the key has one of the root's roles */
+    LOGIN_INVITED = 64, /* a pending item names the key as a reader */
+    LOGIN_BUILDS = 128, /* sending build statements and issuer keys; for their signers */
 };
 
 /* Returns a view into `ret`. key_hash is the SHA-256 of the SPKI in the client's TLS certificate. */

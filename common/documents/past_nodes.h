@@ -32,9 +32,9 @@ struct past_nodes shelf_past_nodes(const struct shelf *s); /* from its archive; 
  * valid until the next call. */
 const struct past_node *past_nodes_find(struct past_nodes *past, const char *name);
 
-/* A name keeps its log key for good, because receipts and repair records are verified with it. This compares each HSM
- * node and each line of `next` with `last`, which may be any earlier version, and with the past rosters. `past` may be
- * NULL. Errors: ERR_EQUIVOCATION, ERR_STORAGE. */
+/* Checks that no node's log key has changed, because receipts and repair records are verified with that key. It
+ * compares each HSM node and each former node of `next` with `last`, which may be any earlier version, and with the
+ * past rosters. `past` may be NULL. Errors: ERR_EQUIVOCATION, ERR_STORAGE. */
 MUST_CHECK int past_nodes_check_log_keys(const struct roster *last, const struct roster *next,
                                          const struct past_nodes *past, struct err *err);
 

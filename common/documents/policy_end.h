@@ -1,4 +1,4 @@
-/* policy_end: tells a policy's end date, which its author chose, from an expiry that renewals may postpone.
+/* policy_end: distinguishes a policy's end date, which its author chose, from an expiry that renewals may postpone.
  *
  * The signed text marks an end date with a comment after the value of `expires`. Nodes of every release ignore the
  * comment, and stop using the policy at that time. */

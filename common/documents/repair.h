@@ -28,9 +28,10 @@ const struct document *repair_original(const struct document *envelope);
 /* Is the node an unrevoked HSM node of the roster that still has the member's seal key? */
 bool repair_is_in_service(const struct envelope_member *m, const struct document *roster,
                           const struct document *status);
+
 /* Visits every member that holds or once held a slot of this stage's template, until visit returns an error. Stages are
- * indexes in envelope.stages. Records that are not valid count too: a node stores only valid ones, and a roster that
- * drops a log key later takes no share out of a token. */
+ * indexes in envelope.stages. Records that are not valid now count too. A node stores only valid ones, and their
+ * successor still has the share if a later roster drops a log key. */
 typedef int (*repair_holder_visit)(void *arg, size_t stage, const struct envelope_member *m);
 MUST_CHECK int repair_each_holder(const struct document *envelope, size_t stage, repair_holder_visit visit, void *arg);
 

@@ -17,12 +17,13 @@ struct repair_holders {
     size_t invalid_count;
 };
 
-/* Fills h->invalid with the records of an envelope that are not there yet. Set h->envelope first. */
+/* Adds an envelope's records to h->invalid, except those that it already has. Set h->envelope first. */
 void repair_holders_add(struct repair_holders *h, const struct envelope_repairs *repairs);
 /* Moves the records that are valid under this roster from h->invalid to h->valid. */
 void repair_holders_validate(struct repair_holders *h, const struct document *roster);
-/* Is h->valid[index] needed, or do the other records lead to the same result? The needed ones are at most two for
- * each replacement and two for each holder, so a node cannot fill an envelope with records. */
+
+/* Returns whether h->valid[index] is needed, or the other records lead to the same result without it. At most two
+ * records are needed for each replacement and two for each holder, so a node cannot fill an envelope with records. */
 bool repair_holders_needs(const struct repair_holders *h, size_t index);
 
 /* A replacement gives the slot to another node. Other records of the kind REPAIR_SHARE only reseal a share. */
@@ -31,7 +32,9 @@ bool repair_holders_is_same_replacement(const struct repair_record *a, const str
 bool repair_holders_is_same_slot(const struct repair_record *a, const struct repair_record *b);
 /* Orders valid records by the time of their last proof, and then in a way that all nodes agree on. */
 bool repair_holders_is_earlier(const struct repair_record *a, const struct repair_record *b);
-/* The position of the successor's entry in its own log, which orders that node's shares. The record must be valid. */
+
+/* Returns the position of the successor's entry in its own log, which orders that node's shares. The record must be
+ * valid. */
 uint64_t repair_holders_share_number(const struct repair_record *r);
 /* Is the commitment one that the owner has signed for this share? */
 bool repair_holders_has_owners_commitment(const struct envelope *e, const struct repair_record *r);

@@ -53,10 +53,12 @@ struct repair_record {
 
 /* ---- statements */
 
-/* What a member logs before it gives out a share or a summand. Of `member`, it covers only slot, node, profile and
- * seal, so it does not depend on the result. For REPAIR_VERIFIED it covers slot and commitment. */
+/* Computes the statement that a member logs before it gives out a share or a summand. Of `member`, it covers only slot,
+ * node, profile and seal, so it does not depend on the result. For REPAIR_VERIFIED it covers slot and commitment. */
 void repair_member_statement(const struct document *envelope, const struct repair_record *r, uint8_t ret[HASH_LEN]);
-/* What the successor logs after it has opened its share. It covers the whole record except the proofs. */
+
+/* Computes the statement that the successor logs after it has opened its share. It covers the whole record except the
+ * proofs. */
 void repair_successor_statement(const struct document *envelope, const struct repair_record *r, uint8_t ret[HASH_LEN]);
 
 /* ---- batches: a node logs one REPAIR entry with `root` and `count` */

@@ -10,8 +10,10 @@
 
 #include "common/documents/parts.h"
 
-#define STATUS_LISTED_MAX 4096  /* the limit for revocations, and for withdrawals, in the text itself */
-#define STATUS_ROUTINE_MAX 2048 /* beyond so many revocations, the text is kept for those that no part can hold */
+#define STATUS_LISTED_MAX 4096 /* the limit for revocations, and for withdrawals, in the text itself */
+
+/* Beyond this many revocations, the rest of the text is reserved for those that cannot go into a part. */
+#define STATUS_ROUTINE_MAX 2048
 #define HALTS_MAX 1024
 
 /* Errors: ERR_REVOKED, ERR_DOCUMENTS. status_revokes (types.h) treats both as revoked. */

@@ -3,8 +3,8 @@
  *   roster                                        a directory of documents
  *   # key-attestation: NODE DEVICE HASH  ───────▶ attestations/HASH.attestation
  *
- * The line is a YAML comment, because older workloads refuse unknown keys. It is only the word of the roster's signers.
- * common/key_attestation verifies the file, which nodes serve without parsing it. */
+ * The line is a YAML comment, because older workloads refuse unknown keys. By itself it proves nothing, and only states
+ * what the roster's signers claim. common/key_attestation verifies the file, which nodes serve without parsing it. */
 #ifndef ENFILADE_DOCUMENTS_ROSTER_ATTESTATION_H
 #define ENFILADE_DOCUMENTS_ROSTER_ATTESTATION_H
 

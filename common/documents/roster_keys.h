@@ -1,4 +1,5 @@
-/* roster_keys: the two sets of the keys kem, seal and peer that a roster lists for a node during a rotation.
+/* roster_keys: gives access to a node's keys `kem`, `seal` and `peer`. During a rotation, the roster lists two sets of
+ * them.
  *
  * The fields `kem`, `seal` and `peer` are the current set. The next set is in a signed comment line, which releases 0.1
  * and 0.2 ignore:
@@ -25,10 +26,11 @@ bool roster_keys_lists(const struct roster_node *node, struct key_set keys);
 bool roster_keys_has_seal(const struct roster_node *node, const uint8_t seal[EC_POINT_LEN]);
 /* The key to which new and moved shares are sealed; a view into node. */
 const uint8_t *roster_keys_newest_seal(const struct roster_node *node);
-/* Is this point any of the node's up to six keys? */
+
+/* Returns whether this point is one of the three keys of either set. */
 bool roster_keys_has_point(const struct roster_node *node, const uint8_t point[EC_POINT_LEN]);
 
-/* For the roster's schema. */
+/* The roster's parser and writer call the following functions. */
 struct reader;
 MUST_CHECK int roster_keys_read(struct reader *r, struct roster *roster);
 void roster_keys_write(const struct roster_node *node, struct buf *out);

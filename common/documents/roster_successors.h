@@ -2,8 +2,8 @@
  *
  *   # successor: REPLACED SUCCESSOR        level 4
  *
- * A line obliges nobody to repair. It keeps the successor from getting a share of another stage of the same envelope
- * (common/admission/successor.h). A node may be in several lines, and their order matters. */
+ * A line does not oblige anybody to repair. It keeps the successor from getting a share of another stage of the same
+ * envelope (common/admission/successor.h). A node may be in several lines, and their order matters. */
 #ifndef ENFILADE_DOCUMENTS_ROSTER_SUCCESSORS_H
 #define ENFILADE_DOCUMENTS_ROSTER_SUCCESSORS_H
 
@@ -12,7 +12,8 @@
 #define ROSTER_SUCCESSOR_LINE "# successor: "
 #define ROSTER_SUCCESSORS_PER_NODE 8u /* a roster has at most this many lines for each of its nodes, on average */
 
-/* For the roster's schema. Earlier releases allowed any comment, so a line that has another form is skipped. */
+/* The roster's parser and writer call these. Earlier releases allowed any comment, so a line that has another form is
+ * skipped. */
 MUST_CHECK int roster_successors_read(struct reader *r, struct roster *roster);
 void roster_successors_write(const struct roster *roster, struct buf *out);
 

@@ -20,8 +20,8 @@
 #define SECRET_KIND_ID_LEN 19 /* digits: the date and 11 random ones. As a number it fits an int64, like Vault's. */
 #define SECRET_KIND_NO_KEY "none"
 #define SECRET_KIND_KEY_LEN ((size_t)32)
-#define SECRET_KIND_NEVER_MS                                                                                           \
-    UINT64_C(253402300799000) /* 9999-12-31T23:59:59Z, the last time that a document can state */
+/* 9999-12-31T23:59:59Z, the last time that a document can state. */
+#define SECRET_KIND_NEVER_MS UINT64_C(253402300799000)
 
 enum secret_kind {
     SECRET_KIND_ORDINARY,

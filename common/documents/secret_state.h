@@ -31,8 +31,8 @@ enum secret_access {
     SECRET_BLOCKED,   /* only by the status; nodes keep it, and the root role can lift the withdrawal */
 };
 
-/* status and record may be NULL. ERR_DOCUMENTS: a part of the status is missing, which never happens at a node. *ret
- * then still has what the record says. */
+/* Reads a secret's state from the status and the owner's record, which may both be NULL. Returns ERR_DOCUMENTS if a
+ * part of the status is missing, which never happens at a node. *ret then still has what the record says. */
 MUST_CHECK int secret_state_read(const struct document *status, const struct document *record,
                                  const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
                                  struct secret_state *ret, struct err *err);
@@ -49,8 +49,9 @@ bool secret_state_prefers(const struct secret_state *s, struct secret_version v,
 /* Returns the latest renewal of the current version among these envelopes of one secret, or NULL. */
 struct document *secret_state_current(const struct secret_state *s, struct document *const *envelopes, size_t count);
 
-/* From level 4 on, nodes refuse a generation or record number above 2^62 plus the time in milliseconds. So whatever
- * number the thief of a key takes, a higher one is free a moment later. ERR_FULL. */
+/* From level 4 on, nodes refuse a generation or record number above 2^62 plus the time in milliseconds. Somebody who
+ * has stolen an owner's key therefore cannot use up the numbers, because a higher one is allowed a moment later.
+ * Errors: ERR_FULL. */
 MUST_CHECK int secret_state_check_number(uint64_t number, uint64_t now_ms, struct err *err);
 
 /* ---- records that need the policy role. `envelopes` are all versions of the secret, highest generation first. */

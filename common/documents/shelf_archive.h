@@ -16,8 +16,8 @@ struct shelf_secret;
 
 struct shelf_archive {
     bool (*holds)(void *arg, const struct document *d); /* true if exactly these bytes are stored durably */
-    /* Restores the document with this hash. If hash is NULL, restores each owner's envelope or record with this name.
-     */
+    /* Restores the document with this hash. If hash is NULL, it restores the envelope or record with this name for
+     * every owner. */
     void (*recall)(void *arg, enum document_type type, struct bytes name, const uint8_t *hash);
     /* Called before a verified envelope is added. It restores the envelope's newest generation and any that it could
      * conflict with. An error refuses the envelope. */
@@ -26,7 +26,9 @@ struct shelf_archive {
      * NULL. */
     struct bytes (*copy)(void *arg, enum document_type type, const uint8_t hash[HASH_LEN], struct arena *memory);
     void *arg;
+
     /* The following may be NULL. */
+
     /* Called before a verified record is added. An error refuses it. It may set is_approved. */
     int (*admit_record)(void *arg, struct document *record, bool is_replica, struct err *err);
     /* Adds what is stored of a secret to *secret (shelf_records.h). */

@@ -23,12 +23,14 @@ struct shelf {
     struct document *last[IN_FORCE_COUNT];     /* the newest ever accepted; its revocations outlive a change of keys */
     struct document *baseline[IN_FORCE_COUNT]; /* the newest that the root role also signed; see shelf_baseline */
     struct document *waiting[IN_FORCE_COUNT];  /* the newest that was refused because a baseline is missing */
+
     /* see shelf_parts.h */
     bool needs_whole;
     struct document *incomplete[IN_FORCE_COUNT];
     struct parts *lent[IN_FORCE_COUNT];
     struct parts_dirs folders;
     struct arena part_texts;
+
     struct shelf_archive archive; /* all zero: there is none */
 };
 
@@ -49,10 +51,13 @@ bool shelf_has_store(const struct shelf *s);
 /* Takes a reference to a verified record. ERR_STALE, ERR_BUSY. */
 MUST_CHECK int shelf_records_add(struct shelf *s, struct document *record, struct err *err);
 
-/* shelf_repair.c keeps the envelopes effective (repair.h). `d` is a verified envelope. Errors: repair_merge's. */
-/* Adds its records to the copy that the shelf holds, and to the held renewals of it. */
+/* shelf_repair.c keeps the envelopes effective (repair.h). `d` is a verified envelope, and the errors are those of
+ * repair_merge. */
+/* Adds d's records to the shelf's copy of that envelope, and to the shelf's renewals of it. */
 MUST_CHECK int shelf_repair_add(struct shelf *s, const struct document *d, bool *ret_is_changed, struct err *err);
-/* For a new envelope, returns a reference to what the shelf shall hold. It inherits the records of earlier renewals. */
+
+/* For an envelope that is new to the shelf, returns a reference to the document to store. That document inherits the
+ * records of earlier renewals. */
 MUST_CHECK int shelf_repair_prepare(const struct shelf *s, const struct document *d, bool is_from_store,
                                     struct document **ret, struct err *err);
 /* Call this when `current` has replaced `previous`, which may be NULL. */

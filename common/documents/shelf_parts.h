@@ -15,8 +15,8 @@ void shelf_require_all_parts(struct shelf *s);
 /* Returns the newest document that was refused for missing parts, or NULL if there is none or a newer one was
  * accepted. */
 const struct document *shelf_incomplete(const struct shelf *s, enum document_type type);
-/* Returns whether this verified document lacks parts, and could be accepted as current or as a baseline if it had them.
- */
+
+/* Returns whether this verified document lacks parts, and could become current or a baseline if it had them. */
 bool shelf_wants_parts(const struct shelf *s, const struct document *d);
 
 /* For other programs. Makes the shelf search for parts in the directory that contains this file. */

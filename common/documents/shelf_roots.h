@@ -16,8 +16,9 @@
 
 #define SHELF_ROOTS_RECENT 8u
 #define SHELF_ROOTS_BYTES_MAX ((size_t)24 * 1024 * 1024)
-/* The newest part of a longer chain, for a peer that does not ask for pages. It leaves room for two more documents
- * within SHELF_ROOTS_UNPAGED. */
+
+/* The limits for the newest roots of a long chain, which are sent to a peer that does not ask for pages. The count
+ * leaves room for two more documents within SHELF_ROOTS_UNPAGED. */
 #define SHELF_ROOTS_TAIL 60u
 #define SHELF_ROOTS_TAIL_BYTES ((size_t)2 * 1024 * 1024)
 

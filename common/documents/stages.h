@@ -17,27 +17,31 @@
 #define BRIDGE_KEY_ID_LEN 19
 
 /* ---- policy: what must hold at which stage */
+
 enum shares_place { SHARES_ANYWHERE, SHARES_IN_TOKEN };
 enum hsm_keys { HSM_KEYS_ANY, HSM_KEYS_ATTESTED };
 enum trait { TRAIT_REGION, TRAIT_OPERATOR, TRAIT_VENDOR, TRAIT_COUNT }; /* the properties of a node */
 enum stage_order { ORDER_AT_ONCE, ORDER_IN_TURN };                      /* how a stage's members are asked */
+
 struct policy_stage {
     name_text name;
     unsigned need;                            /* the minimum `need` of an envelope */
     name_text *regions, *operators, *vendors; /* the allowed values; empty: any */
     size_t region_count, operator_count, vendor_count;
-    unsigned min_regions, min_operators,
-        min_vendors; /* distinct values among any `need` listed members; 0: no minimum */
+    /* The minimum number of distinct values among any `need` listed members; 0: no minimum. */
+    unsigned min_regions, min_operators, min_vendors;
     enum audit_level audit;
     enum shares_place shares; /* set by the stage or by the whole policy */
     enum hsm_keys hsm_keys;   /* likewise */
     enum stage_order order;
     struct factor factors;
 };
+
 struct policy_apart { /* no member of one stage shares this trait with a member of the other */
     size_t stage[2];  /* in the template, from 0 */
     enum trait by;
 };
+
 /* One alternative list of stages. A policy with the key `stages` has one template, whose name is "". */
 struct policy_template {
     name_text name;
@@ -47,44 +51,54 @@ struct policy_template {
     struct policy_apart *apart;
     size_t apart_count;
 };
+
 struct policy_class { /* a sensitivity class */
     name_text name;
     unsigned templates; /* bits 1 << index: those that it may use */
 };
+
 enum quote_scope { QUOTES_UNSET, QUOTES_PER_STAGE, QUOTES_PER_WALK }; /* what one quote may cover; unset is per stage */
+
 enum post_quantum {
     POST_QUANTUM_UNSET,
     POST_QUANTUM_TRANSITION, /* new envelopes and all walks are hybrid; earlier classical envelopes still open */
     POST_QUANTUM_REQUIRED,   /* only hybrid envelopes open */
 };
+
 struct policy_repair {
     bool is_allowed;
     name_text *operators; /* those whose nodes may become successors; empty: any */
     size_t operator_count;
     uint64_t wait_ms; /* between an operator's consent and a repair */
 };
+
 struct recovery_key {
     name_text name; /* of its holder */
     uint8_t point[EC_POINT_LEN];
     struct bytes mlkem; /* its ML-KEM public key, or empty */
 };
+
 struct policy_recovery { /* any `need` of these keys open an envelope without the nodes (recovery.h) */
     unsigned need;
     struct recovery_key *keys;
     size_t count; /* 0: no recovery */
 };
+
 struct policy {
     name_text name;
     name_text *operations;
     size_t operation_count;
+
     struct note_key *owners;
     size_t owner_count;
     bool *owner_signed;  /* for each owner: has signed this version */
     bool *owner_objects; /* for each owner: has objected to repairs under this version (objection.h) */
+
     struct policy_repair repair;
     struct policy_recovery recovery;
     uint64_t recovery_window_ms; /* how long nodes keep a version after its owner has removed it */
     uint64_t chain_lifetime_ms;  /* how far in the future a chain's not_after may be */
+
     struct policy_stage *stages; /* of all templates, one after the other */
     size_t stage_count;
     struct policy_template *templates; /* weakest first; at least one */
@@ -93,6 +107,7 @@ struct policy {
     size_t class_count;
     struct approver_set *approver_sets;
     size_t approver_set_count;
+
     enum quote_scope quotes;
     enum post_quantum post_quantum;
     struct bytes hsm_roots; /* the SHA-256 of each root of key attestations, besides the vendors' own */
@@ -100,6 +115,7 @@ struct policy {
 };
 
 /* ---- envelope: one sealed secret */
+
 struct envelope_member {
     unsigned slot; /* Shamir x, 1..16 */
     name_text node;
@@ -111,11 +127,13 @@ struct envelope_member {
     unsigned commitment_slot; /* if not 0, the commitment is computed with this slot, whose share was copied */
     bool is_unverified;       /* the commitment is the successor's own, and no walk has confirmed the share yet */
 };
+
 struct measurement_pin { /* only a workload with this measurement gets the stage's shares */
     struct pin_value *values;
     size_t count;           /* 0: none */
     uint8_t hash[HASH_LEN]; /* context_pin */
 };
+
 struct envelope_stage {
     name_text name;
     unsigned need;
@@ -123,6 +141,7 @@ struct envelope_stage {
     size_t count;
     struct measurement_pin pin;
 };
+
 /* The shares for one template. Each sharing has its own stage secrets, so shares from two sharings cannot be
  * combined. */
 struct envelope_sharing {
@@ -131,12 +150,15 @@ struct envelope_sharing {
     size_t stage_count;
     uint8_t wrapped[WRAPPED_DEK_LEN]; /* with a template: the data key, wrapped under the key from these stages */
 };
+
 struct envelope_key { /* in the tokens of the last stage's members */
     enum key_use use; /* KEY_USE_NONE: the envelope has none */
     enum key_type type;
     uint8_t public[KEY_TYPE_PUBLIC_MAX];
 };
+
 #define SECRET_NAME_MAX 128u
+
 struct envelope_repairs { /* the records in the note, valid or not (repair_record.h) */
     struct repair_record *records;
     size_t count;
@@ -144,17 +166,20 @@ struct envelope_repairs { /* the records in the note, valid or not (repair_recor
     uint8_t subject[HASH_LEN]; /* names the envelope in records; all renewals of one generation have the same */
     const char *signer;        /* the name in the owner's signature line; NULL unless it was verified */
 };
+
 struct recovery_share {
     name_text name;
     uint8_t key[EC_POINT_LEN]; /* the recovery key */
     uint8_t point[EC_POINT_LEN], sealed[RECOVERY_SEALED_LEN], commitment[HASH_LEN];
     struct bytes mlkem_ciphertext; /* empty unless the envelope is hybrid */
 };
+
 struct envelope_recovery { /* Shamir shares of the data key (recovery.h) */
     unsigned need;
     struct recovery_share *shares;
     size_t count;
 };
+
 struct envelope {
     uint8_t id[ENVELOPE_ID_LEN];
     uint64_t generation;
@@ -162,6 +187,7 @@ struct envelope {
     name_text operation, policy_name;
     uint8_t policy_hash[HASH_LEN];
     uint8_t owner[ED25519_PUBLIC_LEN]; /* the one key whose signature was verified */
+
     uint8_t dek_commitment[HASH_LEN];
     uint8_t payload_hash[HASH_LEN];
     uint64_t payload_len;          /* of the sealed payload */
@@ -170,35 +196,43 @@ struct envelope {
     size_t stage_count;
     struct envelope_sharing *sharings; /* weakest first; at least one */
     size_t sharing_count;
+
     struct envelope_key key;
     struct envelope_recovery recovery;
     struct envelope_repairs repairs;
-    bool is_bound;                          /* its shares open only under their own operation and template */
-    bool has_shared_salts;                  /* each stage shares its salts like its secret */
-    bool is_hybrid;                         /* every member has an ML-KEM ciphertext; otherwise none has */
-    bool was_classical;                     /* hybrid, but an earlier classical envelope has the same value */
+
+    bool is_bound;         /* its shares open only under their own operation and template */
+    bool has_shared_salts; /* each stage's salts are split into shares, like its secret */
+    bool is_hybrid;        /* every member has an ML-KEM ciphertext; otherwise none has */
+    bool was_classical;    /* hybrid, but an earlier classical envelope has the same value */
+
     char secret_name[SECRET_NAME_MAX + 1];  /* from which the id is derived (secret_name.h), or "" */
     char bridge_key[BRIDGE_KEY_ID_LEN + 1]; /* the id of the bridge's key in the value (secret_kind.h), or "" */
 };
+
 /* This line is a YAML comment, so that older workloads, which refuse unknown keys, can still open the envelope. It is
  * signed like the rest, and the shares do not open without it. */
 #define ENVELOPE_BOUND_LINE "# shares-bound: template"
 
 /* ---- chain: the nodes to visit, stage by stage; it is not signed */
+
 struct chain_member {
     unsigned slot;
     name_text node;
 };
+
 struct chain_stage {
     name_text name;
     unsigned need;
-    struct chain_member *members;
+    struct chain_member *members; /* in order of preference */
     size_t count;
-}; /* in order of preference */
+};
+
 enum chain_lineup {
     LINEUP_ANY,    /* any `need` of each stage's members satisfy the policy */
     LINEUP_JUDGED, /* not every choice is valid: each node checks the one that the links show */
 };
+
 struct chain_input {  /* for the envelope's key */
     enum key_use use; /* KEY_USE_NONE: the chain only opens the envelope */
     enum sign_scheme scheme;
@@ -207,11 +241,13 @@ struct chain_input {  /* for the envelope's key */
     struct bytes message;        /* to sign with EdDSA; else empty */
     uint8_t point[EC_POINT_LEN]; /* to decrypt: the sender's public key */
 };
+
 /* Returns what the key signs. */
 static inline struct bytes chain_input_data(const struct chain_input *input)
 {
     return input->scheme == SIGN_SCHEME_EDDSA ? input->message : BYTES(input->digest, input->digest_len);
 }
+
 struct chain {
     name_text operation;
     uint8_t policy_hash[HASH_LEN], envelope_hash[HASH_LEN];
@@ -239,10 +275,12 @@ static inline const uint8_t *chain_envelope_hash(const struct chain *c, size_t p
 const struct policy_template *policy_template(const struct policy *p, const char *name);
 const struct policy_class *policy_class(const struct policy *p, const char *name);
 const struct envelope_sharing *envelope_sharing(const struct envelope *e, const char *template);
+
 /* The chain must have passed chain_check. Stages count from 1. */
 const struct envelope_stage *envelope_stage_of(const struct envelope *e, const struct chain *c, uint64_t stage);
 const char *envelope_template_of(const struct envelope *e, size_t stage); /* index in e->stages; "": none */
 struct bytes envelope_pin_hash(const struct envelope_stage *s);           /* empty: it has no pin */
+
 /* Returns whether the owner alone could open the secret under a weaker template of p than it was sealed for. */
 bool envelope_is_exposed(const struct envelope *e, const struct policy *p);
 const char *trait_name(enum trait trait); /* "region" */

@@ -20,7 +20,7 @@
 /* The signer service appends this to the topic of an item whose text says why it has refused the request. */
 #define WITHDRAWAL_TOPIC_REFUSED "/refused"
 
-/* The topic of the pending item, "withdraw/OWNER/ENVELOPE" in hex. */
+/* Writes the topic of the pending item, "withdraw/OWNER/ENVELOPE" in hex. */
 void withdrawal_request_topic(const struct withdrawal *w, char ret[WITHDRAWAL_TOPIC_SIZE]);
 /* ret_note is initialised here, also after an error. ERR_SIGNATURE if the signer is not w->owner, and the signer's
  * errors. */
