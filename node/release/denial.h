@@ -1,11 +1,14 @@
-/* denial: every refusal gets an id, an entry in the ledger and, on this node only, a record that explains it.
+/* denial: gives each refusal an id, a log entry, and a record that explains it and stays on this node.
  *
- * The workload learns a coarse code and the id. Expected and actual per factor stay in STORE_DENIALS for denial_days.
- * Above DENIALS_PER_SOURCE a minute the refusals of one address (IPv6: one /64) are counted together: one entry with a
- * count, no record, no id. Records are bounded too: the oldest goes when there are DENIALS_MAX. An id begins with the
- * time (48 bits of ms), so that the oldest come first in the table.
+ * The workload learns only a coarse code and the id. The record holds the expected and the actual value of each factor,
+ * and stays in STORE_DENIALS for denial_days. An id begins with the time (48 bits of milliseconds), so the oldest
+ * record comes first in the table. It is deleted for a new one when there are DENIALS_MAX records.
  *
- * Guests have smaller shares, one of them for all together, and their records never displace another. */
+ * The limits keep a flood of refusals from filling the disk. Beyond DENIALS_PER_SOURCE a minute, the refusals of one
+ * address (for IPv6, one /64) are only counted. They share one log entry with that count, and get no record or id.
+ *
+ * Guests have a lower limit for each address, and a limit for all of them together. Their records never displace
+ * another record. */
 #ifndef ENFILADE_NODE_DENIAL_H
 #define ENFILADE_NODE_DENIAL_H
 
@@ -21,7 +24,7 @@
 #define DENIALS_MAX 100000u /* records */
 
 struct denial_facts {
-    const struct err *why;                   /* code and words */
+    const struct err *why;                   /* the error's code and message */
     const uint8_t *address;                  /* [16] */
     const char *address_text, *device;       /* device: its id, or "" */
     uint64_t stage, slot;                    /* 0: not known yet */
@@ -36,17 +39,21 @@ struct denial_facts {
 struct denials;
 MUST_CHECK int denials_new(struct node *n, struct denials **ret);
 void denials_free(struct denials *d);
-/* Called on the loop about once a minute: writes the counted ones, deletes old records. */
+
+/* Call it on the loop about once a minute. It logs the refusals that were only counted, and deletes old records. */
 void denials_tick(struct denials *d);
-/* Writes entry and record; done once they are durable, or at once (id_len 0) when they are only counted. When log or
- * token is the very thing that failed the refusal does not wait for them. facts are copied. */
+
+/* Writes the log entry and the record, and calls done when they are durable. If the refusal is only counted, done is
+ * called at once with an empty id. It is also called at once if the store or the token has failed. The facts are
+ * copied. */
 typedef void (*denial_done)(void *arg, struct bytes denial_id);
 void denial_write(struct denials *d, const struct denial_facts *f, denial_done done, void *arg);
 /* The same for an approval request that is refused or expires outside a visit. This is an approval_denied_callback, and
  * arg is the struct denials. */
 void denial_of_request(void *arg, const struct msg_request *request, const struct approval_context *c,
                        const struct document *policy, const struct approval *no, const struct err *why);
-/* Reads a record back, on the store thread's transaction. ERR_NOT_FOUND. */
+
+/* Reads a record, in a transaction on the store thread. Errors: ERR_NOT_FOUND. */
 MUST_CHECK int denial_find(struct store_txn *t, struct bytes denial_id, struct bytes *ret_explain);
 
 #endif

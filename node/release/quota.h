@@ -1,10 +1,10 @@
-/* quota: how many grants a policy allows in a window of time, per device, secret or policy.
+/* quota: limits the grants in a window of time, for each device, secret or policy, as the policy demands.
  *
- * Counters live in STORE_QUOTAS under TH("stage-quota", policy name, template, stage name, per, window in ms, subject),
- * as u64be end of the window ‖ u64be grants. Windows are fixed: they begin at multiples of their length since the
- * epoch. A unit is taken in the transaction of the grant's entry; a reissue takes none. Each member of a stage counts
- * by itself. Grants whose records were lost with the disk count against every quota (node/ledger/lost.h). No clock:
- * time is passed in.
+ * A counter is stored in STORE_QUOTAS under TH("stage-quota", policy name, template, stage name, per, window in ms,
+ * subject). Its value is u64be end of the window ‖ u64be grants. Windows begin at multiples of their length since the
+ * epoch. A grant is counted in the transaction of its log entry, and a reissue is not counted. Each member of a stage
+ * counts on its own. Grants whose records were lost with the disk count against every quota (node/ledger/lost.h). This
+ * module reads no clock.
  *
  * Release 0.2 counted by the stage's position, and a node may go back to it until the network has LEVEL_STAGE_QUOTAS.
  * Three more kinds of record, of the same form, keep the counts in both directions:
@@ -13,7 +13,7 @@
  *   TH("quota-copied", the same)                               how many of those; the rest were granted by 0.2
  *   TH("quota-place", policy name, template, stage name, per, window)   the stage's position when this node started
  *
- * What 0.2 granted at a position counts against the stage of each template there: it did not record which it was. */
+ * Release 0.2 did not record the template, so its grants count against the stage at that position in every template. */
 #ifndef ENFILADE_NODE_QUOTA_H
 #define ENFILADE_NODE_QUOTA_H
 
@@ -21,36 +21,38 @@
 #include "common/factors/quota.h"
 #include "node/store/store.h"
 
-#define QUOTA_MAX 196608u /* records; then ERR_FULL: a live one is never evicted */
+#define QUOTA_MAX 196608u /* records; beyond it ERR_FULL, because a live record is never evicted */
 #define QUOTA_SWEEP_LOOK 512u
 
 struct quota_facts {
     const struct document *policy, *envelope;
     const char *template;        /* the chain's; NULL: "" */
     uint64_t stage;              /* from 1 */
-    const struct device *device; /* or NULL: then the key counts */
+    const struct device *device; /* or NULL; then grants are counted for device_key */
     const uint8_t *device_key;   /* [HASH_LEN] */
     unsigned level;              /* the network's */
     uint64_t planned;            /* for quota_check: other secrets that the same visit will count first */
 };
 
-struct quota_used { /* why it was refused, for words */
+struct quota_used { /* the quota that is used up, for the error message */
     const struct quota_terms *factor;
     uint64_t end_ms; /* of the window */
 };
 
-/* Is there a unit left of each quota of the stage? ERR_QUOTA, with *ret_used; ERR_FULL, ERR_INTEGRITY, ERR_STORAGE. */
+/* Returns 0 if every quota of the stage allows one more grant. Errors: ERR_QUOTA, which sets *ret_used; ERR_FULL,
+ * ERR_INTEGRITY, ERR_STORAGE. */
 MUST_CHECK int quota_check(struct store_txn *t, const struct quota_facts *f, uint64_t now_ms,
                            struct quota_used *ret_used, struct err *err);
-/* Checks and takes one of each. */
+/* Checks the same, and counts the grant against each quota. */
 MUST_CHECK int quota_take(struct store_txn *t, const struct quota_facts *f, uint64_t now_ms,
                           struct quota_used *ret_used, struct err *err);
 
-/* At the start: records where the stages of the policies in force are, so that the counts of release 0.2 stay with
- * a stage that a later version moves. One commit. ERR_INTEGRITY, ERR_STORAGE. */
+/* Call it at startup. It records the position of each stage of the current policies, so that the counts of release 0.2
+ * stay with a stage if a later version of the policy moves it. It makes one commit. Errors: ERR_INTEGRITY,
+ * ERR_STORAGE. */
 MUST_CHECK int quota_record_places(struct store *s, const struct shelf *shelf, uint64_t now_ms, struct err *err);
 
-struct quota_cursor { /* where the sweep goes on; zero: at the first */
+struct quota_cursor { /* where the sweep continues; a zeroed one starts at the first counter */
     uint8_t key[HASH_LEN];
     bool is_set;
 };

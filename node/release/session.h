@@ -1,4 +1,5 @@
-/* session: one connection of a workload or node: which message may come when, document exchange, and its visits. */
+/* session: serves one connection of a workload or node. It enforces the order of messages, exchanges documents, and
+ * starts visits. */
 #ifndef ENFILADE_NODE_SESSION_H
 #define ENFILADE_NODE_SESSION_H
 
@@ -11,6 +12,7 @@
 
 struct session;
 struct visit_peer;
+
 /* Serves the requests that are not part of a visit (node/operator/clients.h). */
 struct session_successor {
     /* Returns true if it takes over a connection on which this peer sends this type of message. */
@@ -20,41 +22,52 @@ struct session_successor {
     void *arg;
 };
 
-/* Takes over a pending connection of `listener`. When all places are taken, who says nothing leaves; above an address's
- * own limit, one of it that has rested for a second. Else the newcomer is refused (closed). changed is called when
- * documents that were offered here were accepted. */
+/* The state that all sessions of a node share. */
 struct session_host {
     struct visits *visits;
     struct papers *papers;
-    struct expiry_monitor *expiry_monitor; /* what ends soon, or NULL */
+    struct expiry_monitor *expiry_monitor; /* may be NULL */
     struct limits *limits;
-    struct limits *guest_limits;        /* after their handshake guests count here alone */
-    bool admits_guests;                 /* by the policies in force (common/admission/guest.h) */
-    bool admits_approvers;              /* likewise: they come as guests (node/approvals/subscriber.h) */
+    struct limits *guest_limits;        /* after its handshake, a guest counts only against these */
+    bool admits_guests;                 /* a current policy admits guests (common/admission/guest.h) */
+    bool admits_approvers;              /* approvers connect as guests (node/approvals/subscriber.h) */
     struct session_successor successor; /* all zero: there is none */
+
     uv_loop_t *loop;
-    bool is_disk_hung; /* session_set_disk_hung's */
+    bool is_disk_hung; /* set by session_set_disk_hung */
+
+    /* Called with arg when documents that a peer has offered were accepted. */
     void (*papers_changed)(void *arg);
     void *arg;
-    struct session *sessions;           /* all open ones, session.c's list */
-    size_t held, guests_held;           /* what they assemble and have not sent yet, together; session.c's */
-    uv_stream_t *deaf[NODE_LISTEN_MAX]; /* listeners whose next connection found no memory; session.c's */
+
+    /* The remaining members belong to session.c. */
+    struct session *sessions;           /* a list of all open sessions */
+    size_t held, guests_held;           /* total bytes of partly received and of unsent messages */
+    uv_stream_t *deaf[NODE_LISTEN_MAX]; /* listeners whose pending connection could not be allocated */
     size_t deaf_count;
-    size_t headers_awaited;           /* connections of load balancers before their PROXY header; session.c's */
-    struct log_throttle log_throttle; /* session.c's */
+    size_t headers_awaited; /* connections of load balancers that have not sent their PROXY header */
+    struct log_throttle log_throttle;
 };
+
+/* Accepts a pending connection of `listener`. If the node's limit on connections is reached, it closes a connection
+ * that is waiting for its peer. If the limit of the peer's address is reached, it closes a connection from that address
+ * that has been idle for a second. If there is none to close, it closes the new connection. */
 void session_accept(struct session_host *host, uv_stream_t *listener, struct tls_context *tls);
-/* Those that found no memory; until then their listener hears nobody. Call it now and then. */
+/* Retries the connections that could not be allocated. Call it regularly, because their listeners accept nothing until
+ * then. */
 void session_accept_again(struct session_host *host, struct tls_context *tls);
-/* Ends the waits and watches of devices that were revoked meanwhile; about once a second. */
+
+/* Ends the subscriptions to approvals of peers that have been revoked since, and the requests that can no longer
+ * succeed. Call it about once a second. */
 void session_check_listeners(struct session_host *host);
 /* Sends a new nonce on each connection whose newest one is getting old. Call it about once a second. */
 void session_renew_nonces(struct session_host *host);
-/* While the disk hangs every visit is refused with `storage`, without an entry: those that wait now, new ones at once.
- */
+
+/* While the disk hangs, waiting and new visits are refused at once with the code `storage`, without a log entry. */
 void session_set_disk_hung(struct session_host *host, bool is_hung);
-void session_log_suppressed(struct session_host *host); /* how many got no line in the log; about once a minute */
-/* Idle connections close at once, others when their visit is over, or, with `cut`, now. */
+/* Logs how many messages log_throttle has suppressed. Call it about once a minute. */
+void session_log_suppressed(struct session_host *host);
+/* Closes idle connections at once, and the others when their visit is over. With `cut`, it aborts them at once. */
 void session_drain(struct session_host *host, bool cut);
 
 #endif

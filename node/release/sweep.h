@@ -1,6 +1,6 @@
-/* sweep: takes what is over out of the tables whose records have an end, a piece at a time.
+/* sweep: deletes expired records from the store, a few at a time.
  *
- * Since it writes every second, it is also the first to know of a disk that is full or hangs. */
+ * Because it writes every second, it is also the first to notice a disk that is full or hangs. */
 #ifndef ENFILADE_NODE_SWEEP_H
 #define ENFILADE_NODE_SWEEP_H
 
@@ -14,15 +14,17 @@ struct sweep {
     const struct node *node;
     struct worker_job job;
     bool is_running;
-    unsigned late_ticks;               /* since the running one was begun */
-    struct err disk, found;            /* why nothing can be written; code 0: it can. found: the job's */
+    unsigned late_ticks;               /* since the running job was submitted */
+    struct err disk, found;            /* why nothing can be written, or code 0; the job writes `found` */
     struct err reserve, found_reserve; /* likewise, why other nodes' logs cannot be stored */
     uint64_t now_ms;
-    struct grant_cursor grants; /* these two are the job's while it is running */
+    struct grant_cursor grants; /* the job owns both cursors while it runs */
     struct quota_cursor quotas;
 };
-/* About every second, on the loop: one piece, on the store thread; nothing while the last one is under way. Records are
- * compared with the time of the ledger's newest entry, which only a reset of the clock lowers. */
+
+/* Call it on the loop about once a second. It starts one job on the store thread, unless the last one is still running.
+ * Records expire by the time of the newest log entry, so a clock that runs ahead cannot delete a live grant. Only a
+ * reset of the clock lowers that time. */
 void sweep_tick(struct sweep *s);
 bool sweep_is_hung(const struct sweep *s);
 

@@ -20,14 +20,15 @@
  * JUDGING, APPRAISING and ASKING first queue for a thread or the token. An overloaded node answers Busy before JUDGING
  * (fair_queue.h).
  *
- * Below each state stands what it waits for; when that has come, visit_step (visit.c) says what
- * follows. Nothing leaves before its entry stands. When a confirmation is too late the visit is
- * refused; the grant stays, and the workload may come back for it.
+ * The words below a state say what it waits for. When that is complete, visit_step (visit.c) chooses the next state. No
+ * answer is released before its log entry is durable. If the mirrors confirm too late, the visit is refused, but the
+ * grant stays and the workload may come back for it.
  *
- * Worker jobs get immutable documents that the visit holds. The connection may go away at any time:
- * visit_detach, then what is under way finishes by itself (a grant that is written stays written).
- * Exactly one answer per call of visit_judge or visit_attest is sent, then io->finished or, after a
- * Challenge, visit_attest is awaited. */
+ * Worker jobs read immutable documents to which the visit holds references. The connection may close at any time. The
+ * caller then calls visit_detach, and the work in progress finishes by itself. A grant that was written stays.
+ *
+ * Each call of visit_judge or visit_attest leads to exactly one answer. After a Challenge the visit waits for
+ * visit_attest, and after any other answer it calls io->finished. */
 #ifndef ENFILADE_NODE_VISIT_H
 #define ENFILADE_NODE_VISIT_H
 
@@ -40,14 +41,17 @@ struct visit_peer {                                  /* what TLS and TCP say abo
     uint8_t own_key_hash[HASH_LEN];                  /* SPKI of the leaf we showed on this connection */
     char uri[SPIFFE_ID_MAX + 1];                     /* in its certificate, or "" */
     uint64_t not_after_ms;
+
     bool is_guest;        /* its certificate is self-signed */
     bool needs_inventory; /* its certificate counts only while the inventory lists its key */
     bool is_hybrid;       /* the connection's key exchange included ML-KEM */
     unsigned level;       /* of the connection */
+
     uint8_t address[16];
     char address_text[64];
+
     bool has_offered; /* it has sent documents just before */
-    int refused;      /* why the documents that it sent just before were not all taken; else 0 */
+    int refused;      /* the error if some of those documents were refused; else 0 */
 };
 
 struct visit_io {
@@ -57,7 +61,8 @@ struct visit_io {
     bool (*spend_nonce)(void *arg, struct bytes nonce); /* nonces_spend; called only for a Begin that names one */
 };
 
-/* Takes over `begin`. Nothing is sent before visit_judge, so that the caller can keep *ret first. ERR_NOMEM. */
+/* Takes over `begin`. Nothing is sent before visit_judge, so that the caller can store *ret first. Errors:
+ * ERR_NOMEM. */
 MUST_CHECK int visit_start(struct visits *all, const struct visit_peer *peer, const struct visit_io *io, void *arg,
                            struct message *begin, struct visit **ret);
 void visit_judge(struct visit *v); /* may finish, and free, v before it returns */

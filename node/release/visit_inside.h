@@ -1,7 +1,8 @@
-/* visit_inside: what the files of a visit share: the struct, and what visit.c asks of the others. Private to them.
+/* visit_inside: the struct of a visit, and the functions that visit.c calls in the other files of this directory.
  *
- * visit.c moves from state to state. judge.c judges documents, visit_evidence.c evidence, visit_approvals.c approvals,
- * issue.c makes the grant; none of them calls back. All on the loop, but for what says worker or store thread. */
+ * visit.c changes the state. judge.c checks documents, visit_evidence.c evidence, and visit_approvals.c approvals.
+ * issue.c makes the grant. None of them calls back into visit.c. A function runs on the loop unless its comment names a
+ * worker or the store thread. */
 #ifndef ENFILADE_NODE_VISIT_INSIDE_H
 #define ENFILADE_NODE_VISIT_INSIDE_H
 
@@ -17,21 +18,22 @@
 #define VISIT_ANSWER_MAX 4096u
 #define VISIT_SUBJECT_MAX 255 /* bytes of one token's subject; a visit has at most two tokens */
 
-enum visit_state { /* what is awaited; the way is drawn in visit.h */
-                   ARRIVED,
-                   PARSING,
-                   JUDGING,
-                   REPORTING,
-                   CHALLENGED,
-                   APPRAISING,
-                   LOOKING, /* from here to FETCHING one visit at a time for one grant */
-                   ASKING,
-                   AWAITING_OLD_ENTRY,
-                   WRITING,
-                   REISSUING,
-                   CONFIRMING,
-                   FETCHING,
-                   REFUSING,
+/* What the visit waits for. visit.h has the diagram. */
+enum visit_state {
+    ARRIVED,
+    PARSING,
+    JUDGING,
+    REPORTING,
+    CHALLENGED,
+    APPRAISING,
+    LOOKING, /* only one visit for each grant can be between here and FETCHING */
+    ASKING,
+    AWAITING_OLD_ENTRY,
+    WRITING,
+    REISSUING,
+    CONFIRMING,
+    FETCHING,
+    REFUSING,
 };
 
 struct visit_secret {                     /* one of the chain's envelopes */
@@ -45,10 +47,11 @@ struct visit {
     struct visits *visits;
     struct node *node;
     const struct visit_io *io;
-    void *arg; /* io's */
+    void *arg; /* passed to the functions of io */
     bool detached, has_sid;
     uint8_t kem_hash[HASH_LEN]; /* of this node's kem at the Begin */
-    bool changed;               /* documents in force are others than those that chain and links were judged by */
+    bool changed;               /* the documents have changed since the chain and the links were checked */
+
     struct visit_peer peer;
     enum visit_state state;
     struct err err; /* of the step under way */
@@ -61,20 +64,22 @@ struct visit {
     struct document *chain, *root, *roster, *inventory, *status, *policy;
     struct document *envelopes[CHAIN_ENVELOPES_MAX]; /* in the chain's order */
     struct visit_secret *secrets;                    /* one for each */
-    struct msg_entry *entries;                       /* likewise */
+    struct msg_entry *entries;                       /* one for each */
     size_t secret_count;                             /* 0 until the node has all of them */
     size_t at_fault;                                 /* as in Deny.secret */
-    const struct policy_stage *stage;                /* of policy */
-    const struct device *device;                     /* &enrolled, or NULL */
+
+    const struct policy_stage *stage; /* of policy */
+    const struct device *device;      /* &enrolled, or NULL */
     struct device enrolled;
     uint8_t sid[HASH_LEN], eid[HASH_LEN];
     uint8_t nonce[NONCE_LEN], exporter[32];
     struct links_seen *seen;
     uint64_t links_end_ms; /* when the first of them ends; judge_today sets it */
+
     struct appraise_verdict *verdict;
-    struct visit_approvals *approved; /* visit_approvals.c's; NULL: the stage asks nobody */
-    struct collateral collateral;     /* as it was when the Attest came: a worker reads it */
-    struct collateral_set *stock;     /* held for that */
+    struct visit_approvals *approved; /* NULL if the stage has no approvers */
+    struct collateral collateral;     /* a snapshot from the time of the Attest, for the worker */
+    struct collateral_set *stock;     /* a reference that keeps the snapshot valid */
     struct collateral_notes missing;  /* what the worker did not find in it */
     struct visit_builds {
         struct builds_used used;
@@ -87,7 +92,8 @@ struct visit {
     struct queue_ticket ticket;
     struct worker_job job;
     int (*work)(struct visit *v); /* of job */
-    struct grant grant;           /* found, or being made */
+
+    struct grant grant; /* found, or being made */
     struct message *grant_owner;
     uint8_t grant_key[GRANT_KEY_LEN];
     bool grant_found;
@@ -95,13 +101,14 @@ struct visit {
     struct buf link_body, answer;
     uint8_t link_hash[HASH_LEN], response_hash[HASH_LEN];
     uint8_t report_root[HASH_LEN]; /* visit_report.c's */
+
     struct log_append append;
     struct mesh_wait wait;
     struct bytes entry, receipt;   /* of the grant; views, valid in the step that they came with */
     struct visit *next, *previous; /* visits->first */
 };
 
-/* The functions return 0 or an error, v->err has the words. */
+/* The functions that return int return 0 or an error, whose message is in v->err. */
 
 /* ---- judge.c */
 
@@ -111,27 +118,30 @@ struct wants {
 };
 MUST_CHECK int judge_begin(struct visit *v);                        /* before the chain is parsed */
 MUST_CHECK int judge_parse(struct visit *v);                        /* worker: a hostile chain takes milliseconds */
-MUST_CHECK int judge_documents(struct visit *v, struct wants *ret); /* *ret filled: documents are needed first */
+MUST_CHECK int judge_documents(struct visit *v, struct wants *ret); /* lists the documents that are missing */
 MUST_CHECK int judge_walk(struct visit *v);                         /* worker: the chain, and the links so far */
-void judge_newer(const struct visit *v, struct wants *ret);         /* the links were made under newer documents */
+void judge_newer(const struct visit *v, struct wants *ret);         /* asks for the newer documents of the links */
 MUST_CHECK int judge_attest(struct visit *v);                       /* before the evidence is verified */
-MUST_CHECK int judge_today(struct visit *v);                        /* by the documents of now */
+MUST_CHECK int judge_today(struct visit *v);                        /* checks against the current documents */
 MUST_CHECK int judge_chain(struct visit *v);                        /* loop or worker */
 uint64_t judge_link_end(const struct visit *v);                     /* of the link that this visit is granted */
 bool judge_asks_mirrors(const struct visit *v); /* does the policy want this stage's entries confirmed? */
-/* Does this version of an envelope or its repairs, from the Begin, mean that envelope? With one, it needs no name. */
+
+/* Returns true if `theirs`, the Begin's version of an envelope or of its repairs, refers to this envelope. If the chain
+ * has only one envelope, the name is not compared. */
 bool judge_is_about(const struct visit *v, const struct msg_document_version *theirs, struct bytes envelope_name);
-/* Also of a visit that is refused early. False: its Begin was not read that far, or is malformed. */
+/* Also works for a visit that is refused early. Returns false if its chain is not known yet or its Begin is
+ * malformed. */
 bool judge_walk_id(const struct visit *v, uint8_t ret[WALK_ID_LEN]);
 
 /* ---- visit_report.c */
 
-/* For a Begin with `opened_with` whose links hold. Fills v->append, except for its done. */
+/* For a Begin with `opened_with` and valid links. Fills v->append, except for its member `done`. */
 MUST_CHECK int visit_report_fill_entry(struct visit *v);
 
 /* ---- visit_log.c */
 
-void visit_log_phase(struct visit *v); /* v->state is over */
+void visit_log_phase(struct visit *v); /* call it when the visit leaves v->state */
 void visit_log_grant(const struct visit *v);
 void visit_log_denial(const struct visit *v, struct bytes denial_id);
 
@@ -146,36 +156,40 @@ MUST_CHECK int visit_evidence_verify(struct visit *v);  /* worker */
 MUST_CHECK int visit_evidence_recheck(struct visit *v); /* its builds, against the current status */
 void visit_evidence_add_to_entry(const struct visit *v, struct msg_entry *entry);
 
-/* ---- visit_approvals.c; but for visit_approvals_verify they do nothing where the stage asks nobody */
+/* ---- visit_approvals.c. Except for the first, these do nothing if the stage has no approvers. */
 
-MUST_CHECK int visit_approvals_verify(struct visit *v,
-                                      bool is_needed);   /* worker: the signatures that the Attest brought */
+/* Verifies the signatures in the Attest, on a worker. */
+MUST_CHECK int visit_approvals_verify(struct visit *v, bool is_needed);
 MUST_CHECK int visit_approvals_collect(struct visit *v); /* adds those that the node has stored. ERR_REFUSED */
 MUST_CHECK int visit_approvals_recheck(struct visit *v); /* against the current documents and stored approvals */
-bool visit_approvals_are_missing(const struct visit *v); /* nothing but approvals */
-MUST_CHECK int visit_approvals_request(struct visit *v,
-                                       uint64_t *ret_until_ms);        /* then; ERR_APPROVALS: it does not wait */
+bool visit_approvals_are_missing(const struct visit *v); /* all other factors are met */
+
+/* Files a request for the missing approvals. Returns ERR_APPROVALS if, for example, the workload does not wait. */
+MUST_CHECK int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms);
 const struct approval *visit_approvals_refusal(const struct visit *v); /* or NULL */
-uint64_t
-visit_approvals_expiry_ms(const struct visit *v); /* when the first approval that it uses expires; 0: it uses none */
+/* Returns when the first of the visit's approvals expires, or 0 if it uses none. */
+uint64_t visit_approvals_expiry_ms(const struct visit *v);
 void visit_approvals_add_to_entry(const struct visit *v, struct msg_entry *entry);
-/* Store thread: has its standing approval a use left (else visit_approvals_are_missing); takes it, and keeps the notes.
- */
+
+/* Checks on the store thread that the visit's standing approval has a use left. If it has none,
+ * visit_approvals_are_missing becomes true. */
 MUST_CHECK int visit_approvals_check_uses(struct visit *v, struct store_txn *t, struct err *err);
+/* Counts the use of a standing approval unless this is a reissue, and stores the notes. It runs on the store thread. */
 MUST_CHECK int visit_approvals_store(struct visit *v, struct store_txn *t, uint64_t entry_index, struct err *err);
+
 void visit_approvals_granted(struct visit *v);
 void visit_approvals_free(struct visit_approvals *p); /* NULL is fine */
 
 /* ---- issue.c */
 
-/* What failed was this node's log or store. That is no verdict on the workload: another member may do it. */
+/* Records a failure of this node's log or store. The workload is not at fault, and may succeed at another member. */
 void issue_failed(struct visit *v, const struct err *err);
-/* Store thread: is there a grant (grant_found), and may it be issued again? If there is none, are the quotas used up?
- */
+/* Looks for an existing grant on the store thread, and sets grant_found. If there is one, it checks that it may be
+ * issued again. Otherwise it checks the quotas. */
 MUST_CHECK int issue_look(struct visit *v);
 
 struct issue_question {
-    struct message message; /* views of v and of the two */
+    struct message message; /* points into v and into the arrays below */
     struct msg_token_peer previous[SLOT_MAX], next[SLOT_MAX];
     struct msg_factor templates[TEMPLATES_MAX];
     struct msg_token_share others[CHAIN_ENVELOPES_MAX - 1];
@@ -183,9 +197,11 @@ struct issue_question {
 };
 MUST_CHECK int issue_question(struct visit *v, struct issue_question *ret);
 MUST_CHECK int issue_answer(struct visit *v, const struct message *reply); /* the token's; copied */
-/* Fill v->append, but for its done: the entry, and what is written in its transaction. */
+
+/* Both fill v->append with the log entry and the writes of its transaction. The caller sets its member `done`. */
 MUST_CHECK int issue_grant(struct visit *v);
-MUST_CHECK int issue_reissue(struct visit *v); /* the grant that was found, once more, under today's receipt */
+/* Reissues the existing grant with a current receipt. */
+MUST_CHECK int issue_reissue(struct visit *v);
 
 /* ---- visit_secret.c */
 
@@ -199,7 +215,8 @@ bool visit_secret_details(const struct visit *v, size_t position, struct msg_ent
 
 /* ---- visit_keys.c */
 
-/* Sets kem_hash. ERR_STAGE: a share is sealed to a key that this node does not have, or to another than the first. */
+/* Sets kem_hash. Returns ERR_STAGE if a share is sealed to a key that this node does not have, or to another key than
+ * the first share. */
 MUST_CHECK int visit_keys_choose(struct visit *v);
 /* The peer key of `node` for the chain tag that belongs to this link; borrowed. */
 const uint8_t *visit_keys_peer(const struct visit *v, const struct roster_node *node, const struct link_seen *link);

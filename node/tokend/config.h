@@ -1,7 +1,8 @@
-/* config: tokend's configuration file, enfilade: tokend/v1. Its schema with an example stands in
- * deploy/manual/reference/configuration.md.
+/* config: reads tokend's configuration file (enfilade: tokend/v1). deploy/manual/reference/configuration.md has its
+ * schema and an example.
  *
- * Relative paths are relative to the folder of the file. The PIN itself is never in it: only the name of its file. */
+ * Relative paths are relative to the file's directory. The file never contains the PIN, only the name of the PIN's
+ * file. */
 #ifndef ENFILADE_NODE_TOKEND_CONFIG_H
 #define ENFILADE_NODE_TOKEND_CONFIG_H
 
@@ -17,9 +18,9 @@
 #define TOKEND_TIMEOUT_S 30
 #define TOKEND_SECONDS_MAX 86400
 
-struct dialect { /* how a token derives, and how it wants to be asked */
+struct dialect { /* how a token derives keys, and which parameters it expects */
     uint64_t profile, tag_profile;
-    bool is_point_der;                   /* the other side's point of an ECDH goes in as an OCTET STRING */
+    bool is_point_der;                   /* the peer's point of an ECDH is passed as an OCTET STRING */
     unsigned long ecdh, key_wrap, eddsa; /* numbers of mechanisms */
     unsigned long kdf;                   /* the number of the X9.63 KDF with SHA-256 */
     bool has_unwrap_len;                 /* the template for unwrapping states CKA_VALUE_LEN */
@@ -31,6 +32,7 @@ MUST_CHECK int tokend_config_number(const char *value, const char *field, unsign
 struct tokend_config {
     char path[TOKEND_PATH_MAX]; /* of the file itself */
     char network[NAME_MAX_LEN + 1], node[NAME_MAX_LEN + 1];
+
     char module[TOKEND_PATH_MAX];
     char module_parameters[TOKEND_PATH_MAX];                         /* for C_Initialize; "": none */
     char log_module[TOKEND_PATH_MAX], log_pin_file[TOKEND_PATH_MAX]; /* "": as for `token` */
@@ -40,20 +42,23 @@ struct tokend_config {
     char identity[TOKEND_PATH_MAX];  /* identity certificate, PEM */
     char token[TOKEND_PATH_MAX];     /* a label or a URI */
     char log_token[TOKEND_PATH_MAX]; /* "": all keys are in `token` */
+
     struct dialect dialect;
-    unsigned accept, log_accept;  /* sets of waiver.h */
-    unsigned timeout_s;           /* a call that hangs so long in the token ends its worker */
-    unsigned wait_s;              /* at the start, for a token that is not there */
-    char socket[TOKEND_PATH_MAX]; /* its folder should be a tmpfs (softhsm.h); at most 100 bytes: leaf requests come to
-                                     this name + ".leaf" */
-    uid_t uid;                    /* the node's */
+    unsigned accept, log_accept; /* sets of waiver.h */
+    unsigned timeout_s;          /* a worker ends if a call into the token takes this long */
+    unsigned wait_s;             /* how long to wait at startup for a missing token */
+
+    /* At most 100 bytes. Its directory should be on a tmpfs (softhsm.h). Requests for a leaf certificate use this name
+     * with the suffix ".leaf". */
+    char socket[TOKEND_PATH_MAX];
+    uid_t uid; /* the node's */
     unsigned workers, spare_workers;
-    unsigned requests; /* that a worker answers before it leaves and another comes */
+    unsigned requests; /* a worker is replaced after this many */
 };
 
 /* ERR_NOT_FOUND, ERR_IO, ERR_CONFIG; the text names file and field. */
 MUST_CHECK int tokend_config_load(const char *path, struct tokend_config *ret, struct err *err);
-/* An error of the start gets the file put before, and the line of the field that it begins with. */
+/* Prefixes a startup error with the file's path, and with the line of the field that the message begins with. */
 void tokend_config_place(const struct tokend_config *c, struct err *err);
 
 #endif

@@ -1,22 +1,28 @@
-/* init: makes the PIN, two tokens, all keys and the identity certificate of a new node; later other keys. */
+/* init: creates the PIN, the two tokens, the keys and the identity certificate of a new node, and replaces keys
+ * later. */
 #ifndef ENFILADE_NODE_TOKEND_INIT_H
 #define ENFILADE_NODE_TOKEND_INIT_H
 
 #include "node/tokend/keys.h"
 
-/* out: folder for identity.pem and public.yaml; identity.pem also goes to the configured place if that is another, last
- * of all: once it is there, init refuses. Cut off before that, or after an error, it is called again: keys that are
- * whole (provision.h) stay, and only files that are missing are written. ERR_USAGE: something is there already (the
- * text says what); ERR_BUSY, ERR_CONFIG, ERR_IO, ERR_TOKEN, ERR_KEYS.
+/* Writes identity.pem and public.yaml to the directory `out`. Its last step writes the certificate to the configured
+ * path, if that is a different one. Once that file exists, init refuses to run. Until then it can be run again after an
+ * interruption or an error: it keeps complete keys (provision.h), and writes only the missing files.
  *
- * is_existing: tokens and PIN are there; keys that are there are taken, the others made, nothing is removed. */
+ * With is_existing, the tokens and the PIN exist already. Existing keys are used, the others are generated, and nothing
+ * is removed.
+ *
+ * Errors: ERR_USAGE (something exists already, and the message names it), ERR_BUSY, ERR_CONFIG, ERR_IO, ERR_TOKEN,
+ * ERR_KEYS. */
 MUST_CHECK int init_run(const struct tokend_config *c, const char *out, bool is_existing, struct err *err);
 
-/* A new KEY_MIRROR, or KEY_IDENTITY with its certificate, in place of the one that there is, while no tokend serves
- * this token; out: folder for public.yaml, which must not be there. The node then needs a roster that has it.
- * Interrupted, it is repeated: with softhsm_conf the keys are changed in a copy, and the token's folder is exchanged as
- * a whole (softhsm.h). Errors as above, and ERR_INTEGRITY, ERR_BUSY (the PIN is being changed, or a mirror key made).
- */
+/* Replaces KEY_MIRROR, or KEY_IDENTITY and its certificate. No tokend may be serving this token. It writes public.yaml
+ * to the directory `out`, where that file must not exist yet. The node then needs a roster with the new key.
+ *
+ * It can be run again after an interruption. With softhsm_conf, it changes the keys in a copy and then exchanges the
+ * token's whole directory (softhsm.h).
+ *
+ * Errors: those of init_run, ERR_INTEGRITY, and ERR_BUSY (another command is changing the PIN or a key). */
 MUST_CHECK int init_replace(const struct tokend_config *c, enum key key, const char *out, struct err *err);
 
 /* Writes public.yaml to `path`. ERR_USAGE if a different file is there; ERR_IO. */

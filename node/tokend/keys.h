@@ -1,8 +1,8 @@
-/* keys: the six keys of a node: their creation, comparison with what the token holds, session copies.
+/* keys: creates a node's six keys, verifies them in the token, and makes session copies.
  *
- * Every usage attribute of a private key is written when it is made and read back at every start, but for those that
- * the configuration does without (waiver.h). In SoftHSM session copies serve, which are faster; their originals stay
- * MODIFIABLE, since it copies no others. */
+ * Every usage attribute of a private key is set when the key is generated, and verified at every start unless the
+ * configuration waives it (waiver.h). With SoftHSM, tokend uses session copies because they are faster. Their originals
+ * stay MODIFIABLE, because SoftHSM copies no other keys. */
 #ifndef ENFILADE_NODE_TOKEND_KEYS_H
 #define ENFILADE_NODE_TOKEND_KEYS_H
 
@@ -23,17 +23,19 @@ struct keys {
     unsigned set;                             /* the number of the older set */
     bool has_next;
 };
+
 /* Returns the counterpart of KEY_KEM, KEY_SEAL or KEY_PEER in the next set. */
 enum key keys_next(enum key key);
 /* The same, but `key` itself if there is no next set. */
 enum key keys_newest(const struct keys *k, enum key key);
 /* Forgets the older of two sets, without changing the token. */
 void keys_promote(struct keys *k);
+
 struct bytes keys_public(const struct keys *k, enum key key);
 struct bytes keys_next_public(const struct keys *k); /* the next kem, seal and peer, concatenated; or empty */
 bool keys_are_session_copies(const struct keys *k);  /* all of them */
 
-/* Makes the keys that are not there (sessions opened for writing). ERR_KEYS, ERR_TOKEN. */
+/* Generates the missing keys. The sessions must be open for writing. Errors: ERR_KEYS, ERR_TOKEN. */
 MUST_CHECK int keys_create(struct pkcs11 *p, struct err *err);
 
 /* Sets only k->set and k->has_next. keys_load does that too, but can run only once after a login. ERR_TOKEN. */
@@ -57,20 +59,23 @@ MUST_CHECK int keys_successor_finish(struct pkcs11 *p, const struct successor *s
 /* Destroys the key first and generates another. Only for a copy of the token that is discarded after an error. */
 MUST_CHECK int keys_overwrite(struct pkcs11 *p, enum key key, struct err *err);
 
-/* ERR_KEYS: there are private or secret keys that are not in the table. */
+/* Returns ERR_KEYS if a token has private or secret keys that are not this node's, unless OTHER_KEYS is waived. */
 MUST_CHECK int keys_check_no_foreign(struct pkcs11 *p, struct err *err);
-/* That; then compares every attribute of every key, reads the public keys, makes the session copies and compares those
- * too. ERR_KEYS names key and attribute, and what `accept` would have to say; ERR_TOKEN. */
+/* Calls keys_check_no_foreign, verifies every attribute of every key, and reads the public keys. It then makes the
+ * session copies and verifies those too. Errors: ERR_TOKEN; ERR_KEYS, whose message names the key, the attribute and
+ * the waiver that `accept` would need. */
 MUST_CHECK int keys_load(struct pkcs11 *p, struct keys *ret, struct err *err);
 /* Finds only the private key `identity`, and verifies nothing. ERR_KEYS, ERR_TOKEN. */
 MUST_CHECK int keys_find_identity(struct pkcs11 *p, struct keys *k, struct err *err);
-/* Reads the key's label: a module that has reconnected may have given the handle to another key. */
+/* Returns true if the handle still has the key's label. A module that has reconnected may have given the handle to
+ * another key. */
 bool keys_confirm(struct pkcs11 *p, const struct keys *k, enum key key);
 
-/* ---- Keys beside the table, which owners have asked for (owner_key.h). Their labels begin with this. */
+/* ---- Owners' keys (owner_key.h), which are not in KEY_TABLE. Their labels begin with this prefix. */
 #define KEYS_OWNER_PREFIX "enf-kept-"
 #define KEYS_OWNER_MAX 256
 #define KEYS_RULES_MAX 2 /* of one key: one, or two while it is being changed */
+
 struct owner_key {
     enum key_use use;
     enum key_type type;   /* part of the label, except P-256 */
@@ -81,11 +86,12 @@ struct owner_key {
     uint8_t rules[KEYS_RULES_MAX][HASH_LEN]; /* context_key_weakest; a walk must meet all of them */
     size_t rule_count;
 };
-/* Use, type, id and rules of each that the token holds. ERR_KEYS: too many, or one with such a label is not what it
- * says. */
+
+/* Lists the use, type, id and rules of each owner's key in the token. Returns ERR_KEYS if there are too many, or if a
+ * key does not match its label. */
 MUST_CHECK int keys_owner_list(struct pkcs11 *p, struct owner_key ret[KEYS_OWNER_MAX], size_t *ret_count,
                                struct err *err);
-/* Of use, type and id; with the attributes of `identity` or `kem`, and errors as for those. */
+/* Generates a key with k's use, type and id. Its attributes, and the errors, are those of `identity` or `kem`. */
 MUST_CHECK int keys_owner_create(struct pkcs11 *p, const struct owner_key *k, struct err *err);
 MUST_CHECK int keys_owner_remove(struct pkcs11 *p, const struct owner_key *k, struct err *err); /* of any type */
 MUST_CHECK int keys_owner_load(struct pkcs11 *p, struct owner_key *k, struct err *err);         /* fills in the rest */
@@ -93,19 +99,21 @@ MUST_CHECK int keys_owner_load(struct pkcs11 *p, struct owner_key *k, struct err
 MUST_CHECK int keys_owner_exists(struct pkcs11 *p, const struct owner_key *k, bool *ret, struct err *err);
 bool keys_owner_confirm(struct pkcs11 *p, const struct owner_key *k);
 
-/* A rule names the weakest template of an owner's key. It is a key pair that is never used: its label names the owner's
- * key, its CKA_ID is the rule. So it needs no attribute to change, is backed up and replicated like the key, and stops
- * a tokend of release 0.2, which would not enforce it. ERR_KEYS: too many; ERR_TOKEN. */
+/* A rule names the weakest template of an owner's key. It is stored as a key pair that is never used: the label names
+ * the owner's key, and CKA_ID is the rule. So no attribute has to change, and the rule is backed up and replicated like
+ * the key. It also stops a tokend of release 0.2, which would not enforce it. Errors: ERR_KEYS (too many rules),
+ * ERR_TOKEN. */
 MUST_CHECK int keys_rules_read(struct pkcs11 *p, struct owner_key *k, struct err *err);
 MUST_CHECK int keys_rule_create(struct pkcs11 *p, const struct owner_key *k, const uint8_t rule[HASH_LEN],
                                 struct err *err);
 MUST_CHECK int keys_rule_remove(struct pkcs11 *p, const struct owner_key *k, const uint8_t rule[HASH_LEN],
                                 struct err *err);
 
-/* For probe: a key under another label, made and compared like the real one. Errors as above. */
+/* Trial keys for probe. They have another label, but are created and verified like the real keys, with the same
+ * errors. */
 #define KEYS_TRIAL "enfilade-probe-"
 MUST_CHECK int keys_trial_create(struct pkcs11 *p, enum key key, bool is_stored, struct err *err);
 MUST_CHECK int keys_trial_load(struct pkcs11 *p, enum key key, struct keys *k, struct err *err);
-MUST_CHECK int keys_trial_remove_all(struct pkcs11 *p, struct err *err); /* removes them all */
+MUST_CHECK int keys_trial_remove_all(struct pkcs11 *p, struct err *err);
 
 #endif

@@ -1,5 +1,6 @@
-/* pin: makes the PIN of a new node, and changes it for one that may be serving. The PIN is hex of 32 random bytes, in
- * locked memory and in its file only. */
+/* pin: generates the PIN of a new node, and changes the PIN of a node that may be running.
+ *
+ * The PIN is 32 random bytes in hex. It exists only in locked memory and in its file. */
 #ifndef ENFILADE_NODE_TOKEND_PIN_H
 #define ENFILADE_NODE_TOKEND_PIN_H
 
@@ -7,16 +8,20 @@
 #include "node/tokend/config.h"
 
 MUST_CHECK int pin_random(struct secret **ret, struct err *err); /* ERR_NOMEM, ERR_INTERNAL */
-/* Whole or not at all, mode 0400, durable, and never over a file: ERR_USAGE. ERR_IO. */
+/* Creates the file atomically and durably, with mode 0400. Errors: ERR_USAGE (the file exists), ERR_IO. */
 MUST_CHECK int pin_write(const char *path, const struct secret *pin, struct err *err);
 
-/* Gives pin_file's tokens a new PIN and then the file, whose name plus ".new" holds it until both have it. What was cut
- * off in the middle is finished by another call. A tokend that serves goes on: its workers are logged in, later ones
- * read the new file (one that comes in between is refused once and tried again when the file is there). With
- * softhsm_conf the tokens are changed in a private copy and put back file by file, since SoftHSM rewrites them in place
- * (softhsm.h). ERR_CONFIG (the file does not hold the PIN), ERR_BUSY (another change is at work), ERR_IO, ERR_TOKEN,
- * ERR_NOT_FOUND.
- */
+/* Sets a new PIN in the tokens that use pin_file, and then replaces that file. Until then the new PIN is kept in a file
+ * with the suffix ".new", so another call can finish an interrupted change.
+ *
+ * A running tokend continues, because its workers are logged in and later ones read the new file. A worker that starts
+ * between the two steps is refused once, and is started again when the new file exists.
+ *
+ * SoftHSM rewrites its files in place. With softhsm_conf, the tokens are therefore changed in a private copy, which is
+ * moved back file by file (softhsm.h).
+ *
+ * Errors: ERR_CONFIG (the file does not hold the PIN), ERR_BUSY (another change is running), ERR_IO, ERR_TOKEN,
+ * ERR_NOT_FOUND. */
 MUST_CHECK int pin_change(const struct tokend_config *c, struct err *err);
 
 #endif

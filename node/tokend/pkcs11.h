@@ -1,8 +1,12 @@
-/* pkcs11: the modules of one single-threaded process: load, find tokens, log in, and calls with words for their errors.
+/* pkcs11: loads PKCS#11 modules, finds tokens, logs in, and turns return codes into error messages.
  *
- * Only processes that were forked for it load a module (tokend's workers and init). SoftHSM's habits that shape this
- * file: always CKF_OS_LOCKING_OK; sessions stay open until the end (closing the last logs out); leave with _exit, never
- * exit, once a call may be running. Source: PKCS#11 2.40; SoftHSM 2.6.1. */
+ * Only single-threaded processes that were forked for this purpose load a module (tokend's workers and init). Three
+ * rules follow from SoftHSM's behaviour:
+ * - Always pass CKF_OS_LOCKING_OK.
+ * - Keep sessions open until the end, because closing the last one logs out.
+ * - Once a call may be running, end the process with _exit and never with exit.
+ *
+ * Source: PKCS#11 2.40; SoftHSM 2.6.1. */
 #ifndef ENFILADE_NODE_TOKEND_PKCS11_H
 #define ENFILADE_NODE_TOKEND_PKCS11_H
 
@@ -30,8 +34,8 @@ struct pkcs11 {
     const struct tokend_config *writer; /* borrowed by a login with `write`, for pkcs11_reload */
 };
 
-/* 0, or ERR_TOKEN with the text "<what>: CKR_NAME (0x…)"; ERR_CONFIG where the token has no such mechanism, attribute
- * or function. */
+/* Returns 0 for CKR_OK, and otherwise ERR_TOKEN with the message "<what>: CKR_NAME (0x…)". The code is ERR_CONFIG if
+ * the token lacks the mechanism, attribute or function. */
 MUST_CHECK int pkcs11_ok(CK_RV rv, struct err *err, const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* Resets the watchdog and acts on a delayed signal (sessions.h). pkcs11_ok does this too. */
 void pkcs11_call_done(void);
@@ -42,11 +46,11 @@ MUST_CHECK int pkcs11_environment(const struct tokend_config *c, struct err *err
 MUST_CHECK int pkcs11_load(const struct tokend_config *c, struct pkcs11 *ret, struct err *err);
 void pkcs11_unload(struct pkcs11 *p); /* closes the sessions too; only while no call is running */
 
-/* The slot of the initialised token with this name (pkcs11_slots.h). ERR_NOT_FOUND; ERR_KEYS when two tokens have it:
- * names both. */
+/* Finds the slot of the initialised token with this name (pkcs11_slots.h). Errors: ERR_NOT_FOUND; ERR_KEYS if several
+ * tokens have the name, with the serial numbers of two of them. */
 MUST_CHECK int pkcs11_find(CK_FUNCTION_LIST *call, const char *name, CK_SLOT_ID *ret_slot, struct err *err);
-/* Opens a session on each token and logs in, one process after another (pkcs11_pin_try); reads log_pin_file. ERR_TOKEN,
- * ERR_NOT_FOUND, ERR_CONFIG (pkcs11_pin_allowed, pkcs11_pin_verdict). */
+/* Opens a session on each token and logs in. Only one process logs in at a time (pkcs11_pin_try). It reads log_pin_file
+ * itself. Errors: ERR_TOKEN, ERR_NOT_FOUND, ERR_CONFIG (see pkcs11_pin_allowed and pkcs11_pin_verdict). */
 MUST_CHECK int pkcs11_login(struct pkcs11 *p, const struct tokend_config *c, const struct secret *pin, bool write,
                             struct err *err);
 /* After a login with `write`: unloads the modules, loads them and logs in again. All handles become invalid. */
@@ -59,27 +63,30 @@ bool pkcs11_use_write_session(struct partition *t);
  * module, so ask before trying one. */
 bool pkcs11_offers(const struct partition *t, CK_MECHANISM_TYPE mechanism, CK_FLAGS flag);
 
-/* Makes this process and the children that it forks later share what they know of refused PINs: a PIN that the token
- * refused is not tried again, by none of them, before its file is another one, since tokens lock themselves after some
- * wrong tries. ERR_NOMEM. */
+/* Shares the record of a refused PIN between this process and the children that it forks later. None of them tries that
+ * PIN again until its file changes, because a token locks itself after a few wrong PINs. Errors: ERR_NOMEM. */
 MUST_CHECK int pkcs11_pin_share(struct err *err);
-/* Reads the PIN from its file, which must be a plain file of our own that nobody else may read. What an editor adds is
- * not of the PIN: a byte-order mark, and one line end (LF or CRLF) at the end; a PIN that does end in one stands in the
- * file with a second. ERR_CONFIG, also when this very file's PIN was refused. Read it before softhsm_copy: while the
- * PIN is changed, the tokens have the new one before the file does. So what may be refused is the file that is about to
- * go, never the one that comes. */
+
+/* Reads the PIN from its file, which must be a regular file that belongs to this user and that nobody else can read. A
+ * byte-order mark and one final line ending (LF or CRLF) are removed, so a PIN that ends in a line ending needs a
+ * second one in the file. Errors: ERR_CONFIG, also if the token has refused the PIN of this same file.
+ *
+ * Call it before softhsm_copy. During a change of the PIN, the tokens get the new PIN before the file does. In this
+ * order only the old file can be recorded as refused, and never the new one. */
 MUST_CHECK int pkcs11_pin(const char *path, struct secret **ret_pin, struct err *err);
-/* Around every login with the PIN that pkcs11_pin read last in this process. From a try that returned 0 until the
- * token's verdict all others wait that share with us; the death of a process ends its try. ERR_CONFIG: the token
- * refused this PIN to another one meanwhile, and there is no login. */
+
+/* Call these two before and after every login with the PIN that pkcs11_pin read last in this process. pkcs11_pin_try
+ * takes a lock among the processes of pkcs11_pin_share. pkcs11_pin_tried releases it, and so does the death of the
+ * process. After ERR_CONFIG (the token has meanwhile refused this PIN to another process), the caller does not hold the
+ * lock and must not log in. */
 MUST_CHECK int pkcs11_pin_try(const char *path, struct err *err);
 void pkcs11_pin_tried(CK_RV verdict);
-/* May a program log in, by the flags of the token's CK_TOKEN_INFO? Not when its PIN is locked, nor with the last try
- * that is left before it is: that one belongs to somebody who knows the PIN. ERR_CONFIG names the state and the remedy.
- */
+
+/* Checks the flags of CK_TOKEN_INFO before a login. Returns ERR_CONFIG, with the state and the remedy, if the PIN is
+ * locked or only one try is left. The last try is left to a person who knows the PIN. */
 MUST_CHECK int pkcs11_pin_allowed(CK_FLAGS flags, const char *label, struct err *err);
-/* What C_Login said, in words: wrong, locked and expired PINs are ERR_CONFIG (no new start mends them), all else
- * ERR_TOKEN. */
+/* Turns the result of C_Login into an error. A wrong, locked or expired PIN is ERR_CONFIG, because a restart does not
+ * help. Other failures are as in pkcs11_ok. */
 MUST_CHECK int pkcs11_pin_verdict(CK_RV rv, const char *pin_file, const char *label, struct err *err);
 
 /* template: the attributes of one object, with room for their values. Do not copy it: it points into itself. */
