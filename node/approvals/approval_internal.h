@@ -49,8 +49,8 @@ static inline const struct document *approval_state_status(const struct approval
 
 struct request *request_find(const struct approval_state *b, struct bytes sid, uint64_t stage);
 MUST_CHECK int request_announce(struct approval_state *b, struct request *r); /* ERR_RATE, ERR_FULL */
-void request_apply_note(struct approval_state *b, const struct approval *a,
-                        uint64_t now_ms); /* Call this for a note that was just added. */
+/* Call this for a note that was just added. */
+void request_apply_note(struct approval_state *b, const struct approval *a, uint64_t now_ms);
 /* Ends a request that can no longer succeed. Its workload visits again, and learns the cause from that visit. */
 void request_end_obsolete(struct approval_state *b, struct request *r, const struct err *why, uint64_t now_ms);
 

@@ -54,8 +54,8 @@ void approval_state_tally(const struct approval_state *b, const struct approval_
 bool approval_state_standing(const struct approval_state *b, const struct approval_context *c, uint64_t now_ms,
                              struct approval_tally *ret);
 bool approval_state_is_withdrawn(const struct approval_state *b, const struct approval *standing);
-void approval_state_set_used(struct approval_state *b, const struct approval *standing,
-                             uint64_t count); /* `count` is the number of uses that the store has recorded. */
+/* `count` is the number of uses that the store has recorded. */
+void approval_state_set_used(struct approval_state *b, const struct approval *standing, uint64_t count);
 void approval_state_granted(struct approval_state *b, const struct approval_context *c);
 
 #endif

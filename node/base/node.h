@@ -1,7 +1,7 @@
-/* node: what every part of a running node stands on: configuration, time, chance, threads, store, documents, keys, log.
+/* node: the state that all parts of a running node share, such as its configuration, clock, store, documents and log.
  *
- * Everything here belongs to the loop's thread. Worker jobs get pointers to immutable documents that their session
- * holds. */
+ * Everything here belongs to the loop's thread. Worker jobs get pointers to immutable documents, to which their session
+ * holds references. */
 #ifndef ENFILADE_NODE_NODE_H
 #define ENFILADE_NODE_NODE_H
 
@@ -25,7 +25,7 @@ struct node_counters {
 #undef NODE_COUNTER
 };
 
-/* Own public keys, as the token gave them at start: the older set, if it had two. */
+/* The node's public keys, as read from the token at startup. If the token had two sets, this is the older one. */
 struct node_keys {
     uint8_t kem[EC_POINT_LEN], seal[EC_POINT_LEN], peer[EC_POINT_LEN];
     uint64_t profile;
@@ -34,18 +34,21 @@ struct node_keys {
 struct node {
     const struct node_config *config;
     struct clock clock;
-    struct clock_watch watch; /* node_watch's */
+    struct clock_watch watch; /* updated by node_watch */
     struct rng rng;
+
     struct shelf *shelf;
-    struct collateral_set *stock; /* the collateral in force; replaced, never changed */
+    struct collateral_set *stock; /* the current collateral; it is replaced, but never changed */
     struct collateral_missing missing;
     struct store *store;
     size_t closed_count; /* published secrets that cannot be opened (node/documents/closed_secrets.h) */
-    const struct envelope_summary *
-        envelope_summary; /* of the stored envelopes (node/documents/envelope_summary.h); NULL until they are counted */
-    struct worker_pool *workers;       /* appraisal */
-    struct worker_pool *guest_worker;  /* one thread: appraisal of guests, for which no device waits */
-    struct worker_pool *store_thread;  /* one thread */
+    /* Describes the stored envelopes (node/documents/envelope_summary.h). It is NULL until they have been counted. */
+    const struct envelope_summary *envelope_summary;
+
+    struct worker_pool *workers;      /* appraisal */
+    struct worker_pool *guest_worker; /* one thread that appraises guests, so that they never delay a device */
+    struct worker_pool *store_thread; /* one thread */
+
     struct token *token;               /* role hsm; else NULL */
     struct node_log *log;              /* role hsm; else NULL */
     struct sync *sync;                 /* node/sync; may be NULL */
@@ -53,8 +56,9 @@ struct node {
     struct payloads *payloads;         /* node/payloads; may be NULL */
     struct refusals *refusals;         /* refusals.h; may be NULL */
     struct closures *closures;         /* node/documents/closures.h; may be NULL */
-    bool is_catching_up;               /* it has not yet compared its documents with those of enough other nodes */
-    bool is_repairing;                 /* node/repair works on one request at a time */
+
+    bool is_catching_up; /* it has not yet compared its documents with those of enough other nodes */
+    bool is_repairing;   /* node/repair works on one request at a time */
     struct node_keys keys;
     struct past_peers past_peers;
     uint64_t started_ms;
@@ -62,18 +66,21 @@ struct node {
     bool draining;
 };
 
-/* Now, never below the newest status and the last entry. ERR_CLOCK when the system clock is behind them by more than
- * the skew, or has moved against the monotonic clock by more (clock_watch). ERR_STATUS: there is no status. */
+/* Returns the current time, which is never earlier than the newest status or the last log entry. Errors: ERR_CLOCK if
+ * the system clock is behind those by more than the allowed skew, or has jumped by more than that against the monotonic
+ * clock (clock_watch); ERR_STATUS if there is no status. */
 MUST_CHECK int node_now(const struct node *n, uint64_t *ret_ms, struct err *err);
-/* The same, whatever time the own log has reached: a node whose log is ahead goes on cosigning the others'. */
+/* The same, but it ignores the time of this node's log, so that a node whose log is ahead still cosigns other logs. */
 MUST_CHECK int node_now_for_others(const struct node *n, uint64_t *ret_ms, struct err *err);
-/* The log's stamp. A status ends a few days after it was signed: what a clock says beyond that counts for nothing, so
- * that no entry is dated so far ahead that its node could not go on. ERR_STATUS then, ERR_CLOCK as for node_now;
- * *ret_ms is a time that has passed in that case. */
+/* Returns the time for a new log entry. A status expires a few days after it was signed, and a later time is not
+ * accepted. So a wrong clock cannot date an entry so far ahead that the node could not continue. Errors: ERR_STATUS if
+ * the status has expired, and those of node_now. After an error, *ret_ms is still set, to a time that is known to have
+ * passed. */
 MUST_CHECK int node_stamp(const struct node *n, uint64_t *ret_ms, struct err *err);
+
 bool node_clock_has_jumped(const struct node *n); /* and the jump has not settled */
-/* The system time without a jump that has not settled. It is for what must go on meanwhile, such as accepting a
- * revocation, and leaves a date behind. */
+/* Returns the system time, ignoring a jump that has not settled. It is for work that must continue during a jump and
+ * that records a date, such as accepting a revocation. */
 uint64_t node_believed_ms(const struct node *n);
 
 /* A node cannot tell a wrong clock from time that has passed while it was off. So before it deletes something for its
@@ -86,7 +93,8 @@ static inline uint64_t node_steady_needed_ms(uint64_t age_ms)
 }
 bool node_may_delete(const struct node *n, uint64_t age_ms);
 
-/* About once a second, from when others have taken this node's certificate for one of today. */
+/* Checks the clock for jumps. Call it about once a second, from the moment when other nodes have accepted this node's
+ * certificate, which shows that its clock is about right. */
 void node_watch(struct node *n);
 
 #endif

@@ -26,9 +26,8 @@ struct envelope_summary { /* Zero it, and then set the first two members. */
     } steps[EXPIRY_OVER + 1];
 };
 
-void envelope_summary_add(struct envelope_summary *c,
-                          /* Adds the newest envelope of a secret that is not withdrawn. */
-                          const struct envelope_record *newest);
+/* Adds the newest envelope of a secret that is not withdrawn. */
+void envelope_summary_add(struct envelope_summary *c, const struct envelope_record *newest);
 /* Returns true if expiry warnings for envelopes should come from this summary instead of the shelf. c may be NULL. */
 bool envelope_summary_covers_expiry(const struct envelope_summary *c);
 /* For each expiry step, reports the listed envelopes, and then the rest as one item of type EXPIRY_ENVELOPE_MORE. */

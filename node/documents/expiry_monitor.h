@@ -20,9 +20,8 @@ struct expiry_monitor_device {
 
 struct expiry_monitor { /* zero it at the start */
     struct log_once logged;
-    struct expiry_monitor_device
-        /* Devices whose certificate expires soon. When the array is full, the oldest entry is replaced. */
-        devices[EXPIRY_MONITOR_DEVICES_MAX];
+    /* Devices whose certificate expires soon. When the array is full, the oldest entry is replaced. */
+    struct expiry_monitor_device devices[EXPIRY_MONITOR_DEVICES_MAX];
     size_t next_device;
     uint64_t next_ms; /* monotonic time of the next full check */
     uint64_t status_version;

@@ -1,8 +1,8 @@
-/* papers: the documents in force at this node: loading at start, persisting, serving. (While it runs: intake.h.)
+/* papers: loads, stores and serves this node's current documents. intake.h accepts new ones while the node runs.
  *
- * A document that is accepted is in force at once, gets a DOCUMENT entry (role hsm) and is stored in the same
- * transaction, so that a restart never falls back to an older version. Chains, which nobody signs, are only read from
- * the folder and kept in memory. */
+ * An accepted document takes effect at once. On a node with the role hsm it gets a DOCUMENT entry in the log, and it is
+ * stored in the same transaction, so that a restart never falls back to an older version. Chains are not signed, so
+ * they are only read from the documents directory and kept in memory. */
 #ifndef ENFILADE_NODE_PAPERS_H
 #define ENFILADE_NODE_PAPERS_H
 
@@ -17,58 +17,75 @@ struct updater_parts;
 #define PAPERS_UNWRITTEN_MAX 2048u /* more than a shelf holds */
 struct papers {
     struct node *node;
-    struct document *unwritten[PAPERS_UNWRITTEN_MAX]; /* accepted, not yet on the disk nor on its way there */
-    size_t unwritten_count, writing;                  /* writing: on its way */
+    struct document *unwritten[PAPERS_UNWRITTEN_MAX]; /* accepted, but their write has not begun */
+    size_t unwritten_count, writing;                  /* `writing` counts those that are being written */
     uint64_t written_count;                           /* since the start */
     bool trust_changed;
-    /* What was not taken: of the store at the start, of the folder at its last reading, of peers for want of room or
-     * because their status contradicts this node's. */
+
+    /* The documents that were refused: from the store at startup, from the directory when it was last read, and from
+     * peers, for lack of space or because their status contradicts this node's. */
     struct skipped of_store, of_folder, of_peers;
-    struct err mistake;             /* the folder's first at the start, for the caller to say; code 0: none */
-    unsigned damaged_parts;         /* a bit for each type of which the store lacks a part */
-    struct updater_parts *gatherer; /* updater.c's, for the intakes; or NULL */
-    struct intake *intakes;         /* intake.c's: the first one works, the others wait */
+    struct err mistake;     /* the directory's first error at startup, for the caller to report; or code 0 */
+    unsigned damaged_parts; /* a bit for each type of which the store lacks a part */
+
+    struct updater_parts *gatherer; /* set by updater.c and used by the intakes; or NULL */
+    struct intake *intakes;         /* intake.c's queue, of which only the first is running */
 };
 
-/* The pinned root, then what is stored (envelopes only if all fit on the shelf: lazy_load.h), then the folder of the
- * configuration. Before the loop runs. Only the root, or a store or folder that cannot be read at all, is an error: any
- * other document that cannot be taken is logged and left out, as while the node runs. */
+/* Loads the pinned root, then the stored documents, and then the documents directory. It loads envelopes only if all
+ * fit on the shelf (lazy_load.h). Call it before the loop runs. It fails only if the root is unusable, or if the store
+ * or the directory cannot be read at all. Any other bad document is logged and skipped. */
 MUST_CHECK int papers_load(struct papers *p, struct err *err);
-/* Puts a document that was opened in a worker on the shelf. How many were new: 0 or 1; an error, where it is the first,
- * is in *err (an older version is none). One that has expired counts as new where nothing better is in force: its
- * version and its revocations hold, nothing opens by it; *err says so. */
+
+/* Puts a document that a worker has opened on the shelf. Returns 1 if it was new, and otherwise 0. An error is stored
+ * in *err unless that holds one already. An older version is not an error.
+ *
+ * An expired document counts as new if the node has nothing better. Its version and its revocations then apply, but
+ * nothing is released under it, and *err reports the expiry. */
 unsigned papers_shelve(struct papers *p, struct document *d, const struct shelf_judges *judges,
                        const struct document *policy, const char *source, struct err *err);
 /* Stores a verified roster or root that is older than the current one (roster_history.h, stored_notes.h). */
 void papers_keep_past(struct papers *p, struct document *d);
-/* Is this an envelope that has left the shelf for the store? Then it need not be judged again. */
+
+/* Returns true for an envelope that is in the store while the shelf holds only some envelopes. It need not be verified
+ * again. */
 bool papers_has_put_away(const struct papers *p, const struct note_item *item);
 /* Returns true if an envelope, record, policy or roster with this hash is on disk. */
 bool papers_is_stored(const struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN]);
 /* Returns true if the stored envelope with this hash has repair records with this digest. */
 bool papers_has_repairs(const struct papers *p, const uint8_t hash[HASH_LEN], const uint8_t digest[HASH_LEN]);
-/* Writes entries and records of what was accepted and is not on the disk yet; what fails is tried again with the next
- * call. On the loop, about every second and after each acceptance. Role hsm: nothing happens before the log runs. */
+
+/* Logs and stores the accepted documents that are not on disk yet. A failed write is retried by the next call. Call it
+ * on the loop, about once a second and after each accepted document. With the role hsm, it does nothing until the log
+ * is running. */
 void papers_flush(struct papers *p);
-/* Answers GetDocuments: those that we have, as many as fit into one frame; without a hash the newest of that type and
- * name (by the name SHELF_BASELINE of a status or inventory the last one that the root role signed too), by
- * INVENTORY_SHORT no long inventory; but roots in order (root_pages.h), and each owner's current envelope or record of
- * that id, or one generation (secret_name_want); by PARTS_WANT parts. By hash, any stored version, but for a workload
- * no removed or withdrawn envelope. It follows the hints of common/dial/want_hints.h. Views into documents, valid until
- * the loop goes on or this is called again. */
+
 #define PAPERS_REPLY_MAX (ROOT_PAGE_ROOTS + 64)
 enum papers_audience {
     PAPERS_FOR_NETWORK, /* other nodes, and people who have logged in */
     PAPERS_FOR_GUEST,
     PAPERS_FOR_DEVICE,
 };
+/* Answers GetDocuments with as many of the wanted documents as this node has and as fit into one frame. It follows the
+ * hints of common/dial/want_hints.h.
+ *
+ * A want with a hash finds any stored version, but a workload gets no removed or withdrawn envelope. A want without a
+ * hash finds the newest document of that type and name, with these exceptions:
+ * - The name SHELF_BASELINE finds the last status or inventory that the root role has also signed.
+ * - The name INVENTORY_SHORT finds no long inventory.
+ * - Roots are returned in order (root_pages.h).
+ * - An id finds each owner's current envelope or record, or one generation (secret_name_want).
+ * - PARTS_WANT finds parts.
+ *
+ * The results point into documents, and are valid until the loop continues or this function is called again. */
 void papers_find(const struct shelf *s, enum papers_audience audience, const struct msg_document_want *wants,
                  size_t count, struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count);
-/* Called when root or roster changed: TLS anchors must be made anew. */
+
+/* Returns true once after the root or the roster has changed. The caller must then rebuild the TLS trust anchors. */
 bool papers_take_trust_changed(struct papers *p);
 
 /* Is this document on the disk? If the shelf holds it, that must be with all the signatures that it has there. */
 bool papers_is_written(const struct papers *p, const struct note_item *item);
-void papers_forget(struct papers *p); /* lets go of what was not written: at the end */
+void papers_forget(struct papers *p); /* at shutdown, releases the documents that were not written */
 
 #endif

@@ -1,5 +1,6 @@
-/* record_admission: decides whether a node accepts a verified record, and whether its quotas leave room. On the loop.
- */
+/* record_admission: decides whether a node accepts a verified record, and whether its quotas leave room.
+ *
+ * Call these functions on the loop. */
 #ifndef ENFILADE_NODE_DOCUMENTS_RECORD_ADMISSION_H
 #define ENFILADE_NODE_DOCUMENTS_RECORD_ADMISSION_H
 
@@ -26,8 +27,9 @@ MUST_CHECK int record_admission_check_space(const struct node *n, struct store_t
  * ERR_DOCUMENTS (no policy lists its owner), ERR_FULL, ERR_TOO_LONG, ERR_STORAGE, ERR_NOMEM. */
 MUST_CHECK int record_admission_check(const struct node *n, struct store_txn *t, const struct document *record,
                                       bool is_replica, struct err *err);
-/* Returns true for a record that destroys with the approval of an earlier root's policy role, if this node holds no
- * version that it closes. Such a record may keep versions out, but replaced keys must never delete any. */
+/* Returns true if the record destroys versions with the approval of an earlier root's policy role, and this node holds
+ * none of those versions. Such a record may stop the node from accepting them. It must never delete one, because its
+ * keys have been replaced. */
 bool record_admission_is_past_destruction(const struct node *n, struct store_txn *t, const struct document *record);
 
 #endif

@@ -9,7 +9,8 @@ struct control;
  * ERR_CONFIG when the path is in use or too long. */
 MUST_CHECK int control_start(uv_loop_t *loop, const struct request_context *context, struct control **ret,
                              struct err *err);
-/* Whoever came when there was no memory; until then nobody else is heard. Call it now and then. */
+/* Retries a connection that could not be allocated. Call it regularly, because the socket accepts nothing until
+ * then. */
 void control_accept_again(struct control *c);
 void control_stop(struct control *c, void (*stopped)(void *arg), void *arg);
 

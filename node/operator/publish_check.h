@@ -7,8 +7,8 @@
 
 #include "node/base/node.h"
 
-/* Envelopes and records of one owner. Twice as many, with a record for each envelope, are half of what a command lists.
- */
+/* An envelope is refused once its owner has this many envelopes and records, and a record at twice as many. That is
+ * half of what a command can list, so one owner cannot make listing fail for everybody. */
 #define PUBLISH_OWNED_MAX 1000000u
 
 /* Before d is offered. ERR_STALE: it is behind a fence, or the node has a newer record. ERR_POLICY: it would replace a

@@ -9,7 +9,7 @@
 #include "node/payloads/payload_files.h"
 
 #define PAYLOAD_SCAN_REFERENCES_MAX 262144u
-#define PAYLOAD_SCAN_OWNER_REFERENCES_MAX 32768u /* that an owner keeps once that limit is reached */
+#define PAYLOAD_SCAN_OWNER_REFERENCES_MAX 32768u /* for each owner, once that limit is reached */
 #define PAYLOAD_SCAN_MISSING_MAX 64u
 #define PAYLOAD_SCAN_OWNER_MISSING_MAX 16u
 
@@ -60,7 +60,7 @@ void payload_scan_step(struct payload_scan *s);
 /* Appends PAYLOAD_LISTED_LEN bytes of each known envelope's hash to `held` if its payload is stored and not known to be
  * damaged, and otherwise to `lacking`. */
 void payload_scan_list(struct payload_scan *s, struct buf *held, struct buf *lacking);
-/* Makes a copy due that somebody has asked for, because a workload does not report a wrong hash. */
+/* Schedules the verification of a copy that somebody has read, because a workload does not report a wrong hash. */
 void payload_scan_note_read(struct payload_scan *s, const struct payload_id *id);
 /* As payload_files_write, but it also replaces a damaged copy. */
 MUST_CHECK int payload_scan_write(struct payload_scan *s, const struct payload_id *id, uint64_t offset,

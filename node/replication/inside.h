@@ -1,8 +1,8 @@
-/* inside: what the files of this folder share. Private to them.
+/* inside: the private types and functions that the files of this directory share.
  *
- * The declarations stand in the order of the files: each calls only those before it, and mesh.c
- * comes last. Everything is the loop's, but what `run` of a job does. Events are told to the core
- * where they happen; what it decides is carried out at the end of the loop's turn, by mesh_act. */
+ * The declarations are grouped by file. Each file calls only those before it, and mesh.c comes last. Everything belongs
+ * to the loop's thread, except for a job's `run`. Events are passed to the core (node/gossip) when they happen, and
+ * mesh_act carries out its decisions at the end of the loop's iteration. A "note" is a signed checkpoint. */
 #ifndef ENFILADE_NODE_MESH_INSIDE_H
 #define ENFILADE_NODE_MESH_INSIDE_H
 
@@ -18,95 +18,112 @@
 #include <assert.h>
 
 #define MESH_ME 0u         /* this node's number: the core puts it first */
-#define MESH_NOTES_SEEN 4u /* notes of one author that peers showed */
-/* Those that workloads showed and that are in doubt: peers cannot push these out. Enough for the walks of a few
- * seconds, which the log may take to get here. */
+#define MESH_NOTES_SEEN 4u /* checkpoints of one author that peers have shown */
+/* Checkpoints that workloads have shown and that the stored log does not prove yet. They have their own array, so that
+ * peers cannot displace them. It holds the walks of a few seconds, which is how long the log may take to arrive
+ * here. */
 #define MESH_NOTES_SHOWN 32u
 #define MESH_ROUNDS 4u
 #define MESH_WAITS_MAX 4096u
-#define MESH_SERVING_MAX 8u                         /* requests of one peer at a time; then Busy */
-#define MESH_BYTES_PER_S (8u * 1024u * 1024u)       /* that one peer may send and be sent in answers */
-#define MESH_REQUESTS_PER_S 1000u                   /* of one peer; some count for more (serve.c) */
-#define MESH_STRANGER_PER_S 50u                     /* requests that need no session, of one connection */
-#define MESH_STRANGERS_MAX 512u                     /* connections that are counted at a time */
-#define MESH_RETRY_MS 100u                          /* what a peer over its limits is told */
-#define MESH_TOKEN_MS 2000u                         /* for a cosignature */
-#define MESH_SEGMENT_MS 8000u                       /* for a mirror's answer, which may wait in a slow token's queue */
-#define MESH_SILENCE_MS 500u                        /* a peer that owes an answer is probed after this time */
-#define MESH_PROBE_MS 1500u                         /* for the answer to a probe */
-#define MESH_REDIAL_MS 1500u                        /* a release waits this long for connections that are replaced */
-#define MESH_GROWTH_PER_MS 256u                     /* bytes of one log, for each millisecond by its entries' times */
-#define MESH_GROWTH_MAX (UINT64_C(1) << 30)         /* and so many more at once */
-#define MESH_GROWTH_ENTRY 64u                       /* what an entry takes in the store besides its bytes */
-#define MESH_CONFIRMED_MS 250u                      /* between two confirmed notes for one mirror */
-#define MESH_KEEP_MS 1000u                          /* between two commits of the own confirmed note, */
-#define MESH_KEEP_BURST UINT64_C(8)                 /* once so many have come faster */
-#define MESH_QUORUM_MS 600000u                      /* between two confirmed notes of another log that are verified */
+
+#define MESH_SERVING_MAX 8u                   /* requests of one peer at a time; then Busy */
+#define MESH_BYTES_PER_S (8u * 1024u * 1024u) /* that one peer may send and be sent in answers */
+#define MESH_REQUESTS_PER_S 1000u             /* of one peer; some count for more (serve.c) */
+#define MESH_STRANGER_PER_S 50u               /* requests that need no session, of one connection */
+#define MESH_STRANGERS_MAX 512u               /* connections that are counted at a time */
+#define MESH_RETRY_MS 100u                    /* the retry delay for a peer over its limits */
+
+#define MESH_TOKEN_MS 2000u   /* for a cosignature */
+#define MESH_SEGMENT_MS 8000u /* for a mirror's answer, which may wait in a slow token's queue */
+#define MESH_SILENCE_MS 500u  /* a peer that owes an answer is probed after this time */
+#define MESH_PROBE_MS 1500u   /* for the answer to a probe */
+#define MESH_REDIAL_MS 1500u  /* a release waits this long for connections that are replaced */
+
+#define MESH_GROWTH_PER_MS 256u             /* bytes of one log, for each millisecond by its entries' times */
+#define MESH_GROWTH_MAX (UINT64_C(1) << 30) /* bytes that a burst may add to that */
+#define MESH_GROWTH_ENTRY 64u               /* what an entry takes in the store besides its bytes */
+
+#define MESH_CONFIRMED_MS 250u      /* between two confirmed notes for one mirror */
+#define MESH_KEEP_MS 1000u          /* between two commits of this node's confirmed note */
+#define MESH_KEEP_BURST UINT64_C(8) /* commits that may come faster than that */
+#define MESH_QUORUM_MS 600000u      /* between two confirmed notes of another log that are verified */
+
 #define MESH_FRESH_MAX 256u                         /* the newest own entries, which the loop may read */
 #define MESH_GROUP_MAX 64u                          /* segments in one commit */
-#define MESH_SAID_MS 60000u                         /* before the operator is told the same of the store again */
+#define MESH_SAID_MS 60000u                         /* before the same storage error is logged again */
 #define MESH_EVIDENCE_MAX 64u                       /* EVIDENCE entries that wait to be written */
-#define MESH_FRONTIER_MS 1000u                      /* before what a FRONTIER entry left over */
-#define MESH_FRONTIER_ITEMS 64u                     /* in one */
+#define MESH_FRONTIER_MS 1000u                      /* before a FRONTIER entry for what the last one left out */
+#define MESH_FRONTIER_ITEMS 64u                     /* in one FRONTIER entry */
 #define MESH_ANSWER_BYTES (RECORD_PEER_MAX - 4096u) /* of items in one frontier */
 
 struct note_seen {
     struct tree_head head;
-    struct buf note;   /* empty: none */
-    uint64_t again_ms; /* shown: it contradicts what is held, and nobody has proven it yet: the next search */
+    struct buf note; /* empty: none */
+    /* When to search again, for a workload's checkpoint that contradicts the stored log without a proof of a fork. */
+    uint64_t again_ms;
 };
 
 enum session_state { SESSION_NONE, SESSION_ASKING, SESSION_OPEN };
 
-struct member { /* by the core's number; numbers and names stay */
+struct member { /* one node, indexed by the core's number; a number never changes its name */
     char name[NAME_MAX_LEN + 1], address[64];
     bool active, has_log, is_mirror; /* of the roster in force; has_log: it has the role hsm */
     struct note_key log, mirror;
     uint8_t identity[HASH_LEN]; /* SHA-256 of the certificate that the carrier has; zero: none */
-    bool unset;                 /* the carrier did not take it; that was said */
-    bool up;                    /* the carrier's connection */
+    bool unset;                 /* the carrier has refused that certificate, which was logged */
+    bool up;                    /* the carrier is connected to it */
     bool greeted;               /* it has opened a session with this node since the last tick */
+
     enum session_state session_state;
     uint8_t session[HELLO_SESSION_LEN];
-    char release[33]; /* as it said with the session; empty: it did not */
+    char release[33]; /* as reported when the session was opened, or empty */
     uint64_t hello_at_ms, hello_wait_ms, called_ms;
+
     unsigned serving;
-    unsigned call_count;               /* calls to it that are under way */
-    uint64_t silent_since_ms;          /* its last answer, or the first of these calls if that is later */
-    bool is_probed;                    /* a probe is under way */
-    bool is_unresponsive;              /* the last probe got no answer */
-    bool is_state_asked;               /* a PeerStateGet is under way */
-    uint64_t state_asked_ms;           /* when the last one was due */
-    uint64_t fault;                    /* as in its last PeerState */
-    uint64_t owes_since_ms;            /* the first segment of the own log that it has not cosigned; 0: none */
-    uint64_t redial_at_ms;             /* its connection is not replaced for that reason again before this time */
+    unsigned call_count;      /* calls to it that are under way */
+    uint64_t silent_since_ms; /* its last answer, or the first of these calls if that is later */
+    bool is_probed;           /* a probe is under way */
+    bool is_unresponsive;     /* the last probe got no answer */
+
+    bool is_state_asked;     /* a PeerStateGet is under way */
+    uint64_t state_asked_ms; /* when the last one was due */
+    uint64_t fault;          /* as in its last PeerState */
+    uint64_t owes_since_ms;  /* when it was sent the first segment that it has not cosigned; 0: none */
+    uint64_t redial_at_ms;   /* its connection is not replaced for that reason again before this time */
+
     int64_t bytes_left, requests_left; /* in thousandths; below zero: answers were larger than what was left */
-    uint64_t earned_ms;                /* until when these two are counted; 0: never yet */
+    uint64_t earned_ms;                /* when these two were last refilled; 0: never */
+
     struct note_seen seen[MESH_NOTES_SEEN];
     unsigned seen_next;
     struct note_seen shown[MESH_NOTES_SHOWN];
-    struct tree_head contradicted;  /* the last of these that the operator was told of */
+    struct tree_head contradicted;  /* the last contradicting checkpoint that was logged */
     uint8_t checked_hash[HASH_LEN]; /* the last note that was verified, and what it says */
     struct tree_head checked;
     bool checked_ok;
-    struct buf fork;                    /* the first that is known, as bytes of Fork */
-    bool fork_told;                     /* the node itself was, since it or we connected last */
-    bool damaged;                       /* what is stored of it does not hold: neither stored nor cosigned */
-    char words[257];                    /* about that; as long as AuditPeer.text may be */
+
+    struct buf fork; /* the first known fork of its log, as a packed Fork */
+    bool fork_told;  /* the member was sent that proof since the last connection began */
+    bool damaged;    /* the copy of its log is damaged, so it is not extended or cosigned */
+    char words[257]; /* describes the damage; the size is that of AuditPeer.text */
+
     struct tree_head recorded;          /* last head that was recorded as cosigned */
-    struct tree_head cosigned;          /* last head that the token signed, */
-    uint8_t cosignature[COSIGN_LEN];    /* and what it gave */
-    uint64_t quorum_size, quorum_at_ms; /* its confirmed note that is stored here; when another one is wanted */
-    uint64_t prune_size;                /* its log up to the last PRUNE entry that came */
-    bool news;                          /* an entry that is no FRONTIER came since the last FRONTIER entry */
-    struct retention_said said;         /* by PRUNE entries of its log */
-    uint64_t grown, grown_ms; /* bytes of its log beyond what it may grow by, at the time of its entry grown_ms */
+    struct tree_head cosigned;          /* last head that the token cosigned */
+    uint8_t cosignature[COSIGN_LEN];    /* of that head */
+    uint64_t quorum_size, quorum_at_ms; /* size of its stored confirmed note; when the next one is wanted */
+
+    uint64_t prune_size;        /* size of its log up to the last PRUNE entry received */
+    bool news;                  /* it has logged more than FRONTIER entries since our last one */
+    struct retention_said said; /* by PRUNE entries of its log */
+
+    uint64_t grown, grown_ms; /* bytes that count against its growth limit, as of the entry dated grown_ms */
     uint64_t grown_at_ms;     /* when that was counted, by mesh_now */
-    uint64_t missed_ms; /* of the time before this node started, what its log has not used up; 0 for who joined since */
-    bool grown_said;    /* that it grows too fast */
-    bool is_ahead_logged;    /* that its entries are dated in the future */
-    struct tree_head listed; /* in FRONTIER entries since the start; size 0: not yet */
-    uint64_t told, told_ms;  /* size of the own confirmed head that this session was sent, and when */
+    uint64_t missed_ms;       /* unused growth allowance for the time before this node started; 0 if it joined later */
+    bool grown_said;          /* a warning that it grows too fast was logged */
+    bool is_ahead_logged;     /* a warning that its entries are dated in the future was logged */
+
+    struct tree_head listed; /* its last head in a FRONTIER entry since the start; size 0: none */
+    uint64_t told, told_ms;  /* size of the last confirmed head that this session was sent, and when */
 };
 
 struct incoming { /* a request that is not answered yet */
@@ -132,9 +149,9 @@ struct mesh_call { /* to a peer; mesh_call_send takes it over */
     bool with_notes, is_spare;
     bool taken; /* done has kept the answer */
     struct search *search;
-    /* Once, never from inside mesh_call_send. answer NULL: none came, or one of no sense. */
+    /* Called once, and never from inside mesh_call_send. answer is NULL if none came, or if it was invalid. */
     void (*done)(struct mesh_call *c, struct message *answer);
-    struct mesh_call *next; /* late, or waiting for the same read */
+    struct mesh_call *next; /* in late_calls, or among the calls that wait for the same read */
 };
 
 struct mesh_job { /* on a pool's thread; mesh_job_submit takes it over */
@@ -156,13 +173,13 @@ struct mesh_job { /* on a pool's thread; mesh_job_submit takes it over */
     struct tree_head floor;
     struct tree_head head;
     bool flag;
-    bool pruned; /* the peer lacks what is not kept any more */
+    bool pruned; /* the entries that the peer lacks have been pruned */
     struct buf note, confirmed, bytes;
     struct segment_out segment;
     struct proof_out proof;
     struct mirror_state state;
     struct mirror_storing storing;
-    struct mesh_job *next; /* late, or in a group */
+    struct mesh_job *next; /* in late_jobs, or in a store_group */
 };
 
 struct store_group { /* segments for one commit: all that came while the last one was written */
@@ -183,7 +200,7 @@ struct cosigning { /* one own head on its way to the mirrors; size 0: none */
     uint32_t from[COSIGN_MIRRORS_MAX]; /* whose cosignature */
     uint8_t cosignature[COSIGN_MIRRORS_MAX][COSIGN_LEN];
     size_t count;
-    size_t enough; /* so many made its quorum, and its note is not made yet; else 0 */
+    size_t enough; /* the count that reached the quorum, until its note is built; else 0 */
 };
 
 struct departed_pruning { /* while it has a roster, a job owns it */
@@ -200,31 +217,34 @@ struct mesh {
     uv_loop_t *loop;
     struct gossip *gossip;
     struct hello *hello;
-    /* As of the last mesh_roster_changed. While the shelf has none (a new root gave the role to
-     * others, and their first roster is not here yet) gossip goes on with the one before. */
+    /* The roster of the last mesh_roster_changed. Gossip continues with it while the shelf has none, which happens when
+     * a new root has given the roster role to other keys and their first roster has not arrived. */
     struct document *roster;
     struct carrier *carrier;       /* NULL: not started, or stopping */
     uint8_t carrier_has[HASH_LEN]; /* SHA-256 of certificate and anchors */
     enum mesh_phase phase;
     bool stopping, carrier_gone;
     bool has_new_work; /* the last tick began something, and the next may go on with it */
+
     uint64_t ticked_ms;
-    uint64_t looked_ms;       /* at what was shown */
+    uint64_t looked_ms;       /* when the workloads' checkpoints were last examined */
     uint64_t connect_ms;      /* when carrier and peers are set next; 0: nothing changed and nothing failed */
     uint64_t redial_until_ms; /* until then, a connection may be missing because it is being replaced */
     uint64_t roster_ms;       /* when the shelf's roster is tried again; 0: it was taken over */
     char connect_said[ERR_TEXT_MAX];
     size_t busy; /* calls, jobs, questions to token and log under way */
+
     void (*ready)(void *arg, const struct err *err);
     void *ready_arg;
     void (*stopped)(void *arg);
     void *stopped_arg;
     bool told; /* ready was called */
+
     struct err halted;
     struct err fault; /* by mesh_set_fault */
     uint64_t said_ms;
     char said[ERR_TEXT_MAX];
-    char storage_said[ERR_TEXT_MAX]; /* what is wrong with storing others' logs, until it goes well again */
+    char storage_said[ERR_TEXT_MAX]; /* the last logged error in storing other logs, until it is resolved */
     uint64_t storage_said_ms;
 
     struct member *members[GOSSIP_NODES_MAX];
@@ -233,7 +253,7 @@ struct mesh {
     struct mesh_call *late_calls;
     struct mesh_job *late_jobs;
     struct store_group group;
-    struct mesh_job *reading; /* of the own log, for the mirrors that this turn sends the same */
+    struct mesh_job *reading; /* one read of the own log, shared by the mirrors that need the same entries */
     struct got *got;
     struct stranger strangers[MESH_STRANGERS_MAX];
 
@@ -242,14 +262,16 @@ struct mesh {
     uint64_t batch_until_ms; /* see mesh_token_load; 0: no release has waited since that checkpoint */
     struct cosigning rounds[MESH_ROUNDS];
     unsigned rounds_next;
+
     struct tree_head confirmed;
     uint64_t confirmed_ms; /* monotonic; 0: nothing since the start */
     struct buf confirmed_note;
     size_t confirmed_signed_len; /* of it, before the cosignatures */
     bool is_confirmed_unsaved;   /* the store has an older one */
-    uint64_t keep_ms;            /* MESH_KEEP_MS further for each one that it got */
+    uint64_t keep_ms;            /* each commit of the confirmed note advances it by MESH_KEEP_MS */
     struct tree_head majority;   /* the newest that only a majority had cosigned; it is not stored */
     struct buf majority_note;
+
     struct mesh_wait *waits, *waits_last;
     size_t wait_count;
     struct figures figures;
@@ -259,15 +281,18 @@ struct mesh {
     size_t evidence_count;
     bool evidence_writing;
     struct log_append evidence_append;
+
     struct recovery *recovery;
     struct frontier_entry *frontier;
     bool frontier_writing;
-    uint64_t frontier_ms;                 /* no FRONTIER entry before */
+    uint64_t frontier_ms;                 /* earliest time of the next FRONTIER entry */
     uint64_t news_count, news_ms;         /* entries of others since the last one, and when the first came */
     char frontier_last[NAME_MAX_LEN + 1]; /* the last that was named in a FRONTIER entry */
+
     struct scrub *scrub;
     struct pruning *pruning;
-    bool prune_busy, prune_said; /* said: in this round, so that the next one comes soon */
+    /* prune_said: this round has seen or is waiting on a PRUNE entry, so the next round comes soon. */
+    bool prune_busy, prune_said;
     uint32_t prune_author;
     uint64_t prune_at, fill_at; /* the next round; the next look at how full the store is */
     bool is_store_new;          /* store_is_new, as of that look */
@@ -280,7 +305,7 @@ static inline uint64_t mesh_now(const struct mesh *m)
     return clock_monotonic_ms(&m->node->clock);
 }
 
-/* One of `busy` is over. */
+/* Call it when one of the operations that `busy` counts has ended. */
 static inline void mesh_leave(struct mesh *m)
 {
     assert(m->busy > 0);
@@ -288,43 +313,45 @@ static inline void mesh_leave(struct mesh *m)
 }
 
 /* ---- members.c */
-MUST_CHECK int members_roster(struct mesh *m, struct err *err); /* takes over the shelf's */
+MUST_CHECK int members_roster(struct mesh *m, struct err *err); /* adopts the shelf's roster */
 void members_mirrors(const struct mesh *m, uint32_t author, struct mirrors *ret);
 void members_done(struct mesh *m);
 
 /* ---- seen_checkpoints.c */
-/* The head of a note that author's log key signed.
- * ERR_SIGNATURE, ERR_FORMAT, ERR_NOT_FOUND (has no log). */
+/* Verifies the note with the author's log key, and returns its head. Errors: ERR_SIGNATURE, ERR_FORMAT, ERR_NOT_FOUND
+ * (the author has no log). */
 MUST_CHECK int seen_checkpoints_verify(struct mesh *m, uint32_t author, struct bytes note, struct tree_head *ret);
 void seen_checkpoints_add(struct mesh *m, uint32_t author, const struct tree_head *head, struct bytes note);
-/* The note of that head; empty: none. A view until the next one is kept. */
+/* Returns the note of that head, or an empty view. It is valid until the next note is added. */
 struct bytes seen_checkpoints_find(const struct mesh *m, uint32_t author, const struct tree_head *head);
-/* The search for that head is over. again: it contradicts what is held, but nothing proves it. */
+/* Reports that the search for a fork at this head has ended. `again` means that the head contradicts the stored log but
+ * no proof was found, so the search is repeated later. */
 void seen_checkpoints_searched(struct mesh *m, uint32_t author, const struct tree_head *head, bool again);
 void seen_checkpoints_tick(struct mesh *m);
 
-/* ---- rate_limit.c: true counts it */
+/* ---- rate_limit.c. Both return true if the request is allowed, and then count it. */
 bool rate_limit_unauthenticated(struct mesh *m, uint64_t guest);
 bool rate_limit_member(struct mesh *m, struct member *o, size_t len, unsigned cost);
 
 /* ---- mesh_job.c */
 struct mesh_job *mesh_job_new(struct mesh *m, uint32_t author, void (*run)(struct mesh_job *j),
-                              void (*done)(struct mesh_job *j)); /* NULL */
+                              void (*done)(struct mesh_job *j)); /* NULL if memory ran out */
 void mesh_job_submit(struct mesh_job *j, struct worker_pool *pool);
-void mesh_job_run_now(
-    struct mesh_job *j); /* instead of mesh_job_submit, for what does not block: run and done at once */
-void mesh_job_finish_failed(struct mesh *m);  /* those that no pool took */
-void mesh_job_join_group(struct mesh_job *j); /* instead of mesh_job_submit: j->storing is stored, with others */
-void mesh_job_submit_group(struct mesh *m);   /* at the end of each turn */
+/* Replaces mesh_job_submit for a job that does not block. It calls run and done at once. */
+void mesh_job_run_now(struct mesh_job *j);
+void mesh_job_finish_failed(struct mesh *m); /* finishes the jobs that no pool has accepted */
+/* Replaces mesh_job_submit. j->storing is stored in one commit with the other jobs of the group. */
+void mesh_job_join_group(struct mesh_job *j);
+void mesh_job_submit_group(struct mesh *m); /* at the end of each turn */
 
 /* ---- mesh_call.c */
 struct mesh_call *mesh_call_new(struct mesh *m, uint32_t peer,
-                                void (*done)(struct mesh_call *c, struct message *answer)); /* NULL */
+                                void (*done)(struct mesh_call *c, struct message *answer)); /* NULL if memory ran out */
 void mesh_call_send(struct mesh_call *c, struct message *request);
-void mesh_call_fail_later(struct mesh_call *c); /* it is done without an answer, by mesh_call_finish_failed */
+void mesh_call_fail_later(struct mesh_call *c); /* mesh_call_finish_failed will end it without an answer */
 void mesh_call_finish_failed(struct mesh *m);
 struct bytes *mesh_call_session(struct message *m);   /* NULL: this type has none */
-bool mesh_call_is_busy(const struct message *answer); /* "later": the peer lives */
+bool mesh_call_is_busy(const struct message *answer); /* the peer is alive, and asks for a retry */
 
 /* ---- peer_state.c */
 void peer_state_ask_if_due(struct mesh *m, uint32_t peer);
@@ -343,31 +370,34 @@ void incoming_answer_segment(struct mesh *m, uint64_t request, enum gossip_resul
 void incoming_drop_all(struct mesh *m);
 
 /* ---- confirm.c */
-void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes note); /* this head is on its way now */
-/* The own log has signed this. False: no memory; then it waits until it is stored. */
+void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes note); /* this head is being sent now */
+/* Records a new checkpoint of this node's log. Returns false if memory ran out, and the checkpoint then waits until it
+ * is stored. */
 bool confirm_signed(struct mesh *m, const struct tree_head *head, struct bytes note);
-/* The own checkpoint of that size if it is the newest or a round's, which the store need not have; else empty. */
+/* Returns this node's checkpoint of that size if it is the newest or belongs to a round, and otherwise an empty view.
+ * The store may not have it yet. */
 struct bytes confirm_note(const struct mesh *m, uint64_t size);
-/* The cosignature that came back for c->head: does it hold? It is kept when it belongs to the round. */
+/* Returns true if the cosignature of c->head is valid. It is kept if it belongs to the round. */
 bool confirm_take(struct mesh *m, const struct mesh_call *c, struct bytes cosignature);
-/* The core has just seen a quorum. What else comes in this turn stays out of the receipts. */
+/* Call it when the core has seen a quorum. Further cosignatures of the same loop iteration stay out of the receipts. */
 void confirm_enough(struct mesh *m);
-/* A mirror has answered: up to where do all that are connected hold the own log now? */
+/* Call it when a mirror has answered. It records how much of this node's log all connected mirrors hold. */
 void confirm_held(struct mesh *m);
 void confirm_figures(const struct mesh *m, struct msg_audit *ret); /* views live until the next call */
 void confirm_reached(struct mesh *m, const struct gossip_action *a);
 void confirm_majority_reached(struct mesh *m, const struct gossip_action *a);
-void confirm_follow_policies(struct mesh *m); /* tells the core whether one has `audit: majority` */
+void confirm_follow_policies(struct mesh *m); /* tells the core if any has `audit: majority` */
 void confirm_save(struct mesh *m);            /* the newest confirmed note goes to the store now */
 void confirm_tick(struct mesh *m);
 void confirm_done(struct mesh *m, const struct err *why);
 
 /* ---- search.c */
 void search_start(struct mesh *m, const struct gossip_action *a);
-/* Whose log has forked, by a proof that somebody shows? 0 also when one is kept already (the member's `fork`).
- * ERR_NOT_FOUND, and fork_verify's. */
+/* Verifies a proof of a fork, and sets *ret_author to the log's author. If the member's `fork` is set already, it
+ * returns 0 without verifying. Errors: ERR_NOT_FOUND, and those of fork_verify. */
 int search_judge(const struct mesh *m, struct bytes fork, uint32_t *ret_author);
-/* A verified fork: keep it, freeze its author, write it down; then request (0: none) is answered. */
+/* Stores a verified fork, freezes its author's log, and logs the evidence. It then answers `request`, unless that is
+ * 0. */
 void search_found(struct mesh *m, uint32_t author, struct bytes fork, uint64_t request);
 void search_tick(struct mesh *m);
 void search_done(struct mesh *m);
@@ -384,14 +414,16 @@ void frontier_done(struct mesh *m);
 
 /* ---- copies.c */
 void copies_store(struct mesh *m, const struct gossip_action *a);
-/* Where a segment begins, for the core: 0 for a snapshot that may be taken. */
+/* Returns the index at which the segment begins, for the core. That is 0 for an acceptable snapshot. */
 uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_segment *s);
 void copies_damaged(struct mesh *m, uint32_t author, const struct err *err); /* nothing unless ERR_INTEGRITY */
 void copies_cosign(struct mesh *m, const struct gossip_action *a);
-/* The segment that `call` brought, for the STORE that may follow; owned from here on. False: no memory, not taken. */
+/* Takes over the segment that `call` has returned, and keeps it for the STORE action that may follow. Returns false if
+ * memory ran out, and the caller then keeps the segment. */
 MUST_CHECK bool copies_offer(struct mesh *m, uint64_t call, struct message *segment);
-void copies_drop_offers(struct mesh *m);  /* the core has decided */
-void copies_read_run(struct mesh_job *j); /* j->from, own: towards j->note, or j->head; fills j->segment */
+void copies_drop_offers(struct mesh *m); /* the core has decided */
+/* A job's `run`. It fills j->segment with the entries from j->from on, towards j->note or j->head. */
+void copies_read_run(struct mesh_job *j);
 
 /* ---- send.c */
 void send_segment(struct mesh *m, const struct gossip_action *a);
@@ -409,11 +441,11 @@ void reply_frontier(struct mesh *m, const struct gossip_action *a);
 void serve_request(void *mesh, uint64_t guest, uint64_t request, struct bytes record);
 
 /* ---- peers.c */
-/* Starts or renews the carrier, and sets its peers. An error is that of the carrier itself; a peer
- * that cannot be set keeps nobody else from it. What failed is tried again with a tick. */
+/* Starts or renews the carrier, and sets its peers. It returns only errors of the carrier itself, so one peer that
+ * cannot be set does not affect the others. A later tick retries what has failed. */
 MUST_CHECK int peers_connect(struct mesh *m, struct err *err);
-void peers_connect_failed(struct mesh *m, const struct err *err); /* said once; code 0: it did not */
-bool peers_are_waiting(const struct mesh *m);                     /* for a tick */
+void peers_connect_failed(struct mesh *m, const struct err *err); /* logs each error once; code 0 means success */
+bool peers_are_waiting(const struct mesh *m);                     /* true if peers_tick has work */
 void peers_tick(struct mesh *m);
 
 /* ---- prune.c */

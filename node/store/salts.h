@@ -1,19 +1,19 @@
-/* salts: what opens the commitments of this node's ledger entries; here alone, never sent to other nodes.
+/* salts: stores the salts that open the commitments in this node's log entries. They are never sent to other nodes.
  *
  *   table STORE_SALTS   u64be index of the entry   SALT_LEN random bytes, and at level 4 an EntryDetails after them.
  *                                                  An entry without commitments has zeros in place of the salt.
  *   table STORE_APPROVED   the same            the notes that the entry's approvers signed, one after the other
  *   table STORE_INPUTS     the same            a KeyInput, if the envelope names a token key (node/release/grant.h)
  *
- * Who is shown an entry's salt (`enfilade-node export-salts`) can check what a GRANT or REISSUE commits to:
+ * Whoever has an entry's salt (`enfilade-node export-salts`) can check what a GRANT or REISSUE commits to:
  *
  *   evidence   TH("commit-evidence", salt, each piece of evidence as it was sent)
  *   subject    TH("commit-subject", salt, id of the device or "", SHA-256(its certificate's key as SPKI))
  *   secret     TH("commit-secret", salt, owner key, envelope id)
  *
- * Once the salt is erased nobody can, while entry and tree stay as they are (crypto-erasure). LMDB leaves the bytes of
- * a removed row in the file until it writes there again; `enfilade-node erase-salts` therefore writes a new file. Store
- * thread only. */
+ * Once the salt is erased, nobody can check that any more, although the entry and the tree are unchanged
+ * (crypto-erasure). LMDB leaves the bytes of a deleted row in its file until it reuses the page, so `enfilade-node
+ * erase-salts` writes a new file. Call these functions only on the store thread. */
 #ifndef ENFILADE_NODE_SALTS_H
 #define ENFILADE_NODE_SALTS_H
 
@@ -21,7 +21,7 @@
 #include "node/store/store.h"
 #include "proto/message.h"
 
-/* In the transaction that writes the entry. ERR_INTEGRITY: there is one. */
+/* Call it in the transaction that writes the entry. Returns ERR_INTEGRITY if the entry has a salt already. */
 MUST_CHECK int salts_put(struct store_txn *t, uint64_t index, const uint8_t salt[SALT_LEN], struct err *err);
 /* The same with the entry's details. salt is NULL for an entry without commitments. */
 MUST_CHECK int salts_put_details(struct store_txn *t, uint64_t index, const uint8_t *salt,
@@ -32,14 +32,16 @@ MUST_CHECK int salts_make_row(const uint8_t *salt, const struct msg_entry_detail
 MUST_CHECK int salts_put_row(struct store_txn *t, uint64_t index, struct bytes row, struct err *err);
 /* Splits a row of STORE_SALTS. Either part may be empty. */
 void salts_split(struct bytes row, struct bytes *ret_salt, struct bytes *ret_details);
-/* The same for the notes: they name device and reason, so they go with the salt. */
+
+/* Stores the approvers' notes of an entry. They name the device and the reason, so they are erased with the salt. */
 MUST_CHECK int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approval *notes, size_t count,
                                    struct err *err);
-/* The same for a packed KeyInput: it tells what was signed or decrypted, and for which device. */
+/* The same for a packed KeyInput, which shows what was signed or decrypted, and for which device. */
 MUST_CHECK int salts_put_input(struct store_txn *t, uint64_t index, struct bytes input, struct err *err);
 MUST_CHECK int salts_get_input(struct store_txn *t, uint64_t index, struct bytes *ret_input);
-/* Those of the entries [from, to), in transactions of bounded size; *ret_count: how many there were. On an error some
- * may be gone: call again. ERR_STORAGE, ERR_NOMEM. */
+
+/* Erases the salts, notes and inputs of the entries [from, to), in transactions of bounded size. *ret_count is the
+ * number of salts. After an error some may be gone, and the call can be repeated. Errors: ERR_STORAGE, ERR_NOMEM. */
 MUST_CHECK int salts_erase(struct store *s, uint64_t from, uint64_t to, uint64_t *ret_count, struct err *err);
 
 #endif
