@@ -102,7 +102,12 @@ bool guest_may_read(const struct shelf *s, const struct document *d)
         return current_version_admits(s, d->envelope.policy_name);
     case DOCUMENT_CHAIN:
         return is_public(s, shelf_find_hash(s, DOCUMENT_POLICY, d->chain.policy_hash));
-    default:
-        return false;
+    case DOCUMENT_INVENTORY:
+    case DOCUMENT_RECORD:
+    case DOCUMENT_APPROVAL:
+    case DOCUMENT_NONE:
+    case DOCUMENT_TYPE_COUNT:
+        break;
     }
+    return false;
 }

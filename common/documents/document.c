@@ -16,12 +16,13 @@
 
 const struct schema *schema_find(enum document_type type)
 {
-    static const struct schema *const schemas[DOCUMENT_TYPE_COUNT] = {
+    static const struct schema *const schemas[] = {
         [DOCUMENT_ROOT] = &root_schema,           [DOCUMENT_ROSTER] = &roster_schema,
         [DOCUMENT_INVENTORY] = &inventory_schema, [DOCUMENT_POLICY] = &policy_schema,
         [DOCUMENT_ENVELOPE] = &envelope_schema,   [DOCUMENT_STATUS] = &status_schema,
         [DOCUMENT_CHAIN] = &chain_schema,         [DOCUMENT_RECORD] = &record_schema,
     };
+    ASSERT_ROW_FOR_EACH_TYPE(schemas);
     factors_fields_init(); /* part of policy_schema */
     return (size_t)type < DOCUMENT_TYPE_COUNT ? schemas[type] : NULL;
 }
@@ -248,31 +249,30 @@ static int check_record(struct document *record, struct document_trust trust, st
     return 0;
 }
 
-/* Who must have signed a document before its text is parsed, and what is checked with the parsed one. */
+/* What is checked besides the threshold of the type's role. `after` gets the parsed document. */
 static const struct rule {
-    bool needs_root, needs_policy;
-    enum role role; /* ROLE_COUNT: none */
+    bool needs_policy;
     int (*after)(struct document *d, struct document_trust trust, struct err *err);
-} rules[DOCUMENT_TYPE_COUNT] = {
-    [DOCUMENT_ROOT] = {.role = ROLE_ROOT, .after = check_root},
-    [DOCUMENT_ROSTER] = {.role = ROLE_ROSTER, .needs_root = true},
-    [DOCUMENT_INVENTORY] = {.role = ROLE_INVENTORY, .needs_root = true},
-    [DOCUMENT_POLICY] = {.role = ROLE_POLICY, .needs_root = true, .after = check_policy},
-    [DOCUMENT_ENVELOPE] = {.role = ROLE_COUNT, .needs_policy = true, .after = check_envelope},
-    [DOCUMENT_STATUS] = {.role = ROLE_STATUS, .needs_root = true},
-    [DOCUMENT_RECORD] = {.role = ROLE_COUNT, .after = check_record},
+} rules[] = {
+    [DOCUMENT_ROOT] = {.after = check_root},
+    [DOCUMENT_POLICY] = {.after = check_policy},
+    [DOCUMENT_ENVELOPE] = {.needs_policy = true, .after = check_envelope},
+    [DOCUMENT_RECORD] = {.after = check_record},
 };
+ASSERT_ROW_FOR_EACH_TYPE(rules);
 
 static int check_before(struct bytes note, enum document_type type, struct document_trust trust, struct err *err)
 {
     const struct rule *rule = &rules[type];
-    if (rule->needs_root && trust.root == NULL)
+    const enum role role = document_type_info(type)->role;
+    const bool needs_root = role != ROLE_COUNT && type != DOCUMENT_ROOT; /* the first root is pinned by its hash */
+    if (needs_root && trust.root == NULL)
         return err_set(err, ERR_SIGNATURE, "there is no root document with which to verify the %s",
                        document_type_name(type));
     if (rule->needs_policy && (trust.policy == NULL || trust.policy->type != DOCUMENT_POLICY))
         return err_set(err, ERR_SIGNATURE, "there is no policy document with which to verify the envelope");
-    if (rule->role != ROLE_COUNT && trust.root != NULL)
-        return document_check_role(note, &trust.root->root, rule->role, err);
+    if (role != ROLE_COUNT && trust.root != NULL)
+        return document_check_role(note, &trust.root->root, role, err);
     return 0;
 }
 
@@ -360,15 +360,6 @@ int document_open_skipping_certificates(struct bytes note, struct document_trust
 
 /* ---- what a text claims to be */
 
-static const struct {
-    const char *name, *version;
-} claim_keys[DOCUMENT_TYPE_COUNT] = {
-    [DOCUMENT_ROOT] = {NULL, "version"},        [DOCUMENT_ROSTER] = {NULL, "version"},
-    [DOCUMENT_INVENTORY] = {NULL, "version"},   [DOCUMENT_POLICY] = {"name", "version"},
-    [DOCUMENT_ENVELOPE] = {"id", "generation"}, [DOCUMENT_STATUS] = {NULL, "version"},
-    [DOCUMENT_CHAIN] = {"operation", NULL},     [DOCUMENT_RECORD] = {"id", "number"},
-};
-
 static int claim_number(const char *text, uint64_t *ret, struct err *err)
 {
     return text_u64(text, "version", 1, UINT64_MAX, ret, err);
@@ -385,7 +376,7 @@ int document_peek(struct bytes note, struct document_claim *ret, struct err *err
     if (c.type != DOCUMENT_CHAIN)
         TRY(note_text(note, &text, err));
     TRY(schema_check_text(text, c.type, err));
-    const char *name_key = claim_keys[c.type].name, *version_key = claim_keys[c.type].version;
+    const char *name_key = document_type_info(c.type)->name_key, *version_key = document_type_info(c.type)->version_key;
     struct yaml_claim claims[4] = {{"network", c.network, sizeof(c.network)}};
     size_t n = 1;
     version[0] = id[0] = '\0';

@@ -38,12 +38,25 @@ struct search {
 
 static bool is_in_use(const struct shelf *s, const struct document *d)
 {
-    if (d->type == DOCUMENT_ENVELOPE)
-        return shelf_is_current(s, d);
-    if (d->type == DOCUMENT_POLICY) /* a removed policy stays in the status as a halted one */
+    switch (d->type) {
+    case DOCUMENT_ROOT:
+    case DOCUMENT_ROSTER:
+    case DOCUMENT_INVENTORY:
+    case DOCUMENT_STATUS:
+        return shelf_find(s, d->type, BYTES_NONE) == d;
+    case DOCUMENT_POLICY: /* a removed policy stays in the status as a halted one */
         return shelf_policy_in_force(s, bytes_str(d->name)) == d &&
                !status_halts(shelf_last_status(s), BYTES_NONE, bytes_str(d->name));
-    return d->type != DOCUMENT_CHAIN && shelf_find(s, d->type, BYTES_NONE) == d;
+    case DOCUMENT_ENVELOPE:
+        return shelf_is_current(s, d);
+    case DOCUMENT_CHAIN:
+    case DOCUMENT_RECORD:
+    case DOCUMENT_APPROVAL:
+    case DOCUMENT_NONE:
+    case DOCUMENT_TYPE_COUNT:
+        break;
+    }
+    return false;
 }
 
 static void check_document(void *arg, struct document *d)

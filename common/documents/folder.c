@@ -161,12 +161,12 @@ int folder_read(const char *path, struct folder *ret, struct err *err)
     return rc;
 }
 
-/* In the order of enum document_type, every document comes after those that verify it. */
+/* In this order, every document comes after those that verify it. */
 static int compare_found(const void *a, const void *b)
 {
     const struct folder_file *x = *(struct folder_file *const *)a, *y = *(struct folder_file *const *)b;
     if (x->claim.type != y->claim.type)
-        return x->claim.type < y->claim.type ? -1 : 1;
+        return document_type_rank(x->claim.type) < document_type_rank(y->claim.type) ? -1 : 1;
     if (x->claim.version != y->claim.version)
         return x->claim.version < y->claim.version ? -1 : 1;
     return strcmp(x->path, y->path);

@@ -8,7 +8,7 @@
 
 int schema_check_text(struct bytes text, enum document_type type, struct err *err)
 {
-    size_t max = type == DOCUMENT_CHAIN ? CHAIN_MAX : DOCUMENT_MAX;
+    size_t max = document_type_info(type)->text_max;
     if (text.len > max)
         return err_set(err, ERR_TOO_LONG, "a %s of more than %zu bytes", document_type_name(type), max);
     if (text.len == 0 || text.p[text.len - 1] != '\n')

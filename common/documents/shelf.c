@@ -32,11 +32,12 @@ void shelf_row_remove(struct row *r, size_t i)
 struct row *shelf_row(const struct shelf *s, enum document_type type)
 {
     struct shelf *m = (struct shelf *)s;
-    struct row *const rows[DOCUMENT_TYPE_COUNT] = {[DOCUMENT_ROOT] = &m->roots,
-                                                   [DOCUMENT_POLICY] = &m->policies,
-                                                   [DOCUMENT_ENVELOPE] = &m->envelopes,
-                                                   [DOCUMENT_CHAIN] = &m->chains,
-                                                   [DOCUMENT_RECORD] = &m->records};
+    struct row *const rows[] = {[DOCUMENT_ROOT] = &m->roots,
+                                [DOCUMENT_POLICY] = &m->policies,
+                                [DOCUMENT_ENVELOPE] = &m->envelopes,
+                                [DOCUMENT_CHAIN] = &m->chains,
+                                [DOCUMENT_RECORD] = &m->records};
+    ASSERT_ROW_FOR_EACH_TYPE(rows);
     return (size_t)type < DOCUMENT_TYPE_COUNT ? rows[type] : NULL;
 }
 

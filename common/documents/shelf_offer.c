@@ -758,6 +758,7 @@ static int place(struct offer *o)
         [DOCUMENT_STATUS] = offer_in_force, [DOCUMENT_POLICY] = offer_policy,   [DOCUMENT_ENVELOPE] = offer_envelope,
         [DOCUMENT_CHAIN] = offer_chain,     [DOCUMENT_RECORD] = offer_record,
     };
+    ASSERT_ROW_FOR_EACH_TYPE(offers);
 
     if (strcmp(o->claim.network, o->s->network) != 0)
         return err_set(o->err, ERR_CONFIG, "%s: belongs to network %s, this is %s", o->source, o->claim.network,
@@ -767,7 +768,7 @@ static int place(struct offer *o)
     if (o->known != NULL)
         return 0;
 
-    assert((size_t)o->claim.type < sizeof(offers) / sizeof(offers[0]) && offers[o->claim.type] != NULL);
+    assert(o->claim.type < DOCUMENT_TYPE_COUNT && offers[o->claim.type] != NULL);
     return offers[o->claim.type](o);
 }
 

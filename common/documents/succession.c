@@ -18,6 +18,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
+#include <assert.h>
 #include <string.h>
 
 #define ONLY_ROOT "only with the signatures of the root role's threshold"
@@ -46,11 +47,10 @@ static bool has_halt(const struct status *s, const struct halt *h)
 
 bool succession_binds(const struct root *then, const struct root *now, enum document_type type)
 {
-    static const enum role roles[] = {[DOCUMENT_ROOT] = ROLE_ROOT,
-                                      [DOCUMENT_ROSTER] = ROLE_ROSTER,
-                                      [DOCUMENT_INVENTORY] = ROLE_INVENTORY,
-                                      [DOCUMENT_POLICY] = ROLE_POLICY};
-    const struct role_keys *a = &then->role[roles[type]], *b = &now->role[roles[type]];
+    const enum role role = document_type_info(type)->role;
+    assert(role != ROLE_COUNT);
+
+    const struct role_keys *a = &then->role[role], *b = &now->role[role];
     size_t stayed = 0;
     for (size_t i = 0; i < a->count; i++)
         for (size_t k = 0; k < b->count; k++)

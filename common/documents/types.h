@@ -1,4 +1,6 @@
-/* types: the structs into which document.h parses each type of document. */
+/* types: the types of documents, and the structs into which document.h parses them.
+ *
+ * README.md explains how to add a type. */
 #ifndef ENFILADE_DOCUMENTS_TYPES_H
 #define ENFILADE_DOCUMENTS_TYPES_H
 
@@ -8,38 +10,72 @@
 #define DOCUMENT_MAX (1024u * 1024u) /* bytes of text */
 #define CHAIN_MAX (64u * 1024u)
 
-#define DOCUMENT_TABLE(X)                                                                                              \
-    X(ROOT, root)                                                                                                      \
-    X(ROSTER, roster)                                                                                                  \
-    X(INVENTORY, inventory)                                                                                            \
-    X(POLICY, policy) X(ENVELOPE, envelope) X(STATUS, status) X(APPROVAL, approval) X(CHAIN, chain) X(RECORD, record)
+/* Nodes store these numbers, so a new type goes at the end. */
 enum document_type {
     DOCUMENT_NONE,
-#define DOCUMENT_ENUM(upper, lower) DOCUMENT_##upper,
-    DOCUMENT_TABLE(DOCUMENT_ENUM)
-#undef DOCUMENT_ENUM
-        DOCUMENT_TYPE_COUNT
+    DOCUMENT_ROOT,
+    DOCUMENT_ROSTER,
+    DOCUMENT_INVENTORY,
+    DOCUMENT_POLICY,
+    DOCUMENT_ENVELOPE,
+    DOCUMENT_STATUS,
+    DOCUMENT_APPROVAL, /* only reserves the name; approval.h parses these notes */
+    DOCUMENT_CHAIN,
+    DOCUMENT_RECORD,
+    DOCUMENT_TYPE_COUNT
 };
-const char *document_type_name(enum document_type type);  /* "root" */
-enum document_type document_type_from(struct bytes name); /* DOCUMENT_NONE when unknown */
+
+/* Stops the build if an array that is indexed by the type lacks the newest type. */
+#define ASSERT_ROW_FOR_EACH_TYPE(table)                                                                                \
+    _Static_assert(sizeof(table) / sizeof((table)[0]) == DOCUMENT_TYPE_COUNT, #table " lacks a type of document")
+
+enum role { ROLE_ROOT, ROLE_ROSTER, ROLE_INVENTORY, ROLE_POLICY, ROLE_STATUS, ROLE_COUNT };
+
+/* The facts about one type. A row without `role` needs the root role, and a flag that is left out grants nothing. The
+ * test unit.document_types rejects a row that lacks another member that its type needs. */
+struct document_type_info {
+    const char *name;        /* as in the first line, "enfilade: NAME/v1" */
+    const char *name_key;    /* the YAML key of the document's name; NULL if a network has only one such document */
+    const char *version_key; /* the YAML key of its version; NULL only for a chain */
+    size_t text_max;         /* in bytes */
+    unsigned level;          /* the first level that has this type (proto/level.h) */
+    enum role role;          /* whose threshold must sign it; ROLE_COUNT if document.c has another rule for it */
+
+    /* Commands publish only the types that have one of these two. */
+    bool is_of_network; /* changes carry it, and the administrators' commands fetch and cache it */
+    bool is_of_secret;  /* it belongs to one secret, and nodes list it by owner and id */
+
+    bool has_history; /* nodes list each version in their feed, by its hash, and fetch those that they lack */
+    bool is_cached;   /* workloads save it in their state directory, which an older release may read too */
+};
+const struct document_type_info *document_type_info(enum document_type type); /* never NULL */
+const char *document_type_name(enum document_type type);                      /* such as "root" */
+enum document_type document_type_from(struct bytes name);                     /* DOCUMENT_NONE if the name is unknown */
+
+/* These give the order in which a shelf can accept documents, where each comes after those that verify it. The order
+ * begins with the root, and ends with the status, the chain and the record. */
+size_t document_type_rank(enum document_type type);             /* lower comes first */
+enum document_type document_type_next(enum document_type type); /* DOCUMENT_NONE after the last */
 
 /* ---- root: who may sign what */
-enum role { ROLE_ROOT, ROLE_ROSTER, ROLE_INVENTORY, ROLE_POLICY, ROLE_STATUS, ROLE_COUNT };
 struct role_keys {
     unsigned threshold;
     struct note_key *keys;
     size_t count;
 };
+
 struct certificate {
     uint8_t *der;
     size_t len;
 };
+
 #define ROOT_AUDITORS_MAX 64u
 #define ROOT_OWNERS_MAX 1024u
 struct root_owner {
     struct note_key key;
-    char prefix[SECRET_NAME_MAX + 1]; /* of the names of this owner's secrets; "" covers all names */
+    char prefix[SECRET_NAME_MAX + 1]; /* the names of this owner's secrets begin with it; "" covers all names */
 };
+
 struct root {
     uint64_t tag_profile;
     struct role_keys role[ROLE_COUNT];
@@ -56,49 +92,57 @@ struct root {
 
 /* ---- roster: who the nodes are */
 enum node_role { NODE_HSM = 1, NODE_MIRROR = 2, NODE_CONFIG = 4 }; /* bits */
-struct key_set {                                                   /* the keys of a node that are rotated together */
+
+/* The keys of a node that are rotated together. */
+struct key_set {
     uint8_t kem[EC_POINT_LEN], seal[EC_POINT_LEN], peer[EC_POINT_LEN];
 };
+
 struct roster_node {
     name_text name, region, operator_, vendor;
     unsigned roles;
-    char (*addresses)[64];
-    size_t address_count; /* "127.0.0.11:7600", "[::1]:7600"; 1..8 */
-    uint64_t profile;     /* 0 for a node without a token */
+    char (*addresses)[64]; /* such as "127.0.0.11:7600" or "[::1]:7600" */
+    size_t address_count;  /* 1 to 8 */
+    uint64_t profile;      /* 0 for a node without a token */
+
     struct certificate identity;
     uint8_t identity_key[HASH_LEN]; /* SHA-256 of its public key; set by the parser */
     uint8_t kem[EC_POINT_LEN], seal[EC_POINT_LEN], peer[EC_POINT_LEN]; /* zero without the role hsm */
     struct bytes mlkem;          /* its ML-KEM public key, or empty; borrowed like `identity` */
-    struct note_key log, mirror; /* names "<network>/<node>/log" and "/mirror" */
+    struct note_key log, mirror; /* named "<network>/<node>/log" and "<network>/<node>/mirror" */
     char gossip[64];             /* "127.0.0.11:7700"; required with the role mirror, else may be empty */
+
     struct {
         name_text device; /* the HSM's serial number; "" without a key attestation */
         uint8_t hash[HASH_LEN];
     } attestation;       /* roster_attestation.h */
     struct key_set next; /* zero except during a rotation; see roster_keys.h */
 };
+
 struct former_node { /* an HSM node that has left the roster; see former_nodes.h */
     name_text name;
     uint8_t log_key[ED25519_PUBLIC_LEN];
 };
+
 struct successor_pair { /* see roster_successors.h */
     name_text replaced, successor;
 };
+
 struct roster {
     struct former_node *former;
     size_t former_count;
     struct roster_node *nodes;
-    size_t count;
+    size_t count;            /* at most 1000; all names and keys are distinct */
     uint64_t retention_days; /* entries older than this may be pruned; 0: never */
     struct successor_pair *successors;
     size_t successor_count;
-}; /* at most 1000, names and every key distinct */
+};
 
 /* ---- inventory: which devices exist */
 struct inventory { /* only the devices in the text itself; devices.h also searches the parts */
     struct device *devices;
-    size_t count;
-}; /* at most 4096; ids and every non-zero hash distinct */
+    size_t count; /* at most 4096; all ids and non-zero hashes are distinct */
+};
 
 /* ---- status: which documents are current, and what is revoked */
 struct status_entry {
@@ -107,6 +151,7 @@ struct status_entry {
     uint64_t version;
     uint8_t hash[HASH_LEN];
 };
+
 enum revoked_kind {
     REVOKED_NODE,
     REVOKED_DEVICE,
@@ -116,23 +161,28 @@ enum revoked_kind {
     REVOKED_BUILD, /* by build_statement_id */
     REVOKED_PCR11, /* a value, or its pcr_signature_digest */
 };
+
 struct revocation {
     enum revoked_kind kind;
-    name_text id;
-    uint8_t hash[HASH_LEN];
-}; /* id for a node or device, and hash for all other kinds */
-struct halt {
+    name_text id;           /* for a node or device */
+    uint8_t hash[HASH_LEN]; /* for all other kinds */
+};
+
+struct halt { /* exactly one member is set */
     bool network;
     name_text node, policy;
-}; /* exactly one is set */
+};
+
 struct withdrawal {
     uint8_t owner[ED25519_PUBLIC_LEN];
     uint8_t envelope[ENVELOPE_ID_LEN];
     uint64_t least_generation;
 };
+
 struct status {            /* only what the text itself lists; revoked.h also searches the parts */
     unsigned level;        /* the network's level (proto/level.h); may be higher than this release supports */
     uint64_t clock_resets; /* how often the root role has lowered the floor of the nodes' time */
+
     struct status_entry *documents;
     size_t document_count;
     struct revocation *revocations;
@@ -148,6 +198,7 @@ struct secret_bounds {
     uint64_t withdrawn_below; /* closes the versions with a lower generation */
     uint64_t removed_below;   /* closes the versions with a lower origin */
 };
+
 struct owner_record { /* its number is the document's version */
     uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
     char secret_name[SECRET_NAME_MAX + 1]; /* or "" */
@@ -168,6 +219,7 @@ struct document {
     uint64_t issued_ms, expires_ms; /* chain: issued_ms is 0, expires_ms is not_after */
     struct bytes note, text;        /* as received, owned */
     struct bytes draft_positions;   /* owned; empty unless the text was made from a draft (draft.h) */
+
     union {
         struct root root;
         struct roster roster;
@@ -178,27 +230,34 @@ struct document {
         struct chain chain;
         struct owner_record record;
     };
+
     struct parts *parts;       /* inventory, status: the rest of their lists (parts.h), or NULL; a counted reference */
     struct document *original; /* of an effective envelope (repair.h), else NULL; a counted reference */
-    size_t refs;               /* document_ref, document_unref; one thread at a time */
+    size_t refs;               /* see document_ref; only one thread at a time may change it */
     struct arena memory;       /* owned: everything that the fields above point to */
 };
 
-const struct roster_node *roster_find(const struct document *roster, struct bytes name); /* NULL */
+const struct roster_node *roster_find(const struct document *roster, struct bytes name); /* NULL if it is not listed */
+
 /* Returns false for profile 4, where a share passes through tokend's memory, and for a node without a token. */
 bool roster_shares_in_token(const struct roster_node *node);
+
 /* roster_mirrors lists the mirrors of an author's log by rank: all nodes with the role mirror except the author, or a
  * committee if there are more than 16 (common/walk/committee.h). Revoked nodes count too, so that a revocation never
  * shrinks a quorum. */
 #define ROSTER_MIRRORS_MAX COMMITTEE_MAX
 size_t roster_mirrors(const struct document *roster, struct bytes author, struct note_key ret[ROSTER_MIRRORS_MAX]);
-/* These search only the text itself. Use devices.h to find out whether a device is enrolled. */
-const struct device *inventory_find(const struct document *inventory, struct bytes id); /* NULL */
+
+/* These search only the text itself, and return NULL if it has no such device. Use devices.h to find out whether a
+ * device is enrolled. */
+const struct device *inventory_find(const struct document *inventory, struct bytes id);
 const struct device *inventory_find_key(const struct document *inventory, const uint8_t key_hash[HASH_LEN]);
+
 /* Returns whether the entry names this document by type, name, version and hash. The hash alone is not enough, because
  * it could be that of an older version. */
 bool status_entry_names(const struct status_entry *e, const struct document *d);
-const char *revoked_kind_name(enum revoked_kind kind); /* "node" */
+
+const char *revoked_kind_name(enum revoked_kind kind); /* such as "node" */
 bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash);
 bool status_halts(const struct document *status, struct bytes node, struct bytes policy);
 const char *role_name(enum role role);

@@ -5,7 +5,7 @@
 int document_write(const struct document *d, struct buf *ret_text, struct err *err)
 {
     const struct schema *schema = schema_find(d->type);
-    buf_init(ret_text, d->type == DOCUMENT_CHAIN ? CHAIN_MAX : DOCUMENT_MAX);
+    buf_init(ret_text, document_type_info(d->type)->text_max);
     if (schema == NULL)
         return err_set(err, ERR_VERSION, "documents of type %s are not in use yet", document_type_name(d->type));
     if (schema->write == NULL)

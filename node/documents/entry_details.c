@@ -40,14 +40,30 @@ static int put_record(struct store_txn *t, uint64_t entry_index, const struct do
     return salts_put_details(t, entry_index, NULL, &details, err);
 }
 
-int entry_details_put_document(struct store_txn *t, uint64_t entry_index, const struct document *d, struct err *err)
+static int put_envelope(struct store_txn *t, uint64_t entry_index, const struct document *d, struct err *err)
 {
-    if (d->type == DOCUMENT_RECORD)
-        return put_record(t, entry_index, d, err);
-    if (d->type != DOCUMENT_ENVELOPE)
-        return 0;
-
     struct msg_entry_details details = entry_details_of_envelope(d);
     details.action = bytes_str(d->envelope.origin == d->envelope.generation ? "put" : "reseal");
     return salts_put_details(t, entry_index, NULL, &details, err);
+}
+
+int entry_details_put_document(struct store_txn *t, uint64_t entry_index, const struct document *d, struct err *err)
+{
+    switch (d->type) {
+    case DOCUMENT_RECORD:
+        return put_record(t, entry_index, d, err);
+    case DOCUMENT_ENVELOPE:
+        return put_envelope(t, entry_index, d, err);
+    case DOCUMENT_ROOT:
+    case DOCUMENT_ROSTER:
+    case DOCUMENT_INVENTORY:
+    case DOCUMENT_POLICY:
+    case DOCUMENT_STATUS:
+    case DOCUMENT_CHAIN:
+    case DOCUMENT_APPROVAL:
+    case DOCUMENT_NONE:
+    case DOCUMENT_TYPE_COUNT:
+        break;
+    }
+    return 0;
 }

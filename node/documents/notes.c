@@ -70,8 +70,7 @@ static bool has_room(const struct notes *n, struct bytes text)
     struct document_claim c;
     if (n->count < NOTES_MAX - NOTES_RESERVED)
         return true;
-    return document_peek(text, &c, NULL) == 0 && c.type != DOCUMENT_ENVELOPE && c.type != DOCUMENT_POLICY &&
-           c.type != DOCUMENT_CHAIN && c.type != DOCUMENT_RECORD;
+    return document_peek(text, &c, NULL) == 0 && document_type_info(c.type)->name_key == NULL;
 }
 
 /* What cannot be read keeps no other document out. */
@@ -108,7 +107,10 @@ int notes_read_folder(struct notes *n, const char *folder, struct err *err)
 static int rank(enum document_type type)
 {
     static const enum document_type order[] = {DOCUMENT_ROOT,   DOCUMENT_ROSTER,   DOCUMENT_INVENTORY, DOCUMENT_POLICY,
-                                               DOCUMENT_STATUS, DOCUMENT_ENVELOPE, DOCUMENT_CHAIN};
+                                               DOCUMENT_STATUS, DOCUMENT_ENVELOPE, DOCUMENT_CHAIN,     DOCUMENT_RECORD};
+    _Static_assert(sizeof(order) / sizeof(order[0]) == DOCUMENT_TYPE_COUNT - 2,
+                   "a node sorts all types but none and approval");
+
     int i = 0;
     while (i < (int)(sizeof(order) / sizeof(order[0])) && order[i] != type)
         i++;

@@ -43,7 +43,22 @@ static bool is_trust(enum document_type type)
 
 static bool is_kept_by_hash(enum document_type type)
 {
-    return type == DOCUMENT_ENVELOPE || type == DOCUMENT_POLICY || type == DOCUMENT_CHAIN;
+    switch (type) {
+    case DOCUMENT_ENVELOPE:
+    case DOCUMENT_POLICY:
+    case DOCUMENT_CHAIN:
+        return true;
+    case DOCUMENT_ROOT:
+    case DOCUMENT_ROSTER:
+    case DOCUMENT_INVENTORY:
+    case DOCUMENT_STATUS:
+    case DOCUMENT_RECORD:
+    case DOCUMENT_APPROVAL:
+    case DOCUMENT_NONE:
+    case DOCUMENT_TYPE_COUNT:
+        break;
+    }
+    return false;
 }
 
 /* Documents of most types have one key, so a newer one replaces the older. Every root is kept, in order, because each
@@ -80,7 +95,9 @@ static int put_note(struct store_txn *t, const struct paper *p, struct err *err)
         TRY(roster_history_put(t, buf_view(&key), d, err));
     if (p->is_held)
         TRY(store_put(t, STORE_DOCUMENTS, buf_view(&key), d->note, false, err));
-    if (d->type == DOCUMENT_POLICY || d->type == DOCUMENT_ROOT) /* also when a policy has only gained a signature */
+
+    /* A policy is listed again when it has only gained a signature. roster_history_put has listed a roster. */
+    if (document_type_info(d->type)->has_history && d->type != DOCUMENT_ROSTER)
         TRY(feed_store_add_document(t, d, err));
     if (!p->is_baseline)
         return 0;
@@ -687,6 +704,9 @@ static int load_stored(struct papers *p, struct err *err)
 {
     static const enum document_type order[] = {DOCUMENT_ROSTER, DOCUMENT_INVENTORY, DOCUMENT_POLICY,
                                                DOCUMENT_STATUS, DOCUMENT_ENVELOPE,  DOCUMENT_CHAIN};
+    _Static_assert(sizeof(order) / sizeof(order[0]) == DOCUMENT_TYPE_COUNT - 4,
+                   "a node loads all types here but none, approval, root and record");
+
     if (lazy_load_attach(p->node) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
 

@@ -293,13 +293,38 @@ static void recall_all(const struct reply *r)
         const struct msg_document_want *w = &r->wants[i];
         enum document_type type = document_type_from(w->type);
         const uint8_t *hash = w->hash.len == HASH_LEN ? w->hash.p : NULL;
-        bool is_of_secret = type == DOCUMENT_ENVELOPE || type == DOCUMENT_RECORD;
-        bool needs_shelf = hash == NULL ? is_of_secret : depends_on_content(r, type);
+        bool needs_shelf = hash == NULL ? document_type_info(type)->is_of_secret : depends_on_content(r, type);
         if (!shelf_is_partial(s, type) || !needs_shelf)
             continue;
 
         recalls += hash == NULL || shelf_find_hash(s, type, hash) == NULL;
         shelf_load_archived(s, type, w->name, hash);
+    }
+}
+
+static void put_by_name(struct reply *r, enum document_type type)
+{
+    switch (type) {
+    case DOCUMENT_ROOT:
+        put_roots(r);
+        break;
+    case DOCUMENT_ENVELOPE:
+        put_envelopes(r);
+        break;
+    case DOCUMENT_RECORD:
+        put_records(r, r->want->name);
+        break;
+    case DOCUMENT_ROSTER:
+    case DOCUMENT_INVENTORY:
+    case DOCUMENT_POLICY:
+    case DOCUMENT_STATUS:
+    case DOCUMENT_CHAIN:
+        put_current(r, type);
+        break;
+    case DOCUMENT_APPROVAL:
+    case DOCUMENT_NONE:
+    case DOCUMENT_TYPE_COUNT:
+        break;
     }
 }
 
@@ -338,14 +363,8 @@ void papers_find(const struct shelf *s, enum papers_audience audience, const str
 
         if (wants[i].hash.len == HASH_LEN)
             put_by_hash(&r, type, wants[i].hash.p);
-        else if (type == DOCUMENT_ROOT)
-            put_roots(&r);
-        else if (type == DOCUMENT_ENVELOPE)
-            put_envelopes(&r);
-        else if (type == DOCUMENT_RECORD)
-            put_records(&r, wants[i].name);
         else
-            put_current(&r, type);
+            put_by_name(&r, type);
     }
 
     *ret_count = r.count;

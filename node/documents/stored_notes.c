@@ -61,26 +61,38 @@ static int find_root(struct store_txn *t, const uint8_t hash[HASH_LEN], struct b
     return rc == ERR_NOT_FOUND ? store_get(t, STORE_DOCUMENTS, bytes_str(key), ret) : rc;
 }
 
-int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN], struct bytes *ret)
+static int find_by_key(struct store_txn *t, const char *prefix, struct bytes suffix, struct bytes *ret)
 {
-    if (type == DOCUMENT_RECORD)
-        return record_store_note(t, hash, ret);
-    if (type == DOCUMENT_ENVELOPE)
-        return envelope_store_note(t, hash, ret);
-    if (type == DOCUMENT_ROOT)
-        return find_root(t, hash, ret);
-
-    char hex[2 * HASH_LEN + 1];
-    struct search s = {.prefix = ROSTER_HISTORY_PREFIX, .suffix = BYTES(hash, HASH_LEN)};
-    if (type == DOCUMENT_POLICY) {
-        hex_encode(BYTES(hash, HASH_LEN), hex);
-        s = (struct search){.prefix = STORED_POLICY_PREFIX, .suffix = bytes_str(hex)};
-    } else if (type != DOCUMENT_ROSTER)
-        return ERR_NOT_FOUND;
-
-    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(s.prefix), on_key, &s));
+    struct search s = {.prefix = prefix, .suffix = suffix};
+    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(prefix), on_key, &s));
     *ret = s.note;
     return s.note.len > 0 ? 0 : ERR_NOT_FOUND;
+}
+
+int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN], struct bytes *ret)
+{
+    char hex[2 * HASH_LEN + 1];
+    switch (type) {
+    case DOCUMENT_RECORD:
+        return record_store_note(t, hash, ret);
+    case DOCUMENT_ENVELOPE:
+        return envelope_store_note(t, hash, ret);
+    case DOCUMENT_ROOT:
+        return find_root(t, hash, ret);
+    case DOCUMENT_ROSTER:
+        return find_by_key(t, ROSTER_HISTORY_PREFIX, BYTES(hash, HASH_LEN), ret);
+    case DOCUMENT_POLICY:
+        hex_encode(BYTES(hash, HASH_LEN), hex);
+        return find_by_key(t, STORED_POLICY_PREFIX, bytes_str(hex), ret);
+    case DOCUMENT_INVENTORY:
+    case DOCUMENT_STATUS:
+    case DOCUMENT_CHAIN:
+    case DOCUMENT_APPROVAL:
+    case DOCUMENT_NONE:
+    case DOCUMENT_TYPE_COUNT:
+        break;
+    }
+    return ERR_NOT_FOUND;
 }
 
 /* ---- a store that an older release has written to */

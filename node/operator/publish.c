@@ -94,7 +94,7 @@ static void sort_notes(struct worker_job *job)
         struct outcome *o = outcome_of(p, &p->notes.at[i]);
         const enum document_type type = p->notes.at[i].claim.type;
         o->err = (struct err){.code = 0};
-        if (!p->are_replicas && (type == DOCUMENT_ENVELOPE || type == DOCUMENT_RECORD))
+        if (!p->are_replicas && document_type_info(type)->is_of_secret)
             (void)!document_parse_note(p->notes.at[i].text, p->source, &o->of_secret, &o->err);
 
         if (with_parts < WITH_PARTS_MAX && parts_from_text(p->notes.at[i].text, p->source, &o->parts, &ignored) == 0 &&

@@ -25,7 +25,7 @@ struct query {
 static void add_version(void *arg, struct document *d)
 {
     struct query *q = arg;
-    const bool is_of_secret = d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_RECORD;
+    const bool is_of_secret = document_type_info(d->type)->is_of_secret;
     if (q->version_count < VERSIONS_MAX && (q->lists_secrets || !is_of_secret))
         q->versions[q->version_count++] = (struct msg_document_version){
             bytes_str(document_type_name(d->type)), bytes_str(d->name), d->version, BYTES_OF(d->hash)};

@@ -10,7 +10,7 @@ static bool classify(const struct msg_document_version *entry, struct feed_item 
 {
     enum document_type type = document_type_from(entry->type);
     bool has_baselines = type == DOCUMENT_INVENTORY || type == DOCUMENT_STATUS;
-    bool is_stored = type == DOCUMENT_ROOT || type == DOCUMENT_ROSTER || type == DOCUMENT_POLICY;
+    bool is_stored = document_type_info(type)->has_history;
     *ret = (struct feed_item){.row = {.type = type, .version = entry->version}};
 
     if (bytes_is(entry->name, SHELF_BASELINE)) {
@@ -136,7 +136,7 @@ static bool is_pruned_root(const struct shelf *shelf, const struct feed_row *row
 static bool is_unwanted(const struct feed_item *item, const struct node *n)
 {
     const struct feed_row *row = &item->row;
-    if (row->type != DOCUMENT_ENVELOPE && row->type != DOCUMENT_RECORD)
+    if (!document_type_info(row->type)->is_of_secret)
         return false;
     struct store_txn *t = NULL;
     if (store_begin(n->store, false, &t, NULL) != 0)

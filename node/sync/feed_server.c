@@ -149,7 +149,7 @@ static bool on_row(void *arg, const struct feed_row *found)
     if (f->has_more)
         return false;
 
-    if (found->type != DOCUMENT_ENVELOPE && found->type != DOCUMENT_RECORD) {
+    if (!document_type_info(found->type)->is_of_secret) {
         add_document(f, found->type, FEED_STORED, found->version, found->hash);
         return true;
     }

@@ -166,7 +166,7 @@ static bool is_withheld(const struct follower *f, const struct feed_item *item)
  * it. An envelope or record may only be waiting for its policy. */
 static bool needs_retry(const struct follower *f, const struct feed_item *item)
 {
-    bool is_of_secret = item->row.type == DOCUMENT_ENVELOPE || item->row.type == DOCUMENT_RECORD;
+    bool is_of_secret = document_type_info(item->row.type)->is_of_secret;
     bool is_final =
         item->kind == FEED_KIND_STORED && !is_of_secret && item->was_delivered && !f->page.was_refused_for_space;
     return item->was_asked && !is_final && !is_withheld(f, item) &&

@@ -78,7 +78,7 @@ static void recall_nothing(void *arg, enum document_type type, struct bytes name
 /* Returns false if another depot has a newer version. */
 static bool share(const struct depot *d, const struct document *doc)
 {
-    if (d->shared.notes == NULL || doc->type == DOCUMENT_CHAIN ||
+    if (d->shared.notes == NULL || !document_type_info(doc->type)->is_cached ||
         (doc->type != DOCUMENT_ROOT && !state_is_newest(d->shelf, doc)))
         return true;
     return shared_notes_put(&d->shared, d->shelf, doc);

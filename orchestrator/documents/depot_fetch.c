@@ -513,7 +513,7 @@ static void take_response(struct depot_request *r, const struct msg_documents *d
     uint64_t accepted_count = d->accepted_count;
 
     take_type(d, DOCUMENT_RECORD, docs, r->asked.node); /* first, because it decides which envelope is current */
-    for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_CHAIN; type++)
+    for (enum document_type type = DOCUMENT_ROOT; type != DOCUMENT_RECORD; type = document_type_next(type))
         take_type(d, type, docs, r->asked.node);
     take_others(d, docs, r->asked.node);
 

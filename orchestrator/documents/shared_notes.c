@@ -199,13 +199,10 @@ void shared_notes_read(struct shared_notes_reader *reader, const uint8_t *owner,
                        void (*take)(void *arg, enum document_type type, const uint8_t *hash, struct bytes note),
                        void *arg)
 {
-    static const enum document_type order[] = {DOCUMENT_ROOT,   DOCUMENT_ROSTER,   DOCUMENT_INVENTORY,
-                                               DOCUMENT_POLICY, DOCUMENT_ENVELOPE, DOCUMENT_STATUS};
-
     struct entry *copies = copy_wanted(reader, owner, id);
-    for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
+    for (enum document_type type = DOCUMENT_ROOT; type != DOCUMENT_NONE; type = document_type_next(type))
         for (const struct entry *e = copies; e != NULL; e = e->next)
-            if (e->subject.type == order[i])
+            if (e->subject.type == type)
                 take(arg, e->subject.type, e->hash, BYTES(e->note, e->len));
 
     for (struct entry *next; copies != NULL; copies = next) {

@@ -73,7 +73,7 @@ static void delete_dropped_roots(const char *directory, const struct shelf *shel
 int state_save(const char *directory, const struct shelf *shelf, const struct document *doc, struct err *err)
 {
     char path[PATH_MAX];
-    if (doc->type == DOCUMENT_CHAIN || !state_is_newest(shelf, doc))
+    if (!document_type_info(doc->type)->is_cached || !state_is_newest(shelf, doc))
         return 0;
 
     TRY(path_of(directory, doc, path, err));

@@ -76,11 +76,16 @@ bool documents_newer(void *arg, const struct msg_document_version *v)
         return v->version > (ours != NULL ? ours->version : 0);
     case DOCUMENT_POLICY:
         ours = w->in.policy;
+        return bytes_is(v->name, ours->name) && v->version > ours->version;
+    case DOCUMENT_ENVELOPE:
+    case DOCUMENT_CHAIN:
+    case DOCUMENT_RECORD:
+    case DOCUMENT_APPROVAL:
+    case DOCUMENT_NONE:
+    case DOCUMENT_TYPE_COUNT:
         break;
-    default:
-        return false;
     }
-    return bytes_is(v->name, ours->name) && v->version > ours->version;
+    return false;
 }
 
 struct found {

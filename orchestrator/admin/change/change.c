@@ -81,7 +81,7 @@ static int add_base(struct change *c, struct bytes note, struct err *err)
 {
     struct document_claim claim;
     TRY(document_peek(note, &claim, err));
-    if (claim.type == DOCUMENT_ENVELOPE || claim.type > DOCUMENT_STATUS)
+    if (!document_type_info(claim.type)->is_of_network)
         return err_set(err, ERR_FORMAT, "the base may not contain this type of document");
 
     enum shelf_outcome outcome;
@@ -158,7 +158,7 @@ static int check_follows(const struct change *c, const struct change_document *d
     const char *type = document_type_name(next->type);
     if (strcmp(next->network, c->network) != 0)
         return err_set(err, ERR_FORMAT, "its %s belongs to network %s", type, next->network);
-    if (next->type == DOCUMENT_ENVELOPE || next->type > DOCUMENT_STATUS)
+    if (!document_type_info(next->type)->is_of_network)
         return err_set(err, ERR_FORMAT, "a change may not contain this type of document: %s", type);
 
     const bool is_same_policy =
@@ -181,7 +181,8 @@ static int check_order(const struct change_phase *phase, const struct document *
 {
     for (size_t i = 0; i + 1 < phase->document_count; i++) {
         const struct document *earlier = phase->documents[i].next;
-        if (earlier->type > next->type || (earlier->type == next->type && strcmp(earlier->name, next->name) == 0))
+        const bool is_repeated = earlier->type == next->type && strcmp(earlier->name, next->name) == 0;
+        if (is_repeated || document_type_rank(earlier->type) > document_type_rank(next->type))
             return err_set(err, ERR_FORMAT, "its %s is repeated or out of order", document_type_name(next->type));
     }
     return 0;

@@ -143,7 +143,9 @@ static void write_root(void *out, struct document *d)
 static void write_base(void *arg, struct document *d)
 {
     const struct writing *w = arg;
-    if (d->type != DOCUMENT_ROOT && d->type <= DOCUMENT_POLICY && d == shelf_find(w->base, d->type, bytes_str(d->name)))
+    const bool is_written_apart = d->type == DOCUMENT_ROOT || d->type == DOCUMENT_STATUS;
+    if (document_type_info(d->type)->is_of_network && !is_written_apart &&
+        d == shelf_find(w->base, d->type, bytes_str(d->name)))
         write_block("base", d->note, w->out);
 }
 

@@ -124,7 +124,7 @@ static int add_needs_of(struct change_signatures *s, const struct change_phase *
         return add_role(s, d->next, ROLE_ROOT, number, err);
     case DOCUMENT_ROSTER:
     case DOCUMENT_INVENTORY:
-        TRY(add_role(s, phase->root, d->next->type == DOCUMENT_ROSTER ? ROLE_ROSTER : ROLE_INVENTORY, number, err));
+        TRY(add_role(s, phase->root, document_type_info(d->next->type)->role, number, err));
         return add_override(s, phase, number, err);
     case DOCUMENT_POLICY:
         TRY(add_role(s, phase->root, ROLE_POLICY, number, err));
@@ -133,9 +133,16 @@ static int add_needs_of(struct change_signatures *s, const struct change_phase *
         for (size_t i = 0; i < d->next->policy.owner_count; i++)
             TRY(add_need(s, "owner", &(struct role_keys){1, &d->next->policy.owners[i], 1}, number, err));
         return 0;
-    default:
-        return add_role(s, phase->root, ROLE_ROOT, number, err);
+    case DOCUMENT_STATUS:
+    case DOCUMENT_ENVELOPE:
+    case DOCUMENT_CHAIN:
+    case DOCUMENT_RECORD:
+    case DOCUMENT_APPROVAL:
+    case DOCUMENT_NONE:
+    case DOCUMENT_TYPE_COUNT:
+        break; /* of these, a change has only the status */
     }
+    return add_role(s, phase->root, ROLE_ROOT, number, err);
 }
 
 int change_signatures_init(struct change_signatures *s, const struct change *c, struct err *err)

@@ -202,9 +202,18 @@ static int describe_document(const struct change *c, struct remote *r, const str
         return describe_roster(c, d, w, err);
     case DOCUMENT_INVENTORY:
         return change_devices_each(d, describe_device, w, err);
-    default:
+    case DOCUMENT_POLICY:
         return describe_policy(c, d, w, err);
+    case DOCUMENT_STATUS:
+    case DOCUMENT_ENVELOPE:
+    case DOCUMENT_CHAIN:
+    case DOCUMENT_RECORD:
+    case DOCUMENT_APPROVAL:
+    case DOCUMENT_NONE:
+    case DOCUMENT_TYPE_COUNT:
+        break;
     }
+    return err_set(err, ERR_FORMAT, "a change may not contain this type of document");
 }
 
 /* A change has only the id. That is a hash of the name, so a node cannot make up another name. */

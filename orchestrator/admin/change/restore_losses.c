@@ -89,7 +89,7 @@ static int add_file(void *listing, const char *path, const char *name, struct er
     (void)err;
     const bool is_parsed =
         file_read(path, NOTE_MAX, &note, NULL) == 0 && document_parse_note(buf_view(&note), path, &d, NULL) == 0;
-    if (is_parsed && (d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_RECORD))
+    if (is_parsed && document_type_info(d->type)->is_of_secret)
         add_row(listing, d);
     document_unref(d);
     buf_done(&note);

@@ -199,11 +199,7 @@ static const struct note_key *find_owner(const struct shelf *s, const struct doc
 
 int next_version_signers(const struct shelf *s, const struct document *d, struct required_signers *ret, struct err *err)
 {
-    static const enum role roles[] = {[DOCUMENT_ROOT] = ROLE_ROOT,
-                                      [DOCUMENT_ROSTER] = ROLE_ROSTER,
-                                      [DOCUMENT_INVENTORY] = ROLE_INVENTORY,
-                                      [DOCUMENT_POLICY] = ROLE_POLICY,
-                                      [DOCUMENT_STATUS] = ROLE_STATUS};
+    const struct document_type_info *info = document_type_info(d->type);
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
 
     *ret = (struct required_signers){.need = 1, .count = 1};
@@ -215,9 +211,12 @@ int next_version_signers(const struct shelf *s, const struct document *d, struct
         return 0;
     }
 
+    if (info->role == ROLE_COUNT)
+        return err_set(err, ERR_USAGE, "a %s cannot be signed or renewed this way", info->name);
     if (root == NULL)
         return err_set(err, ERR_DOCUMENTS, "the root document is missing");
-    const struct role_keys *role = &root->root.role[roles[d->type]];
+
+    const struct role_keys *role = &root->root.role[info->role];
     ret->keys = role->keys;
     ret->count = role->count;
     ret->need = role->threshold;

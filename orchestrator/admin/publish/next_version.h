@@ -40,7 +40,7 @@ struct required_signers {
     const struct note_key *owners; /* a policy's owners, who must all sign */
     size_t owner_count;
 };
-/* ERR_DOCUMENTS: the root, or an envelope's policy, is not on the shelf. */
+/* ERR_DOCUMENTS: the root, or an envelope's policy, is not on the shelf. ERR_USAGE: d is a record or a chain. */
 MUST_CHECK int next_version_signers(const struct shelf *s, const struct document *d, struct required_signers *ret,
                                     struct err *err);
 /* Initialises ret_words with the signers that a note or text still needs, as in "1 more of a, b; c". It is empty if

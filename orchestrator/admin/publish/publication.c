@@ -60,7 +60,7 @@ int publication_offer(struct shelf *s, const struct publication_note *n, const s
 
 static int offer_all(const struct sending *p, struct err *err)
 {
-    for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_RECORD; type++)
+    for (enum document_type type = DOCUMENT_ROOT; type != DOCUMENT_NONE; type = document_type_next(type))
         for (size_t i = 0; i < p->count; i++) {
             const struct publication_note *n = &p->notes[i];
             const struct document *held = NULL;
@@ -71,7 +71,8 @@ static int offer_all(const struct sending *p, struct err *err)
             int rc = document_peek(n->note, &claim, err);
             if (rc != 0)
                 return err_wrap(err, rc, "%s", n->source);
-            if (claim.type > DOCUMENT_STATUS && claim.type != DOCUMENT_RECORD)
+            const struct document_type_info *info = document_type_info(claim.type);
+            if (!info->is_of_network && !info->is_of_secret)
                 return err_set(err, ERR_USAGE, "%s: a %s cannot be published to the nodes", n->source,
                                document_type_name(claim.type));
 

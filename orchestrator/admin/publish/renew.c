@@ -523,7 +523,9 @@ static unsigned higher(unsigned a, unsigned b)
 /* Returns the lowest level at which nodes can read the document. */
 static unsigned level_of(const struct document *d)
 {
-    unsigned level = d->type == DOCUMENT_POLICY ? higher(LEVEL_FIRST, d->policy.level) : LEVEL_FIRST;
+    unsigned level = document_type_info(d->type)->level;
+    if (d->type == DOCUMENT_POLICY)
+        level = higher(level, d->policy.level);
     if (d->parts != NULL)
         level = higher(level, LEVEL_PARTS);
 

@@ -42,7 +42,7 @@ static int preload_parts(const struct attempt *a, struct bytes note, struct err 
 
 static int offer_notes(const struct attempt *a, struct err *err)
 {
-    for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_ENVELOPE; type++)
+    for (enum document_type type = DOCUMENT_ROOT; type != DOCUMENT_STATUS; type = document_type_next(type))
         for (size_t i = 0; i < a->request->note_count; i++) {
             const struct bytes note = a->request->notes[i];
             const struct document *d = NULL;

@@ -105,16 +105,17 @@ struct writing {
 static void name_file(const struct remote_state *s, const struct document *d, char ret[FILE_NAME_MAX])
 {
     const char *type = document_type_name(d->type);
+    const bool has_name = document_type_info(d->type)->name_key != NULL;
     char hex[17];
     hex_encode(BYTES(d->hash, 8), hex);
     memset(ret, 0, FILE_NAME_MAX);
 
     if (d->type == DOCUMENT_ROOT)
         (void)snprintf(ret, FILE_NAME_MAX, "root-%" PRIu64 ".note", d->version);
-    else if (d->type == DOCUMENT_POLICY && d == shelf_find(s->shelf, d->type, bytes_str(d->name)))
-        (void)snprintf(ret, FILE_NAME_MAX, "policy-%s.note", d->name);
-    else if (d->type == DOCUMENT_POLICY)
-        (void)snprintf(ret, FILE_NAME_MAX, "policy-%s@%" PRIu64 ".note", d->name, d->version);
+    else if (has_name && d == shelf_find(s->shelf, d->type, bytes_str(d->name)))
+        (void)snprintf(ret, FILE_NAME_MAX, "%s-%s.note", type, d->name);
+    else if (has_name)
+        (void)snprintf(ret, FILE_NAME_MAX, "%s-%s@%" PRIu64 ".note", type, d->name, d->version);
     else if (d == shelf_find(s->shelf, d->type, BYTES_NONE) || d == shelf_last_status(s->shelf))
         (void)snprintf(ret, FILE_NAME_MAX, "%s.note", type);
     else if (d == shelf_baseline(s->shelf, d->type))
@@ -128,7 +129,7 @@ static void write_document(void *arg, struct document *d)
     struct writing *w = arg;
     char name[FILE_NAME_MAX];
     struct buf there = {0};
-    if (w->rc != 0 || d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_CHAIN)
+    if (w->rc != 0 || !document_type_info(d->type)->is_of_network)
         return;
 
     name_file(w->state, d, name);

@@ -52,7 +52,7 @@ static bool is_held(const struct remote *r, enum document_type type, const uint8
 static bool is_missing(const struct remote *r, const struct remote_node *n, const struct msg_document_version *e)
 {
     enum document_type type = document_type_from(e->type);
-    if (e->hash.len != HASH_LEN || type == DOCUMENT_NONE || type == DOCUMENT_ENVELOPE || type > DOCUMENT_STATUS)
+    if (e->hash.len != HASH_LEN || !document_type_info(type)->is_of_network)
         return false;
     if (type == DOCUMENT_ROOT && e->version < shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->version)
         return false;

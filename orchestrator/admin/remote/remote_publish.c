@@ -129,7 +129,7 @@ static int collect_note(struct publishing *p, struct bytes note, struct err *err
     TRY(note_text(note, &text, err));
     TRY(document_peek(note, &claim, err));
 
-    bool is_of_secret = claim.type == DOCUMENT_ENVELOPE || claim.type == DOCUMENT_RECORD;
+    bool is_of_secret = document_type_info(claim.type)->is_of_secret;
     append(is_of_secret ? &p->envelopes : &p->documents, note);
 
     if (claim.type == DOCUMENT_STATUS && (p->status == NULL || p->status->version < claim.version)) {

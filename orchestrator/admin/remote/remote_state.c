@@ -30,12 +30,6 @@
 
 /* ---- candidates */
 
-static bool is_network_document(enum document_type type)
-{
-    return type == DOCUMENT_ROOT || type == DOCUMENT_ROSTER || type == DOCUMENT_INVENTORY || type == DOCUMENT_POLICY ||
-           type == DOCUMENT_STATUS;
-}
-
 static bool make_room(struct remote_candidates *c)
 {
     if (c->count < c->size)
@@ -61,7 +55,7 @@ const struct remote_candidate *remote_candidates_add(struct remote_candidates *c
         }
 
     if (note_text(note, &text, NULL) != 0 || document_peek(note, &one.claim, NULL) != 0 ||
-        !is_network_document(one.claim.type) || !make_room(c))
+        !document_type_info(one.claim.type)->is_of_network || !make_room(c))
         return NULL;
 
     uint8_t *copy = arena_alloc(&c->memory, note.len, 1);
@@ -85,7 +79,7 @@ static int compare_candidates(const void *x, const void *y)
 {
     const struct remote_candidate *a = x, *b = y;
     if (a->claim.type != b->claim.type)
-        return a->claim.type < b->claim.type ? -1 : 1;
+        return document_type_rank(a->claim.type) < document_type_rank(b->claim.type) ? -1 : 1;
     if (a->claim.version != b->claim.version)
         return a->claim.version < b->claim.version ? -1 : 1;
     if (a->holder_count != b->holder_count)

@@ -71,7 +71,7 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
 static void take_documents(struct board_node *s, const struct msg_documents *m)
 {
     for (unsigned pass = 0; pass < 2; pass++)
-        for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_STATUS; type++)
+        for (enum document_type type = DOCUMENT_ROOT; type != DOCUMENT_CHAIN; type = document_type_next(type))
             for (size_t i = 0; i < m->notes.count; i++) {
                 struct document_claim claim;
                 if (document_peek(m->notes.at[i].text, &claim, NULL) == 0 && claim.type == type)

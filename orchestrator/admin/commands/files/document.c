@@ -476,7 +476,8 @@ static int sign_file(struct signing *g, struct err *err)
         return err_set(err, ERR_USAGE, "%s: chains are not signed", g->in);
     TRY(precheck_document(g->document, g->in, err));
 
-    if (g->document->type > DOCUMENT_STATUS || !loader_is_connected(source.config, g->document->network))
+    const bool is_signed_alone = document_type_rank(g->document->type) > document_type_rank(DOCUMENT_STATUS);
+    if (is_signed_alone || !loader_is_connected(source.config, g->document->network))
         return sign_alone(g, err);
     TRY(loader_open(&source, &documents, err));
     int rc = sign_and_publish(g, &documents, err);

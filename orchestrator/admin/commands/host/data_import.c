@@ -133,10 +133,32 @@ static int note_foreign_floor(void *arg, const char *path, const char *name, str
 static bool has_foreign_number(const struct importing *m, const struct document_claim *claim)
 {
     const uint64_t floor = restore_floor_of(claim->version);
-    const bool is_of_secret = claim->type == DOCUMENT_ENVELOPE || claim->type == DOCUMENT_RECORD;
+    const bool is_of_secret = document_type_info(claim->type)->is_of_secret;
     const bool is_possible_floor = floor >= restore_plan_floor_at(m->host->loaded.pinned_root->issued_ms) &&
                                    floor <= restore_plan_floor_at(now_ms() + FLOOR_AHEAD_MS);
     return is_of_secret && is_possible_floor && claim->version - floor < COPY_VERSIONS_MAX && !is_own_floor(m, floor);
+}
+
+/* Returns whether only a signed change may bring a newer document of this type. */
+static bool needs_change(const struct importing *m, enum document_type type)
+{
+    switch (type) {
+    case DOCUMENT_ROOT:
+    case DOCUMENT_ROSTER:
+        return true;
+    case DOCUMENT_POLICY:
+        return !m->is_restore;
+    case DOCUMENT_INVENTORY:
+    case DOCUMENT_STATUS:
+    case DOCUMENT_ENVELOPE:
+    case DOCUMENT_CHAIN:
+    case DOCUMENT_RECORD:
+    case DOCUMENT_APPROVAL:
+    case DOCUMENT_NONE:
+    case DOCUMENT_TYPE_COUNT:
+        break;
+    }
+    return false;
 }
 
 /* Returns why the node must not get this note, or NULL. The node itself reports a note that is damaged. */
@@ -152,9 +174,7 @@ static const char *refusal(const struct importing *m, struct bytes note)
     if (is_from_copy || has_foreign_number(m, &claim))
         return "it comes from a restore that this network has not been through";
 
-    const bool needs_change = claim.type == DOCUMENT_ROOT || claim.type == DOCUMENT_ROSTER ||
-                              (claim.type == DOCUMENT_POLICY && !m->is_restore);
-    if (needs_change && claim.version > held_version(m, claim.type, claim.name))
+    if (needs_change(m, claim.type) && claim.version > held_version(m, claim.type, claim.name))
         return "it is newer than the node's, and only a signed change may bring a root, a roster or a policy";
     return NULL;
 }
