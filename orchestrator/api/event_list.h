@@ -28,9 +28,10 @@ struct event_list { /* zeroed, it is empty */
 
 void event_list_add_visit(struct event_list *n, const struct enf_visit *visit);
 void event_list_add_notice(struct event_list *n, const struct enf_notice *notice);
-const struct event_list_item *event_list_take(struct event_list *n); /* Returns the next undelivered item, or NULL. */
-const struct event_list_item *event_list_at(const struct event_list *n, enum event_list_kind kind,
-                                            size_t index); /* Returns an item that has already been taken, or NULL. */
+/* Returns the next undelivered item, or NULL. */
+const struct event_list_item *event_list_take(struct event_list *n);
+/* Returns an item that has already been taken, or NULL. */
+const struct event_list_item *event_list_at(const struct event_list *n, enum event_list_kind kind, size_t index);
 void event_list_done(struct event_list *n);
 
 #endif

@@ -11,7 +11,7 @@
 #include <sys/types.h>
 
 #define QUEUE_ENGINES_MAX 64u
-#define QUEUE_NAMES_MAX 1024u /* that are remembered in addition to the configuration's operations */
+#define QUEUE_NAMES_MAX 1024u /* secrets that `seen` holds in addition to the configuration's operations */
 
 struct seen_secret { /* what the last successful request for a secret saw */
     char name[SECRET_NAME_MAX + 1];
@@ -40,7 +40,7 @@ struct queue {
     size_t seen_max, seen_count; /* the count includes the entries that were overwritten */
     struct enf_request *first;   /* all requests that are not freed, oldest first */
     struct engine engines[QUEUE_ENGINES_MAX];
-    size_t engine_count, thread_count; /* that were started, and that have not exited */
+    size_t engine_count, thread_count; /* engines that were started; those that have not exited */
     struct notices past_notices;       /* replayed to an observer that is set later */
     enf_notice_observer notice_observer;
     void *notice_arg;

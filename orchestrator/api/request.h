@@ -93,7 +93,7 @@ struct enf_request {
     int output; /* -1: none */
     struct secret_hashes hashes;
     uint64_t fetch_ms;    /* when a watch asks the servers next */
-    bool has_seen_change; /* a watch of several secrets, which then asks for all of them once more */
+    bool has_seen_change; /* a watch of several secrets saw a change, and asks for all of them once more */
     int notified_code;    /* the failure that the last notice was about */
 
     /* under the queue's lock */
@@ -105,8 +105,8 @@ struct enf_request {
     struct outcome outcome;
     bool is_stopping, is_freed;
     bool waits_in_queue;                   /* without a limit, until its first attempt */
-    bool is_observed;                      /* an observer runs, ... */
-    pthread_t thread;                      /* ... on this thread */
+    bool is_observed;                      /* an observer is running */
+    pthread_t thread;                      /* on which that observer runs */
     bool is_simple_call, is_kept, is_read; /* used by simple_call.c */
 
     atomic_bool is_cancelled;

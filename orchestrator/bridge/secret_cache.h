@@ -10,7 +10,7 @@
 #include "orchestrator/bridge/polled_request.h"
 #include "orchestrator/bridge/secret_source.h"
 
-#define SECRET_CACHE_MAX 256u /* names; then the result that would expire first makes room, failures before values */
+#define SECRET_CACHE_MAX 256u /* names; beyond it, failures are evicted before values, the first to expire first */
 
 struct secret_cache_options {
     uint64_t hold_ms;        /* how long a value is kept after its walk; using it does not extend that */
@@ -22,7 +22,7 @@ struct secret_cache_options {
      * an outdated value has been dropped. */
     void (*on_walk_ended)(void *arg, const char *name);
     void (*on_retrying)(void *arg); /* a walk has failed, and will be repeated */
-    /* Writes what the log and errors call a secret whose envelope was not found. */
+    /* Writes the label that the log and errors show for a secret whose envelope was not found. */
     void (*label)(void *arg, const char *name, char ret_label[SECRET_NAME_MAX + 1]);
     void *arg;
 };

@@ -19,8 +19,8 @@ struct serve_options {
 
 /* argv holds the arguments after the command's name, and must outlive o. ERR_USAGE, ERR_CONFIG, ERR_IO. */
 MUST_CHECK int serve_options_read(int argc, char **argv, struct serve_options *o, struct err *err);
-/* Writes what messages may call a secret that was not found. That is its name, or the position of its option if the
- * user may have given a value in the name's place. */
+/* Writes the label that messages show for a secret that was not found. It is the secret's name, or the position of its
+ * option if the user may have given a secret value instead of a name. */
 void serve_options_label(const struct serve_options *o, const char *name, char ret_label[SECRET_NAME_MAX + 1]);
 
 #endif

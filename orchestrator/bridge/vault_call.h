@@ -1,6 +1,6 @@
-/* vault_call: one request to Vault's API while it is answered, and the helpers that its handlers share.
+/* vault_call: the state of one request to Vault's API, and the helpers that its handlers share.
  *
- * Answers are written as text into the wiped_heap. No tree is built, so the memory needed is that of the text. */
+ * An answer is written directly as JSON text into the wiped_heap, so it needs no more memory than that text. */
 #ifndef ENFILADE_BRIDGE_VAULT_CALL_H
 #define ENFILADE_BRIDGE_VAULT_CALL_H
 
@@ -9,11 +9,12 @@
 #include "common/http/wiped_heap.h"
 #include "orchestrator/bridge/wrapping_key.h"
 
-#define VAULT_SHOWN_MAX 200 /* bytes of the caller's text in a message */
+#define VAULT_SHOWN_MAX 200 /* an error message quotes at most this many bytes of a request */
+/* The two printf arguments for "%.*s" that quote a struct bytes within that limit. */
 #define VAULT_SHOWN(text)                                                                                              \
     (int)((text).len < VAULT_SHOWN_MAX ? (text).len : VAULT_SHOWN_MAX), ((text).len > 0 ? (const char *)(text).p : "")
 
-/* Most answers begin like this, and continue with the value of "data" and a closing brace. */
+/* Most answers begin with VAULT_BEFORE_DATA, and continue with the value of "data" and a closing brace. */
 #define VAULT_COMMON_MEMBERS                                                                                           \
     "\"request_id\":\"\",\"lease_id\":\"\",\"renewable\":false,\"lease_duration\":0,\"wrap_info\":null,\"warnings\":"  \
     "null,"
@@ -47,26 +48,29 @@ struct vault_call {
 
 /* ---- reading */
 
+/* Removes the prefix from *text and returns true, if the text begins with it. */
 bool vault_call_take_prefix(struct bytes *text, const char *prefix);
-/* Takes the text before the separator, or all of it. The separator is dropped. */
+/* Removes and returns the text before the separator, or all of it if there is none. The separator is removed too. */
 struct bytes vault_call_take_until(struct bytes *text, char separator);
-/* Reads up to 19 digits. ERR_USAGE, with a text that names `what`. */
+/* Parses a number of up to 19 digits. Errors: ERR_USAGE, with a message that names `what`. */
 MUST_CHECK int vault_call_number(struct bytes digits, const char *what, uint64_t *ret, struct err *err);
 /* Reads a number from the URL's query. If the parameter is absent, *value stays as it is. ERR_USAGE. */
 MUST_CHECK int vault_call_query(const struct vault_call *c, const char *name, uint64_t *value, struct err *err);
-/* ERR_USAGE unless the caller may ask for an answer with this HTTP status. */
+/* Checks an HTTP status that the client has asked for. Returns ERR_USAGE unless it is from 200 to 599. */
 MUST_CHECK int vault_call_check_status(uint64_t status, struct err *err);
 bool vault_call_is_utf8(struct bytes text);
 
 /* ---- writing */
 
-/* The HTTP status for an error. */
+/* Returns the HTTP status for an error code. */
 enum http_code vault_call_status_of(int code);
+
+/* These append to c->out. If memory runs out, they set c->is_out_of_memory. */
 void vault_call_put(struct vault_call *c, struct bytes json);
-/* For text that is no secret. */
+/* Do not pass secret values to this one. */
 void vault_call_printf(struct vault_call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void vault_call_base64(struct vault_call *c, struct bytes data);    /* without quotes */
 void vault_call_string(struct vault_call *c, struct bytes utf8);    /* with quotes and escapes */
-void vault_call_error(struct vault_call *c, const struct err *err); /* its text as a string */
+void vault_call_error(struct vault_call *c, const struct err *err); /* the error's message as a JSON string */
 
 #endif

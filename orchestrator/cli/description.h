@@ -11,8 +11,8 @@ struct description { /* zeroed, it is empty; text that does not fit ends in "...
 /* These functions append. `between` is inserted first, unless the description is empty. */
 void description_add(struct description *p, const char *between, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-void description_add_factor(struct description *p, const char *between,
-                            const struct factor *leaf); /* Describes what one factor requires. */
+/* Describes what one factor requires. */
+void description_add_factor(struct description *p, const char *between, const struct factor *leaf);
 /* Describes a workload, but only the properties that one of the two trees checks. */
 void description_add_situation(struct description *p, struct hypothetical *s, const struct factor *tree,
                                const struct factor *other);

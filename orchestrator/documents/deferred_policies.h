@@ -17,11 +17,13 @@ struct deferred_policies { /* zeroed: empty */
     bool is_loading;
 };
 
-/* If `from` has more policies than the threshold, this moves out those whose name the shelf does not know. They
- * replace the ones from the previous reading of that directory. */
+/* If `from` has more policies than the threshold, this moves those whose name the shelf does not know from `from` to
+ * `a`. They replace the policies that were deferred when that directory was last read. */
 void deferred_policies_take(struct deferred_policies *a, bool is_state, struct folder *from, const struct shelf *s);
-/* Call this before a note is offered. For a policy or an envelope, it passes the deferred policies of that name to
- * `load`, those of the state directory first. A policy that fails stays deferred, and fails again next time. */
+
+/* Call this before a note is offered to the shelf. If the note is a policy or an envelope, it calls `load` for each
+ * deferred version of that policy, beginning with those of the state directory. A policy that fails to load stays
+ * deferred, and fails again next time. */
 typedef int (*deferred_policies_loader)(void *arg, const struct folder_file *f, bool is_state, struct err *err);
 MUST_CHECK int deferred_policies_load(struct deferred_policies *a, struct bytes note, deferred_policies_loader load,
                                       void *arg, struct err *err);

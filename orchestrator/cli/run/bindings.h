@@ -6,7 +6,7 @@
 #include "orchestrator/cli/run/sources.h"
 #include "orchestrator/cli/run/variable_name.h"
 
-#define BINDINGS_COUNT_MAX 1024 /* also of the variables in all, with those that come from fields */
+#define BINDINGS_COUNT_MAX 1024 /* also limits all variables, including those from fields */
 
 enum binding_kind {
     BINDING_ENV,
@@ -17,7 +17,7 @@ enum binding_kind {
 
 struct binding {
     enum binding_kind kind;
-    const char *option;                     /* that has asked for it, for messages */
+    const char *option;                     /* the option that created it, for messages */
     const char *path;                       /* of the file that has its references, or NULL */
     variable_name variable;                 /* for BINDING_FIELDS, the prefix */
     struct secret_template_piece reference; /* unless it is a template */

@@ -42,9 +42,9 @@ struct sources { /* zeroed, it is empty */
     char *missing_text;
 };
 
-/* Adds each name once. A name from a file may be a value by mistake, so it has a label that says where it was written.
- * Messages have the label in place of the name until the secret has been found. Otherwise the label is "". ERR_USAGE.
- */
+/* Adds a name, unless it was added before. A name from a file may be a secret value by mistake, so its label says where
+ * it was written, and messages show the label until the secret has been found. For other names the label is "". Errors:
+ * ERR_USAGE. */
 MUST_CHECK int sources_add(struct sources *all, const char *name, const char *label, struct err *err);
 struct bytes sources_value(const struct sources *all, const char *name);
 bool sources_are_open(const struct sources *all);

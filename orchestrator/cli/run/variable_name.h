@@ -11,7 +11,8 @@ typedef char variable_name[VARIABLE_NAME_MAX + 1];
 
 /* Joins the two parts. Returns false if the result is not a valid name. */
 bool variable_name_join(struct bytes prefix, struct bytes rest, variable_name ret);
-/* May whoever stores a secret choose the rest of the names that begin with this valid name? Errors: ERR_USAGE. */
+/* Checks a prefix for variables that are named after a secret's fields. It must be a valid name. Prefixes that control
+ * other software are refused, because whoever stores the secret chooses the rest of each name. Errors: ERR_USAGE. */
 MUST_CHECK int variable_name_check_prefix(const char *prefix, struct err *err);
 
 #endif
