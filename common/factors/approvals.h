@@ -18,6 +18,7 @@ struct approver {
     name_text *devices;  /* the person's own devices, whose requests they cannot approve */
     size_t device_count;
 };
+
 struct approver_set {
     name_text name;
     struct approver *people; /* names and keys are unique */
@@ -37,9 +38,11 @@ extern const struct factor_type approvals_factor;
 
 /* Returns the terms of the tree's approvals factor, or NULL. A stage has at most one. */
 const struct approvals_terms *approvals_in(const struct factor *tree);
+/* Returns NULL if nobody in the set has this key. */
 const struct approver *approver_by_key(const struct approver_set *set, const uint8_t key[ED25519_PUBLIC_LEN]);
-/* `device` is the requester's id in the inventory, or "" if it has none. If the set lists any devices, a requester
- * without an id could be any of its people, so all of them count as the requester. */
+/* Returns whether `who` counts as the requester. This keeps people from approving their own requests. `device` is the
+ * requester's id in the inventory, or "" if it has none. If the set lists any devices, a requester without an id could
+ * be any of its people, so all of them count as the requester. */
 bool approver_is_requester(const struct approver_set *set, const struct approver *who, const char *device);
 /* Returns whether the text is printable ASCII of at most APPROVALS_TEXT_MAX characters. */
 bool approvals_text_ok(struct bytes text);

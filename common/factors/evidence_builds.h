@@ -15,7 +15,7 @@ struct build_facts { /* what only a node knows; common/collateral/collateral_bui
     const void *statements;
     bool (*is_revoked)(const void *status, enum build_revocation what, const uint8_t hash[HASH_LEN]);
     const void *status;
-    struct bytes pcr_signatures; /* the workload's file */
+    struct bytes pcr_signatures; /* the workload's file of signatures over PCR 11 */
 };
 
 /* The statements and signatures that admitted a workload. Any beyond the limit are left out. */
@@ -35,7 +35,7 @@ struct builds_used {
 MUST_CHECK int evidence_builds_check(const struct reference *want, const struct appraise_evidence *e,
                                      const struct appraise_facts *facts, struct builds_used *used,
                                      struct explanation *ret);
-/* Returns ERR_REVOKED if the status in `node` revokes any of them. */
+/* Returns ERR_REVOKED if the status in `node` revokes anything that `used` lists. */
 MUST_CHECK int evidence_builds_recheck(const struct builds_used *used, const struct build_facts *node, struct err *err);
 
 #endif

@@ -10,8 +10,9 @@
 #define EVIDENCE_SET_MAX 24 /* pieces */
 
 struct evidence_set {
+    /* The caller sets these members and zeroes the rest. */
     const struct factor *tree;
-    const uint8_t *bind; /* [64] */
+    const uint8_t *bind; /* [64] the report data that binds evidence to this session */
     uint64_t now_ms;
     struct collateral collateral;
 
@@ -19,6 +20,7 @@ struct evidence_set {
     size_t count;
 };
 
+/* Fills in p->at. A piece that fails verification is listed too, with its error code. */
 void evidence_set_verify(struct evidence_set *p, const struct msg_evidence *all, size_t count);
 void evidence_set_done(struct evidence_set *p);
 

@@ -17,25 +17,30 @@ struct appraise_evidence {
     int code;      /* 0 if the claims are verified and bound to this session, else ERR_EVIDENCE, ERR_BIND, … */
     char why[256]; /* the message if code != 0 */
     struct claims claims;
-    const struct build_terms *assumed_builds; /* only of hypothetical evidence: the terms that it is taken to meet */
+    const struct build_terms *assumed_builds; /* NULL, or the terms that hypothetical evidence is assumed to meet */
 };
 
 struct factor;
 
+/* What is known about one request. All pointers are borrowed. */
 struct appraise_facts {
-    const struct factor *tree;       /* the stage's whole tree, set by appraise; may be NULL */
+    const struct factor *tree; /* the stage's whole tree, set by appraise; may be NULL */
+
     const struct device *device;     /* NULL unless the device is enrolled and not revoked */
     const uint8_t *device_key;       /* [32] SHA-256 of its key, for messages */
     const uint8_t *device_ca;        /* [32] SHA-256 of its CA's certificate; NULL for a guest */
     const char *spiffe_id;           /* NULL, or the id in a certificate from a device CA */
     bool compares_any_chip;          /* also compare a chip id for which chip_is_possible is false */
     const struct vouchers *vouchers; /* may be NULL */
-    uint8_t address[16];             /* IPv4 as ::ffff:a.b.c.d */
+
+    uint8_t address[16]; /* IPv4 as ::ffff:a.b.c.d */
     uint64_t now_ms;
+
     const struct appraise_evidence *evidence;
     size_t evidence_count;
     const struct build_facts *builds; /* NULL except at a node */
-    const name_text *approvers;       /* the people whose approval of this session is verified */
+
+    const name_text *approvers; /* the people whose approval of this session is verified */
     size_t approver_count;
     bool all_approve; /* assume that all people approve, to find out whether asking them can help */
 };
@@ -53,9 +58,10 @@ struct factor_type {          /* defined as <name>_factor in <name>.c */
 };
 
 enum factor_kind { FACTOR_ALL, FACTOR_ANY, FACTOR_AT_LEAST, FACTOR_LEAF };
+
 struct factor {
     enum factor_kind kind;
-    unsigned at_least; /* FACTOR_AT_LEAST */
+    unsigned at_least; /* for FACTOR_AT_LEAST, how many children must be met */
     struct factor *children;
     size_t child_count;
     const struct factor_type *type; /* NULL unless the kind is FACTOR_LEAF */

@@ -9,7 +9,7 @@
 
 #define HYPOTHETICAL_APPROVERS_MAX 64
 
-struct hypothetical { /* a zeroed struct is a guest at ::, in 1970, without evidence */
+struct hypothetical { /* a zeroed struct is a guest without evidence, at the address :: in 1970 */
     uint64_t at_ms;
     uint8_t address[16];
     struct device device; /* its id is "" if it is not enrolled */

@@ -5,10 +5,13 @@
 #include "common/factors/factor.h"
 
 size_t factors_need(const struct factor *branch); /* how many of its children must be met */
+/* Lists the leaves, and returns their number. */
 size_t factors_leaves(const struct factor *tree, const struct factor *ret[FACTOR_LEAVES_MAX]);
-bool factors_hold(const struct factor *tree, uint64_t met); /* `met` has a bit for each leaf */
-unsigned factors_level(const struct factor *tree);          /* the lowest level that can read the tree */
-unsigned factors_first_level(const void *terms);            /* factor_type.level for types of release 0.1 */
-unsigned factors_second_level(const void *terms);           /* factor_type.level for types of release 0.2 */
+/* Returns whether the tree is met if exactly the leaves in `met` are. Bit i stands for leaf i. */
+bool factors_hold(const struct factor *tree, uint64_t met);
+
+unsigned factors_level(const struct factor *tree); /* the lowest level that can read the tree */
+unsigned factors_first_level(const void *terms);   /* factor_type.level for types of release 0.1 */
+unsigned factors_second_level(const void *terms);  /* factor_type.level for types of release 0.2 */
 
 #endif

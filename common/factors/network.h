@@ -6,10 +6,11 @@
 
 #define CIDRS_MAX 64
 
-struct cidr { /* IPv4 within ::ffff:0:0/96 */
+struct cidr { /* an IPv4 network is stored as a part of ::ffff:0:0/96 */
     uint8_t address[16];
     unsigned prefix;
 };
+
 struct network_terms {
     struct cidr *cidrs;
     size_t cidr_count; /* 1..CIDRS_MAX */

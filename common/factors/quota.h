@@ -8,6 +8,7 @@
 #define QUOTA_WINDOW_MAX_S (UINT64_C(366) * 86400)
 
 enum quota_per { QUOTA_PER_DEVICE, QUOTA_PER_SECRET, QUOTA_PER_POLICY }; /* these values are stored */
+
 struct quota_terms {
     uint64_t count;     /* 1..QUOTA_COUNT_MAX grants */
     uint64_t window_ms; /* 1 s..QUOTA_WINDOW_MAX_S */

@@ -8,6 +8,7 @@
 #include "common/factors/hypothetical.h"
 
 enum answer { ANSWER_NO, ANSWER_YES, ANSWER_UNKNOWN };
+
 struct span { /* the times to try: [from, until) */
     uint64_t from_ms, until_ms;
 };
@@ -15,6 +16,7 @@ struct span { /* the times to try: [from, until) */
 /* Finds out whether one machine can meet both `tree` and `also` at the same moment. `also` may be NULL. ANSWER_NO is
  * certain. */
 enum answer solver_can_meet(const struct factor *tree, const struct factor *also, struct span when);
+
 /* Finds out whether some workload meets `tree` but not `other`. Both ANSWER_NO and ANSWER_YES are certain: with
  * ANSWER_YES, *ret is such a workload, and the factors' own evaluation has confirmed it. Quotas count as met. The
  * caller calls hypothetical_done(ret). */

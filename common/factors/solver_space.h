@@ -21,6 +21,7 @@ enum dimension_kind {
     DIMENSION_OTHER
 };
 
+/* One value of a dimension, and its effect on the leaves. */
 struct choice {
     uint64_t fails[2]; /* for each tree, the leaves that cannot be met with this choice */
     uint64_t holds;    /* the leaves of an excluded tree that are certainly met with it */
@@ -28,14 +29,15 @@ struct choice {
         uint64_t at_ms;
         uint8_t address[16];
         const uint8_t *ca;     /* NULL stands for a CA that is not listed */
-        const char *spiffe_id; /* NULL, or a pattern whose * is text that no pattern contains */
+        const char *spiffe_id; /* NULL, or an id; a * stands for text that no pattern contains */
         uint32_t signers;      /* a bit for each of solver_space.signers who has vouched */
         struct {
-            name_text id;     /* "" if not enrolled; * is text that no pattern contains */
+            name_text id;     /* "" if not enrolled; a * stands for text that no pattern contains */
             bool is_approved; /* see solver_space_approvers */
         };
     };
 };
+
 struct dimension {
     enum dimension_kind kind;
     struct choice *choices; /* no choice is at least as good as another in every respect */
@@ -62,6 +64,7 @@ struct solver_space {
 void solver_space_build(struct solver_space *a);
 /* Chooses enough approvers for the first tree, such that as few as possible also count in the second. */
 void solver_space_approvers(const struct solver_space *a, const char *id, struct hypothetical *to);
+/* Converts the bits of choice.signers into vouchers. */
 void solver_space_vouchers(const struct solver_space *a, uint32_t signers, struct vouchers *ret);
 
 #endif

@@ -11,7 +11,7 @@
 #define SPIFFE_ID_MAX 255
 
 bool spiffe_is_pattern(const char *text);
-/* `id` may be a pattern too. The result then tells whether `pattern` matches everything that it matches. */
+/* `id` may be a pattern too. The result then tells whether `pattern` matches every id that `id` matches. */
 bool spiffe_matches(const char *pattern, const char *id);
 /* Returns `uri` if it is a valid id of a workload, and otherwise NULL. */
 const char *spiffe_id_of(const char *uri);

@@ -9,7 +9,7 @@ struct time_terms {
     unsigned days;                     /* bit 0 = Monday … bit 6 = Sunday */
     unsigned from_minute, to_minute;   /* [from, to), 0..1440; if from > to, the window spans midnight */
     char zone_name[ZONE_NAME_MAX + 1]; /* "" for UTC */
-    const struct zone *zone;           /* NULL for UTC, or in a draft that lacks the zone; the latter is never met */
+    const struct zone *zone;           /* NULL for UTC; also NULL, and never met, if a draft lacks the zone */
 };
 extern const struct factor_type time_factor;
 

@@ -12,6 +12,7 @@ struct raw_factor { /* libcyaml treats every key as optional; factors_read requi
     struct raw_at_least *at_least;
     void *leaf[FACTOR_TYPES_MAX];
 };
+
 extern cyaml_schema_field_t factors_fields[]; /* the schema of a raw_factor */
 void factors_fields_init(void);               /* call it before using the schema; thread-safe and idempotent */
 

@@ -10,7 +10,7 @@
 #define VOUCHERS_MAX 32        /* of one device */
 
 struct vouched_terms {
-    unsigned count;
+    unsigned count;           /* how many of the signers must vouch */
     struct note_key *signers; /* their public keys are unique */
     size_t signer_count;
 };
@@ -24,9 +24,11 @@ struct vouchers { /* a zeroed struct has none */
 };
 
 bool vouchers_have(const struct vouchers *v, const struct note_key *signer);
-/* Ignored if it is present or the list is full. */
+/* Does nothing if the signer is already listed or the list is full. */
 void vouchers_add(struct vouchers *v, const struct note_key *signer);
 bool vouched_holds(const struct vouched_terms *t, const struct vouchers *v);
+
+/* Returns whether the tree has a `vouched` factor. */
 bool vouched_is_asked(const struct factor *tree);
 /* Returns the signer with this index (from 0) among all that the tree lists, including repeats, or NULL after the
  * last. */

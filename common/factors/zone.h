@@ -15,12 +15,14 @@ struct zone_offset {
     uint64_t since_ms;
     int minutes; /* east of UTC */
 };
+
 struct zone {
     char name[ZONE_NAME_MAX + 1];
     struct zone_offset *offsets; /* ascending */
     size_t count;
     uint64_t until_ms; /* when the last offset ends */
 };
+
 struct zones {
     struct zone *at;
     size_t count;
@@ -41,8 +43,9 @@ bool zone_name_ok(const char *text); /* a tzdata name, which is also safe as a r
 
 /* These functions treat NULL as empty. */
 const struct zone *zones_find(const struct zones *all, const char *name);
-/* False if the table does not cover at_ms. */
+/* Returns false if the table does not cover at_ms. */
 bool zone_offset(const struct zone *z, uint64_t at_ms, int *ret_minutes);
-uint64_t zone_next_change(const struct zone *z, uint64_t at_ms); /* UINT64_MAX: none */
+/* Returns the first time after at_ms at which an offset begins or the table ends, or UINT64_MAX. */
+uint64_t zone_next_change(const struct zone *z, uint64_t at_ms);
 
 #endif
