@@ -13,9 +13,10 @@ struct access_network { /* the caller sets the first four members; they are borr
     const struct document *root, *inventory, *status;
     const struct roster *roster;
     const struct roster *before_repairs; /* NULL, or the roster with the nodes that a change removes after a repair */
-    struct row_set ids;                  /* of the inventory's parts */
-    bool has_all_devices;                /* otherwise a name that is not found counts as free */
+    struct row_set ids;                  /* an index of the inventory's devices by id */
+    bool has_all_devices;                /* false if a part is missing; names in it then count as unused */
 };
+
 void access_network_open(struct access_network *n);
 void access_network_close(struct access_network *n);
 
@@ -23,10 +24,12 @@ struct access { /* one policy in a network */
     const struct access_network *network;
     const struct policy *policy;
     struct access_people people;
-    /* For each stage, a bit for each `device_name` leaf under which the inventory role can list a key of its own, and
-     * for each under which it can list a TPM of its own too. */
+
+    /* Each stage has a bit for each leaf. In names_for_key, it is set if the inventory role can enrol a key of its own
+     * under a name that this `device_name` leaf admits. In names_for_tpm, the role can enrol its own TPM too. */
     uint64_t names_for_key[STAGES_ALL_MAX], names_for_tpm[STAGES_ALL_MAX];
 };
+
 /* Call access_close also after an error. Errors: those of access_people_open. */
 MUST_CHECK int access_open(const struct access_network *n, const struct document *policy, struct access *ret,
                            struct err *err);
@@ -34,8 +37,9 @@ void access_close(struct access *a);
 
 /* ---- passing the factors */
 
+/* What an attacker controls, apart from a machine of their own. */
 struct access_powers {
-    bool has_ca, has_inventory;
+    bool has_ca, has_inventory;       /* a device CA's key, and the keys of the inventory role */
     bool has_root;                    /* can free the name of any workload, and appoint the inventory role */
     bool has_verifier;                /* a key that the policy trusts to sign evidence */
     bool has_issuer;                  /* can issue any signed token */
@@ -43,6 +47,8 @@ struct access_powers {
     bool has_all_vouchers;            /* all keys that sign vouchers */
     const struct access_group *group; /* NULL, or people with their keys for approvals, vouchers and tokens */
 };
+
+/* These functions return whether the attacker can pass one stage, or all stages of a template. */
 bool access_passes_stage(const struct access *a, const struct policy_stage *stage, struct access_powers powers);
 bool access_passes(const struct access *a, const struct policy_template *t, struct access_powers powers);
 

@@ -9,7 +9,7 @@
 #define ACCESS_GROUPS_MAX 32u
 #define ACCESS_NOBODY "No single person can read or destroy another's secret"
 
-/* ---- one person, and the secret of another */
+/* ---- what one person can do to somebody else's secret */
 
 struct access_finding {
     char who[NOTE_NAME_MAX + 1]; /* printable ASCII */
@@ -18,21 +18,21 @@ struct access_finding {
     size_t policy_count;
 };
 
-struct access_findings { /* zeroed: none */
+struct access_findings { /* a zeroed struct is empty */
     struct access_finding at[ACCESS_FINDINGS_MAX];
     size_t count;
     bool has_more;
 };
 
-/* Adds what one person can do to this secret, or with NULL to any secret of the policy. Add the secrets of one policy
- * one after the other. */
+/* Adds what one person can do to this secret. A NULL envelope stands for any secret of the policy. Add all secrets of
+ * one policy before those of the next. */
 void access_findings_add(struct access_findings *f, const struct access *a, const struct envelope *envelope);
 /* Returns the finding with the same person and way, or NULL. */
 const struct access_finding *access_findings_match(const struct access_findings *f, const struct access_finding *like);
-/* "dave alone can read ..., by adding nodes of their own", without the fix and a full stop. */
+/* Returns a text like "dave alone can read ..., by adding nodes of their own". It has no fix and no full stop. */
 struct description access_findings_describe(const struct access_finding *f);
 
-/* ---- groups, and one secret */
+/* ---- which groups can read or destroy one secret */
 
 struct access_groups {
     struct {
@@ -43,7 +43,8 @@ struct access_groups {
     size_t searched;     /* every group of up to this size was tried */
 };
 
-/* The search ends at the first size that has a group, or when the next size has too many combinations. */
+/* Finds the smallest groups that can cause the effect. It tries one size after the other, and stops when it has found a
+ * group or when the next size has too many combinations. */
 void access_findings_smallest(const struct access *a, const struct envelope *envelope, enum access_effect effect,
                               struct access_groups *ret);
 

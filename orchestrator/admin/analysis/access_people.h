@@ -11,7 +11,7 @@
 #define ACCESS_GROUP_MAX 16u
 
 struct access_entry {   /* borrows from the documents */
-    const char *name;   /* without the network's name; may have any bytes */
+    const char *name;   /* without the network's name; may contain any bytes */
     const uint8_t *key; /* [ED25519_PUBLIC_LEN], or NULL for an operator or the holder of a recovery key */
     size_t person;      /* the index of this person's first entry */
 };
@@ -20,7 +20,7 @@ struct access_people {
     const char *network;
     struct access_entry *at;
     size_t count;
-    bool is_full;
+    bool is_full; /* there were more than ACCESS_ENTRIES_MAX entries */
 };
 
 struct access_group { /* people who act together */
@@ -35,7 +35,7 @@ MUST_CHECK int access_people_open(const struct document *root, const struct rost
                                   const struct document *policy, struct access_people *ret, struct err *err);
 void access_people_close(struct access_people *p);
 
-/* In these functions, a NULL group has nobody. */
+/* These functions treat a NULL group as empty. */
 bool access_group_has_key(const struct access_group *g, const uint8_t key[ED25519_PUBLIC_LEN]);
 bool access_group_has_name(const struct access_group *g, const char *name);
 

@@ -1,4 +1,4 @@
-/* access_ways: the ways in which people could read or destroy a secret, and the test for each. */
+/* access_ways: lists the ways in which people could read or destroy a secret, and the test for each. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_WAYS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_WAYS_H
 
@@ -7,21 +7,21 @@
 enum access_effect {
     ACCESS_READS,
     ACCESS_READS_LATER, /* only what is sealed after they have acted */
-    ACCESS_DESTROYS,    /* for good */
-    ACCESS_HALTS,       /* until the root role lifts that; any holder of a status key can, so it is no finding */
+    ACCESS_DESTROYS,    /* permanently */
+    ACCESS_HALTS,       /* until the root role ends the halt; not a finding, as any status key can do it */
     ACCESS_EFFECTS
 };
 
 struct access_question {
     const struct access *access;
-    const struct envelope *envelope; /* NULL: any secret of the policy, without regard to who holds its shares */
+    const struct envelope *envelope; /* NULL for any secret of the policy, whoever holds its shares */
     const struct access_group *group;
 };
 
 struct access_way {
     const char *code; /* for programs; it never changes */
     enum access_effect effect;
-    const char *holder; /* NULL, or who can do it, if that is somebody whom no document names */
+    const char *holder; /* who can do it, if no document names that person; otherwise NULL */
     const char *how;    /* "by ..." */
     const char *fix;    /* a sentence without its full stop; NULL for ACCESS_HALTS */
     bool (*is_open)(const struct access_question *q);
@@ -30,7 +30,7 @@ struct access_way {
 /* Returns the first way that is open to the group, or NULL. For an empty group, that is a way with a `holder`. */
 const struct access_way *access_ways_find(const struct access_question *q, enum access_effect effect);
 const char *access_ways_effect_name(enum access_effect effect); /* "read", "read_later", "destroy" or "halt" */
-/* Returns whether the group has the operator of one of the envelope's members. */
+/* Returns whether the group includes the operator of one of the envelope's members. */
 bool access_ways_has_member(const struct access_question *q);
 
 #endif

@@ -20,8 +20,8 @@ enum access_admission {
 enum access_admission access_workloads_admission(const struct policy *p, const struct envelope *envelope,
                                                  const struct device *d);
 
-/* Visits the admitted workloads that are not revoked. Returns false if a part of the inventory is missing. */
 typedef void (*access_workloads_visit)(void *arg, const char *name);
+/* Visits the admitted workloads that are not revoked. Returns false if a part of the inventory is missing. */
 bool access_workloads_each(const struct access_network *n, const struct policy *p, const struct envelope *envelope,
                            access_workloads_visit visit, void *arg);
 
@@ -29,8 +29,9 @@ struct access_names { /* the first few of any number of names; zeroed, it is emp
     name_text at[ACCESS_NAMES_SHOWN];
     size_t count;
 };
+
 void access_names_add(void *names, const char *name); /* an access_workloads_visit */
-/* "web-1", "web-1 and web-2", or "web-1, ..., web-8 and 992 more" */
+/* Returns a text like "web-1", "web-1 and web-2", or "web-1, ..., web-8 and 992 more". */
 struct description access_names_describe(const struct access_names *names);
 
 #endif

@@ -6,7 +6,7 @@
 
 /* `status` may be NULL. */
 void build_findings_lint(const struct policy *p, const struct document *status, struct diagnostics *r);
-/* Names the signers and keys that `was` does not have. Whether a stage is weaker for that, the solver decides. */
+/* Reports the signers and keys that `now` adds. The solver decides whether they make a stage weaker. */
 void build_findings_diff(const struct policy *was, const struct policy *now, struct diagnostics *r);
 
 #endif

@@ -11,7 +11,8 @@ struct test_case { /* valid only during the callback */
     const char *name;
     struct hypothetical workload;
     unsigned templates; /* the templates that it may use, as bits 1 << index */
-    bool is_released;
+
+    bool is_released;  /* the expected verdict */
     const char *stage; /* the stage that is expected to refuse; NULL for any */
     int reason;        /* the expected error code; 0 for any */
 };

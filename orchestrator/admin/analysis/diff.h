@@ -16,7 +16,7 @@ MUST_CHECK int diff_files(struct diff *d, struct policy_context *s, const char *
                           struct err *err);
 void diff_done(struct diff *d);
 
-/* is_weaker is also true for a difference that could not be proven harmless. */
+/* The argument is_weaker is also true for a difference that could not be proven harmless. */
 typedef void (*diff_visit)(void *arg, bool is_weaker, struct bytes sentence);
 /* Compares the rules of two versions of a policy. Errors: ERR_NOMEM, and those of time_zones_write. */
 MUST_CHECK int diff_each(const struct document *was, const struct document *now, diff_visit visit, void *arg,

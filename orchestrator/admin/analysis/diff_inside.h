@@ -1,4 +1,4 @@
-/* diff_inside: the two halves of `policy diff`. */
+/* diff_inside: declares the two halves of `policy diff`. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_DIFF_INSIDE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_DIFF_INSIDE_H
 

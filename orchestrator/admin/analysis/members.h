@@ -7,17 +7,21 @@
 
 #include "orchestrator/seal/seal.h"
 
-/* Members of a stage beyond its need. Each spare is also one more node that an attacker could use, so a stage gets more
- * only if it cannot otherwise survive the loss of a region or operator. */
+/* A spare is a member of a stage beyond its need. Each spare is also one more node that an attacker could use, so a
+ * stage gets more only if it cannot otherwise survive the loss of a region or operator. */
 #define MEMBERS_SPARES_MAX 2u
 
 struct members_request {
     const struct document *policy, *roster, *status;
-    size_t weakest;           /* the index of the first template to seal for */
-    const bool *is_up;        /* for each node of the roster. NULL if all are */
-    const bool *is_leaving;   /* likewise: a signed change removes it, so it is not chosen. NULL if none is */
-    const bool *is_attested;  /* likewise: its key attestation was verified. NULL if none was */
-    const name_text *holders; /* of a token key: only they serve the last stage, and they serve no other */
+    size_t weakest; /* the index of the first template to seal for */
+
+    /* These arrays have an element for each node of the roster. */
+    const bool *is_up;       /* NULL if all nodes are up */
+    const bool *is_leaving;  /* a signed change removes the node, so it is not chosen; NULL if none is leaving */
+    const bool *is_attested; /* the node's key attestation was verified; NULL if none was */
+
+    /* The nodes that hold a token key. Only they serve the last stage, and they serve no other. */
+    const name_text *holders;
     size_t holder_count;
 };
 
@@ -29,9 +33,11 @@ struct members_request {
  * ERR_NOMEM. */
 MUST_CHECK int members_choose(const struct members_request *r, struct seal_stage ret[STAGES_ALL_MAX], size_t *ret_count,
                               struct err *err);
+
 /* Returns how many of a stage's members the loss of one region, operator or vendor can take away. */
 size_t members_largest_group(const struct document *roster, const struct seal_stage *stage, enum trait trait);
-/* Orders equally suitable nodes, lowest first. Each policy has its own order, which other nodes do not affect. */
+/* Computes the rank that orders equally suitable nodes; the lowest is chosen first. Each policy has its own order, and
+ * a node's rank does not depend on the other nodes. */
 void members_rank(const struct policy *policy, const struct roster_node *node, uint8_t ret[HASH_LEN]);
 
 #endif

@@ -1,4 +1,4 @@
-/* policy_context: the policy that the user names, and what is known about its network.
+/* policy_context: loads the policy that the user names, and what is known about its network.
  *
  * The policy tools only give advice, so the signatures of files that the user names are not verified. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_CONTEXT_H
@@ -24,13 +24,15 @@ struct policy_context { /* zero it, and then set the options */
     struct cli_list documents, set;
     bool json;
 
-    uint64_t now_ms;             /* the issue time of drafts */
-    uint64_t last_version;       /* of the policy that was read last; a draft without a version gets the next */
-    bool has_assumed_version;    /* that policy was such a draft */
+    uint64_t now_ms;          /* the issue time of drafts */
+    uint64_t last_version;    /* of the policy that was read last; a draft without a version gets the next */
+    bool has_assumed_version; /* the policy that was read last is a draft without a version */
+
     const struct roster *roster; /* this and the next three are NULL if unknown */
     struct document *root, *inventory, *status;
-    bool all_policies_allow_repair; /* of the network; false if they are unknown */
-    struct envelope_group *groups;  /* of this policy's envelopes; the newest generation of each */
+    bool all_policies_allow_repair; /* false if the network's policies are unknown */
+
+    struct envelope_group *groups; /* the newest generation of each of this policy's envelopes */
     size_t group_count, envelope_count;
     size_t unchecked_count; /* envelopes that were skipped because there are too many groups */
 
@@ -64,8 +66,8 @@ MUST_CHECK int policy_context_read_policy(struct policy_context *s, const char *
 /* Loads the network's documents. Without options it uses the default client.yaml, if that belongs to the policy's
  * network. */
 MUST_CHECK int policy_context_load(struct policy_context *s, const struct document *policy, struct err *err);
-void policy_context_warn_unchecked(const struct policy_context *s, enum topic topic,
-                                   struct diagnostics *r); /* if there are any */
+/* Warns if envelopes were skipped because there are too many groups. */
+void policy_context_warn_unchecked(const struct policy_context *s, enum topic topic, struct diagnostics *r);
 void policy_context_done(struct policy_context *s);
 
 #endif

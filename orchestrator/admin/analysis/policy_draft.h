@@ -14,7 +14,7 @@ struct policy_draft {
     /* The value of `expires` if it stands alone, or is marked as an end date (policy_end.h). */
     char end[64];
     bool has_end;
-    bool has_ignored_expiry; /* it has `expires`, but that is no end date */
+    bool has_ignored_expiry; /* it has `expires`, but not as an end date */
     bool is_complete;        /* it has `version`, `issued` and `expires`, so `document sign` takes it too */
 };
 
@@ -28,9 +28,9 @@ MUST_CHECK int policy_draft_document(const struct policy_draft *d, const char *s
                                      uint64_t now_ms, struct document **ret, struct err *err);
 void policy_draft_done(struct policy_draft *d);
 
-/* Appends a policy as a draft, which has its rules and its end date. */
+/* Appends a draft with the policy's rules and its end date. */
 void policy_draft_write(const struct document *policy, struct buf *out);
-/* Do two versions have the same rules and the same end date? Comments and layout make no difference. */
+/* Returns whether two versions have the same rules and the same end date. Comments and layout make no difference. */
 bool policy_draft_is_same(const struct document *a, const struct document *b);
 
 #endif

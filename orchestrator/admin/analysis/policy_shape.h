@@ -11,11 +11,11 @@ struct policy_shape {
     unsigned needs[POLICY_SHAPE_STAGES_MAX];
     bool separates_operators;              /* the policy keeps one operator's nodes from opening a secret */
     bool is_confirmed;                     /* the roster has mirrors for `audit: confirmed` */
-    bool survives_node, survives_operator; /* the second counts only shares, not mirrors */
+    bool survives_node, survives_operator; /* survives_operator counts only shares, not mirrors */
 };
 
-/* The aims, most important first: no operator can open a secret alone, any one node may fail, no operator can destroy
- * a secret, and an attacker needs many nodes. `status` may be NULL. Errors: ERR_NOMEM. */
+/* Chooses the shape with these aims, the most important first: no operator can open a secret alone, any one node may
+ * fail, no operator can destroy a secret, and an attacker needs many nodes. `status` may be NULL. Errors: ERR_NOMEM. */
 MUST_CHECK int policy_shape_choose(const struct document *roster, const struct document *status,
                                    struct policy_shape *ret, struct err *err);
 /* Says on stderr which aims the roster is too small for. */

@@ -1,4 +1,4 @@
-/* recovery_findings: what `policy lint` and `policy diff` say about recovery keys. */
+/* recovery_findings: reports what recovery keys allow, in `policy lint` and `policy diff`. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_RECOVERY_FINDINGS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_RECOVERY_FINDINGS_H
 

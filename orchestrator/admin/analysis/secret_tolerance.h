@@ -10,7 +10,7 @@
 
 struct secret_tolerance_question {
     const struct document *policy, *roster, *envelope;
-    bool (*can_serve)(const void *arg, const char *node); /* NULL if all nodes of the roster can */
+    bool (*can_serve)(const void *arg, const char *node); /* NULL if all nodes of the roster can serve */
     const void *arg;
     size_t copy_count; /* of a large value, if that is known; otherwise 0 */
 };
