@@ -1,16 +1,24 @@
 /* guest: works out from a policy's factors whether a guest could meet them. */
 #include "common/admission/guest.h"
-#include "common/factors/device.h"
 #include "common/factors/evidence.h"
-#include "common/factors/vouched.h"
+#include "common/factors/leaves.h"
+
+/* A factor that does not say what it needs may depend on the device, so it closes the policy to guests too. */
+static bool is_device_factor(const struct factor *leaf)
+{
+    if (evidence_asked(leaf) != NULL) /* can_meet decides about evidence */
+        return false;
+
+    const enum factor_needs needs = factors_strength(leaf).needs;
+    return needs != NEEDS_NOTHING && needs != NEEDS_SIGNATURE;
+}
 
 static bool names_device(const struct factor *f)
 {
     for (size_t i = 0; i < f->child_count; i++)
         if (names_device(&f->children[i]))
             return true;
-    return f->type == &device_factor || f->type == &device_ca_factor || f->type == &device_name_factor ||
-           f->type == &vouched_factor;
+    return f->kind == FACTOR_LEAF && is_device_factor(f);
 }
 
 /* Every factor except evidence counts as met, because a guest may have the right address or come at the right time. */

@@ -107,6 +107,12 @@ static int evaluate_approvals(const void *terms, const struct appraise_facts *fa
     return count >= t->count ? 0 : ERR_APPROVALS;
 }
 
+static struct factor_strength strength_of(const void *terms)
+{
+    const struct approvals_terms *t = terms;
+    return (struct factor_strength){NEEDS_SIGNATURE, .effort = 8 * t->count};
+}
+
 const struct factor_type approvals_factor = {
     .name = "approvals",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_approvals, approvals_fields)},
@@ -114,6 +120,9 @@ const struct factor_type approvals_factor = {
     .terms_len = sizeof(struct approvals_terms),
     .evaluate = evaluate_approvals,
     .level = factors_second_level,
+    .strength = strength_of,
+    .is_checked_in_dry_run = true,
+    .lead_in = "approval by ",
 };
 
 const struct approvals_terms *approvals_in(const struct factor *tree)

@@ -24,10 +24,18 @@ static int evaluate_device(const void *terms, const struct appraise_facts *facts
     return facts->device != NULL ? 0 : ERR_DEVICE;
 }
 
+static struct factor_strength strength_of(const void *terms)
+{
+    (void)terms;
+    return (struct factor_strength){NEEDS_ENROLMENT, .effort = 4};
+}
+
 const struct factor_type device_factor = {
     .name = "device",
     .raw = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 1, SCALAR_MAX)},
     .read = read_device,
     .evaluate = evaluate_device,
     .level = factors_first_level,
+    .strength = strength_of,
+    .is_checked_in_dry_run = true,
 };

@@ -56,6 +56,12 @@ static int evaluate_ca(const void *terms, const struct appraise_facts *facts, st
     return device_ca_holds(f, facts->device_ca) ? 0 : ERR_DEVICE;
 }
 
+static struct factor_strength strength_of(const void *terms)
+{
+    (void)terms;
+    return (struct factor_strength){NEEDS_CERTIFICATE, .effort = 3};
+}
+
 const struct factor_type device_ca_factor = {
     .name = "device_ca",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_cas, cas_fields)},
@@ -63,4 +69,6 @@ const struct factor_type device_ca_factor = {
     .terms_len = sizeof(struct device_ca_terms),
     .evaluate = evaluate_ca,
     .level = factors_second_level,
+    .strength = strength_of,
+    .is_checked_in_dry_run = true,
 };

@@ -122,6 +122,17 @@ static unsigned level_of(const void *terms)
     return f->spiffe_count > 0 ? LEVEL_TOKENS : LEVEL_SECOND;
 }
 
+static struct factor_strength strength_of(const void *terms)
+{
+    const struct device_name_terms *f = terms;
+    return (struct factor_strength){f->spiffe_count > 0 ? NEEDS_CERTIFICATE : NEEDS_ENROLMENT, .effort = 5};
+}
+
+static bool admits_id(const void *terms, const char *id)
+{
+    return device_name_holds(terms, id);
+}
+
 const struct factor_type device_name_factor = {
     .name = "device_name",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_names, names_fields)},
@@ -129,6 +140,9 @@ const struct factor_type device_name_factor = {
     .terms_len = sizeof(struct device_name_terms),
     .evaluate = evaluate_name,
     .level = level_of,
+    .strength = strength_of,
+    .admits_id = admits_id,
+    .is_checked_in_dry_run = true,
 };
 
 bool device_name_is_spiffe(const struct factor *f)

@@ -178,6 +178,19 @@ static unsigned level_of(const void *terms)
     return reference_level(terms);
 }
 
+static struct factor_strength strength_of(const void *terms)
+{
+    const struct reference *want = terms;
+    struct factor_strength strength = {reference_needs_enrolment(want) ? NEEDS_ENROLMENT : NEEDS_SIGNATURE,
+                                       .effort = 10};
+
+    if (want->known != NULL && want->known->subject == OF_CALLER)
+        strength.effort = 6;
+    if (want->known != NULL && want->known->subject == OF_TEE)
+        strength.effort = 12;
+    return strength;
+}
+
 const struct factor_type evidence_factor = {
     .name = "evidence",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_reference, reference_fields)},
@@ -186,6 +199,8 @@ const struct factor_type evidence_factor = {
     .terms_len = sizeof(struct reference),
     .evaluate = evaluate_evidence,
     .level = level_of,
+    .strength = strength_of,
+    .is_checked_in_dry_run = true,
 };
 
 const char *evidence_asked(const struct factor *f)

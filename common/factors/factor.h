@@ -45,6 +45,22 @@ struct appraise_facts {
     bool all_approve; /* assume that all people approve, to find out whether asking them can help */
 };
 
+/* What every caller that meets a factor must have. Lint and the admission of guests rely on it. */
+enum factor_needs {
+    NEEDS_UNKNOWN,     /* lint assumes that anybody meets it, and its policy admits no guests */
+    NEEDS_NOTHING,     /* it proves nothing about the caller, like a time window */
+    NEEDS_SIGNATURE,   /* evidence or an approval, which a guest can have too */
+    NEEDS_CERTIFICATE, /* a certificate from a device CA, but no entry in the inventory */
+    NEEDS_ENROLMENT,   /* the key of a device in the inventory */
+};
+
+struct factor_strength {
+    enum factor_needs needs;
+    /* How hard the factor is for an attacker to meet. Lint adds these up to find the easiest way through a stage. For
+     * comparison, a time window has 1, an enrolled device 4, and the evidence of a TEE 12. */
+    unsigned effort;
+};
+
 struct factor_type {          /* defined as <name>_factor in <name>.c */
     const char *name;         /* its key in a policy and its name in a Challenge */
     cyaml_schema_value_t raw; /* the schema of the key's value; a pointer, not a list */
@@ -55,6 +71,15 @@ struct factor_type {          /* defined as <name>_factor in <name>.c */
     /* Returns 0 if the factor is met, or else the error code. It writes an explanation in both cases. */
     int (*evaluate)(const void *terms, const struct appraise_facts *facts, struct explanation *ret);
     unsigned (*level)(const void *terms); /* the lowest level that can read the terms; NULL means the newest */
+
+    /* The remaining members describe the factor to code that reasons about a policy without a request. Each may be left
+     * zero, which gives the cautious answer. */
+    struct factor_strength (*strength)(const void *terms); /* NULL means NEEDS_UNKNOWN and no effort */
+    /* Returns false if the device with this id can never meet the factor. It is called only for NEEDS_ENROLMENT. NULL
+     * means that any id may meet it. */
+    bool (*admits_id)(const void *terms, const char *id);
+    bool is_checked_in_dry_run; /* if false, a dry run says that only the nodes can check it */
+    const char *lead_in;        /* NULL, or words that turn the expected value into a phrase, like "an address in " */
 };
 
 enum factor_kind { FACTOR_ALL, FACTOR_ANY, FACTOR_AT_LEAST, FACTOR_LEAF };

@@ -71,3 +71,19 @@ unsigned factors_second_level(const void *terms)
     (void)terms;
     return LEVEL_SECOND;
 }
+
+struct factor_strength factors_strength(const struct factor *leaf)
+{
+    if (leaf->type->strength == NULL)
+        return (struct factor_strength){NEEDS_UNKNOWN, .effort = 0};
+    return leaf->type->strength(leaf->terms);
+}
+
+bool factors_may_admit(const struct factor *leaf, const char *id)
+{
+    if (factors_strength(leaf).needs != NEEDS_ENROLMENT)
+        return true;
+    if (id == NULL)
+        return false;
+    return leaf->type->admits_id == NULL || leaf->type->admits_id(leaf->terms, id);
+}

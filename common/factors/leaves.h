@@ -14,4 +14,8 @@ unsigned factors_level(const struct factor *tree); /* the lowest level that can 
 unsigned factors_first_level(const void *terms);   /* factor_type.level for types of release 0.1 */
 unsigned factors_second_level(const void *terms);  /* factor_type.level for types of release 0.2 */
 
+struct factor_strength factors_strength(const struct factor *leaf);
+/* Returns false if the workload with this id can never meet the leaf. `id` is NULL for one that is not enrolled. */
+bool factors_may_admit(const struct factor *leaf, const char *id);
+
 #endif

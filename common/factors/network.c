@@ -128,6 +128,12 @@ static int evaluate_network(const void *terms, const struct appraise_facts *fact
     return network_holds(f, facts->address) || mutant("CLIENT_ADDRESS") ? 0 : ERR_NETWORK;
 }
 
+static struct factor_strength strength_of(const void *terms)
+{
+    (void)terms;
+    return (struct factor_strength){NEEDS_NOTHING, .effort = 2};
+}
+
 const struct factor_type network_factor = {
     .name = "network",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_network, network_fields)},
@@ -135,4 +141,6 @@ const struct factor_type network_factor = {
     .terms_len = sizeof(struct network_terms),
     .evaluate = evaluate_network,
     .level = factors_first_level,
+    .strength = strength_of,
+    .lead_in = "an address in ",
 };

@@ -40,6 +40,12 @@ static int evaluate_quota(const void *terms, const struct appraise_facts *facts,
     return 0;
 }
 
+static struct factor_strength strength_of(const void *terms)
+{
+    (void)terms;
+    return (struct factor_strength){NEEDS_NOTHING, .effort = 0};
+}
+
 const struct factor_type quota_factor = {
     .name = "quota",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_quota, quota_fields)},
@@ -47,6 +53,7 @@ const struct factor_type quota_factor = {
     .terms_len = sizeof(struct quota_terms),
     .evaluate = evaluate_quota,
     .level = factors_first_level,
+    .strength = strength_of,
 };
 
 const struct quota_terms *quota_of(const struct factor *f)

@@ -221,11 +221,6 @@ static bool is_approved(const struct solver_space *a, const struct approvals_ter
     return count >= t->count;
 }
 
-static bool needs_enrolment(const struct factor *f)
-{
-    return f->type == &vouched_factor || (f->type == &evidence_factor && !evidence_allows_guests(f));
-}
-
 static void add_device(struct solver_space *a, const char *id)
 {
     bool is_enrolled = id[0] != '\0';
@@ -240,7 +235,7 @@ static void add_device(struct solver_space *a, const char *id)
                 mark(a, i, is_enrolled && device_name_holds(f->terms, id), &c);
             else if (f->type == &approvals_factor)
                 mark(a, i, approves && is_approved(a, f->terms, id), &c);
-            else if (!is_enrolled && needs_enrolment(f))
+            else if (!is_enrolled && factors_strength(f).needs == NEEDS_ENROLMENT)
                 mark(a, i, false, &c);
         }
         add_choice(a, &c);

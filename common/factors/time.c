@@ -137,6 +137,12 @@ static unsigned level_of(const void *terms)
     return f->zone_name[0] != '\0' ? LEVEL_EVIDENCE : LEVEL_FIRST;
 }
 
+static struct factor_strength strength_of(const void *terms)
+{
+    (void)terms;
+    return (struct factor_strength){NEEDS_NOTHING, .effort = 1};
+}
+
 const struct factor_type time_factor = {
     .name = "time",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_time, time_fields)},
@@ -144,4 +150,7 @@ const struct factor_type time_factor = {
     .terms_len = sizeof(struct time_terms),
     .evaluate = evaluate_time,
     .level = level_of,
+    .strength = strength_of,
+    .is_checked_in_dry_run = true,
+    .lead_in = "the time ",
 };

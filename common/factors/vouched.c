@@ -76,6 +76,12 @@ static unsigned level_of(const void *terms)
     return LEVEL_DEVICES;
 }
 
+static struct factor_strength strength_of(const void *terms)
+{
+    (void)terms;
+    return (struct factor_strength){NEEDS_ENROLMENT, .effort = 7};
+}
+
 const struct factor_type vouched_factor = {
     .name = "vouched",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_vouched, vouched_fields)},
@@ -83,6 +89,8 @@ const struct factor_type vouched_factor = {
     .terms_len = sizeof(struct vouched_terms),
     .evaluate = evaluate_vouched,
     .level = level_of,
+    .strength = strength_of,
+    .is_checked_in_dry_run = true,
 };
 
 const struct note_key *vouched_signer(const struct factor *tree, size_t index)

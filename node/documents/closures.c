@@ -8,6 +8,7 @@
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "common/factors/vouched.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -146,12 +147,12 @@ static int check_factor(const struct evaluation *e, const struct factor *leaf, s
 
 static bool may_meet(const struct factor *leaf, const struct device *d)
 {
-    if (leaf->type == &device_name_factor && !device_name_is_spiffe(leaf))
-        return d != NULL && device_name_holds(leaf->terms, d->id);
+    /* Vouchers and evidence of an unknown format are not examined here, so they count as met. */
+    const bool has_unknown_format = evidence_asked(leaf) != NULL && evidence_of(leaf) == NULL;
+    if (leaf->type == &vouched_factor || has_unknown_format)
+        return true;
 
-    const bool needs_enrolment =
-        leaf->type == &device_factor || (evidence_of(leaf) != NULL && !evidence_allows_guests(leaf));
-    return d != NULL || !needs_enrolment;
+    return factors_may_admit(leaf, d != NULL ? d->id : NULL);
 }
 
 static bool may_pass(const struct evaluation *e, const struct device *d)

@@ -29,13 +29,7 @@ void description_add_factor(struct description *p, const char *between, const st
 {
     static const uint8_t no_key[HASH_LEN];
     struct explanation f = {"", ""};
-    const char *before = "";
-    if (leaf->type == &network_factor)
-        before = "an address in ";
-    else if (leaf->type == &time_factor)
-        before = "the time ";
-    else if (leaf->type == &approvals_factor)
-        before = "approval by ";
+    const char *lead_in = leaf->type->lead_in != NULL ? leaf->type->lead_in : "";
 
     (void)leaf->type->evaluate(leaf->terms, &(struct appraise_facts){.device_key = no_key}, &f);
     if (evidence_asked(leaf) != NULL)
@@ -43,7 +37,7 @@ void description_add_factor(struct description *p, const char *between, const st
     else if (quota_of(leaf) != NULL)
         description_add(p, between, "%s at each node", f.expected);
     else
-        description_add(p, between, "%s%s", before, f.expected);
+        description_add(p, between, "%s%s", lead_in, f.expected);
 }
 
 static bool has_type(const struct factor *f, const struct factor_type *type)

@@ -8,8 +8,6 @@
 #include "common/factors/approvals.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
-#include "common/factors/network.h"
-#include "common/factors/quota.h"
 #include "common/factors/spiffe.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/words.h"
@@ -137,8 +135,7 @@ static void evaluate_leaf(const struct self *s, const struct factor *leaf, uint6
     int code = leaf->type->evaluate(leaf->terms, &s->facts, &f);
     bool is_met = code == 0;
 
-    bool needs_node = leaf->type == &network_factor || quota_of(leaf) != NULL ||
-                      (code == ERR_EVIDENCE && may_meet_unverified(s, leaf));
+    bool needs_node = !leaf->type->is_checked_in_dry_run || (code == ERR_EVIDENCE && may_meet_unverified(s, leaf));
     if (needs_node) {
         to->met |= bit;
         description_add_factor(&to->unchecked, "; ", leaf);

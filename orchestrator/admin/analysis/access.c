@@ -7,9 +7,6 @@
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
-#include "common/factors/network.h"
-#include "common/factors/quota.h"
-#include "common/factors/time.h"
 #include "common/factors/vouched.h"
 #include <string.h>
 
@@ -132,23 +129,29 @@ static bool can_approve(const struct access *a, const struct access_group *g, co
     return count >= t->count;
 }
 
-/* Whether a name of the inventory is met depends on the stage, and is decided by the caller. */
 static bool can_meet(const struct access *a, const struct access_powers *h, const struct factor *leaf,
                      bool has_enrolled_tpm)
 {
-    if (evidence_of(leaf) != NULL)
-        return can_show(a, h, leaf->terms, has_enrolled_tpm);
+    /* These factors depend on particular keys. */
+    if (leaf->type == &evidence_factor)
+        return evidence_of(leaf) != NULL && can_show(a, h, leaf->terms, has_enrolled_tpm);
     if (leaf->type == &vouched_factor)
         return h->has_inventory && can_vouch(a, h, leaf->terms);
     if (leaf->type == &approvals_factor)
         return can_approve(a, h->group, leaf->terms);
-    if (device_name_is_spiffe(leaf) || leaf->type == &device_ca_factor)
-        return h->has_ca;
-    if (leaf->type == &device_factor)
-        return h->has_inventory;
-    if (leaf->type == &device_name_factor)
+
+    /* The root can free any name. The caller adds the names that the inventory role can use by itself. */
+    if (leaf->type == &device_name_factor && !device_name_is_spiffe(leaf))
         return h->has_root;
-    return leaf->type == &time_factor || leaf->type == &network_factor || leaf->type == &quota_factor;
+
+    const enum factor_needs needs = factors_strength(leaf).needs;
+    if (needs == NEEDS_ENROLMENT)
+        return h->has_inventory;
+    if (needs == NEEDS_CERTIFICATE)
+        return h->has_ca;
+
+    /* Nothing is known to stop an attacker. To assume otherwise would hide a way to the secret. */
+    return true;
 }
 
 /* ---- stages */

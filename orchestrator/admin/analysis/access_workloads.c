@@ -2,9 +2,8 @@
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
-#include "common/factors/device.h"
 #include "common/factors/evidence.h"
-#include "common/factors/vouched.h"
+#include "common/factors/leaves.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/base/words.h"
 
@@ -16,12 +15,15 @@ struct caller {
 static bool may_meet(const struct factor *leaf, const void *arg)
 {
     const struct caller *c = arg;
-    if (leaf->type == &device_name_factor && !device_name_is_spiffe(leaf))
-        return c->device != NULL && c->uses_name && device_name_holds(leaf->terms, c->device->id);
-    if (leaf->type == &device_factor || leaf->type == &vouched_factor)
-        return c->device != NULL;
-    if (leaf->type == &evidence_factor && reference_needs_enrolment(leaf->terms))
-        return evidence_of(leaf) != NULL && c->device != NULL && !bytes_is_zero(BYTES_OF(c->device->ak_hash));
+    if (factors_strength(leaf).needs != NEEDS_ENROLMENT)
+        return true;
+    if (c->device == NULL)
+        return false;
+
+    if (leaf->type == &evidence_factor)
+        return evidence_of(leaf) != NULL && !bytes_is_zero(BYTES_OF(c->device->ak_hash));
+    if (leaf->type->admits_id != NULL)
+        return c->uses_name && leaf->type->admits_id(leaf->terms, c->device->id);
     return true;
 }
 

@@ -6,8 +6,6 @@
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "common/factors/network.h"
-#include "common/factors/quota.h"
-#include "common/factors/time.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/base/policy_location.h"
 #include "orchestrator/admin/base/time_zones.h"
@@ -16,24 +14,6 @@
 #include <string.h>
 
 /* ---- the weakest way */
-
-/* How hard it is for an attacker to meet this factor. Only the order of the values matters. */
-static unsigned effort_of(const struct factor *leaf)
-{
-    static const struct {
-        const struct factor_type *type;
-        unsigned effort;
-    } rows[] = {{&quota_factor, 0},  {&time_factor, 1},        {&network_factor, 2}, {&device_ca_factor, 3},
-                {&device_factor, 4}, {&device_name_factor, 5}, {&vouched_factor, 7}};
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        if (rows[i].type == leaf->type)
-            return rows[i].effort;
-    if (leaf->type == &approvals_factor)
-        return 8 * approvals_in(leaf)->count;
-    if (evidence_of(leaf) != NULL && evidence_of(leaf)->subject == OF_CALLER)
-        return 6;
-    return evidence_of(leaf) != NULL && evidence_of(leaf)->subject == OF_TEE ? 12 : 10;
-}
 
 struct way {
     unsigned effort; /* UINT_MAX if the factors cannot be met */
@@ -47,7 +27,7 @@ static struct way easiest(const struct factor *f, struct span when)
     if (solver_can_meet(f, NULL, when) == ANSWER_NO)
         return (struct way){.effort = UINT_MAX};
     if (f->kind == FACTOR_LEAF)
-        return (struct way){effort_of(f), {f}, 1};
+        return (struct way){factors_strength(f).effort, {f}, 1};
 
     for (size_t i = 0; i < f->child_count; i++)
         ways[i] = easiest(&f->children[i], when);
@@ -103,15 +83,17 @@ static bool is_not_of(const struct factor *leaf, const void *type)
 static bool is_met_by_anyone(const struct factor *leaf, const void *arg)
 {
     (void)arg;
-    return leaf->type == &time_factor || leaf->type == &network_factor || leaf->type == &quota_factor;
+    const enum factor_needs needs = factors_strength(leaf).needs;
+    return needs == NEEDS_NOTHING || needs == NEEDS_UNKNOWN;
 }
 
 static bool is_met_by_unenrolled(const struct factor *leaf, const void *arg)
 {
-    return is_met_by_anyone(leaf, arg) || leaf->type == &device_ca_factor || device_name_is_spiffe(leaf) ||
-           evidence_allows_guests(leaf) ||
-           (leaf->type == &approvals_factor &&
-            !approver_is_requester(approvals_in(leaf)->set, approvals_in(leaf)->set->people, ""));
+    (void)arg;
+    const struct approvals_terms *t = approvals_in(leaf);
+    if (t != NULL)
+        return !approver_is_requester(t->set, t->set->people, "");
+    return factors_may_admit(leaf, NULL);
 }
 
 static bool is_met_by_one_approver(const struct factor *leaf, const void *person)

@@ -7,6 +7,10 @@
 #include <cmocka.h>
 
 #include "common/admission/appraise.h"
+#include "common/admission/guest.h"
+#include "common/base/cleanup.h"
+#include "orchestrator/admin/analysis/lint.h"
+#include "orchestrator/admin/analysis/policy_devices.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -69,6 +73,104 @@ static void a_new_factor_is_read_and_judged(void **state)
     refused("", "exactly one of all, any, at_least, evidence, prefix");
 }
 
+/* ---- what the analysis makes of a new factor */
+
+#define ANYBODY "without proving its identity"
+#define STRANGER "anyone else who can connect"
+#define NOT_ENROLLED "not in the inventory can pass"
+#define INVENTORY_ROLE "anyone who signs the inventory"
+
+extern const struct factor_type prefix_factor;
+
+/* Returns a policy whose first factor is `prefix: web`, with `row` as its type. */
+static struct document *policy_with(const struct factor_type *row, const char *other_factors)
+{
+    char factors[256];
+    struct document *d = NULL;
+    (void)snprintf(factors, sizeof(factors), "all: [{prefix: web}%s]", other_factors);
+    assert_int_equal(parse(factors, &d, NULL), 0);
+
+    d->policy.stages[0].factors.children[0].type = row;
+    return d;
+}
+
+/* Returns the row of an author who has described nothing to the analysis. */
+static struct factor_type silent_row(void)
+{
+    return (struct factor_type){.name = prefix_factor.name, .evaluate = prefix_factor.evaluate};
+}
+
+static bool lint_says(const struct document *policy, const char *words)
+{
+    struct diagnostics found = {.warning_count = 0};
+    lint_policy(&(struct policy_context){.policy = policy}, "t", &found);
+
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, DIAGNOSTICS_OUTPUT_MAX);
+    diagnostics_write(&found, &text);
+    diagnostics_done(&found);
+    assert_true(buf_ok(&text));
+    return memmem(text.p, text.len, words, strlen(words)) != NULL;
+}
+
+static void lint_assumes_that_anybody_meets_a_silent_factor(void **state)
+{
+    (void)state;
+    const struct factor_type row = silent_row();
+    struct document *d = policy_with(&row, "");
+
+    assert_true(lint_says(d, ANYBODY));
+    assert_true(lint_says(d, STRANGER));
+    assert_true(lint_says(d, NOT_ENROLLED));
+    assert_int_equal(policy_devices_admission(d, "db-1"), DEVICE_IGNORED);
+    document_unref(d);
+}
+
+static void lint_believes_what_a_row_declares(void **state)
+{
+    (void)state;
+    struct document *d = policy_with(&prefix_factor, "");
+
+    assert_true(lint_says(d, INVENTORY_ROLE));
+    assert_false(lint_says(d, ANYBODY));
+    assert_false(lint_says(d, STRANGER));
+    assert_false(lint_says(d, NOT_ENROLLED));
+    document_unref(d);
+}
+
+static void a_row_says_which_workloads_it_admits(void **state)
+{
+    (void)state;
+    struct document *d = policy_with(&prefix_factor, "");
+
+    assert_int_equal(policy_devices_admission(d, "web-1"), DEVICE_ADMITTED);
+    assert_int_equal(policy_devices_admission(d, "db-1"), DEVICE_REFUSED);
+    document_unref(d);
+}
+
+static struct factor_strength needs_nothing(const void *terms)
+{
+    (void)terms;
+    return (struct factor_strength){NEEDS_NOTHING, .effort = 0};
+}
+
+static void guests_are_admitted_only_if_the_row_allows_it(void **state)
+{
+    (void)state;
+    struct factor_type row = silent_row();
+    struct document *d = policy_with(&row, ", {evidence: {format: toy, least: 3}}");
+    assert_int_equal(guest_check_policy(d, NULL), ERR_DEVICE);
+
+    row.strength = prefix_factor.strength;
+    assert_int_equal(guest_check_policy(d, NULL), ERR_DEVICE);
+
+    row.strength = needs_nothing;
+    assert_int_equal(guest_check_policy(d, NULL), 0);
+    document_unref(d);
+}
+
+/* ---- a new format */
+
 static void a_new_format_is_read_and_matched(void **state)
 {
     (void)state;
@@ -102,6 +204,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_factor_is_read_and_judged),
+        cmocka_unit_test(lint_assumes_that_anybody_meets_a_silent_factor),
+        cmocka_unit_test(lint_believes_what_a_row_declares),
+        cmocka_unit_test(a_row_says_which_workloads_it_admits),
+        cmocka_unit_test(guests_are_admitted_only_if_the_row_allows_it),
         cmocka_unit_test(a_new_format_is_read_and_matched),
         cmocka_unit_test(each_format_has_its_own_keys),
         cmocka_unit_test(an_unknown_format_is_read_and_never_met),
