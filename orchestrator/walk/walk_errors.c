@@ -1,5 +1,5 @@
 /* walk_errors: writes the error messages of a failed walk. */
-#include "common/factors/device.h"
+#include "common/factors/leaves.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <stdio.h>
 #include <string.h>
@@ -49,7 +49,7 @@ static bool admits_name(const struct factor *f, const char *name)
 {
     size_t met = 0;
     if (f->kind == FACTOR_LEAF)
-        return f->type != &device_name_factor || device_name_is_spiffe(f) || device_name_holds(f->terms, name);
+        return factors_may_admit(f, name);
 
     for (size_t i = 0; i < f->child_count; i++)
         met += admits_name(&f->children[i], name);
