@@ -3,7 +3,7 @@
 #include "common/documents/repair.h"
 #include <string.h>
 
-static const struct envelope_member *in_slot(const struct envelope_stage *s, uint64_t slot)
+const struct envelope_member *holders_in_slot(const struct envelope_stage *s, uint64_t slot)
 {
     for (size_t i = 0; i < s->count; i++)
         if (s->members[i].slot == slot)
@@ -17,7 +17,7 @@ const struct envelope_member *holders_find(const struct document *envelope, cons
     const struct envelope_sharing *sharing = envelope_sharing(&envelope->envelope, chain->template);
     if (sharing == NULL || stage == 0 || stage > sharing->stage_count)
         return NULL;
-    return in_slot(&sharing->stages[stage - 1], slot);
+    return holders_in_slot(&sharing->stages[stage - 1], slot);
 }
 
 bool holders_match_chain(const struct document *envelope, const struct chain *chain, const struct document *roster,
@@ -69,7 +69,7 @@ bool holders_have_unverified(const struct envelope *e)
  * be rebuilt has nothing left to contribute. */
 static const struct envelope_member *awaited_by(const struct envelope_stage *s, const struct envelope_member *holder)
 {
-    const struct envelope_member *present = in_slot(s, holder->slot);
+    const struct envelope_member *present = holders_in_slot(s, holder->slot);
     if (present == NULL || (present->is_unverified && strcmp(present->node, holder->node) != 0))
         return NULL;
 

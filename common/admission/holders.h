@@ -8,6 +8,7 @@
 /* The type of the DocumentVersion that names an envelope's repair records, by their number and digest. */
 #define HOLDERS_VERSION_TYPE "repairs"
 
+const struct envelope_member *holders_in_slot(const struct envelope_stage *s, uint64_t slot); /* or NULL */
 /* Returns the member in this slot of the chain's stage (from 1), or NULL. The chain need not have been checked. */
 const struct envelope_member *holders_find(const struct document *envelope, const struct chain *chain, uint64_t stage,
                                            uint64_t slot);

@@ -5,6 +5,7 @@
 #include "common/admission/tolerance.h"
 #include "common/base/cleanup.h"
 #include "common/documents/audit_levels.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/repair.h"
 #include <stdlib.h>
 #include <string.h>
@@ -63,14 +64,6 @@ unsigned impact_broken_quorum(const struct impact_state *before, const struct im
 
 /* ---- secrets */
 
-const struct note_key *impact_owner(const struct document *policy, const uint8_t public[ED25519_PUBLIC_LEN])
-{
-    for (size_t i = 0; policy != NULL && i < policy->policy.owner_count; i++)
-        if (memcmp(policy->policy.owners[i].public, public, ED25519_PUBLIC_LEN) == 0)
-            return &policy->policy.owners[i];
-    return NULL;
-}
-
 static bool is_member_available(const void *arg, const char *name)
 {
     const struct impact_state *s = arg;
@@ -110,11 +103,9 @@ int impact_bears(const struct impact_state *s, const struct document *envelope)
 
 static bool has_owner_agreed(const struct document *policy, const struct envelope *e)
 {
-    const struct note_key *owner = impact_owner(policy, e->owner);
-    if (owner == NULL)
+    if (policy_owners_find(policy, e->owner) == NULL)
         return false;
-    return policy->policy.owner_signed[owner - policy->policy.owners] ||
-           memcmp(e->policy_hash, policy->hash, HASH_LEN) == 0;
+    return policy_owners_has_signed(policy, e->owner) || memcmp(e->policy_hash, policy->hash, HASH_LEN) == 0;
 }
 
 /* A rougher answer, for when the roster or the policy is not known. */

@@ -59,7 +59,4 @@ enum impact_effect impact_on_secret(const struct impact_state *before, const str
                                     struct impact_policies policies, const struct document *envelope,
                                     struct err *ret_why);
 
-/* Returns the policy's owner with this public key, or NULL. policy may be NULL. */
-const struct note_key *impact_owner(const struct document *policy, const uint8_t public[ED25519_PUBLIC_LEN]);
-
 #endif

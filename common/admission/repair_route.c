@@ -1,18 +1,11 @@
 /* repair_route: derives the method of a repair from the members that take part. */
 #include "common/admission/repair_route.h"
+#include "common/admission/holders.h"
 #include "common/admission/rules.h"
 #include "common/documents/repair.h"
 #include "common/documents/roster_keys.h"
 #include <assert.h>
 #include <string.h>
-
-const struct envelope_member *repair_route_find_slot(const struct envelope_stage *s, uint64_t slot)
-{
-    for (size_t i = 0; i < s->count; i++)
-        if (s->members[i].slot == slot)
-            return &s->members[i];
-    return NULL;
-}
 
 size_t repair_route_position(const struct envelope *e, size_t stage)
 {
@@ -49,7 +42,7 @@ uint32_t repair_route_next_members(const struct chain_world *w, const struct suc
     const uint32_t all = members_in_service(w, s), holder = all & UINT32_C(1) << r->slot;
 
     /* A node that moves a share to its own new key needs no other member. */
-    if (strcmp(repair_route_find_slot(s, r->slot)->node, r->successor) == 0)
+    if (strcmp(holders_in_slot(s, r->slot)->node, r->successor) == 0)
         return after == 0 ? holder : 0;
 
     /* This visits the subsets of `all` in ascending order. */
@@ -68,7 +61,7 @@ static int take_members(const struct chain_world *w, uint32_t members, struct re
     for (unsigned slot = 1; slot <= SLOT_MAX; slot++) {
         if ((members >> slot & 1) == 0)
             continue;
-        const struct envelope_member *m = repair_route_find_slot(s, slot);
+        const struct envelope_member *m = holders_in_slot(s, slot);
         TRY(rules_in_service(w->status, s->name, m->node, err));
         route->members[route->member_count++] = m;
     }
@@ -114,7 +107,7 @@ int repair_route_make(const struct chain_world *w, const struct successor_reques
     TRY(successor_check(w, &request, now_ms, err));
 
     struct repair_route route = {.stage = r->stage,
-                                 .holder = repair_route_find_slot(&w->envelope->envelope.stages[r->stage], r->slot),
+                                 .holder = holders_in_slot(&w->envelope->envelope.stages[r->stage], r->slot),
                                  .successor = roster_find(w->roster, bytes_str(r->successor))};
     TRY(take_members(w, members, &route, err));
     TRY(choose_method(w, request.replaced_takes_part, &route, err));
@@ -152,7 +145,7 @@ bool repair_route_record(const struct chain_world *w, const struct repair_route 
     /* With shared salts, a repaired share has its original salt, so the owner's commitment still holds. */
     if (w->envelope->envelope.has_shared_salts) {
         const struct envelope_stage *sealed = &repair_original(w->envelope)->envelope.stages[route->stage];
-        const struct envelope_member *first = repair_route_find_slot(sealed, holder->slot);
+        const struct envelope_member *first = holders_in_slot(sealed, holder->slot);
         assert(first != NULL); /* records change a slot's holder, and add no slot */
         memcpy(m->commitment, first->commitment, HASH_LEN);
         return true;

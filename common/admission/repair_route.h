@@ -44,7 +44,6 @@ bool repair_route_record(const struct chain_world *w, const struct repair_route 
 MUST_CHECK int repair_route_take_result(const struct msg_repair_result *result, bool has_commitment,
                                         struct repair_record *record, struct err *err);
 
-const struct envelope_member *repair_route_find_slot(const struct envelope_stage *s, uint64_t slot); /* or NULL */
 /* Returns the policy's rules for this stage of the envelope, or NULL if it has no such stage. */
 const struct policy_stage *repair_route_rules(const struct chain_world *w, size_t stage);
 size_t repair_route_position(const struct envelope *e, size_t stage); /* in its template, from 0 */

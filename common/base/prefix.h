@@ -11,4 +11,15 @@ static inline bool bytes_start_with(struct bytes text, const char *prefix)
     return text.len >= len && (len == 0 || memcmp(text.p, prefix, len) == 0);
 }
 
+/* Removes the prefix from the text, and returns whether it was there. */
+static inline bool bytes_take_prefix(struct bytes *text, const char *prefix)
+{
+    if (!bytes_start_with(*text, prefix))
+        return false;
+
+    size_t len = strlen(prefix);
+    *text = BYTES(text->p + len, text->len - len);
+    return true;
+}
+
 #endif

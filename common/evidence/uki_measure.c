@@ -25,16 +25,6 @@ static bool contains(struct bytes text, const char *word)
     return text.len > 0 && memmem(text.p, text.len, word, strlen(word)) != NULL;
 }
 
-static bool skip(struct bytes *text, const char *prefix)
-{
-    if (!bytes_start_with(*text, prefix))
-        return false;
-
-    size_t len = strlen(prefix);
-    *text = BYTES(text->p + len, text->len - len);
-    return true;
-}
-
 static int add(struct output *o, struct bytes phase, struct bytes hex, struct err *err)
 {
     if (o->count == PHASES_MAX)
@@ -61,11 +51,11 @@ static int read_text(struct output *o, struct bytes text, struct err *err)
         if (line.len > 0 && line.p[line.len - 1] == '\r')
             line.len--;
 
-        if (skip(&line, "# PCR[11] Phase")) {
+        if (bytes_take_prefix(&line, "# PCR[11] Phase")) {
             phase = line;
-        } else if (skip(&line, "11:")) {
+        } else if (bytes_take_prefix(&line, "11:")) {
             o->is_recognised = true;
-            if (skip(&line, o->bank) && skip(&line, "="))
+            if (bytes_take_prefix(&line, o->bank) && bytes_take_prefix(&line, "="))
                 TRY(add(o, phase, line, err));
         }
     }

@@ -17,16 +17,6 @@ DEFINE_CLEANUP_POINTER(BIO, BIO_free)
 
 static const char *const keys[BUNDLE_KINDS] = {"certificate: ", "xml: ", "signature: "};
 
-static bool skip(struct bytes *text, const char *prefix)
-{
-    if (!bytes_start_with(*text, prefix))
-        return false;
-
-    size_t len = strlen(prefix);
-    *text = BYTES(text->p + len, text->len - len);
-    return true;
-}
-
 static X509 *parse_certificate(struct bytes der)
 {
     const uint8_t *p = der.p;
@@ -68,7 +58,7 @@ static int add(struct bundle *b, enum bundle_kind kind, struct bytes data, struc
 static int add_line(struct bundle *b, struct bytes line, struct err *err)
 {
     enum bundle_kind kind = BUNDLE_CERTIFICATE;
-    while (kind < BUNDLE_KINDS && !skip(&line, keys[kind]))
+    while (kind < BUNDLE_KINDS && !bytes_take_prefix(&line, keys[kind]))
         kind++;
 
     uint8_t data[BUNDLE_ITEM_MAX];
@@ -201,7 +191,7 @@ static int add_any(struct bundle *b, struct bytes file, struct err *err)
         return err_set(err, ERR_TOO_LONG, "it has more than %u bytes", BUNDLE_FILE_MAX);
 
     struct bytes text = file;
-    (void)skip(&text, UTF8_BOM);
+    (void)bytes_take_prefix(&text, UTF8_BOM);
     if (bytes_start_with(text, FIRST_LINE))
         return bundle_add_text(b, text, err);
     if (bytes_start_with(text, "<?xml") || bytes_start_with(text, "<private_key"))

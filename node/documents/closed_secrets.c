@@ -2,6 +2,7 @@
 #include "node/documents/closed_secrets.h"
 #include "common/admission/impact.h"
 #include "common/base/log.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/shelf_records.h"
 #include "node/documents/closures.h"
 #include <stdio.h>
@@ -51,7 +52,7 @@ static bool check_envelope(struct portion *p, const struct document *d)
     if (check_opens(p, policy, d, &why) == 0 || why.code == ERR_NOMEM)
         return false;
 
-    const struct note_key *owner = impact_owner(policy, e->owner);
+    const struct note_key *owner = policy_owners_find(policy, e->owner);
     char line[2 * ERR_TEXT_MAX];
     (void)snprintf(line, sizeof(line),
                    "secret %s (envelope %s) of %s cannot be opened under version %llu of policy %s: %s", e->operation,

@@ -1,6 +1,7 @@
 /* record_admission: compares a record with the one before it and with the stored envelopes. */
 #include "node/documents/record_admission.h"
 #include "common/documents/owner_record.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_roots.h"
 #include "node/documents/record_store.h"
@@ -52,8 +53,8 @@ struct owner_search {
 static void find_owner(void *arg, struct document *d)
 {
     struct owner_search *s = arg;
-    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.owner_count; i++)
-        s->is_found = s->is_found || memcmp(d->policy.owners[i].public, s->owner, ED25519_PUBLIC_LEN) == 0;
+    if (policy_owners_find(d, s->owner) != NULL)
+        s->is_found = true;
 }
 
 static bool note_version(void *has_version, const struct envelope_record *c)

@@ -2,6 +2,7 @@
 #include "node/documents/updater_plan.h"
 #include "common/dial/root_pages.h"
 #include "common/documents/expiry.h"
+#include "common/documents/policy_owners.h"
 #include <string.h>
 
 #define MINUTE_MS 60000u
@@ -98,14 +99,6 @@ size_t updater_plan_wants(const struct shelf *s, const struct document *status, 
     return found;
 }
 
-static bool lacks_signature(const struct document *policy)
-{
-    for (size_t i = 0; policy != NULL && i < policy->policy.owner_count; i++)
-        if (!policy->policy.owner_signed[i])
-            return true;
-    return false;
-}
-
 size_t updater_plan_signatures(const struct shelf *s, size_t round, struct fetch_want *ret, size_t max)
 {
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
@@ -113,7 +106,7 @@ size_t updater_plan_signatures(const struct shelf *s, size_t round, struct fetch
 
     for (size_t i = 0; i < count && found < max; i++) {
         const struct status_entry *e = &status->status.documents[(round * max + i) % count];
-        if (e->type != DOCUMENT_POLICY || !lacks_signature(shelf_find_hash(s, e->type, e->hash)))
+        if (e->type != DOCUMENT_POLICY || !policy_owners_lacks_signature(shelf_find_hash(s, e->type, e->hash)))
             continue;
         ret[found] = (struct fetch_want){.type = e->type, .by_hash = true};
         memcpy(ret[found].name, e->name, sizeof(e->name));

@@ -7,11 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static struct bytes h(const uint8_t hash[HASH_LEN])
-{
-    return BYTES(hash, HASH_LEN);
-}
-
 /* ---- quotas, which are checked before the token is asked, and counted with the grant */
 
 /* Anyone can generate a guest's key, so all guests together count as one device. */
@@ -121,16 +116,16 @@ static int make_link(struct visit *v)
 {
     const struct msg_begin *b = &v->begin->begin;
     struct msg_link_body body = {.network = bytes_str(v->node->config->network),
-                                 .sid = h(v->sid),
-                                 .eid = h(v->eid),
-                                 .chain_hash = h(v->chain->hash),
-                                 .policy_hash = h(v->policy->hash),
-                                 .envelope_hash = h(v->envelopes[0]->hash),
+                                 .sid = BYTES(v->sid, HASH_LEN),
+                                 .eid = BYTES(v->eid, HASH_LEN),
+                                 .chain_hash = BYTES(v->chain->hash, HASH_LEN),
+                                 .policy_hash = BYTES(v->policy->hash, HASH_LEN),
+                                 .envelope_hash = BYTES(v->envelopes[0]->hash, HASH_LEN),
                                  .generation = v->envelopes[0]->envelope.generation,
                                  .stage = b->stage,
                                  .slot = b->slot,
                                  .node = bytes_str(v->node->config->name),
-                                 .prevhash = h(v->seen->prevhash),
+                                 .prevhash = BYTES(v->seen->prevhash, HASH_LEN),
                                  .roster_version = v->roster->version,
                                  .status_version = v->status->version,
                                  .issued_ms = v->now_ms,
@@ -164,7 +159,7 @@ static int previous_peers(struct visit *v, struct msg_token_peer ret[SLOT_MAX], 
         if (o == NULL || *ret_count >= SLOT_MAX)
             return err_set(&v->err, ERR_LINK, "a link comes from a node that is not in the roster");
         const struct bytes point = BYTES(visit_keys_peer(v, o, s), EC_POINT_LEN);
-        ret[(*ret_count)++] = (struct msg_token_peer){s->slot, bytes_str(o->name), point, h(s->hash)};
+        ret[(*ret_count)++] = (struct msg_token_peer){s->slot, bytes_str(o->name), point, BYTES(s->hash, HASH_LEN)};
     }
     return 0;
 }
@@ -237,11 +232,11 @@ int issue_question(struct visit *v, struct issue_question *ret)
         .sealed = BYTES_OF(member->sealed),
         .mlkem = member->mlkem_ciphertext,
         .session_key = b->session_key,
-        .client_key_hash = h(v->peer.key_hash),
+        .client_key_hash = BYTES(v->peer.key_hash, HASH_LEN),
         .client_nonce = b->client_nonce,
         .chain = v->chain->text,
-        .prevhash = h(v->seen->prevhash),
-        .link_hash = h(v->link_hash),
+        .prevhash = BYTES(v->seen->prevhash, HASH_LEN),
+        .link_hash = BYTES(v->link_hash, HASH_LEN),
         .tag_profile = v->root->root.tag_profile,
         .pin = envelope_pin_hash(envelope_stage_of(&v->envelopes[0]->envelope, &v->chain->chain, b->stage)),
         .is_bound = v->envelopes[0]->envelope.is_bound,
@@ -249,7 +244,7 @@ int issue_question(struct visit *v, struct issue_question *ret)
         .others = {ret->others, other_shares(v, ret->others)}};
 
     if (mutant("LIE_TAGS"))
-        r->link_hash = h(v->sid);
+        r->link_hash = BYTES(v->sid, HASH_LEN);
     r->previous.at = ret->previous;
     r->next.at = ret->next;
     TRY(previous_peers(v, ret->previous, &r->previous.count));
@@ -283,7 +278,7 @@ static void make_commitments(const struct visit *v, const struct envelope *e, st
     t = th_begin("commit-subject");
     th_add(t, BYTES_OF(s->salt));
     th_add_str(t, v->device != NULL ? v->device->id : "");
-    th_add(t, h(v->peer.key_hash));
+    th_add(t, BYTES(v->peer.key_hash, HASH_LEN));
     th_finish(t, s->commit[1]);
 
     t = th_begin("commit-secret");
@@ -303,12 +298,12 @@ static void fill_entries(struct visit *v, uint64_t type)
         make_commitments(v, &v->envelopes[i]->envelope, s);
         v->entries[i] = (struct msg_entry){.type = type,
                                            .walk_id = BYTES_OF(s->walk_id),
-                                           .policy_hash = h(v->policy->hash),
-                                           .evidence = h(s->commit[0]),
-                                           .subject = h(s->commit[1]),
-                                           .secret = h(s->commit[2]),
-                                           .link_hash = h(v->link_hash),
-                                           .response_hash = h(v->response_hash)};
+                                           .policy_hash = BYTES(v->policy->hash, HASH_LEN),
+                                           .evidence = BYTES(s->commit[0], HASH_LEN),
+                                           .subject = BYTES(s->commit[1], HASH_LEN),
+                                           .secret = BYTES(s->commit[2], HASH_LEN),
+                                           .link_hash = BYTES(v->link_hash, HASH_LEN),
+                                           .response_hash = BYTES(v->response_hash, HASH_LEN)};
         visit_approvals_add_to_entry(v, &v->entries[i]);
         visit_evidence_add_to_entry(v, &v->entries[i]);
     }

@@ -17,11 +17,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct bytes h(const uint8_t hash[HASH_LEN])
-{
-    return BYTES(hash, HASH_LEN);
-}
-
 /* ---- Begin: documents */
 
 static void want(struct wants *w, enum document_type type, struct bytes name, struct bytes hash)
@@ -44,8 +39,8 @@ static void want_newer(struct visit *v, struct wants *w)
         for (size_t j = 0; j < b->versions.count; j++) {
             const struct msg_document_version *theirs = &b->versions.at[j];
             bool is_newer = theirs->version > (ours != NULL ? ours->version : 0);
-            bool follows_root =
-                wants_root && types[i] == DOCUMENT_STATUS && ours != NULL && !bytes_equal(theirs->hash, h(ours->hash));
+            bool follows_root = wants_root && types[i] == DOCUMENT_STATUS && ours != NULL &&
+                                !bytes_equal(theirs->hash, BYTES(ours->hash, HASH_LEN));
             if (!bytes_is(theirs->type, document_type_name(types[i])) || !(is_newer || follows_root))
                 continue;
 
@@ -74,7 +69,7 @@ static bool may_lack_repairs(const struct visit *v, const struct document *envel
         const struct msg_document_version *theirs = &b->versions.at[i];
         bool names_repairs = bytes_is(theirs->type, HOLDERS_VERSION_TYPE) && theirs->version > 0;
         if (names_repairs && judge_is_about(v, theirs, bytes_str(envelope->name)))
-            return !bytes_equal(theirs->hash, h(envelope->envelope.repairs.digest)) &&
+            return !bytes_equal(theirs->hash, BYTES(envelope->envelope.repairs.digest, HASH_LEN)) &&
                    !holders_match_chain(envelope, &v->chain->chain, roster, status);
     }
     return false;
@@ -95,7 +90,7 @@ static void take_envelopes(struct visit *v, struct wants *w)
         shelf_load_archived(v->node->shelf, DOCUMENT_ENVELOPE, BYTES_NONE, hash);
         struct document *envelope = shelf_find_hash(v->node->shelf, DOCUMENT_ENVELOPE, hash);
         if (envelope == NULL || may_lack_repairs(v, envelope))
-            want(w, DOCUMENT_ENVELOPE, BYTES_NONE, h(hash));
+            want(w, DOCUMENT_ENVELOPE, BYTES_NONE, BYTES(hash, HASH_LEN));
         else
             v->envelopes[i] = document_ref(envelope);
     }
@@ -110,7 +105,7 @@ static int take_documents(struct visit *v, struct wants *w)
     const struct chain *c = &v->chain->chain;
     shelf_load_archived(n->shelf, DOCUMENT_POLICY, BYTES_NONE, c->policy_hash);
     if (shelf_find_hash(n->shelf, DOCUMENT_POLICY, c->policy_hash) == NULL)
-        want(w, DOCUMENT_POLICY, BYTES_NONE, h(c->policy_hash));
+        want(w, DOCUMENT_POLICY, BYTES_NONE, BYTES(c->policy_hash, HASH_LEN));
     take_envelopes(v, w);
 
     struct document *policy = shelf_find_hash(n->shelf, DOCUMENT_POLICY, c->policy_hash);
@@ -145,7 +140,7 @@ static int check_halts(struct visit *v)
                        (unsigned long long)v->status->version);
     if (status_revokes(v->status, REVOKED_NODE, bytes_str(v->node->config->name)))
         return err_set(&v->err, ERR_REVOKED, "this node is revoked by the status document");
-    if (status_revokes(v->status, REVOKED_CHAIN, h(v->chain->hash)))
+    if (status_revokes(v->status, REVOKED_CHAIN, BYTES(v->chain->hash, HASH_LEN)))
         return err_set(&v->err, ERR_REVOKED, "this chain is revoked by the status document");
 
     for (size_t i = 0; i < v->secret_count; i++)

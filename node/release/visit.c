@@ -17,11 +17,6 @@
 /* Every event ends here, after it has stored its result in v. v may be freed afterwards. */
 static void resume(struct visit *v);
 
-static struct bytes h(const uint8_t hash[HASH_LEN])
-{
-    return BYTES(hash, HASH_LEN);
-}
-
 /* ---- creating and freeing */
 
 static void add_to_list(struct visit *v)
@@ -309,7 +304,7 @@ static struct msg_document_version current_envelope(const struct visit *v, size_
     bool is_other = (is_named || v->peer.level >= LEVEL_ONE_FLIGHT) && s->current_generation != d->version;
     return (struct msg_document_version){bytes_str(document_type_name(d->type)), bytes_str(d->name),
                                          is_other ? s->current_generation : d->version,
-                                         h(is_other ? s->current_hash : d->hash)};
+                                         BYTES(is_other ? s->current_hash : d->hash, HASH_LEN)};
 }
 
 static size_t list_versions(const struct visit *v, struct msg_document_version ret[ANNOUNCED_MAX])
@@ -318,8 +313,9 @@ static size_t list_versions(const struct visit *v, struct msg_document_version r
     size_t count = 0;
     for (size_t i = 0; i < sizeof(docs) / sizeof(docs[0]); i++)
         if (docs[i] != v->inventory || !v->peer.is_guest) /* a guest may not fetch the inventory */
-            ret[count++] = (struct msg_document_version){bytes_str(document_type_name(docs[i]->type)),
-                                                         bytes_str(docs[i]->name), docs[i]->version, h(docs[i]->hash)};
+            ret[count++] =
+                (struct msg_document_version){bytes_str(document_type_name(docs[i]->type)), bytes_str(docs[i]->name),
+                                              docs[i]->version, BYTES(docs[i]->hash, HASH_LEN)};
 
     for (size_t i = 0; i < v->secret_count; i++)
         ret[count++] = current_envelope(v, i);
@@ -327,8 +323,9 @@ static size_t list_versions(const struct visit *v, struct msg_document_version r
     for (size_t i = 0; i < v->secret_count && count < ANNOUNCED_MAX; i++) {
         const struct envelope_repairs *repairs = &v->envelopes[i]->envelope.repairs;
         if (repairs->count > 0 && v->peer.level >= LEVEL_ONLINE)
-            ret[count++] = (struct msg_document_version){
-                bytes_str(HOLDERS_VERSION_TYPE), bytes_str(v->envelopes[i]->name), repairs->count, h(repairs->digest)};
+            ret[count++] =
+                (struct msg_document_version){bytes_str(HOLDERS_VERSION_TYPE), bytes_str(v->envelopes[i]->name),
+                                              repairs->count, BYTES(repairs->digest, HASH_LEN)};
     }
     return count;
 }

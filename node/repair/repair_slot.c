@@ -1,5 +1,6 @@
 /* repair_slot: takes everything that tokend is told from this node's own documents, and only names from the request. */
 #include "node/repair/repair_slot.h"
+#include "common/admission/holders.h"
 #include "common/documents/shelf_archive.h"
 #include "node/token/repair.h"
 #include <string.h>
@@ -48,7 +49,7 @@ static int find_members(const struct repair_slot *s, uint32_t *ret, struct err *
         return err_set(err, ERR_CHAIN, "the envelope has no such stage");
 
     const struct envelope_stage *stage = &e->stages[s->asked->stage - 1];
-    const struct envelope_member *holder = repair_route_find_slot(stage, s->asked->slot);
+    const struct envelope_member *holder = holders_in_slot(stage, s->asked->slot);
     if (holder == NULL)
         return err_set(err, ERR_CHAIN, "stage %s has no such slot", stage->name);
     if (!bytes_is(s->ask->replaced, holder->node))

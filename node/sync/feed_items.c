@@ -1,5 +1,6 @@
 /* feed_items: checks the entries of a Feed, and compares them with the shelf and the store. */
 #include "node/sync/feed_items.h"
+#include "common/documents/policy_owners.h"
 #include "node/documents/record_store.h"
 #include <stdlib.h>
 #include <string.h>
@@ -183,14 +184,6 @@ enum feed_presence feed_item_presence(const struct feed_item *item, const struct
     return is_held ? FEED_PRESENT : FEED_MISSING;
 }
 
-static bool lacks_owner_signature(const struct document *policy)
-{
-    for (size_t i = 0; policy != NULL && i < policy->policy.owner_count; i++)
-        if (!policy->policy.owner_signed[i])
-            return true;
-    return false;
-}
-
 bool feed_items_wants(const struct feed_items *items, size_t index, const struct papers *p)
 {
     const struct feed_item *item = &items->at[index];
@@ -206,7 +199,7 @@ bool feed_items_wants(const struct feed_items *items, size_t index, const struct
     const struct document *policy =
         item->row.type == DOCUMENT_POLICY ? shelf_find_hash(p->node->shelf, DOCUMENT_POLICY, item->row.hash) : NULL;
     /* A policy gets a new row when an owner objects to repairs. */
-    return lacks_owner_signature(policy) ||
+    return policy_owners_lacks_signature(policy) ||
            (policy != NULL && policy->policy.repair.is_allowed && item->kind == FEED_KIND_STORED);
 }
 

@@ -3,6 +3,7 @@
  * The hardware's report is stored in the vTPM's NV memory and certifies a persistent key. That key's quote carries
  * the value that binds the evidence to a visit. The report, and what the metadata service adds to it, can therefore
  * be cached across visits. Source: kinvolk/azure-cvm-tooling. */
+#include "common/base/base64url.h"
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "orchestrator/attest/attest.h"
@@ -118,22 +119,19 @@ static struct bytes text_of(const json_t *object, const char *key)
     return bytes_str(json_string_value(json_object_get(object, key)));
 }
 
-/* Converts between base64 and base64url, which differ in two characters. */
-static void replace_letters(struct buf *text, const char from[2], const char to[2])
-{
-    for (size_t i = 0; i < text->len; i++)
-        for (size_t letter = 0; letter < 2; letter++)
-            if (text->p[i] == (uint8_t)from[letter])
-                text->p[i] = (uint8_t)to[letter];
-}
-
+/* Unlike base64url_decode, this also accepts padding and plain base64. */
 static bool decode(struct bytes base64url, struct buf *out)
 {
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, METADATA_ANSWER_MAX);
     buf_put(&text, base64url);
     buf_put(&text, BYTES("===", (4 - text.len % 4) % 4));
-    replace_letters(&text, "-_", "+/");
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.p[i] == '-')
+            text.p[i] = '+';
+        else if (text.p[i] == '_')
+            text.p[i] = '/';
+    }
 
     uint8_t data[EVIDENCE_MAX / 2];
     size_t len = 0;
@@ -144,14 +142,10 @@ static bool decode(struct bytes base64url, struct buf *out)
 
 static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *err)
 {
-    /* The service takes the report in base64url, without padding. */
     CLEANUP(buf_done) struct buf question;
     buf_init(&question, (size_t)2 * TD_REPORT_LEN);
     buf_str(&question, "{\"report\":\"");
-    buf_base64(&question, BYTES(a->cached[REPORT].p + HARDWARE_AT, TD_REPORT_LEN));
-    while (question.len > 0 && question.p[question.len - 1] == '=')
-        question.len--;
-    replace_letters(&question, "+/", "-_");
+    base64url_encode(BYTES(a->cached[REPORT].p + HARDWARE_AT, TD_REPORT_LEN), &question);
     buf_str(&question, "\"}");
     const char *text = buf_cstr(&question);
     if (text == NULL)

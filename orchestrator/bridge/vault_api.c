@@ -1,5 +1,6 @@
 /* vault_api: finds the handler for a request, and turns its error into an answer. */
 #include "orchestrator/bridge/vault_api.h"
+#include "common/base/prefix.h"
 #include "orchestrator/bridge/vault_kv.h"
 #include "orchestrator/bridge/vault_system.h"
 #include "orchestrator/bridge/vault_transit.h"
@@ -41,14 +42,14 @@ static const struct route {
 static bool has_path(const struct route *r, const struct http_message *request, struct bytes *ret_rest)
 {
     *ret_rest = request->path;
-    if (!vault_call_take_prefix(ret_rest, "/v1/"))
+    if (!bytes_take_prefix(ret_rest, "/v1/"))
         return false;
 
     if (r->kind == PATH_PUBLIC || r->kind == PATH_WHOLE)
         return bytes_is(*ret_rest, r->path);
     if (r->kind == PATH_IN_MOUNT)
         (void)vault_call_take_until(ret_rest, '/');
-    return vault_call_take_prefix(ret_rest, r->path);
+    return bytes_take_prefix(ret_rest, r->path);
 }
 
 static bool has_method(const struct route *r, const struct http_message *request)
@@ -140,5 +141,5 @@ struct bytes vault_api_token(const struct http_message *request)
 {
     struct bytes token = http_reader_header(request, "X-Vault-Token");
     struct bytes bearer = http_reader_header(request, "Authorization");
-    return token.len == 0 && vault_call_take_prefix(&bearer, "Bearer ") ? bearer : token;
+    return token.len == 0 && bytes_take_prefix(&bearer, "Bearer ") ? bearer : token;
 }

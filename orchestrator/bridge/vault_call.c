@@ -12,16 +12,6 @@
 
 /* ---- reading */
 
-bool vault_call_take_prefix(struct bytes *text, const char *prefix)
-{
-    if (!bytes_start_with(*text, prefix))
-        return false;
-
-    size_t len = strlen(prefix);
-    *text = BYTES(text->p + len, text->len - len);
-    return true;
-}
-
 struct bytes vault_call_take_until(struct bytes *text, char separator)
 {
     const struct bytes all = *text;

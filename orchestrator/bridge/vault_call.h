@@ -48,8 +48,6 @@ struct vault_call {
 
 /* ---- reading */
 
-/* Removes the prefix from *text and returns true, if the text begins with it. */
-bool vault_call_take_prefix(struct bytes *text, const char *prefix);
 /* Removes and returns the text before the separator, or all of it if there is none. The separator is removed too. */
 struct bytes vault_call_take_until(struct bytes *text, char separator);
 /* Parses a number of up to 19 digits. Errors: ERR_USAGE, with a message that names `what`. */

@@ -1,5 +1,6 @@
 /* sign_decrypt: `enfilade sign` and `enfilade decrypt`, which read an input, make one walk and write the result to
  * stdout. */
+#include "common/base/base64url.h"
 #include "common/base/cleanup.h"
 #include "common/base/io.h"
 #include "common/base/minmax.h"
@@ -125,20 +126,7 @@ static void put_pem(struct bytes spki, struct buf *out)
 static void put_member(const char *name, struct bytes value, struct buf *out)
 {
     buf_printf(out, ",\"%s\":\"", name);
-    size_t from = out->len;
-    buf_base64(out, value);
-
-    if (!buf_ok(out))
-        return;
-
-    while (out->p[out->len - 1] == '=')
-        out->len--;
-    for (uint8_t *c = out->p + from; c < out->p + out->len; c++) {
-        if (*c == '+')
-            *c = '-';
-        else if (*c == '/')
-            *c = '_';
-    }
+    base64url_encode(value, out);
     buf_str(out, "\"");
 }
 

@@ -1,5 +1,6 @@
 /* jwe: parses the five parts and the JSON header, runs the Concat KDF, and decrypts with AES-GCM. */
 #include "orchestrator/seal/jwe.h"
+#include "common/base/base64url.h"
 #include "common/base/cleanup.h"
 #include "common/base/prefix.h"
 #include "common/crypto/keywrap.h"
@@ -23,32 +24,11 @@ DEFINE_CLEANUP_POINTER(json_t, json_decref)
 
 #define REFUSE_JWE(err, ...) err_set(err, ERR_USAGE, "not a JWE that can be decrypted: " __VA_ARGS__)
 
-/* Returns the base64 character for a base64url one, and an invalid one for those that only base64 has. */
-static uint8_t to_base64(uint8_t c)
-{
-    if (c == '+' || c == '/' || c == '=')
-        return '?';
-    if (c == '-')
-        return '+';
-    return c == '_' ? '/' : c;
-}
-
-/* Decodes canonical base64url without padding into at most `max` bytes. The caller calls buf_done(ret) in every
- * case. */
+/* Decodes at most `max` bytes. The caller calls buf_done(ret) in every case. */
 static bool decode(struct bytes text, size_t max, struct buf *ret)
 {
     buf_init(ret, max);
-    for (size_t at = 0; at < text.len; at += 4) {
-        uint8_t group[4] = {'=', '=', '=', '='}, data[3];
-        size_t len = 0;
-        for (size_t i = 0; i < 4 && at + i < text.len; i++)
-            group[i] = to_base64(text.p[at + i]);
-
-        if (base64_decode(BYTES_OF(group), data, sizeof(data), &len) != 0)
-            return false;
-        buf_put(ret, BYTES(data, len));
-    }
-    return buf_ok(ret);
+    return base64url_decode(text, ret);
 }
 
 static int split(struct bytes text, struct bytes ret[PART_COUNT], struct err *err)

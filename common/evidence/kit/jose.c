@@ -1,5 +1,7 @@
 /* jose: combines Jansson with the strict decoders of common/base. */
 #include "common/evidence/kit/jose.h"
+#include "common/base/base64url.h"
+#include "common/base/cleanup.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -42,26 +44,19 @@ const char *jose_text(const json_t *object, const char *key)
 
 struct bytes jose_base64url(struct verification *q, struct bytes text)
 {
-    size_t padded = (text.len + 3) / 4 * 4, len;
-    uint8_t *standard = verification_alloc(q, padded), *data = verification_alloc(q, padded);
-    if (standard == NULL || data == NULL)
+    CLEANUP(buf_done) struct buf decoded;
+    buf_init(&decoded, text.len);
+    if (!base64url_decode(text, &decoded)) {
+        q->is_out_of_memory |= !buf_ok(&decoded);
         return BYTES_NONE;
-
-    /* Translate to padded base64. "+", "/" and "=" are refused, so that a value has only one spelling. */
-    memset(standard, '=', padded);
-    for (size_t i = 0; i < text.len; i++) {
-        if (memchr("+/=", text.p[i], 3) != NULL)
-            return BYTES_NONE;
-        standard[i] = text.p[i];
-        if (standard[i] == '-')
-            standard[i] = '+';
-        if (standard[i] == '_')
-            standard[i] = '/';
     }
 
-    if (base64_decode(BYTES(standard, padded), data, padded, &len) != 0)
+    uint8_t *data = verification_alloc(q, decoded.len);
+    if (data == NULL)
         return BYTES_NONE;
-    return BYTES(data, len);
+    if (decoded.len > 0)
+        memcpy(data, decoded.p, decoded.len);
+    return BYTES(data, decoded.len);
 }
 
 struct bytes jose_hex(struct verification *q, const char *text)

@@ -2,6 +2,7 @@
  */
 #include "orchestrator/admin/change/change_guard.h"
 #include "common/base/cleanup.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/base/words.h"
@@ -168,7 +169,7 @@ bool change_guard_allows(const struct change *c, const struct document *envelope
             return true;
 
     const struct document *policy = change_find(c, c->phase_count, DOCUMENT_POLICY, e->policy_name);
-    if (policy != change_find(c, 0, DOCUMENT_POLICY, e->policy_name) && impact_owner(policy, e->owner) == NULL)
+    if (policy != change_find(c, 0, DOCUMENT_POLICY, e->policy_name) && policy_owners_find(policy, e->owner) == NULL)
         return true;
 
     return change_guard_allows_earlier(c) ? envelope->issued_ms < c->created_ms : change_guard_lists(c, envelope);

@@ -1,5 +1,5 @@
 /* describe_policy: reports what the next version of a policy allows, and which of its lines differ. */
-#include "common/admission/impact.h"
+#include "common/documents/policy_owners.h"
 #include "orchestrator/admin/analysis/diff.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/change/describe_inside.h"
@@ -116,8 +116,7 @@ static const char *reason_to_show_all(const struct change *c, const struct chang
         return "the version before it is not the current one";
 
     for (size_t i = 0; i < next->owner_count; i++) {
-        const struct note_key *owner = impact_owner(d->before, next->owners[i].public);
-        if (owner == NULL || !d->before->policy.owner_signed[owner - d->before->policy.owners])
+        if (!policy_owners_has_signed(d->before, next->owners[i].public))
             return "one of its owners has not signed the version before it";
     }
     return NULL;

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/guard/guard.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/policy_end.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/repair.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
@@ -139,8 +140,8 @@ static void check_absent_owners(struct checking *k, const struct compared_policy
         has_any = has_any || p->has_envelope[i];
 
     for (size_t i = 0; i < after->owner_count; i++) {
-        const struct note_key *was = impact_owner(before, after->owners[i].public);
-        bool had_signed = before != NULL && was != NULL && before->policy.owner_signed[was - before->policy.owners];
+        const struct note_key *was = policy_owners_find(before, after->owners[i].public);
+        bool had_signed = policy_owners_has_signed(before, after->owners[i].public);
         bool may_have_secrets = before == NULL || had_signed || (was != NULL && !has_any);
         if (after->owner_signed[i] || p->has_envelope[i] || !may_have_secrets)
             continue;
@@ -187,8 +188,8 @@ static const struct note_key *find_owner(struct checking *k, const struct envelo
     const struct compared_policy *p = find_policy(k, e);
     const struct shelf *shelf = k->question->documents->shelf;
     const struct note_key *owner =
-        impact_owner(shelf_find(shelf, DOCUMENT_POLICY, bytes_str(e->policy_name)), e->owner);
-    return owner == NULL && p != NULL ? impact_owner(p->versions[0], e->owner) : owner;
+        policy_owners_find(shelf_find(shelf, DOCUMENT_POLICY, bytes_str(e->policy_name)), e->owner);
+    return owner == NULL && p != NULL ? policy_owners_find(p->versions[0], e->owner) : owner;
 }
 
 /* The shelf cannot do this, because it refuses the envelopes of an owner whom the new policy removes. */
@@ -279,7 +280,7 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
 
     if (has_new_policy) {
         const struct document *policy = p->versions[k->last];
-        const struct note_key *owner = impact_owner(policy, d->envelope.owner);
+        const struct note_key *owner = policy_owners_find(policy, d->envelope.owner);
         if (owner != NULL)
             p->has_envelope[owner - policy->policy.owners] = true;
     }

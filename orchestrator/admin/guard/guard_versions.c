@@ -101,11 +101,6 @@ static int each_listed(const struct guard_versions *v, const struct remote_envel
     return rc;
 }
 
-static bool is_same_secret(const struct remote_envelope *a, const struct remote_envelope *b)
-{
-    return memcmp(a->id, b->id, sizeof(a->id)) == 0 && memcmp(a->owner, b->owner, sizeof(a->owner)) == 0;
-}
-
 /* A node of release 0.3 lists the older versions of a secret only when it is asked for that secret. */
 static int each_by_secret(const struct guard_versions *v, struct remote_envelopes *list, struct err *err)
 {
@@ -114,7 +109,7 @@ static int each_by_secret(const struct guard_versions *v, struct remote_envelope
     for (size_t i = 0; i < list->count; i++) {
         const struct remote_envelope e = list->at[i];
         struct remote_envelopes all;
-        if (previous.generation > 1 && is_same_secret(&previous, &e))
+        if (previous.generation > 1 && remote_batches_is_same_secret(&previous, &e))
             continue;
         previous = e;
         if (e.generation <= 1) {

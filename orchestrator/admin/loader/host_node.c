@@ -7,6 +7,7 @@
 #include "common/dial/root_pages.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts_files.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/base/path.h"
@@ -161,10 +162,9 @@ static bool is_needed(const struct update *u, enum document_type type, const str
 {
     const struct document *newest = shelf_find(u->shelf, type, v->name);
     const struct document *same = v->hash.len == HASH_LEN ? shelf_find_hash(u->shelf, type, v->hash.p) : NULL;
-    for (size_t i = 0; same != NULL && type == DOCUMENT_POLICY && i < same->policy.owner_count; i++)
-        if (!same->policy.owner_signed[i])
-            return true;
-    return same == NULL && (newest == NULL || newest->version <= v->version);
+    if (same != NULL)
+        return policy_owners_lacks_signature(same);
+    return newest == NULL || newest->version <= v->version;
 }
 
 static bool has_newer(const struct msg_view *view, const struct msg_document_version *v)

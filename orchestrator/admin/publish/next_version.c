@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/documents/policy_end.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/base/time_zones.h"
@@ -191,10 +192,7 @@ int next_version_text(const struct shelf *s, const struct document *d, uint64_t 
 static const struct note_key *find_owner(const struct shelf *s, const struct document *d)
 {
     const struct document *p = shelf_find(s, DOCUMENT_POLICY, bytes_str(d->envelope.policy_name));
-    for (size_t i = 0; p != NULL && i < p->policy.owner_count; i++)
-        if (memcmp(p->policy.owners[i].public, d->envelope.owner, ED25519_PUBLIC_LEN) == 0)
-            return &p->policy.owners[i];
-    return NULL;
+    return policy_owners_find(p, d->envelope.owner);
 }
 
 int next_version_signers(const struct shelf *s, const struct document *d, struct required_signers *ret, struct err *err)

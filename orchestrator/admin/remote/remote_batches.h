@@ -4,6 +4,7 @@
 
 #include "common/documents/secret_state.h"
 #include "orchestrator/admin/remote/remote.h"
+#include <string.h>
 
 struct remote_envelope { /* only a claim, until it was fetched */
     uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN], hash[HASH_LEN];
@@ -15,6 +16,11 @@ struct remote_envelope { /* only a claim, until it was fetched */
     uint64_t holders;          /* private to this directory */
     bool is_record;            /* likewise */
 };
+
+static inline bool remote_batches_is_same_secret(const struct remote_envelope *a, const struct remote_envelope *b)
+{
+    return memcmp(a->id, b->id, sizeof(a->id)) == 0 && memcmp(a->owner, b->owner, sizeof(a->owner)) == 0;
+}
 
 /* A node's bit in remote_envelope.holders. In a roster of more than 64 nodes, several share a bit, and are asked in
  * turn. */

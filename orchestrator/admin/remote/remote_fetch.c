@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/dial/fetch.h"
 #include "common/documents/parts_files.h"
+#include "common/documents/policy_owners.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_roots.h"
@@ -105,14 +106,6 @@ static void want_listed(struct fetching *f, const struct remote_node *n, bool po
     }
 }
 
-static bool lacks_an_owner(const struct document *policy)
-{
-    for (size_t i = 0; i < policy->policy.owner_count; i++)
-        if (!policy->policy.owner_signed[i])
-            return true;
-    return false;
-}
-
 /* An owner's signature does not change a policy's hash, so a View does not show that one was added. */
 static void want_signatures(struct fetching *f, const struct remote_node *n, struct request *q)
 {
@@ -120,7 +113,7 @@ static void want_signatures(struct fetching *f, const struct remote_node *n, str
     for (size_t i = 0; i < n->view->view.documents.count; i++) {
         const struct msg_document_version *e = &n->view->view.documents.at[i];
         const struct document *d = e->hash.len == HASH_LEN ? shelf_find_hash(s, DOCUMENT_POLICY, e->hash.p) : NULL;
-        if (d != NULL && lacks_an_owner(d) && assign(f, q, d->hash))
+        if (d != NULL && policy_owners_lacks_signature(d) && assign(f, q, d->hash))
             add_want(q, DOCUMENT_POLICY, BYTES_NONE, e->hash);
     }
 }

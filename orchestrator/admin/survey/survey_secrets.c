@@ -3,6 +3,7 @@
 #include "common/admission/holders.h"
 #include "common/admission/rules.h"
 #include "common/admission/tolerance.h"
+#include "common/documents/policy_owners.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
@@ -183,9 +184,9 @@ static void set_names(const struct survey *s, struct survey_secret *secret)
 {
     const struct envelope *e = &secret->envelope->envelope;
     const struct root *root = &shelf_find(s->remote->shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
-    const struct note_key *owner = impact_owner(secret->policy, e->owner);
+    const struct note_key *owner = policy_owners_find(secret->policy, e->owner);
     if (owner == NULL)
-        owner = impact_owner(shelf_find_hash(s->remote->shelf, DOCUMENT_POLICY, e->policy_hash), e->owner);
+        owner = policy_owners_find(shelf_find_hash(s->remote->shelf, DOCUMENT_POLICY, e->policy_hash), e->owner);
     for (size_t i = 0; i < root->owner_count; i++)
         if (memcmp(root->owners[i].key.public, e->owner, sizeof(e->owner)) == 0)
             owner = &root->owners[i].key;
@@ -208,11 +209,6 @@ bool survey_secrets_is_at_risk(const struct survey_secret *secret)
 }
 
 /* ---- choosing and fetching the envelopes */
-
-static bool is_same_secret(const struct remote_envelope *a, const struct remote_envelope *b)
-{
-    return memcmp(a->id, b->id, sizeof(a->id)) == 0 && memcmp(a->owner, b->owner, sizeof(a->owner)) == 0;
-}
 
 /* A node also counts its own lost peers, so the best one to ask is the one that has lost the fewest. */
 static struct remote_node *best_connected(const struct survey *s)
@@ -266,8 +262,9 @@ static void keep_worst(struct survey *s, struct remote_envelopes *list)
     for (size_t i = 0; i < list->count; i++) {
         const struct msg_margin key = {.id = BYTES_OF(list->at[i].id), .owner = BYTES_OF(list->at[i].owner)};
         /* Nodes that list different versions may hold two values under one number. */
-        const bool is_like_next = i + 1 < list->count && is_same_secret(&list->at[i], &list->at[i + 1]);
-        const bool is_disputed = is_like_next || (count > 0 && is_same_secret(&list->at[i], &list->at[count - 1]));
+        const bool is_like_next = i + 1 < list->count && remote_batches_is_same_secret(&list->at[i], &list->at[i + 1]);
+        const bool is_disputed =
+            is_like_next || (count > 0 && remote_batches_is_same_secret(&list->at[i], &list->at[count - 1]));
         if (is_disputed ||
             bsearch(&key, worst->margins.margins.at, worst->margins.margins.count, sizeof(key), by_id) != NULL)
             list->at[count++] = list->at[i];
@@ -326,7 +323,7 @@ static void fetch(struct survey *s)
 
     size_t listed = 0;
     for (size_t i = 0; i < list.count; i++)
-        listed += i == 0 || !is_same_secret(&list.at[i - 1], &list.at[i]);
+        listed += i == 0 || !remote_batches_is_same_secret(&list.at[i - 1], &list.at[i]);
     if (listed > SURVEY_SECRETS_MAX) {
         fetch_scarce(s, &list, 0);
         fetch_scarce(s, &list, 1);

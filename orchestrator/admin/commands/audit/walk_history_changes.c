@@ -1,6 +1,7 @@
 /* walk_history_changes: lists the puts and removals of secrets that the logs' DOCUMENT entries record.
  *
  * A document is identified by the envelopes that still exist, or else by a node's details. */
+#include "common/documents/policy_owners.h"
 #include "orchestrator/admin/commands/audit/candidates.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
 #include <stdlib.h>
@@ -63,9 +64,10 @@ static void find_signer(void *arg, struct document *d)
     for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.owner_count; i++)
         if (memcmp(d->root.owners[i].key.public, s->key, ED25519_PUBLIC_LEN) == 0)
             s->name = d->root.owners[i].key.name;
-    for (size_t i = 0; s->name == NULL && d->type == DOCUMENT_POLICY && i < d->policy.owner_count; i++)
-        if (memcmp(d->policy.owners[i].public, s->key, ED25519_PUBLIC_LEN) == 0)
-            s->name = d->policy.owners[i].name;
+
+    const struct note_key *owner = policy_owners_find(d, s->key);
+    if (s->name == NULL && owner != NULL)
+        s->name = owner->name;
 }
 
 /* Returns a copy of the name, or without one the bytes in hex. NULL: out of memory. */

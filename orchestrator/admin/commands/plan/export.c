@@ -1,9 +1,9 @@
 /* export: names each holder after the name of its key, and lists whatever is neither revoked nor halted. */
 #include "orchestrator/admin/commands/plan/export.h"
-#include "common/admission/impact.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/devices.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
 #include "common/documents/roster_successors.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
@@ -169,7 +169,7 @@ static void write_for(struct exporting *e, const char *workload)
         if (policy == NULL || policy_devices_admission(policy, workload) != DEVICE_ADMITTED)
             continue;
         for (size_t k = 0; k < root->owner_count; k++)
-            is_for[k] |= impact_owner(policy, root->owners[k].key.public) != NULL;
+            is_for[k] |= policy_owners_find(policy, root->owners[k].key.public) != NULL;
     }
 
     for (size_t k = 0; k < root->owner_count; k++) {

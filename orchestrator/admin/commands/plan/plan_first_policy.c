@@ -1,5 +1,5 @@
 /* plan_first_policy: writes a first policy for each owner whom no policy lists. */
-#include "common/admission/impact.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_shape.h"
@@ -14,10 +14,10 @@
 static bool has_policy(const struct planning *p, const uint8_t *owner)
 {
     for (size_t i = 0; i < p->policy_count; i++)
-        if (impact_owner(p->policies[i].document, owner) != NULL)
+        if (policy_owners_find(p->policies[i].document, owner) != NULL)
             return true;
     for (size_t i = 0; i < p->status->status.document_count; i++)
-        if (impact_owner(change_draft_policy(p->live->shelf, &p->status->status.documents[i]), owner) != NULL)
+        if (policy_owners_find(change_draft_policy(p->live->shelf, &p->status->status.documents[i]), owner) != NULL)
             return true;
     return false;
 }
@@ -102,7 +102,7 @@ static int copy_policies(struct planning *p, const struct root_owner *owner, str
     const size_t count = p->policy_count;
     for (const struct root_owner *o = before->owners; o != NULL && o < before->owners + before->owner_count; o++)
         for (size_t i = 0; strcmp(o->prefix, owner->prefix) == 0 && i < count; i++) {
-            const struct note_key *old = impact_owner(p->policies[i].document, o->key.public);
+            const struct note_key *old = policy_owners_find(p->policies[i].document, o->key.public);
             if (old != NULL)
                 TRY(copy_policy(p, &p->policies[i], old, &owner->key, err));
         }

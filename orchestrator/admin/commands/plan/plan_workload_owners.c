@@ -1,8 +1,8 @@
 /* plan_workload_owners: warns of workloads that their owner's policies refuse, or that another owner's policy admits.
  */
 #include "orchestrator/admin/commands/plan/plan_workload_owners.h"
-#include "common/admission/impact.h"
 #include "common/base/file.h"
+#include "common/documents/policy_owners.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/cli/description.h"
 #include <stdio.h>
@@ -21,11 +21,11 @@ static size_t list_policies(const struct planning *p, const char *holder, struct
     const struct status *status = &p->status->status;
     size_t count = 0;
     for (size_t i = 0; i < p->policy_count; i++)
-        if (impact_owner(p->policies[i].document, key) != NULL)
+        if (policy_owners_find(p->policies[i].document, key) != NULL)
             ret[count++] = (struct owned){p->policies[i].document, p->policies[i].path.text};
     for (size_t i = 0; p->policies == NULL && i < status->document_count && count < SHELF_POLICIES_MAX; i++) {
         const struct document *policy = change_draft_policy(p->live->shelf, &status->documents[i]);
-        if (impact_owner(policy, key) != NULL)
+        if (policy_owners_find(policy, key) != NULL)
             ret[count++] = (struct owned){policy, NULL};
     }
     return count;

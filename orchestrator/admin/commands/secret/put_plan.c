@@ -1,5 +1,6 @@
 /* put_plan: continues with the choices of the previous version, so that a new value is never weaker by accident. */
 #include "orchestrator/admin/commands/secret/put_plan.h"
+#include "common/documents/policy_owners.h"
 #include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/admin/change/change_pending.h"
 #include "orchestrator/admin/join/attestation_source.h"
@@ -45,11 +46,9 @@ enum consent { CONSENT_NOT_OWNER, CONSENT_MISSING, CONSENT_SIGNED };
 
 static enum consent consent_of(const struct document *policy, const struct named *n)
 {
-    enum consent found = CONSENT_NOT_OWNER;
-    for (size_t i = 0; policy != NULL && found != CONSENT_SIGNED && i < policy->policy.owner_count; i++)
-        if (memcmp(policy->policy.owners[i].public, n->owner, sizeof(n->owner)) == 0)
-            found = policy->policy.owner_signed[i] ? CONSENT_SIGNED : CONSENT_MISSING;
-    return found;
+    if (policy_owners_find(policy, n->owner) == NULL)
+        return CONSENT_NOT_OWNER;
+    return policy_owners_has_signed(policy, n->owner) ? CONSENT_SIGNED : CONSENT_MISSING;
 }
 
 /* Only the policies that the owner has signed count as theirs, because the policy role can list any key. */

@@ -1,6 +1,7 @@
 /* signer_quota: counts each owner's statuses and withdrawn secrets. */
 #include "orchestrator/admin/commands/plan/signer/signer_quota.h"
 #include "common/base/minmax.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
 #include <string.h>
 
@@ -14,8 +15,7 @@ static void search_owner(void *arg, struct document *d)
     struct owner_search *s = arg;
     for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.owner_count; i++)
         s->is_found |= memcmp(d->root.owners[i].key.public, s->key, ED25519_PUBLIC_LEN) == 0;
-    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.owner_count; i++)
-        s->is_found |= memcmp(d->policy.owners[i].public, s->key, ED25519_PUBLIC_LEN) == 0;
+    s->is_found |= policy_owners_find(d, s->key) != NULL;
 }
 
 bool signer_quota_is_owner(const struct shelf *s, const uint8_t key[ED25519_PUBLIC_LEN])

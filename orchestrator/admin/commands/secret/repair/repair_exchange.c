@@ -5,6 +5,7 @@
  *
  * A reseal begins with ACCEPT. A slot that fails stays in the batch as skipped, because the entries cover it. */
 #include "orchestrator/admin/commands/secret/repair/repair_exchange.h"
+#include "common/admission/holders.h"
 #include "common/base/minmax.h"
 #include "common/documents/repair.h"
 #include "orchestrator/admin/remote/remote_publish.h"
@@ -298,7 +299,7 @@ static int open_note(struct repair_task *t, const struct repair_record *record, 
     if (rc != 0)
         return err_set(&t->err, rc, "out of memory");
 
-    const struct envelope_member *m = repair_route_find_slot(&effective->envelope.stages[t->stage], t->slot);
+    const struct envelope_member *m = holders_in_slot(&effective->envelope.stages[t->stage], t->slot);
     if (memcmp(m->seal, record->member.seal, EC_POINT_LEN) == 0) {
         t->repaired = effective;
         return 0;

@@ -2,6 +2,7 @@
  *
  * An envelope has one slot in a round, so that the choice of its next successor sees the previous record. */
 #include "orchestrator/admin/commands/secret/repair/repair_pass.h"
+#include "common/admission/holders.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
@@ -60,7 +61,7 @@ static int advance(struct pass *p, struct repair_task *t, struct err *err)
     t->world.envelope = t->envelope;
     for (; t->stage < e->stage_count; t->stage++, t->slot = 0)
         while (++t->slot <= SLOT_MAX) {
-            const struct envelope_member *m = repair_route_find_slot(&e->stages[t->stage], t->slot);
+            const struct envelope_member *m = holders_in_slot(&e->stages[t->stage], t->slot);
             if (m == NULL)
                 continue;
             if (repair_routing_is_due(p->routing.wishes, &t->world, m)) {
@@ -177,11 +178,6 @@ static int run_all(struct pass *p, const struct remote_envelope *wanted, size_t 
 
 /* ---- the lists */
 
-static bool is_same_secret(const struct remote_envelope *a, const struct remote_envelope *b)
-{
-    return memcmp(a->id, b->id, sizeof(a->id)) == 0 && memcmp(a->owner, b->owner, sizeof(a->owner)) == 0;
-}
-
 static bool has_old_node(const struct remote *r)
 {
     for (size_t i = 0; i < r->count; i++)
@@ -210,7 +206,7 @@ static enum versions versions_of(const struct remote_envelopes *all, size_t i)
     const struct remote_envelope *e = &all->at[i];
     if (e->access != SECRET_READABLE)
         return VERSIONS_REMOVED;
-    const bool has_newer = i > 0 && is_same_secret(e - 1, e) && e[-1].access == SECRET_READABLE;
+    const bool has_newer = i > 0 && remote_batches_is_same_secret(e - 1, e) && e[-1].access == SECRET_READABLE;
     return has_newer ? VERSIONS_OLDER : VERSIONS_NEWEST;
 }
 
@@ -223,7 +219,7 @@ static int run_list(struct pass *p, const struct remote_envelopes *all, struct e
         if (versions_of(all, i) == p->versions)
             buf_put(&list, BYTES(&all->at[i], sizeof(all->at[i])));
 
-        const bool is_oldest = i + 1 == all->count || !is_same_secret(&all->at[i], &all->at[i + 1]);
+        const bool is_oldest = i + 1 == all->count || !remote_batches_is_same_secret(&all->at[i], &all->at[i + 1]);
         if (asks_for_older && is_oldest)
             TRY(list_older(p, &all->at[i], &list, err));
     }

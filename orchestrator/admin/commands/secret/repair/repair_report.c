@@ -1,6 +1,7 @@
 /* repair_report: keeps one line for each slot that is not repaired. */
 #include "orchestrator/admin/commands/secret/repair/repair_report.h"
-#include "common/admission/impact.h"
+#include "common/admission/holders.h"
+#include "common/documents/policy_owners.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
@@ -42,7 +43,7 @@ int repair_report_add(struct repair_report *r, const struct repair_task *t, enum
 {
     const struct envelope *e = &t->envelope->envelope;
     const struct envelope_stage *stage = &e->stages[t->stage];
-    const struct note_key *owner = impact_owner(t->world.policy, e->owner);
+    const struct note_key *owner = policy_owners_find(t->world.policy, e->owner);
 
     r->counts[outcome]++;
     const bool suggests_old_documents =
@@ -55,7 +56,7 @@ int repair_report_add(struct repair_report *r, const struct repair_task *t, enum
     struct repair_leftover *l = arena_alloc(&r->memory, 1, sizeof(*l));
     if (l == NULL || !keep(r, t->envelope->name, &l->id) || !keep(r, e->secret_name, &l->secret) ||
         !keep(r, owner != NULL ? owner->name : "", &l->owner_name) || !keep(r, stage->name, &l->stage) ||
-        !keep(r, repair_route_find_slot(stage, t->slot)->node, &l->node) || !keep(r, why->text, &l->reason))
+        !keep(r, holders_in_slot(stage, t->slot)->node, &l->node) || !keep(r, why->text, &l->reason))
         return err_set(err, ERR_NOMEM, "out of memory");
 
     l->outcome = outcome;

@@ -1,5 +1,6 @@
 /* repair_routing: lets the operators' consents decide among the successors that the policy allows. */
 #include "orchestrator/admin/commands/secret/repair/repair_routing.h"
+#include "common/admission/holders.h"
 #include "common/base/clock.h"
 #include "common/documents/repair.h"
 #include "common/documents/roster_keys.h"
@@ -44,7 +45,7 @@ static const struct repair_replacement *find_replacement(const struct repair_wis
 
 static const struct envelope_member *holder_of(const struct repair_task *t)
 {
-    return repair_route_find_slot(&t->envelope->envelope.stages[t->stage], t->slot);
+    return holders_in_slot(&t->envelope->envelope.stages[t->stage], t->slot);
 }
 
 static bool needs_successor(const struct repair_wishes *wishes, const struct chain_world *w,

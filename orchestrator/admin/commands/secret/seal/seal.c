@@ -1,8 +1,8 @@
 /* seal: enfilade seal: a secret into a signed envelope. */
 #include "orchestrator/seal/seal.h"
-#include "common/admission/impact.h"
 #include "common/base/io.h"
 #include "common/crypto/key_file.h"
+#include "common/documents/policy_owners.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/secret/seal/seal_connected.h"
 #include "orchestrator/admin/commands/secret/seal/self_measure.h"
@@ -101,8 +101,8 @@ static int fill_order(const struct given *g, struct loader *shelf, struct seal_o
 /* The owner has not chosen the text of a policy that comes from the nodes, and the policy role alone can change it. */
 static int check_consent(const struct document *policy, const uint8_t *owner, struct err *err)
 {
-    const struct note_key *listed = impact_owner(policy, owner);
-    if (listed == NULL || policy->policy.owner_signed[listed - policy->policy.owners]) /* seal refuses a stranger */
+    const struct note_key *listed = policy_owners_find(policy, owner);
+    if (listed == NULL || policy_owners_has_signed(policy, owner)) /* seal refuses a stranger */
         return 0;
 
     return err_set(
