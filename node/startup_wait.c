@@ -2,6 +2,7 @@
 #include "node/startup_wait.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/crypto/note.h"
 #include "node/documents/notes.h"
 #include <dirent.h>
@@ -85,7 +86,7 @@ bool startup_wait_is_needed(const struct node_config *c, uint64_t now_ms, struct
     } files[] = {{"root", c->root}, {"identity", c->identity}, {"identity_key", c->identity_key}};
     char store[PATH_MAX], when[CLOCK_TEXT_LEN + 1];
 
-    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(files); i++)
         if (files[i].path != NULL && is_unmounted(files[i].path, true))
             return wait_for(files[i].field, files[i].path, ret_what);
     if (is_unmounted(c->state, false))

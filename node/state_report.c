@@ -44,7 +44,9 @@ static int check_cosigning(const struct server *s, struct err *err)
     TRY(node_now_for_others(&s->node, &now_ms, err));
     if (s->sweep.disk.code != 0)
         return err_set(err, ERR_STORAGE, "%s", s->sweep.disk.text);
-    return s->sweep.reserve.code != 0 ? err_set(err, ERR_FULL, "%s", s->sweep.reserve.text) : 0;
+    if (s->sweep.reserve.code != 0)
+        return err_set(err, ERR_FULL, "%s", s->sweep.reserve.text);
+    return 0;
 }
 
 void state_report_to_peers(struct server *s)

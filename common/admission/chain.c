@@ -5,6 +5,7 @@
 #include "common/admission/measurement_pin.h"
 #include "common/admission/post_quantum.h"
 #include "common/admission/rules.h"
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/documents/repair.h"
 #include "common/documents/revoked.h"
@@ -32,7 +33,7 @@ struct judged {
 static int check_network(const struct judged *j)
 {
     const struct document *all[] = {j->w->policy, j->w->envelope, j->w->roster, j->w->status};
-    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(all); i++)
         if (strcmp(all[i]->network, j->document->network) != 0)
             return err_set(j->err, ERR_CHAIN, "the chain belongs to network %s, the %s to %s", j->document->network,
                            document_type_name(all[i]->type), all[i]->network);
@@ -42,7 +43,7 @@ static int check_network(const struct judged *j)
 static int check_expiry(const struct judged *j)
 {
     const struct document *all[] = {j->w->policy, j->w->envelope, j->w->roster, j->w->status};
-    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(all); i++)
         if (all[i]->expires_ms <= j->now_ms)
             return err_set(j->err, ERR_EXPIRED, "the %s %s has expired; issue a new one",
                            document_type_name(all[i]->type), all[i]->name);
@@ -303,7 +304,7 @@ static int check_all(const struct judged *j)
         check_stages,  check_revoked, check_input,           check_pins,         check_sealing,
     };
 
-    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(rules); i++)
         TRY(rules[i](j));
     return 0;
 }

@@ -5,6 +5,7 @@
 #include "common/admission/preference.h"
 #include "common/admission/rules.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/write.h"
 #include "common/factors/approvals.h"
@@ -210,7 +211,7 @@ static int refuse(const struct chain_candidate *all, size_t count, struct err *e
         code = weight(c->why.code) > weight(code) ? c->why.code : code;
         buf_printf(&words, "%stemplate %s: %s", c > all ? "; " : "", c->pool.template->name, c->why.text);
     }
-    return err_set(err, code, "%.*s", (int)words.len, (const char *)words.p);
+    return err_set(err, code, "%.*s", PRINTF_BYTES(words));
 }
 
 /* ---- the chain */

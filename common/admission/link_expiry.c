@@ -2,6 +2,7 @@
 #include "common/admission/link_expiry.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/factors/approvals.h"
 #include "common/factors/time.h"
@@ -147,7 +148,7 @@ static int check_approvers(const struct link_expiry_walk *w, const char *stage, 
         if (status_revokes(w->status, REVOKED_APPROVER, a->key))
             return err_set(err, ERR_APPROVALS,
                            "%.*s approved stage %s and has since been revoked; request approval again",
-                           (int)a->name.len, (const char *)a->name.p, stage);
+                           PRINTF_BYTES(a->name), stage);
         if (status_revokes(w->status, REVOKED_STANDING, a->text_hash))
             return err_set(err, ERR_APPROVALS,
                            "the standing approval for stage %s has been revoked; request approval again", stage);

@@ -1,8 +1,9 @@
 /* needs: parses a workload's needs from keys and values. */
 #include "common/admission/needs.h"
+#include "common/base/duration.h"
 #include <string.h>
 
-#define LATENCY_MAX_MS 3600000
+#define LATENCY_MAX_MS HOUR_MS
 #define KEYS "class, regions, avoid_regions, near, min_regions, min_operators, min_vendors, latency_ms"
 
 static int set_name(const char *key, const char *text, size_t len, name_text ret, struct err *err)

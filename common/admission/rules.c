@@ -1,5 +1,6 @@
 /* rules: the checks that the chain checker, the chain generator and the node share. */
 #include "common/admission/rules.h"
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_keys.h"
@@ -63,7 +64,7 @@ int rules_filters(const struct policy_stage *p, const struct roster_node *n, str
         {"operator", p->operators, p->operator_count, n->operator_},
         {"vendor", p->vendors, p->vendor_count, n->vendor},
     };
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(rows); i++)
         if (!is_allowed(rows[i].names, rows[i].count, rows[i].has))
             return err_set(err, ERR_CHAIN, "stage %s: node %s: the policy does not allow %s %s", p->name, n->name,
                            rows[i].word, rows[i].has);

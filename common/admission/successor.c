@@ -2,6 +2,7 @@
 #include "common/admission/successor.h"
 #include "common/admission/rules.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/repair.h"
@@ -47,7 +48,7 @@ int successor_check_envelope(const struct chain_world *w, uint64_t now_ms, struc
     if (w->status->status.level < LEVEL_ONLINE)
         return err_set(err, ERR_POLICY, "repair needs a network of level %u", LEVEL_ONLINE);
 
-    for (size_t i = 0; i < sizeof(current) / sizeof(current[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(current); i++)
         if (current[i]->expires_ms <= now_ms)
             return err_set(err, ERR_EXPIRED, "the %s has expired; issue a new one",
                            document_type_name(current[i]->type));
@@ -371,7 +372,9 @@ static int check_pair(void *arg, size_t stage, const struct envelope_member *m)
                        c->template->stages[c->stage].name, pair->successor, pair->replaced);
 
     int rc = check_apart(c, stage - first_stage_of(c), pair->successor, k->err);
-    return rc != 0 ? err_wrap(k->err, rc, "%s is to get the share of %s", pair->successor, pair->replaced) : 0;
+    if (rc != 0)
+        return err_wrap(k->err, rc, "%s is to get the share of %s", pair->successor, pair->replaced);
+    return 0;
 }
 
 /* Of two pairs that conflict, the first one counts, so only those before the requested repair are checked. */

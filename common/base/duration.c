@@ -1,5 +1,6 @@
 /* duration: takes one number for each unit, in order. */
 #include "common/base/duration.h"
+#include "common/base/macros.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,11 +11,11 @@ int duration_parse(const char *text, uint64_t *ret_ms)
     static const struct {
         char letter;
         uint64_t ms;
-    } units[] = {{'d', 86400000}, {'h', 3600000}, {'m', 60000}, {'s', 1000}};
+    } units[] = {{'d', DAY_MS}, {'h', HOUR_MS}, {'m', MINUTE_MS}, {'s', 1000}};
     const char *rest = strcmp(text, "0") == 0 ? "0s" : text;
     uint64_t total_ms = 0;
 
-    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(units); i++) {
         const size_t len = strspn(rest, "0123456789");
         if (len == 0 || rest[len] != units[i].letter)
             continue;

@@ -1,9 +1,14 @@
-/* duration: reads the durations of all command lines. */
+/* duration: defines the units of time, and reads the durations of all command lines. */
 #ifndef ENFILADE_COMMON_BASE_DURATION_H
 #define ENFILADE_COMMON_BASE_DURATION_H
 
 #include "common/base/err.h"
 #include <stdint.h>
+
+#define MINUTE_MS UINT64_C(60000)
+#define HOUR_MS (60 * MINUTE_MS)
+#define DAY_MS (24 * HOUR_MS)
+#define WEEK_MS (7 * DAY_MS)
 
 /* Reads whole numbers with the units d, h, m and s, largest first, such as "90m" or "1h30m". "0" needs no unit. Each
  * number may be up to ten million. ERR_FORMAT. */

@@ -1,5 +1,6 @@
 /* unicode_line: checks which characters a line contains, and converts it to and from its signed form. */
 #include "common/base/unicode_line.h"
+#include "common/base/macros.h"
 #include "common/base/punycode.h"
 #include <stdio.h>
 #include <string.h>
@@ -58,7 +59,7 @@ static const struct {
 
 static enum kind kind_of(uint32_t c)
 {
-    for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(ranges); i++)
         if (c >= ranges[i].first && c <= ranges[i].last)
             return ranges[i].kind;
     return (c & 0xfffe) == 0xfffe ? UNDEFINED : VISIBLE;
@@ -169,7 +170,7 @@ static bool has_right_to_left(struct bytes text)
 void unicode_line_isolate(struct bytes text, struct buf *out)
 {
     if (has_right_to_left(text))
-        buf_printf(out, ISOLATE, (int)text.len, (const char *)text.p);
+        buf_printf(out, ISOLATE, PRINTF_BYTES(text));
     else
         buf_put(out, text);
 }

@@ -1,5 +1,6 @@
 /* yaml_scan: makes one pass over libyaml's events, and calls a visitor for each value. */
 #include "common/base/yaml_scan.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
@@ -289,7 +290,7 @@ static int check_begin(struct bytes text, struct err *err)
         {"-----BEGIN ", "this is a key or a certificate (PEM), not a file of \"key: value\" lines"},
         {"```", "the file begins with a Markdown fence (```); remove it and the one at the end"},
     };
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(rows); i++)
         if (bytes_start_with(text, rows[i].begin))
             return err_set(err, ERR_FORMAT, "line 1: %s", rows[i].message);
     if (text.len > 0 && memmem(text.p, text.len, "\n\n\xe2\x80\x94 ", 6) != NULL)

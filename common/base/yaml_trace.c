@@ -1,5 +1,6 @@
 /* yaml_trace: builds a field's path from libcyaml's log, which has one line per nesting level, innermost first. */
 #include "common/base/yaml_trace.h"
+#include "common/base/macros.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -105,7 +106,7 @@ int yaml_trace_fail(struct trace *t, cyaml_err_t code, const cyaml_schema_value_
     if (code == CYAML_ERR_OOM)
         return err_set(err, ERR_NOMEM, "%s: out of memory", source);
 
-    for (size_t i = 0; i < sizeof(trace_rows) / sizeof(trace_rows[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(trace_rows); i++) {
         size_t n = strlen(trace_rows[i].cyaml);
         if (strncmp(t->message, trace_rows[i].cyaml, n) != 0)
             continue;

@@ -1,12 +1,13 @@
 /* collateral_expiry: compares the evidence factors of the current policies with the labels of a collateral set. */
 #include "common/collateral/collateral_expiry.h"
+#include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/collateral/collateral_builds.h"
 #include "common/factors/evidence.h"
 #include <string.h>
 
 /* An item that has been expired for this long is assumed to belong to retired machines. */
-#define RETIRED_MS (UINT64_C(14) * 86400000)
+#define RETIRED_MS (14 * DAY_MS)
 #define FORMATS_MAX 32
 
 typedef void (*leaf_visit)(void *arg, const struct factor *leaf);

@@ -4,6 +4,7 @@
  * verifying a signature. A copy inherits them. The cache is safe because it holds only public constants and never
  * changes. OpenSSL still checks that every point is on the curve, and these curves have no small subgroups. */
 #include "common/crypto/curve.h"
+#include "common/base/macros.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <stdatomic.h>
@@ -37,7 +38,7 @@ static EVP_PKEY *parameters_of(struct curve *c)
 void *curve_key(struct bytes point)
 {
     EVP_PKEY *parameters = NULL;
-    for (struct curve *c = curves; c < curves + sizeof(curves) / sizeof(curves[0]); c++)
+    for (struct curve *c = curves; c < curves + COUNT_OF(curves); c++)
         if (point.len == c->point_len && point.p[0] == UNCOMPRESSED)
             parameters = parameters_of(c);
 

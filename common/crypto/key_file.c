@@ -1,6 +1,7 @@
 /* key_file: parses PEM and DER, and identifies files that contain something else. */
 #include "common/crypto/key_file.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
 #include "common/base/yaml.h"
@@ -63,7 +64,7 @@ static enum content content_of_pem(struct bytes text)
         {"PUBLIC KEY-----", PUBLIC_KEY},
         {"-----BEGIN PKCS7-----", BUNDLE},
     };
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(rows); i++)
         if (contains(text, rows[i].label))
             return rows[i].content;
     return NOTHING;
@@ -87,7 +88,7 @@ static enum content content_of_der(struct bytes der)
         {ASN1_ITEM_rptr(PKCS12), ARCHIVE},   {ASN1_ITEM_rptr(X509_SIG), ENCRYPTED_KEY},
         {ASN1_ITEM_rptr(PKCS7), BUNDLE},     {ASN1_ITEM_rptr(X509_PUBKEY), PUBLIC_KEY},
     };
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(rows); i++)
         if (parses(der, rows[i].type))
             return rows[i].content;
     return NOTHING;
@@ -194,7 +195,9 @@ static int decrypt_key(const char *path, const struct secret *file, key_file_ask
     TRY(ask(path, &passphrase, err));
     *ret = parse_encrypted(file, passphrase);
     secret_free(passphrase);
-    return *ret != NULL ? 0 : err_set(err, ERR_CONFIG, "%s: the passphrase is wrong, or the file is damaged", path);
+    if (*ret == NULL)
+        return err_set(err, ERR_CONFIG, "%s: the passphrase is wrong, or the file is damaged", path);
+    return 0;
 }
 
 static int refuse_key(const char *path, enum key_file_kind kind, enum content content, struct err *err)

@@ -1,5 +1,6 @@
 /* sign_scheme: checks the inputs of each scheme, and verifies signatures with OpenSSL. */
 #include "common/crypto/sign_scheme.h"
+#include "common/base/macros.h"
 #include "common/crypto/curve.h"
 #include "common/crypto/ec.h"
 #include <openssl/err.h>
@@ -15,7 +16,7 @@ static const struct hash {
 
 static const struct hash *hash_with_len(size_t len)
 {
-    for (size_t i = 0; i < sizeof(hashes) / sizeof(hashes[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(hashes); i++)
         if (hashes[i].len == len)
             return &hashes[i];
     return NULL;

@@ -187,7 +187,9 @@ static int find_next(struct dial *d, struct err *err)
         return address_parse(text, &d->found[0]);
     }
     int rc = resolve_start(d->loop, a.host, a.port, ms, on_resolved, d, &d->resolve);
-    return rc == 0 ? 0 : err_set(err, rc, "host name '%s': %s", a.host, err_advice_text(rc));
+    if (rc != 0)
+        return err_set(err, rc, "host name '%s': %s", a.host, err_advice_text(rc));
+    return 0;
 }
 
 static unsigned attempt_ms(const struct dial *d)
@@ -231,7 +233,9 @@ static int connect_next(struct dial *d, struct err *err)
         return tunnel_start(d->loop, &order, on_tunnel, d, &d->tunnel, err);
     }
     int rc = conn_dial(d->loop, (const struct sockaddr *)to, from, d->tls, attempt_ms(d), &conn_events, d, &d->conn);
-    return rc == 0 ? 0 : err_set(err, rc, "cannot dial %s: %s", text, err_advice_text(rc));
+    if (rc != 0)
+        return err_set(err, rc, "cannot dial %s: %s", text, err_advice_text(rc));
+    return 0;
 }
 
 /* The code of the direct attempt stays, unless the proxy led to a peer whose certificate was refused. */

@@ -178,7 +178,9 @@ static int read_environment(const char *url, struct http_proxy *p, struct err *e
         return 0;
 
     p->exceptions = strdup(exceptions);
-    return p->exceptions != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (p->exceptions == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 int http_proxy_new(const char *setting, struct http_proxy **ret, struct err *err)

@@ -1,6 +1,7 @@
 /* approval: writes and parses the texts that approvers sign. */
 #include "common/documents/approval.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/documents/schema.h"
 #include <inttypes.h>
@@ -13,7 +14,7 @@ static const char *const type_names[] = {[APPROVAL_YES] = "approval/v1",
                                          [APPROVAL_NO] = "refusal/v1",
                                          [APPROVAL_STANDING] = "standing-approval/v1",
                                          [APPROVAL_WITHDRAWAL] = "withdrawal/v1"};
-#define KIND_COUNT (sizeof(type_names) / sizeof(type_names[0]))
+#define KIND_COUNT COUNT_OF(type_names)
 
 /* ---- writing */
 

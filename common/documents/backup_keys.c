@@ -1,5 +1,6 @@
 /* backup_keys: the keys kem and peer change only together with seal, so that one stands for all three. */
 #include "common/documents/backup_keys.h"
+#include "common/base/macros.h"
 #include "common/documents/roster_keys.h"
 #include <string.h>
 
@@ -12,7 +13,7 @@ void backup_keys_write(const struct roster_node *node, struct buf *out)
                                  BYTES_OF(node->mirror.public),
                                  node->mlkem};
 
-    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(keys); i++) {
         if (keys[i].len == 0)
             continue;
         uint8_t hash[HASH_LEN];

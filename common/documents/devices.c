@@ -1,6 +1,7 @@
 /* devices: searches an inventory's text first, and then its parts. */
 #include "common/documents/devices.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include <string.h>
 
 #define FOUND 1 /* stops a search */
@@ -163,10 +164,9 @@ static int refuse_duplicate(const struct comparison *c, const struct part_row *a
     static const char *const names[DEVICE_COLUMNS] = {"key", "id", "ak", "ek", "chip"};
     struct bytes x = part_row_value(a, DEVICE_ID), y = part_row_value(b, DEVICE_ID);
     if (c->changed.column == DEVICE_ID)
-        return err_set(c->err, ERR_FORMAT, "two workloads have the id %.*s; an id cannot be reused", (int)x.len,
-                       (const char *)x.p);
-    return err_set(c->err, ERR_FORMAT, "workloads %.*s and %.*s have the same %s", (int)x.len, (const char *)x.p,
-                   (int)y.len, (const char *)y.p, names[c->changed.column]);
+        return err_set(c->err, ERR_FORMAT, "two workloads have the id %.*s; an id cannot be reused", PRINTF_BYTES(x));
+    return err_set(c->err, ERR_FORMAT, "workloads %.*s and %.*s have the same %s", PRINTF_BYTES(x), PRINTF_BYTES(y),
+                   names[c->changed.column]);
 }
 
 static int check_duplicate(const struct comparison *c, const struct part_row *row)

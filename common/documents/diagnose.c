@@ -1,6 +1,7 @@
 /* diagnose: recognises the common reasons why a file is not a document. */
 #include "common/documents/diagnose.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/documents/types.h"
 #include <ctype.h>
@@ -24,7 +25,7 @@ void diagnose_describe_changes(unsigned changes, char ret[DIAGNOSE_CHANGES_MAX])
 {
     size_t n = 0;
     ret[0] = '\0';
-    for (size_t i = 0; i < sizeof(change_names) / sizeof(change_names[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(change_names); i++)
         if ((changes & change_names[i].change) != 0 && n < DIAGNOSE_CHANGES_MAX)
             n += (size_t)snprintf(ret + n, DIAGNOSE_CHANGES_MAX - n, "%s%s", n > 0 ? ", " : "",
                                   change_names[i].description);
@@ -99,7 +100,7 @@ static int diagnose_line(struct bytes line, bool has_first_line_later, struct er
         return err_set(err, inner.code, "%s", inner.text);
 
     const char *description = line.len == 0 ? "an empty line comes before the first line" : NULL;
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(rows); i++)
         if (bytes_start_with(line, rows[i].begin))
             description = rows[i].description;
 

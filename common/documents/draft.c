@@ -1,6 +1,7 @@
 /* draft: loads a draft as a libyaml tree, and writes that out line by line. */
 #include "common/documents/draft.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
 #include "common/base/unicode_line.h"
@@ -63,7 +64,7 @@ static int check_comments(struct bytes text, struct bytes type, struct err *err)
     struct cursor c = {text};
     struct bytes line;
     for (size_t number = 1; cursor_line(&c, &line) == 0; number++)
-        for (size_t i = 0; i < sizeof(meaningful) / sizeof(meaningful[0]); i++)
+        for (size_t i = 0; i < COUNT_OF(meaningful); i++)
             if (bytes_is(type, meaningful[i].type) && bytes_start_with(line, meaningful[i].prefix))
                 return err_set(err, ERR_CONFIG,
                                "line %zu: this comment has a meaning in a signed text, but a draft loses its comments: "
@@ -309,8 +310,10 @@ static int begin_line(const struct writer *w, size_t depth, yaml_mark_t from)
     else
         w->out->places.len -= sizeof(position);
 
-    buf_put(&w->out->places, BYTES(&position, sizeof(position)));
-    return buf_ok(&w->out->places) ? 0 : err_set(w->err, ERR_NOMEM, "out of memory");
+    buf_put(&w->out->places, BYTES_OF_VALUE(position));
+    if (!buf_ok(&w->out->places))
+        return err_set(w->err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 static bool is_on_one_line(const yaml_node_t *n)
@@ -323,7 +326,7 @@ static bool is_on_one_line(const yaml_node_t *n)
 /* Keys are written by rank, then in the draft's order. `zones` is last because signing rewrites it, which must not
  * move other lines. */
 static const char *const first_keys[] = {"enfilade", "network", "name", "version", "issued", "expires"};
-#define RANK_OTHER (sizeof(first_keys) / sizeof(first_keys[0]))
+#define RANK_OTHER COUNT_OF(first_keys)
 #define RANK_LAST (RANK_OTHER + 1)
 
 static size_t rank_of(struct bytes key)

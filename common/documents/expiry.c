@@ -1,12 +1,13 @@
 /* expiry: computes how urgent an expiry is, and writes the warning for it. */
 #include "common/documents/expiry.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
+#include "common/base/macros.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/shelf_records.h"
 #include <stdio.h>
 #include <string.h>
 
-#define DAY_MS (24u * 3600u * 1000u)
 #define IMPORT "enfilade collateral import FILE"
 
 enum expiry_step expiry_step(uint64_t issued_ms, uint64_t expires_ms, uint64_t now_ms)
@@ -23,7 +24,7 @@ enum expiry_step expiry_step(uint64_t issued_ms, uint64_t expires_ms, uint64_t n
     /* A document that lives too briefly for any of the steps gets one warning, in its last quarter. */
     if (steps[0].ahead_ms > span_ms / 2)
         return left_ms <= span_ms / 4 ? EXPIRY_DAY_1 : EXPIRY_FAR;
-    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]) && steps[i].ahead_ms <= span_ms / 2; i++)
+    for (size_t i = 0; i < COUNT_OF(steps) && steps[i].ahead_ms <= span_ms / 2; i++)
         if (left_ms <= steps[i].ahead_ms)
             return steps[i].step;
     return EXPIRY_FAR;
@@ -108,7 +109,7 @@ static const struct wording wordings[] = {
 /* Returns NULL for an unknown type. */
 static const struct wording *wording_of(const struct expiry_item *i)
 {
-    for (size_t k = 0; k < sizeof(wordings) / sizeof(wordings[0]); k++)
+    for (size_t k = 0; k < COUNT_OF(wordings); k++)
         if (strcmp(wordings[k].type, i->type) == 0)
             return &wordings[k];
     return NULL;

@@ -101,7 +101,9 @@ static int read_claim(struct folder_file *file, struct err *err)
 {
     TRY(user_text_check(buf_view(&file->note), file->path, err));
     int rc = document_peek(buf_view(&file->note), &file->claim, err);
-    return rc != 0 ? err_wrap(err, rc, "%s", file->path) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", file->path);
+    return 0;
 }
 
 int folder_add(struct folder *f, const char *path, struct err *err)
@@ -150,7 +152,9 @@ static int keep(void *arg, const char *path, struct bytes text, const struct err
     if (rc == 0)
         return 0;
     bool is_skipped = skip_envelope(r->folder, text, &why);
-    return is_skipped ? 0 : err_set(r->err, rc, "%s", why.text);
+    if (!is_skipped)
+        return err_set(r->err, rc, "%s", why.text);
+    return 0;
 }
 
 int folder_read(const char *path, struct folder *ret, struct err *err)

@@ -39,7 +39,9 @@ int objection_sign(const struct document *policy, const struct ed25519_signer *o
     buf_put(note, policy->note);
     if (!policy->policy.owner_objects[index])
         note_line(OBJECTION_LINE_NAME, BYTES_OF(blob), note);
-    return buf_ok(note) ? 0 : err_set(err, ERR_TOO_LONG, "the policy's note is too long");
+    if (!buf_ok(note))
+        return err_set(err, ERR_TOO_LONG, "the policy's note is too long");
+    return 0;
 }
 
 static int verify_line(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
@@ -79,7 +81,9 @@ static int copy_line(void *arg, struct bytes text, struct bytes name, struct byt
         return 0;
     c->copied |= UINT64_C(1) << owner;
     note_line(OBJECTION_LINE_NAME, blob, c->note);
-    return buf_ok(c->note) ? 0 : err_set(err, ERR_TOO_LONG, "the policy's note is too long");
+    if (!buf_ok(c->note))
+        return err_set(err, ERR_TOO_LONG, "the policy's note is too long");
+    return 0;
 }
 
 int objection_copy(const struct document *a, const struct document *b, struct buf *note, struct err *err)

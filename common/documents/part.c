@@ -245,7 +245,9 @@ static int read_rows(struct cursor *c, struct part *p, struct buf *rows, const c
             return err_set(err, ERR_NOMEM, "%s: out of memory", source);
     }
 
-    return c->left.len == 0 ? 0 : err_set(err, ERR_FORMAT, "%s: the text must end with a newline", source);
+    if (c->left.len != 0)
+        return err_set(err, ERR_FORMAT, "%s: the text must end with a newline", source);
+    return 0;
 }
 
 static size_t count_lines(struct cursor c)

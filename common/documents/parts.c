@@ -166,7 +166,9 @@ int parts_add(struct parts *p, struct bytes text, const char *source, struct err
     TRY(part_parse(text, source, &part, err));
     bool fits = add_part(p, part);
     part_unref(part);
-    return fits ? 0 : err_set(err, ERR_FULL, "%s: more than %u rows in all parts", source, PARTS_ROWS_MAX);
+    if (!fits)
+        return err_set(err, ERR_FULL, "%s: more than %u rows in all parts", source, PARTS_ROWS_MAX);
+    return 0;
 }
 
 bool parts_have_in_common(const struct parts *p, const struct parts *other, unsigned number)
@@ -213,7 +215,9 @@ int parts_path(const char *folder, const uint8_t hash[HASH_LEN], struct buf *ret
     buf_printf(ret, "%s/" PARTS_DIR "/", folder);
     buf_hex(ret, BYTES(hash, HASH_LEN));
     buf_str(ret, ".part");
-    return buf_cstr(ret) != NULL ? 0 : err_set(err, ERR_TOO_LONG, "%.200s: the path is too long", folder);
+    if (buf_cstr(ret) == NULL)
+        return err_set(err, ERR_TOO_LONG, "%.200s: the path is too long", folder);
+    return 0;
 }
 
 static int add_file(struct parts *p, const char *folder, const uint8_t hash[HASH_LEN], struct err *why)
@@ -234,7 +238,9 @@ int parts_add_file(struct parts *p, const char *folder, const uint8_t hash[HASH_
 {
     struct err why = {0};
     int rc = add_file(p, folder, hash, &why);
-    return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+    if (rc != 0)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }
 
 /* ---- using */
@@ -327,7 +333,9 @@ int parts_each(struct parts *p, struct parts *other, parts_visit visit, void *ar
         for (size_t k = 0; k < p->at[i]->count; k++)
             TRY(visit(arg, part_row(p->at[i], k)));
     }
-    return missing.code == 0 ? 0 : err_set(err, missing.code, "%s", missing.text);
+    if (missing.code != 0)
+        return err_set(err, missing.code, "%s", missing.text);
+    return 0;
 }
 
 /* ---- texts */

@@ -136,7 +136,9 @@ static int check_log_key(const struct roster *last, const struct roster *next, c
         return err_set(
             err, rc, "the roster changes the log key of node %s: restore that node's backup, or join under a new name",
             node);
-    return rc != 0 ? err_set(err, rc, "the past rosters cannot be read: %s", err_advice_text(rc)) : 0;
+    if (rc != 0)
+        return err_set(err, rc, "the past rosters cannot be read: %s", err_advice_text(rc));
+    return 0;
 }
 
 int past_nodes_check_log_keys(const struct roster *last, const struct roster *next, const struct past_nodes *past,

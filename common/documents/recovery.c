@@ -1,5 +1,6 @@
 /* recovery: reads and writes the recovery keys of policies and the recovery shares of envelopes. */
 #include "common/documents/recovery.h"
+#include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/crypto/mlkem.h"
 #include "common/documents/schema.h"
@@ -202,7 +203,7 @@ void recovery_write_lines(const struct envelope *e, struct buf *out)
                                       BYTES_OF(s->commitment), s->mlkem_ciphertext};
 
         buf_printf(out, SHARE_LINE "%s", s->name);
-        for (size_t k = 0; k < sizeof(words) / sizeof(words[0]) && words[k].len > 0; k++) {
+        for (size_t k = 0; k < COUNT_OF(words) && words[k].len > 0; k++) {
             buf_str(out, " ");
             buf_base64(out, words[k]);
         }

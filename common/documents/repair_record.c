@@ -1,6 +1,7 @@
 /* repair_record: encodes records as one stream of bytes, which is split into numbered lines of the note. */
 #include "common/documents/repair_record.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
 #include "common/ledger/entry.h"
@@ -221,7 +222,7 @@ static int copy_signature(void *arg, struct bytes text, struct bytes name, struc
         return 0;
 
     char copy[NOTE_NAME_MAX + 1];
-    (void)snprintf(copy, sizeof(copy), "%.*s", (int)name.len, (const char *)name.p);
+    (void)snprintf(copy, sizeof(copy), "%.*s", PRINTF_BYTES(name));
     note_line(copy, blob, s->out);
     return 0;
 }
@@ -251,7 +252,9 @@ static int write_lines(const struct document *envelope, const struct buf *stream
         memcpy(blob + 4, stream->p + at, len);
         note_line(REPAIR_LINE_NAME, BYTES(blob, 4 + len), out);
     }
-    return buf_ok(out) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(out))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 int repair_record_attach(const struct document *envelope, const struct repair_record *records, size_t count,
@@ -405,7 +408,9 @@ static int collect_line(void *arg, struct bytes text, struct bytes name, struct 
         return err_set(err, ERR_FORMAT, "the lines with repair records are out of order or too long");
 
     buf_put(stream, c.left);
-    return buf_ok(stream) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(stream))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 /* The digest only tells honest nodes that their copies differ, so it need not resist collisions. */
@@ -468,7 +473,9 @@ int repair_record_copy_lines(struct bytes from, struct buf *note, struct err *er
     while (cursor_line(&c, &line) == 0)
         if (is_record_line(line))
             buf_put(note, BYTES(line.p, line.len + 1));
-    return buf_ok(note) ? 0 : err_set(err, ERR_TOO_LONG, "the envelope is too long with its repair records");
+    if (!buf_ok(note))
+        return err_set(err, ERR_TOO_LONG, "the envelope is too long with its repair records");
+    return 0;
 }
 
 bool repair_record_is_in_note(struct bytes note)
@@ -531,7 +538,9 @@ static int verify_proof(const char *network, const struct repair_proof *p, const
     TRY(receipt_verify(p->receipt, p->entry, &key, &index, &checkpoint, err));
 
     /* The index decides which of a node's shares is the newest, so the entry must state its true one. */
-    return index == p->log_index ? 0 : err_set(err, ERR_PROOF, "its receipt is for another index");
+    if (index != p->log_index)
+        return err_set(err, ERR_PROOF, "its receipt is for another index");
+    return 0;
 }
 
 int repair_record_verify(const struct document *envelope, const struct repair_record *r, struct err *err)

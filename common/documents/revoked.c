@@ -1,5 +1,6 @@
 /* revoked: searches a status's text first, and then its parts. */
 #include "common/documents/revoked.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/secret_name.h"
 #include "proto/level.h"
@@ -98,7 +99,7 @@ int revoked_check_device(const struct document *status, struct bytes id, struct 
         if (row == NULL)
             return 0;
     }
-    return err_set(err, ERR_REVOKED, "workload %.*s is revoked", (int)id.len, (const char *)id.p);
+    return err_set(err, ERR_REVOKED, "workload %.*s is revoked", PRINTF_BYTES(id));
 }
 
 void revoked_hash_id(enum revoked_kind kind, const uint8_t hash[HASH_LEN], name_text ret)

@@ -349,7 +349,9 @@ static int check_succession(const struct offer *o, const struct document *d)
 
     if (rc == ERR_THRESHOLD && is_signed_by_root(s, d))
         return 0;
-    return rc != 0 ? err_set(o->err, rc, "%s: %s", o->source, why.text) : 0;
+    if (rc != 0)
+        return err_set(o->err, rc, "%s: %s", o->source, why.text);
+    return 0;
 }
 
 /* Takes the place of an older one. */
@@ -396,7 +398,9 @@ static int check_whole(const struct offer *o, struct document *d)
         return 0;
     struct err why = {0};
     int rc = devices_check_distinct(d, s->in_force[IN_FORCE_INVENTORY], &why);
-    return rc != 0 ? err_set(o->err, rc, "%s: %s", o->source, why.text) : 0;
+    if (rc != 0)
+        return err_set(o->err, rc, "%s: %s", o->source, why.text);
+    return 0;
 }
 
 static int put_in_force(struct offer *o, struct document *d);
@@ -619,7 +623,9 @@ static int open_envelope(const struct offer *o, struct document **ret)
         if (strcmp(policy->name, o->claim.policy) == 0 && (!is_opened_by_held || policy == o->by.policy))
             rc = open_note(&trial, (struct document_trust){.policy = policy}, ret);
     }
-    return rc == 0 ? 0 : err_set(o->err, rc, "%s", why.text);
+    if (rc != 0)
+        return err_set(o->err, rc, "%s", why.text);
+    return 0;
 }
 
 /* Another copy of a known envelope may bring repair records ("Merging" in PROTOCOL.md). */
@@ -713,7 +719,9 @@ static int offer_record(struct offer *o)
     TRY(open_note(o, (struct document_trust){.root = shelf_root(o->s)}, &d));
     int rc = place_record(o, d);
     document_unref(d);
-    return rc != 0 ? err_wrap(o->err, rc, "%s", o->source) : 0;
+    if (rc != 0)
+        return err_wrap(o->err, rc, "%s", o->source);
+    return 0;
 }
 
 /* A chain is not signed. It is only kept for those who ask for it, and whoever uses it runs chain_check. */

@@ -1,6 +1,7 @@
 /* shelf_parts: passes parts from one version of a document to the next. */
 #include "common/documents/shelf_parts.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_inside.h"
 #include <string.h>
@@ -64,7 +65,7 @@ void shelf_share_parts(const struct shelf *s, struct parts *p)
     add_folders(s, p);
 
     for (unsigned round = 0; round < 2; round++) /* twice, because the index may come from the last one */
-        for (size_t i = 0; i < sizeof(held) / sizeof(held[0]) && !parts_is_complete(p); i++)
+        for (size_t i = 0; i < COUNT_OF(held) && !parts_is_complete(p); i++)
             parts_share(p, held[i]);
 }
 

@@ -17,7 +17,9 @@ static bool keeps_pending(const struct shelf *s)
 static int apply(const struct shelf *s, const struct document *d, struct document **ret, struct err *err)
 {
     int rc = repair_apply(d, s->last[IN_FORCE_ROSTER], s->last[IN_FORCE_STATUS], ret);
-    return rc != 0 ? err_set(err, rc, "out of memory") : 0;
+    if (rc != 0)
+        return err_set(err, rc, "out of memory");
+    return 0;
 }
 
 static bool is_renewal(const struct document *a, const struct document *b)
@@ -63,7 +65,9 @@ static int inherit(const struct shelf *s, struct document **place, const struct 
 {
     struct err why = {.code = 0};
     int rc = merge_into(s, place, from, &why);
-    return rc == 0 || rc == ERR_PROOF ? 0 : err_set(err, rc, "%s", why.text);
+    if (rc != 0 && rc != ERR_PROOF)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }
 
 int shelf_repair_prepare(const struct shelf *s, const struct document *d, bool is_from_store, struct document **ret,

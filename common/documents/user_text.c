@@ -40,7 +40,9 @@ static int normalize_file(struct bytes file, struct buf *ret, char ret_notice[US
             return diagnose_changed_note(changes, err);
         ret->len = 0;
         buf_put(ret, file);
-        return buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+        if (!buf_ok(ret))
+            return err_set(err, ERR_NOMEM, "out of memory");
+        return 0;
     }
 
     bool lacks_newline = ret->len > 0 && ret->p[ret->len - 1] != '\n';
@@ -136,5 +138,7 @@ int user_text_parse(struct bytes file, const char *source, struct buf *ret_file,
         (void)snprintf(ret_notice, USER_TEXT_NOTICE_MAX,
                        "read as a draft and rewritten in the signed form without comments");
     }
-    return rc != 0 ? err_set(err, rc, "%s", inner.text) : 0;
+    if (rc != 0)
+        return err_set(err, rc, "%s", inner.text);
+    return 0;
 }

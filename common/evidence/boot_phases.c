@@ -1,5 +1,6 @@
 /* boot_phases: extends PCR 11 with the names of systemd's phases. */
 #include "common/evidence/boot_phases.h"
+#include "common/base/macros.h"
 #include <openssl/evp.h>
 #include <string.h>
 
@@ -17,7 +18,7 @@ static const struct phase {
     {"sysinit", NEEDED_IN_SYSTEM},
     {"sysinit:ready", NEEDED_IN_SYSTEM},
 };
-#define PHASE_COUNT (sizeof(phases) / sizeof(phases[0]))
+#define PHASE_COUNT COUNT_OF(phases)
 
 const char *boot_phases_hash_name(size_t len)
 {

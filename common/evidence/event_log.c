@@ -1,5 +1,6 @@
 /* event_log: parses the events of one bank, and extends registers with them. */
 #include "common/evidence/event_log.h"
+#include "common/base/macros.h"
 #include "common/evidence/boot_phases.h"
 #include "common/evidence/kit/field.h"
 #include <stdlib.h>
@@ -24,7 +25,7 @@ struct header {
 
 static const struct bank *bank_of(size_t len)
 {
-    for (size_t i = 0; i < sizeof(banks) / sizeof(banks[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(banks); i++)
         if (banks[i].len == len)
             return &banks[i];
     return NULL;

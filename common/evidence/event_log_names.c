@@ -1,4 +1,5 @@
 /* event_log_names: finds the name of the measured component in the data of an event. */
+#include "common/base/macros.h"
 #include "common/evidence/event_log.h"
 #include "common/evidence/kit/field.h"
 #include <stdio.h>
@@ -100,7 +101,7 @@ static const struct kind {
 
 void event_log_name(const struct log_event *e, char ret[EVENT_LOG_TEXT_MAX])
 {
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(kinds); i++) {
         if (kinds[i].type != e->type)
             continue;
 

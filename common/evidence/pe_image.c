@@ -1,5 +1,6 @@
 /* pe_image: finds the headers and sections of a PE file. */
 #include "common/evidence/pe_image.h"
+#include "common/base/macros.h"
 #include "common/evidence/boot_phases.h"
 #include "common/evidence/kit/field.h"
 #include <openssl/evp.h>
@@ -149,7 +150,7 @@ int pe_image_measure(const struct pe_image *image, uint8_t *value, size_t len)
     EVP_MD_CTX *context = EVP_MD_CTX_new();
     bool ok = context != NULL && EVP_DigestInit(context, EVP_get_digestbyname(boot_phases_hash_name(len))) == 1;
 
-    for (size_t i = 0; i < sizeof(image->headers) / sizeof(image->headers[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(image->headers); i++)
         ok = ok && add(context, image->headers[i]);
     for (size_t i = 0; i < image->section_count; i++)
         ok = ok && add(context, image->sections[i].data);

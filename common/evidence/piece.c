@@ -1,5 +1,6 @@
 /* piece: finds, adds and packs parts. */
 #include "common/evidence/piece.h"
+#include "common/base/macros.h"
 #include <assert.h>
 
 struct bytes piece_part(const struct piece *p, const char *name)
@@ -35,7 +36,7 @@ int piece_view(const struct msg_piece *m, struct piece *ret, struct err *err)
         struct bytes name = m->parts.at[i].name;
         for (size_t j = 0; j < i; j++)
             if (bytes_equal(p.parts[j].name, name))
-                return err_set(err, ERR_FORMAT, "two parts are named %.*s", (int)name.len, (const char *)name.p);
+                return err_set(err, ERR_FORMAT, "two parts are named %.*s", PRINTF_BYTES(name));
         p.parts[i] = m->parts.at[i];
     }
 

@@ -1,5 +1,6 @@
 /* uki: repeats what the firmware and systemd-stub measure. */
 #include "common/evidence/uki.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
 #include <ctype.h>
@@ -71,7 +72,7 @@ static int check_kind(const struct pe_image *image, unsigned release, struct err
         return err_set(err, ERR_FORMAT, "systemd-stub %u does not measure the image: use release %u or later", release,
                        FIRST_MEASURING_STUB);
 
-    for (size_t i = 0; i < sizeof(chosen_at_boot) / sizeof(chosen_at_boot[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(chosen_at_boot); i++)
         if (pe_image_find(image, chosen_at_boot[i]) != NULL)
             return err_set(err, ERR_FORMAT,
                            "the image has a %s section, so its values depend on a choice at boot: take them from a "
@@ -137,7 +138,7 @@ static int add_programs(const struct uki_boot *boot, struct boot_values *to, str
 static int add_sections(const struct uki_boot *boot, unsigned release, struct boot_values *to, struct err *err)
 {
     uint8_t value[HASH512_LEN] = {0};
-    for (size_t i = 0; i < sizeof(measured) / sizeof(measured[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(measured); i++) {
         const struct pe_section *s = pe_image_find(&boot->image, measured[i].name);
         uint8_t *loaded = NULL;
         if (s == NULL || release < measured[i].since)

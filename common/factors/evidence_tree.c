@@ -1,5 +1,6 @@
 /* evidence_tree: collects and checks what a whole factor tree requires of evidence. */
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/evidence/kit/key.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
@@ -118,5 +119,5 @@ int evidence_check_usable(const struct factor *tree, struct err *err)
     buf_init(&names, 1024);
     evidence_names(&names);
     return err_set(err, ERR_CONFIG, "no node can verify evidence of format '%s'; the known formats are: %.*s",
-                   want->format, (int)names.len, (const char *)names.p);
+                   want->format, PRINTF_BYTES(names));
 }

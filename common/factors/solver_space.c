@@ -1,5 +1,6 @@
 /* solver_space: lists the choices of each dimension, and records which leaves each choice meets. */
 #include "common/factors/solver_space.h"
+#include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/evidence/reference_compare.h"
 #include "common/factors/device.h"
@@ -11,7 +12,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define WEEK_MS (UINT64_C(7) * 86400000)
 #define AFFIXES_MAX 128      /* distinct prefixes, and distinct suffixes, of patterns */
 #define SIGNER_SETS_MAX 4096 /* sets of signers to try */
 #define BIT(i) (UINT64_C(1) << (i))

@@ -1,11 +1,11 @@
 /* time: requires that the node's current time is in a weekly window. */
 #include "common/factors/time.h"
+#include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "proto/level.h"
 #include <string.h>
 
-#define MINUTE_MS 60000u
 #define DAY_MINUTES 1440u
 #define DAYS_ALL 0x7fu
 

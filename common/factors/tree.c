@@ -1,5 +1,6 @@
 /* tree: builds the schema of a factor tree from the table of types, and reads trees with it. */
 #include "common/factors/tree.h"
+#include "common/base/macros.h"
 #include "common/factors/evidence.h"
 #include "common/factors/quota.h"
 #include <pthread.h>
@@ -12,7 +13,7 @@ FACTOR_TYPES
 #undef ROW
 #define ROW(name) &name##_factor,
 static const struct factor_type *const types[] = {FACTOR_TYPES};
-#define TYPE_COUNT (sizeof(types) / sizeof(types[0]))
+#define TYPE_COUNT COUNT_OF(types)
 _Static_assert(TYPE_COUNT <= FACTOR_TYPES_MAX, "each has a place in raw_factor.leaf");
 
 /* ---- the schema, which is recursive */

@@ -56,7 +56,9 @@ static int connect_to(struct exchange *x, const struct addrinfo *a, struct err *
 
     if (getsockopt(x->fd, SOL_SOCKET, SO_ERROR, &error, &len) != 0)
         error = errno;
-    return error == 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", strerror(error));
+    if (error != 0)
+        return err_set(err, ERR_UNAVAILABLE, "%s", strerror(error));
+    return 0;
 }
 
 static int dial(struct exchange *x, struct err *err)
@@ -74,7 +76,9 @@ static int dial(struct exchange *x, struct err *err)
     TRY(rc);
 
     x->bio = BIO_new_socket(x->fd, BIO_NOCLOSE);
-    return x->bio != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (x->bio == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 /* Without this, a valid certificate for any other host would be accepted. */
@@ -112,7 +116,9 @@ static int add_tls(struct exchange *x, struct err *err)
 
     x->bio = BIO_push(layer, x->bio);
     (void)BIO_get_ssl(layer, &x->tls);
-    return expect_host(x->tls, x->post->url->host) ? 0 : err_set(err, ERR_TLS, "the host name cannot be used for TLS");
+    if (!expect_host(x->tls, x->post->url->host))
+        return err_set(err, ERR_TLS, "the host name cannot be used for TLS");
+    return 0;
 }
 
 /* ---- the exchange */
@@ -186,7 +192,9 @@ static int receive(const struct exchange *x, unsigned *ret_status, struct buf *r
     const struct http_message *response = http_reader_message(reader);
     buf_put(ret_body, response->body);
     *ret_status = response->status;
-    return buf_ok(ret_body) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(ret_body))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 static int run_exchange(struct exchange *x, unsigned *ret_status, struct buf *ret_body, struct err *err)
@@ -208,5 +216,7 @@ int http_client_post(const struct http_post *post, unsigned *ret_status, struct 
     ERR_clear_error();
     if (x.fd >= 0)
         (void)close(x.fd);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", post->url->authority);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", post->url->authority);
+    return 0;
 }

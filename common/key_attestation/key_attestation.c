@@ -1,6 +1,7 @@
 /* key_attestation: passes each statement to its vendor's file, and compares the results with a node's entry. */
 #include "common/key_attestation/key_attestation.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/documents/roster_keys.h"
 #include "common/key_attestation/vendor.h"
 #include <inttypes.h>
@@ -56,7 +57,7 @@ int key_attestation_read(struct bundle *b, struct key_statements *ret, struct er
 {
     struct key_statements found = {.count = 0};
     for (struct bundle_item *item = b->at; item < b->at + b->count; item++)
-        for (size_t v = 0; v < sizeof(vendors) / sizeof(vendors[0]); v++) {
+        for (size_t v = 0; v < COUNT_OF(vendors); v++) {
             if (!vendors[v]->is_statement(item))
                 continue;
             if (found.count == KEY_STATEMENTS_MAX)

@@ -1,10 +1,9 @@
 /* limits: keeps token buckets for each address. */
 #include "common/net/limits.h"
+#include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include <stdlib.h>
 #include <string.h>
-
-#define MINUTE_MS 60000u
 
 enum use { BEGINS, DOCUMENTS, ARRIVALS, HANDSHAKES, USES };
 

@@ -1,5 +1,6 @@
 /* node: the node's own reading of the time. */
 #include "node/base/node.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include <stdlib.h>
@@ -14,7 +15,7 @@ static uint64_t signed_ms(const struct node *n)
         return status->issued_ms;
 
     uint64_t floor = 0;
-    for (size_t i = 0; i < sizeof(signed_) / sizeof(signed_[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(signed_); i++) {
         const struct document *d = shelf_find(n->shelf, signed_[i], BYTES_NONE);
         floor = d != NULL && d->issued_ms > floor ? d->issued_ms : floor;
     }

@@ -4,6 +4,7 @@
  *            next page ◀─ next batch ◀──┘ */
 #include "node/collateral/collateral_poll.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "common/collateral/collateral_builds.h"
 #include "common/collateral/collateral_expiry.h"
 #include "common/collateral/collateral_issuers.h"
@@ -129,8 +130,8 @@ static void on_stored(void *arg, const struct msg_collateral_taken *taken)
         const struct msg_collateral_outcome *o = &taken->outcomes.at[i];
         c->taken += o->is_new;
         if (o->code != 0 && c->why.code == 0)
-            (void)err_set(&c->why, err_from_wire((unsigned)o->code), "an item was not accepted: %.*s", (int)o->text.len,
-                          (const char *)o->text.p);
+            (void)err_set(&c->why, err_from_wire((unsigned)o->code), "an item was not accepted: %.*s",
+                          PRINTF_BYTES(o->text));
     }
 
     if (c->ask.dial != NULL)

@@ -37,7 +37,9 @@ int collateral_quota_load(struct store *store, struct collateral_quota *q, struc
     if (rc == 0)
         rc = read_usage(t, BYTES(key, PREFIX_LEN), &q->all);
     store_abort(t);
-    return rc == 0 ? 0 : err_set(err, rc, "cannot read the quotas for collateral: %s", err_advice_text(rc));
+    if (rc != 0)
+        return err_set(err, rc, "cannot read the quotas for collateral: %s", err_advice_text(rc));
+    return 0;
 }
 
 static struct collateral_usage sum(struct collateral_usage a, struct collateral_usage b)

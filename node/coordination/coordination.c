@@ -267,7 +267,9 @@ static int read_items(const struct node *n, struct item_summary *ret, struct err
     TRY(store_begin(n->store, false, &t, err));
     int rc = item_store_summarize(t, 0, ret);
     store_abort(t);
-    return rc == 0 ? 0 : err_set(err, rc, "cannot read the pending items: %s", err_advice_text(rc));
+    if (rc != 0)
+        return err_set(err, rc, "cannot read the pending items: %s", err_advice_text(rc));
+    return 0;
 }
 
 int coordination_open(struct node *n, struct err *err)

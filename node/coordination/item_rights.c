@@ -1,5 +1,6 @@
 /* item_rights: the rules for the topics change/, record/, withdraw/ and request/. */
 #include "node/coordination/item_rights.h"
+#include "common/base/duration.h"
 #include "common/base/prefix.h"
 #include "common/documents/withdrawal_request.h"
 #include "common/net/limits.h"
@@ -7,7 +8,6 @@
 
 #define KIB 1024ull
 #define MIB (1024 * KIB)
-#define DAY_MS (24ull * 3600 * 1000)
 #define REQUEST_PREFIX "request/"
 #define RESULT_SUFFIX "/result"
 

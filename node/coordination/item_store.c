@@ -1,6 +1,7 @@
 /* item_store: reads and writes the rows of pending items. */
 #include "node/coordination/item_store.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include <stddef.h>
 #include <stdlib.h>
@@ -365,8 +366,7 @@ static bool add_to_page(void *arg, const struct row *r)
     struct bytes body = p->request->with_bodies != 0 ? r->body : BYTES_NONE;
     size_t reader_count = r->readers.len / KEY_LEN;
     p->len += ITEM_OVERHEAD + body.len + 2 * r->readers.len;
-    if (p->count == PAGE_ITEMS_MAX || p->len > PAGE_LEN_MAX ||
-        p->reader_count + reader_count > sizeof(p->readers) / sizeof(p->readers[0])) {
+    if (p->count == PAGE_ITEMS_MAX || p->len > PAGE_LEN_MAX || p->reader_count + reader_count > COUNT_OF(p->readers)) {
         p->next = p->last_key;
         return false;
     }

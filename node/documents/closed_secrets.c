@@ -2,6 +2,7 @@
 #include "node/documents/closed_secrets.h"
 #include "common/admission/impact.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_records.h"
 #include "node/documents/closures.h"
@@ -30,7 +31,7 @@ static int check_opens(const struct portion *p, const struct document *policy, c
     const struct msg_closure *c = closure_of_envelope(p->closures, &d->envelope);
     if (c == NULL || c->awaits_enrolment != 0)
         return 0;
-    return err_set(err, ERR_POLICY, "%.*s", (int)c->cause.len, (const char *)c->cause.p);
+    return err_set(err, ERR_POLICY, "%.*s", PRINTF_BYTES(c->cause));
 }
 
 /* Returns true if the envelope is current, has not expired, and its policy is not halted. */

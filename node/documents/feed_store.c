@@ -1,5 +1,6 @@
 /* feed_store: encodes the feed's rows and keeps their chain of hashes. */
 #include "node/documents/feed_store.h"
+#include "common/base/macros.h"
 #include <string.h>
 
 #define HEAD_KEY "head"
@@ -27,7 +28,6 @@ struct row_value {
 struct head_value {
     uint8_t number[8], chain[HASH_LEN];
 };
-#define VIEW(value) BYTES(&(value), sizeof(value))
 
 static struct row_key row_key(uint64_t number)
 {
@@ -92,7 +92,7 @@ static int find_key(struct store_txn *t, const uint8_t hash[HASH_LEN], struct ro
 {
     struct hash_key by_hash = hash_key(hash);
     *ret = row_key(0);
-    return get(t, VIEW(by_hash), ret->number, sizeof(ret->number));
+    return get(t, BYTES_OF_VALUE(by_hash), ret->number, sizeof(ret->number));
 }
 
 /* ---- reading */
@@ -101,14 +101,14 @@ uint64_t feed_store_origin(struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
     struct origin_key key = origin_key(hash);
     uint8_t origin[8];
-    return get(t, VIEW(key), origin, sizeof(origin)) == 0 ? number_of(origin) : 0;
+    return get(t, BYTES_OF_VALUE(key), origin, sizeof(origin)) == 0 ? number_of(origin) : 0;
 }
 
 void feed_store_complete_row(struct store_txn *t, struct feed_row *row)
 {
     struct repairs_key key = repairs_key(row->hash);
     row->origin = feed_store_origin(t, row->hash);
-    if (get(t, VIEW(key), row->repairs, HASH_LEN) != 0)
+    if (get(t, BYTES_OF_VALUE(key), row->repairs, HASH_LEN) != 0)
         memset(row->repairs, 0, HASH_LEN);
 }
 
@@ -122,7 +122,7 @@ int feed_store_find(struct store_txn *t, const uint8_t hash[HASH_LEN], struct fe
     struct row_key key;
     struct row_value value;
     TRY(find_key(t, hash, &key));
-    TRY(get(t, VIEW(key), &value, sizeof(value)));
+    TRY(get(t, BYTES_OF_VALUE(key), &value, sizeof(value)));
 
     *ret = row_of(&value);
     feed_store_complete_row(t, ret);
@@ -159,10 +159,10 @@ static bool is_position(struct store_txn *t, const struct feed_position *at, con
     if (at->number == head->number)
         return memcmp(at->chain, head->chain, HASH_LEN) == 0;
 
-    if (get(t, VIEW(key), &value, sizeof(value)) == 0)
+    if (get(t, BYTES_OF_VALUE(key), &value, sizeof(value)) == 0)
         return memcmp(at->chain, value.chain, HASH_LEN) == 0;
 
-    if (get(t, VIEW(next_key), &value, sizeof(value)) != 0)
+    if (get(t, BYTES_OF_VALUE(next_key), &value, sizeof(value)) != 0)
         return false;
     next_chain(at->chain, value.hash, expected);
     return memcmp(expected, value.chain, HASH_LEN) == 0;
@@ -208,7 +208,7 @@ int feed_store_each(struct store_txn *t, struct feed_position *at, bool (*visit)
         *at = (struct feed_position){.number = 0};
 
     struct row_key from = row_key(at->number + 1);
-    TRY(store_scan(t, STORE_FEED, VIEW(from), on_row, &s));
+    TRY(store_scan(t, STORE_FEED, BYTES_OF_VALUE(from), on_row, &s));
     if (!s.is_cut)
         *at = head;
     return 0;
@@ -223,15 +223,15 @@ static int delete_row(struct store_txn *t, const uint8_t hash[HASH_LEN])
 
     struct hash_key by_hash = hash_key(hash);
     struct repairs_key repairs = repairs_key(hash);
-    TRY(store_delete(t, STORE_FEED, VIEW(by_hash)));
-    TRY(store_delete(t, STORE_FEED, VIEW(key)));
-    return store_delete(t, STORE_FEED, VIEW(repairs));
+    TRY(store_delete(t, STORE_FEED, BYTES_OF_VALUE(by_hash)));
+    TRY(store_delete(t, STORE_FEED, BYTES_OF_VALUE(key)));
+    return store_delete(t, STORE_FEED, BYTES_OF_VALUE(repairs));
 }
 
 int feed_store_delete(struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
     struct origin_key origin = origin_key(hash);
-    int rc = store_delete(t, STORE_FEED, VIEW(origin));
+    int rc = store_delete(t, STORE_FEED, BYTES_OF_VALUE(origin));
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
 
@@ -258,20 +258,20 @@ int feed_store_add(struct store_txn *t, const struct feed_row *row, struct err *
 
     struct row_key key = row_key(last.number + 1);
     struct hash_key by_hash = hash_key(row->hash);
-    TRY(store_put(t, STORE_FEED, VIEW(key), VIEW(value), false, err));
-    TRY(store_put(t, STORE_FEED, VIEW(by_hash), BYTES_OF(key.number), false, err));
+    TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(key), BYTES_OF_VALUE(value), false, err));
+    TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(by_hash), BYTES_OF(key.number), false, err));
 
     struct repairs_key repairs = repairs_key(row->hash);
     if (feed_store_repairs(row).len > 0)
-        TRY(store_put(t, STORE_FEED, VIEW(repairs), BYTES_OF(row->repairs), false, err));
+        TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(repairs), BYTES_OF(row->repairs), false, err));
 
     struct origin_key origin = origin_key(row->hash);
     uint8_t origin_value[8];
     u64be_put(row->origin, origin_value);
     if (row->origin != 0)
-        TRY(store_put(t, STORE_FEED, VIEW(origin), BYTES_OF(origin_value), false, err));
+        TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(origin), BYTES_OF(origin_value), false, err));
 
-    return store_put(t, STORE_FEED, bytes_str(HEAD_KEY), VIEW(head), false, err);
+    return store_put(t, STORE_FEED, bytes_str(HEAD_KEY), BYTES_OF_VALUE(head), false, err);
 }
 
 int feed_store_add_document(struct store_txn *t, const struct document *d, struct err *err)

@@ -1,5 +1,6 @@
 /* fence: stores the fences, and marks the documents that arrive behind one. */
 #include "node/documents/fence.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
@@ -11,7 +12,6 @@
 struct fence_key {
     uint8_t kind, owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
 };
-#define VIEW(value) BYTES(&(value), sizeof(value))
 
 static struct fence_key fence_key(const uint8_t *owner, const uint8_t *id)
 {
@@ -28,7 +28,7 @@ int fence_read(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], con
     struct cursor c;
     *ret = (struct fence){.records_below = 0};
 
-    int rc = store_get(t, STORE_RESERVATIONS, VIEW(key), &c.left);
+    int rc = store_get(t, STORE_RESERVATIONS, BYTES_OF_VALUE(key), &c.left);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     return cursor_u64be(&c, &ret->records_below) == 0 && cursor_u64be(&c, &ret->values_below) == 0 ? 0 : ERR_STORAGE;
@@ -46,7 +46,7 @@ int fence_raise(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], co
     uint8_t value[16];
     u64be_put(max_u64(wanted.records_below, held.records_below), value);
     u64be_put(max_u64(wanted.values_below, held.values_below), value + 8);
-    return store_put(t, STORE_RESERVATIONS, VIEW(key), BYTES_OF(value), false, err);
+    return store_put(t, STORE_RESERVATIONS, BYTES_OF_VALUE(key), BYTES_OF(value), false, err);
 }
 
 /* Returns false for a resealed or repaired envelope, and for a renewal of a stored generation. */

@@ -242,7 +242,9 @@ static int admit(void *arg, const struct document *d, bool is_replica, struct er
     if (rc != 0 && why.code == 0)
         return err_set(err, rc, "envelope %s cannot be compared with the stored ones: %s", d->name,
                        err_advice_text(rc));
-    return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
+    if (rc != 0)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }
 
 /* ---- records */

@@ -2,6 +2,7 @@
 #include "node/documents/papers.h"
 #include "common/base/cleanup.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
 #include "common/documents/shelf_archive.h"
@@ -563,7 +564,9 @@ static int read_stored(struct papers *p, enum document_type type, struct notes *
         say_unread(p, type, ERR_FULL, "all later ones are skipped too");
     else if (rc == 0)
         rc = s.rc;
-    return rc == 0 ? 0 : err_set(err, rc, "the stored documents cannot be read: %s", err_advice_text(rc));
+    if (rc != 0)
+        return err_set(err, rc, "the stored documents cannot be read: %s", err_advice_text(rc));
+    return 0;
 }
 
 struct judging {
@@ -688,7 +691,9 @@ static int load_stored_roots(struct papers *p, struct err *err)
     TRY(store_begin(p->node->store, false, &t, err));
     int rc = store_scan(t, STORE_DOCUMENTS, bytes_str(STORED_ROOT_PREFIX), on_stored_root, p);
     store_abort(t);
-    return rc == 0 ? 0 : err_set(err, rc, "the stored roots cannot be read: %s", err_advice_text(rc));
+    if (rc != 0)
+        return err_set(err, rc, "the stored roots cannot be read: %s", err_advice_text(rc));
+    return 0;
 }
 
 static int load_stored_type(struct papers *p, enum document_type type, struct err *err)
@@ -712,7 +717,7 @@ static int load_stored(struct papers *p, struct err *err)
 
     TRY(load_stored_roots(p, err));
     TRY(envelope_store_migrate(p->node->store, err));
-    for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(order); i++)
         TRY(load_stored_type(p, order[i], err));
 
     follow_status(p->node);

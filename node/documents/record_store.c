@@ -1,5 +1,6 @@
 /* record_store: encodes the rows of records, and reads a secret's versions from the newest down. */
 #include "node/documents/record_store.h"
+#include "common/base/macros.h"
 #include "common/documents/owner_record.h"
 #include "node/documents/fence.h"
 #include "node/documents/late_arrivals.h"
@@ -22,7 +23,6 @@ struct state_key {
 struct state_value {
     uint8_t hash[HASH_LEN], numbers[STATE_NUMBERS][8];
 };
-#define VIEW(value) BYTES(&(value), sizeof(value))
 
 static struct note_row_key note_key(const uint8_t *owner, const uint8_t *id, uint8_t slot)
 {
@@ -65,7 +65,7 @@ int record_store_state(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_L
     struct bytes hash;
     *ret = (struct stored_state){.deleted_below = 0};
 
-    int rc = store_get(t, STORE_DOCUMENTS, VIEW(key), &c.left);
+    int rc = store_get(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), &c.left);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     if (c.left.len != sizeof(struct state_value))
@@ -86,7 +86,7 @@ static int put_state(struct store_txn *t, const uint8_t *owner, const uint8_t *i
     memcpy(value.hash, s->hash, HASH_LEN);
     for (size_t i = 0; i < STATE_NUMBERS; i++)
         u64be_put(*state_number(s, i), value.numbers[i]);
-    return store_put(t, STORE_DOCUMENTS, VIEW(key), VIEW(value), false, err);
+    return store_put(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), BYTES_OF_VALUE(value), false, err);
 }
 
 int record_store_raise_deleted(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
@@ -107,7 +107,7 @@ int record_store_raise_deleted(struct store_txn *t, const uint8_t owner[ED25519_
 static int read_slot(struct store_txn *t, struct note_row_key key, struct bytes *ret_note, uint8_t ret_hash[HASH_LEN])
 {
     struct bytes text;
-    TRY(store_get(t, STORE_DOCUMENTS, VIEW(key), ret_note));
+    TRY(store_get(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), ret_note));
     if (note_text(*ret_note, &text, NULL) != 0)
         return ERR_STORAGE;
     sha256(text, ret_hash);
@@ -133,7 +133,7 @@ int record_store_newest(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_
 {
     const struct note_row_key key = note_key(owner, id, SLOT_NEWEST);
     struct bytes note;
-    TRY(store_get(t, STORE_DOCUMENTS, VIEW(key), &note));
+    TRY(store_get(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), &note));
     return document_parse_note(note, "store", ret, NULL) == 0 ? 0 : ERR_STORAGE;
 }
 
@@ -157,7 +157,7 @@ size_t record_store_notes_of(struct store_txn *t, const uint8_t id[ENVELOPE_ID_L
 {
     static const uint8_t first_owner[ED25519_PUBLIC_LEN];
     struct note_scan s = {.from = note_key(first_owner, id, 0), .notes = ret, .max = max};
-    return store_scan(t, STORE_DOCUMENTS, VIEW(s.from), on_note, &s) == 0 ? s.count : 0;
+    return store_scan(t, STORE_DOCUMENTS, BYTES_OF_VALUE(s.from), on_note, &s) == 0 ? s.count : 0;
 }
 
 /* The note that was there loses its row in the feed, unless the other slot has it too. */
@@ -172,7 +172,7 @@ static int put_slot(struct store_txn *t, const struct document *record, uint8_t 
         return rc;
 
     TRY(envelope_store_count(t, o->owner, record->note.len, old.len, err));
-    TRY(store_put(t, STORE_DOCUMENTS, VIEW(key), record->note, false, err));
+    TRY(store_put(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), record->note, false, err));
 
     if (old.len == 0 || record_store_note(t, old_hash, &kept) != ERR_NOT_FOUND)
         return 0;

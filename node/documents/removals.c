@@ -1,6 +1,7 @@
 /* removals: keeps one mark for each closed envelope, and the sums of their sizes. */
 #include "node/documents/removals.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/secret_kind.h"
 #include "node/base/node.h"
@@ -12,7 +13,6 @@
 #define MARK_PREFIX "closed/"
 #define SUM_PREFIX "removed/"
 #define VERSIONS_LEN_MAX ((size_t)1 << 30)
-#define VIEW(value) BYTES(&(value), sizeof(value))
 
 enum mark_kind {
     MARK_FOR_WINDOW,
@@ -65,7 +65,7 @@ static int decode_mark(struct bytes value, struct mark *ret)
 
     ret->kind = (enum mark_kind)kind;
     memcpy(ret->owner, owner.p, sizeof(ret->owner));
-    (void)snprintf(ret->policy, sizeof(ret->policy), "%.*s", (int)c.left.len, (const char *)c.left.p);
+    (void)snprintf(ret->policy, sizeof(ret->policy), "%.*s", PRINTF_BYTES(c.left));
     return 0;
 }
 
@@ -73,7 +73,7 @@ static int get_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], struct ma
 {
     const struct mark_key key = mark_key(hash);
     struct bytes value;
-    TRY(store_get(t, STORE_DOCUMENTS, VIEW(key), &value));
+    TRY(store_get(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), &value));
     return decode_mark(value, ret);
 }
 
@@ -90,7 +90,7 @@ static int put_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], const str
 
     if (!buf_ok(&value))
         return ERR_NOMEM;
-    return store_put(t, STORE_DOCUMENTS, VIEW(key), buf_view(&value), false, err);
+    return store_put(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), buf_view(&value), false, err);
 }
 
 int removals_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret)
@@ -135,7 +135,7 @@ static int add_mark(struct store_txn *t, const struct document *envelope, uint64
 static int drop_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], const struct mark *m, struct err *err)
 {
     const struct mark_key key = mark_key(hash);
-    TRY(store_delete(t, STORE_DOCUMENTS, VIEW(key)));
+    TRY(store_delete(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key)));
     return count(t, m->owner, 0, m->len, err);
 }
 
@@ -334,7 +334,7 @@ int removals_delete_due(struct store_txn *t, struct removal_pass *pass, struct e
     const struct mark_key from = mark_key(pass->after);
     pass->deleted_count = 0;
     pass->is_done = true;
-    TRY(store_scan(t, STORE_DOCUMENTS, VIEW(from), on_mark, &(struct portion){.pass = pass}));
+    TRY(store_scan(t, STORE_DOCUMENTS, BYTES_OF_VALUE(from), on_mark, &(struct portion){.pass = pass}));
 
     for (size_t i = 0; i < pass->deleted_count; i++)
         TRY(delete_marked(t, pass->deleted[i], err));

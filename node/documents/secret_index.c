@@ -1,5 +1,6 @@
 /* secret_index: encodes the keys, and adds and deletes rows. */
 #include "node/documents/secret_index.h"
+#include "common/base/macros.h"
 #include <string.h>
 
 #define NAME_PREFIX "named/"
@@ -20,7 +21,7 @@ static struct secret_index_key key_of(const struct feed_row *envelope, uint64_t 
 int secret_index_put(struct store_txn *t, const struct feed_row *envelope, uint64_t issued_ms, struct err *err)
 {
     struct secret_index_key k = key_of(envelope, issued_ms);
-    return store_put(t, STORE_FEED, BYTES(&k, sizeof(k)), BYTES_OF(envelope->hash), false, err);
+    return store_put(t, STORE_FEED, BYTES_OF_VALUE(k), BYTES_OF(envelope->hash), false, err);
 }
 
 int secret_index_put_record(struct store_txn *t, const struct feed_row *record, struct err *err)
@@ -33,7 +34,7 @@ int secret_index_put_record(struct store_txn *t, const struct feed_row *record, 
 int secret_index_delete(struct store_txn *t, const struct feed_row *envelope, uint64_t issued_ms)
 {
     struct secret_index_key k = key_of(envelope, issued_ms);
-    int rc = store_delete(t, STORE_FEED, BYTES(&k, sizeof(k)));
+    int rc = store_delete(t, STORE_FEED, BYTES_OF_VALUE(k));
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 

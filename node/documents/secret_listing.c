@@ -1,5 +1,6 @@
 /* secret_listing: seeks once for each row of an answer, so its cost does not depend on the rows that it skips. */
 #include "node/documents/secret_listing.h"
+#include "common/base/macros.h"
 #include "node/documents/record_store.h"
 #include "node/documents/secret_index.h"
 #include <string.h>
@@ -41,7 +42,7 @@ static int seek_row(struct store_txn *t, struct seek *s)
 {
     const struct secret_index_key from = s->key;
     s->is_found = false;
-    return store_scan(t, STORE_FEED, BYTES(&from, sizeof(from)), on_row, s);
+    return store_scan(t, STORE_FEED, BYTES_OF_VALUE(from), on_row, s);
 }
 
 /* Finds no row, without being at the end, if the next name belongs to another owner. */

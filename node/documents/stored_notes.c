@@ -1,5 +1,6 @@
 /* stored_notes: uses the index for envelopes, and scans the keys of policies and rosters, which are few. */
 #include "node/documents/stored_notes.h"
+#include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/documents/document.h"
 #include "node/documents/envelope_store.h"
@@ -43,7 +44,7 @@ static struct past_root_key past_root_key(const uint8_t hash[HASH_LEN])
 int stored_notes_put_past_root(struct store_txn *t, const struct document *root, struct err *err)
 {
     const struct past_root_key key = past_root_key(root->hash);
-    TRY(store_put(t, STORE_DOCUMENTS, BYTES(&key, sizeof(key)), root->note, false, err));
+    TRY(store_put(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), root->note, false, err));
     return feed_store_add_document(t, root, err);
 }
 
@@ -57,7 +58,7 @@ static int find_root(struct store_txn *t, const uint8_t hash[HASH_LEN], struct b
         return ERR_NOT_FOUND;
 
     (void)snprintf(key, sizeof(key), STORED_ROOT_PREFIX "%020" PRIu64, row.version);
-    int rc = store_get(t, STORE_DOCUMENTS, BYTES(&past, sizeof(past)), ret);
+    int rc = store_get(t, STORE_DOCUMENTS, BYTES_OF_VALUE(past), ret);
     return rc == ERR_NOT_FOUND ? store_get(t, STORE_DOCUMENTS, bytes_str(key), ret) : rc;
 }
 
@@ -120,7 +121,7 @@ static bool on_note(void *arg, struct bytes key, struct bytes value)
 
     row.type = claim.type;
     row.version = claim.version;
-    buf_put(&u->rows, BYTES(&row, sizeof(row)));
+    buf_put(&u->rows, BYTES_OF_VALUE(row));
     return buf_ok(&u->rows);
 }
 
@@ -129,7 +130,7 @@ static int find_unlisted(struct store *s, struct unlisted *u, struct err *err)
     static const char *const prefixes[] = {STORED_POLICY_PREFIX, ROSTER_HISTORY_PREFIX, STORED_ROOT_PREFIX};
     TRY(store_begin(s, false, &u->txn, err));
     int rc = 0;
-    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]) && rc == 0; i++) {
+    for (size_t i = 0; i < COUNT_OF(prefixes) && rc == 0; i++) {
         u->prefix = prefixes[i];
         rc = store_scan(u->txn, STORE_DOCUMENTS, bytes_str(u->prefix), on_note, u);
     }

@@ -1,11 +1,11 @@
 /* updater_plan: orders the servers, and compares a status with the shelf. */
 #include "node/documents/updater_plan.h"
+#include "common/base/duration.h"
 #include "common/dial/root_pages.h"
 #include "common/documents/expiry.h"
 #include "common/documents/policy_owners.h"
 #include <string.h>
 
-#define MINUTE_MS 60000u
 #define ENVELOPE_ROUNDS 8u
 
 enum updater_plan_status updater_plan_status(const struct shelf *s, uint64_t now_ms)

@@ -63,7 +63,9 @@ int own_checkpoints_prove(struct store *s, uint64_t size, struct submission *ret
     if (rc == ERR_INTEGRITY)
         return err_set(err, ERR_NOT_FOUND,
                        "it has size %" PRIu64 ", and the hashes for a proof from that size are pruned", ret->old_size);
-    return rc == 0 ? 0 : err_set(err, rc, "no proof from size %" PRIu64 " to %" PRIu64, ret->old_size, size);
+    if (rc != 0)
+        return err_set(err, rc, "no proof from size %" PRIu64 " to %" PRIu64, ret->old_size, size);
+    return 0;
 }
 
 static int make_receipt(struct held_log *log, uint64_t index, const struct tree_head *head, struct bytes note,

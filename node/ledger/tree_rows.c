@@ -71,7 +71,9 @@ int tree_newest(struct store_txn *txn, struct noted *ret, struct err *err)
 
     if (rc == 0 && noted_make(note, ret, err) != 0)
         rc = ERR_INTEGRITY;
-    return rc == 0 ? 0 : err_set(err, rc, OWN_LOG_NAME ": its newest checkpoint cannot be read");
+    if (rc != 0)
+        return err_set(err, rc, OWN_LOG_NAME ": its newest checkpoint cannot be read");
+    return 0;
 }
 
 int tree_minimum(struct store_txn *txn, uint64_t *ret, struct err *err)

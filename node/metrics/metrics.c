@@ -55,7 +55,9 @@ int metrics_start(struct metrics *m, uv_loop_t *loop, const struct metrics_sourc
     m->sources = *w;
 
     int rc = http_server_start(loop, w->node->config->metrics_listen, &handlers, &m->http, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "field metrics_listen");
+    if (rc != 0)
+        return err_wrap(err, rc, "field metrics_listen");
+    return 0;
 }
 
 void metrics_stop(struct metrics *m)

@@ -3,6 +3,7 @@
  * deploy/man/reference.py copies the help texts into the manual.
  * Label values are constants or the names of nodes and networks, which contain no characters that need escaping. */
 #include "node/metrics/prometheus.h"
+#include "common/base/macros.h"
 #include "node/coordination/coordination.h"
 #include "node/documents/envelope_summary.h"
 #include "node/metrics/readiness.h"
@@ -11,8 +12,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 /* ---- the format */
 
@@ -168,13 +167,13 @@ static void write_endings(const struct metrics_sources *w, struct buf *out)
 {
     static const char *const steps[] = {
         [EXPIRY_DAYS_14] = "14d", [EXPIRY_DAYS_3] = "3d", [EXPIRY_DAY_1] = "1d", [EXPIRY_OVER] = "over"};
-    uint64_t count[COUNT(steps)] = {0};
+    uint64_t count[COUNT_OF(steps)] = {0};
     expiry_monitor_each(w->expiry_monitor, w->node, count_expiring, count);
 
     struct family f = gauge(out, "endings",
                             "Documents, certificates, collateral and issuer keys that expire within 14d, 3d or 1d. "
                             "Expired and missing ones count as over.");
-    for (size_t i = EXPIRY_DAYS_14; i < COUNT(steps); i++)
+    for (size_t i = EXPIRY_DAYS_14; i < COUNT_OF(steps); i++)
         put_by(f, "within", steps[i], (double)count[i]);
 }
 
@@ -192,7 +191,7 @@ static void write_visits(const struct visits *v, struct buf *out)
     put(counter(out, "busy_total", "Visits that were told to retry because the node was busy."), (double)c->busy);
 
     struct family f = counter(out, "denials_total", "Visits denied, including those without a log entry.");
-    for (size_t i = 0; i < COUNT(codes); i++)
+    for (size_t i = 0; i < COUNT_OF(codes); i++)
         put_by(f, "code", err_name(codes[i]), (double)v->stats.denied[err_wire(codes[i])]);
 
     f = family(out, "histogram", "phase_seconds", "A histogram of the duration of each phase of a visit.");
@@ -227,7 +226,7 @@ static void write_peers(const struct msg_audit *a, struct buf *out)
 {
     static const char *const states[] = {"connected", "lost", "unseen", "gone", "damaged", "frozen"};
     struct family f = gauge(out, "peers", "Other nodes by their state, as shown by enfilade audit status.");
-    for (size_t i = 0; i < COUNT(states); i++) {
+    for (size_t i = 0; i < COUNT_OF(states); i++) {
         unsigned count = 0;
         for (size_t k = 0; k < a->peers.count; k++)
             count += bytes_is(a->peers.at[k].state, states[i]);

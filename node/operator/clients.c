@@ -7,6 +7,7 @@
  * rates or memory with another, or with the sessions of workloads. */
 #include "node/operator/clients.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "node/operator/access.h"
 #include "node/release/peer.h"
 #include <stdlib.h>
@@ -38,7 +39,7 @@ static const struct pool_limits {
     {CALLER_WORKLOAD, 256, 8, 12000, false, false},
     {CALLER_INTRODUCED, 128, 32, STRANGER_REQUESTS_PER_MINUTE, true, true},
 };
-#define POOL_COUNT (sizeof(pool_limits) / sizeof(pool_limits[0]))
+#define POOL_COUNT COUNT_OF(pool_limits)
 
 struct pool {
     struct limits *limits;

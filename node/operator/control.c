@@ -69,7 +69,9 @@ int control_start(uv_loop_t *loop, const struct request_context *context, struct
         rc = uv_listen((uv_stream_t *)&o->listener, 16, on_connection);
 
     *ret = o; /* the handle is on the loop now: control_stop closes it also after a failure */
-    return rc == 0 ? 0 : err_set(err, ERR_CONFIG, "%s: %s", o->path, uv_strerror(rc));
+    if (rc != 0)
+        return err_set(err, ERR_CONFIG, "%s: %s", o->path, uv_strerror(rc));
+    return 0;
 }
 
 static void on_listener_closed(uv_handle_t *handle)

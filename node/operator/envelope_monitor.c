@@ -1,5 +1,6 @@
 /* envelope_monitor: decides when to scan, and what a scan does with each envelope. */
 #include "node/operator/envelope_monitor.h"
+#include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/documents/shelf_archive.h"
 #include "node/documents/record_store.h"
@@ -14,8 +15,8 @@
 #define RECORDS_PER_PAUSE_TICK 20000u /* a longer scan is followed by a longer pause */
 #define RECORDS_PER_TICK 200u         /* on average, in scans that only a few new envelopes cause */
 #define PAUSE_TICKS_AFTER_ERROR 60u
-#define SUMMARY_PERIOD_MS 600000u   /* often enough, because the expiry warnings are days apart */
-#define CLEANUP_PERIOD_MS 86400000u /* if the shelf holds all envelopes, a scan only deletes */
+#define SUMMARY_PERIOD_MS 600000u /* often enough, because the expiry warnings are days apart */
+#define CLEANUP_PERIOD_MS DAY_MS  /* if the shelf holds all envelopes, a scan only deletes */
 
 struct run {
     struct envelope_scan scan;

@@ -251,7 +251,9 @@ static int read_salts(struct store *store, struct salts *s, struct err *err)
     TRY(store_begin(store, false, &t, err));
     int rc = store_scan(t, STORE_SALTS, BYTES_OF(from), take_salt, s);
     store_abort(t);
-    return rc != 0 || s->is_damaged ? err_set(err, ERR_INTEGRITY, "the table of salts is damaged") : 0;
+    if (rc != 0 || s->is_damaged)
+        return err_set(err, ERR_INTEGRITY, "the table of salts is damaged");
+    return 0;
 }
 
 static int print_salts(const struct salts *s, struct err *err)
@@ -261,7 +263,9 @@ static int print_salts(const struct salts *s, struct err *err)
         hex_encode(BYTES_OF(s->at[i].salt), text);
         (void)printf("%llu %s\n", (unsigned long long)s->at[i].index, text);
     }
-    return fflush(stdout) == 0 ? 0 : err_set(err, ERR_IO, "cannot write: %s", strerror(errno));
+    if (fflush(stdout) != 0)
+        return err_set(err, ERR_IO, "cannot write: %s", strerror(errno));
+    return 0;
 }
 
 static int print_all_salts(struct store *store, struct salts *s, struct err *err)

@@ -1,6 +1,7 @@
 /* requests: checks a caller's rights, and calls the handler of its request. */
 #include "node/operator/requests.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "common/evidence/build_statement.h"
 #include "common/evidence/issuer_keys.h"
 #include "common/net/identity.h"
@@ -50,7 +51,7 @@ static int on_introduce(const struct call *c)
                                               {.type = bytes_str("roster")}};
     struct msg_note notes[PAPERS_REPLY_MAX];
     struct message m = {.type = MESSAGE_DOCUMENTS, .documents.notes.at = notes};
-    papers_find(c->node->shelf, false, wants, sizeof(wants) / sizeof(wants[0]), notes, &m.documents.notes.count);
+    papers_find(c->node->shelf, false, wants, COUNT_OF(wants), notes, &m.documents.notes.count);
     return answer(c, &m);
 }
 
@@ -374,7 +375,7 @@ static const struct row {
 
 static const struct row *find_row(enum message_type type)
 {
-    for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(table); i++)
         if (table[i].type == type)
             return &table[i];
     return NULL;

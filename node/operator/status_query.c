@@ -1,5 +1,6 @@
 /* status_query: tries a write on the store's thread, and then builds the Status message. */
 #include "node/operator/status_query.h"
+#include "common/base/macros.h"
 #include "node/base/backup_state.h"
 #include "node/coordination/reservation.h"
 #include "node/operator/health.h"
@@ -76,7 +77,7 @@ static void finish(struct query *q)
                                    .uptime_ms = clock_monotonic_ms(&n->clock) - n->started_ms,
                                    .token = bytes_str(n->token != NULL ? n->token->health(n->token) : "none"),
                                    .documents = {q->versions, q->version_count},
-                                   .counters = {counters, sizeof(counters) / sizeof(counters[0])},
+                                   .counters = {counters, COUNT_OF(counters)},
                                    .ledger = bytes_str(describe_ledger(mesh, ledger)),
                                    .status_expires_ms = status != NULL ? status->expires_ms : 0}};
 

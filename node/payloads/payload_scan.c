@@ -1,5 +1,6 @@
 /* payload_scan: keeps a list of the envelopes whose payloads are on the nodes. */
 #include "node/payloads/payload_scan.h"
+#include "common/base/duration.h"
 #include "common/documents/payload_holders.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/removals.h"
@@ -11,7 +12,7 @@
 #define RETRY_MS 2000u /* doubles after each attempt */
 #define RETRY_DOUBLINGS_MAX 8u
 #define VERIFY_PORTIONS 16u /* in one step */
-#define VERIFY_PERIOD_MS 86400000u
+#define VERIFY_PERIOD_MS DAY_MS
 #define VERIFY_AGAIN_MS 30000u /* for a copy that is asked for, or could not be read */
 
 /* ---- reading the feed */

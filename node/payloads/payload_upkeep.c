@@ -4,6 +4,7 @@
  *           (thread)   │                       (thread)     │
  *                      └── next chunk, source or payload ◄──┘ */
 #include "node/payloads/payload_upkeep.h"
+#include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/dial/payload_fetch.h"
 #include "common/documents/payload_holders.h"
@@ -11,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define UNREFERENCED_MS 86400000u /* an upload waits this long for its envelope */
-#define WARN_AT_ATTEMPT 3u        /* earlier failures are usual while other nodes start */
+#define UNREFERENCED_MS DAY_MS /* an upload waits this long for its envelope */
+#define WARN_AT_ATTEMPT 3u     /* earlier failures are usual while other nodes start */
 
 struct payload_upkeep {
     struct worker_job job;

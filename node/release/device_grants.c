@@ -1,10 +1,10 @@
 /* device_grants: counts grants per device and minute, so that a counter can expire without tracking its grants. */
 #include "node/release/device_grants.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include <inttypes.h>
 #include <string.h>
 
-#define MINUTE_MS 60000u
 #define KEY_LEN (8 + HASH_LEN)
 /* The longest time that a grant can be stored, including one sweep over a full table. */
 #define GRANT_LIFETIME_MAX_MS (GRANT_KEEP_MS + CLOCK_SKEW_MS + GRANT_MAX / GRANT_SWEEP_LOOK * 1000u)

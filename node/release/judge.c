@@ -5,6 +5,7 @@
 #include "common/admission/link_expiry.h"
 #include "common/admission/post_quantum.h"
 #include "common/admission/rules.h"
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/crypto/mlkem.h"
 #include "common/documents/devices.h"
@@ -21,7 +22,7 @@
 
 static void want(struct wants *w, enum document_type type, struct bytes name, struct bytes hash)
 {
-    if (w->count < sizeof(w->at) / sizeof(w->at[0]))
+    if (w->count < COUNT_OF(w->at))
         w->at[w->count++] = (struct msg_document_want){bytes_str(document_type_name(type)), name, hash};
 }
 
@@ -34,7 +35,7 @@ static void want_newer(struct visit *v, struct wants *w)
     const struct msg_begin *b = &v->begin->begin;
     bool wants_root = false;
 
-    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(types); i++) {
         const struct document *ours = shelf_find(v->node->shelf, types[i], BYTES_NONE);
         for (size_t j = 0; j < b->versions.count; j++) {
             const struct msg_document_version *theirs = &b->versions.at[j];
@@ -221,7 +222,7 @@ static int renew(struct visit *v)
                 {DOCUMENT_INVENTORY, &v->inventory},
                 {DOCUMENT_STATUS, &v->status}};
 
-    for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(held); i++) {
         struct document *newest = shelf_find(v->node->shelf, held[i].type, BYTES_NONE);
         if (newest == *held[i].place || newest == NULL)
             continue;
@@ -277,7 +278,7 @@ static int check_holders(struct visit *v, const struct document *envelope)
         const struct link_seen *link = &v->seen->at[i];
         if (!holds_slot(v, e, link->stage, link->slot, link->node))
             return err_set(&v->err, ERR_CHAIN, "a link comes from %.*s, which a repair has replaced",
-                           (int)link->node.len, (const char *)link->node.p);
+                           PRINTF_BYTES(link->node));
     }
     return 0;
 }

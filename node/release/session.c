@@ -18,6 +18,7 @@
  * no longer counts here. */
 #include "node/release/session.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "node/approvals/subscriber.h"
 #include "node/base/refusals.h"
@@ -496,7 +497,7 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         {MESSAGE_COLLATERAL_GET, may_exchange, on_get_collateral},
     };
 
-    size_t i = 0, count = sizeof(handlers) / sizeof(handlers[0]);
+    size_t i = 0, count = COUNT_OF(handlers);
     s->asked_ms = monotonic_ms(s);
     if (is_for_successor(s, m->type)) {
         hand_over(s, m);

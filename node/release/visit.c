@@ -1,6 +1,7 @@
 /* visit: the state machine of one workload's visit. After each event, visit_step decides what follows. */
 #include "node/release/visit.h"
 #include "common/admission/holders.h"
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "node/collateral/collateral_reply.h"
 #include "node/release/denial.h"
@@ -43,7 +44,7 @@ static void visit_free(struct visit *v)
     fair_queue_remove(&v->visits->queue, &v->ticket);
 
     struct document *held[] = {v->chain, v->root, v->roster, v->inventory, v->status, v->policy};
-    for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(held); i++)
         document_unref(held[i]);
     for (size_t i = 0; i < CHAIN_ENVELOPES_MAX; i++)
         document_unref(v->envelopes[i]);
@@ -311,7 +312,7 @@ static size_t list_versions(const struct visit *v, struct msg_document_version r
 {
     struct document *docs[] = {v->root, v->roster, v->inventory, v->status, v->policy};
     size_t count = 0;
-    for (size_t i = 0; i < sizeof(docs) / sizeof(docs[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(docs); i++)
         if (docs[i] != v->inventory || !v->peer.is_guest) /* a guest may not fetch the inventory */
             ret[count++] =
                 (struct msg_document_version){bytes_str(document_type_name(docs[i]->type)), bytes_str(docs[i]->name),

@@ -1,4 +1,5 @@
 /* visit_outcome: tells node/base/refusals.h whom a visit has granted or refused. */
+#include "common/base/macros.h"
 #include "node/base/refusals.h"
 #include "node/release/visit_inside.h"
 #include <stdio.h>
@@ -31,7 +32,7 @@ static bool is_lasting(int code)
 {
     static const int codes[] = {ERR_EVIDENCE, ERR_BIND,    ERR_DEVICE, ERR_NETWORK, ERR_TIME, ERR_QUOTA,
                                 ERR_REVOKED,  ERR_EXPIRED, ERR_POLICY, ERR_CHAIN,   ERR_TLS};
-    for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(codes); i++)
         if (codes[i] == code)
             return true;
     return false;

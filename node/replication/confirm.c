@@ -1,6 +1,7 @@
 /* confirm: collects the cosignatures of each round of the node's own log, and gives receipts to those who wait. */
 #include "common/base/cleanup.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/audit_levels.h"
 #include "common/ledger/entry.h"
@@ -482,7 +483,7 @@ void confirm_figures(const struct mesh *m, struct msg_audit *ret)
     memcpy(counters, now, sizeof(counters));
 
     ret->figures.at = counters;
-    ret->figures.count = sizeof(now) / sizeof(now[0]);
+    ret->figures.count = COUNT_OF(now);
     ret->confirm_ms.at = confirm;
     ret->confirm_ms.count = list_times(m->figures.confirm_ms, confirm);
     ret->hold_ms.at = hold;

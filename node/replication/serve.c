@@ -1,4 +1,5 @@
 /* serve: turns a peer's request into an event for the core, if its session and its rate limit allow that. */
+#include "common/base/macros.h"
 #include "node/replication/inside.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -155,7 +156,7 @@ static const struct {
     {MESSAGE_FRONTIER, on_frontier, 1},   {MESSAGE_PROOF_GET, on_proof_get, 1},
     {MESSAGE_FORK_PUSH, on_fork_push, 2}, {MESSAGE_PEER_STATE_GET, peer_state_answer, 1},
 };
-#define HANDLER_COUNT (sizeof(handlers) / sizeof(handlers[0]))
+#define HANDLER_COUNT COUNT_OF(handlers)
 #define NOTES_COST 100u /* a frontier with notes: a transaction for each of up to GOSSIP_PAGE_MAX */
 
 /* ---- who asks */

@@ -2,6 +2,7 @@
 #include "node/store/store_crash.h"
 #include "common/base/err.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -46,6 +47,6 @@ void store_crash_install(const char *dir)
     (void)snprintf(message, sizeof(message), "%s" STORE_DAMAGED "\n", log_priority(LOG_LEVEL_ERROR), dir,
                    "reading it crashed");
 
-    for (size_t i = 0; i < sizeof(crashes) / sizeof(crashes[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(crashes); i++)
         (void)sigaction(crashes[i], &action, &previous_actions[crashes[i]]);
 }

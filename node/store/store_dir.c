@@ -1,6 +1,7 @@
 /* store_dir: checks and locks a store's directory before LMDB opens it. */
 #include "node/store/store_dir.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -40,7 +41,7 @@ static int check_disk(const char *path, int fd, bool is_new, struct err *err)
     if (fstatfs(fd, &fs) != 0)
         return err_set(err, ERR_STORAGE, "%s: %s", path, strerror(errno));
 
-    for (size_t i = 0; i < sizeof(remote) / sizeof(remote[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(remote); i++) {
         if ((uint32_t)fs.f_type != remote[i].magic)
             continue;
         if (is_new && !remote[i].may_be_local)

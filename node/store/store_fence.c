@@ -35,5 +35,7 @@ int store_fence(struct store_txn *t, enum store_table table, struct bytes prefix
         TRY(store_put(t, table, key, value, false, err));
     for (*last = 0; rc == 0 && is_followed && *last < PADDING_ROWS - 1; ++*last)
         rc = store_delete(t, table, key);
-    return rc == 0 ? 0 : err_set(err, rc, "cannot read the rows that follow a log");
+    if (rc != 0)
+        return err_set(err, rc, "cannot read the rows that follow a log");
+    return 0;
 }

@@ -177,7 +177,9 @@ static int read_page(struct feed_server *f, struct feed_position *at, struct err
     TRY(store_begin(f->papers->node->store, false, &t, err));
     int rc = feed_store_each(t, at, on_row, f);
     store_abort(t);
-    return rc == 0 ? 0 : err_set(err, rc, "the feed cannot be read: %s", err_advice_text(rc));
+    if (rc != 0)
+        return err_set(err, rc, "the feed cannot be read: %s", err_advice_text(rc));
+    return 0;
 }
 
 /* Returns the number of entries that it sent. */

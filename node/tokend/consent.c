@@ -1,6 +1,7 @@
 /* consent: reads the operator's consent, and compares a request with it. */
 #include "node/tokend/consent.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -116,7 +117,7 @@ void consent_text(const struct consent *c, struct buf *out)
 int consent_path(const struct tokend_config *config, struct bytes replaced, char ret[TOKEND_PATH_MAX], struct err *err)
 {
     char name[NAME_MAX_LEN + sizeof(CONSENT_SUFFIX)];
-    (void)snprintf(name, sizeof(name), "%.*s" CONSENT_SUFFIX, (int)replaced.len, (const char *)replaced.p);
+    (void)snprintf(name, sizeof(name), "%.*s" CONSENT_SUFFIX, PRINTF_BYTES(replaced));
     return file_join(config->consent_dir, name, ret, TOKEND_PATH_MAX, err);
 }
 
@@ -212,7 +213,7 @@ static int check_party(const struct consent *c, const struct consent_party *list
     char hex[2 * PARTY_FINGERPRINT_LEN + 1];
     hex_encode(BYTES_OF(party->fingerprint), hex);
     return err_set(err, ERR_REFUSED, "the consent to replace %s does not name the %s %.*s=%s", c->replaced, role,
-                   (int)party->node.len, (const char *)party->node.p, hex);
+                   PRINTF_BYTES(party->node), hex);
 }
 
 static int check_in_memory(const struct consent *c, struct bytes policy, struct err *err)
@@ -220,8 +221,8 @@ static int check_in_memory(const struct consent *c, struct bytes policy, struct 
     for (size_t i = 0; i < c->in_memory_count; i++)
         if (bytes_is(policy, c->in_memory[i]) || strcmp(c->in_memory[i], CONSENT_ANY_POLICY) == 0)
             return 0;
-    return err_set(err, ERR_REFUSED, "the consent to replace %s lacks --in-memory %.*s", c->replaced, (int)policy.len,
-                   (const char *)policy.p);
+    return err_set(err, ERR_REFUSED, "the consent to replace %s lacks --in-memory %.*s", c->replaced,
+                   PRINTF_BYTES(policy));
 }
 
 int consent_allows(const struct consent *c, const struct transfer *t, uint64_t now_ms, struct err *err)

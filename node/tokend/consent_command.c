@@ -2,6 +2,7 @@
 #include "node/tokend/consent_command.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/base/file.h"
 #include "node/tokend/consent.h"
 #include "node/tokend/vault.h"
@@ -14,7 +15,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#define DAY_MS 86400000ULL
 #define DAYS_DEFAULT 14
 #define DAYS_MAX 400
 

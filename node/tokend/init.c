@@ -2,7 +2,9 @@
 #include "node/tokend/init.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/net/identity.h"
 #include "node/tokend/canary.h"
 #include "node/tokend/door.h"
@@ -16,7 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define IDENTITY_YEARS_MS (10ull * 365 * 24 * 3600 * 1000)
+#define IDENTITY_YEARS_MS (DAY_MS * 365 * 10)
 #define IDENTITY_BACK_MS (5ull * 60 * 1000) /* clocks differ */
 
 static int make_folder(const char *path, struct err *err)
@@ -54,7 +56,7 @@ int init_write_public(const struct tokend_config *c, const struct keys *k, const
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, 4096);
     buf_printf(&text, "name: %s\nprofile: %llu\n", c->node, (unsigned long long)c->dialect.profile);
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]) && (rows[i].key < KEY_COUNT || k->has_next); i++) {
+    for (size_t i = 0; i < COUNT_OF(rows) && (rows[i].key < KEY_COUNT || k->has_next); i++) {
         buf_printf(&text, "%s: ", rows[i].name);
         buf_base64(&text, keys_public(k, rows[i].key));
         buf_str(&text, "\n");

@@ -3,13 +3,13 @@
  * Session copies save a quarter of a release's time. Reading the attributes back detects what a holder of the PIN has
  * changed in the modifiable originals. */
 #include "node/tokend/key_pair.h"
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
 #include "common/crypto/ec.h"
 #include <stdio.h>
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define ID_TRIAL 0xee /* the second byte of CKA_ID */
 #define ID_SET 0x40   /* added to the first byte of CKA_ID in later sets; the second byte is the set's number */
 
@@ -98,7 +98,7 @@ static bool is_curve(const struct key_pair *k, const struct value *params)
     if (k->type != KEY_TYPE_ED25519)
         return objects_value_is(params, nist_curve(k));
 
-    for (size_t i = 0; i < COUNT(spellings); i++)
+    for (size_t i = 0; i < COUNT_OF(spellings); i++)
         if (objects_value_is(params, spellings[i]))
             return true;
     return false;
@@ -113,7 +113,7 @@ static const char *curve_name(const struct key_pair *k)
 
 static struct bytes mechanisms_of(const struct key_pair *k)
 {
-    return key_type_is_rsa(k->type) ? BYTES_OF(rsa_mechanisms) : BYTES(&k->mechanism, sizeof(k->mechanism));
+    return key_type_is_rsa(k->type) ? BYTES_OF(rsa_mechanisms) : BYTES_OF_VALUE(k->mechanism);
 }
 
 /* A token may list the mechanisms in any order. */
@@ -157,7 +157,7 @@ static void private_template(struct template *t, const struct key_pair *k)
     if ((k->token->accept & WAIVER_BIT(ALLOWED_MECHANISMS)) == 0)
         template_bytes(t, CKA_ALLOWED_MECHANISMS, mechanisms_of(k));
 
-    for (const struct flag *f = private_flags; f < private_flags + COUNT(private_flags); f++) {
+    for (const struct flag *f = private_flags; f < private_flags + COUNT_OF(private_flags); f++) {
         bool value = must_be(f, k->row);
         bool is_waived = (k->token->accept & waiver_find(f->name)) != 0;
         if (f->written && (value || !is_waived))
@@ -220,10 +220,10 @@ static CK_RV generate(const struct key_pair *k, CK_MECHANISM_TYPE generator, str
 static CK_RV generate_ed25519(const struct key_pair *k, bool is_stored, CK_OBJECT_HANDLE *ret)
 {
     CK_RV first = CKR_OK, rv = CKR_MECHANISM_INVALID;
-    for (size_t i = 0; i < COUNT(generators) && rv == CKR_MECHANISM_INVALID; i++) {
+    for (size_t i = 0; i < COUNT_OF(generators) && rv == CKR_MECHANISM_INVALID; i++) {
         if (i > 0 && !pkcs11_offers(k->token, generators[i], CKF_GENERATE_KEY_PAIR))
             continue;
-        for (size_t j = 0; j < COUNT(spellings) && rv != CKR_OK; j++) {
+        for (size_t j = 0; j < COUNT_OF(spellings) && rv != CKR_OK; j++) {
             rv = generate(k, generators[i], spellings[j], is_stored, ret);
             if (first == CKR_OK)
                 first = rv;
@@ -311,17 +311,17 @@ static int compare_flag(const struct key_pair *k, const struct value *v, const s
 static int compare_private(const struct key_pair *k, CK_OBJECT_HANDLE o, struct unmet_rules *unmet,
                            struct value *ret_modifiable, struct err *err)
 {
-    enum { MODIFIABLE = COUNT(private_flags), MECHANISMS, ALL };
+    enum { MODIFIABLE = COUNT_OF(private_flags), MECHANISMS, ALL };
     CK_ATTRIBUTE_TYPE types[ALL] = {[MODIFIABLE] = CKA_MODIFIABLE, [MECHANISMS] = CKA_ALLOWED_MECHANISMS};
     struct value v[ALL];
     bool has_mechanisms = (k->token->accept & WAIVER_BIT(ALLOWED_MECHANISMS)) == 0;
-    for (size_t i = 0; i < COUNT(private_flags); i++)
+    for (size_t i = 0; i < COUNT_OF(private_flags); i++)
         types[i] = private_flags[i].type;
     TRY(objects_read_all(k->token, o, types, has_mechanisms ? ALL : MECHANISMS, v, err));
 
     if (has_mechanisms && !are_mechanisms(k, &v[MECHANISMS]))
         TRY(differs(k, "ALLOWED_MECHANISMS", "not the expected value", unmet, err));
-    for (size_t i = 0; i < COUNT(private_flags); i++)
+    for (size_t i = 0; i < COUNT_OF(private_flags); i++)
         TRY(compare_flag(k, &v[i], &private_flags[i], unmet, err));
     *ret_modifiable = v[MODIFIABLE];
     return 0;
@@ -361,9 +361,9 @@ static int read_public(const struct key_pair *k, uint8_t *ret, struct err *err)
         return read_modulus(k, o, ret, err);
 
     static const CK_ATTRIBUTE_TYPE types[] = {CKA_EC_PARAMS, CKA_EC_POINT};
-    struct value values[COUNT(types)];
+    struct value values[COUNT_OF(types)];
     const struct value *params = &values[0], *point = &values[1];
-    TRY(objects_read_all(k->token, o, types, COUNT(types), values, err));
+    TRY(objects_read_all(k->token, o, types, COUNT_OF(types), values, err));
     if (!is_curve(k, params))
         return err_set(err, ERR_KEYS, "key %s: attribute EC_PARAMS is not the expected curve, %s", k->label,
                        curve_name(k));

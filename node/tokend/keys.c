@@ -1,12 +1,12 @@
 /* keys: creates, loads and rotates the node's own keys. keys_owner.c has the owners' keys. */
 #include "node/tokend/keys.h"
+#include "common/base/macros.h"
 #include "node/tokend/key_pair.h"
 #include "node/tokend/mlkem_key.h"
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define SET_MAX 9999u
 #define SET_KEYS (KEY_PLACES - KEY_COUNT)
 #define NAMESAKES_MAX (0x100 - KEY_PAIR_ID_FIRST) /* keys with one label, after interrupted replacements */
@@ -126,7 +126,7 @@ static int find_highest_set(const struct pkcs11 *p, unsigned *ret, struct err *e
     CK_ULONG count = 0;
     template_number(&t, CKA_CLASS, CKO_PRIVATE_KEY);
     template_flag(&t, CKA_TOKEN, true);
-    TRY(objects_find(&p->token[PKCS11_MAIN], &t, at, COUNT(at), &count, err));
+    TRY(objects_find(&p->token[PKCS11_MAIN], &t, at, COUNT_OF(at), &count, err));
 
     *ret = 1;
     for (CK_ULONG i = 0; i < count; i++) {
@@ -263,7 +263,7 @@ static int refuse_foreign(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT_C
     template_flag(&t, CKA_TOKEN, true);
     CK_OBJECT_HANDLE at[KEY_PLACES + KEYS_OWNER_MAX * (1 + KEYS_RULES_MAX) + 1];
     CK_ULONG count = 0;
-    TRY(objects_find(&p->token[token], &t, at, COUNT(at), &count, err));
+    TRY(objects_find(&p->token[token], &t, at, COUNT_OF(at), &count, err));
 
     for (CK_ULONG i = 0; i < count; i++) {
         struct value label;
@@ -364,7 +364,7 @@ static int remove_predecessors(const struct key_pair *k, CK_OBJECT_CLASS class, 
     CK_ULONG count = 0;
     template_number(&t, CKA_CLASS, class);
     template_bytes(&t, CKA_LABEL, bytes_str(k->label));
-    TRY(objects_find(k->token, &t, at, COUNT(at), &count, err));
+    TRY(objects_find(k->token, &t, at, COUNT_OF(at), &count, err));
 
     for (CK_ULONG i = 0; i < count; i++) {
         struct value id;

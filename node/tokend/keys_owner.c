@@ -1,10 +1,10 @@
 /* keys_owner: labels and lists the keys that a token holds for owners, and the keys that stand for their rules. */
+#include "common/base/macros.h"
 #include "node/tokend/key_pair.h"
 #include "node/tokend/keys.h"
 #include <stdio.h>
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define OWNER_LABEL_ID_LEN 8 /* bytes of the id that its label repeats */
 #define RULE_PREFIX KEYS_OWNER_PREFIX "rule-"
 
@@ -55,7 +55,7 @@ int keys_owner_list(struct pkcs11 *p, struct owner_key ret[KEYS_OWNER_MAX], size
     CK_ULONG count = 0;
     template_number(&t, CKA_CLASS, CKO_PRIVATE_KEY);
     template_flag(&t, CKA_TOKEN, true);
-    TRY(objects_find(&p->token[PKCS11_MAIN], &t, at, COUNT(at), &count, err));
+    TRY(objects_find(&p->token[PKCS11_MAIN], &t, at, COUNT_OF(at), &count, err));
 
     *ret_count = 0;
     for (CK_ULONG i = 0; i < count; i++) {
@@ -134,7 +134,7 @@ int keys_rules_read(struct pkcs11 *p, struct owner_key *k, struct err *err)
     CK_ULONG count = 0;
     template_number(&t, CKA_CLASS, CKO_PRIVATE_KEY);
     template_bytes(&t, CKA_LABEL, bytes_str(pair.label));
-    TRY(objects_find(pair.token, &t, at, COUNT(at), &count, err));
+    TRY(objects_find(pair.token, &t, at, COUNT_OF(at), &count, err));
 
     for (CK_ULONG i = 0; i < count; i++) {
         struct value id;

@@ -1,5 +1,6 @@
 /* mlkem_key: creates the wrapping key in the token, verifies its attributes, and unwraps the ML-KEM seed with it. */
 #include "node/tokend/mlkem_key.h"
+#include "common/base/macros.h"
 #include "node/tokend/objects.h"
 #include <string.h>
 
@@ -26,7 +27,7 @@ static const struct flag {
     {CKA_ALWAYS_SENSITIVE, "ALWAYS_SENSITIVE", true, false},
     {CKA_NEVER_EXTRACTABLE, "NEVER_EXTRACTABLE", true, false},
 };
-#define FLAG_COUNT (sizeof(flags) / sizeof(flags[0]))
+#define FLAG_COUNT COUNT_OF(flags)
 
 static void add_name(struct template *t)
 {

@@ -1,5 +1,6 @@
 /* parcel: derives the key between two tokens, and wraps or unwraps with it. */
 #include "node/tokend/parcel.h"
+#include "common/base/macros.h"
 #include "node/tokend/release.h"
 #include <string.h>
 
@@ -45,7 +46,7 @@ int parcel_seal(struct vault *v, const struct parcel_route *r, struct key_handle
     struct bytes mlkem = r->transfer->is_hybrid ? r->to->mlkem : BYTES_NONE;
     if (r->transfer->is_hybrid && mlkem.len == 0)
         return err_set(err, ERR_KEYS, "the share is hybrid, but the request has no ML-KEM key of %.*s",
-                       (int)r->to->node.len, (const char *)r->to->node.p);
+                       PRINTF_BYTES(r->to->node));
 
     struct key_handle key = {0};
     uint8_t ctx[HASH_LEN];
@@ -67,7 +68,7 @@ static int unwrap_content(struct vault *v, const struct parcel_route *r, struct 
     int rc = content_ops(v, r)->unwrap(v, key, wrapped, ret, err);
     if (rc == ERR_TOKEN)
         return err_set(err, ERR_INTEGRITY, "the parcel from %.*s was altered, or belongs to another repair or attempt",
-                       (int)r->from->node.len, (const char *)r->from->node.p);
+                       PRINTF_BYTES(r->from->node));
     return rc;
 }
 

@@ -1,5 +1,6 @@
 /* pkcs11_codes: the names of PKCS#11's return codes. */
 #include "node/tokend/pkcs11_codes.h"
+#include "common/base/macros.h"
 #include <stddef.h>
 
 /* clang-format off */
@@ -47,7 +48,7 @@ static const struct {
 
 const char *pkcs11_codes_name(CK_RV rv)
 {
-    for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(codes); i++)
         if (codes[i].rv == rv)
             return codes[i].name;
     return rv >= CKR_VENDOR_DEFINED ? "a code of the vendor" : "a code that PKCS#11 does not define";

@@ -2,6 +2,7 @@
 #include "node/tokend/probe.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "node/tokend/canary.h"
 #include "node/tokend/release.h"
 #include "node/tokend/watchdog.h"
@@ -99,7 +100,7 @@ static void try_tags(struct vault *v, struct probe_profile *p)
 /* Tries the ways to wrap and unwrap, and leaves the one that works in the vault's dialect. */
 static void try_wraps(struct vault *v, struct probe_profile *p)
 {
-    for (size_t i = 0; i < sizeof(key_wraps) / sizeof(key_wraps[0]) && p->tags == 0; i++) {
+    for (size_t i = 0; i < COUNT_OF(key_wraps) && p->tags == 0; i++) {
         if (i > 0 && !pkcs11_offers(&v->p.token[PKCS11_MAIN], key_wraps[i], CKF_WRAP))
             continue;
         for (int has_len = 0; has_len < 2 && p->tags == 0; has_len++) {
@@ -153,7 +154,7 @@ static void try_profile(struct trial *t, uint64_t profile)
 
 static bool choose(struct probe *found, uint64_t wanted_tag)
 {
-    for (size_t i = 0; i < sizeof(best_first) / sizeof(best_first[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(best_first); i++) {
         const struct probe_profile *p = &found->profile[best_first[i]];
         for (unsigned tag = DERIVE_PROFILE_MIN; tag <= DERIVE_TAG_PROFILE_MAX; tag++) {
             if ((p->tags & 1u << tag) == 0 || (wanted_tag != 0 && wanted_tag != tag))

@@ -1,5 +1,6 @@
 /* sessions: keeps the list of this process's PKCS#11 sessions, so that they are closed however the process ends. */
 #include "node/tokend/sessions.h"
+#include "common/base/macros.h"
 #include <signal.h>
 #include <stddef.h>
 #include <unistd.h>
@@ -57,7 +58,7 @@ static void set_handler(void (*handler)(int))
     (void)sigaddset(&action.sa_mask, SIGTERM);
     (void)sigaddset(&action.sa_mask, SIGINT);
 
-    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(numbers); i++)
         if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
             (void)sigaction(numbers[i], &action, NULL);
 }

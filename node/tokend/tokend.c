@@ -1,6 +1,7 @@
 /* tokend: the command line of enfilade-tokend, the only program that loads a PKCS#11 module. */
 #include "common/base/file.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "common/base/options.h"
 #include "common/crypto/mlkem.h"
 #include "node/tokend/consent_command.h"
@@ -97,8 +98,6 @@ struct arguments { /* NULL or false: not given */
     struct consent_options consent;
 };
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-
 static int take_options(int argc, char **argv, const struct cli_option *table, size_t count, struct arguments *a,
                         struct err *err)
 {
@@ -168,16 +167,16 @@ static int take_arguments(int argc, char **argv, struct arguments *a, struct err
         const struct cli_option *table;
         size_t count;
     } verbs[] = {
-        {"rotate", replace, COUNT(replace)},   {"destroy", destroy, COUNT(destroy)},
-        {"run", plain, COUNT(plain)},          {"pin", plain, COUNT(plain)},
-        {"init", init, COUNT(init)},           {"mirror", replace, COUNT(replace)},
-        {"identity", replace, COUNT(replace)}, {"key", key, COUNT(key)},
-        {"probe", probe, COUNT(probe)},        {"mlkem", init, COUNT(init)},
-        {"consent", consent, COUNT(consent)},
+        {"rotate", replace, COUNT_OF(replace)},   {"destroy", destroy, COUNT_OF(destroy)},
+        {"run", plain, COUNT_OF(plain)},          {"pin", plain, COUNT_OF(plain)},
+        {"init", init, COUNT_OF(init)},           {"mirror", replace, COUNT_OF(replace)},
+        {"identity", replace, COUNT_OF(replace)}, {"key", key, COUNT_OF(key)},
+        {"probe", probe, COUNT_OF(probe)},        {"mlkem", init, COUNT_OF(init)},
+        {"consent", consent, COUNT_OF(consent)},
     };
 
     a->verb = argv[0];
-    for (size_t i = 0; i < COUNT(verbs); i++)
+    for (size_t i = 0; i < COUNT_OF(verbs); i++)
         if (strcmp(verbs[i].name, a->verb) == 0)
             return take_options(argc - 1, argv + 1, verbs[i].table, verbs[i].count, a, err);
     return err_set(err, ERR_USAGE, "unknown command '%s'", a->verb);

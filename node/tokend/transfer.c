@@ -14,6 +14,7 @@
  * own keys or to those that its operator's consent names. tests/models/transfer.py models these rules. */
 #include "node/tokend/transfer.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/crypto/keywrap.h"
 #include "common/crypto/shamir.h"
 #include "common/walk/derive.h"
@@ -388,7 +389,7 @@ static int check_consent(const struct tokend_config *c, const struct transfer *t
     int rc = consent_load(c, replaced, &consent, &why);
     if (rc == ERR_NOT_FOUND)
         return err_set(err, ERR_REFUSED, "the operator of %s has not run `enfilade node consent --replace %.*s`",
-                       c->node, (int)replaced.len, (const char *)replaced.p);
+                       c->node, PRINTF_BYTES(replaced));
     if (rc != 0)
         return err_set(err, ERR_REFUSED, "the consent cannot be used: %s", why.text);
 

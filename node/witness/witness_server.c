@@ -1,6 +1,7 @@
 /* witness_server: passes HTTP requests to the cosigner's thread, and sends its answers back. */
 #include "node/witness/witness_server.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "common/ledger/cosign.h"
 #include "common/ledger/submission.h"
 #include "node/witness/cosigner.h"
@@ -114,7 +115,7 @@ static void log_key(const struct witness_server *d)
     buf_init(&key, ANSWER_MAX);
     cosign_key_text(cosigner_key(d->cosigner), &key);
     log_info("acting as a witness for %zu logs on %s, with the key %.*s", d->node->config->witness_log_count,
-             d->node->config->witness_listen, (int)key.len, (const char *)key.p);
+             d->node->config->witness_listen, PRINTF_BYTES(key));
     buf_done(&key);
 }
 

@@ -2,6 +2,7 @@
 #include "orchestrator/attest/attesters.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -95,7 +96,7 @@ static int check_kind(const char *const *settings, struct err *err)
     for (const struct attester_kind *const *k = attester_kinds; *k != NULL; k++)
         buf_printf(&known, ", %s", (*k)->name);
     return err_set(err, ERR_CONFIG, "attester: kind: '%s' is not supported by this build, which has auto%.*s", name,
-                   (int)known.len, (const char *)known.p);
+                   PRINTF_BYTES(known));
 }
 
 static int check_setting(const char *const *settings, const char *key, const char *value, struct err *err)

@@ -98,7 +98,9 @@ int cert_bundle_add(struct cert_bundle *b, struct bytes data, struct err *err)
     if (rc != 0)
         return err_set(err, rc, "%s",
                        rc == ERR_FORMAT ? "a PEM block is damaged or truncated" : "too many certificates");
-    return b->count > before ? 0 : err_set(err, ERR_NOT_FOUND, "holds no certificate, in PEM or DER");
+    if (b->count <= before)
+        return err_set(err, ERR_NOT_FOUND, "holds no certificate, in PEM or DER");
+    return 0;
 }
 
 static int load_file(struct cert_bundle *b, const char *path, struct err *err)

@@ -55,7 +55,9 @@ static int check_size(const char *folder, const char *format, struct err *err)
     buf_init(&so_far, ATTEST_BYTES_MAX);
     int rc = evidence_dir_read(folder, format, &so_far, &why);
     buf_done(&so_far);
-    return rc == ERR_TOO_LONG ? err_set(err, ERR_CONFIG, "its output: %s", why.text) : 0;
+    if (rc == ERR_TOO_LONG)
+        return err_set(err, ERR_CONFIG, "its output: %s", why.text);
+    return 0;
 }
 
 static int await(struct child *child, const struct time_limit *limit, const char *folder, const char *format,
@@ -112,7 +114,9 @@ static int command_make(void *attester, const struct attest_job *job, struct buf
     if (rc == 0)
         rc = collect(folder, job->format, out, err);
     (void)nftw(folder, remove_one, 8, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
-    return rc != 0 ? err_wrap(err, rc, "format %s", job->format) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "format %s", job->format);
+    return 0;
 }
 
 const struct attester_kind command_attester = {

@@ -5,6 +5,7 @@
  * protection), §11.4.10 (KDFa, KDFe), annexes B and C (secret sharing by RSA and ECC). */
 #include "orchestrator/attest/credential.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/evidence/tpm2/tpm2_wire.h"
 #include "orchestrator/attest/tpm_key.h"
 #include <openssl/core_names.h>
@@ -83,7 +84,7 @@ static bool share_by_ecc(struct making *m)
                                BYTES(own.x.buffer, own.x.size), BYTES(x->buffer, x->size)};
     EVP_MD_CTX *ctx = EVP_MD_CTX_new();
     bool ok = ctx != NULL && EVP_DigestInit_ex(ctx, m->md, NULL) == 1;
-    for (size_t i = 0; ok && i < sizeof(in) / sizeof(in[0]); i++)
+    for (size_t i = 0; ok && i < COUNT_OF(in); i++)
         ok = EVP_DigestUpdate(ctx, in[i].p, in[i].len) == 1;
     ok = ok && EVP_DigestFinal_ex(ctx, m->seed, NULL) == 1;
     EVP_MD_CTX_free(ctx);
@@ -173,7 +174,9 @@ static int take_ek(struct making *m, struct bytes area, struct err *err)
     m->md = tpm_key_digest(m->ek.nameAlg);
     m->md_len = (size_t)EVP_MD_get_size(m->md);
     m->key = tpm_key_import(&m->ek);
-    return m->key != NULL ? 0 : err_set(err, ERR_EVIDENCE, "not a valid public key");
+    if (m->key == NULL)
+        return err_set(err, ERR_EVIDENCE, "not a valid public key");
+    return 0;
 }
 
 int credential_make(struct bytes ek, struct bytes ak, struct secret **ret_secret, struct buf *out, struct err *err)

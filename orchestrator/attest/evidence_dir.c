@@ -2,6 +2,7 @@
 #include "orchestrator/attest/evidence_dir.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/macros.h"
 #include "common/base/yaml.h"
 #include <dirent.h>
 #include <errno.h>
@@ -150,7 +151,7 @@ int evidence_dir_write(const struct msg_piece *piece, const char *folder, struct
     for (size_t i = 0; i < piece->parts.count; i++) {
         const struct msg_part *part = &piece->parts.at[i];
         char path[PATH_MAX];
-        int len = snprintf(path, sizeof(path), "%s/%.*s", folder, (int)part->name.len, (const char *)part->name.p);
+        int len = snprintf(path, sizeof(path), "%s/%.*s", folder, PRINTF_BYTES(part->name));
         if (len >= PATH_MAX)
             return err_set(err, ERR_CONFIG, "%s: the path is too long", folder);
         TRY(file_write(path, part->data, 0644, err));

@@ -35,7 +35,9 @@ static int check_type(int folder, const char *path, struct err *err)
     if (error != 0)
         return err_set(err, ERR_NOT_FOUND, "%s/attestation_type: %s: start the program with gramine-sgx", path,
                        strerror(error));
-    return is_dcap ? 0 : err_set(err, ERR_NOT_FOUND, "set sgx.remote_attestation = \"dcap\" in the enclave's manifest");
+    if (!is_dcap)
+        return err_set(err, ERR_NOT_FOUND, "set sgx.remote_attestation = \"dcap\" in the enclave's manifest");
+    return 0;
 }
 
 static int gramine_open(const char *const *settings, void **ret, struct err *err)

@@ -145,5 +145,7 @@ int metadata_request(const struct metadata *m, const char *path, const char *jso
     BIO_free(x.request);
     BIO_free(x.socket);
     (void)close(x.fd);
-    return rc != 0 ? err_wrap(err, rc, "service %s%s", m->name, path) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "service %s%s", m->name, path);
+    return 0;
 }

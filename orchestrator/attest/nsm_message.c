@@ -1,5 +1,6 @@
 /* nsm_message: writes and reads the messages with libcbor. */
 #include "orchestrator/attest/nsm_message.h"
+#include "common/base/macros.h"
 #include <cbor.h>
 #include <string.h>
 
@@ -41,7 +42,7 @@ static int pack(const cbor_item_t *answer, const char *format, struct buf *out, 
     struct piece p = {.format = bytes_str(format)};
 
     if (refusal.len > 0)
-        return err_set(err, ERR_IO, "the module refuses: %.*s", (int)refusal.len, (const char *)refusal.p);
+        return err_set(err, ERR_IO, "the module refuses: %.*s", PRINTF_BYTES(refusal));
 
     if (document != NULL && cbor_isa_bytestring(document) && cbor_bytestring_is_definite(document))
         piece_add(&p, "attestation.cbor", BYTES(cbor_bytestring_handle(document), cbor_bytestring_length(document)));

@@ -84,5 +84,7 @@ int sev_guest_report(const char *path, const uint8_t bind[64], bool may_rise, ui
     *vmpl = request.vmpl;
     buf_put(report, BYTES(response.report, response.report_len));
     buf_put(certificates, BYTES_OF(table));
-    return buf_ok(report) && buf_ok(certificates) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(report) || !buf_ok(certificates))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }

@@ -1,4 +1,5 @@
 /* tpm: manages the connection to a TPM through the system API of tpm2-tss. */
+#include "common/base/macros.h"
 #include "orchestrator/attest/tpm_inside.h"
 #include <errno.h>
 #include <stdio.h>
@@ -137,7 +138,7 @@ static void find_path(const char *device, char ret[TPM_DEVICE_MAX])
 {
     static const char *const heads[] = {"device:", "swtpm:path="};
     ret[0] = '\0';
-    for (size_t i = 0; i < sizeof(heads) / sizeof(heads[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(heads); i++)
         if (strncmp(device, heads[i], strlen(heads[i])) == 0)
             (void)snprintf(ret, TPM_DEVICE_MAX, "%.*s", (int)strcspn(device + strlen(heads[i]), ","),
                            device + strlen(heads[i]));
@@ -178,7 +179,7 @@ static TSS2_RC load_tcti(struct tpm *t)
     static const char *const common_names[] = {"device", "swtpm"};
     char full_name[TPM_DEVICE_MAX + 32];
 
-    for (size_t i = 0; i < sizeof(common_names) / sizeof(common_names[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(common_names); i++) {
         size_t len = strlen(common_names[i]);
         if (strncmp(t->device, common_names[i], len) != 0 || t->device[len] != ':')
             continue;

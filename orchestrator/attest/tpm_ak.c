@@ -20,7 +20,9 @@ static int derive_default(struct tpm *t, struct err *err)
     const struct tpm_key_type *type = rc == ERR_CONFIG ? tpm_default_type(t) : usual;
     if (type != usual)
         return tpm_derive(t, tpm_key_ak_template(type), &t->ak, err);
-    return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
+    if (rc != 0)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }
 
 int tpm_ak_load(struct tpm *t, struct err *err)

@@ -1,5 +1,6 @@
 /* tpm_key: builds key templates from two small tables, and converts public areas. */
 #include "orchestrator/attest/tpm_key.h"
+#include "common/base/macros.h"
 #include <assert.h>
 #include <openssl/core_names.h>
 #include <openssl/param_build.h>
@@ -23,7 +24,7 @@ static const struct tpm_key_type types[] = {
     {"rsa2048", 0, 2048, TPM2_ALG_SHA256},
     {"rsa3072", 0, 3072, TPM2_ALG_SHA384},
 };
-#define TYPE_COUNT (sizeof(types) / sizeof(types[0]))
+#define TYPE_COUNT COUNT_OF(types)
 
 const struct tpm_ek_kind tpm_ek_kinds[] = {
     {"p256", 0x01c0000a, 0x01c0000b, 0x01c0000c},    /* L-2 */
@@ -155,7 +156,9 @@ int tpm_key_write(const TPMT_PUBLIC *key, struct buf *out, struct err *err)
     uint8_t buffer[sizeof(TPMT_PUBLIC)];
     struct bytes area = encode(key, buffer);
     buf_put(out, area);
-    return area.len > 0 && buf_ok(out) ? 0 : err_set(err, ERR_NOMEM, "cannot encode a public area");
+    if (area.len == 0 || !buf_ok(out))
+        return err_set(err, ERR_NOMEM, "cannot encode a public area");
+    return 0;
 }
 
 /* ---- for OpenSSL */

@@ -4,6 +4,7 @@
  * report. We remove the entry after each report, so a workload that is killed later leaves none behind. Source:
  * Linux, drivers/virt/coco/tsm.c. Kernels before 6.7 have no configfs-tsm, and there SEV-SNP uses sev_guest.h. */
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/rng.h"
 #include "orchestrator/attest/evidence_dir.h"
 #include "orchestrator/attest/sev_guest.h"
@@ -157,7 +158,7 @@ static int identify(const struct entry *e, struct tsm *t, struct err *err)
     char word[WORD_MAX];
     TRY(get_word(e, "provider", word, err));
 
-    for (size_t i = 0; i < sizeof(providers) / sizeof(providers[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(providers); i++)
         if (strcmp(providers[i].name, word) == 0)
             t->provider = &providers[i];
     if (t->provider == NULL)

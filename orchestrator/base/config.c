@@ -1,6 +1,7 @@
 /* config: reads client.yaml, converts its strings and checks them. */
 #include "orchestrator/base/config.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/documents/secret_name.h"
 #include "common/net/address.h"
 #include <arpa/inet.h>
@@ -224,7 +225,9 @@ static int identify_operation(const struct raw_operation *from, const struct cli
 
     TRY(text_hex(from->envelope, "operations: envelope", to->envelope, sizeof(to->envelope), err));
     int rc = note_key_parse(from->owner, &to->owner, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "operations: owner of '%s'", from->name);
+    if (rc != 0)
+        return err_wrap(err, rc, "operations: owner of '%s'", from->name);
+    return 0;
 }
 
 static int convert_operations(const char *path, const struct raw *raw, struct client_config *c, struct err *err)
@@ -400,7 +403,7 @@ static int add_setting(char **settings, const char *key, const char *value, cons
 
 static int convert_attester(const char *path, const struct raw_attester *raw, struct client_config *c, struct err *err)
 {
-    size_t pairs = sizeof(attester_fields) / sizeof(attester_fields[0]) + raw->command_count + raw->formats_count;
+    size_t pairs = COUNT_OF(attester_fields) + raw->command_count + raw->formats_count;
     TRY(text_name(raw->kind, "attester: kind", err));
 
     char **s = calloc(2 * pairs, sizeof(*s));

@@ -159,7 +159,9 @@ static int listen_on(struct grpc_server *s, const char *path, struct err *err)
     if (rc == UV_EACCES) /* libuv reports ENOENT as EACCES here */
         return err_set(err, ERR_CONFIG, "%s: cannot create the socket; choose a directory that exists and is writable",
                        path);
-    return rc == 0 ? 0 : err_set(err, ERR_CONFIG, "%s: %s", path, uv_strerror(rc));
+    if (rc != 0)
+        return err_set(err, ERR_CONFIG, "%s: %s", path, uv_strerror(rc));
+    return 0;
 }
 
 int grpc_server_start(uv_loop_t *loop, const char *path, struct callers *callers, const struct grpc_service *service,

@@ -7,6 +7,7 @@
  * A call is freed when its stream closes, which the peer may do at any time. */
 #include "orchestrator/bridge/grpc_session.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/http/wiped_heap.h"
 #include <nghttp2/nghttp2.h>
@@ -74,7 +75,7 @@ static int send_error(struct grpc_session *s, const struct call *c, const struct
     const nghttp2_nv headers[] = {header(":status", "200"), header("content-type", "application/grpc"),
                                   header("grpc-status", status_of(err->code)),
                                   header("grpc-message", message != NULL ? message : "")};
-    return nghttp2_submit_response(s->http2, c->stream, headers, sizeof(headers) / sizeof(headers[0]), NULL);
+    return nghttp2_submit_response(s->http2, c->stream, headers, COUNT_OF(headers), NULL);
 }
 
 static ssize_t on_room(nghttp2_session *http2, int32_t stream, uint8_t *room, size_t room_len, uint32_t *flags,
@@ -105,7 +106,7 @@ static int send_response(struct grpc_session *s, struct call *c, const struct gr
     TRY(wiped_buf_put(&c->response, BYTES(response->message, response->len)));
 
     c->unsent.left = BYTES(c->response.p, c->response.len);
-    return nghttp2_submit_response(s->http2, c->stream, headers, sizeof(headers) / sizeof(headers[0]), &body);
+    return nghttp2_submit_response(s->http2, c->stream, headers, COUNT_OF(headers), &body);
 }
 
 static int ask_service(struct grpc_session *s, const struct call *c, struct grpc_response *ret, struct err *err)

@@ -2,6 +2,7 @@
 #include "orchestrator/bridge/key_command.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/options.h"
 #include "common/base/subprocess.h"
 #include "orchestrator/bridge/wrapping_key.h"
@@ -206,7 +207,9 @@ static int store(struct command *c, struct err *err)
     if (c->is_rotation && !c->json)
         (void)puts("Existing data still needs the earlier keys. \"Rotate a key\" in the manual's bridge.md has the "
                    "next steps.");
-    return fflush(stdout) == 0 ? 0 : err_set(err, ERR_IO, "the key is stored, but stdout cannot be written");
+    if (fflush(stdout) != 0)
+        return err_set(err, ERR_IO, "the key is stored, but stdout cannot be written");
+    return 0;
 }
 
 int key_command(int argc, char **argv, struct err *err)
@@ -217,7 +220,7 @@ int key_command(int argc, char **argv, struct err *err)
                                        {"weakest", .value = &c.weakest}, {"expires", .value = &c.expires},
                                        {"json", .flag = &c.json}};
     struct options parser = {
-        .argc = argc, .argv = argv, .table = table, .count = sizeof(table) / sizeof(table[0]), .refuses_repeats = true};
+        .argc = argc, .argv = argv, .table = table, .count = COUNT_OF(table), .refuses_repeats = true};
     struct cli_list operands = {.count = 0};
 
     TRY(options_parse(&parser, &operands, err));

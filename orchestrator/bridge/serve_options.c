@@ -2,6 +2,7 @@
 #include "orchestrator/bridge/serve_options.h"
 #include "common/base/duration.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/base/yaml.h"
 #include "common/net/address.h"
 #include "common/net/socket_path.h"
@@ -10,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define DURATION_MAX_MS 86400000u
+#define DURATION_MAX_MS DAY_MS
 #define KEY_LABEL "--key number %zu"
 #define SECRET_LABEL "--secret number %zu"
 
@@ -171,7 +172,7 @@ static int parse(int argc, char **argv, struct raw *raw, struct serve_options *o
                                        {"token-file", .value = &raw->token_file}};
     struct options parser = {.argc = argc, .argv = argv, .table = table, .refuses_repeats = true};
     struct cli_list operands = {.count = 0};
-    parser.count = sizeof(table) / sizeof(table[0]) - (o->is_kms ? VAULT_ONLY_COUNT : 0);
+    parser.count = COUNT_OF(table) - (o->is_kms ? VAULT_ONLY_COUNT : 0);
 
     TRY(options_parse(&parser, &operands, err));
     if (operands.count > 0)

@@ -1,5 +1,6 @@
 /* vault_api: finds the handler for a request, and turns its error into an answer. */
 #include "orchestrator/bridge/vault_api.h"
+#include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "orchestrator/bridge/vault_kv.h"
 #include "orchestrator/bridge/vault_system.h"
@@ -62,7 +63,7 @@ static bool has_method(const struct route *r, const struct http_message *request
 /* No two routes have the same path. */
 static const struct route *find_route(const struct http_message *request, struct bytes *ret_rest)
 {
-    for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(routes); i++)
         if (has_path(&routes[i], request, ret_rest))
             return &routes[i];
     return NULL;
@@ -73,7 +74,7 @@ static bool asks_for_list(const struct http_message *request)
     static const char *const spellings[] = {"list=true", "list=True", "list=TRUE", "list=t", "list=T", "list=1"};
     for (struct bytes query = request->query; query.len > 0;) {
         const struct bytes parameter = vault_call_take_until(&query, '&');
-        for (size_t i = 0; i < sizeof(spellings) / sizeof(spellings[0]); i++)
+        for (size_t i = 0; i < COUNT_OF(spellings); i++)
             if (bytes_is(parameter, spellings[i]))
                 return true;
     }

@@ -46,7 +46,9 @@ int vault_call_query(const struct vault_call *c, const char *name, uint64_t *val
 
 int vault_call_check_status(uint64_t status, struct err *err)
 {
-    return status >= 200 && status <= 599 ? 0 : err_set(err, ERR_USAGE, "a status code must be from 200 to 599");
+    if (status < 200 || status > 599)
+        return err_set(err, ERR_USAGE, "a status code must be from 200 to 599");
+    return 0;
 }
 
 bool vault_call_is_utf8(struct bytes text)

@@ -1,6 +1,7 @@
 /* vault_transit: converts between Vault's JSON and the calls of wrapping_key. */
 #include "orchestrator/bridge/vault_transit.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
 #include "orchestrator/fields/fields.h"
@@ -196,7 +197,7 @@ static void save(struct transit *t)
     struct vault_call *c = t->call;
     if (t->progress.is_decrypted)
         vault_call_put(c, BYTES(t->plain, t->progress.plain_len));
-    vault_call_put(c, BYTES(&t->progress, sizeof(t->progress)));
+    vault_call_put(c, BYTES_OF_VALUE(t->progress));
 
     *c->saved = c->out;
     c->out = (struct wiped_buf){0};

@@ -35,7 +35,9 @@ static int run_tar(struct archive *a, struct subprocess_options options, struct 
     const mode_t before = umask(077);
     int rc = subprocess_start(&options, &a->tar, err);
     (void)umask(before);
-    return rc == 0 ? 0 : err_wrap(err, ERR_IO, "tar, which directories need");
+    if (rc != 0)
+        return err_wrap(err, ERR_IO, "tar, which directories need");
+    return 0;
 }
 
 /* `how` is FTS_LOGICAL to follow symbolic links, or FTS_PHYSICAL. Names from an archive are not printed. */
@@ -169,7 +171,9 @@ int archive_write(struct archive *a, struct bytes piece, struct err *err)
         a->has_data = true;
     }
 
-    return io_write_all(a->tar.input, piece) == 0 ? 0 : err_set(err, ERR_IO, "tar could not unpack the secret");
+    if (io_write_all(a->tar.input, piece) != 0)
+        return err_set(err, ERR_IO, "tar could not unpack the secret");
+    return 0;
 }
 
 int archive_finish(struct archive *a, struct err *err)

@@ -1,5 +1,6 @@
 /* command_rows: the table of commands as an array, without their implementations. */
 #include "orchestrator/cli/command_rows.h"
+#include "common/base/macros.h"
 #include <string.h>
 
 const struct command_row command_rows[] = {
@@ -8,7 +9,7 @@ const struct command_row command_rows[] = {
 #define ADMIN(command, path, topic, visibility, summary) {path, summary, topic, COMMAND_ADMIN, visibility},
 #include "orchestrator/cli/command_table.h"
 };
-const size_t command_row_count = sizeof(command_rows) / sizeof(command_rows[0]);
+const size_t command_row_count = COUNT_OF(command_rows);
 
 /* Returns the number of words in the path if the words begin with all of them, and otherwise 0. */
 static int match(const char *path, int count, char *const *words)

@@ -106,7 +106,9 @@ int diagnostics_each_warning(const struct diagnostics *r, diagnostics_visit visi
         }
 
     const bool is_complete = buf_ok(&text) && !r->is_out_of_memory;
-    return is_complete ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!is_complete)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 void diagnostics_write_json(const struct diagnostics *r, struct json *j)

@@ -1,5 +1,6 @@
 /* own_program: finds another of Enfilade's programs. */
 #include "orchestrator/cli/own_program.h"
+#include "common/base/macros.h"
 #include "orchestrator/base/words.h"
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +13,7 @@ const char *cli_program(const char *name, char path[CLI_PROGRAM_MAX])
     ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
     char *slash = n > 0 ? memrchr(self, '/', (size_t)n) : NULL;
 
-    for (size_t i = 0; slash != NULL && i < sizeof(places) / sizeof(places[0]); i++) {
+    for (size_t i = 0; slash != NULL && i < COUNT_OF(places); i++) {
         char at[CLI_PROGRAM_MAX];
         (void)snprintf(at, sizeof(at), "%.*s/%s/%.64s", (int)(slash - self), self, places[i], name);
         if (access(at, X_OK) == 0) {

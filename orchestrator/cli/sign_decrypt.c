@@ -100,7 +100,9 @@ static int take_input(struct work *w, struct err *err)
         TRY(hash_in(w, md, digest, err));
 
     buf_put(&w->input, BYTES(digest, len));
-    return buf_ok(&w->input) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(&w->input))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 /* ---- the result */

@@ -2,12 +2,14 @@
 #include "orchestrator/documents/chain_selection.h"
 #include "common/admission/preference.h"
 #include "common/base/cleanup.h"
+#include "common/base/duration.h"
+#include "common/base/macros.h"
 #include "common/documents/user_text.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/latency_probe.h"
 #include <string.h>
 
-#define CHAIN_LIFETIME_MS 3600000 /* of generated chains, when the policy allows that much */
+#define CHAIN_LIFETIME_MS HOUR_MS /* of generated chains, when the policy allows that much */
 
 DEFINE_CLEANUP_POINTER(struct document, document_unref)
 
@@ -260,8 +262,8 @@ bool chain_selection_retry(const struct gather_request *s, struct gather_result 
     }
 
     if (s->explanation != NULL)
-        buf_printf(s->explanation, "too few members answered, so the chain was generated again:\n%.*s", (int)lines.len,
-                   (const char *)lines.p);
+        buf_printf(s->explanation, "too few members answered, so the chain was generated again:\n%.*s",
+                   PRINTF_BYTES(lines));
     document_unref(p->chain);
     p->chain = other.chain;
     p->is_spread = false;

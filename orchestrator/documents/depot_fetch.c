@@ -1,4 +1,5 @@
 /* depot_fetch: fetches documents from a configuration server or a node, and offers them to the depot. */
+#include "common/base/macros.h"
 #include "common/dial/root_pages.h"
 #include "common/dial/want_hints.h"
 #include "common/documents/secret_name.h"
@@ -76,7 +77,9 @@ static int keep(struct buf *place, struct bytes note, struct err *err)
     buf_done(place);
     buf_init(place, max);
     buf_put(place, note);
-    return buf_ok(place) ? 0 : err_set(err, ERR_TOO_LONG, "longer than its limit");
+    if (!buf_ok(place))
+        return err_set(err, ERR_TOO_LONG, "longer than its limit");
+    return 0;
 }
 
 static bool is_secret(const struct client_operation *op, const uint8_t *owner, const uint8_t *id)
@@ -131,7 +134,7 @@ static int check_signature(void *arg, struct bytes text, struct bytes name, stru
     uint8_t id[4];
     (void)err;
 
-    (void)snprintf(key.name, sizeof(key.name), "%.*s", (int)name.len, (const char *)name.p);
+    (void)snprintf(key.name, sizeof(key.name), "%.*s", PRINTF_BYTES(name));
     memcpy(key.public, s->public, sizeof(key.public));
     note_key_id(&key, id);
 
@@ -346,7 +349,9 @@ static int ask(struct depot_request *r, struct fetch_want *wants, size_t count, 
         rc = err_set(err, ERR_NOT_FOUND, "it is not in the roster");
     else
         rc = fetch_start(d->loop, tls, &to, wants, count, on_fetched, r, &r->fetch, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", r->asked.node);
+    if (rc != 0)
+        return err_wrap(err, rc, "documents from %s", r->asked.node);
+    return 0;
 }
 
 /* ---- conditional requests */
@@ -487,9 +492,11 @@ static int ask_for_roster(struct depot_request *r, struct err *err)
     else
         rc = tls_context_new(&settings, &tls, err);
     if (rc == 0)
-        rc = fetch_start(d->loop, tls, &to, wants, sizeof(wants) / sizeof(wants[0]), on_roster, r, &r->fetch, err);
+        rc = fetch_start(d->loop, tls, &to, wants, COUNT_OF(wants), on_roster, r, &r->fetch, err);
     tls_context_unref(tls);
-    return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", r->asked.node);
+    if (rc != 0)
+        return err_wrap(err, rc, "documents from %s", r->asked.node);
+    return 0;
 }
 
 /* Is an outdated roster the likely reason that the server's certificate was refused? A valid roster is trusted about

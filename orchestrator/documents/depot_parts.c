@@ -1,5 +1,6 @@
 /* depot_parts: requests a part by its position, so that it arrives in the same response as the index. */
 #include "orchestrator/documents/depot_parts.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/devices.h"
 #include "common/documents/parts_files.h"
@@ -9,7 +10,7 @@
 #include <string.h>
 
 static const enum document_type types[] = {DOCUMENT_STATUS, DOCUMENT_INVENTORY};
-#define TYPE_COUNT (sizeof(types) / sizeof(types[0]))
+#define TYPE_COUNT COUNT_OF(types)
 
 struct wanting {
     const struct shelf *shelf;

@@ -110,5 +110,7 @@ int latency_probe_run(const struct latency_probe_request *o, struct node_hints *
             probe_end(&s->probes[i], true);
 
     free(s);
-    return loop_is_cancelled(o->loop) ? err_set(err, ERR_CANCELLED, "the caller cancelled the call") : 0;
+    if (loop_is_cancelled(o->loop))
+        return err_set(err, ERR_CANCELLED, "the caller cancelled the call");
+    return 0;
 }

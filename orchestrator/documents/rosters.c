@@ -63,5 +63,7 @@ int rosters_keep(const char *state, struct err *err)
         return 0; /* no roster has been saved yet */
     if (rc == 0)
         rc = archive(folder, buf_view(&note), &why);
-    return rc == 0 ? 0 : err_set(err, rc, "state: %s", why.text);
+    if (rc != 0)
+        return err_set(err, rc, "state: %s", why.text);
+    return 0;
 }

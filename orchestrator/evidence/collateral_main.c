@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/base/option_repeats.h"
 #include "common/collateral/collateral_file.h"
 #include "orchestrator/evidence/evidence_file.h"
@@ -245,8 +246,7 @@ static int parse_and_fetch(struct command *c, int argc, char **argv, const char 
         {"help", .flag = &wants_help, .letter = 'h'},
         {"version", .flag = &wants_version},
     };
-    struct options parser = {
-        .argc = argc, .argv = argv, .table = table, .count = sizeof(table) / sizeof(table[0]), .gnu_syntax = true};
+    struct options parser = {.argc = argc, .argv = argv, .table = table, .count = COUNT_OF(table), .gnu_syntax = true};
     struct err err = {.code = 0};
     size_t path_count = 0;
 

@@ -118,7 +118,9 @@ int evidence_file_list(struct evidence_file *x, const char *pattern, const char 
     }
 
     free(names);
-    return *ret != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (*ret == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 static int trust_roots(struct evidence_file *x, struct err *err)

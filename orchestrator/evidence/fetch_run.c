@@ -1,6 +1,7 @@
 /* fetch_run: sends each request once, and keeps each item once. */
 #include "orchestrator/evidence/fetch_run.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/evidence/kit/jose.h"
 #include "orchestrator/evidence/vendor_http.h"
 #include <stdio.h>
@@ -9,7 +10,7 @@
 #define OUTPUT_MAX ((size_t)256 * 1024 * 1024)
 #define RUN_MS (UINT64_C(40) * 60000) /* less than the timer's unit allows, so that the file is always written */
 #define FAILURES_MAX 3                /* in a row, after which a service is not asked again */
-#define YEAR_MS (UINT64_C(365) * 86400000)
+#define YEAR_MS (365 * DAY_MS)
 
 struct fetch_answer { /* a cached response, because many machines need the same CRL */
     struct fetch_answer *next;

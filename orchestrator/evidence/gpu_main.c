@@ -1,6 +1,7 @@
 /* gpu_main: the program enfilade-gpu-evidence, an attester that gets its evidence from NVIDIA's nvattest. */
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/macros.h"
 #include "common/base/option_repeats.h"
 #include "common/base/subprocess.h"
 #include "orchestrator/evidence/evidence_file.h"
@@ -50,7 +51,9 @@ static int collect(struct verification *q, const char *program, const char *devi
                      WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
     if (rc != 0 && rc != ERR_CONFIG)
         rc = ERR_UNAVAILABLE;
-    return rc != 0 ? err_wrap(q->err, rc, "%s", program) : 0;
+    if (rc != 0)
+        return err_wrap(q->err, rc, "%s", program);
+    return 0;
 }
 
 static int attest(struct verification *q, const char *program, bool with_switches, const char *folder)
@@ -85,8 +88,7 @@ int main(int argc, char **argv)
                                        {"switches", .flag = &with_switches},
                                        {"help", .flag = &wants_help, .letter = 'h'},
                                        {"version", .flag = &wants_version}};
-    struct options parser = {
-        .argc = argc - 1, .argv = argv + 1, .table = table, .count = sizeof(table) / sizeof(table[0])};
+    struct options parser = {.argc = argc - 1, .argv = argv + 1, .table = table, .count = COUNT_OF(table)};
     struct cli_list words = {.count = 0};
     struct err err = {.code = 0};
     struct verification q = {.err = &err};

@@ -74,5 +74,7 @@ int http_client_send(struct verification *q, const struct http_client_request *r
 
     if (code == CURLE_WRITE_ERROR)
         return err_set(q->err, ERR_TOO_LONG, "the answer is too long");
-    return code == CURLE_OK ? 0 : err_set(q->err, ERR_CLOSED, "%s", curl_easy_strerror(code));
+    if (code != CURLE_OK)
+        return err_set(q->err, ERR_CLOSED, "%s", curl_easy_strerror(code));
+    return 0;
 }

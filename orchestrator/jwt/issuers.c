@@ -1,6 +1,7 @@
 /* issuers: builds the requests of Kubernetes, Confidential Space and GitHub Actions, and reads their answers. */
 #include "orchestrator/jwt/issuers.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/evidence/jwt/jwt.h"
 #include "common/evidence/kit/jws.h"
@@ -56,8 +57,8 @@ static int report_status(struct verification *q, const char *advice, long status
     buf_init(&text, 1024);
     buf_printable(&text, BYTES(reason.p, min_size(reason.len, 100)));
     struct bytes shown = verification_take_buf(q, &text);
-    return err_set(q->err, ERR_UNAVAILABLE, "status %ld: %.*s%s%s", status, (int)shown.len, (const char *)shown.p,
-                   has_advice ? "; " : "", has_advice ? advice : "");
+    return err_set(q->err, ERR_UNAVAILABLE, "status %ld: %.*s%s%s", status, PRINTF_BYTES(shown), has_advice ? "; " : "",
+                   has_advice ? advice : "");
 }
 
 /* Returns the body of a 2xx answer. `advice` is NULL, or says what to do after status 401 or 403. */
@@ -195,7 +196,7 @@ const struct issuer *issuer_find(const char *name)
 {
     static const struct issuer all[] = {
         {"kubernetes", ask_kubernetes}, {"confidential-space", ask_confidential_space}, {"github", ask_github}};
-    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(all); i++)
         if (strcmp(all[i].name, name) == 0)
             return &all[i];
     return NULL;

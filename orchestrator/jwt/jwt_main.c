@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/macros.h"
 #include "common/base/option_repeats.h"
 #include "common/evidence/jwt/jwt.h"
 #include "common/evidence/kit/jws.h"
@@ -62,7 +63,9 @@ static int run(const struct cli_list *words, const struct issuer_options *o, str
     char binding[JWT_BINDING_MAX];
     if (words->count == 1 && strcmp(words->at[0], "binding") == 0) {
         TRY(read_binding(binding, err));
-        return puts(binding) != EOF && fflush(stdout) == 0 ? 0 : err_set(err, ERR_IO, "cannot write to stdout");
+        if (puts(binding) == EOF || fflush(stdout) != 0)
+            return err_set(err, ERR_IO, "cannot write to stdout");
+        return 0;
     }
 
     const struct issuer *from = words->count == 3 ? issuer_find(words->at[0]) : NULL;
@@ -92,8 +95,7 @@ int main(int argc, char **argv)
         {"help", .flag = &wants_help, .letter = 'h'},
         {"version", .flag = &wants_version},
     };
-    struct options parser = {
-        .argc = argc - 1, .argv = argv + 1, .table = table, .count = sizeof(table) / sizeof(table[0])};
+    struct options parser = {.argc = argc - 1, .argv = argv + 1, .table = table, .count = COUNT_OF(table)};
 
     int rc = options_parse(&parser, &words, &err);
     if (rc == 0 && (wants_help || wants_version))

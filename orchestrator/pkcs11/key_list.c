@@ -40,7 +40,9 @@ static int read_certificates(struct listed_key *key, struct bytes spki, const ch
     TRY(file_read(path, CERTIFICATES_FILE_MAX, &file, err));
 
     int rc = certificates_parse(buf_view(&file), spki, &key->certificates, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", path);
+    return 0;
 }
 
 /* A key whose certificate cannot be used is still listed, because it is needed to request a new certificate. */

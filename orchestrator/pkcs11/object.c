@@ -1,5 +1,6 @@
 /* object: a table of attributes. */
 #include "orchestrator/pkcs11/object.h"
+#include "common/base/macros.h"
 #include "orchestrator/pkcs11/signing.h"
 #include <stdio.h>
 #include <string.h>
@@ -147,10 +148,10 @@ static bool value_of(struct object o, CK_ATTRIBUTE_TYPE type, struct value *v)
     const enum classes key_class = o.class == CKO_PRIVATE_KEY ? OF_PRIVATE : OF_PUBLIC;
     const enum classes class = o.class == CKO_CERTIFICATE ? OF_CERTIFICATE : key_class;
 
-    for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(flags); i++)
         if (flags[i].type == type && (flags[i].has & class) != 0) {
             v->room.flag = (flags[i].is_true & class) != 0;
-            return set(v, BYTES(&v->room.flag, sizeof(v->room.flag)));
+            return set(v, BYTES_OF_VALUE(v->room.flag));
         }
 
     switch (type) {

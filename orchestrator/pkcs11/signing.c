@@ -1,11 +1,10 @@
 /* signing: a table of mechanisms. Hashing is done here, so the nodes see only a digest, except with EdDSA. */
 #include "orchestrator/pkcs11/signing.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static const struct hash {
     CK_MECHANISM_TYPE mechanism;
@@ -39,7 +38,7 @@ static const struct mechanism {
     {CKM_SHA384_RSA_PKCS_PSS, PSS, &hashes[1]},
     {CKM_SHA512_RSA_PKCS_PSS, PSS, &hashes[2]},
 };
-_Static_assert(COUNT(mechanisms) <= SIGNING_MECHANISMS_MAX, "signing_mechanisms needs room for all");
+_Static_assert(COUNT_OF(mechanisms) <= SIGNING_MECHANISMS_MAX, "signing_mechanisms needs room for all");
 
 struct signing {
     const struct mechanism *mechanism;
@@ -54,7 +53,7 @@ struct signing {
 
 static const struct mechanism *find_mechanism(CK_MECHANISM_TYPE type)
 {
-    for (size_t i = 0; i < COUNT(mechanisms); i++)
+    for (size_t i = 0; i < COUNT_OF(mechanisms); i++)
         if (mechanisms[i].type == type)
             return &mechanisms[i];
     return NULL;
@@ -70,7 +69,7 @@ static bool fits(const struct mechanism *m, enum key_type type)
 size_t signing_mechanisms(enum key_type type, CK_MECHANISM_TYPE ret[SIGNING_MECHANISMS_MAX])
 {
     size_t count = 0;
-    for (size_t i = 0; i < COUNT(mechanisms); i++)
+    for (size_t i = 0; i < COUNT_OF(mechanisms); i++)
         if (type == KEY_TYPE_COUNT || fits(&mechanisms[i], type))
             ret[count++] = mechanisms[i].type;
     return count;
@@ -107,7 +106,7 @@ static size_t read_pss_parameters(const CK_MECHANISM *given, const struct mechan
         return 0;
 
     memcpy(&p, given->pParameter, sizeof(p));
-    for (const struct hash *h = hashes; h < hashes + COUNT(hashes); h++)
+    for (const struct hash *h = hashes; h < hashes + COUNT_OF(hashes); h++)
         if (p.hashAlg == h->mechanism && p.mgf == h->mgf && p.sLen == h->len && (m->hash == NULL || m->hash == h))
             return h->len;
     return 0;
@@ -182,7 +181,7 @@ static CK_RV finish_ecdsa(struct signing *s)
 static CK_RV finish_digest_info(struct signing *s, struct err *err)
 {
     uint8_t expected[SIGN_DIGEST_INFO_MAX];
-    for (size_t i = 0; i < COUNT(hashes) && hashes[i].len <= s->len; i++) {
+    for (size_t i = 0; i < COUNT_OF(hashes) && hashes[i].len <= s->len; i++) {
         const struct bytes digest = BYTES(s->data + s->len - hashes[i].len, hashes[i].len);
         if (!bytes_equal(BYTES(expected, sign_scheme_digest_info(digest, expected)), BYTES(s->data, s->len)))
             continue;

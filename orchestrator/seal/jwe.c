@@ -129,7 +129,9 @@ static int read_fields(const json_t *header, struct jwe *j, struct err *err)
     TRY(put_party(header, "apu", &j->info, err));
     TRY(put_party(header, "apv", &j->info, err));
     buf_u32be(&j->info, (uint32_t)(8 * (is_direct ? j->key_len : KEY_MAX)));
-    return buf_ok(&j->info) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(&j->info))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 static int read_header(struct jwe *j, struct err *err)

@@ -48,7 +48,9 @@ int recovery_share_sender_key(const struct ec_key *r, const uint8_t to[EC_POINT_
 
     int rc = derive(HKDF_PROFILE, r, BYTES(to, EC_POINT_LEN), mixed, ret_key);
     wipe(mixed, sizeof(mixed));
-    return rc == 0 ? 0 : err_set(err, rc, "cannot derive a key: %s", err_advice_text(rc));
+    if (rc != 0)
+        return err_set(err, rc, "cannot derive a key: %s", err_advice_text(rc));
+    return 0;
 }
 
 int recovery_share_recipient_key(const struct recovery_private *own, const uint8_t from[EC_POINT_LEN],
@@ -213,5 +215,7 @@ int recovery_share_combine(const struct envelope *e, struct secret *const shares
         rc = share_payload_key(dek, ret_payload_key);
 
     secret_free(dek);
-    return rc == 0 ? 0 : err_set(err, rc, "its recovery shares do not give its data key");
+    if (rc != 0)
+        return err_set(err, rc, "its recovery shares do not give its data key");
+    return 0;
 }

@@ -362,7 +362,9 @@ static int make_keys(struct sealing *s, struct err *err)
         rc = share_dek_commitment(s->dek, e->dek_commitment);
     if (rc == 0)
         rc = share_payload_key(s->dek, &s->key);
-    return rc != 0 ? err_set(err, rc, "cannot derive the envelope's keys") : 0;
+    if (rc != 0)
+        return err_set(err, rc, "cannot derive the envelope's keys");
+    return 0;
 }
 
 /* ---- payload */

@@ -7,6 +7,7 @@
  * Every event schedules approval_wait_step on a timer, which decides whether the wait is over. */
 #include "orchestrator/walk/approval_wait.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/base/unicode_line.h"
@@ -296,8 +297,7 @@ static void set_timeout_error(const struct approval_wait *p, const struct approv
     buf_init(&count, (size_t)8 * ERR_TEXT_MAX);
     write_count(p, tally, &count);
     err_set(ret, tally->count < p->c.terms->count ? ERR_APPROVALS : ERR_UNAVAILABLE,
-            "stage %s: request %s to %s had %.*s when %s", p->stage->name, id, p->c.terms->of, (int)count.len,
-            (const char *)count.p,
+            "stage %s: request %s to %s had %.*s when %s", p->stage->name, id, p->c.terms->of, PRINTF_BYTES(count),
             p->ends_with_chain
                 ? "the chain expired, and with it the links of the earlier stages; use a chain that lasts longer"
                 : "the time ran out");

@@ -3,6 +3,7 @@
 #include "common/admission/holders.h"
 #include "common/admission/link_expiry.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/ledger/entry.h"
 #include "common/walk/key_result.h"
 #include <stdio.h>
@@ -217,8 +218,7 @@ static int read_body(const struct harvest_order *o, struct bytes body, struct ha
     size_t used = 0;
     for (size_t i = 0; i < m->link_body.factors.count; i++) {
         struct bytes name = m->link_body.factors.at[i].name;
-        int n = snprintf(g->factors + used, sizeof(g->factors) - used, "%s%.*s", i > 0 ? "," : "", (int)name.len,
-                         (const char *)name.p);
+        int n = snprintf(g->factors + used, sizeof(g->factors) - used, "%s%.*s", i > 0 ? "," : "", PRINTF_BYTES(name));
         if (n < 0 || (size_t)n >= sizeof(g->factors) - used)
             break; /* for people only */
         used += (size_t)n;

@@ -1,4 +1,5 @@
 /* open: finds a secret's documents, walks their chain, and decrypts the payload. */
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/rng.h"
 #include "common/dial/keepalive.h"
@@ -190,7 +191,7 @@ static void notify_expiring(struct enf *e, const struct gather_result *p)
     static const enum document_type types[] = {DOCUMENT_ROOT, DOCUMENT_ROSTER, DOCUMENT_INVENTORY, DOCUMENT_STATUS};
     const struct shelf *shelf = depot_shelf(e->depot);
     uint64_t now = now_ms();
-    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(types); i++)
         expiry_notice_document(&e->notices, shelf_find(shelf, types[i], BYTES_NONE), now);
     expiry_notice_document(&e->notices, p->policy, now);
     expiry_notice_document(&e->notices, p->envelope, now);
@@ -319,7 +320,9 @@ static int open_attester(struct enf *e, const struct gather_result *p, struct er
             why = again;
     }
 
-    return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
+    if (rc != 0)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }
 
 /* ---- walk and payload */

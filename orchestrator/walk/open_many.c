@@ -3,6 +3,7 @@
  * A shared walk handles only the usual case. Whatever is unusual about one secret makes it walk alone, so that
  * open_unseal is the one place that explains a secret's failure. */
 #include "orchestrator/walk/open_many.h"
+#include "common/base/macros.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/secret_version.h"
@@ -276,7 +277,7 @@ static bool is_failure_of_all(const struct walk *w, int code)
     if (code == ERR_UNAVAILABLE && w != NULL && walk_has_failure(w, ERR_TOKEN))
         return false;
 
-    for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(codes); i++)
         if (codes[i] == code)
             return true;
     return false;

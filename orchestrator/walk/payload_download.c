@@ -1,5 +1,6 @@
 /* payload_download: takes the whole payload from one node, so that a wrong hash identifies the node that caused it. */
 #include "orchestrator/walk/payload_download.h"
+#include "common/base/macros.h"
 #include "common/base/rng.h"
 #include "common/dial/payload_fetch.h"
 #include "common/documents/payload_holders.h"
@@ -20,7 +21,7 @@ int payload_temporary_file(const char *directory, FILE **ret, struct err *err)
 {
     const char *const places[] = {directory, secure_getenv("TMPDIR"), "/var/tmp", "/tmp"};
     int fd = -1;
-    for (size_t i = 0; fd < 0 && i < sizeof(places) / sizeof(places[0]); i++)
+    for (size_t i = 0; fd < 0 && i < COUNT_OF(places); i++)
         if (places[i] != NULL)
             fd = open(places[i], O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     if (fd < 0)

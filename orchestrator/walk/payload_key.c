@@ -49,7 +49,9 @@ static int open_dek(const struct walk_inputs *in, size_t position, struct secret
     if (rc == 0)
         rc = derive_payload_key(v, dek, ret_key);
     secret_free(dek);
-    return rc != 0 ? err_set(err, rc, "the stages' secrets do not yield the envelope's key") : 0;
+    if (rc != 0)
+        return err_set(err, rc, "the stages' secrets do not yield the envelope's key");
+    return 0;
 }
 
 /* Each of `joined` has one stage's secret for every envelope. */

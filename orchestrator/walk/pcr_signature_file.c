@@ -25,7 +25,9 @@ int pcr_signature_file_read(const char *path, struct buf *ret, struct err *err)
 
     if (rc == ERR_TOO_LONG || rc == ERR_FORMAT)
         rc = ERR_CONFIG;
-    return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+    if (rc != 0)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }
 
 /* systemd-stub passes the file to the initrd in /.extra, and systemd-tmpfiles copies it to /run. */
@@ -35,5 +37,7 @@ int pcr_signature_file_load(const char *path, struct buf *ret, struct err *err)
     int rc = pcr_signature_file_read(path != NULL ? path : "/run/systemd/tpm2-pcr-signature.json", ret, &why);
     if (rc == ERR_NOT_FOUND && path == NULL)
         rc = pcr_signature_file_read("/.extra/tpm2-pcr-signature.json", ret, &why);
-    return rc == 0 || rc == ERR_NOT_FOUND ? 0 : err_set(err, rc, "pcr_signature: %s", why.text);
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return err_set(err, rc, "pcr_signature: %s", why.text);
+    return 0;
 }

@@ -1,6 +1,7 @@
 /* walk: stages in order, and attempts at their members. */
 #include "common/admission/post_quantum.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/crypto/mlkem.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/base/loop.h"
@@ -222,7 +223,7 @@ static int start_refresh(struct attempt *a, struct err *err)
     struct client_server at = {.address = ""};
     memcpy(at.node, member_of(a)->node, sizeof(at.node));
 
-    TRY(depot_fetch(w->in.depot, wants, sizeof(wants) / sizeof(wants[0]), &at, on_refreshed, w, err));
+    TRY(depot_fetch(w->in.depot, wants, COUNT_OF(wants), &at, on_refreshed, w, err));
     w->refreshes++;
     w->refreshing = a->asked = true;
     return 0;

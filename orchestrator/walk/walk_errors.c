@@ -1,4 +1,5 @@
 /* walk_errors: writes the error messages of a failed walk. */
+#include "common/base/macros.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <stdio.h>
@@ -91,7 +92,6 @@ void walk_errors_add_suspects(const struct walk *w, const struct route_set *susp
                 buf_printf(&names, "%s%s", names.len > 0 ? " or " : "", c->stages[stage].members[i].node);
 
     snprintf(why->text + used, sizeof(why->text) - used, " (suspects: itself, or %s from %.*s)",
-             matter == ROUTE_TAGS ? "a wrong chain tag" : "a wrongly dated link", (int)names.len,
-             (const char *)names.p);
+             matter == ROUTE_TAGS ? "a wrong chain tag" : "a wrongly dated link", PRINTF_BYTES(names));
     buf_done(&names);
 }

@@ -1,5 +1,6 @@
 /* dcap_tcb: combines the TCB levels of the platform, the TDX module and the quoting enclave into one status. */
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/evidence/dcap/dcap.h"
 #include <stdio.h>
 #include <string.h>
@@ -183,7 +184,7 @@ static void describe(struct verification *q, const json_t *const levels[LEVELS],
     field_set(q, to, "tcb_date", json_string(oldest));
     uint64_t date_ms;
     if (clock_parse(oldest, &date_ms) == 0)
-        field_number(q, to, "tcb_age_days", q->now_ms > date_ms ? (q->now_ms - date_ms) / 86400000 : 0);
+        field_number(q, to, "tcb_age_days", q->now_ms > date_ms ? (q->now_ms - date_ms) / DAY_MS : 0);
 }
 
 /* TEE_TCB_SVN2 shows whether the module was updated while the VM was running. If the platform is no longer out of date

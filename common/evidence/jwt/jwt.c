@@ -3,6 +3,7 @@
  * A stage may have several factors of this format that trust different keys, so the claims record every anchor under
  * which the signature is valid. The headers jwk, jku and x5u are ignored. Sources: RFC 7519, RFC 8725. */
 #include "common/evidence/jwt/jwt.h"
+#include "common/base/macros.h"
 #include "common/evidence/format.h"
 #include "common/evidence/issuer_keys.h"
 #include "common/evidence/issuer_signers.h"
@@ -219,7 +220,7 @@ static void suggest_rule(struct verification *q, const json_t *payload, const ch
 static void describe(struct verification *q, const struct jws *t)
 {
     json_t *to = q->claims.fields, *suggested = field_set(q, to, "suggested_claims", json_array());
-    for (size_t i = 0; i < sizeof(suggested_paths) / sizeof(suggested_paths[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(suggested_paths); i++)
         suggest_rule(q, t->payload, suggested_paths[i], suggested);
     if (json_array_size(suggested) == 0)
         (void)json_object_del(to, "suggested_claims");

@@ -1,5 +1,6 @@
 /* jws: splits a token at its dots, and maps the names of algorithms to the verifiers in key.h. */
 #include "common/evidence/kit/jws.h"
+#include "common/base/macros.h"
 #include <string.h>
 
 #define SECONDS_MAX 253402300799.0 /* the end of the year 9999 */
@@ -60,7 +61,7 @@ static const struct algorithm {
 
 static const struct algorithm *algorithm_of(const struct jws *t)
 {
-    for (size_t i = 0; i < sizeof(algorithms) / sizeof(algorithms[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(algorithms); i++)
         if (strcmp(algorithms[i].name, jose_text(t->header, "alg")) == 0)
             return &algorithms[i];
     return NULL;

@@ -1,5 +1,6 @@
 /* key: wraps OpenSSL's keys and signature verification. */
 #include "common/evidence/kit/key.h"
+#include "common/base/macros.h"
 #include "common/crypto/curve.h"
 #include "common/crypto/hash.h"
 #include "common/evidence/kit/field.h"
@@ -23,7 +24,7 @@ static const struct curve {
     {"secp384r1", "ES384", 48, EVP_sha384},
     {"secp521r1", "ES512", COORDINATE_MAX, EVP_sha512},
 };
-#define CURVE_COUNT (sizeof(curves) / sizeof(curves[0]))
+#define CURVE_COUNT COUNT_OF(curves)
 
 /* Published test keys, identified by the first 16 bytes of their x coordinate. */
 static const char *const published[] = {
@@ -153,7 +154,7 @@ bool key_is_published(EVP_PKEY *key)
 
     char x[2 * 16 + 1];
     hex_encode(BYTES(point + 1, 16), x);
-    for (size_t i = 0; i < sizeof(published) / sizeof(published[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(published); i++)
         if (strcmp(published[i], x) == 0)
             return true;
     return false;

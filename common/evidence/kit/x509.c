@@ -1,6 +1,7 @@
 /* x509: lets OpenSSL verify chains and CRLs, and caches the valid signatures. */
 #include "common/evidence/kit/x509.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/evidence/kit/signature_cache.h"
 #include <openssl/pem.h>
@@ -222,7 +223,7 @@ int x509_crl(struct verification *q, struct bytes crl, const struct x509_chain *
 
     struct bytes name = x509_name(chain->at[issuer - 1]);
     return REQUIRE(q, REVOCATION, X509_CRL_get0_by_cert(list, NULL, chain->at[issuer - 1]) == 0,
-                   "the certificate %.*s is revoked", (int)name.len, (const char *)name.p);
+                   "the certificate %.*s is revoked", PRINTF_BYTES(name));
 }
 
 void x509_collateral_dates(struct verification *q, struct validity v, struct collateral_label *label)

@@ -1,4 +1,5 @@
 /* nvidia_ocsp: fetches and verifies OCSP responses (RFC 6960). */
+#include "common/base/macros.h"
 #include "common/evidence/kit/signature_cache.h"
 #include "common/evidence/nvidia/nvidia.h"
 #include <openssl/ocsp.h>
@@ -101,7 +102,7 @@ static int read_response(struct verification *q, struct bytes der, const struct 
     const EVP_MD *hashes[] = {EVP_sha384(), EVP_sha256(), EVP_sha1()}; /* only for the certificate's id */
     ASN1_GENERALIZEDTIME *from = NULL, *until = NULL;
     bool found = false;
-    for (size_t h = 0; h < sizeof(hashes) / sizeof(hashes[0]) && !found; h++) {
+    for (size_t h = 0; h < COUNT_OF(hashes) && !found; h++) {
         OCSP_CERTID *id = OCSP_cert_to_id(hashes[h], chain->at[i], chain->at[i + 1]);
         found = id != NULL && OCSP_resp_find_status(response, id, ret_status, NULL, NULL, &from, &until) == 1;
         OCSP_CERTID_free(id);

@@ -1,5 +1,6 @@
 /* nvidia_rim: verifies the signer's chain itself, and lets xmlsec check the signature with that key. */
 #include "common/evidence/nvidia/nvidia_rim.h"
+#include "common/base/macros.h"
 #include "common/evidence/kit/jose.h"
 #include "common/evidence/nvidia/nvidia.h"
 #include <libxml/parser.h>
@@ -79,7 +80,7 @@ static bool is_signed(struct verification *q, xmlNode *signature, X509 *signer)
 
     ctx->flags |= XMLSEC_DSIG_FLAGS_IGNORE_MANIFESTS;
     ctx->enabledReferenceUris = xmlSecTransformUriTypeEmpty;
-    for (size_t i = 0; i < sizeof(allowed) / sizeof(allowed[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(allowed); i++)
         if (xmlSecDSigCtxEnableReferenceTransform(ctx, allowed[i]) != 0 ||
             xmlSecDSigCtxEnableSignatureTransform(ctx, allowed[i]) != 0)
             return false;

@@ -1,5 +1,6 @@
 /* tpm2_wire: parses the TPM's structures, and checks attestation keys and signatures. */
 #include "common/evidence/tpm2/tpm2_wire.h"
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include <string.h>
 
@@ -152,7 +153,7 @@ int tpm2_public_check_ak(const struct tpm2_public *p, struct err *err)
 {
     /* A key that was made outside the TPM, can leave it or is not restricted could sign any data that looks like a
      * quote. */
-    for (size_t i = 0; i < sizeof(ak_attributes) / sizeof(ak_attributes[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(ak_attributes); i++)
         if ((p->attributes & ak_attributes[i].bit) == 0 && !mutant("ATTRIBUTES"))
             return err_set(err, ERR_EVIDENCE, "attestation key: attribute %s is not set (0x%08x)",
                            ak_attributes[i].name, p->attributes);

@@ -1,4 +1,5 @@
 /* errors: maps nng's errors and invalid addresses to Enfilade's error codes. */
+#include "common/base/macros.h"
 #include "node/replication/carrier/inside.h"
 #include <string.h>
 
@@ -12,7 +13,7 @@ int carrier_failed(struct err *err, int nng, const char *what)
     };
 
     int code = ERR_UNAVAILABLE;
-    for (size_t i = 0; i < sizeof(table) / sizeof(*table); i++)
+    for (size_t i = 0; i < COUNT_OF(table); i++)
         if (table[i].nng == nng)
             code = table[i].code;
     return err_set(err, code, "%s: %s", what, nng_strerror(nng));

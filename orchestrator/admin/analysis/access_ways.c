@@ -1,5 +1,6 @@
 /* access_ways: lists the ways in a table. Within one effect, a way that needs fewer powers comes first. */
 #include "orchestrator/admin/analysis/access_ways.h"
+#include "common/base/macros.h"
 #include "common/factors/evidence.h"
 #include <string.h>
 
@@ -296,7 +297,7 @@ static const struct access_way ways[] = {
 
 const struct access_way *access_ways_find(const struct access_question *q, enum access_effect effect)
 {
-    for (const struct access_way *w = ways; w < ways + sizeof(ways) / sizeof(ways[0]); w++)
+    for (const struct access_way *w = ways; w < ways + COUNT_OF(ways); w++)
         if (w->effect == effect && (w->holder != NULL) == (q->group->count == 0) && w->is_open(q))
             return w;
     return NULL;

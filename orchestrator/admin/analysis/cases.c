@@ -1,6 +1,7 @@
 /* cases: parses a file of test cases, and converts each case into a simulated workload. */
 #include "orchestrator/admin/analysis/cases.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/evidence/reference.h"
 #include "common/factors/leaves.h"
 #include "common/factors/network.h"
@@ -313,7 +314,7 @@ static int read_expected(struct reading *g, struct test_case *c)
     if (!has_stage)
         return read_fail(&g->r, ERR_FORMAT, "stage", "the policy does not define this name");
 
-    for (size_t i = 0; own->reason != NULL && i < sizeof(reasons) / sizeof(reasons[0]); i++)
+    for (size_t i = 0; own->reason != NULL && i < COUNT_OF(reasons); i++)
         if (strcmp(own->reason, err_name(reasons[i])) == 0)
             c->reason = reasons[i];
     if (own->reason != NULL && c->reason == 0)

@@ -5,6 +5,7 @@
 #include "common/admission/guest.h"
 #include "common/admission/rules.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/documents/policy_end.h"
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
@@ -16,8 +17,6 @@
 #include "orchestrator/cli/description.h"
 #include <inttypes.h>
 #include <string.h>
-
-#define DAY_MS 86400000u
 
 struct pass {
     struct diagnostics *r;

@@ -3,6 +3,7 @@
 #include "orchestrator/admin/analysis/members.h"
 #include "common/admission/post_quantum.h"
 #include "common/admission/rules.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/base/words.h"
@@ -310,7 +311,7 @@ static bool search_best(struct search *s)
         }
 
     const unsigned spreads[] = {first | second, first, second, 0};
-    for (size_t i = 0; i < sizeof(spreads) / sizeof(spreads[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(spreads); i++)
         for (size_t spares = MEMBERS_SPARES_MAX; spares > 0; spares--)
             if (search_with(s, spreads[i], spares))
                 return true;

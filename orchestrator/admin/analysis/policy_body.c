@@ -1,5 +1,6 @@
 /* policy_body: removes top-level keys line by line, which works because a signed text has one value on each line. */
 #include "orchestrator/admin/analysis/policy_body.h"
+#include "common/base/macros.h"
 #include <string.h>
 
 /* `was_dropped` is the answer for the line before, whose value this line may continue. */
@@ -9,7 +10,7 @@ static bool is_dropped(struct bytes line, bool was_dropped)
     if (line.len == 0 || line.p[0] == ' ' || line.p[0] == '-')
         return was_dropped;
 
-    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(keys); i++) {
         size_t len = strlen(keys[i]);
         if (line.len > len && memcmp(line.p, keys[i], len) == 0 && (line.p[len] == ':' || line.p[len] == ' '))
             return true;

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/analysis/policy_context.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/base/normalize.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/admin.h"
@@ -15,7 +16,7 @@
 #include <unistd.h>
 
 #define DRAFT_NETWORK "draft.example"
-#define DRAFT_LIFE_MS (UINT64_C(90) * 86400000)
+#define DRAFT_LIFE_MS (90 * DAY_MS)
 
 /* ---- drafts */
 

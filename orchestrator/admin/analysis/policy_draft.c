@@ -1,6 +1,7 @@
 /* policy_draft: converts the draft to the signed form, and inserts the version and the dates after its head. */
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/documents/diagnose.h"
 #include "common/documents/policy_end.h"
@@ -26,7 +27,7 @@ static int read_head(struct bytes signed_form, bool is_marked, struct policy_dra
                                         {"network", d->network, sizeof(d->network)},
                                         {"name", d->name, sizeof(d->name)},
                                         {"expires", d->end, sizeof(d->end)}};
-    TRY(yaml_claims(signed_form, claims, sizeof(claims) / sizeof(claims[0]), err));
+    TRY(yaml_claims(signed_form, claims, COUNT_OF(claims), err));
 
     const bool has_version = yaml_has(signed_form, "version"), has_issued = yaml_has(signed_form, "issued");
     const bool has_expires = yaml_has(signed_form, "expires");
@@ -62,7 +63,9 @@ int policy_draft_read(struct bytes file, const char *source, struct policy_draft
 
     if (rc == ERR_NOT_FOUND)
         return err_set(err, ERR_CONFIG, "%s is not a policy; its first line must be `enfilade: policy/v1`", source);
-    return rc == 0 ? 0 : err_wrap(err, rc == ERR_NOMEM ? rc : ERR_CONFIG, "%s", source);
+    if (rc != 0)
+        return err_wrap(err, rc == ERR_NOMEM ? rc : ERR_CONFIG, "%s", source);
+    return 0;
 }
 
 void policy_draft_done(struct policy_draft *d)

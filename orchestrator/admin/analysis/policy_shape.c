@@ -1,6 +1,7 @@
 /* policy_shape: tries a few shapes with the members that `secret put` would choose for them, and keeps the best. */
 #include "orchestrator/admin/analysis/policy_shape.h"
 #include "common/admission/tolerance.h"
+#include "common/base/macros.h"
 #include "common/walk/committee.h"
 #include "orchestrator/admin/analysis/members.h"
 #include <stdio.h>
@@ -80,7 +81,7 @@ int policy_shape_choose(const struct document *roster, const struct document *st
     unsigned best_score = 0;
     int rc = members != NULL ? 0 : ERR_NOMEM;
 
-    for (size_t i = 0; rc != ERR_NOMEM && i < sizeof(shapes) / sizeof(shapes[0]); i++) {
+    for (size_t i = 0; rc != ERR_NOMEM && i < COUNT_OF(shapes); i++) {
         struct policy_shape shape = shapes[i];
         rc = try_shape(request, members, &shape);
         if (rc == 0 && score(&shape) > best_score) {
@@ -103,7 +104,7 @@ void policy_shape_warn(const struct policy_shape *shape, const char *policy)
         !shape->separates_operators ? "one operator's nodes are enough to open its secrets" : NULL,
         !shape->survives_node ? "the failure of one node closes its secrets" : NULL,
         shape->survives_node && !shape->survives_operator ? "the loss of one operator closes its secrets" : NULL};
-    for (size_t i = 0; i < sizeof(flaws) / sizeof(flaws[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(flaws); i++)
         if (flaws[i] != NULL)
             (void)fprintf(
                 stderr,

@@ -20,7 +20,9 @@ int boot_log_open(struct boot_log *b, const char *path, size_t digest_len, bool 
     TRY(file_read(file, EVENT_LOG_MAX, &b->file, err));
 
     int rc = event_log_read(buf_view(&b->file), digest_len, is_tdx, &b->log, &why);
-    return rc == 0 ? 0 : err_set(err, rc == ERR_NOMEM ? rc : ERR_USAGE, "%s: %s", file, why.text);
+    if (rc != 0)
+        return err_set(err, rc == ERR_NOMEM ? rc : ERR_USAGE, "%s: %s", file, why.text);
+    return 0;
 }
 
 int boot_log_open_for(struct boot_log *b, const char *path, const struct evidence_format *f, const struct claims *c,

@@ -1,6 +1,7 @@
 /* config_edit: works line by line, because a YAML library would drop the comments. */
 #include "orchestrator/admin/base/config_edit.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/base/yaml.h"
 #include <limits.h>
@@ -43,7 +44,7 @@ static void replace(struct buf *text, const char *key, const char *lines)
             is_inside = line.len > len && memcmp(line.p, key, len) == 0 && strchr(": ", line.p[len]) != NULL;
 
         if (is_comment || !is_inside) {
-            buf_printf(&kept, "%.*s\n", (int)line.len, (const char *)line.p);
+            buf_printf(&kept, "%.*s\n", PRINTF_BYTES(line));
         } else {
             buf_str(&kept, lines);
             lines = "";

@@ -165,7 +165,9 @@ int precheck_document(const struct document *d, const char *source, struct err *
     if (d->type != DOCUMENT_POLICY) {
 
         int rc = network_precheck(d, clock_system_now_ms(), err);
-        return rc == 0 ? 0 : err_wrap(err, rc, "%s", source);
+        if (rc != 0)
+            return err_wrap(err, rc, "%s", source);
+        return 0;
     }
 
     if (d->policy.post_quantum != POST_QUANTUM_UNSET && mlkem_require(err) != 0)

@@ -3,6 +3,7 @@
 #include "common/admission/impact.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/base/admin.h"
@@ -91,7 +92,7 @@ static void add_version(struct checking *c, const struct envelope *e, bool opens
     struct version v = {.number = e->generation, .opens = opens};
     hex_encode(BYTES_OF(e->id), v.id);
     (void)snprintf(v.name, sizeof(v.name), "%s", e->secret_name[0] != '\0' ? e->secret_name : v.id);
-    buf_put(&c->versions, BYTES(&v, sizeof(v)));
+    buf_put(&c->versions, BYTES_OF_VALUE(v));
 }
 
 static int add_expected(void *arg, const struct indexed_envelope *found, struct err *err)
@@ -134,7 +135,7 @@ static void add_lost_files(struct checking *c)
         memcpy(v.id, e->id, sizeof(v.id));
         memcpy(v.name, e->name, sizeof(v.name));
         if (e->id[0] != '\0')
-            buf_put(&c->versions, BYTES(&v, sizeof(v)));
+            buf_put(&c->versions, BYTES_OF_VALUE(v));
     }
 }
 
@@ -259,7 +260,7 @@ static int print_damage(const char *directory, const struct backup_damage *damag
 
     struct cursor names = {buf_view(&c.lost)};
     for (struct bytes name; cursor_line(&names, &name) == 0;)
-        buf_printf(report, "%.*s would not come back as it was\n", (int)name.len, (const char *)name.p);
+        buf_printf(report, "%.*s would not come back as it was\n", PRINTF_BYTES(name));
     buf_put(report, buf_view(&damage->faults));
     backup_check_done(&c);
     return rc;
@@ -324,7 +325,7 @@ void backup_check_describe(const char *change_file, struct change_words *w)
     struct cursor rest = {buf_view(&report)};
     struct bytes line;
     for (size_t i = 0; i < DESCRIBED_MAX && cursor_line(&rest, &line) == 0; i++)
-        change_words_add(w, WORDS_SECRETS, "The backups are incomplete: %.*s.", (int)line.len, (const char *)line.p);
+        change_words_add(w, WORDS_SECRETS, "The backups are incomplete: %.*s.", PRINTF_BYTES(line));
     if (rest.left.len > 0)
         change_words_add(w, WORDS_SECRETS, "%s lists more such losses.", accepted.text);
     buf_done(&report);

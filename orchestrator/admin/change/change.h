@@ -25,6 +25,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_H
 
+#include "common/base/duration.h"
 #include "common/documents/shelf.h"
 
 #define CHANGE_MAX (3u * 1024u * 1024u) /* bytes of text; the limit of a pending item */
@@ -36,9 +37,8 @@
 
 #define CHANGE_LIFT_GAP 1000000u /* added to the version of a status that lifts halts, so no renewal overtakes it */
 
-#define CHANGE_DAY_MS (24ull * 3600 * 1000)
-#define CHANGE_LIFETIME_MS (425 * CHANGE_DAY_MS) /* of a new root, roster or inventory */
-#define CHANGE_RENEW_AHEAD_MS (60 * CHANGE_DAY_MS)
+#define CHANGE_LIFETIME_MS (425 * DAY_MS) /* of a new root, roster or inventory */
+#define CHANGE_RENEW_AHEAD_MS (60 * DAY_MS)
 
 enum change_edit_kind {
     CHANGE_REVOKE_NODE,

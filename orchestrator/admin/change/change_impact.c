@@ -1,6 +1,7 @@
 /* change_impact: puts the guard's findings, and the repairs that it has predicted, into sentences. */
 #include "orchestrator/admin/change/change_impact.h"
 #include "common/admission/tolerance.h"
+#include "common/base/macros.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/change/change_guard.h"
@@ -96,7 +97,7 @@ static void describe_rest(const struct describing *k, const struct guard_report 
 
     struct bytes line;
     for (struct cursor c = {buf_view(&report->lines[GUARD_NETWORK].text)}; cursor_line(&c, &line) == 0;)
-        change_words_add(w, WORDS_SECRETS, "Warning: %.*s.", (int)line.len, (const char *)line.p);
+        change_words_add(w, WORDS_SECRETS, "Warning: %.*s.", PRINTF_BYTES(line));
     if (k->unlisted_count > 0)
         change_words_add(w, WORDS_SECRETS,
                          "The change does not list %zu of the versions that close, so the signer service would wait.",

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/change/change_pending.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/base/words.h"
@@ -12,7 +13,7 @@
 #define PREFIX "change/"
 #define TOPIC_SIZE 64u
 #define READERS_MAX 256u
-#define ITEM_LIFETIME_MS (CHANGE_RENEW_AHEAD_MS + 2 * CHANGE_DAY_MS)
+#define ITEM_LIFETIME_MS (CHANGE_RENEW_AHEAD_MS + 2 * DAY_MS)
 #define RESULT_LIFETIME_MS (10u * 60u * 1000u)
 #define SUMMARY_NAMES_MAX 4u
 /* Changes that only one node lists, from each node. It may have invented them. This is more than an owner may post. */

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/change/change_record.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/documents/owner_record.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
 #include "orchestrator/admin/remote/remote_items.h"
@@ -11,7 +12,7 @@
 #include <string.h>
 
 #define PREFIX "record/"
-#define LIFETIME_MS (14 * CHANGE_DAY_MS)
+#define LIFETIME_MS (14 * DAY_MS)
 
 static const struct document *root_of(const struct remote *r)
 {

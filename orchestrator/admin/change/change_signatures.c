@@ -264,7 +264,9 @@ static int add_record(struct change_signatures *s, struct cursor *in, struct err
     signer->signatures = signatures;
     buf_init(&signer->record, RECORD_MAX);
     buf_put(&signer->record, BYTES(start, (size_t)(in->left.p - start)));
-    return buf_ok(&signer->record) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(&signer->record))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 int change_signatures_add(struct change_signatures *s, struct bytes records, struct err *err)
@@ -288,7 +290,9 @@ static int write_record(const struct change_signatures *s, const struct ed25519_
         if (must_sign(s, key->public, i))
             TRY(write_signature("document", c->documents[i].next->text, key, out, err));
     buf_str(out, "end: signature\n");
-    return buf_ok(out) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(out))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 int change_signatures_sign(struct change_signatures *s, const struct ed25519_signer *key, struct err *err)

@@ -1,5 +1,6 @@
 /* change_words: keeps each section as lines of text, and prints them under headings or as JSON. */
 #include "orchestrator/admin/change/change_words.h"
+#include "common/base/macros.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,7 +62,7 @@ void change_words_write(const struct change_words *w, struct buf *out)
         if (w->lines[i].len == 0)
             buf_printf(out, "  %s\n", sections[i].if_empty);
         for (struct cursor c = {buf_view(&w->lines[i])}; cursor_line(&c, &line) == 0;)
-            buf_printf(out, "  %.*s\n", (int)line.len, (const char *)line.p);
+            buf_printf(out, "  %.*s\n", PRINTF_BYTES(line));
     }
 }
 

@@ -1,6 +1,8 @@
 /* describe: goes through the phases, and compares rosters, inventories and dates. */
 #include "orchestrator/admin/change/describe.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
+#include "common/base/macros.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/revoked.h"
 #include "common/documents/roster_keys.h"
@@ -41,8 +43,8 @@ static int add_node(const char *verb, const struct document *roster, const struc
                            roster->roster.successors[i].replaced);
 
     change_words_add(w, WORDS_CHANGES, "%s node %s (fingerprint %s) at%.*s:%s%s%s region %s, operator %s, vendor %s.%s",
-                     verb, n->name, fingerprint, (int)addresses.len, (const char *)addresses.p,
-                     (n->roles & NODE_HSM) != 0 ? " HSM," : "", (n->roles & NODE_MIRROR) != 0 ? " mirror," : "",
+                     verb, n->name, fingerprint, PRINTF_BYTES(addresses), (n->roles & NODE_HSM) != 0 ? " HSM," : "",
+                     (n->roles & NODE_MIRROR) != 0 ? " mirror," : "",
                      (n->roles & NODE_CONFIG) != 0 ? " configuration server," : "", n->region, n->operator_, n->vendor,
                      succeeds);
     buf_done(&addresses);
@@ -173,7 +175,7 @@ static void describe_version(const struct change_document *d, struct change_word
                      what, name, expires);
     if (next->type != DOCUMENT_POLICY && next->expires_ms - next->issued_ms > CHANGE_LIFETIME_MS)
         change_words_add(w, WORDS_WEAKER, "The %s is valid for %llu days, which is longer than the usual %llu.", name,
-                         (next->expires_ms - next->issued_ms) / CHANGE_DAY_MS, CHANGE_LIFETIME_MS / CHANGE_DAY_MS);
+                         (next->expires_ms - next->issued_ms) / DAY_MS, CHANGE_LIFETIME_MS / DAY_MS);
 }
 
 static int describe_document(const struct change *c, struct remote *r, const struct change_document *d,

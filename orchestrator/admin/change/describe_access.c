@@ -1,4 +1,5 @@
 /* describe_access: compares who can open what before and after a change, and adds lint's warnings. */
+#include "common/base/macros.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_parts.h"
@@ -393,8 +394,7 @@ static void add_warning(void *arg, const char *heading, struct bytes text)
 {
     struct warnings *k = arg;
     if (k->count++ < WARNINGS_SHOWN)
-        change_words_add(k->words, WORDS_WARNINGS, "Policy %s: %s: %.*s.", k->policy, heading, (int)text.len,
-                         (const char *)text.p);
+        change_words_add(k->words, WORDS_WARNINGS, "Policy %s: %s: %.*s.", k->policy, heading, PRINTF_BYTES(text));
 }
 
 static int describe_warnings(const struct access_network *n, const struct document *policy, struct change_words *w,

@@ -1,4 +1,5 @@
 /* describe_policy: reports what the next version of a policy allows, and which of its lines differ. */
+#include "common/base/macros.h"
 #include "common/documents/policy_owners.h"
 #include "orchestrator/admin/analysis/diff.h"
 #include "orchestrator/admin/analysis/policy_body.h"
@@ -36,7 +37,7 @@ static bool read_lines(const struct document *d, struct lines *ret)
 
 static void add_line(struct change_words *w, char mark, struct bytes line)
 {
-    change_words_add(w, WORDS_POLICIES, "%c %.*s", mark, (int)line.len, (const char *)line.p);
+    change_words_add(w, WORDS_POLICIES, "%c %.*s", mark, PRINTF_BYTES(line));
 }
 
 static void count_common(struct comparison *t)
@@ -131,7 +132,7 @@ static void add_finding(void *arg, bool is_weaker, struct bytes sentence)
 {
     const struct findings *f = arg;
     change_words_add(f->words, is_weaker ? WORDS_WEAKER : WORDS_CHANGES, "Policy %s: %.*s.", f->policy,
-                     (int)sentence.len, (const char *)sentence.p);
+                     PRINTF_BYTES(sentence));
 }
 
 int describe_policy(const struct change *c, const struct change_document *d, struct change_words *w, struct err *err)

@@ -3,6 +3,7 @@
 #include "common/admission/impact.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/restore_floor.h"
@@ -78,7 +79,7 @@ static void add_row(struct listing *l, struct document *d)
         row.version = secret_version_of(d);
         row.loss = find_loss(l, d);
     }
-    buf_put(&l->rows, BYTES(&row, sizeof(row)));
+    buf_put(&l->rows, BYTES_OF_VALUE(row));
 }
 
 static int add_file(void *listing, const char *path, const char *name, struct err *err)
@@ -213,7 +214,7 @@ int restore_losses_describe(const struct change *c, const char *file, const stru
     struct listing l = {.policies = policies,
                         .before = {.roster = roster->before, .status = c->base_status},
                         .after = {.roster = roster->next, .status = c->documents[CHANGE_RESTORE_STATUS].next}};
-    (void)snprintf(l.backups.text, sizeof(l.backups.text), "%.*s", (int)directory.len, (const char *)directory.p);
+    (void)snprintf(l.backups.text, sizeof(l.backups.text), "%.*s", PRINTF_BYTES(directory));
     describe_old_keys(&l, w);
     describe_earlier_restores(c, w);
 

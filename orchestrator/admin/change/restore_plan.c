@@ -1,6 +1,7 @@
 /* restore_plan: writes the next root, roster, inventory and status from the newest ones in the backups. */
 #include "orchestrator/admin/change/restore_plan.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/minmax.h"
 #include "common/documents/former_nodes.h"
@@ -22,7 +23,6 @@
 #include <string.h>
 
 #define FIRST_HOUR_MS UINT64_C(1767225600000) /* 2026-01-01 */
-#define HOUR_MS UINT64_C(3600000)
 
 struct planning {
     const struct restore_plan_options *options;
@@ -76,7 +76,9 @@ static int add_document(struct planning *p, struct document next, struct err *er
     sha256(buf_view(&text), e->hash);
     change_draft_document(&p->draft, buf_view(&text));
     buf_done(&text);
-    return rc == 0 ? 0 : err_wrap(err, rc, "the next %s", document_type_name(next.type));
+    if (rc != 0)
+        return err_wrap(err, rc, "the next %s", document_type_name(next.type));
+    return 0;
 }
 
 static int add_root(struct planning *p, struct err *err)

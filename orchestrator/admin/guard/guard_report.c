@@ -1,5 +1,6 @@
 /* guard_report: keeps the first findings of each kind as lines of text. */
 #include "orchestrator/admin/guard/guard_report.h"
+#include "common/base/macros.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -49,7 +50,7 @@ static void print_lines(const struct guard_lines *lines)
 {
     struct bytes line;
     for (struct cursor c = {buf_view(&lines->text)}; cursor_line(&c, &line) == 0;)
-        (void)fprintf(stderr, "enfilade:   %.*s\n", (int)line.len, (const char *)line.p);
+        (void)fprintf(stderr, "enfilade:   %.*s\n", PRINTF_BYTES(line));
     if (lines->count > GUARD_NAMED_MAX)
         (void)fprintf(stderr, "enfilade:   and %zu more\n", lines->count - GUARD_NAMED_MAX);
 }

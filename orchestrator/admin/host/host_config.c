@@ -1,6 +1,7 @@
 /* host_config: reads top-level keys without a schema, and replaces them line by line. */
 #include "orchestrator/admin/host/host_config.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/net/address.h"
 #include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/host/host_dev.h"
@@ -57,7 +58,7 @@ int host_config_identify(struct host *h, const char *path, struct err *err)
     char role[16], hash[2 * HASH_LEN + 1];
     const struct yaml_claim claims[] = {CLAIM("network", h->network), CLAIM("name", h->name), CLAIM("role", role),
                                         CLAIM("root_hash", hash)};
-    TRY(read_keys(path, claims, sizeof(claims) / sizeof(claims[0]), err));
+    TRY(read_keys(path, claims, COUNT_OF(claims), err));
 
     h->is_hsm = strcasecmp(role, "hsm") == 0;
     if (text_name(h->name, "name", err) != 0 || text_hex(hash, "root_hash", h->root_hash, HASH_LEN, err) != 0)
@@ -89,7 +90,7 @@ int host_config_read(struct host *h, const char *file, struct err *err)
     }
 
     TRY(host_config_identify(h, path_in(h->etc.text, file).text, err));
-    TRY(read_paths(h, h->etc.text, file, paths, sizeof(paths) / sizeof(paths[0]), err));
+    TRY(read_paths(h, h->etc.text, file, paths, COUNT_OF(paths), err));
     if (h->documents.text[0] == '\0')
         return err_set(err, ERR_CONFIG, "%s/%s: name a directory as `documents`", h->etc.text, file);
     return 0;
@@ -105,12 +106,12 @@ int host_config_read_token(const struct host *h, const char *directory, struct h
         CLAIM("softhsm_conf", ret->softhsm.text), CLAIM("identity", ret->identity.text),
         CLAIM("socket", ret->socket.text),        CLAIM("module", ret->module.text)};
 
-    TRY(read_keys(path_in(directory, "tokend.yaml").text, names, sizeof(names) / sizeof(names[0]), err));
+    TRY(read_keys(path_in(directory, "tokend.yaml").text, names, COUNT_OF(names), err));
     if (strcmp(network, h->network) != 0 || strcmp(node, h->name) != 0)
         return err_set(err, ERR_CONFIG, "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`",
                        directory, network, node, h->network, h->name);
 
-    return read_paths(h, directory, "tokend.yaml", paths, sizeof(paths) / sizeof(paths[0]), err);
+    return read_paths(h, directory, "tokend.yaml", paths, COUNT_OF(paths), err);
 }
 
 /* ---- writing */
@@ -231,7 +232,7 @@ static bool lacks_own_address(const struct host *h, struct bytes config)
 {
     const char *const covering[] = {h->me.node.addresses[0], "0.0.0.0:", "[::]:"};
     struct sockaddr_storage address;
-    for (size_t i = 0; i < sizeof(covering) / sizeof(covering[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(covering); i++)
         if (config.len > 0 && memmem(config.p, config.len, covering[i], strlen(covering[i])) != NULL)
             return false;
     return address_parse(h->me.node.addresses[0], &address) == 0 && try_bind(&address) == 0;

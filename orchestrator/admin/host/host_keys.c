@@ -1,6 +1,7 @@
 /* host_keys: runs enfilade-tokend as its own user, and reads the public files that it writes. */
 #include "orchestrator/admin/host/host_keys.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/documents/roster_keys.h"
 #include "common/walk/derive.h"
 #include "orchestrator/admin/base/admin.h"
@@ -51,7 +52,7 @@ static int parse_set(struct bytes text, bool is_next, struct key_set *ret, struc
     const struct yaml_claim claims[] = {{is_next ? "next_kem" : "kem", kem, VALUE_MAX},
                                         {is_next ? "next_seal" : "seal", seal, VALUE_MAX},
                                         {is_next ? "next_peer" : "peer", peer, VALUE_MAX}};
-    TRY(yaml_claims(text, claims, sizeof(claims) / sizeof(claims[0]), err));
+    TRY(yaml_claims(text, claims, COUNT_OF(claims), err));
     if (is_next && seal[0] == '\0')
         return 0;
 
@@ -88,7 +89,7 @@ static int parse_public(struct host *h, struct bytes text, struct err *err)
     const struct yaml_claim claims[] = {
         {"profile", profile, VALUE_MAX}, {"log", log, VALUE_MAX}, {"mirror", mirror, VALUE_MAX}};
 
-    TRY(yaml_claims(text, claims, sizeof(claims) / sizeof(claims[0]), err));
+    TRY(yaml_claims(text, claims, COUNT_OF(claims), err));
     TRY(text_u64(profile, "profile", DERIVE_PROFILE_MIN, DERIVE_PROFILE_MAX, &n->profile, err));
     TRY(parse_sets(text, &token, err));
     take_listed_sets(h, &token);

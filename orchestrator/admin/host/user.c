@@ -281,5 +281,7 @@ int user_start(const struct user *u, const struct user_command *c, const char *p
     if (!has_forked || read(report[0], &error, sizeof(error)) < 0)
         error = EAGAIN;
     (void)close(report[0]);
-    return error == 0 ? 0 : err_set(err, ERR_IO, "cannot start %s: %s", c->words[0], strerror(error));
+    if (error != 0)
+        return err_set(err, ERR_IO, "cannot start %s: %s", c->words[0], strerror(error));
+    return 0;
 }

@@ -31,7 +31,9 @@ static int read_id(const char *hex, struct device *to, struct err *err)
         return err_set(err, ERR_USAGE, "no evidence format has a chip id of %zu hex digits", strlen(hex));
     TRY(cli_value(text_hex(hex, "the id", to->chip_id, len, err), err));
     to->chip_id_len = len;
-    return bytes_is_zero(BYTES(to->chip_id, len)) ? err_set(err, ERR_USAGE, "the id is zero") : 0;
+    if (bytes_is_zero(BYTES(to->chip_id, len)))
+        return err_set(err, ERR_USAGE, "the id is zero");
+    return 0;
 }
 
 int chip_option_read(const char *given, struct device *to, struct err *err)
@@ -46,5 +48,7 @@ int chip_option_read(const char *given, struct device *to, struct err *err)
         rc = read_id(given, to, err);
     else
         rc = read_evidence(given, &x, to, err);
-    return rc != 0 ? err_wrap(err, rc, "--chip") : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "--chip");
+    return 0;
 }

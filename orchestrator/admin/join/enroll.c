@@ -23,7 +23,9 @@ static int load_certificate(const char *path, struct buf *ret_der, struct err *e
     TRY(file_read(path, PEM_MAX, &pem, err));
 
     int rc = identity_cert_from_pem(buf_view(&pem), ret_der, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", path);
+    return 0;
 }
 
 int enroll_save_certificate(struct bytes der, const char *path, struct err *err)

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/join/join_ca.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
@@ -11,8 +12,8 @@
 #include "orchestrator/admin/remote/remote.h"
 #include <stdio.h>
 
-#define LIFETIME_MS (UINT64_C(20) * 365 * 24 * 3600 * 1000) /* twice that of the certificates that it issues */
-#define BACK_MS 600000u                                     /* clocks differ */
+#define LIFETIME_MS (DAY_MS * 365 * 20) /* twice that of the certificates that it issues */
+#define BACK_MS 600000u                 /* clocks differ */
 
 static int make_certificate(void *key, const char *network, const char *path, struct buf *ret_der, struct err *err)
 {

@@ -2,6 +2,8 @@
 #include "orchestrator/admin/join/join_device.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
+#include "common/base/macros.h"
 #include "common/documents/parts_files.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/path.h"
@@ -17,7 +19,7 @@
 #define ANSWER_WAIT_MS 30000u
 #define BATCH_MAX 64u
 #define POLL_US 300000u
-#define UNCERTIFIED_MS (UINT64_C(90) * 24 * 3600 * 1000) /* the longest lifetime of an item */
+#define UNCERTIFIED_MS (90 * DAY_MS) /* the longest lifetime of an item */
 #define CERTIFICATE_MS (10 * ENROLL_CERTIFICATE_MS)
 
 /* ---- the device's keys */
@@ -112,7 +114,9 @@ static int challenge(struct remote *r, struct join_proof *p, const struct join_d
                       "the TPM of %s gave no correct answer within %u s: check that `enfilade enroll` is running there",
                       p->device.id, ANSWER_WAIT_MS / 1000);
     const bool is_absent = rc == ERR_NOT_FOUND && s.refusal.code == 0;
-    return rc == 0 || is_absent ? 0 : err_set(err, rc, "%s", p->why.text);
+    if (rc != 0 && !is_absent)
+        return err_set(err, rc, "%s", p->why.text);
+    return 0;
 }
 
 static bool is_awaited(const struct join_proof *p)
@@ -183,7 +187,7 @@ static struct path choose_file(const char *given, const char *config, const char
     if (given != NULL)
         (void)snprintf(p.text, sizeof(p.text), "%s", given);
     else
-        (void)snprintf(p.text, sizeof(p.text), "%.*s/%s", (int)directory.len, (const char *)directory.p, name);
+        (void)snprintf(p.text, sizeof(p.text), "%.*s/%s", PRINTF_BYTES(directory), name);
     return p;
 }
 

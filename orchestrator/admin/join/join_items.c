@@ -27,7 +27,9 @@ int join_items_put_request(struct remote *r, struct bytes body, struct err *err)
     uint8_t hash[HASH_LEN];
     sha256(body, hash);
     int rc = join_items_put(r, join_items_topic(hash, NULL), body, JOIN_ITEMS_LONG_MS, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "the request was not posted");
+    if (rc != 0)
+        return err_wrap(err, rc, "the request was not posted");
+    return 0;
 }
 
 int join_items_find(struct remote *r, struct join_topic topic, join_items_accept accept, void *arg, struct err *err)

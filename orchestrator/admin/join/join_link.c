@@ -1,12 +1,13 @@
 /* join_link: keeps a remote without a login, and moves it from a founding root to that root's successor. */
 #include "orchestrator/admin/join/join_link.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include <string.h>
 #include <unistd.h>
 
 #define EAGER_MS 600000u
 #define LATER_PAUSE_S 5u
-#define REPOST_MS 3600000u
+#define REPOST_MS HOUR_MS
 
 static void find_regular(void *arg, struct document *d)
 {

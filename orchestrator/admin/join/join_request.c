@@ -54,7 +54,9 @@ static int parse_workload(struct join_request *q, const char *network, struct er
 
     join_workload_row(&w, &q->device);
     join_workload_factor(&w, &q->evidence);
-    return buf_ok(&q->evidence) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(&q->evidence))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 /* Whether it is usable as a CA is checked with the root that lists it. */

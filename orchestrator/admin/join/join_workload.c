@@ -58,7 +58,9 @@ int join_workload_write(const struct join_workload *w, const char *network, stru
     write_field("ek_certificates", &w->keys.ek_certificates, ret_body);
     write_field("ak", &w->keys.ak, ret_body);
     write_field("pcrs", &w->pcrs, ret_body);
-    return buf_ok(ret_body) ? 0 : err_set(err, ERR_TOO_LONG, "the request is longer than %u bytes", JOIN_WORKLOAD_MAX);
+    if (!buf_ok(ret_body))
+        return err_set(err, ERR_TOO_LONG, "the request is longer than %u bytes", JOIN_WORKLOAD_MAX);
+    return 0;
 }
 
 static bool has_check(const struct device *d, const uint8_t fingerprint[FINGERPRINT_BYTES])
@@ -107,7 +109,9 @@ static int check_pcrs(struct bytes pcrs, struct err *err)
     bool is_valid = pcrs.len % PCR_LEN == 0;
     for (size_t at = 0; is_valid && at < pcrs.len; at += PCR_LEN)
         is_valid = pcrs.p[at] < JOIN_WORKLOAD_PCR_COUNT && (at == 0 || pcrs.p[at] > pcrs.p[at - PCR_LEN]);
-    return is_valid ? 0 : err_set(err, ERR_FORMAT, "pcrs: not a sorted list of indexes and values");
+    if (!is_valid)
+        return err_set(err, ERR_FORMAT, "pcrs: not a sorted list of indexes and values");
+    return 0;
 }
 
 static int convert(const struct raw *raw, const char *network, struct join_workload *w, struct err *err)

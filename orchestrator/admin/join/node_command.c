@@ -1,5 +1,6 @@
 /* node_command: prints progress and results as text or JSON. */
 #include "orchestrator/admin/join/node_command.h"
+#include "common/base/macros.h"
 #include "orchestrator/cli/json.h"
 #include <stdarg.h>
 
@@ -51,7 +52,7 @@ int node_command_finish(const struct node_command *o, struct node_command_result
     if (o->json)
         json_open(&j, NULL, '{');
 
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(rows); i++) {
         if (rows[i][1] != NULL && o->json)
             json_text(&j, rows[i][0], rows[i][1]);
         else if (rows[i][1] != NULL)

@@ -1,5 +1,6 @@
 /* roster_entry: reads, writes and compares rosters that have a single node. */
 #include "orchestrator/admin/join/roster_entry.h"
+#include "common/base/macros.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_keys.h"
@@ -162,7 +163,7 @@ bool roster_entry_differs(const struct roster_node *a, const struct roster_node 
     };
 
     ret_fields[0] = '\0';
-    for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(fields); i++) {
         size_t len = strlen(ret_fields);
         if (!fields[i].same)
             words_copy(ret_fields + len, ROSTER_ENTRY_CHANGES_MAX - len, fields[i].name);

@@ -1,6 +1,7 @@
 /* tpm_proof: decides which TPM may be enrolled; orchestrator/attest does the work. */
 #include "orchestrator/admin/join/tpm_proof.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "orchestrator/attest/credential.h"
 #include "orchestrator/attest/ek_certificate.h"
 #include "orchestrator/attest/enrol.h"
@@ -10,7 +11,7 @@
 static bool is_software_named(const struct tpm_proof_options *o)
 {
     static const char *const names[] = {"swtpm", "mssim", "libtpms"};
-    for (size_t i = 0; o->tcti != NULL && i < sizeof(names) / sizeof(names[0]); i++)
+    for (size_t i = 0; o->tcti != NULL && i < COUNT_OF(names); i++)
         if (memmem(o->tcti, strcspn(o->tcti, ":"), names[i], strlen(names[i])) != NULL)
             return true;
     return o->software;
@@ -72,7 +73,9 @@ int tpm_proof_check_vendor(const struct tpm_proof_options *o, const struct enrol
 
     CLEANUP(cert_bundle_done) struct cert_bundle trusted = {0};
     int rc = verify_ek(&o->roots, request, &trusted, err);
-    return rc != 0 ? err_wrap(err, rc, "--ek-roots") : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "--ek-roots");
+    return 0;
 }
 
 int tpm_proof_challenge(const struct tpm_proof_options *o, const struct enroll_file *request,

@@ -1,6 +1,7 @@
 /* recovery_key: reads and writes the PKCS#8 blocks. Those of the seed need no ML-KEM in OpenSSL. */
 #include "orchestrator/admin/key/recovery_key.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/crypto/key_file.h"
 #include "orchestrator/admin/key/terminal.h"
@@ -35,7 +36,9 @@ static bool is_uri(const char *key)
 static int ecdh_in_memory(void *holder, const uint8_t peer[EC_POINT_LEN], struct secret **ret_z, struct err *err)
 {
     int rc = ec_ecdh(holder, BYTES(peer, EC_POINT_LEN), ret_z);
-    return rc == 0 ? 0 : err_set(err, rc, "the key agreement failed");
+    if (rc != 0)
+        return err_set(err, rc, "the key agreement failed");
+    return 0;
 }
 
 static void close_in_memory(void *holder)
@@ -150,7 +153,7 @@ int recovery_key_create(const struct recovery_key_source *source, bool wants_mlk
     struct secret *passphrase = NULL;
     *ret = (struct opened_recovery_key){.close = NULL};
 
-    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(files); i++)
         if (files[i] != NULL && access(files[i], F_OK) == 0)
             return err_set(err, ERR_USAGE, "%s exists, and a key is never overwritten: name a new file", files[i]);
 
@@ -175,7 +178,9 @@ static int ask_passphrase(const char *path, struct secret **ret, struct err *err
 {
     if (typed == NULL && terminal_secret("Passphrase for ", path, &typed) != 0)
         return err_set(err, ERR_CONFIG, "%s is encrypted: type its passphrase on a terminal", path);
-    return secret_copy(secret_borrow(typed), ret) == 0 ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (secret_copy(secret_borrow(typed), ret) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 static void forget_passphrase(void)
@@ -201,7 +206,9 @@ static int decode_block(const char *path, const char *label, struct bytes der, P
     X509_SIG_free(encrypted);
     secret_free(passphrase);
 
-    return *ret != NULL ? 0 : err_set(err, ERR_CONFIG, "%s: the passphrase is wrong, or the file is damaged", path);
+    if (*ret == NULL)
+        return err_set(err, ERR_CONFIG, "%s: the passphrase is wrong, or the file is damaged", path);
+    return 0;
 }
 
 static int take_seed(const PKCS8_PRIV_KEY_INFO *info, struct secret **ret, struct err *err)
@@ -216,7 +223,9 @@ static int take_seed(const PKCS8_PRIV_KEY_INFO *info, struct secret **ret, struc
     bool is_seed = len == 2 + MLKEM_SEED_LEN && value[0] == SEED_TAG && value[1] == MLKEM_SEED_LEN;
     if (strcmp(name, MLKEM_768_OID) != 0 || !is_seed)
         return 0;
-    return secret_copy(BYTES(value + 2, MLKEM_SEED_LEN), ret) == 0 ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (secret_copy(BYTES(value + 2, MLKEM_SEED_LEN), ret) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 static int find_seed(const char *path, BIO *bio, struct secret **ret, struct err *err)

@@ -1,4 +1,5 @@
 /* recovery_key_token: a P-256 recovery key in a PKCS#11 token, which needs only CKM_ECDH1_DERIVE with CKD_NULL. */
+#include "common/base/macros.h"
 #include "orchestrator/admin/key/recovery_key.h"
 #include "orchestrator/admin/key/token_session.h"
 
@@ -28,8 +29,7 @@ static int token_ecdh(void *holder, const uint8_t peer[EC_POINT_LEN], struct sec
 
     /* The token derives the shared secret as a session object, which is read and then destroyed at once. */
     CK_ATTRIBUTE value = {CKA_VALUE, secret_write(z), COORDINATE_LEN};
-    CK_RV rv =
-        h->call->C_DeriveKey(h->session, &mechanism, h->key, wanted, sizeof(wanted) / sizeof(wanted[0]), &derived);
+    CK_RV rv = h->call->C_DeriveKey(h->session, &mechanism, h->key, wanted, COUNT_OF(wanted), &derived);
     if (rv == CKR_OK) {
         rv = h->call->C_GetAttributeValue(h->session, derived, &value, 1);
         (void)h->call->C_DestroyObject(h->session, derived);
@@ -59,7 +59,9 @@ static int check_label(const struct token_session *h, CK_ATTRIBUTE *label, struc
 
     if (rv != CKR_OK)
         return token_session_failed("C_FindObjects", rv, err);
-    return count == 0 ? 0 : err_set(err, ERR_USAGE, "the token has an object with this label: choose another label");
+    if (count != 0)
+        return err_set(err, ERR_USAGE, "the token has an object with this label: choose another label");
+    return 0;
 }
 
 static int generate(const struct token_session *h, struct token_selector *s, struct err *err)
@@ -81,9 +83,8 @@ static int generate(const struct token_session *h, struct token_selector *s, str
     const size_t omitted = s->id.len == 0; /* the id comes last */
 
     TRY(check_label(h, &label, err));
-    CK_RV rv =
-        h->call->C_GenerateKeyPair(h->session, &mechanism, public, sizeof(public) / sizeof(public[0]) - omitted,
-                                   private, sizeof(private) / sizeof(private[0]) - omitted, &public_key, &private_key);
+    CK_RV rv = h->call->C_GenerateKeyPair(h->session, &mechanism, public, COUNT_OF(public) - omitted, private,
+                                          COUNT_OF(private) - omitted, &public_key, &private_key);
     return rv == CKR_OK ? 0 : token_session_failed("generating a P-256 key", rv, err);
 }
 

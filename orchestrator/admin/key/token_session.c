@@ -88,7 +88,9 @@ static int ask_pin(struct token_session *h, const struct token_selector *s, cons
     memcpy(label, token->label, len);
 
     int rc = terminal_secret("PIN of the token ", label, &h->pin);
-    return rc == 0 ? 0 : err_set(err, rc, "no PIN: type it on a terminal, or name a file with %s", s->advice->pin_file);
+    if (rc != 0)
+        return err_set(err, rc, "no PIN: type it on a terminal, or name a file with %s", s->advice->pin_file);
+    return 0;
 }
 
 static const char *type_name(CK_KEY_TYPE type)

@@ -105,7 +105,9 @@ static int open_uri_file(const char *path, struct user_key *ret, struct err *err
     char uri[FILE_PRIVATE_MAX];
     TRY(read_uri(path, uri, err));
     int rc = user_key_open_uri(uri, ret, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", path);
+    return 0;
 }
 
 static int open_file(const char *path, struct user_key *ret, struct err *err)

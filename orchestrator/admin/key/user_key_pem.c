@@ -11,7 +11,9 @@ static int ask_passphrase(const char *path, struct secret **ret, struct err *err
                        "%s: an encrypted private key: type its passphrase on a terminal. For unattended use, put the "
                        "key into a token or ssh-agent",
                        path);
-    return rc == 0 ? 0 : err_set(err, rc, "out of memory");
+    if (rc != 0)
+        return err_set(err, rc, "out of memory");
+    return 0;
 }
 
 static void close_key(void *holder)

@@ -1,6 +1,7 @@
 /* backup_damage: compares each backup with its own list, and then looks for what it lacks in the others. */
 #include "orchestrator/admin/loader/backup_damage.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts.h"
@@ -73,7 +74,7 @@ static void add_damaged(struct search *s, const char *path, const char *name)
     if (s->subdirectory->has_notes && file_read(path, NOTE_MAX, &note, NULL) == 0)
         backup_entry_describe(&e, buf_view(&note));
     buf_done(&note);
-    buf_put(&s->damaged, BYTES(&e, sizeof(e)));
+    buf_put(&s->damaged, BYTES_OF_VALUE(e));
 }
 
 static int add_link(struct search *s, const char *path, struct err *err)
@@ -141,7 +142,7 @@ static int read_files(struct search *s, const char *backup, struct err *err)
                    path_exists(backup, BACKUP_AS_OF) || path_exists(backup, BACKUP_LIST) ||
                    path_exists(backup, BACKUP_LISTED);
 
-    for (size_t i = 0; i < sizeof(subdirectories) / sizeof(subdirectories[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(subdirectories); i++) {
         s->subdirectory = &subdirectories[i];
         const char *name = s->subdirectory->prefix[0] != '\0' ? s->subdirectory->prefix : ".";
         TRY(backup_directory_each_file(path_in(backup, name).text, read_file, s, err));
@@ -163,7 +164,7 @@ static void compare_with_list(struct search *s, struct backup_list list, const c
     const size_t len_before = d->lost.len;
     for (struct backup_entry e = {.version = 0}; backup_list_next(&list, &e);)
         if (!has_file(&s->intact, &e))
-            buf_put(&d->lost, BYTES(&e, sizeof(e)));
+            buf_put(&d->lost, BYTES_OF_VALUE(e));
     if (d->lost.len > len_before)
         buf_printf(&d->notices, "%s lacks an intact copy of %zu of its files\n", name,
                    (d->lost.len - len_before) / sizeof(struct backup_entry));
@@ -263,7 +264,7 @@ int backup_damage_find(const char *directory, const char *links, struct backup_d
     *ret = (struct backup_damage){.saved_ms = 0};
     struct search s = {.result = ret, .links = links};
     struct buf *const buffers[] = {&ret->lost, &ret->faults, &ret->notices, &ret->intact, &s.intact, &s.damaged};
-    for (size_t i = 0; i < sizeof(buffers) / sizeof(buffers[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(buffers); i++)
         buf_init(buffers[i], 2 * BACKUP_LIST_MAX);
 
     int rc = backup_directory_each_backup(directory, check_backup, &s, err);
@@ -277,7 +278,7 @@ int backup_damage_find(const char *directory, const char *links, struct backup_d
     if (ret->saved_ms == 0 && ret->faults.len == 0)
         buf_str(&ret->notices, "no backup there has a list of its files, so missing ones cannot be noticed\n");
 
-    for (size_t i = 0; rc == 0 && i < sizeof(buffers) / sizeof(buffers[0]); i++)
+    for (size_t i = 0; rc == 0 && i < COUNT_OF(buffers); i++)
         if (!buf_ok(buffers[i]))
             rc = err_set(err, ERR_NOMEM, "%s has too many files: move old backups away", directory);
     buf_done(&s.intact);

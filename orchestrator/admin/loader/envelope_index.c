@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/base/yaml_scan.h"
 #include "common/documents/folder.h"
 #include "common/documents/owner_record.h"
@@ -123,7 +124,7 @@ static int read_head(struct bytes note, struct envelope_header *ret, name_text r
     struct bytes text;
 
     TRY(note_text(note, &text, err));
-    TRY(yaml_claims(text, claims, sizeof(claims) / sizeof(claims[0]), err));
+    TRY(yaml_claims(text, claims, COUNT_OF(claims), err));
 
     TRY(text_hex(id, "id", ret->id, sizeof(ret->id), err));
     TRY(text_hex(owner, "owner", ret->owner, sizeof(ret->owner), err));

@@ -1,6 +1,7 @@
 /* loader: reads directories and files of documents onto a shelf. */
 #include "orchestrator/admin/loader/loader.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_parts.h"
@@ -58,7 +59,9 @@ static bool hash_text(const struct folder_file *file, uint8_t ret[HASH_LEN])
 static int new_shelf(struct loader *l, const char *network, const uint8_t *root_hash, struct err *err)
 {
     int rc = shelf_new(network, root_hash, &l->shelf);
-    return rc == 0 ? 0 : err_set(err, rc, "%s", err_advice_text(rc));
+    if (rc != 0)
+        return err_set(err, rc, "%s", err_advice_text(rc));
+    return 0;
 }
 
 /* ---- LOADER_CURRENT */
@@ -76,7 +79,9 @@ static int offer_file(struct loader *l, const struct folder_file *file, struct e
     const struct document *d = NULL;
     shelf_search_parts_near(l->shelf, file->path);
     TRY(shelf_offer(l->shelf, buf_view(&file->note), file->path, now_ms(), &outcome, &d, err));
-    return precheck_evidence(d, err) == 0 ? 0 : err_wrap(err, ERR_CONFIG, "%s", file->path);
+    if (precheck_evidence(d, err) != 0)
+        return err_wrap(err, ERR_CONFIG, "%s", file->path);
+    return 0;
 }
 
 static int load_current(struct loader *l, const struct loader_source *source, struct err *err)
@@ -249,7 +254,9 @@ static int load_strict(struct loader *l, struct err *err)
     if (rc != 0)
         return err_wrap(err, rc, "%s is not a network made by `enfilade network init`", l->network);
     rc = depot_load(l->shelf, l->directory, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "repair or replace this file");
+    if (rc != 0)
+        return err_wrap(err, rc, "repair or replace this file");
+    return 0;
 }
 
 /* ---- LOADER_UNVERIFIED */
@@ -284,7 +291,7 @@ static int find_directory(struct loader *l, const struct loader_source *source, 
         return file_join(source->network, "config", l->directory, sizeof(l->directory), err);
     if (source->beside != NULL) {
         struct bytes parent = parts_dir_of(source->beside);
-        (void)snprintf(l->directory, sizeof(l->directory), "%.*s", (int)parent.len, (const char *)parent.p);
+        (void)snprintf(l->directory, sizeof(l->directory), "%.*s", PRINTF_BYTES(parent));
     } else if (directory != NULL) {
         words_copy(l->directory, sizeof(l->directory), directory);
     } else if (source->mode == LOADER_WITH_EXPIRED) {
@@ -475,7 +482,7 @@ void loader_close(struct loader *l)
 int loader_each_directory(const char *network, loader_visit_directory visit, void *arg, struct err *err)
 {
     static const char *const fixed[] = {"config", "client/documents"};
-    for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(fixed); i++)
         if (path_exists(network, fixed[i]))
             TRY(visit(arg, path_in(network, fixed[i]).text, err));
 

@@ -1,5 +1,6 @@
 /* capacity: one table with each count, its limit and the remedy. deploy/manual/reference/limits.md explains them. */
 #include "orchestrator/admin/publish/capacity.h"
+#include "common/base/macros.h"
 #include "common/documents/revoked.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -60,7 +61,7 @@ void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
         {"policies, including halted ones", count_policies(&status->status), SHELF_POLICIES_MAX, REUSE_POLICY},
     };
 
-    for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(counts); i++) {
         char text[ERR_TEXT_MAX];
         if (!capacity_is_low(counts[i].count, counts[i].limit))
             continue;

@@ -365,7 +365,9 @@ static int read_lines(struct table *t, struct bytes left, const char *path, stru
 
     if (!buf_ok(t->rows))
         return err_set(err, ERR_NOMEM, "out of memory");
-    return t->count > 0 ? 0 : err_set(err, ERR_CONFIG, "%s names no workload", path);
+    if (t->count == 0)
+        return err_set(err, ERR_CONFIG, "%s names no workload", path);
+    return 0;
 }
 
 int device_table_parse(struct bytes typed, const char *path, bool needs_keys, struct buf *ret_rows, size_t *ret_count,

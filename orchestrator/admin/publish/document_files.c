@@ -1,5 +1,6 @@
 /* document_files: chooses file names, and writes parts and baselines before the document that needs them. */
 #include "orchestrator/admin/publish/document_files.h"
+#include "common/base/macros.h"
 #include "common/base/yaml.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/base/path.h"
@@ -19,7 +20,7 @@ int document_files_save_parts(struct parts *p, const char *path, struct err *err
         return err_set(err, ERR_DOCUMENTS, "%s is not a regular file, so its parts cannot be stored next to it", path);
     }
 
-    (void)snprintf(directory, sizeof(directory), "%.*s", (int)in.len, (const char *)in.p);
+    (void)snprintf(directory, sizeof(directory), "%.*s", PRINTF_BYTES(in));
     return parts_save(p, directory, now_ms(), err);
 }
 
@@ -39,7 +40,9 @@ int document_files_copy_parts(const struct shelf *s, struct bytes note, const ch
 
     if (rc == ERR_DOCUMENTS)
         fprintf(stderr, "enfilade: warning: %s\n", why.text);
-    return rc == 0 || rc == ERR_DOCUMENTS ? 0 : err_set(err, rc, "%s", why.text);
+    if (rc != 0 && rc != ERR_DOCUMENTS)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }
 
 int document_files_keep_baseline(const struct shelf *s, enum document_type type, const char *directory, struct err *err)

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/documents/document.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
@@ -35,7 +36,7 @@ struct reading {
 static void add(struct reading *r, struct record one, uint64_t expires_ms)
 {
     one.is_valid = expires_ms + CLOCK_SKEW_MS > r->now_ms;
-    buf_put(&r->archive->records, BYTES(&one, sizeof(one)));
+    buf_put(&r->archive->records, BYTES_OF_VALUE(one));
 }
 
 /* ---- files */

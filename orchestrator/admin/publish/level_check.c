@@ -3,6 +3,7 @@
  * Control sockets would not do, because they reach only this host's nodes and their peers. */
 #include "orchestrator/admin/publish/level_check.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/remote/node_probe.h"
 #include "proto/level.h"
 #include <stdio.h>
@@ -44,12 +45,12 @@ static int evaluate(const struct roster *r, const struct node_probe *all, const 
 
     if (rc == ERR_VERSION)
         (void)err_set(err, rc, "level %u is refused: an older release runs on%.*s; upgrade first", level,
-                      (int)older.len, (const char *)older.p);
+                      PRINTF_BYTES(older));
     if (rc == ERR_UNAVAILABLE)
         (void)err_set(err, rc,
                       "level %u is refused: no answer from%.*s; start those nodes, or halt them first (`enfilade halt "
                       "NODE`, or --halt-node)",
-                      level, (int)silent.len, (const char *)silent.p);
+                      level, PRINTF_BYTES(silent));
     return rc;
 }
 

@@ -2,7 +2,8 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_LIFETIMES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_LIFETIMES_H
 
-#define DAY_MS (24ull * 3600 * 1000)
+#include "common/base/duration.h"
+
 #define INVENTORY_SPAN_MS (30 * DAY_MS)
 #define STATUS_SPAN_MS (3 * DAY_MS) /* renewed twice a day, which leaves days to fix a failing renewal */
 

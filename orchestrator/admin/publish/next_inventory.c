@@ -23,7 +23,9 @@ static int check_name_is_unique(struct merging *m, const struct part_row *row, c
     int rc = row_set_add(&m->ids, row);
     if (rc == ERR_EQUIVOCATION)
         return err_set(m->err, ERR_DEVICE, "workload %s is named twice", d->id);
-    return rc == 0 ? 0 : err_set(m->err, rc, "out of memory");
+    if (rc != 0)
+        return err_set(m->err, rc, "out of memory");
+    return 0;
 }
 
 /* Nodes find a workload by its key, so a shared key would let one workload pass for another. */
@@ -159,7 +161,9 @@ static int merge_all(struct merging *m)
         if (!is_enrolled(m, d.id))
             TRY(put(m, &d, lists_new));
     }
-    return buf_ok(&m->rows) ? 0 : err_set(m->err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(&m->rows))
+        return err_set(m->err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 static int write_next(const struct merging *m, struct document *d, struct buf *ret_text)

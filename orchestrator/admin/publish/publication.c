@@ -55,7 +55,9 @@ int publication_offer(struct shelf *s, const struct publication_note *n, const s
         rc = devices_check_distinct(d, NULL, err);
     else
         rc = parts_load_all(d->parts, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", n->source);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", n->source);
+    return 0;
 }
 
 static int offer_all(const struct sending *p, struct err *err)

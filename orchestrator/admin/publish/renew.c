@@ -1,5 +1,6 @@
 /* renew: the next status. */
 #include "orchestrator/admin/publish/renew.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/devices.h"
 #include "common/documents/shelf_parts.h"
@@ -262,7 +263,7 @@ static int check_name(struct names n, const char *kind, void (*add)(struct names
     if (!n.found) {
         const char *end = n.known.len == 0 ? " none" : "";
         rc = err_set(err, ERR_NOT_FOUND, "the documents name no %s '%.70s'; they name:%.*s%s", kind, n.wanted,
-                     (int)n.known.len, (const char *)n.known.p, buf_ok(&n.known) ? end : " and more");
+                     PRINTF_BYTES(n.known), buf_ok(&n.known) ? end : " and more");
     }
     buf_done(&n.known);
     return rc;
@@ -278,7 +279,7 @@ static int check_names(const struct filling *f, const struct status *last, const
     } rows[] = {{"node", c->revoke_nodes, c->revoke_node_count, add_nodes},
                 {"node", c->halt_nodes, c->halt_node_count, add_nodes},
                 {"policy", c->halt_policies, c->halt_policy_count, add_policies}};
-    for (size_t r = 0; r < sizeof(rows) / sizeof(rows[0]) && !c->are_names_checked; r++)
+    for (size_t r = 0; r < COUNT_OF(rows) && !c->are_names_checked; r++)
         for (size_t i = 0; i < rows[r].count; i++)
             TRY(check_name((struct names){.f = f, .last = last, .wanted = rows[r].names[i]}, rows[r].kind, rows[r].add,
                            err));

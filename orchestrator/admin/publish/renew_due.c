@@ -1,6 +1,7 @@
 /* renew_due: builds, signs and publishes the next version of each document that is due. */
 #include "orchestrator/admin/publish/renew_due.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/documents/expiry.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/loader/active_versions.h"
@@ -48,7 +49,7 @@ static int sign_and_publish(struct renewal *r, const struct document *old, struc
     if (missing.len > 0)
         err_set(&why, ERR_UNAVAILABLE,
                 "renewing it needs the signature of %.*s: run `enfilade document renew` with that key",
-                (int)missing.len, (const char *)missing.p);
+                PRINTF_BYTES(missing));
     buf_done(&missing);
 
     if (l->network == NULL && shelf_level(l->shelf) >= LEVEL_ONLINE) /* nodes may have filled the directory */

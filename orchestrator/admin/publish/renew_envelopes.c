@@ -42,7 +42,9 @@ static int publish_batch(struct renewing *r, struct err *err)
     const struct remote_batch batch = {.notes = notes, .count = r->batch_count};
     int rc = batch.count > 0 ? remote_publish(r->remote, &batch, NULL, err) : 0;
     discard_batch(r);
-    return rc == 0 ? 0 : err_wrap(err, rc, "a batch of renewed envelopes");
+    if (rc != 0)
+        return err_wrap(err, rc, "a batch of renewed envelopes");
+    return 0;
 }
 
 static bool is_due(void *arg, const struct envelope_header *c)

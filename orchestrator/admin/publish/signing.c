@@ -18,7 +18,9 @@ static int name_key(const struct required_signers *who, const uint8_t public[ED2
     if (name == NULL)
         name = signing_find_name(who->owners, who->owner_count, public);
     *ret = name;
-    return name != NULL ? 0 : err_set(err, ERR_USAGE, "%s: this key is not allowed to sign this document", path);
+    if (name == NULL)
+        return err_set(err, ERR_USAGE, "%s: this key is not allowed to sign this document", path);
+    return 0;
 }
 
 int signing_add_by(struct buf *note, const struct ed25519_signer *signer, const char *name, struct err *err)

@@ -3,6 +3,7 @@
  * Two signers at once get different numbers, and each status lacks the other's changes. A node refuses whichever comes
  * second, so that signer starts again, and then merges both. */
 #include "orchestrator/admin/publish/status_publish.h"
+#include "common/base/macros.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/signing.h"
@@ -62,7 +63,9 @@ static int offer_baseline(const struct attempt *a, struct err *err)
     struct err why = {0};
     int rc =
         shelf_offer(a->documents.shelf, a->request->baseline, "the root role's status", now_ms(), &outcome, &d, &why);
-    return rc == 0 || rc == ERR_EXPIRED ? 0 : err_set(err, rc, "%s", why.text);
+    if (rc != 0 && rc != ERR_EXPIRED)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }
 
 static bool is_lacking_somewhere(const struct remote *r, const struct document *d, bool is_baseline)
@@ -98,7 +101,7 @@ static void repair_nodes(struct remote *r)
 {
     static const enum document_type with_baselines[] = {DOCUMENT_INVENTORY, DOCUMENT_STATUS};
     struct repair p = {.remote = r};
-    for (size_t i = 0; i < sizeof(with_baselines) / sizeof(with_baselines[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(with_baselines); i++)
         if (is_lacking_somewhere(r, shelf_baseline(r->shelf, with_baselines[i]), true))
             p.notes[p.count++] = shelf_baseline(r->shelf, with_baselines[i])->note;
     shelf_each(r->shelf, add_if_lacking, &p);
@@ -235,7 +238,9 @@ static int publish(struct attempt *a, struct document *status, struct err *err)
         document_unref(a->result->status);
         a->result->status = document_ref(status);
     }
-    return rc == 0 ? 0 : err_wrap(err, rc, "status %llu", (unsigned long long)status->version);
+    if (rc != 0)
+        return err_wrap(err, rc, "status %llu", (unsigned long long)status->version);
+    return 0;
 }
 
 static int run(struct attempt *a, struct err *err)
@@ -284,5 +289,7 @@ int status_publish(struct remote *r, const struct status_request *request, struc
         *ret = result;
     else
         document_unref(result.status);
-    return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+    if (rc != 0)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }

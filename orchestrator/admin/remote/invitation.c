@@ -108,5 +108,7 @@ int invitation_from_shelf(const struct shelf *s, struct invitation *ret, struct 
     memcpy(ret->root_hash, root->hash, HASH_LEN);
     add_nodes(&roster->roster, shelf_last_status(s), true, ret);
     add_nodes(&roster->roster, shelf_last_status(s), false, ret);
-    return ret->address_count > 0 ? 0 : err_set(err, ERR_DOCUMENTS, "every node of the roster is revoked");
+    if (ret->address_count == 0)
+        return err_set(err, ERR_DOCUMENTS, "every node of the roster is revoked");
+    return 0;
 }

@@ -5,6 +5,7 @@
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts_files.h"
@@ -155,7 +156,7 @@ static void remove_if_obsolete(void *arg, const char *path, const char *name, st
         if (strcmp((const char *)w->names.p + at, name) == 0)
             return;
 
-    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(prefixes); i++)
         if (bytes_start_with(bytes_str(name), prefixes[i]))
             (void)unlink(path);
 }

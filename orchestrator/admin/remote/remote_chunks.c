@@ -1,5 +1,6 @@
 /* remote_chunks: stores each request's chunks in one file, as u32be length ‖ packed Secrets, sorted by position. */
 #include "orchestrator/admin/remote/remote_chunks.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/remote/remote_files.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,7 +51,7 @@ static void add(struct remote_chunks *c, struct bytes packed, struct bytes posit
                           .position = BYTES(memcpy(copy + packed.len, position.p, position.len), position.len),
                           .is_listed = is_listed};
     sha256(packed, chunk.hash);
-    buf_put(&c->all, BYTES(&chunk, sizeof(chunk)));
+    buf_put(&c->all, BYTES_OF_VALUE(chunk));
 }
 
 static void load(struct remote_chunks *c)

@@ -2,6 +2,7 @@
  * client.yaml changes both the file and the hash. */
 #include "orchestrator/admin/remote/remote_config.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/base/path.h"
@@ -20,7 +21,7 @@ static struct path directory_of(const char *file)
 {
     const struct bytes parent = parts_dir_of(file);
     struct path directory;
-    (void)snprintf(directory.text, sizeof(directory.text), "%.*s", (int)parent.len, (const char *)parent.p);
+    (void)snprintf(directory.text, sizeof(directory.text), "%.*s", PRINTF_BYTES(parent));
     return directory;
 }
 

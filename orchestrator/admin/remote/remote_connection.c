@@ -7,6 +7,7 @@
  * A round may end before a slow node has answered. Its connection stays open, and the late answer is discarded.
  * With early questions (remote_early.h), the Login, the question and those are sent without waiting in between. */
 #include "orchestrator/admin/remote/remote_connection.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/control.h"
@@ -445,7 +446,7 @@ static void print_progress(const struct remote *r)
         if (r->nodes[i]->connection->question != NULL)
             buf_printf(&names, "%s %s", names.len > 0 ? "," : "", r->nodes[i]->name);
     if (names.len > 0)
-        (void)fprintf(stderr, "enfilade: waiting for%.*s%s\n", (int)names.len, (const char *)names.p,
+        (void)fprintf(stderr, "enfilade: waiting for%.*s%s\n", PRINTF_BYTES(names),
                       buf_ok(&names) ? "" : " and others");
     buf_done(&names);
 }

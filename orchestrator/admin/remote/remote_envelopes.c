@@ -1,6 +1,7 @@
 /* remote_envelopes: merges the nodes' lists of envelopes, applies the owners' records, and caches the result. */
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/repair.h"
@@ -55,7 +56,7 @@ static int take_entry(struct listing *l, size_t node, const struct msg_secret_ve
     memcpy(e.hash, v->hash.p, sizeof(e.hash));
     if (v->repairs.len == HASH_LEN)
         memcpy(e.repairs, v->repairs.p, sizeof(e.repairs));
-    buf_put(&l->entries, BYTES(&e, sizeof(e)));
+    buf_put(&l->entries, BYTES_OF_VALUE(e));
     return 0;
 }
 

@@ -1,5 +1,6 @@
 /* remote_items: copies each node's items into one arena, and merges those with the same topic and hash. */
 #include "orchestrator/admin/remote/remote_items.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_pages.h"
 #include <stdlib.h>
@@ -98,7 +99,7 @@ static void keep_item(struct listing *l, size_t node, const struct msg_item *ite
         c.item.readers.at[c.item.readers.count].hash = keep(l, item->readers.at[c.item.readers.count].hash);
 
     if (!l->is_out_of_memory)
-        buf_put(&l->copies, BYTES(&c, sizeof(c)));
+        buf_put(&l->copies, BYTES_OF_VALUE(c));
 }
 
 static int take_page(void *listing, size_t node, const struct message *page, struct err *err)

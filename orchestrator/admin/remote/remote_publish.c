@@ -4,6 +4,7 @@
  * the next parts and envelopes, because a node takes parts only together with their document. */
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/remote/remote_cache.h"
@@ -47,7 +48,7 @@ static struct msg_note note_at(const struct buf *list, size_t i)
 static void append(struct buf *list, struct bytes text)
 {
     const struct msg_note note = {text};
-    buf_put(list, BYTES(&note, sizeof(note)));
+    buf_put(list, BYTES_OF_VALUE(note));
 }
 
 /* ---- collecting the notes */

@@ -34,7 +34,9 @@ static int list_secret(struct remote *r, const uint8_t *owner, const uint8_t *id
 
     /* remote_secret_get_latest may fetch an envelope twice. */
     ret->envelopes = calloc(2 * ret->list.count + 1, sizeof(struct document *));
-    return ret->envelopes != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (ret->envelopes == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 static struct secret_state without_bounds(const struct secret_state *state)

@@ -17,6 +17,7 @@
  *
  * The next status merges the unmerged ones, so that a revocation is not lost if it has reached only a few nodes. */
 #include "orchestrator/admin/remote/remote_state.h"
+#include "common/base/macros.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/shelf_parts.h"
@@ -412,7 +413,7 @@ void remote_state_each(const struct remote_state *s, void (*visit)(void *arg, st
     static const enum document_type with_baselines[] = {DOCUMENT_INVENTORY, DOCUMENT_STATUS};
     shelf_each(s->shelf, visit, arg);
 
-    for (size_t i = 0; i < sizeof(with_baselines) / sizeof(with_baselines[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(with_baselines); i++) {
         struct document *baseline = shelf_baseline(s->shelf, with_baselines[i]);
         if (baseline != NULL && baseline != shelf_find(s->shelf, with_baselines[i], BYTES_NONE))
             visit(arg, baseline);

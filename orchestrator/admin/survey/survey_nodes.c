@@ -1,6 +1,7 @@
 /* survey_nodes: probes the nodes first, so that a silent one delays only one round of requests. */
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/documents/audit_levels.h"
 #include "orchestrator/admin/remote/node_probe.h"
 #include "orchestrator/admin/remote/remote_early.h"
@@ -15,7 +16,6 @@
 #define PROBE_MS 3000u
 #define SPREAD_MS 5000u /* a new document reaches every node within this time */
 #define PAUSE_NS 250000000
-#define TEXT(b) (int)(b).len, (const char *)(b).p
 
 const char *survey_nodes_state_name(enum survey_node_state state)
 {
@@ -98,7 +98,7 @@ void survey_nodes_done(struct survey *s)
         const struct survey_node *n = &s->nodes[i];
         struct message *const answers[] = {n->view,    n->status,    n->health,  n->audit,
                                            n->endings, n->exposures, n->payloads};
-        for (size_t k = 0; k < sizeof(answers) / sizeof(answers[0]); k++)
+        for (size_t k = 0; k < COUNT_OF(answers); k++)
             message_free(answers[k]);
     }
     free(s->nodes);
@@ -226,7 +226,7 @@ static void compare_documents(const struct survey *s, struct survey_node *n)
     if (n->view == NULL)
         return;
 
-    for (size_t i = 0; i < sizeof(current) / sizeof(current[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(current); i++)
         if (current[i] != NULL)
             compare_document(n, current[i]);
     for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
@@ -400,7 +400,7 @@ static void find_signer(struct survey *s)
         for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++)
             count += other->view != NULL && bytes_equal(other->view->view.signer, n->view->view.signer);
         if (count >= s->remote->majority) {
-            (void)snprintf(s->signer, sizeof(s->signer), "%.*s", TEXT(n->view->view.signer));
+            (void)snprintf(s->signer, sizeof(s->signer), "%.*s", PRINTF_BYTES(n->view->view.signer));
             return;
         }
     }

@@ -114,7 +114,9 @@ static int resolve_path(const char *file, const char *key, const char *path, cha
     const char *slash = strrchr(file, '/');
     int folder_len = path[0] == '/' || slash == NULL ? 0 : (int)(slash - file + 1);
     int n = snprintf(ret, PATH_MAX, "%.*s%s", folder_len, file, path);
-    return n >= 0 && n < PATH_MAX ? 0 : err_set(err, ERR_CONFIG, "%s: the path is too long", key);
+    if (n < 0 || n >= PATH_MAX)
+        return err_set(err, ERR_CONFIG, "%s: the path is too long", key);
+    return 0;
 }
 
 static int convert(const char *path, access_unknown unknown, struct access *a, struct err *err)

@@ -1,6 +1,7 @@
 /* files: `enfilade agent files`, which lists what a walk needs in addition to this program and its libraries. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "orchestrator/attest/settings.h"
 #include "orchestrator/cli/agent/access.h"
 #include "orchestrator/cli/cli.h"
@@ -99,7 +100,7 @@ static int put_tcti(struct buf *out, const char *device, struct err *err)
 static int put_attester(struct buf *out, const char *const *settings, struct err *err)
 {
     const char *command = settings_at(settings, "command", 0);
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(kinds); i++) {
         if (strcmp(kinds[i].kind, settings_text(settings, "kind", "")) != 0)
             continue;
         buf_str(out, kinds[i].modules);
@@ -127,7 +128,7 @@ static int put_host_files(struct buf *out, const char *path, const struct client
         return err_set(err, rc, "%s", enf_error(NULL));
     enf_close(e);
 
-    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(paths); i++)
         TRY(put_path(out, paths[i], err));
     return 0;
 }
@@ -165,7 +166,7 @@ static int put_client(struct buf *out, const char *path, const struct client_con
     else
         TRY(put_host_files(out, path, c, err));
 
-    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(paths); i++)
         TRY(put_path(out, paths[i], err));
     for (size_t i = 0; i < c->attester_count; i++)
         TRY(put_attester(out, (const char *const *)c->attesters[i], err));

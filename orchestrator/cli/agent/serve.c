@@ -123,7 +123,9 @@ static int take_signals(struct agent *a, struct err *err)
     (void)signal(SIGPIPE, SIG_IGN);
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
     a->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-    return a->signals >= 0 ? 0 : err_set(err, ERR_IO, "signalfd: %s", strerror(errno));
+    if (a->signals < 0)
+        return err_set(err, ERR_IO, "signalfd: %s", strerror(errno));
+    return 0;
 }
 
 /* Anyone who can write to the directory could replace our sockets. */

@@ -179,7 +179,9 @@ static int read_lines(const struct context *c, enum binding_kind kind, struct by
     for (; fields_next(&lines, &line); count++)
         if (read_line(c, kind, &line, path) != 0)
             return err_wrap(c->err, ERR_USAGE, "line %zu", line.line);
-    return count > 0 ? 0 : err_set(c->err, ERR_USAGE, "it names no secret: write lines such as PASSWORD=shop/db");
+    if (count == 0)
+        return err_set(c->err, ERR_USAGE, "it names no secret: write lines such as PASSWORD=shop/db");
+    return 0;
 }
 
 static int read_env_file(const struct context *c, enum binding_kind kind, const char *path)

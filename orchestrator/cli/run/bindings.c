@@ -69,7 +69,9 @@ static int put_piece(struct writer *w, const struct secret_template_piece *piece
     int rc = find_field(secret, piece, &f, err);
     if (rc == 0)
         rc = field_write(&f, put_escaped, w, err);
-    return rc != 0 ? err_wrap(err, rc, "secret '%s'", piece->name) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "secret '%s'", piece->name);
+    return 0;
 }
 
 static void begin_variable(struct writer *w, const char *variable)
@@ -112,7 +114,9 @@ static int put_fields(struct writer *w, const struct binding *b, struct bytes se
         if (end_variable(w, err) != 0)
             return err_wrap(err, ERR_CONFIG, "line %zu", f.line);
     }
-    return w->len > 0 ? 0 : err_set(err, ERR_CONFIG, "it has no fields");
+    if (w->len == 0)
+        return err_set(err, ERR_CONFIG, "it has no fields");
+    return 0;
 }
 
 static int put_value(struct writer *w, const struct binding *b, const struct sources *sources, struct err *err)
@@ -126,7 +130,9 @@ static int put_value(struct writer *w, const struct binding *b, const struct sou
     }
     if (b->kind == BINDING_FIELDS) {
         int rc = put_fields(w, b, sources_value(sources, b->reference.name), err);
-        return rc != 0 ? err_wrap(err, rc, "secret '%s'", b->reference.name) : 0;
+        if (rc != 0)
+            return err_wrap(err, rc, "secret '%s'", b->reference.name);
+        return 0;
     }
 
     struct secret_template_piece piece;

@@ -1,6 +1,7 @@
 /* job: reads a signalfd and the keeper's reports, and then decides what follows from both. */
 #include "orchestrator/cli/run/job.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "orchestrator/cli/run/descendants.h"
 #include "orchestrator/cli/run/keeper.h"
 #include <errno.h>
@@ -23,7 +24,7 @@ static const struct {
 
 int job_signal_number(const char *name)
 {
-    for (size_t i = 0; i < sizeof(forwarded) / sizeof(forwarded[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(forwarded); i++)
         if (strcasecmp(name, forwarded[i].name) == 0)
             return forwarded[i].number;
     return 0;
@@ -48,7 +49,7 @@ int job_open(struct job *j, struct err *err)
     sigemptyset(&j->signal_set);
     sigaddset(&j->signal_set, SIGCHLD);
     sigaddset(&j->signal_set, SIGPIPE); /* the command must not lose its files because our stderr was closed */
-    for (size_t i = 0; i < sizeof(forwarded) / sizeof(forwarded[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(forwarded); i++)
         sigaddset(&j->signal_set, forwarded[i].number);
 
     (void)signal(SIGCHLD, SIG_DFL);
@@ -57,7 +58,9 @@ int job_open(struct job *j, struct err *err)
     j->signals = j->reports = -1;
     j->signals = take_signals(j);
     j->is_open = j->signals >= 0;
-    return j->is_open ? 0 : err_set(err, ERR_IO, "signalfd: %s", strerror(errno));
+    if (!j->is_open)
+        return err_set(err, ERR_IO, "signalfd: %s", strerror(errno));
+    return 0;
 }
 
 /* Returns as fork does. */

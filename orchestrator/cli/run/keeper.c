@@ -1,6 +1,7 @@
 /* keeper: executes this program again after fork, so that it keeps no copy of the secrets. */
 #include "orchestrator/cli/run/keeper.h"
 #include "common/base/io.h"
+#include "common/base/macros.h"
 #include "orchestrator/cli/run/descendants.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -25,7 +26,7 @@ struct keeper {
 
 static void report(int fd, struct keeper_report r)
 {
-    (void)!io_write_all(fd, BYTES(&r, sizeof(r)));
+    (void)!io_write_all(fd, BYTES_OF_VALUE(r));
 }
 
 static void read_signals(struct keeper *k)

@@ -2,6 +2,7 @@
 #include "orchestrator/cli/run/memory_directory.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/macros.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -146,7 +147,7 @@ static const char *option_of(const struct memory_directory *d)
 static int make_random(struct memory_directory *d, struct err *err)
 {
     const char *const parents[] = {d->owner == NULL ? getenv("XDG_RUNTIME_DIR") : NULL, "/run", "/dev/shm", "/tmp"};
-    for (size_t i = 0; i < sizeof(parents) / sizeof(parents[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(parents); i++) {
         if (parents[i] == NULL || parents[i][0] != '/' || !is_in_memory(parents[i]))
             continue;
         if (file_join(parents[i], PREFIX "XXXXXX", d->path, sizeof(d->path), NULL) != 0 || mkdtemp(d->path) == NULL)

@@ -216,7 +216,9 @@ static int step_sources(struct supervisor *s, struct err *err)
     int rc = sources_step(&s->sources, &why);
     if (!s->has_values) {
         (void)swap_versions(s->sources.at, s->sources.count);
-        return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+        if (rc != 0)
+            return err_set(err, rc, "%s", why.text);
+        return 0;
     }
 
     if (rc != 0)

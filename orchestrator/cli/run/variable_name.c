@@ -1,5 +1,6 @@
 /* variable_name: knows the prefixes under which a variable can make a program load code or trust somebody else. */
 #include "orchestrator/cli/run/variable_name.h"
+#include "common/base/macros.h"
 #include <ctype.h>
 #include <string.h>
 #include <strings.h>
@@ -40,7 +41,7 @@ int variable_name_check_prefix(const char *prefix, struct err *err)
     if (word_len == 0 || prefix[strlen(prefix) - 1] != '_')
         return err_set(err, ERR_USAGE, "the prefix must begin with a letter and end with _, as APP_ does");
 
-    for (size_t i = 0; i < sizeof(reserved_words) / sizeof(reserved_words[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(reserved_words); i++)
         if (strlen(reserved_words[i]) == word_len && strncasecmp(prefix, reserved_words[i], word_len) == 0)
             return err_set(err, ERR_USAGE,
                            "variables that begin with %s_ control other software, so whoever stores the secret must "

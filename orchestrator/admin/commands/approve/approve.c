@@ -1,5 +1,6 @@
 /* approve: `enfilade approve`, with which an approver lists, answers and watches requests. */
 #include "orchestrator/admin/commands/approve/approve.h"
+#include "common/base/macros.h"
 #include "common/base/unicode_line.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/approve/answer.h"
@@ -211,7 +212,7 @@ struct seen { /* the ids that were displayed, in a ring buffer */
 
 static struct inbox_item *next_unseen(const struct inbox *inbox, struct seen *seen)
 {
-    const size_t max = sizeof(seen->id) / sizeof(seen->id[0]);
+    const size_t max = COUNT_OF(seen->id);
     for (size_t i = 0; i < inbox->count; i++) {
         struct inbox_item *m = inbox->items[i];
         bool is_new = m->obstacle == NULL && m->is_awaited;

@@ -1,13 +1,15 @@
 /* board_client: one connection for each node, on which we send Watch, receive Boards, and make occasional requests. */
 #include "orchestrator/admin/commands/approve/board_client.h"
 #include "common/base/cleanup.h"
+#include "common/base/duration.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "orchestrator/base/loop.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define PASS_MS (UINT64_C(12) * 3600000)
+#define PASS_MS (12 * HOUR_MS)
 #define PASS_RENEW_MS 600000u /* renew the pass this long before it expires */
 #define ANSWER_MS 8000u
 #define SLOW_MS 1000u     /* then we print which nodes we wait for */
@@ -120,7 +122,7 @@ static void on_message(void *arg, struct message *m)
     else if (m->type == MESSAGE_DENY)
         on_deny(s, code_of(m->deny.code));
     else if (m->posted.code != 0)
-        err_set(&s->why, code_of(m->posted.code), "%.*s", (int)m->posted.text.len, (const char *)m->posted.text.p);
+        err_set(&s->why, code_of(m->posted.code), "%.*s", PRINTF_BYTES(m->posted.text));
     message_free(m);
 }
 

@@ -1,5 +1,6 @@
 /* inbox: fetches documents, verifies notes and requests, and merges what the members report. */
 #include "orchestrator/admin/commands/approve/inbox.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
@@ -93,7 +94,7 @@ static void fetch(struct board_node *s, bool with_network)
 
     find_missing(s, &w);
     if (with_network || w.count > 0)
-        board_client_fetch(s, network, sizeof(network) / sizeof(network[0]));
+        board_client_fetch(s, network, COUNT_OF(network));
     for (size_t i = 0; i < FETCHES_MAX; i++) {
         find_missing(s, &w);
         if (w.count == 0)

@@ -1,6 +1,7 @@
 /* audit: runs an audit command, and reads a node's copy of a log. */
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
 #include "orchestrator/admin/base/admin.h"
@@ -176,7 +177,7 @@ static void print_build(const struct msg_document_version *b)
     char hash[17];
     hex_encode(BYTES(b->hash.p, 8), hash);
     if (b->version > 0)
-        printf("  %.*s@%" PRIu64 " (%s)", (int)b->name.len, (const char *)b->name.p, b->version, hash);
+        printf("  %.*s@%" PRIu64 " (%s)", PRINTF_BYTES(b->name), b->version, hash);
     else
         printf("  pcr11 (%s)", hash);
 }

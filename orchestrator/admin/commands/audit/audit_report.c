@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/documents/secret_name.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/base/admin.h"
@@ -267,7 +268,7 @@ static void put_filter(const struct audit_given *g, const struct walk_history_fi
             buf_str(out, "</b>");
         }
 
-    for (size_t i = 0; i < sizeof(given) / sizeof(given[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(given); i++)
         if (given[i][1] != NULL) {
             buf_printf(out, "%s with %s <b>", out->len == before ? lead : ",", given[i][0]);
             html_text(out, given[i][1]);

@@ -21,7 +21,9 @@ int audit_trust_read(const char *path, struct buf *ret_text, struct policy_file 
 {
     *ret_text = (struct buf){0};
     int rc = cli_value(read_policy(path, ret_text, ret, err), err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", path);
+    return 0;
 }
 
 static int make_room(struct audit_trust *t, size_t more, struct err *err)

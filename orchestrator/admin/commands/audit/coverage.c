@@ -1,5 +1,6 @@
 /* coverage: keeps the list of logs, and writes the messages about missing ones. */
 #include "orchestrator/admin/commands/audit/coverage.h"
+#include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
@@ -7,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define DAY_MS UINT64_C(86400000)
 #define REPLICATION_MS 120000u /* an entry that another node held this long ago must have reached this host too */
 
 struct covered_log *coverage_find(const struct coverage *c, struct bytes name)

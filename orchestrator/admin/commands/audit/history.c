@@ -1,6 +1,7 @@
 /* history: asks each node which documents it has, and fetches those that are not known here. */
 #include "orchestrator/admin/commands/audit/history.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/dial/root_pages.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts.h"
@@ -235,7 +236,7 @@ static void note_newer(const struct history *h, size_t node, const struct msg_do
 {
     (void)err_set(ret, ERR_UNAVAILABLE,
                   "%s has %.*s version %" PRIu64 ", which %s: copy the current documents into the documents directory",
-                  h->shelf->config->nodes[node].node, (int)v->type.len, (const char *)v->type.p, v->version,
+                  h->shelf->config->nodes[node].node, PRINTF_BYTES(v->type), v->version,
                   h->nodes[node].held == NULL ? "that node's release cannot send" : "could not be verified here");
 }
 

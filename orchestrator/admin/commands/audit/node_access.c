@@ -100,7 +100,9 @@ int node_access_ask(const struct client_node *n, const struct message *question,
     if (rc == ERR_UNAVAILABLE || rc == ERR_DEADLINE)
         *failure = why;
     session.was_refused = session.was_refused || rc == ERR_REFUSED;
-    return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
+    if (rc != 0)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }
 
 struct message *node_access_get(const struct client_node *n, enum message_type type, enum message_type expected,

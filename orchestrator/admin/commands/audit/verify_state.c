@@ -1,5 +1,6 @@
 /* verify_state: reads and writes the two kinds of files. A missing or unwritable file does not fail the run. */
 #include "orchestrator/admin/commands/audit/verify_state.h"
+#include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/minmax.h"
 #include "orchestrator/cli/cli.h"
@@ -127,7 +128,7 @@ void verify_resume_open(struct verify_resume *r, struct verify_state *v, const s
 
     bool has_place = file_read(r->policy_location_path, PLACE_MAX, &file, &err) == 0 && !v->rereads_all &&
                      parse_place(buf_view(&file), &r->since_ms, ret_place) == 0;
-    bool is_recent = r->since_ms <= now_ms && now_ms - r->since_ms <= VERIFY_STATE_DAYS * UINT64_C(86400000);
+    bool is_recent = r->since_ms <= now_ms && now_ms - r->since_ms <= VERIFY_STATE_DAYS * DAY_MS;
     if (!has_place || !is_recent)
         *ret_place = (struct tiles_place){.said = 0};
     buf_done(&file);

@@ -1,5 +1,6 @@
 /* walk_history: reads each log from the first node that has a complete copy, and saves its entries as events. */
 #include "orchestrator/admin/commands/audit/walk_history.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/commands/audit/candidates.h"
@@ -76,7 +77,7 @@ static int add_event(struct reading *r, uint64_t index, const struct msg_entry *
         v.entry_len = entry.len;
         TRY(temp_file_append(&c->entries, entry, err));
     }
-    return temp_file_append(&c->event_file, BYTES(&v, sizeof(v)), err);
+    return temp_file_append(&c->event_file, BYTES_OF_VALUE(v), err);
 }
 
 static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *err)

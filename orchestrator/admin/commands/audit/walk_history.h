@@ -18,8 +18,6 @@
 #include "orchestrator/admin/remote/remote_secret.h"
 
 #define WALK_HISTORY_BATCH ((size_t)131072) /* events */
-#define DAY_MS UINT64_C(86400000)
-#define WEEK_MS (7 * DAY_MS)
 
 enum outcome {
     OUTCOME_GRANTED,

@@ -4,6 +4,7 @@
  * walks may have older entries, and are deferred to the next batch: those that reach into the older half of this
  * batch, and those that lack grants, because a workload may have waited for an approval. The second kind is deferred
  * for up to a day, as far as there is space. The other walks are counted and, if they are new enough, listed. */
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/commands/audit/progress.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
@@ -122,7 +123,7 @@ static int copy_record(struct walk_history *c, const struct walk_record *p, stru
             ret->denial = &events[i];
     }
 
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(texts); i++)
         *texts[i] = copy_text(c, *texts[i]);
     for (struct walk_build **at = &ret->builds; *at != NULL; at = &(*at)->next) {
         struct walk_build *copy = arena_alloc(&c->memory, 1, sizeof(*copy));

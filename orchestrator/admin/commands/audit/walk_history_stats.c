@@ -1,4 +1,5 @@
 /* walk_history_stats: counts walks and events in tables of a fixed size. */
+#include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
 
@@ -6,7 +7,7 @@
 
 const struct time_step walk_history_steps[TIME_STEP_COUNT] = {
     {1000, "second"},         {10000, "10 seconds"},     {60000, "minute"}, {600000, "10 minutes"},
-    {3600000, "hour"},        {DAY_MS / 4, "6 hours"},   {DAY_MS, "day"},   {WEEK_MS, "week"},
+    {HOUR_MS, "hour"},        {DAY_MS / 4, "6 hours"},   {DAY_MS, "day"},   {WEEK_MS, "week"},
     {4 * WEEK_MS, "4 weeks"}, {52 * WEEK_MS, "52 weeks"}};
 
 uint64_t walk_history_slot(uint64_t ms, uint64_t step_ms)

@@ -1,5 +1,6 @@
 /* emergency: publishes a status that stops something, and says what to do if that fails. */
 #include "orchestrator/admin/commands/emergency/emergency.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/admin/remote/remote_clock.h"
@@ -42,15 +43,14 @@ static int check_signer(struct job *j, struct err *err)
         return err_set(err, ERR_USAGE,
                        "nothing was %s, because %u of these must sign:%.*s. One runs `enfilade document status%.*s "
                        "--out FILE`, and the others `enfilade document sign FILE`",
-                       j->command->verb, role->threshold, (int)j->holders.len, (const char *)j->holders.p,
-                       (int)j->equivalent.len, (const char *)j->equivalent.p);
+                       j->command->verb, role->threshold, PRINTF_BYTES(j->holders), PRINTF_BYTES(j->equivalent));
 
     if (key != NULL && signing_find_name(role->keys, role->count, key->signer.public) != NULL)
         return 0;
     return err_set(err, ERR_USAGE,
                    "nothing was %s, because your key is not a status key. One of these must run this command:%.*s. "
                    "On a host that runs the signer, run it as root. Elsewhere, give the status key with --key",
-                   j->command->verb, (int)j->holders.len, (const char *)j->holders.p);
+                   j->command->verb, PRINTF_BYTES(j->holders));
 }
 
 /* Only a majority can reserve the status's version. Signing without that is the user's decision. */
@@ -65,7 +65,7 @@ static int check_majority(const struct job *j, struct err *err)
                    "nothing was %s, because no majority of the nodes is available. To reach the others now, run "
                    "`enfilade document status --offline%.*s --out urgent.note` and `enfilade network publish "
                    "urgent.note`. Run this command again when a majority is back",
-                   j->command->verb, (int)j->equivalent.len, (const char *)j->equivalent.p);
+                   j->command->verb, PRINTF_BYTES(j->equivalent));
 }
 
 static int publish(struct job *j, struct err *err)

@@ -1,6 +1,7 @@
 /* enroll_command: `enfilade enroll`, which asks to add this machine as a workload and waits until it is enrolled. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/commands/enroll/enrollee.h"
@@ -109,7 +110,7 @@ static int print_request(const struct enrolment *e, struct bytes body, struct er
     const char *const rows[][2] = {
         {"workload", e->me.row.id}, {"state", "pending"}, {"fingerprint", fingerprint}, {"key", key}, {"next", next}};
     (void)snprintf(lines, sizeof(lines), "\nworkloads:\n  - {name: %s, fingerprint: %s}\n", e->me.row.id, fingerprint);
-    return print_rows(e, rows, sizeof(rows) / sizeof(rows[0]), lines, err);
+    return print_rows(e, rows, COUNT_OF(rows), lines, err);
 }
 
 static int post_request(struct enrolment *e, struct err *err)
@@ -259,7 +260,7 @@ static int print_result(const struct enrolment *e, struct err *err)
                                    {"config", e->me.config_path.text},
                                    {"root_hash", hash},
                                    {"next", next}};
-    return print_rows(e, rows, sizeof(rows) / sizeof(rows[0]), "", err);
+    return print_rows(e, rows, COUNT_OF(rows), "", err);
 }
 
 /* ---- the client.yaml of an image */
@@ -304,7 +305,7 @@ static int configure_image(struct enrolment *e, struct err *err)
 
     hex_encode(BYTES_OF(newest_root(e)->hash), hash);
     const char *const rows[][2] = {{"config", e->me.config_path.text}, {"root_hash", hash}};
-    return print_rows(e, rows, sizeof(rows) / sizeof(rows[0]), "", err);
+    return print_rows(e, rows, COUNT_OF(rows), "", err);
 }
 
 /* ---- the command */

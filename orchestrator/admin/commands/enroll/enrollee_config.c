@@ -1,5 +1,6 @@
 /* enrollee_config: tries the workload's certificate at a node, and writes the client.yaml that uses it. */
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_roots.h"
@@ -66,7 +67,7 @@ static int check_listed(const struct enrollee *e, const struct shelf *s, struct 
 static int check_up_to_date(const struct remote *r, const struct shelf *s, struct err *err)
 {
     static const enum document_type types[] = {DOCUMENT_ROOT, DOCUMENT_ROSTER};
-    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(types); i++)
         if (shelf_find(s, types[i], BYTES_NONE)->version > shelf_find(r->shelf, types[i], BYTES_NONE)->version)
             return err_set(err, ERR_DEVICE, "the network's documents have just changed");
     return 0;
@@ -88,7 +89,7 @@ static int ask_nodes(const struct enrollee *e, const struct remote *r, struct de
             continue;
 
         words_copy(at.node, sizeof(at.node), r->nodes[i]->name);
-        rc = depot_fetch_now(d, wants, sizeof(wants) / sizeof(wants[0]), &at, loop_now_ms(loop) + FETCH_MS, err);
+        rc = depot_fetch_now(d, wants, COUNT_OF(wants), &at, loop_now_ms(loop) + FETCH_MS, err);
         if (rc == 0)
             rc = check_listed(e, depot_shelf(d), err);
         if (rc == 0)

@@ -1,6 +1,7 @@
 /* ceremony: manages the keys, signatures and directories of a test network. */
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/publish/issuing.h"
@@ -130,8 +131,7 @@ int ceremony_issue(struct ceremony *c, struct buf *text, struct err *err)
     if (missing.len == 0)
         rc = issuing_publish(&c->documents, NULL, buf_view(text), &held, err);
     else
-        rc = err_set(err, ERR_NOT_FOUND, "%s/keys lacks the key of %.*s", c->folder, (int)missing.len,
-                     (const char *)missing.p);
+        rc = err_set(err, ERR_NOT_FOUND, "%s/keys lacks the key of %.*s", c->folder, PRINTF_BYTES(missing));
     buf_done(&missing);
     return rc;
 }

@@ -3,6 +3,7 @@
 #include "common/admission/preference.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/base/loop.h"
@@ -285,7 +286,7 @@ static int chain_make(void *arguments, struct operands operands, struct err *err
     else
         rc = generate_offline(r, &text, err);
     if (r->explain && r->explanation.len > 0)
-        fprintf(stderr, "%.*s", (int)r->explanation.len, (const char *)r->explanation.p);
+        fprintf(stderr, "%.*s", PRINTF_BYTES(r->explanation));
     buf_done(&r->explanation);
 
     if (rc == 0 && r->out == NULL)

@@ -44,7 +44,9 @@ static int sign_and_publish(struct loader *l, const struct document *old, struct
                               &(struct publication_options){.ret_lacks_signatures = &lacks_signatures}, &why);
     if (lacks_signatures)
         return err_set(err, ERR_USAGE, "%s; nothing was published: " CARRY, why.text);
-    return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+    if (rc != 0)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }
 
 int current_inventory_publish(struct loader *l, struct device_changes changes, struct err *err)

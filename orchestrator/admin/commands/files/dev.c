@@ -1,6 +1,7 @@
 /* dev: enfilade dev: starts and stops a network for development. */
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/files/dev_files.h"
@@ -186,7 +187,7 @@ static int check_installed(struct err *err)
 {
     static const char *const programs[] = {"enfilade-node", "enfilade-tokend"};
     char path[CLI_PROGRAM_MAX];
-    for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(programs); i++)
         if (cli_program(programs[i], path) == programs[i])
             return err_set(err, ERR_CONFIG,
                            "%s is not installed next to this program; install the package enfilade-node", programs[i]);
@@ -208,7 +209,9 @@ static int start_network(const char *directory, int *ret_lock, struct path *ret_
         rc = start_programs(err);
     if (rc != 0)
         (void)!stop_programs(&count, NULL);
-    return rc != 0 ? err_wrap(err, rc, "%s", directory) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", directory);
+    return 0;
 }
 
 /* Inside single quotes, a POSIX shell gives no character a meaning except the closing quote. */

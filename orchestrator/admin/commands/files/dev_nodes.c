@@ -1,5 +1,6 @@
 /* dev_nodes: starts the programs as `node start` does, but for all nodes at once and without waiting. */
 #include "orchestrator/admin/commands/files/dev_nodes.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/host/host_background.h"
 #include "orchestrator/admin/host/host_config.h"
 #include <glob.h>
@@ -108,7 +109,7 @@ static int start_listed(struct dev_node *n, struct err *err)
 static int stop_unlisted(struct dev_node *n, struct err *err)
 {
     static const enum host_program order[] = {HOST_SIGNER, HOST_NODE, HOST_TOKEND};
-    for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(order); i++)
         if (n->has_started[order[i]])
             TRY(host_background_stop(&n->host, order[i], err));
     return 0;

@@ -1,6 +1,7 @@
 /* device_bulk: enfilade device enroll many, device list, device compact. */
 #include "orchestrator/admin/commands/files/device_bulk.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/parts_files.h"
@@ -201,7 +202,7 @@ static const struct {
     const char *name;
     unsigned column;
 } hashes[] = {{"key", DEVICE_KEY}, {"ak", DEVICE_AK}, {"ek", DEVICE_EK}, {"chip", DEVICE_CHIP}};
-#define HASH_COUNT (sizeof(hashes) / sizeof(hashes[0]))
+#define HASH_COUNT COUNT_OF(hashes)
 
 static void put_json(const struct part_row *row, bool is_revoked, struct buf *out)
 {

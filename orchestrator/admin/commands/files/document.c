@@ -1,6 +1,7 @@
 /* document: `enfilade document`, which shows, signs and verifies documents, and creates keys. */
 #include "common/documents/document.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/unicode_line.h"
 #include "common/documents/devices.h"
 #include "common/documents/objection.h"
@@ -79,7 +80,7 @@ static void print_signer(void *arg, struct bytes name)
     (void)arg;
     buf_init(&printable, 4 * name.len);
     buf_printable(&printable, name);
-    printf("# signed by %.*s (not verified)\n", (int)printable.len, (const char *)printable.p);
+    printf("# signed by %.*s (not verified)\n", PRINTF_BYTES(printable));
     buf_done(&printable);
 }
 

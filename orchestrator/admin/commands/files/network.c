@@ -69,7 +69,9 @@ static int take_file(struct ceremony *c, const char *path, struct buf *ret, stru
     buf_done(ret);
     buf_init(ret, NOTE_MAX);
     buf_put(ret, held->note); /* NOLINT(clang-analyzer-core.NullDereference): err_wrap never returns 0 */
-    return buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(ret))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 /* A root that gives a role other keys invalidates what the old keys signed, so a successor must come with it. */

@@ -83,7 +83,9 @@ int network_node_keys(const struct ceremony *c, const struct spec_node *n, const
     fill_entry(n, &h->me);
 
     int rc = make_keys(h, n, o, err);
-    return rc != 0 ? err_wrap(err, rc, "node %s", n->name) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "node %s", n->name);
+    return 0;
 }
 
 int network_node_config(struct network_node *n, const uint8_t root_hash[HASH_LEN], struct err *err)

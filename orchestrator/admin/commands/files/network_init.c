@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/normalize.h"
 #include "common/documents/secret_name.h"
@@ -301,7 +302,9 @@ static int fill_policy(struct init *in, struct buf *ret_text, struct err *err)
     for (size_t i = 0; v != NULL && i < in->spec.owner_count; i++)
         buf_done(&v->owner[i]);
     free(v);
-    return rc != 0 ? err_wrap(err, cli_value(rc, err), "policy") : 0;
+    if (rc != 0)
+        return err_wrap(err, cli_value(rc, err), "policy");
+    return 0;
 }
 
 /* The policy role and all owners sign it, because their keys are all here. */
@@ -355,7 +358,7 @@ static int make_folders(struct init *in, struct err *err)
     if (!path_is_empty_directory(in->c.folder))
         return err_set(err, ERR_USAGE, "%s is not empty: init never overwrites anything", in->c.folder);
 
-    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(folders); i++)
         TRY(ceremony_folder(&in->c, folders[i], err));
     return 0;
 }
@@ -364,7 +367,7 @@ static int make_folders(struct init *in, struct err *err)
 static void remove_all(struct init *in)
 {
     char path[PATH_MAX];
-    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(folders); i++)
         if (ceremony_path(&in->c, path, NULL, "%s", folders[i]) == 0)
             cli_remove_folder(path);
 }

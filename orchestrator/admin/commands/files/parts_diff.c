@@ -1,6 +1,7 @@
 /* parts_diff: looks up each row of a changed part in the other version. */
 #include "orchestrator/admin/commands/files/parts_diff.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 
 #define ROW_TEXT_MAX 1024u
 
@@ -34,7 +35,7 @@ static int print_if_changed(void *arg, const struct part_row *row)
     part_write_row(c->list, row, &text);
     if (!buf_ok(&text))
         return err_set(c->err, ERR_NOMEM, "out of memory");
-    fprintf(c->out, "%c %.*s", c->sign, (int)text.len, (const char *)text.p);
+    fprintf(c->out, "%c %.*s", c->sign, PRINTF_BYTES(text));
     return 0;
 }
 

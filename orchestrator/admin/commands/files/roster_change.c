@@ -1,6 +1,7 @@
 /* roster_change: publishes the revocation, the roster and the status in an order that is safe to interrupt. */
 #include "orchestrator/admin/commands/files/roster_change.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/roster_successors.h"
@@ -82,7 +83,7 @@ static int sign(const struct roster_change *a, enum document_type type, struct b
     int rc = 0;
     if (missing.len > 0)
         rc = err_set(err, ERR_UNAVAILABLE, "the next %s needs the signature of %.*s", document_type_name(type),
-                     (int)missing.len, (const char *)missing.p);
+                     PRINTF_BYTES(missing));
     buf_done(&missing);
     return rc;
 }

@@ -4,6 +4,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/documents/backup_keys.h"
 #include "common/documents/data_export.h"
 #include "orchestrator/admin/change/backup_check.h"
@@ -30,7 +31,7 @@
 static const char *const files[] = {"node.yaml",  "identity.pem",   "identity.key", "tokend.yaml",   "pin",
                                     "log-pin",    "softhsm2.conf",  "tokens.tar",   "documents.tar", "store.tar",
                                     "status.pem", BACKUP_CONNECTED, BACKUP_KEYS};
-#define FILE_COUNT (sizeof(files) / sizeof(files[0]))
+#define FILE_COUNT COUNT_OF(files)
 
 static int begin(const char *to, struct err *err)
 {

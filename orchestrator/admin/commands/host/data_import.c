@@ -3,6 +3,8 @@
 #include "orchestrator/admin/commands/host/data_import.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
+#include "common/base/macros.h"
 #include "common/documents/data_export.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/restore_floor.h"
@@ -23,7 +25,7 @@
 #define FLOORS_LEN_MAX ((size_t)1 << 20)
 #define COPY_VERSIONS_MAX 10000u /* that a restored copy is assumed to put of one secret */
 /* Repeated restores and wrong clocks put a floor ahead of the time. */
-#define FLOOR_AHEAD_MS (UINT64_C(86400000) * 30)
+#define FLOOR_AHEAD_MS (30 * DAY_MS)
 
 struct importing {
     const struct host *host;
@@ -57,7 +59,9 @@ static int ask(const struct importing *m, const struct message *question, enum m
         (void)usleep(RETRY_US);
         rc = control_ask(control.text, question, expected, ret, &why);
     }
-    return rc == 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "%s does not take the data: %s", m->host->name, why.text);
+    if (rc != 0)
+        return err_set(err, ERR_UNAVAILABLE, "%s does not take the data: %s", m->host->name, why.text);
+    return 0;
 }
 
 /* ---- what an import must not bring
@@ -123,7 +127,7 @@ static int note_foreign_floor(void *arg, const char *path, const char *name, str
     if (!is_known && floor < m->foreign_floor)
         m->foreign_floor = floor;
     if (is_known && is_restore_root && !is_own_floor(m, floor))
-        buf_put(&m->own_floors, BYTES(&floor, sizeof(floor)));
+        buf_put(&m->own_floors, BYTES_OF_VALUE(floor));
     buf_done(&note);
     return rc;
 }
@@ -215,7 +219,9 @@ static int try_backup(void *arg, const char *backup, const char *name, struct er
     struct err why = {0};
     int rc = user_call(&s->host->node_user, write_payload, s, &why);
     (void)close(s->fd);
-    return rc == 0 || rc == ERR_PAYLOAD ? 0 : err_set(err, rc, "%s", why.text);
+    if (rc != 0 && rc != ERR_PAYLOAD)
+        return err_set(err, rc, "%s", why.text);
+    return 0;
 }
 
 /* A restore brings back every version, so it names none. */
@@ -269,7 +275,7 @@ static int take_outcome(const struct importing *m, size_t i, const struct msg_po
         code == ERR_STORAGE || code == ERR_FULL || code == ERR_QUOTA || code == ERR_BUSY || code == ERR_NOMEM;
     if (cannot_store)
         return err_set(err, ERR_UNAVAILABLE, "%s cannot store %s: %.*s. Fix that, and run this command again",
-                       m->host->name, m->paths[i].text, (int)outcome->text.len, (const char *)outcome->text.p);
+                       m->host->name, m->paths[i].text, PRINTF_BYTES(outcome->text));
 
     const struct bytes note = buf_view(&m->notes[i]);
     const bool is_envelope = loader_has_type(note, DOCUMENT_ENVELOPE);
@@ -428,7 +434,7 @@ int data_import(const struct host *h, const char *from, struct data_imported *re
     m->progress_ms = clock_system_monotonic_ms() + PROGRESS_MS;
 
     int rc = ask(m, &(struct message){.type = MESSAGE_VIEW_GET}, MESSAGE_VIEW, &m->view, err);
-    for (size_t i = 0; rc == 0 && i < sizeof(order) / sizeof(order[0]); i++) {
+    for (size_t i = 0; rc == 0 && i < COUNT_OF(order); i++) {
         m->subdirectory = order[i];
         m->wants_destructions = i == 1;
         m->import_file = strcmp(order[i], BACKUP_COLLATERAL) == 0 ? import_collateral : import_note;

@@ -6,8 +6,10 @@
 #include "orchestrator/admin/commands/host/data_save.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/data_export.h"
 #include "common/documents/parts.h"
@@ -25,8 +27,8 @@
 #include <unistd.h>
 
 #define FILES_MAX ((size_t)1 << 24)
-#define KEEP_MS (UINT64_C(86400000) * DATA_SAVE_KEEP_DAYS)
-#define UPTIME_MS (UINT64_C(86400000) * 3) /* so much of KEEP_MS must also have passed by the monotonic clock */
+#define KEEP_MS (DATA_SAVE_KEEP_DAYS * DAY_MS)
+#define UPTIME_MS (3 * DAY_MS) /* so much of KEEP_MS must also have passed by the monotonic clock */
 #define UPTIME_SUFFIX ".uptime"
 #define PROGRESS_MS 1000u
 #define HEX_LEN ((size_t)2 * HASH_LEN)
@@ -126,7 +128,9 @@ static int read_from_node(void *arg, uint64_t offset, uint8_t *ret_data, size_t 
     if (is_whole)
         memcpy(ret_data, answer->payload.data.p, len);
     message_free(answer);
-    return is_whole ? 0 : err_set(err, ERR_PAYLOAD, "%s sent a chunk of the wrong length", d->node->name);
+    if (!is_whole)
+        return err_set(err, ERR_PAYLOAD, "%s sent a chunk of the wrong length", d->node->name);
+    return 0;
 }
 
 static int open_remote(struct saving *s, struct err *err)
@@ -137,7 +141,9 @@ static int open_remote(struct saving *s, struct err *err)
     if (is_first_use && remote_open(&source, &s->remote, &s->remote_error) == 0)
         (void)!remote_sync(s->remote, NULL); /* any node that answers will do */
 
-    return s->remote != NULL ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", s->remote_error.text);
+    if (s->remote == NULL)
+        return err_set(err, ERR_UNAVAILABLE, "%s", s->remote_error.text);
+    return 0;
 }
 
 /* ERR_NOT_FOUND only if every node says so. A node that is down is not tried again in this run. */
@@ -427,7 +433,7 @@ static int delete_if_due(void *arg, const char *path, const char *name, struct e
 static int delete_old_files(struct saving *s, struct err *err)
 {
     qsort(s->current.p, s->current.len / HASH_LEN, HASH_LEN, compare_hashes);
-    for (size_t i = 0; i < sizeof(subdirectories) / sizeof(subdirectories[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(subdirectories); i++)
         TRY(backup_directory_each_file(path_in(s->to, subdirectories[i]).text, delete_if_due, s, err));
     return 0;
 }
@@ -469,7 +475,7 @@ static int prepare(const struct saving *s, struct err *err)
 {
     TRY(backup_directory_make(s->to, err));
     TRY(claim_directory(s, err));
-    for (size_t i = 0; i < sizeof(subdirectories) / sizeof(subdirectories[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(subdirectories); i++)
         TRY(backup_directory_make(path_in(s->to, subdirectories[i]).text, err));
     return backup_directory_make(path_in(s->to, BACKUP_DELETED).text, err);
 }

@@ -36,7 +36,9 @@ static int read_ak(const struct given *g, struct device *to, struct err *err)
 
     tpm_close(tpm);
     buf_done(&ak);
-    return rc != 0 ? err_wrap(err, rc, "%s", g->tcti) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", g->tcti);
+    return 0;
 }
 
 static int gather(const struct given *g, struct device *to, struct err *err)

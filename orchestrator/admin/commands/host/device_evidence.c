@@ -92,7 +92,9 @@ static int make_order(const struct given *g, struct attest_order *order, struct 
         return cli_value(text_hex(g->bind, "--bind", order->bind, ATTEST_BIND_LEN, err), err);
     struct rng rng = rng_system();
     int rc = rng.fill(rng.arg, order->bind, ATTEST_BIND_LEN);
-    return rc != 0 ? err_set(err, rc, "cannot generate random bytes") : 0;
+    if (rc != 0)
+        return err_set(err, rc, "cannot generate random bytes");
+    return 0;
 }
 
 /* ---- the attesters */
@@ -134,7 +136,9 @@ static int check_formats(const struct given *g, const struct attest_result *r, s
     for (size_t i = 0; i < g->formats.count; i++)
         if (!is_named(&made, g->formats.at[i]))
             return err_set(err, ERR_UNAVAILABLE, "no evidence of format %s was produced: %s", g->formats.at[i], hint);
-    return r->count > 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "no evidence was produced: %s", hint);
+    if (r->count == 0)
+        return err_set(err, ERR_UNAVAILABLE, "no evidence was produced: %s", hint);
+    return 0;
 }
 
 static int gather(const struct given *g, const struct attest_order *order, struct attest_result *out, struct err *err)

@@ -4,7 +4,9 @@
  * node appends nothing before its mirrors have answered. So only one of all existing copies can continue the log. */
 #include "orchestrator/admin/commands/host/restore.h"
 #include "common/base/cleanup.h"
+#include "common/base/duration.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/documents/roster_attestation.h"
 #include "common/net/certificate.h"
 #include "orchestrator/admin/base/admin.h"
@@ -21,7 +23,7 @@
 #include <string.h>
 
 #define CONF_MAX 65536u
-#define IDENTITY_LEFT_MS (UINT64_C(90) * 86400000)
+#define IDENTITY_LEFT_MS (90 * DAY_MS)
 
 static int check_backup(const char *from, struct err *err)
 {
@@ -54,7 +56,7 @@ static int check_empty(const struct host *h, struct err *err)
         {h->etc.text, "node.yaml"},         {h->etc.text, "tokend.yaml"}, {h->vault.text, "pin"},
         {h->vault.text, "log-pin"},         {h->vault.text, "tokens"},    {h->state.text, "store"},
         {h->etc.text, h->identity_key.text}};
-    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(places); i++)
         if (path_exists(places[i][0], places[i][1]))
             return err_set(err, ERR_USAGE, "%s exists, and restore never overwrites a node: move it away",
                            path_in(places[i][0], places[i][1]).text);

@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/change/backup_check.h"
@@ -60,7 +61,7 @@ static int read_change(struct restoring *r, struct err *err)
     CLEANUP(buf_done) struct buf missing;
     buf_init(&missing, ERR_TEXT_MAX);
     change_signatures_write_missing(&r->signatures, &missing);
-    return err_set(err, ERR_BUSY, "waiting for the signatures of %.*s", (int)missing.len, (const char *)missing.p);
+    return err_set(err, ERR_BUSY, "waiting for the signatures of %.*s", PRINTF_BYTES(missing));
 }
 
 static int check_change(struct restoring *r, struct err *err)

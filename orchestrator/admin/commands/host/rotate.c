@@ -1,4 +1,5 @@
 /* rotate: `node rotate` replaces the PIN, or a key that is not tied to the node's name. */
+#include "common/base/macros.h"
 #include "common/documents/data_export.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
@@ -25,7 +26,7 @@ static int check_key(const struct host *h, const char *key, struct err *err)
     if (!h->is_hsm && strcmp(key, "identity") != 0)
         return err_set(err, ERR_USAGE, "a configuration server has one key: identity");
 
-    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(keys); i++) {
         if (strcmp(key, keys[i].key) != 0)
             continue;
         if (keys[i].tie == NULL)

@@ -217,7 +217,9 @@ static int write_workloads(struct exporting *e, const struct document *inventory
 
 static int check_absent(const char *path, struct err *err)
 {
-    return access(path, F_OK) != 0 ? 0 : err_set(err, ERR_USAGE, "%s exists; export into another directory", path);
+    if (access(path, F_OK) == 0)
+        return err_set(err, ERR_USAGE, "%s exists; export into another directory", path);
+    return 0;
 }
 
 static int save_policy(const struct document *policy, const char *directory, struct err *err)
@@ -282,7 +284,9 @@ static int write_file(struct exporting *e, bool has_directory, struct buf *out, 
     buf_put(out, buf_view(&e->body));
     buf_str(out, has_directory || !has_policies ? "policies: " POLICIES "\n"
                                                 : "# `enfilade plan --export FILE` also writes the policies.\n");
-    return buf_ok(out) && buf_ok(&e->body) && buf_ok(&e->workloads) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!buf_ok(out) || !buf_ok(&e->body) || !buf_ok(&e->workloads))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 int export_network(const struct shelf *s, const char *path, struct err *err)

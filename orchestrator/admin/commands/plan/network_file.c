@@ -159,7 +159,9 @@ static int check_holder(struct network_file *f, size_t i, struct err *err)
 static int check_known(const struct network_file *f, const char *holder, const char *field, struct err *err)
 {
     TRY(text_name(holder, field, err));
-    return network_file_key(f, holder) != NULL ? 0 : err_set(err, ERR_CONFIG, "%s: `holders` has no %s", field, holder);
+    if (network_file_key(f, holder) == NULL)
+        return err_set(err, ERR_CONFIG, "%s: `holders` has no %s", field, holder);
+    return 0;
 }
 
 static int check_holder_list(const struct network_file *f, char *const *names, size_t count, const char *list,

@@ -51,7 +51,9 @@ int plan_next_version(const struct planning *p, const struct document *before, s
 
     buf_done(&text);
     arena_done(&memory);
-    return rc == 0 ? 0 : err_wrap(err, rc == ERR_FORMAT ? ERR_CONFIG : rc, "the next %s", document_type_name(d.type));
+    if (rc != 0)
+        return err_wrap(err, rc == ERR_FORMAT ? ERR_CONFIG : rc, "the next %s", document_type_name(d.type));
+    return 0;
 }
 
 int plan_fetch(const struct planning *p, enum join_kind kind, const char *name, const char *fingerprint,

@@ -1,4 +1,5 @@
 /* plan_first_policy: writes a first policy for each owner whom no policy lists. */
+#include "common/base/macros.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
@@ -180,7 +181,7 @@ static void write_group(const struct planning *p, const struct groups *g, struct
     for (struct cursor c = {evidence}; cursor_line(&c, &line) == 0;) {
         if (line.len == 0 || line.p[0] == '#')
             continue;
-        buf_printf(out, "%*s%c %.*s\n", indent, "", mark, (int)line.len, (const char *)line.p);
+        buf_printf(out, "%*s%c %.*s\n", indent, "", mark, PRINTF_BYTES(line));
         mark = ' ';
     }
 }

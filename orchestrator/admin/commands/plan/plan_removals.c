@@ -3,6 +3,7 @@
  * A file from before a colleague's change lacks their workload, just like a file from which it was deleted on purpose.
  * Only the second one can know its name. */
 #include "orchestrator/admin/commands/plan/plan_removals.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include <stdio.h>
 #include <string.h>
@@ -142,14 +143,14 @@ static int refuse(const struct planning *p, struct bytes items, struct err *err)
 {
     char text[ERR_TEXT_MAX];
     if (items.len > INLINE_MAX) {
-        (void)fprintf(stderr, "removed: [%.*s]\n", (int)items.len, (const char *)items.p);
+        (void)fprintf(stderr, "removed: [%.*s]\n", PRINTF_BYTES(items));
         items = bytes_str("the items that are printed above");
     }
 
     (void)snprintf(text, sizeof(text),
                    "%.120s lacks something that the network has. If a colleague has added it, get the newest file. To "
                    "remove it, give --allow-removals, or add to the file's list `removed: [%.*s]`",
-                   p->options->path, (int)items.len, (const char *)items.p);
+                   p->options->path, PRINTF_BYTES(items));
 
     if (!p->options->is_dry_run)
         return err_set(err, ERR_CONFIG, "nothing was proposed, because %s", text);
@@ -162,7 +163,7 @@ static void warn(const struct planning *p, struct bytes items)
     (void)fprintf(stderr,
                   "enfilade: warning: this plan removes %.*s. If a colleague has added that, get the newest file. Add "
                   "`removed: []` to %s, so that `plan` refuses to remove what you do not list there.\n",
-                  (int)items.len, (const char *)items.p, p->options->path);
+                  PRINTF_BYTES(items), p->options->path);
 }
 
 int plan_check_removals(const struct planning *p, struct err *err)

@@ -5,6 +5,8 @@
 #include "common/admission/guest.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
+#include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/commands/policy/new_defaults.h"
@@ -17,7 +19,7 @@
 #include <unistd.h>
 
 #define ANSWER_MAX 2048
-#define LIFE_MS (UINT64_C(90) * 86400000)
+#define LIFE_MS (90 * DAY_MS)
 #define SOURCE "answers"
 #define SAMPLE_KEY "example+22873f1b+AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 
@@ -156,7 +158,7 @@ static void write_list(const char *before, const char *list, const char *after, 
 {
     buf_printf(out, "%s[", before);
     for (struct bytes word = next_word(&list); word.len > 0;) {
-        buf_printf(out, "\"%.*s\"", (int)word.len, (const char *)word.p);
+        buf_printf(out, "\"%.*s\"", PRINTF_BYTES(word));
         word = next_word(&list);
         buf_str(out, word.len > 0 ? ", " : "");
     }
@@ -171,7 +173,7 @@ static void write_evidence(struct bytes text, struct buf *out)
     for (bool is_first = true; cursor_line(&c, &line) == 0;) {
         if (line.len == 0 || bytes_is(line, "---") || (is_first && line.p[0] == '#'))
             continue;
-        buf_printf(out, "        %s %.*s\n", is_first ? "-" : " ", (int)line.len, (const char *)line.p);
+        buf_printf(out, "        %s %.*s\n", is_first ? "-" : " ", PRINTF_BYTES(line));
         is_first = false;
     }
 }
@@ -230,11 +232,11 @@ static void write_given_stages(const struct answers *a, struct buf *out)
     for (size_t i = 0; need.len > 0; i++) {
         struct bytes next = next_word(&needs);
 
-        if (i < sizeof(names) / sizeof(names[0]))
+        if (i < COUNT_OF(names))
             buf_printf(out, "  - name: %s\n", names[i]);
         else
             buf_printf(out, "  - name: stage-%zu\n", i + 1);
-        buf_printf(out, "    need: %.*s\n", (int)need.len, (const char *)need.p);
+        buf_printf(out, "    need: %.*s\n", PRINTF_BYTES(need));
         if (!bytes_is(need, "1"))
             buf_str(out, "    # min_operators: 2   # if the nodes have several operators\n");
         buf_str(out, "    audit: confirmed\n");
@@ -272,7 +274,7 @@ static void write_policy(const struct answers *a, bool has_dates, struct buf *ou
         for (struct bytes key = next_word(&people); key.len > 0; key = next_word(&people))
             buf_printf(out,
                        "      - {key: \"%.*s\"} # with devices: [ID], approvers cannot approve their own requests\n",
-                       (int)key.len, (const char *)key.p);
+                       PRINTF_BYTES(key));
     }
 
     if (has_fitted_stages(a))

@@ -1,5 +1,6 @@
 /* closed: lets the survey examine one envelope. */
 #include "orchestrator/admin/commands/secret/closed.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
 #include "orchestrator/base/words.h"
 
@@ -31,7 +32,7 @@ int closed_check(struct survey *s, struct document *envelope, struct closed *ret
         words_copy(ret->why, sizeof(ret->why), secret.why);
     else if (c != NULL)
         (void)snprintf(ret->why, sizeof(ret->why), "nobody can pass policy %s: %.*s", envelope->envelope.policy_name,
-                       (int)c->cause.len, (const char *)c->cause.p);
+                       PRINTF_BYTES(c->cause));
     return 0;
 }
 

@@ -132,7 +132,9 @@ static int begin_rows(struct listing *l, const struct remote_envelopes *list, st
     l->list = list;
     l->max = list->count;
     l->rows = calloc(l->max + 1, sizeof(*l->rows));
-    return l->rows != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (l->rows == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 static int fetch_closed(struct listing *l, struct remote_envelopes *held, struct err *err)

@@ -27,7 +27,9 @@ static int check_rollback(const struct edit_job *j, struct err *err)
         return 0;
 
     int rc = check_opens(j, current, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "nothing was rolled back");
+    if (rc != 0)
+        return err_wrap(err, rc, "nothing was rolled back");
+    return 0;
 }
 
 static int write_result(const struct edit_job *j, struct buf *out, struct err *err)

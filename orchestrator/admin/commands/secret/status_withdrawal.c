@@ -2,6 +2,8 @@
 #include "orchestrator/admin/commands/secret/status_withdrawal.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/revoked.h"
 #include "common/documents/withdrawal_request.h"
@@ -9,7 +11,7 @@
 #include "orchestrator/admin/remote/remote_items.h"
 #include <poll.h>
 
-#define REQUEST_LIFETIME_MS ((uint64_t)7 * 86400000) /* a signer service that is down enters it later */
+#define REQUEST_LIFETIME_MS (7 * DAY_MS) /* a signer service that is down enters it later */
 #define POLL_MS 250
 #define PROGRESS_MS 3000
 #define REASON_MAX 300u
@@ -56,7 +58,7 @@ static int explain_timeout(const struct status_withdrawal *w, struct err *err)
     }
 
     err_set(err, ERR_UNAVAILABLE, "'%s' is still readable: the signer service has not entered the withdrawal. %.*s",
-            w->name, (int)reason.len, (const char *)reason.p);
+            w->name, PRINTF_BYTES(reason));
     buf_done(&reason);
     remote_items_done(&items);
     return ERR_UNAVAILABLE;

@@ -74,7 +74,9 @@ static int draw(size_t len, struct secret **ret, struct err *err)
     const int rc = secret_random(len, ret);
     if (rc == ERR_NOMEM)
         return secret_fault(len, err);
-    return rc != 0 ? err_set(err, rc, "the random generator has failed, so nothing was stored") : 0;
+    if (rc != 0)
+        return err_set(err, rc, "the random generator has failed, so nothing was stored");
+    return 0;
 }
 
 /* Bytes from the last multiple of the alphabet's length on are dropped, so that all characters are equally likely. */

@@ -1,10 +1,9 @@
 /* exposure_report: formats the nodes' answers as text or JSON. */
 #include "orchestrator/admin/commands/status/exposure_report.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/base/control.h"
 #include <inttypes.h>
 #include <stdio.h>
-
-#define TEXT(b) (int)(b).len, (const char *)(b).p
 
 static const struct msg_exposures *answer_of(const struct exposure_report *x, size_t node)
 {
@@ -97,8 +96,9 @@ static void print_envelope(const struct msg_exposure *m, FILE *out)
 {
     (void)fprintf(out, "envelope ");
     print_hex(m->id, out);
-    (void)fprintf(out, " (%.*s, version %" PRIu64 ", policy %.*s, owner %.*s", TEXT(m->operation), m->generation,
-                  TEXT(m->policy), (int)m->owner_name.len, m->owner_name.len > 0 ? (const char *)m->owner_name.p : "");
+    (void)fprintf(out, " (%.*s, version %" PRIu64 ", policy %.*s, owner %.*s", PRINTF_BYTES(m->operation),
+                  m->generation, PRINTF_BYTES(m->policy), (int)m->owner_name.len,
+                  m->owner_name.len > 0 ? (const char *)m->owner_name.p : "");
     if (m->owner_name.len == 0)
         print_hex(m->owner, out);
     (void)fprintf(out, ")");
@@ -134,7 +134,7 @@ static size_t print_keys(const struct exposure_report *x, const struct msg_expos
             continue;
 
         if (m.id.len > 0) {
-            (void)fprintf(out, "the key to %.*s of ", TEXT(m.use));
+            (void)fprintf(out, "the key to %.*s of ", PRINTF_BYTES(m.use));
             print_envelope(&m, out);
         } else {
             (void)fprintf(out, "the key with the id ");

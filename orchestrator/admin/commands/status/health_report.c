@@ -1,13 +1,13 @@
 /* health_report: prints each node's answer and the worst case among them. */
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/documents/expiry.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define NAMES_MAX (128u * 1024u)
-#define TEXT(b) (int)(b).len, (const char *)(b).p
 
 static int64_t margin_of(const struct msg_health *h)
 {
@@ -30,7 +30,7 @@ void health_report_done(struct health_report *sum)
 static void add_name(struct buf *names, struct bytes node)
 {
     char word[80];
-    snprintf(word, sizeof(word), " %.*s,", TEXT(node));
+    snprintf(word, sizeof(word), " %.*s,", PRINTF_BYTES(node));
     if (names->len == 0 || memmem(names->p, names->len, word, strlen(word)) == NULL)
         buf_str(names, word);
 }
@@ -66,7 +66,7 @@ void health_report_add(struct health_report *sum, const struct msg_status *s, co
     const bool is_worst = sum->bears_why[0] == '\0' || margin_of(h) < sum->bears;
     if (h->bears_why.len > 0 && !is_overstated && is_worst) {
         sum->bears = margin_of(h);
-        snprintf(sum->bears_why, sizeof(sum->bears_why), "%.*s", TEXT(h->bears_why));
+        snprintf(sum->bears_why, sizeof(sum->bears_why), "%.*s", PRINTF_BYTES(h->bears_why));
     }
 }
 
@@ -78,7 +78,8 @@ bool health_report_is_ok(const struct health_report *sum)
 void health_report_print(const struct health_report *sum)
 {
     if (sum->in_host.len > 0)
-        printf("shares pass through the host's memory on%.*s which `shares: in_token` excludes\n", TEXT(sum->in_host));
+        printf("shares pass through the host's memory on%.*s which `shares: in_token` excludes\n",
+               PRINTF_BYTES(sum->in_host));
     if (sum->bears < 0)
         printf("the network has %" PRId64 " more node failure%s than it tolerates: %s\n", -sum->bears,
                sum->bears == -1 ? "" : "s", sum->bears_why);
@@ -90,7 +91,7 @@ void health_report_print(const struct health_report *sum)
         printf("the network is at level %" PRIu64 "; this release supports up to %u\n", sum->network_level,
                LEVEL_NEWEST);
     if (sum->older.len > 0)
-        printf("an older release runs on%.*s %s\n", TEXT(sum->older),
+        printf("an older release runs on%.*s %s\n", PRINTF_BYTES(sum->older),
                health_report_is_ok(sum) ? "so the level cannot be raised" : "below the network's level: upgrade now");
 }
 
@@ -127,9 +128,9 @@ void health_report_print_node(const struct msg_status *s, const struct msg_healt
     if (h == NULL)
         return;
     if (h->unconfirmed.len > 0 && s->refuses.len == 0)
-        printf("%-14s refuses some workloads: %.*s\n", "", TEXT(h->unconfirmed));
+        printf("%-14s refuses some workloads: %.*s\n", "", PRINTF_BYTES(h->unconfirmed));
     for (size_t i = 0; i < h->left_out.count; i++)
-        printf("%-14s skipped: %.*s\n", "", TEXT(h->left_out.at[i].text));
+        printf("%-14s skipped: %.*s\n", "", PRINTF_BYTES(h->left_out.at[i].text));
     if (h->left_out_count > h->left_out.count)
         printf("%-14s skipped: %" PRIu64 " more, which its diagnostic log lists\n", "",
                h->left_out_count - h->left_out.count);
@@ -179,8 +180,8 @@ struct ending {
 
 static void take_ending(const struct msg_ending *m, struct ending *ret)
 {
-    snprintf(ret->type, sizeof(ret->type), "%.*s", (int)m->type.len, (const char *)m->type.p);
-    snprintf(ret->name, sizeof(ret->name), "%.*s", (int)m->name.len, (const char *)m->name.p);
+    snprintf(ret->type, sizeof(ret->type), "%.*s", PRINTF_BYTES(m->type));
+    snprintf(ret->name, sizeof(ret->name), "%.*s", PRINTF_BYTES(m->name));
     ret->item = (struct expiry_item){ret->type, ret->name, m->version, m->expires_ms};
 }
 

@@ -1,5 +1,6 @@
 /* margin_report: asks the local nodes for their envelopes' margins and merges the answers. */
 #include "orchestrator/admin/commands/status/margin_report.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/cli/json.h"
@@ -140,16 +141,14 @@ static void print_one(const struct msg_margin *m)
 {
     char id[2 * ENVELOPE_ID_LEN + 1];
     hex_encode(m->id, id);
-    printf("envelope %s (%.*s, version %" PRIu64 ") ", id, (int)m->operation.len, (const char *)m->operation.p,
-           m->generation);
+    printf("envelope %s (%.*s, version %" PRIu64 ") ", id, PRINTF_BYTES(m->operation), m->generation);
     if (m->lacks > 0)
         printf("cannot be opened");
     else
         printf("tolerates %" PRIu64 " more node failure%s", m->bears, m->bears == 1 ? "" : "s");
 
     for (size_t i = 0; i < m->lost.count; i++)
-        printf("%s %.*s", i == 0 ? "; it depends on" : ",", (int)m->lost.at[i].text.len,
-               (const char *)m->lost.at[i].text.p);
+        printf("%s %.*s", i == 0 ? "; it depends on" : ",", PRINTF_BYTES(m->lost.at[i].text));
     printf("\n");
 }
 

@@ -1,5 +1,6 @@
 /* network_status: enfilade network status: reads the options, and reports on this host's nodes. */
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
@@ -14,23 +15,22 @@
 static void print_row(const struct msg_status *s)
 {
     char until[CLOCK_TEXT_LEN + 1];
-    printf("%-14.*s %-7.*s %-8.*s %9" PRIu64 "s %10" PRIu64 "  ", (int)s->node.len, (const char *)s->node.p,
-           (int)s->role.len, (const char *)s->role.p, (int)s->token.len, (const char *)s->token.p, s->uptime_ms / 1000,
-           s->tree_size);
+    printf("%-14.*s %-7.*s %-8.*s %9" PRIu64 "s %10" PRIu64 "  ", PRINTF_BYTES(s->node), PRINTF_BYTES(s->role),
+           PRINTF_BYTES(s->token), s->uptime_ms / 1000, s->tree_size);
 
     for (size_t i = 0; i < s->documents.count; i++) {
         const struct msg_document_version *d = &s->documents.at[i];
         if (d->name.len == 0)
-            printf("%s%.*s %" PRIu64, i > 0 ? ", " : "", (int)d->type.len, (const char *)d->type.p, d->version);
+            printf("%s%.*s %" PRIu64, i > 0 ? ", " : "", PRINTF_BYTES(d->type), d->version);
     }
 
     clock_text(s->status_expires_ms, until);
     printf("%s%s\n", s->status_expires_ms != 0 ? " until " : "", s->status_expires_ms != 0 ? until : "");
 
     if (s->ledger.len > 0 && !bytes_is(s->ledger, "ready"))
-        printf("%-14s ledger %.*s\n", "", (int)s->ledger.len, (const char *)s->ledger.p);
+        printf("%-14s ledger %.*s\n", "", PRINTF_BYTES(s->ledger));
     if (s->refuses.len > 0)
-        printf("%-14s refuses every workload: %.*s\n", "", (int)s->refuses.len, (const char *)s->refuses.p);
+        printf("%-14s refuses every workload: %.*s\n", "", PRINTF_BYTES(s->refuses));
 }
 
 static void put_failure(struct json *j, const char *node, const struct err *err)

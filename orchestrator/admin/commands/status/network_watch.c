@@ -1,13 +1,12 @@
 /* network_watch: asks all nodes before it redraws, so that a slow node does not leave the screen blank. */
 #include "orchestrator/admin/commands/status/network_watch.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
-
-#define TEXT(b) (int)(b).len, (const char *)(b).p
 
 struct node_snapshot { /* the answers of one node; NULL where it did not answer */
     struct message *status, *before, *health, *audit;
@@ -42,7 +41,7 @@ static void print_state(const struct node_snapshot *s)
     const struct msg_status *status = &s->status->status;
     const struct obstacle o = obstacle_find(status, s->health != NULL ? &s->health->health : NULL);
     if (o.refuses != OBSTACLE_NONE)
-        printf("refuses %s: %s%.*s\n", o.refuses == OBSTACLE_ALL ? "all" : "some", o.what, TEXT(o.detail));
+        printf("refuses %s: %s%.*s\n", o.refuses == OBSTACLE_ALL ? "all" : "some", o.what, PRINTF_BYTES(o.detail));
     else if (health_report_closed_secrets(status) > 0)
         printf("secrets that cannot be opened: %" PRIu64 "\n", health_report_closed_secrets(status));
     else
@@ -76,8 +75,8 @@ static void print_remote(const struct client_config *c, const char *observer, co
         for (size_t i = 0; i < c->node_count; i++)
             is_shown |= bytes_is(p->node, c->nodes[i].node);
         if (!is_shown && !bytes_is(p->state, "gone"))
-            printf("%-14.*s %9" PRIu64 " %39s  %.*s, according to %s\n", TEXT(p->node), p->size, "", TEXT(p->state),
-                   observer);
+            printf("%-14.*s %9" PRIu64 " %39s  %.*s, according to %s\n", PRINTF_BYTES(p->node), p->size, "",
+                   PRINTF_BYTES(p->state), observer);
     }
 }
 

@@ -1,10 +1,11 @@
 /* survey_backups: relies on what each node reports about the backups of its own host. */
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "proto/level.h"
 
-#define DAY_MS UINT64_C(86400000)
 #define NAMES_SHOWN 12u
 #define LINE_MAX_LEN 2048u
 
@@ -87,7 +88,7 @@ void survey_backups_each_warning(const struct survey *s, void (*warn)(void *arg,
     if (data_warning(s) != NULL)
         warn(arg, data_warning(s));
 
-    for (size_t i = 0; i < sizeof(node_warnings) / sizeof(node_warnings[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(node_warnings); i++) {
         struct buf line;
         buf_init(&line, LINE_MAX_LEN);
         buf_str(&line, node_warnings[i].before);

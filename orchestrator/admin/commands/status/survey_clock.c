@@ -1,13 +1,13 @@
 /* survey_clock: the majority of the nodes decides which of two clocks is the suspect. */
 #include "orchestrator/admin/commands/status/survey_clock.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include <inttypes.h>
 
 #define NODE_IS_WRONG "most nodes agree with this machine, so correct that node's clock, and wait five minutes"
-#define MINUTE_MS 60000u
 
 static uint64_t distance_ms(uint64_t a_ms, uint64_t b_ms)
 {

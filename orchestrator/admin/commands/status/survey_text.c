@@ -1,6 +1,7 @@
 /* survey_text: ends with the findings and the verdict, because a terminal shows the last lines. */
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
@@ -13,7 +14,6 @@
 
 #define EXPIRIES_SHOWN 8u /* and all that are near */
 #define ALIKE_SHOWN 3u    /* more secrets than this with one owner and reason share a line */
-#define MINUTE_MS ((uint64_t)60 * 1000)
 
 void survey_text_margin(int bears, struct buf *out)
 {

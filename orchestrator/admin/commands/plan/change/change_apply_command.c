@@ -1,6 +1,7 @@
 /* change_apply_command: `enfilade change apply` applies a change by hand, where no signer service does it. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_guard.h"
@@ -51,8 +52,8 @@ static int find_change(struct remote *r, const struct change_pending *pending, c
     CLEANUP(buf_done) struct buf missing;
     buf_init(&missing, ERR_TEXT_MAX);
     change_signatures_write_missing(&p->signatures, &missing);
-    return err_set(err, ERR_USAGE, "change %s still needs the signatures of %.*s", p->change->id, (int)missing.len,
-                   (const char *)missing.p);
+    return err_set(err, ERR_USAGE, "change %s still needs the signatures of %.*s", p->change->id,
+                   PRINTF_BYTES(missing));
 }
 
 struct applying {
@@ -76,7 +77,9 @@ static int apply_phases(struct remote *r, const struct applying *a, struct err *
             return err_set(err, ERR_INTERNAL, "step %zu has not taken effect", p.phases_done + 1);
     }
 
-    return change_apply_is_stored(r) ? 0 : err_set(err, ERR_BUSY, "waiting for the nodes to store the last step");
+    if (!change_apply_is_stored(r))
+        return err_set(err, ERR_BUSY, "waiting for the nodes to store the last step");
+    return 0;
 }
 
 static int apply_and_wait(struct remote *r, const struct applying *a, uint64_t wait_ms, struct err *err)

@@ -148,7 +148,9 @@ static int print(const struct change_session *s, const struct change_record *c, 
         write_entry(s->loader.remote, c, &o.out);
     if (!s->json && c->state == CHANGE_WAITING)
         write_effects(c, &o.out);
-    return diagnostics_output_print(&o) == EXIT_DONE ? 0 : err_set(err, ERR_IO, "the change could not be printed");
+    if (diagnostics_output_print(&o) != EXIT_DONE)
+        return err_set(err, ERR_IO, "the change could not be printed");
+    return 0;
 }
 
 /* Without a terminal, naming the id counts as confirmation. */

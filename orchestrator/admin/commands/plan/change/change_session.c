@@ -91,7 +91,9 @@ static int parse_file(struct pending_change *p, struct bytes text, const char *p
     int rc = change_signatures_init(&p->signatures, p->change, err);
     if (rc == 0 && !bytes_is(records, "\n"))
         rc = change_signatures_add(&p->signatures, records, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", path);
+    return 0;
 }
 
 /* Mail programs and editors change line ends. The signatures still cover the exact text that is restored here. */

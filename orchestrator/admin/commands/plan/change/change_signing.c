@@ -1,6 +1,7 @@
 /* change_signing: everything that can refuse comes before the key is used. */
 #include "orchestrator/admin/commands/plan/change/change_signing.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_guard.h"
@@ -91,7 +92,9 @@ static int confirm(const struct change_session *s, const struct change_signing *
     }
 
     (void)snprintf(question, sizeof(question), "Sign this change as %s? [y/N] ", change_key_name(c->network, key));
-    return terminal_confirm(question) ? 0 : err_set(err, ERR_REFUSED, "nothing was signed");
+    if (!terminal_confirm(question))
+        return err_set(err, ERR_REFUSED, "nothing was signed");
+    return 0;
 }
 
 /* ---- new workloads */
@@ -268,7 +271,7 @@ void change_signing_say_missing(const struct change_session *s)
     buf_init(&missing, CHANGE_MAX);
     change_signatures_write_missing(&s->chosen->signatures, &missing);
     if (missing.len > 0)
-        change_session_say(s, "Still to sign: %.*s.", (int)missing.len, (const char *)missing.p);
+        change_session_say(s, "Still to sign: %.*s.", PRINTF_BYTES(missing));
     buf_done(&missing);
 }
 

@@ -1,6 +1,7 @@
 /* connect: `enfilade connect` gives a person a key and a connected configuration. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
@@ -199,7 +200,9 @@ static int describe_key(struct connecting *c, struct err *err)
         return err_set(err, ERR_INTERNAL, "cannot describe the key");
 
     note_key_text(&vkey, &c->vkey);
-    return buf_cstr(&c->vkey) != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (buf_cstr(&c->vkey) == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 /* ---- the whole command */
@@ -261,7 +264,7 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
 {
     const struct bytes parent = parts_dir_of(c->config);
     const char *key_setting = NULL;
-    (void)snprintf(c->directory.text, sizeof(c->directory.text), "%.*s", (int)parent.len, (const char *)parent.p);
+    (void)snprintf(c->directory.text, sizeof(c->directory.text), "%.*s", PRINTF_BYTES(parent));
     TRY(invitation_parse(invitation, &c->invitation, err));
     TRY(choose_name(c, err));
 
@@ -308,7 +311,7 @@ static void put_json(const struct connecting *c, struct buf *out)
     json_flag(&j, "changed", c->is_changed);
 
     json_open(&j, "rights", '[');
-    for (size_t i = 0; i < sizeof(right_names) / sizeof(right_names[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(right_names); i++)
         if ((c->rights & right_names[i].right) != 0)
             json_text(&j, NULL, right_names[i].name);
     json_close(&j, ']');
@@ -332,7 +335,7 @@ static int report(const struct connecting *c)
                       "your name to `administrators` or `owners`:\n",
                 stderr);
 
-    buf_printf(&out, "holders:\n  - {name: %s, key: %.*s}\n", c->name, (int)c->vkey.len, (const char *)c->vkey.p);
+    buf_printf(&out, "holders:\n  - {name: %s, key: %.*s}\n", c->name, PRINTF_BYTES(c->vkey));
     if (c->makes_ca)
         buf_printf(&out, "device_cas:\n  - {fingerprint: %s}\n", c->ca_fingerprint);
     return cli_print(&out);

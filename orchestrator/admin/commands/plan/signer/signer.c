@@ -86,13 +86,17 @@ static int renew(struct signer *s, bool *ret_has_more, struct err *err)
 
     if (merges)
         s->tasks[TASK_RENEWAL].not_before_ms = clock_system_monotonic_ms() + MERGE_MS;
-    return rc != 0 ? err_wrap(err, rc, "cannot renew the status") : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "cannot renew the status");
+    return 0;
 }
 
 static int withdraw(struct signer *s, bool *ret_has_more, struct err *err)
 {
     int rc = signer_withdrawals_poll(&s->withdrawals, s->remote, s->status_span_ms, ret_has_more, err);
-    return rc != 0 ? err_wrap(err, rc, "cannot enter withdrawals") : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "cannot enter withdrawals");
+    return 0;
 }
 
 static int apply(struct signer *s, bool *ret_has_more, struct err *err)

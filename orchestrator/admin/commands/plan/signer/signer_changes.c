@@ -2,7 +2,9 @@
 #include "orchestrator/admin/commands/plan/signer/signer_changes.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_draft.h"
@@ -53,7 +55,7 @@ static void log_phase(const struct pending_change *p, size_t phase)
     buf_init(&summary, LOG_LINE_MAX);
     change_pending_write_summary(p, &summary);
     log_info("applied step %zu of %zu of change %s: %.*s", phase + 1, p->change->phase_count, p->change->id,
-             (int)summary.len, (const char *)summary.p);
+             PRINTF_BYTES(summary));
     buf_done(&summary);
 }
 
@@ -134,7 +136,7 @@ static int apply_next(struct signer_changes *c, struct remote *r, const struct c
 static bool renews_everything(const struct change *c)
 {
     static const enum document_type types[] = {DOCUMENT_ROOT, DOCUMENT_ROSTER, DOCUMENT_INVENTORY};
-    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(types); i++)
         if (change_find(c, c->phase_count, types[i], "") == change_find(c, 0, types[i], ""))
             return false;
     return true;
@@ -150,7 +152,7 @@ static bool is_proposed(const struct change_pending *pending, uint64_t now_ms)
         if (created_ms > now_ms + CLOCK_SKEW_MS) /* a wrong clock has dated it, so nobody can sign it */
             continue;
 
-        bool is_recent = created_ms + CHANGE_DAY_MS > now_ms;
+        bool is_recent = created_ms + DAY_MS > now_ms;
         if (p->is_from_role && renews_everything(p->change) &&
             (change_pending_is_open(p) || (p->progress.state == CHANGE_CANCELLED && is_recent)))
             return true;
@@ -177,7 +179,9 @@ static int propose_renewal(struct remote *r, const struct change_pending *pendin
 
     change_signatures_done(&signatures);
     change_free(c);
-    return rc != 0 ? err_wrap(err, rc, "cannot propose the renewal") : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "cannot propose the renewal");
+    return 0;
 }
 
 static int maintain(struct signer_changes *c, struct remote *r, const struct change_pending *pending, struct err *err)

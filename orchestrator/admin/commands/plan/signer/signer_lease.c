@@ -11,7 +11,9 @@ int signer_lease_init(struct signer_lease *l, struct err *err)
 {
     struct rng rng = rng_system();
     *l = (struct signer_lease){.is_held = false};
-    return rng.fill(rng.arg, l->holder, sizeof(l->holder)) == 0 ? 0 : err_set(err, ERR_INTERNAL, "no random numbers");
+    if (rng.fill(rng.arg, l->holder, sizeof(l->holder)) != 0)
+        return err_set(err, ERR_INTERNAL, "no random numbers");
+    return 0;
 }
 
 static int find_name(struct signer_lease *l, const struct remote *r, struct err *err)

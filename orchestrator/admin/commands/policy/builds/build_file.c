@@ -45,5 +45,7 @@ int build_file_wrap(const char *path, struct buf *file, struct err *err)
 
     buf_done(&normal);
     buf_done(&text);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", path);
+    return 0;
 }

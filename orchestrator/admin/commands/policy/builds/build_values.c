@@ -1,6 +1,7 @@
 /* build_values: checks each value as a line of a statement, and then sorts the lines. */
 #include "orchestrator/admin/commands/policy/builds/build_values.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
@@ -22,7 +23,7 @@ struct lines {
 static int add_line(struct lines *l, struct bytes key, const char *hex, struct err *err)
 {
     char line[LINE_SIZE];
-    if (snprintf(line, sizeof(line), "%.*s: %s", (int)key.len, (const char *)key.p, hex) >= (int)sizeof(line))
+    if (snprintf(line, sizeof(line), "%.*s: %s", PRINTF_BYTES(key), hex) >= (int)sizeof(line))
         return err_set(err, ERR_FORMAT, "the value is too long");
 
     for (char *c = line; *c != '\0'; c++)
@@ -163,5 +164,7 @@ int build_values_collect(const struct cli_list *values, const struct cli_list *f
     for (size_t i = 0; i < l.count; i++)
         buf_printf(out, "%s\n", l.at[i]);
     *format = l.format;
-    return buf_ok(out) ? 0 : err_set(err, ERR_USAGE, "the values do not fit into one statement");
+    if (!buf_ok(out))
+        return err_set(err, ERR_USAGE, "the values do not fit into one statement");
+    return 0;
 }

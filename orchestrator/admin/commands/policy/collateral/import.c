@@ -1,4 +1,5 @@
 /* import: sends a file of collateral to one node in batches. */
+#include "common/base/macros.h"
 #include "common/collateral/collateral_file.h"
 #include "orchestrator/admin/commands/policy/builds/build_file.h"
 #include "orchestrator/admin/commands/policy/collateral/collateral.h"
@@ -36,7 +37,7 @@ int import_read(const char *path, struct buf *ret, struct err *err)
 static void report_refusal(const struct collateral_job *job, size_t item, int code, struct bytes text)
 {
     if (job->json == NULL) {
-        fprintf(stderr, "enfilade: %s: item %zu: %.*s\n", job->node, item, (int)text.len, (const char *)text.p);
+        fprintf(stderr, "enfilade: %s: item %zu: %.*s\n", job->node, item, PRINTF_BYTES(text));
         return;
     }
     json_open(job->json, NULL, '{');

@@ -1,5 +1,6 @@
 /* list: lists the collateral of one node, page by page. */
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/commands/policy/collateral/collateral.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
@@ -14,7 +15,7 @@ static void print_item(const struct collateral_job *job, const struct msg_collat
         clock_text(l->issued_ms, from);
         clock_text(l->expires_ms, to);
         printf("%s: issued %s  %s %s  serial %-3" PRIu64 " %.*s\n", job->node, from, is_expired ? "EXPIRED" : "expires",
-               to, l->serial, (int)l->name.len, (const char *)l->name.p);
+               to, l->serial, PRINTF_BYTES(l->name));
         return;
     }
 
@@ -40,7 +41,7 @@ static int print_all(const struct collateral_job *job, size_t *total, struct err
         for (size_t i = 0; i < count; i++) {
             const struct msg_collateral_label *l = &page->collateral_list.labels.at[i];
             print_item(job, l);
-            snprintf(after, sizeof(after), "%.*s", (int)l->name.len, (const char *)l->name.p);
+            snprintf(after, sizeof(after), "%.*s", PRINTF_BYTES(l->name));
         }
         message_free(page);
     }

@@ -1,6 +1,7 @@
 /* expectation: reads policies and single factors, and runs enfilade-manifest. */
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/base/subprocess.h"
 #include "common/factors/tree.h"
@@ -118,7 +119,7 @@ int expectation_format(const char *name, const struct evidence_format **ret, str
 
     buf_init(&names, 1024);
     evidence_names(&names);
-    (void)err_set(err, ERR_USAGE, "--format: '%s' is not one of %.*s", name, (int)names.len, (const char *)names.p);
+    (void)err_set(err, ERR_USAGE, "--format: '%s' is not one of %.*s", name, PRINTF_BYTES(names));
     buf_done(&names);
     return ERR_USAGE;
 }

@@ -1,4 +1,5 @@
 /* reference: `enfilade policy reference`, which prints a policy factor that matches some evidence or an image. */
+#include "common/base/macros.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/suggest.h"
 #include "orchestrator/admin/commands/policy/evidence/boot_image.h"
@@ -170,7 +171,7 @@ static void take_text(struct request *r, struct factor_text *t)
     struct cursor c = {buf_view(&t->text)};
     struct bytes line;
     for (const char *indent = "  - "; cursor_line(&c, &line) == 0; indent = "    ")
-        buf_printf(&r->out, "%s%.*s\n", r->samples->count > 1 ? indent : "", (int)line.len, (const char *)line.p);
+        buf_printf(&r->out, "%s%.*s\n", r->samples->count > 1 ? indent : "", PRINTF_BYTES(line));
     r->out.failed |= !buf_ok(&t->text);
     buf_done(&t->text);
 }

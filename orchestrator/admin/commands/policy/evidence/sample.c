@@ -1,5 +1,6 @@
 /* sample: finds the pieces by the names that `device evidence` gives their directories. */
 #include "orchestrator/admin/commands/policy/evidence/sample.h"
+#include "common/base/macros.h"
 #include <libgen.h>
 #include <stdio.h>
 #include <string.h>
@@ -42,7 +43,7 @@ static int open_piece(struct sample_piece *p, struct path path, const struct sam
 static int open_tpm(struct sample_piece *p, const char *directory, const struct sample_options *o, struct err *err)
 {
     static const char *const names[] = {"nitrotpm", "tpm2-2", "tpm2"};
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
         struct path path = path_in(directory, names[i]);
         bool is_certified = path_exists(path.text, "ak_cert.der") || path_exists(path.text, "ak_cert.pem");
         if (path_is_directory(path.text) && (is_certified || strcmp(names[i], "tpm2-2") != 0))

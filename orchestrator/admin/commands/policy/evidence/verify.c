@@ -59,7 +59,9 @@ static int read_items(struct verify_command *t)
             (void)fprintf(stderr, "enfilade: %s: item %zu is not used: %s\n", t->collateral, i + 1, why.text);
     }
     t->q.collateral = (struct collateral){.find = find_item, .arg = t};
-    return rc != 0 ? err_wrap(t->err, rc, "%s", t->collateral) : 0;
+    if (rc != 0)
+        return err_wrap(t->err, rc, "%s", t->collateral);
+    return 0;
 }
 
 static int read_nonce(struct verify_command *t)

@@ -1,6 +1,7 @@
 /* jwks: converts each JWK to a SubjectPublicKeyInfo. */
 #include "orchestrator/admin/commands/policy/issuer/jwks.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/evidence/kit/jose.h"
 #include "common/evidence/kit/x509.h"
@@ -28,7 +29,9 @@ static int parse(struct verification *q, struct bytes file, const json_t **ret_k
         return err_set(q->err, ERR_CONFIG, "this is the issuer's configuration: download its jwks_uri instead");
 
     *ret_keys = q->is_out_of_memory ? NULL : json_object_get(set, "keys");
-    return json_is_array(*ret_keys) ? 0 : err_set(q->err, ERR_CONFIG, "not a JSON Web Key Set: it has no list `keys`");
+    if (!json_is_array(*ret_keys))
+        return err_set(q->err, ERR_CONFIG, "not a JSON Web Key Set: it has no list `keys`");
+    return 0;
 }
 
 static bool has_text(const json_t *jwk, const char *member, const char *text)
@@ -92,7 +95,7 @@ static const char *const *algorithms_of(const EVP_PKEY *key)
         return NULL;
     if (EVP_PKEY_is_a(key, "RSA"))
         return EVP_PKEY_get_bits(key) >= 2048 && EVP_PKEY_get_bits(key) <= 4096 ? rsa : NULL;
-    for (size_t i = 0; i < sizeof(curves) / sizeof(curves[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(curves); i++)
         if (key_ec_len(key) == curves[i].coordinate_len)
             return curves[i].names;
     return EVP_PKEY_is_a(key, "ED25519") ? ed25519 : NULL;
@@ -187,5 +190,7 @@ int jwks_read(struct verification *q, struct bytes file, struct issuer_keys *to,
     if (to->count == 0 && ret_skipped->count > 0)
         return err_set(q->err, ERR_CONFIG, "it has no signing key that nodes can use: key 1: %s",
                        ret_skipped->at[0].why);
-    return to->count > 0 ? 0 : err_set(q->err, ERR_CONFIG, "it has no signing key");
+    if (to->count == 0)
+        return err_set(q->err, ERR_CONFIG, "it has no signing key");
+    return 0;
 }

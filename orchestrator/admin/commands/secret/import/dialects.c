@@ -1,5 +1,6 @@
 /* dialects: has one table of rules for values, and one for the characters of any line. */
 #include "orchestrator/admin/commands/secret/import/dialects.h"
+#include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "orchestrator/fields/fields.h"
 #include <ctype.h>
@@ -89,7 +90,7 @@ static bool is_unusual_space(uint32_t c)
     static const uint32_t ranges[][2] = {{0x0b, 0x0c},     {0x1c, 0x1f},     {0x85, 0x85},     {0xa0, 0xa0},
                                          {0x1680, 0x1680}, {0x2000, 0x200a}, {0x2028, 0x2029}, {0x202f, 0x202f},
                                          {0x205f, 0x205f}, {0x3000, 0x3000}, {0xfeff, 0xfeff}};
-    for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++)
+    for (size_t i = 0; i < COUNT_OF(ranges); i++)
         if (c >= ranges[i][0] && c <= ranges[i][1])
             return true;
     return false;
@@ -149,7 +150,7 @@ static size_t compare_values(struct bytes text, dialects_report report)
     size_t count = 0;
     for (struct field f; fields_next(&all, &f);) {
         const struct written_value value = written_value_of(f.raw, all.rest);
-        for (size_t i = 0; i < sizeof(value_rules) / sizeof(value_rules[0]); i++) {
+        for (size_t i = 0; i < COUNT_OF(value_rules); i++) {
             if (!value_rules[i].applies(&value))
                 continue;
             report(f.line, value_rules[i].difference);
@@ -225,7 +226,7 @@ static size_t compare_lines(struct bytes text, dialects_report report)
         const struct line line = {.number = number, .text = BYTES(text.p, len), .is_last = len == text.len};
         text = BYTES(text.p + len, text.len - len);
 
-        for (size_t i = 0; i < sizeof(line_rules) / sizeof(line_rules[0]); i++) {
+        for (size_t i = 0; i < COUNT_OF(line_rules); i++) {
             if (!line_rules[i].applies(&line))
                 continue;
             report(number, line_rules[i].difference);

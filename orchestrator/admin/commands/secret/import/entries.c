@@ -1,6 +1,7 @@
 /* entries: reads every format through orchestrator/fields, and decodes each value once to check it. */
 #include "orchestrator/admin/commands/secret/import/entries.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/commands/secret/import/yaml_json.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -198,7 +199,7 @@ static int collect_to_end(struct collector *c, struct fields *all, const char *p
         if (c->commented_line == 0 && has_comment_after_unquoted_value(&f, all->rest))
             c->commented_line = f.line;
 
-        buf_put(&c->found, BYTES(&e, sizeof(e)));
+        buf_put(&c->found, BYTES_OF_VALUE(e));
         if (!buf_ok(&c->found))
             return err_set(err, ERR_TOO_LONG, "it has more than %u entries: split it", ENTRIES_MAX);
     }

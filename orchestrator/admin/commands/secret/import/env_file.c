@@ -147,7 +147,9 @@ static int keep_other_variables(const char *path, const struct entries *entries,
     TRY(file_read(path, TEXT_MAX, &earlier, err));
     const int rc = copy_other_variables(buf_view(&earlier), entries, out, err);
     buf_done(&earlier);
-    return rc != 0 ? err_wrap(err, rc, "%s", path) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", path);
+    return 0;
 }
 
 /* Call buf_done also after an error. */

@@ -73,7 +73,9 @@ static int read_entries(struct import_command *c, const char *path, struct err *
 
     if (rc == ERR_TOO_LONG)
         rc = ERR_CONFIG;
-    return rc != 0 ? err_wrap(err, rc, "%s", is_stdin ? "stdin" : path) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", is_stdin ? "stdin" : path);
+    return 0;
 }
 
 static int read_prefix(struct import_command *c, const char *text, struct err *err)

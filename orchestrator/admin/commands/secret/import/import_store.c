@@ -145,7 +145,9 @@ static int check_item(const struct import *im, struct import_item *item, struct 
         struct put p = im->settings;
         int rc = plan_alone(im, item, &p, err);
         put_version_done(&p);
-        return rc != 0 ? err_wrap(err, rc, "%s", item->entry->name) : 0;
+        if (rc != 0)
+            return err_wrap(err, rc, "%s", item->entry->name);
+        return 0;
     }
 
     TRY(load(shared, item, err));
@@ -257,7 +259,9 @@ static int store_alone(struct import *im, struct import_item *item, struct err *
     int rc = put_alone(im, item, &p, err);
     show_progress(im, "stored", im->stored_count, im->total);
     put_version_done(&p);
-    return rc != 0 ? err_wrap(err, rc, "%s", item->entry->name) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", item->entry->name);
+    return 0;
 }
 
 struct group {

@@ -1,5 +1,6 @@
 /* yaml_json: parses the text twice with libyaml, first to measure the JSON and then to write it. */
 #include "orchestrator/admin/commands/secret/import/yaml_json.h"
+#include "common/base/macros.h"
 #include "common/base/secret.h"
 #include <stdio.h>
 #include <string.h>
@@ -56,7 +57,7 @@ static bool is_known_tag(const yaml_char_t *tag)
 {
     static const char *const known[] = {YAML_STR_TAG, YAML_INT_TAG, YAML_FLOAT_TAG,    YAML_BOOL_TAG,
                                         YAML_MAP_TAG, YAML_SEQ_TAG, YAML_TIMESTAMP_TAG};
-    for (size_t i = 0; tag != NULL && i < sizeof(known) / sizeof(known[0]); i++)
+    for (size_t i = 0; tag != NULL && i < COUNT_OF(known); i++)
         if (strcmp((const char *)tag, known[i]) == 0)
             return true;
     return tag == NULL;

@@ -87,7 +87,9 @@ static int save_payload(const struct exporting *x, const struct document *d, str
         if (rc != 0)
             (void)unlink(path.text);
     }
-    return rc == 0 ? 0 : err_wrap(err, rc, "its large value was not copied");
+    if (rc != 0)
+        return err_wrap(err, rc, "its large value was not copied");
+    return 0;
 }
 
 static int save_note(const struct exporting *x, const struct document *d, struct err *err)

@@ -94,7 +94,9 @@ int recovery_request_read(const char *path, struct buf *ret_text, struct recover
     buf_done(&raw);
     if (rc == 0)
         rc = recovery_request_parse(buf_view(ret_text), ret, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", path);
+    return 0;
 }
 
 /* ---- the envelopes */
@@ -128,7 +130,9 @@ int recovery_request_find_owner(struct bytes note, const struct envelope *e, str
     TRY(note_each(note, match_key_id, ret, &text, err));
     if (ret->name[0] != '\0')
         TRY(note_verify(note, ret, 1, &has_signed, &text, err));
-    return has_signed ? 0 : err_set(err, ERR_SIGNATURE, "the envelope is not signed by the owner that it names");
+    if (!has_signed)
+        return err_set(err, ERR_SIGNATURE, "the envelope is not signed by the owner that it names");
+    return 0;
 }
 
 const char *recovery_request_name_of(const struct document *envelope)

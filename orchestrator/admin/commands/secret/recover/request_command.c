@@ -39,7 +39,9 @@ static int verify(void *arg, const struct indexed_envelope *e, struct err *err)
     struct note_key owner;
     (void)arg;
     int rc = recovery_request_find_owner(e->note, &e->document->envelope, &owner, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", e->path);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", e->path);
+    return 0;
 }
 
 static bool is_selected_by(const struct document *d, const char *wanted)
@@ -69,7 +71,9 @@ static int add_envelope(void *arg, const struct indexed_envelope *e, struct err 
 
     q->is_hybrid |= e->document->envelope.is_hybrid;
     recovery_request_add_envelope(e->note, &q->blocks);
-    return buf_ok(&q->blocks) ? 0 : err_set(err, ERR_USAGE, "the request exceeds 1 GiB: divide it with --secret");
+    if (!buf_ok(&q->blocks))
+        return err_set(err, ERR_USAGE, "the request exceeds 1 GiB: divide it with --secret");
+    return 0;
 }
 
 static int collect(struct requesting *q, struct err *err)
@@ -86,7 +90,9 @@ static int collect(struct requesting *q, struct err *err)
         if (!q->is_found[i])
             return err_set(err, ERR_NOT_FOUND, "no envelope with recovery shares matches --secret %s",
                            q->secrets.at[i]);
-    return q->blocks.len > 0 ? 0 : err_set(err, ERR_NOT_FOUND, "no envelope with recovery shares was found");
+    if (q->blocks.len == 0)
+        return err_set(err, ERR_NOT_FOUND, "no envelope with recovery shares was found");
+    return 0;
 }
 
 static int write_request(struct requesting *q, struct recovery_request *r, struct err *err)

@@ -144,7 +144,9 @@ static int give_consent(const char *network, const struct wanted_consent *consen
                                                        config.text};
     (void)consent_list_arguments(consent, &argv[4]);
     int rc = subprocess_run(argv, network, err);
-    return rc != 0 ? err_wrap(err, rc, "cannot consent for %s", consent->node) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "cannot consent for %s", consent->node);
+    return 0;
 }
 
 static int give_consents(const struct invocation *c, bool *ret_has_given, struct err *err)
@@ -173,7 +175,9 @@ static int name_successor(const char *network, const struct successor_pair *pair
                           "--json",
                           NULL};
     int rc = subprocess_run(argv, NULL, err);
-    return rc != 0 ? err_wrap(err, rc, "cannot name %s as a successor of %s", pair->successor, pair->replaced) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "cannot name %s as a successor of %s", pair->successor, pair->replaced);
+    return 0;
 }
 
 /* ---- the passes */

@@ -1,6 +1,7 @@
 /* repair_files: matches the files with the nodes' list by hash, and fetches only the envelopes that differ. */
 #include "orchestrator/admin/commands/secret/repair/repair_files.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include <stdlib.h>
@@ -26,8 +27,10 @@ static int add_file(void *arg, const struct indexed_envelope *e, struct err *err
     struct envelope_file file = {.path = memcpy(path, e->path, strlen(e->path) + 1)};
     memcpy(file.hash, e->document->hash, HASH_LEN);
     memcpy(file.repairs, e->document->envelope.repairs.digest, HASH_LEN);
-    buf_put(&f->list, BYTES(&file, sizeof(file)));
-    return buf_ok(&f->list) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    buf_put(&f->list, BYTES_OF_VALUE(file));
+    if (!buf_ok(&f->list))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 static int compare_hashes(const void *a, const void *b)

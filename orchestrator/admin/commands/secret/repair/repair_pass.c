@@ -5,6 +5,7 @@
 #include "common/admission/holders.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
@@ -51,7 +52,7 @@ static void find_kind(struct repair_task *t)
         memcpy(kind.nodes[s->members[i].slot], s->members[i].node, strlen(s->members[i].node));
         memcpy(kind.seals[s->members[i].slot], s->members[i].seal, EC_POINT_LEN);
     }
-    sha256(BYTES(&kind, sizeof(kind)), t->kind);
+    sha256(BYTES_OF_VALUE(kind), t->kind);
 }
 
 /* Moves the task to its envelope's next slot that is due, or past the last stage. */
@@ -196,7 +197,7 @@ static int list_older(const struct pass *p, const struct remote_envelope *oldest
     int rc = remote_envelopes_list(p->remote, oldest->owner, oldest->id, &all, err);
     for (size_t i = 0; i < all.count; i++)
         if (all.at[i].generation < oldest->generation)
-            buf_put(out, BYTES(&all.at[i], sizeof(all.at[i])));
+            buf_put(out, BYTES_OF_VALUE(all.at[i]));
     remote_envelopes_done(&all);
     return rc;
 }
@@ -217,7 +218,7 @@ static int run_list(struct pass *p, const struct remote_envelopes *all, struct e
     buf_init(&list, (size_t)REMOTE_ENVELOPES_PER_NODE_MAX * sizeof(struct remote_envelope));
     for (size_t i = 0; i < all->count; i++) {
         if (versions_of(all, i) == p->versions)
-            buf_put(&list, BYTES(&all->at[i], sizeof(all->at[i])));
+            buf_put(&list, BYTES_OF_VALUE(all->at[i]));
 
         const bool is_oldest = i + 1 == all->count || !remote_batches_is_same_secret(&all->at[i], &all->at[i + 1]);
         if (asks_for_older && is_oldest)

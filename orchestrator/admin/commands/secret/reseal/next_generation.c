@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/reseal/next_generation.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/documents/recovery.h"
 #include "orchestrator/admin/commands/secret/reseal/reseal_number.h"
 #include "orchestrator/admin/remote/remote_payload.h"
@@ -366,7 +367,7 @@ static int take_name(void *arg, struct bytes text, struct bytes name, struct byt
     uint8_t id[4];
     (void)text;
     (void)err;
-    (void)snprintf(named.name, sizeof(named.name), "%.*s", (int)name.len, (const char *)name.p);
+    (void)snprintf(named.name, sizeof(named.name), "%.*s", PRINTF_BYTES(name));
     note_key_id(&named, id);
     if (memcmp(id, blob.p, sizeof(id)) == 0)
         *owner = named;

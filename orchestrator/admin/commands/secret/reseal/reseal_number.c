@@ -26,7 +26,9 @@ static int await_newer_version(struct remote *r, const struct envelope *old, str
         remote_envelopes_done(&list);
         TRY(rc);
     }
-    return is_found ? err_set(err, ERR_BUSY, "a new version was stored while it was opened") : 0;
+    if (is_found)
+        return err_set(err, ERR_BUSY, "a new version was stored while it was opened");
+    return 0;
 }
 
 static int check_not_withdrawn(struct remote *r, const struct envelope *old, struct err *err)

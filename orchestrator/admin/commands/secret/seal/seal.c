@@ -95,7 +95,9 @@ static int fill_order(const struct given *g, struct loader *shelf, struct seal_o
 
     o->roster = shelf_find(shelf->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     o->status = shelf_find(shelf->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    return o->roster != NULL ? 0 : err_set(err, ERR_DOCUMENTS, "no roster among the documents");
+    if (o->roster == NULL)
+        return err_set(err, ERR_DOCUMENTS, "no roster among the documents");
+    return 0;
 }
 
 /* The owner has not chosen the text of a policy that comes from the nodes, and the policy role alone can change it. */
@@ -130,7 +132,9 @@ static int offer_policy(const char *path, struct loader *shelf, const uint8_t *o
     buf_done(&note);
     if (rc == 0 && (*ret)->type != DOCUMENT_POLICY)
         rc = err_set(err, ERR_USAGE, "%s is not a policy", path);
-    return rc != 0 ? err_wrap(err, rc, "--policy") : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "--policy");
+    return 0;
 }
 
 static int take_key(const struct given *g, struct seal_order *o, struct work *w, struct err *err)
@@ -146,7 +150,9 @@ static int take_key(const struct given *g, struct seal_order *o, struct work *w,
 
     o->key = w->key;
     o->read = read_public_half;
-    return rc != 0 ? err_wrap(err, rc, "--public-key") : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "--public-key");
+    return 0;
 }
 
 static int take_pins(const struct given *g, const struct loader *shelf, struct seal_order *o, struct work *w,
@@ -177,7 +183,9 @@ static int open_files(const struct given *g, const struct seal_order *o, struct 
 
     w->payload = fopen(path, "wxe");
     bool own = errno != ENOSPC && errno != EIO && errno != EROFS; /* the caller's to mend */
-    return w->payload != NULL ? 0 : err_set(err, own ? ERR_USAGE : ERR_IO, "--payload %s: %s", path, strerror(errno));
+    if (w->payload == NULL)
+        return err_set(err, own ? ERR_USAGE : ERR_IO, "--payload %s: %s", path, strerror(errno));
+    return 0;
 }
 
 /* What is left of a sealing that failed would be in the way of the next one. */
@@ -196,7 +204,9 @@ static int close_files(struct work *w, struct err *err)
 
     bool ok = fflush(w->payload) == 0 && fsync(fileno(w->payload)) == 0;
     ok = fclose(w->payload) == 0 && ok;
-    return ok ? 0 : err_set(err, ERR_IO, "the payload cannot be written: %s", strerror(errno));
+    if (!ok)
+        return err_set(err, ERR_IO, "the payload cannot be written: %s", strerror(errno));
+    return 0;
 }
 
 static int make_envelope(const struct given *g, struct loader *shelf, struct seal_stage *stages, struct seal_order *o,

@@ -136,7 +136,9 @@ static int from_envelope(const struct seal_request *r, const struct loader *docu
     if (rc == 0 && s.generation >= t->generation)
         rc = err_set(err, ERR_USAGE, "generation %" PRIu64 " exists already; add --generation %" PRIu64, s.generation,
                      s.generation + 1);
-    return rc != 0 ? err_wrap(err, rc, "--replaces %s", r->replaces) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "--replaces %s", r->replaces);
+    return 0;
 }
 
 /* That file may be the only copy of the other secret. Scripts from before --new and --replaces reuse their file. */

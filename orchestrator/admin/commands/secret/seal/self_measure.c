@@ -91,7 +91,9 @@ static int measure_stage(const struct measuring *m, const struct policy_stage *s
                      "no attester of client.yaml produces evidence of format %s: seal inside the workload", lacking);
     if (rc == 0)
         rc = check_pcrs(m, pin, &order, err);
-    return rc != 0 ? err_wrap(err, rc, "--self: stage %s", stage->name) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "--self: stage %s", stage->name);
+    return 0;
 }
 
 /* Stages that the policy lacks are left to seal(), which reports them. */
