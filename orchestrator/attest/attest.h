@@ -1,6 +1,4 @@
-/* attest: declares the interface of an attester, which produces evidence on a workload.
- *
- * Each kind of attester has its own file, and attester_kinds lists them all. */
+/* attest: the workload's side of evidence: one file per kind of attester behind one table. */
 #ifndef ENFILADE_ORCHESTRATOR_ATTEST_H
 #define ENFILADE_ORCHESTRATOR_ATTEST_H
 
@@ -18,27 +16,24 @@ struct attest_job {
     const char *format;
     const uint8_t *bind; /* [ATTEST_BIND_LEN] */
     struct registers registers;
-    bool as_pieces;          /* always write Pieces, never a format's older encoding */
-    const atomic_bool *stop; /* NULL, or a flag that is set when the result is no longer wanted */
+    bool as_pieces;          /* never a format's older encoding */
+    const atomic_bool *stop; /* NULL, or: set when nobody waits for the result any more */
 };
 
-/* Each kind defines <name>_attester. Its functions block, so a walk calls them on another thread (quoter.h). */
-struct attester_kind {
+/* Calls block, so a walk makes them off its loop. */
+struct attester_kind { /* <name>_attester */
     const char *name;
-    const char *source;  /* for messages, such as "the TPM" */
-    const char *keys;    /* its settings other than `kind` and `formats`, such as "device, key" */
-    const char *formats; /* those that it can produce, in the same form; NULL: any, and `auto` skips the kind */
-    bool is_named_only;  /* `auto` skips the kind */
-
-    /* The settings stay valid as long as *ret. Errors: ERR_UNAVAILABLE if the device is missing but may still appear,
-     * ERR_NOT_FOUND if this type of machine has no such device, ERR_CONFIG. */
+    const char *source;  /* for people: "the TPM" */
+    const char *keys;    /* of its settings, beside kind and formats: "device, key" */
+    const char *formats; /* that it may make, spelled alike; NULL: any, and `auto` leaves it out */
+    bool is_named_only;  /* `auto` leaves it out */
+    /* The settings outlive *ret. ERR_UNAVAILABLE: its device is not there, but may come;
+     * ERR_NOT_FOUND: this is another sort of machine; ERR_CONFIG. */
     MUST_CHECK int (*open)(const char *const *settings, void **ret, struct err *err);
-    /* Appends the data of one Evidence message, or a Pieces message if there are several pieces. It appends nothing if
-     * it cannot produce the job's format. */
+    /* Appends the data of one Evidence, or Pieces for several; nothing when it cannot make that format. */
     MUST_CHECK int (*make)(void *attester, const struct attest_job *job, struct buf *out, struct err *err);
     void (*close)(void *attester);
 };
-
 extern const struct attester_kind *const attester_kinds[]; /* ends with NULL */
 const struct attester_kind *attester_find(const char *name);
 

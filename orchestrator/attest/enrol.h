@@ -16,20 +16,17 @@
 #define ENROL_UNCERTIFIED "uncertified"
 
 struct enrol_choice {
-    /* The type of the endorsement key (EK), by the names that tpm_open takes. ENROL_UNCERTIFIED selects the TPM's
-     * default type with the TCG's template, and ignores what is stored in NV. NULL selects the first type that has a
-     * certificate, and acts as ENROL_UNCERTIFIED if none has one. */
+    /* Of the EK, as tpm_open names types. NULL: the first that has a certificate, else as
+     * ENROL_UNCERTIFIED: the TPM's default type by the TCG's template, whatever stands in NV. */
     const char *type;
-    const char *certificate; /* the file with the EK's certificate; NULL: read it from NV */
+    const char *certificate; /* a file; NULL: from NV */
 };
-
-/* Appends the EK's TPMT_PUBLIC to out_ek. If there is a certificate for exactly that key, it is appended to
- * out_certificates in DER, followed by the issuers' certificates that came with it. */
+/* Appends the TPMT_PUBLIC of an EK; and in DER its certificate, if there is one of that very key,
+ * followed by the issuers that came with it. */
 MUST_CHECK int enrol_request(struct tpm *t, struct enrol_choice choice, struct buf *out_ek,
                              struct buf *out_certificates, struct err *err);
-
-/* Decrypts the credential with TPM2_ActivateCredential. `ek` is what enrol_request returned, or empty for the
- * uncertified EK. Returns ERR_EVIDENCE if the credential was made for another EK or AK, or was altered. */
+/* TPM2_ActivateCredential. ek: as enrol_request gave it; empty: the uncertified one.
+ * ERR_EVIDENCE: this TPM does not open it (another EK, another AK, or altered). */
 MUST_CHECK int enrol_answer(struct tpm *t, struct bytes ek, struct bytes credential, struct secret **ret_secret,
                             struct err *err);
 

@@ -1,4 +1,4 @@
-/* cli: helpers that all commands share, to find the configuration, convert arguments, and print output and errors. */
+/* cli: what all commands share: the default configuration, errors and output. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_H
 #define ENFILADE_ORCHESTRATOR_CLI_H
 
@@ -8,29 +8,26 @@
 #include <stdio.h>
 
 const char *cli_named_config(const char *given); /* --config, else $ENFILADE_CONFIG, else NULL */
-/* Returns the path of a workload's configuration: --config, else $ENFILADE_CONFIG, else /etc/enfilade/client.yaml. */
+/* The configuration of a workload: --config, else $ENFILADE_CONFIG, else /etc/enfilade/client.yaml. */
 const char *cli_workload_config(const char *given);
-/* Returns the path of a person's configuration: --config, else $ENFILADE_CONFIG, else the first that exists of
- * cli_user_config, /etc/enfilade/client.yaml and /etc/enfilade/operator.yaml. */
+/* The configuration of a person: --config, else $ENFILADE_CONFIG, else the first that exists of cli_user_config,
+ * /etc/enfilade/client.yaml and /etc/enfilade/operator.yaml. */
 const char *cli_config(const char *given);
-/* Returns the path of enfilade/client.yaml in $XDG_CONFIG_HOME or ~/.config, even if the file does not exist. Returns
- * NULL if there is no home directory. */
+/* enfilade/client.yaml in $XDG_CONFIG_HOME or ~/.config, whether it exists or not. NULL if there is no home directory.
+ */
 const char *cli_user_config(void);
-
-/* Prints the error on stderr, as "enfilade: text" or as a JSON object, and returns its exit code. */
+/* Prints "enfilade: text" (or with json an object) on stderr; returns the exit code of the error. */
 int cli_fail(const struct err *err, bool json);
 int cli_fail_with(int code, const char *message, bool json); /* the same for a text of any length */
-/* Prints the message on stderr with a reference to --help, and returns EXIT_USAGE. */
 int cli_usage(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* Prints b to stdout and frees it. If b has failed, it prints an error instead. Returns the exit code. */
+/* Prints b to stdout, or its failure. Returns the exit code. */
 int cli_print(struct buf *b);
-
-/* Takes the result of parsing an option or argument, for example with text_u64. It turns ERR_FORMAT into ERR_USAGE,
- * also in *err, because the user has mistyped and no file is damaged. Any other code is returned unchanged. */
+/* What a converter (text_u64, …) said of an option or argument: its ERR_FORMAT is wrong use, no altered file. Returns
+ * the code. */
 MUST_CHECK int cli_value(int rc, struct err *err);
-/* Parses a positive duration such as "30d", "12h", "90m" or "20s". Errors: ERR_USAGE, which names the option. */
+/* "30d", "12h", "90m", "20s": a span in ms. ERR_USAGE. */
 MUST_CHECK int cli_span(const char *text, const char *option, uint64_t *ret_ms, struct err *err);
-/* Returns the current time in milliseconds, rounded down to a second, because documents hold whole seconds. */
+/* Seconds, not milliseconds, stand in documents. */
 uint64_t cli_now_s_ms(void);
 
 #endif

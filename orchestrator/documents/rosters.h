@@ -1,9 +1,8 @@
-/* rosters: archives a client's earlier rosters, so that an old receipt can be verified with the keys of its time.
+/* rosters: the rosters that a client has known, so that receipts of their time can be judged by the keys of their time.
  *
- * Before STATE/roster.note is replaced, it is copied to STATE/rosters/VERSION-HASH.note. HASH is the first 16 hex
- * digits of the SHA-256 of its text. It is needed because versions may start again after a root has replaced the
- * roster's keys. Beyond ROSTERS_KEPT_MAX files, the lowest versions are deleted. An archived roster never comes into
- * force again. */
+ * STATE/rosters/VERSION-HASH.note: what roster.note was before it was replaced; at most ROSTERS_KEPT_MAX, the lowest
+ * versions leave. HASH: 16 hex digits of SHA-256 of the text, since a root that replaces the roster's keys lets
+ * versions begin anew. Nothing here is ever in force again. */
 #ifndef ENFILADE_ORCHESTRATOR_ROSTERS_H
 #define ENFILADE_ORCHESTRATOR_ROSTERS_H
 
@@ -12,8 +11,8 @@
 #define ROSTERS_DIRECTORY "rosters"
 #define ROSTERS_KEPT_MAX 256
 
-/* Copies STATE/roster.note into the archive, if it exists. Call it before replacing that file. Errors: ERR_IO,
- * ERR_CONFIG, and those of document_peek. */
+/* Copies STATE/roster.note, if there is one, to where it stays; called before another one takes its place. ERR_IO,
+ * ERR_CONFIG, document_peek's. */
 MUST_CHECK int rosters_keep(const char *state, struct err *err);
 
 #endif
