@@ -94,11 +94,11 @@ static bool can_use_share(const void *arg, const char *name)
     return false;
 }
 
-int impact_bears(const struct impact_state *s, const struct document *envelope)
+int impact_margin(const struct impact_state *s, const struct document *envelope)
 {
-    struct tolerance t = {.bears = 0};
+    struct tolerance t = {.margin = 0};
     tolerance_add_envelope(&t, envelope, can_use_share, &(struct holders){s, &envelope->envelope});
-    return t.bears;
+    return t.margin;
 }
 
 static bool has_owner_agreed(const struct document *policy, const struct envelope *e)
@@ -115,9 +115,9 @@ static int estimate(const struct impact_state *s, const struct document *policy,
     if (policy != NULL && !has_owner_agreed(policy, &envelope->envelope))
         return err_set(err, ERR_POLICY, "its owner did not sign this version of policy %s", policy->name);
 
-    struct tolerance t = {.bears = 0};
+    struct tolerance t = {.margin = 0};
     tolerance_add_envelope(&t, envelope, can_use_share, &(struct holders){s, &envelope->envelope});
-    if (t.bears < 0)
+    if (t.margin < 0)
         return err_set(err, ERR_UNAVAILABLE, "%s", t.why);
     return 0;
 }

@@ -41,7 +41,7 @@ MUST_CHECK int impact_opens_repaired(const struct impact_state *s, const struct 
                                      const struct document *envelope, struct err *err);
 
 /* Returns how many more node failures an effective envelope tolerates, or a negative number if members are missing. */
-int impact_bears(const struct impact_state *s, const struct document *envelope);
+int impact_margin(const struct impact_state *s, const struct document *envelope);
 
 enum impact_effect {
     IMPACT_NONE,       /* it still opens, or it did not open before */

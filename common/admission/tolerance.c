@@ -6,13 +6,14 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-__attribute__((format(printf, 3, 4))) static void limit(struct tolerance *tolerance, int bears, const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void limit(struct tolerance *tolerance, int margin, const char *format,
+                                                        ...)
 {
     va_list ap;
-    if (tolerance->why[0] != '\0' && tolerance->bears <= bears)
+    if (tolerance->why[0] != '\0' && tolerance->margin <= margin)
         return;
 
-    tolerance->bears = bears;
+    tolerance->margin = margin;
     va_start(ap, format);
     (void)vsnprintf(tolerance->why, sizeof(tolerance->why), format, ap);
     va_end(ap);
@@ -78,10 +79,10 @@ void tolerance_add_envelope(struct tolerance *tolerance, const struct document *
                             bool (*is_available)(const void *arg, const char *node), const void *arg)
 {
     const struct envelope *e = &envelope->envelope;
-    struct tolerance best = {.bears = 0};
+    struct tolerance best = {.margin = 0};
     for (size_t k = 0; k < e->sharing_count; k++) { /* one usable template is enough */
         const struct envelope_sharing *sharing = &e->sharings[k];
-        struct tolerance own = {.bears = 0};
+        struct tolerance own = {.margin = 0};
         for (const struct envelope_stage *s = sharing->stages; s < sharing->stages + sharing->stage_count; s++) {
             int reachable = 0, unverified = 0;
             for (size_t i = 0; i < s->count; i++) {
@@ -95,9 +96,9 @@ void tolerance_add_envelope(struct tolerance *tolerance, const struct document *
                   unverified > 0 ? TOLERANCE_UNVERIFIED : "");
         }
 
-        if (k == 0 || own.bears > best.bears)
+        if (k == 0 || own.margin > best.margin)
             best = own;
     }
 
-    limit(tolerance, best.bears, "%s", best.why);
+    limit(tolerance, best.margin, "%s", best.why);
 }

@@ -7,7 +7,7 @@
 
 /* The tightest of the limits that were added so far. Zero it before adding the first. */
 struct tolerance {
-    int bears;     /* further failures that are tolerated, as in the health report; negative: nodes that are missing */
+    int margin;    /* further failures that are tolerated, as in the health report; negative: nodes that are missing */
     char why[320]; /* describes the limit; empty if there is none yet */
 };
 

@@ -71,7 +71,7 @@ void dial_ahead(uv_loop_t *loop, struct tls_context *tls, const struct dial_targ
 
 /* Closes the connections from dial_ahead that are not ready yet. Call it before the loop stops running, because their
  * nodes would wait in vain for the rest of the handshake. */
-void dial_pool_settle(struct dial_pool *p);
+void dial_pool_drop_unready(struct dial_pool *p);
 
 /* If the connection that was parked last in to->pool is a DIAL_ANYBODY, this verifies its peer now. If the peer is
  * to->node, a dial_start for `to` takes the connection over, and its on_ready gets a zeroed peer. Otherwise the

@@ -54,7 +54,7 @@ void dial_pool_free(struct dial_pool *p)
     free(p);
 }
 
-void dial_pool_settle(struct dial_pool *p)
+void dial_pool_drop_unready(struct dial_pool *p)
 {
     for (struct dial *d = p != NULL ? p->first : NULL, *next; d != NULL; d = next) {
         next = d->next_parked;

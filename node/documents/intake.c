@@ -170,7 +170,7 @@ static bool choose_judges(struct intake *i, const struct note_item *item)
         return true;
     }
 
-    if (is_held(i, item) || papers_has_put_away(i->papers, item))
+    if (is_held(i, item) || papers_has_stored_envelope(i->papers, item))
         return false;
     if (!shelf_judges(shelf, &item->claim, item->hash, &i->judges))
         return false;

@@ -346,7 +346,7 @@ bool papers_take_trust_changed(struct papers *p)
     return changed;
 }
 
-bool papers_has_put_away(const struct papers *p, const struct note_item *item)
+bool papers_has_stored_envelope(const struct papers *p, const struct note_item *item)
 {
     if (item->claim.type != DOCUMENT_ENVELOPE || !shelf_is_partial(p->node->shelf, DOCUMENT_ENVELOPE))
         return false;
@@ -755,7 +755,7 @@ static int load_folder(struct papers *p, struct err *err)
 
     for (size_t i = 0; i < notes.count; i++) {
         struct err why = {.code = 0};
-        if (papers_has_put_away(p, &notes.at[i]))
+        if (papers_has_stored_envelope(p, &notes.at[i]))
             continue;
         int code = offer_one(p, notes.at[i].text, notes.at[i].source, OFFERED, &why);
         bool lacks_parts = code == ERR_DOCUMENTS && shelf_incomplete(n->shelf, notes.at[i].claim.type) != NULL;

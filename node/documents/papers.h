@@ -49,7 +49,7 @@ void papers_keep_past(struct papers *p, struct document *d);
 
 /* Returns true for an envelope that is in the store while the shelf holds only some envelopes. It need not be verified
  * again. */
-bool papers_has_put_away(const struct papers *p, const struct note_item *item);
+bool papers_has_stored_envelope(const struct papers *p, const struct note_item *item);
 /* Returns true if an envelope, record, policy or roster with this hash is on disk. */
 bool papers_is_stored(const struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN]);
 /* Returns true if the stored envelope with this hash has repair records with this digest. */

@@ -251,7 +251,7 @@ static void write_ledger(const struct mesh *m, const struct tolerance *losses, s
         put(gauge(out, "spare_nodes",
                   "How many more node failures every secret tolerates; negative if one cannot be opened. Only mirrors "
                   "that would cosign count."),
-            losses->bears);
+            losses->margin);
     put(gauge(out, "cosigning", "1 if this node would store and cosign new entries of other nodes, otherwise 0."),
         mesh_fault(m)->code == 0);
 

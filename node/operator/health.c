@@ -46,8 +46,8 @@ static void fill_losses(const struct node *n, const struct mesh *mesh, struct he
     }
     margins_limit(n, mesh, &h->losses);
 
-    h->message.health.bears = h->losses.bears > 0 ? (uint64_t)h->losses.bears : 0;
-    h->message.health.lacks = h->losses.bears < 0 ? (uint64_t)-h->losses.bears : 0;
+    h->message.health.bears = h->losses.margin > 0 ? (uint64_t)h->losses.margin : 0;
+    h->message.health.lacks = h->losses.margin < 0 ? (uint64_t)-h->losses.margin : 0;
     h->message.health.bears_why = bytes_str(h->losses.why);
     h->message.health.unconfirmed = bytes_str(h->unconfirmed.text);
 }

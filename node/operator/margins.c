@@ -119,9 +119,9 @@ static bool is_available(const void *arg, const char *node)
 /* ---- collecting the smallest margins */
 
 /* A lower score is worse. Of two equal margins, the one with a lost member is worse. */
-static int score(int bears, bool lacks_member)
+static int score(int margin, bool lacks_member)
 {
-    return 2 * bears - lacks_member;
+    return 2 * margin - lacks_member;
 }
 
 static int score_of(const struct msg_margin *m)
@@ -132,7 +132,7 @@ static int score_of(const struct msg_margin *m)
 static bool is_wanted(const struct margins_context *context, int its_score)
 {
     if (context->all == NULL)
-        return context->least->why[0] == '\0' || its_score < score(context->least->bears, true);
+        return context->least->why[0] == '\0' || its_score < score(context->least->margin, true);
     return context->all->message.margins.margins.count < MARGINS_MAX ||
            its_score < score_of(&context->all->at[context->best]);
 }
@@ -149,7 +149,7 @@ static size_t name_lost(const struct margins_context *context, name_text ret[MAR
 }
 
 /* When the answer is full, this replaces the entry with the largest margin. */
-static void add_margin(struct margins_context *context, const struct envelope_record *c, int bears)
+static void add_margin(struct margins_context *context, const struct envelope_record *c, int margin)
 {
     size_t *count = &context->all->message.margins.margins.count;
     size_t index = context->best;
@@ -164,8 +164,8 @@ static void add_margin(struct margins_context *context, const struct envelope_re
                              .id = BYTES_OF(w->record.id),
                              .generation = c->generation,
                              .operation = bytes_str(w->record.operation),
-                             .bears = bears > 0 ? (uint64_t)bears : 0,
-                             .lacks = bears < 0 ? (uint64_t)-bears : 0,
+                             .bears = margin > 0 ? (uint64_t)margin : 0,
+                             .lacks = margin < 0 ? (uint64_t)-margin : 0,
                              .lost = {w->lost, name_lost(context, w->names)}};
     for (size_t i = 0; i < m->lost.count; i++)
         w->lost[i].text = bytes_str(w->names[i]);
@@ -184,7 +184,7 @@ static void evaluate(struct margins_context *context, const struct document *d, 
 
     tolerance_add_envelope(context->all != NULL ? &own : context->least, d, is_available, context);
     if (context->all != NULL)
-        add_margin(context, c, own.bears);
+        add_margin(context, c, own.margin);
 }
 
 static void evaluate_if_newest(void *arg, struct document *d)
@@ -230,7 +230,7 @@ void margins_add_record(struct margins_context *context, struct store_txn *t, co
         if (!read_layout(context, t, newest))
             return;
         tolerance_add_envelope(&own, sealed, is_available, context);
-        *v = (struct cached_score){.is_set = true, .score = score(own.bears, name_lost(context, lost) > 0)};
+        *v = (struct cached_score){.is_set = true, .score = score(own.margin, name_lost(context, lost) > 0)};
         memcpy(v->layout, newest->layout, HASH_LEN);
     }
 
@@ -243,7 +243,7 @@ void margins_limit(const struct node *n, const struct mesh *mesh, struct toleran
     const struct tolerance *cache = n->envelope_summary != NULL ? &n->envelope_summary->least : NULL;
     struct margins_context *context = NULL;
     const bool has_result = cache != NULL && cache->why[0] != '\0';
-    if (has_result && (l->why[0] == '\0' || cache->bears < l->bears))
+    if (has_result && (l->why[0] == '\0' || cache->margin < l->margin))
         *l = *cache;
 
     /* The shelf has the envelopes that arrived after the last scan. */

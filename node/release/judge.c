@@ -285,7 +285,7 @@ static int check_holders(struct visit *v, const struct document *envelope)
 
 /* Documents may have changed since the Begin. So everything that can be revoked, halted or expire is checked against
  * the current ones before anything is granted, and again when the answer is sent. No worker job may be running. */
-int judge_today(struct visit *v)
+int judge_by_current_documents(struct visit *v)
 {
     struct node *n = v->node;
     bool was_enrolled = v->device != NULL;
@@ -664,7 +664,7 @@ int judge_attest(struct visit *v)
     if (clock_monotonic_ms(&n->clock) - v->challenged_ms > NONCE_TTL_MS)
         return err_set(&v->err, ERR_NONCE, "the challenge has expired");
 
-    TRY(judge_today(v));
+    TRY(judge_by_current_documents(v));
 
     /* Refuse now if the mirrors cannot confirm an entry, before any work or quota is spent. */
     if (judge_asks_mirrors(v))

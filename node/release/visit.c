@@ -163,7 +163,7 @@ static int answer_pending(struct visit *v)
  * the visit waited for the token or the mirrors would not stop this release. */
 static int hand_over(struct visit *v)
 {
-    TRY(judge_today(v));
+    TRY(judge_by_current_documents(v));
     TRY(visit_secret_check(v));
     if (v->changed)
         TRY(judge_chain(v));
@@ -547,7 +547,7 @@ static int check_and_advance(struct visit *v)
         TRY(visit_secret_check(v));
         if (v->begin->begin.opened_with.len == 0)
             return appraise_or_challenge(v);
-        TRY(judge_today(v));
+        TRY(judge_by_current_documents(v));
         return write_report(v);
 
     case REPORTING: /* the entry is on the disk */

@@ -74,7 +74,7 @@ struct visit {
     uint8_t sid[HASH_LEN], eid[HASH_LEN];
     uint8_t nonce[NONCE_LEN], exporter[32];
     struct links_seen *seen;
-    uint64_t links_end_ms; /* when the first of them ends; judge_today sets it */
+    uint64_t links_end_ms; /* when the first of them ends; judge_by_current_documents sets it */
 
     struct appraise_verdict *verdict;
     struct visit_approvals *approved; /* NULL if the stage has no approvers */
@@ -122,7 +122,7 @@ MUST_CHECK int judge_documents(struct visit *v, struct wants *ret); /* lists the
 MUST_CHECK int judge_walk(struct visit *v);                         /* worker: the chain, and the links so far */
 void judge_newer(const struct visit *v, struct wants *ret);         /* asks for the newer documents of the links */
 MUST_CHECK int judge_attest(struct visit *v);                       /* before the evidence is verified */
-MUST_CHECK int judge_today(struct visit *v);                        /* checks against the current documents */
+MUST_CHECK int judge_by_current_documents(struct visit *v);         /* checks against the current documents */
 MUST_CHECK int judge_chain(struct visit *v);                        /* loop or worker */
 uint64_t judge_link_end(const struct visit *v);                     /* of the link that this visit is granted */
 bool judge_asks_mirrors(const struct visit *v); /* does the policy want this stage's entries confirmed? */

@@ -585,7 +585,7 @@ struct fetch_want depot_inventory_want(const struct depot *d)
                                   : (struct fetch_want){.type = DOCUMENT_INVENTORY};
 }
 
-int depot_has_parts(struct depot *d, const uint8_t envelope[ENVELOPE_ID_LEN], struct err *err)
+int depot_require_parts(struct depot *d, const uint8_t envelope[ENVELOPE_ID_LEN], struct err *err)
 {
     depot_parts_add_envelope(&d->parts, envelope);
     return depot_parts_check(&d->parts, d->shelf, envelope, err);

@@ -51,7 +51,7 @@ struct fetch_want depot_inventory_want(const struct depot *d);
 
 /* Checks that the depot has the parts of the status and the inventory that a walk for this envelope needs. depot_fetch
  * fetches them with each envelope that it is asked for. Errors: ERR_DOCUMENTS. */
-MUST_CHECK int depot_has_parts(struct depot *d, const uint8_t envelope[ENVELOPE_ID_LEN], struct err *err);
+MUST_CHECK int depot_require_parts(struct depot *d, const uint8_t envelope[ENVELOPE_ID_LEN], struct err *err);
 
 /* Returns whether to fetch an inventory that is even newer than the one that the status names. A depot that postpones
  * long inventories does so only if it holds a short one. */

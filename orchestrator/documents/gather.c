@@ -184,7 +184,7 @@ static bool has_enough(const struct gather_request *s, const struct client_opera
         return false; /* another server may have its successor */
 
     return shelf_fresh(shelf, now_ms(), NULL) == 0 && envelope != NULL && has_policy(shelf, envelope) &&
-           depot_has_parts(s->depot, op->envelope, NULL) == 0 && !may_lack_repairs(shelf, envelope);
+           depot_require_parts(s->depot, op->envelope, NULL) == 0 && !may_lack_repairs(shelf, envelope);
 }
 
 struct answers { /* the results of one round of requests */
@@ -322,7 +322,7 @@ static int find_envelope(const struct gather_request *s, const struct client_ope
     const struct err *skipped = depot_passed_over(s->depot);
     bool has_record = shelf_find_record(shelf, op->owner.public, op->envelope) != NULL;
     if (op->is_derived || op->generation > 0 || (d == NULL && has_record)) {
-        TRY(depot_has_parts(s->depot, op->envelope, err));
+        TRY(depot_require_parts(s->depot, op->envelope, err));
         TRY(secret_version_select(s->depot, op, &d, err));
     }
 
@@ -437,7 +437,7 @@ int gather_documents(const struct gather_request *s, const char *operation, cons
         return confirm_absence(&answers, ret, err);
 
     if (rc == 0)
-        rc = depot_has_parts(s->depot, op->envelope, err);
+        rc = depot_require_parts(s->depot, op->envelope, err);
     if (rc == 0)
         rc = chain_selection_make(s, op->is_derived ? envelope->envelope.operation : operation, chain_path, envelope,
                                   ret, err);

@@ -503,7 +503,8 @@ int open_find_papers(struct enf *e, const struct open_order *o, struct gather_re
     return rc;
 }
 
-int open_papers(struct enf *e, const char *name, const char *chain_path, struct gather_result *ret, struct err *err)
+int open_gather_documents(struct enf *e, const char *name, const char *chain_path, struct gather_result *ret,
+                          struct err *err)
 {
     struct open_order o;
     TRY(open_order_init(e, name, &o, err));

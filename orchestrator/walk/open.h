@@ -109,8 +109,8 @@ MUST_CHECK int open_prefetch(struct enf *e, const struct open_order *order, bool
 MUST_CHECK int open_version(struct enf *e, const struct open_order *order, struct document **ret, struct err *err);
 
 /* Gathers the documents and the chain from which a walk for this secret would start. */
-MUST_CHECK int open_papers(struct enf *e, const char *name, const char *chain_path, struct gather_result *ret,
-                           struct err *err);
+MUST_CHECK int open_gather_documents(struct enf *e, const char *name, const char *chain_path, struct gather_result *ret,
+                                     struct err *err);
 
 /* Walks the chain in `p`, and returns the key of the envelope's payload. Returns ERR_STALE if newer documents have
  * arrived. */

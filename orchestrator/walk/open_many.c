@@ -498,7 +498,7 @@ static void run_round(struct call *c, size_t first)
         payload_source_done(&g.sources[i]);
     }
     gather_result_done(&g.papers);
-    dial_pool_settle(c->e->pool);
+    dial_pool_drop_unready(c->e->pool);
 }
 
 static void run_rounds(struct call *c)

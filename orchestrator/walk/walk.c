@@ -71,7 +71,7 @@ static void walk_finish(struct walk *w, int rc)
     approval_wait_free(w->approval_wait);
     w->approval_wait = NULL;
     walk_quotes_end(w);
-    dial_pool_settle(w->in.pool);
+    dial_pool_drop_unready(w->in.pool);
 
     w->is_running = false;
     w->rc = rc;
@@ -189,7 +189,7 @@ static void on_refreshed(void *arg, const struct err *failed)
 {
     struct walk *w = arg;
     w->refreshing = false;
-    if (failed == NULL && documents_judge(w, &w->err) != 0) {
+    if (failed == NULL && documents_refresh(w, &w->err) != 0) {
         err_wrap(&w->err, w->err.code, "under the newer documents that a node named");
         walk_finish(w, w->err.code);
         return;
@@ -755,7 +755,7 @@ int walk_run(struct walk *w, struct secret **ret_secrets, struct err *err)
 void walk_documents_changed(struct walk *w)
 {
     struct err why = {0};
-    if (w == NULL || !w->is_running || documents_judge(w, &why) == 0)
+    if (w == NULL || !w->is_running || documents_refresh(w, &why) == 0)
         return;
 
     (void)err_wrap(&why, why.code, "under the newer documents of the configuration server");

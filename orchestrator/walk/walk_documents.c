@@ -20,7 +20,7 @@ static int renew_envelope(struct walk *w, size_t position, struct err *err)
 }
 
 /* Repeats the checks that preceded the walk, with the documents that are current now. */
-int documents_judge(struct walk *w, struct err *err)
+int documents_refresh(struct walk *w, struct err *err)
 {
     struct shelf *shelf = depot_shelf(w->in.depot);
     uint64_t now = now_ms();

@@ -128,7 +128,7 @@ void walk_quotes_end(struct walk *w);                  /* after all clients are 
 
 /* walk_documents.c */
 /* Switches the walk to the depot's current documents, and checks that they still admit its chain. */
-MUST_CHECK int documents_judge(struct walk *w, struct err *err);
+MUST_CHECK int documents_refresh(struct walk *w, struct err *err);
 
 /* These are `is_newer` and `find` of struct client_events. `arg` is the attempt. */
 bool documents_newer(void *arg, const struct msg_document_version *v);

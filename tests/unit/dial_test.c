@@ -283,7 +283,7 @@ static void a_settled_pool_has_no_half_handshake(void **state)
     (void)state;
     assert_int_equal(dial_pool_new(NULL, &pool), 0);
     begin(NULL, "127.0.0.1", NULL, NULL);
-    dial_pool_settle(pool);
+    dial_pool_drop_unready(pool);
     let_it_run();
     unsigned before = accepted;
     struct caller x = call("127.0.0.1", NULL, NULL);

@@ -109,7 +109,7 @@ static bool uses_majority(const struct policy_template *t)
 static bool can_confirm(const struct question *q, enum audit_level level)
 {
     const struct roster *all = q->context->roster;
-    struct tolerance l = {.bears = 0};
+    struct tolerance l = {.margin = 0};
     size_t mirrors = 0, available = 0;
     for (const struct roster_node *n = all->nodes; n < all->nodes + all->count; n++) {
         mirrors += (n->roles & NODE_MIRROR) != 0;
@@ -120,7 +120,7 @@ static bool can_confirm(const struct question *q, enum audit_level level)
         return true;
     /* A node does not mirror itself. */
     tolerance_add_mirrors(&l, level, mirrors - (mirrors > 0), available - (available > 0));
-    return l.bears >= 0;
+    return l.margin >= 0;
 }
 
 static struct policy_template without_rules(const struct policy_template *t, struct policy_stage stages_copy[STAGE_MAX])
@@ -367,9 +367,9 @@ void lint_nodes(const struct policy_context *s, struct diagnostics *r)
     policy_context_warn_unchecked(s, TOPIC_FAILURE, r);
 
     if (s->roster != NULL && s->envelope_count == 0) {
-        struct tolerance l = {.bears = 0};
+        struct tolerance l = {.margin = 0};
         tolerance_add_policy(&l, s->policy, &(struct document){.roster = *s->roster});
-        if (l.bears == 0)
+        if (l.margin == 0)
             diagnostics_warn(r, TOPIC_LOST, "no-spare", "",
                              "whichever members a secret has, the loss of one node can block it: %s", l.why);
     }

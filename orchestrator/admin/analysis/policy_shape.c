@@ -59,7 +59,7 @@ static unsigned score(const struct policy_shape *shape)
 
 static void add_audit(const struct roster *roster, struct policy_shape *shape)
 {
-    struct tolerance t = {.bears = 0};
+    struct tolerance t = {.margin = 0};
     size_t mirrors = 0;
     for (size_t i = 0; i < roster->count; i++)
         mirrors += (roster->nodes[i].roles & NODE_MIRROR) != 0;
@@ -68,7 +68,7 @@ static void add_audit(const struct roster *roster, struct policy_shape *shape)
     if (!shape->is_confirmed || mirrors > COMMITTEE_MAX)
         return;
     tolerance_add_mirrors(&t, AUDIT_CONFIRMED, mirrors - 1, mirrors - 1); /* a node does not mirror itself */
-    shape->survives_node &= t.bears > 0;
+    shape->survives_node &= t.margin > 0;
 }
 
 int policy_shape_choose(const struct document *roster, const struct document *status, struct policy_shape *ret,

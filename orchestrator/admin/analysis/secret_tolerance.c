@@ -79,10 +79,10 @@ static bool is_usable(const void *arg, const char *name)
 
 static bool opens(struct counting *c, bool needs_mirrors)
 {
-    struct tolerance t = {.bears = 0};
+    struct tolerance t = {.margin = 0};
     c->needs_mirrors = needs_mirrors;
     tolerance_add_envelope(&t, c->q->envelope, is_usable, c);
-    return t.bears >= 0 && (c->copies.holder_count == 0 || count_left(c, c->copies.at, c->copies.holder_count) > 0);
+    return t.margin >= 0 && (c->copies.holder_count == 0 || count_left(c, c->copies.at, c->copies.holder_count) > 0);
 }
 
 static void count_nodes(const struct counting *c, struct tolerance *t)
@@ -90,8 +90,8 @@ static void count_nodes(const struct counting *c, struct tolerance *t)
     const size_t copy_count = c->q->copy_count;
     tolerance_add_envelope(t, c->q->envelope, is_usable, c);
 
-    if (copy_count > 0 && t->bears >= (int)copy_count) {
-        t->bears = (int)copy_count - 1;
+    if (copy_count > 0 && t->margin >= (int)copy_count) {
+        t->margin = (int)copy_count - 1;
         (void)snprintf(t->why, sizeof(t->why), "%zu nodes have the large value", copy_count);
     }
 
@@ -152,7 +152,7 @@ static void write_names(const char *kind, const struct critical_names *names, st
 
 void secret_tolerance_write(const struct secret_tolerance *t, struct buf *out)
 {
-    const int failures = t->nodes.bears;
+    const int failures = t->nodes.margin;
     if (failures <= 0) {
         buf_printf(out, "It %s: %s.\n", failures == 0 ? "tolerates 0 node failures" : "cannot be opened", t->nodes.why);
         return;
@@ -182,7 +182,7 @@ static void write_json_names(const char *key, const struct critical_names *names
 
 void secret_tolerance_write_json(const struct secret_tolerance *t, struct json *j)
 {
-    json_number(j, "tolerated_failures", t->nodes.bears > 0 ? (uint64_t)t->nodes.bears : 0);
+    json_number(j, "tolerated_failures", t->nodes.margin > 0 ? (uint64_t)t->nodes.margin : 0);
     write_json_names("critical_regions", &t->regions, j);
     write_json_names("critical_operators", &t->operators, j);
 }

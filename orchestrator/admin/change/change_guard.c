@@ -235,7 +235,7 @@ bool change_guard_is_urgent(const struct change *c)
     return stops_something(&c->phases[0]) || replaces_keys(c);
 }
 
-bool change_guard_applies(const struct change *c, size_t phase)
+bool change_guard_must_check(const struct change *c, size_t phase)
 {
     const struct change_phase *s = &c->phases[phase];
     if (stops_something(s) ||
@@ -274,7 +274,7 @@ static void hold_if_not_allowed(void *arg, const struct guard_version *v)
 
 int change_guard_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err)
 {
-    if (!change_guard_applies(c, phase))
+    if (!change_guard_must_check(c, phase))
         return 0;
 
     struct loader live;

@@ -39,7 +39,7 @@ bool change_guard_is_urgent(const struct change *c);
 /* Returns true if the guard must check this phase (from 0). It does not check a phase that cannot close a secret. Nor
  * does it check one that revokes a workload, halts a policy or takes a key out of the root; `plan` puts those edits
  * into a phase of their own. */
-bool change_guard_applies(const struct change *c, size_t phase);
+bool change_guard_must_check(const struct change *c, size_t phase);
 
 /* Call this before applying a phase. ERR_BUSY: it would close a version that the change does not allow, or the secrets
  * could not be checked. The message says what to do. */

@@ -71,9 +71,9 @@ static void describe_version(void *arg, const struct guard_version *v)
     } else if (change_guard_lists(k->change, v->envelope)) {
         if (k->spared_count++ < GUARD_NAMED_MAX)
             add_line(k->words, WORDS_SECRETS, v, "would stay open now, but the change allows it to close");
-    } else if (v->loses_member && v->bears_after >= 0 && k->reduced_count++ < GUARD_NAMED_MAX) {
+    } else if (v->loses_member && v->margin_after >= 0 && k->reduced_count++ < GUARD_NAMED_MAX) {
         add_line(k->words, WORDS_SECRETS, v, "tolerates %d node failures instead of %d, until its owner reseals it",
-                 v->bears_after, v->bears_before);
+                 v->margin_after, v->margin_before);
     }
 }
 
@@ -123,10 +123,10 @@ static void check_policies(const struct change *c, struct change_words *w)
 {
     for (size_t i = 0; i < c->document_count; i++) {
         const struct document *d = c->documents[i].next;
-        struct tolerance t = {.bears = 0};
+        struct tolerance t = {.margin = 0};
         if (d->type == DOCUMENT_POLICY)
             tolerance_add_policy(&t, d, change_find(c, c->phase_count, DOCUMENT_ROSTER, ""));
-        if (t.bears < 0)
+        if (t.margin < 0)
             change_words_add(w, WORDS_SECRETS, "Policy %s has too few nodes: %s.", d->name, t.why);
     }
 }

@@ -59,7 +59,7 @@ int change_leaving_check(struct remote *r, const struct document *roster, const 
     if (is_leaving != NULL && nodes != NULL && change_leaving_find(r, roster, is_leaving, NULL) == 0) {
         for (size_t i = 0; i < roster->roster.count; i++)
             nodes[i].serves = remote_find(r, roster->roster.nodes[i].name) != NULL && !is_leaving[i];
-        stays_open = impact_bears(&(struct impact_state){roster, shelf_last_status(r->shelf), nodes}, envelope) >= 0;
+        stays_open = impact_margin(&(struct impact_state){roster, shelf_last_status(r->shelf), nodes}, envelope) >= 0;
     }
     free(is_leaving);
     free(nodes);

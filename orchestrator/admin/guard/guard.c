@@ -305,10 +305,10 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
 
     if (q->on_version != NULL) {
         const struct impact_state *end = &k->settled[k->last];
-        v->bears_before = impact_bears(&(struct impact_state){k->settled[0].roster, k->settled[0].status, NULL}, d);
+        v->margin_before = impact_margin(&(struct impact_state){k->settled[0].roster, k->settled[0].status, NULL}, d);
         v->loses_member =
-            impact_bears(&(struct impact_state){end->roster, end->status, NULL}, repaired) < v->bears_before;
-        v->bears_after = impact_bears(end, repaired);
+            impact_margin(&(struct impact_state){end->roster, end->status, NULL}, repaired) < v->margin_before;
+        v->margin_after = impact_margin(end, repaired);
         q->on_version(q->arg, v);
     }
     return 0;

@@ -23,7 +23,8 @@ struct guard_version { /* borrowed for one call */
     enum impact_effect effect;    /* the worst at any phase */
     struct err why;               /* unless the effect is IMPACT_NONE */
     bool loses_member;
-    int bears_before, bears_after; /* node failures that it tolerates: as it was sealed, and with the HSMs that work */
+    int margin_before,
+        margin_after; /* node failures that it tolerates: as it was sealed, and with the HSMs that work */
 };
 
 struct guard_question {             /* all borrowed; unused members are zero */

@@ -183,7 +183,7 @@ int enroll_key_hash(const char *certificate, uint8_t ret_key_hash[HASH_LEN], str
     return 0;
 }
 
-int enroll_inventory(const char *path, struct document **ret, struct err *err)
+int enroll_read_inventory(const char *path, struct document **ret, struct err *err)
 {
     *ret = NULL;
     CLEANUP(buf_done) struct buf note;

@@ -36,7 +36,7 @@ MUST_CHECK int enroll_new_key(const char *ca_certificate, const char *ca_key, co
 
 /* Reads an inventory from a file, and does not verify it. Whoever signs the next version is responsible for giving the
  * current one. ERR_USAGE: the file has another type of document. */
-MUST_CHECK int enroll_inventory(const char *path, struct document **ret, struct err *err);
+MUST_CHECK int enroll_read_inventory(const char *path, struct document **ret, struct err *err);
 
 /* Computes the SHA-256 of the SubjectPublicKeyInfo in a certificate file. */
 MUST_CHECK int enroll_key_hash(const char *certificate, uint8_t ret_key_hash[HASH_LEN], struct err *err);

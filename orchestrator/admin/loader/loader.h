@@ -34,7 +34,20 @@ enum loader_mode {
     LOADER_UNVERIFIED,
 };
 
-/* Unused members are zero. The strings are borrowed until loader_close. */
+/* Unused members are zero. The strings are borrowed until loader_close. Each line is one valid way to say where the
+ * documents are, and members in brackets are optional:
+ *
+ *   LOADER_CURRENT        config [paths]
+ *                         paths
+ *   LOADER_WITH_EXPIRED   config [extra_directory] [requires_pinned_root]
+ *                         network
+ *                         directory [extra_directory] [root] [root_hash, with requires_pinned_root]
+ *                         beside [config]
+ *   LOADER_STRICT         network
+ *   LOADER_UNVERIFIED     paths [keeps_envelopes]
+ *                         beside
+ *
+ * `remote` may stand for `config`. The other members do not depend on the place. */
 struct loader_source {
     enum loader_mode mode;
 

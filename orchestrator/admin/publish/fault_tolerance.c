@@ -24,7 +24,7 @@ static size_t nodes_to_tolerate_one(const struct document *policy)
 void fault_tolerance_print(const struct document *policy, const struct shelf *s)
 {
     const struct document *roster = s != NULL ? shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE) : NULL;
-    struct tolerance l = {.bears = 0};
+    struct tolerance l = {.margin = 0};
     if (roster == NULL) {
         fprintf(stderr,
                 "enfilade: note: policy %s tolerates one node failure with %zu or more nodes; use --config to check it "
@@ -34,11 +34,11 @@ void fault_tolerance_print(const struct document *policy, const struct shelf *s)
     }
 
     tolerance_add_policy(&l, policy, roster);
-    if (l.bears > 0)
-        fprintf(stderr, "enfilade: note: policy %s tolerates up to %d node failure%s: %s\n", policy->name, l.bears,
-                l.bears > 1 ? "s" : "", l.why);
+    if (l.margin > 0)
+        fprintf(stderr, "enfilade: note: policy %s tolerates up to %d node failure%s: %s\n", policy->name, l.margin,
+                l.margin > 1 ? "s" : "", l.why);
     else
         fprintf(stderr, "enfilade: warning: policy %s %s: %s; tolerating one failure takes at least %zu nodes\n",
-                policy->name, l.bears == 0 ? "tolerates no node failure" : "opens nothing, even when all nodes are up",
+                policy->name, l.margin == 0 ? "tolerates no node failure" : "opens nothing, even when all nodes are up",
                 l.why, nodes_to_tolerate_one(policy));
 }

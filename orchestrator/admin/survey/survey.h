@@ -64,7 +64,7 @@ struct survey_secret {
     const struct envelope_sharing *sharing; /* the template that tolerates the most failures */
     char name[SECRET_NAME_MAX + 1];         /* without a name of its own: its operation and id */
     char owner[NOTE_NAME_MAX + 1];
-    int bears; /* further node failures that it tolerates; negative if it cannot be opened */
+    int margin; /* further node failures that it tolerates; negative if it cannot be opened */
     size_t lost_count;
     bool is_large;                            /* the nodes store its value apart from the envelope */
     unsigned copy_count, intended_copy_count; /* of such a value */

@@ -76,15 +76,15 @@ struct survey_stage survey_secrets_stage(const struct survey *s, const struct su
         spare_mirrors[result.serving_count++] = (int)impact->have - (int)impact_need(impact, audit);
     }
 
-    result.bears = tolerance_of_stage(stage->need, result.serving_count, result.unverified_count);
-    if (result.bears <= 0 || audit == AUDIT_LOCAL)
+    result.margin = tolerance_of_stage(stage->need, result.serving_count, result.unverified_count);
+    if (result.margin <= 0 || audit == AUDIT_LOCAL)
         return result;
 
     /* The stage works as long as `need` of its members keep their quorum of mirrors. */
     qsort(spare_mirrors, (size_t)result.serving_count, sizeof(int), descending);
-    result.is_limited_by_mirrors = spare_mirrors[stage->need - 1] < result.bears;
+    result.is_limited_by_mirrors = spare_mirrors[stage->need - 1] < result.margin;
     if (result.is_limited_by_mirrors)
-        result.bears = spare_mirrors[stage->need - 1];
+        result.margin = spare_mirrors[stage->need - 1];
     return result;
 }
 
@@ -92,23 +92,23 @@ struct survey_stage survey_secrets_stage(const struct survey *s, const struct su
 
 static void evaluate_sharing(const struct survey *s, struct survey_secret *secret)
 {
-    secret->bears = INT_MAX;
+    secret->margin = INT_MAX;
     secret->lost_count = 0;
     for (size_t i = 0; i < secret->sharing->stage_count; i++) {
         const struct envelope_stage *stage = &secret->sharing->stages[i];
         struct survey_stage state = survey_secrets_stage(s, secret, i);
         secret->lost_count += stage->count - (size_t)state.serving_count;
-        if (state.bears >= secret->bears)
+        if (state.margin >= secret->margin)
             continue;
 
-        secret->bears = state.bears;
-        if (state.bears < 0 && state.closure != NULL)
+        secret->margin = state.margin;
+        if (state.margin < 0 && state.closure != NULL)
             (void)snprintf(secret->why, sizeof(secret->why), "nobody can pass policy %s: %.*s",
                            secret->envelope->envelope.policy_name, (int)state.closure->cause.len,
                            state.closure->cause.len > 0 ? (const char *)state.closure->cause.p : "");
         else if (state.is_limited_by_mirrors)
             (void)snprintf(secret->why, sizeof(secret->why), "the members of stage %s have %d spare mirror%s",
-                           stage->name, state.bears, state.bears == 1 ? "" : "s");
+                           stage->name, state.margin, state.margin == 1 ? "" : "s");
         else
             (void)snprintf(secret->why, sizeof(secret->why), "stage %s needs %u of its %zu members and has %d%s",
                            stage->name, stage->need, stage->count, state.serving_count,
@@ -134,15 +134,15 @@ static int check_documents(const struct survey *s, const struct survey_secret *s
 static void evaluate_copies(struct survey_secret *secret)
 {
     const unsigned count = secret->copy_count;
-    if (!secret->is_large || (count > 0 && (int)count > secret->bears))
+    if (!secret->is_large || (count > 0 && (int)count > secret->margin))
         return;
 
     if (count == 0) {
-        secret->bears = secret->bears < 0 ? secret->bears : -1;
+        secret->margin = secret->margin < 0 ? secret->margin : -1;
         words_copy(secret->why, sizeof(secret->why), "no reachable node has a copy of its large value");
         return;
     }
-    secret->bears = (int)count - 1;
+    secret->margin = (int)count - 1;
     (void)snprintf(secret->why, sizeof(secret->why), "its large value has %u cop%s", count, count == 1 ? "y" : "ies");
 }
 
@@ -154,19 +154,19 @@ static void evaluate(const struct survey *s, struct survey_secret *secret)
         struct survey_secret other = *secret;
         other.sharing = &e->sharings[i];
         evaluate_sharing(s, &other);
-        if (i == 0 || other.bears > secret->bears)
+        if (i == 0 || other.margin > secret->margin)
             *secret = other;
     }
 
     struct err why = {0};
     int rc = check_documents(s, secret, &why);
-    if (rc == 0 && secret->bears >= 0) /* the owner's signature, and the rules on which nodes may serve together */
+    if (rc == 0 && secret->margin >= 0) /* the owner's signature, and the rules on which nodes may serve together */
         rc = impact_opens(&(struct impact_state){s->roster, s->status, s->impact}, secret->policy, secret->envelope,
                           &why);
     if (rc == 0)
         return;
 
-    secret->bears = secret->bears < 0 ? secret->bears : -1;
+    secret->margin = secret->margin < 0 ? secret->margin : -1;
     words_copy(secret->why, sizeof(secret->why), why.text);
 }
 
@@ -204,7 +204,7 @@ static void set_names(const struct survey *s, struct survey_secret *secret)
 
 bool survey_secrets_is_at_risk(const struct survey_secret *secret)
 {
-    return secret->bears <= 0 || secret->lost_count > 0 || secret->copy_count < secret->intended_copy_count ||
+    return secret->margin <= 0 || secret->lost_count > 0 || secret->copy_count < secret->intended_copy_count ||
            holders_have_unverified(&secret->envelope->envelope);
 }
 
@@ -339,8 +339,8 @@ static void fetch(struct survey *s)
 static int worst_first(const void *x, const void *y)
 {
     const struct survey_secret *a = x, *b = y;
-    if (a->bears != b->bears)
-        return a->bears < b->bears ? -1 : 1;
+    if (a->margin != b->margin)
+        return a->margin < b->margin ? -1 : 1;
     if ((a->lost_count > 0) != (b->lost_count > 0))
         return a->lost_count > 0 ? -1 : 1;
     int order = strcmp(a->owner, b->owner);

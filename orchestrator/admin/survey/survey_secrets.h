@@ -17,7 +17,7 @@ struct survey_stage {            /* one stage of survey_secret.sharing */
     const char *fault[SLOT_MAX]; /* for each member: NULL if it serves this stage, else a few words */
     int serving_count;
     int unverified_count; /* of those, the ones with a rebuilt share that no walk has verified */
-    int bears;            /* negative: the number of members that are missing */
+    int margin;           /* negative: the number of members that are missing */
     bool is_limited_by_mirrors;
     const struct msg_closure *closure; /* NULL, or why a member that works lets nobody pass */
 };

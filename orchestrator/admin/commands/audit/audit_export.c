@@ -87,8 +87,8 @@ static int make_policy(struct export *x, struct err *err)
     if (rc == 0) {
         const struct document *roster = history_roster_of(&history, x->node);
         x->newer_roster = history.newer_roster;
-        rc = audit_trust_roster(roster != NULL ? roster : history.roster, x->node, AUDIT_CONFIRMED, &x->text,
-                                &x->problem);
+        rc = audit_trust_write_policy(roster != NULL ? roster : history.roster, x->node, AUDIT_CONFIRMED, &x->text,
+                                      &x->problem);
     }
     history_done(&history);
     loader_close(&shelf);

@@ -18,7 +18,7 @@ static int print_policy(const struct document *roster, const char *node, enum au
 {
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, POLICY_FILE_MAX);
-    TRY(audit_trust_roster(roster, node, level, &text, err));
+    TRY(audit_trust_write_policy(roster, node, level, &text, err));
     fwrite(text.p, 1, text.len, stdout);
     return 0;
 }
@@ -72,7 +72,7 @@ static int write_policy(const struct rosters *r, size_t i, const char *node, enu
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, POLICY_FILE_MAX);
     buf_printf(&text, "# %s by roster version %llu, SHA-256 %s\n", node, (unsigned long long)roster->version, hex);
-    TRY(audit_trust_roster(roster, node, level, &text, err));
+    TRY(audit_trust_write_policy(roster, node, level, &text, err));
 
     TRY(file_write(path, buf_view(&text), 0644, err));
     printf("%s\n", path);

@@ -70,8 +70,8 @@ static int add_roster(struct audit_trust *t, const struct document *roster, stru
     return 0;
 }
 
-int audit_trust_roster(const struct document *roster, const char *node, enum audit_level level, struct buf *ret,
-                       struct err *err)
+int audit_trust_write_policy(const struct document *roster, const char *node, enum audit_level level, struct buf *ret,
+                             struct err *err)
 {
     const struct roster_node *n = roster_find(roster, bytes_str(node));
     unsigned long long version = roster->version;

@@ -36,8 +36,8 @@ MUST_CHECK int audit_trust_gather(const struct audit_given *g, struct loader *sh
  *
  * ERR_NOT_FOUND: the roster has no such HSM node. ERR_QUORUM: the log has no mirrors; the text is still written, with
  * `quorum none`. */
-MUST_CHECK int audit_trust_roster(const struct document *roster, const char *node, enum audit_level level,
-                                  struct buf *ret, struct err *err);
+MUST_CHECK int audit_trust_write_policy(const struct document *roster, const char *node, enum audit_level level,
+                                        struct buf *ret, struct err *err);
 
 /* Reads and parses a policy file. It first converts the text from the form in which an editor saved it to the form that
  * C2SP requires. Call buf_done(ret_text) also after an error. */

@@ -67,7 +67,7 @@ static void save_place(struct verify_resume *r, const struct tiles_place *p)
     sha256(buf_view(&b), sum);
     buf_put(&b, BYTES_OF(sum));
 
-    if (buf_ok(&b) && file_write(r->policy_location_path, buf_view(&b), 0600, &err) != 0 && !r->verified->has_warned) {
+    if (buf_ok(&b) && file_write(r->place_path, buf_view(&b), 0600, &err) != 0 && !r->verified->has_warned) {
         (void)fprintf(stderr, "enfilade: the next run cannot resume: %s\n", err.text);
         r->verified->has_warned = true;
     }
@@ -119,14 +119,14 @@ void verify_resume_open(struct verify_resume *r, struct verify_state *v, const s
     name_of(BYTES_OF(log->public), log_name);
     name_of(bytes_str(copy), copy_name);
     (void)snprintf(r->head_path, PATH_MAX, "%s/%s.checkpoint", v->directory, log_name);
-    (void)snprintf(r->policy_location_path, PATH_MAX, "%s/%s-%s" PLACE, v->directory, log_name, copy_name);
+    (void)snprintf(r->place_path, PATH_MAX, "%s/%s-%s" PLACE, v->directory, log_name, copy_name);
 
     if (file_read(r->head_path, CHECKPOINT_ANY_MAX, &file, &err) != 0 ||
         checkpoint_open_any(buf_view(&file), log, log->name, &r->head, &err) != 0)
         r->head.size = 0;
     buf_done(&file);
 
-    bool has_place = file_read(r->policy_location_path, PLACE_MAX, &file, &err) == 0 && !v->rereads_all &&
+    bool has_place = file_read(r->place_path, PLACE_MAX, &file, &err) == 0 && !v->rereads_all &&
                      parse_place(buf_view(&file), &r->since_ms, ret_place) == 0;
     bool is_recent = r->since_ms <= now_ms && now_ms - r->since_ms <= VERIFY_STATE_DAYS * DAY_MS;
     if (!has_place || !is_recent)
@@ -190,5 +190,5 @@ int verify_resume_finish(struct verify_resume *r, struct bytes note, uint64_t mi
 void verify_resume_forget(const struct verify_resume *r)
 {
     if (verify_state_is_enabled(r->verified))
-        (void)unlink(r->policy_location_path);
+        (void)unlink(r->place_path);
 }

@@ -30,7 +30,7 @@ bool verify_state_is_enabled(const struct verify_state *v);
 /* The state while one copy of a log is read. */
 struct verify_resume {
     struct verify_state *verified;
-    char head_path[PATH_MAX], policy_location_path[PATH_MAX]; /* the files LOG.checkpoint and LOG-COPY.place */
+    char head_path[PATH_MAX], place_path[PATH_MAX]; /* the files LOG.checkpoint and LOG-COPY.place */
     struct checkpoint head; /* the checkpoint that was verified earlier; size 0 if there is none */
     bool contradicts;       /* this copy has another root at that size */
     uint64_t from;          /* the entry at which reading resumed; 0 if it did not resume */

@@ -134,7 +134,7 @@ static int local_files(const struct given *g, struct err *err)
         return err_set(err, ERR_USAGE, "path too long");
 
     TRY(prove_and_name(g, &d, err));
-    TRY(enroll_inventory(g->inventory, &old, err));
+    TRY(enroll_read_inventory(g->inventory, &old, err));
     int rc = device_identity(g->out, g->ca_cert, g->ca_key, g->id, old, d.key_hash, err);
     if (rc == 0)
         rc = enrol_one(g, NULL, old, &d, out, err);
@@ -363,7 +363,7 @@ static int accept_files(const struct given *g, const char *request_path, const s
     sha256(buf_view(&request->ek), d.ek_hash);
     TRY(chip_option_read(g->chip, &d, err));
 
-    TRY(enroll_inventory(g->inventory, &old, err));
+    TRY(enroll_read_inventory(g->inventory, &old, err));
     int rc = enrol_one(g, NULL, old, &d, g->inventory_out, err);
     document_unref(old);
     TRY(rc);
@@ -441,7 +441,7 @@ static int renew_file(const struct given *g, const char *certificate, struct err
 {
     struct document *inventory = NULL;
     if (g->inventory != NULL)
-        TRY(enroll_inventory(g->inventory, &inventory, err));
+        TRY(enroll_read_inventory(g->inventory, &inventory, err));
     int rc = enroll_renew(g->ca_cert, g->ca_key, certificate, inventory, g->out != NULL ? g->out : certificate, err);
     document_unref(inventory);
     return rc;

@@ -70,7 +70,7 @@ static int start_open(const struct given *g, struct start *s, struct err *err)
     if (g->network == NULL && g->inventory == NULL)
         TRY(current_inventory_open(source, &s->connected, &s->path, err));
     if (g->network == NULL) {
-        TRY(enroll_inventory(s->path, &s->inventory, err));
+        TRY(enroll_read_inventory(s->path, &s->inventory, err));
         s->status = status_beside(s->path, s->inventory->network);
         return 0;
     }

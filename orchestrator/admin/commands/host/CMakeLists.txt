@@ -17,8 +17,8 @@ target_sources(enfilade-admin PRIVATE
   key_dependents.c
   older_roots.c
   post_quantum.c
-  restore.c
-  restore_command.c
+  restore_node.c
+  restore_network.c
   restore_host.c
   rotate.c
   rotate_keys.c

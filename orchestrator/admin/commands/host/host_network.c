@@ -183,7 +183,7 @@ bool host_network_poll(struct host *h)
 
 /* ---- the entry */
 
-int host_network_check_spare(const struct host *h, struct err *err)
+int host_network_check_majority_without(const struct host *h, struct err *err)
 {
     const struct remote *r = h->link.remote;
     size_t count = 0;

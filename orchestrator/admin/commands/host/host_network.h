@@ -24,7 +24,7 @@ bool host_network_poll(struct host *h);
 
 /* Returns ERR_UNAVAILABLE unless a majority of the nodes answers without this one. That majority is needed to admit the
  * node's next entry while the node is stopped. */
-MUST_CHECK int host_network_check_spare(const struct host *h, struct err *err);
+MUST_CHECK int host_network_check_majority_without(const struct host *h, struct err *err);
 MUST_CHECK int host_network_post_entry(struct host *h, struct err *err);
 /* Prints the result with h->me's fingerprint, the status key if there is one, and the lines for the network file. */
 MUST_CHECK int host_network_print_lines(const struct host *h, struct node_command_result result, const char *next,

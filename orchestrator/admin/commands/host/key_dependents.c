@@ -17,7 +17,7 @@ struct key_dependent {
     char name[SECRET_NAME_MAX + 1]; /* "" if the secret has none */
     uint64_t generation;
     bool closes, is_removed;
-    unsigned bears;
+    unsigned margin;
 };
 
 static int check_current(const struct host *h, const char *socket, struct err *err)
@@ -79,7 +79,7 @@ static void add_version(void *arg, const struct guard_version *v)
     *d = (struct key_dependent){.generation = v->envelope->version,
                                 .closes = closes,
                                 .is_removed = v->is_removed,
-                                .bears = v->bears_after > 0 ? (unsigned)v->bears_after : 0};
+                                .margin = v->margin_after > 0 ? (unsigned)v->margin_after : 0};
     memcpy(d->id, e->id, sizeof(d->id));
     memcpy(d->owner, e->owner, sizeof(d->owner));
     memcpy(d->operation, e->operation, sizeof(d->operation));
@@ -165,7 +165,7 @@ static void print_one(const struct key_dependent *d)
     else if (d->closes)
         printf("would close\n");
     else
-        printf("would lose this member, and tolerate %u more node failure%s\n", d->bears, d->bears == 1 ? "" : "s");
+        printf("would lose this member, and tolerate %u more node failure%s\n", d->margin, d->margin == 1 ? "" : "s");
 }
 
 static void print_all(const struct key_dependents *all)
@@ -213,7 +213,7 @@ static void write_list(const struct key_dependents *all, const char *key, bool o
         json_text(j, "operation", d->operation);
         json_number(j, "generation", d->generation);
         json_flag(j, "closes", d->closes);
-        json_number(j, "tolerates", d->bears);
+        json_number(j, "tolerates", d->margin);
         json_close(j, '}');
     }
     json_close(j, ']');

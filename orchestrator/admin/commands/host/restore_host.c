@@ -12,7 +12,7 @@
 #include "orchestrator/admin/commands/host/data_save.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
-#include "orchestrator/admin/commands/host/restore.h"
+#include "orchestrator/admin/commands/host/restore_node.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/join/fork_guard.h"
 #include "orchestrator/admin/join/join_request.h"

@@ -77,7 +77,7 @@ static int rotate_run(struct host *h, struct err *err)
         TRY(check_pending(h, key, err));
     } else {
         if (host_network_is_used(h))
-            TRY(host_network_check_spare(h, err));
+            TRY(host_network_check_majority_without(h, err));
         TRY(host_units_stop(h, err));
         TRY(host_keys_replace(h, key, err));
         TRY(host_save_entry(h, err));

@@ -63,7 +63,7 @@ static int add_document(const struct planning *p, enum document_type type, enum 
     return 0;
 }
 
-static bool is_edited(const struct planning *p, const struct policy_file *draft)
+static bool is_edited(const struct planning *p, const struct planned_policy *draft)
 {
     return shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(draft->document->name)) != NULL &&
            plan_policy_differs(p, draft);
@@ -84,7 +84,7 @@ static bool is_urgent(const struct planning *p)
 static int add_policies(const struct planning *p, bool defers_edits, struct change_draft *d, struct err *err)
 {
     const struct status *status = &p->status->status;
-    for (const struct policy_file *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
+    for (const struct planned_policy *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
          draft++) {
         if (plan_policy_differs(p, draft) && !(defers_edits && is_edited(p, draft)))
             change_draft_document(d, draft->document->text);
@@ -92,7 +92,7 @@ static int add_policies(const struct planning *p, bool defers_edits, struct chan
 
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
         const struct document *policy = change_draft_policy(p->live->shelf, e);
-        const struct policy_file *draft = policy != NULL ? plan_find_policy(p, e->name) : NULL;
+        const struct planned_policy *draft = policy != NULL ? plan_find_policy(p, e->name) : NULL;
         const bool differs = draft != NULL && plan_policy_differs(p, draft);
         if (policy == NULL || plan_drops_policy(p, e) || (differs && !defers_edits))
             continue;
@@ -170,7 +170,7 @@ static int add_phases(const struct planning *p, struct change_draft *d, struct e
 
 static int save_first_policies(const struct planning *p, struct err *err)
 {
-    for (const struct policy_file *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
+    for (const struct planned_policy *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
          draft++) {
         if (draft->unwritten.len == 0)
             continue;

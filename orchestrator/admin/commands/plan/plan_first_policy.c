@@ -53,7 +53,7 @@ static int add(struct planning *p, const struct path *path, struct buf *text, st
 
 /* ---- an owner whose key is replaced gets copies of the old key's policies */
 
-static void write_copy(const struct policy_file *from, const char *name, struct bytes old_key, struct bytes new_key,
+static void write_copy(const struct planned_policy *from, const char *name, struct bytes old_key, struct bytes new_key,
                        struct buf *out)
 {
     struct bytes line;
@@ -77,7 +77,7 @@ static void write_copy(const struct policy_file *from, const char *name, struct 
     buf_done(&draft);
 }
 
-static int copy_policy(struct planning *p, const struct policy_file *from, const struct note_key *old,
+static int copy_policy(struct planning *p, const struct planned_policy *from, const struct note_key *old,
                        const struct note_key *new, struct err *err)
 {
     struct buf old_key, new_key, text;

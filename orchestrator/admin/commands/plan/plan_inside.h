@@ -7,7 +7,7 @@
 #include "orchestrator/admin/commands/plan/plan.h"
 #include "orchestrator/admin/join/join_request.h"
 
-struct policy_file {
+struct planned_policy {
     struct path path;
     struct document *document; /* as the next version */
     struct buf unwritten;      /* the text of a first policy, which is saved once the plan has succeeded */
@@ -26,7 +26,7 @@ struct planning { /* all documents are references */
     size_t roster_count;
     struct buf inventory;
     struct parts *inventory_parts;
-    struct policy_file *policies; /* [SHELF_POLICIES_MAX]: all drafts, whether they differ or not */
+    struct planned_policy *policies; /* [SHELF_POLICIES_MAX]: all drafts, whether they differ or not */
     size_t policy_count;
 
     struct join_request *requests;   /* for each workload of the file; empty if the nodes have none */
@@ -65,8 +65,8 @@ MUST_CHECK int plan_roster_attestations(const struct planning *p, struct change_
 
 /* Adds a draft to p->policies, and checks it against the final root and roster. */
 MUST_CHECK int plan_add_policy(struct planning *p, const char *path, struct bytes text, struct err *err);
-struct policy_file *plan_find_policy(const struct planning *p, const char *name); /* NULL if there is no draft */
+struct planned_policy *plan_find_policy(const struct planning *p, const char *name); /* NULL if there is no draft */
 /* Does the draft differ from the newest version of its policy, or is there none? */
-bool plan_policy_differs(const struct planning *p, const struct policy_file *draft);
+bool plan_policy_differs(const struct planning *p, const struct planned_policy *draft);
 
 #endif

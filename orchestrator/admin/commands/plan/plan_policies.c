@@ -19,7 +19,7 @@
 
 #define DEPTH_MAX 8u /* of subdirectories, which also ends a loop of symbolic links */
 
-struct policy_file *plan_find_policy(const struct planning *p, const char *name)
+struct planned_policy *plan_find_policy(const struct planning *p, const char *name)
 {
     for (size_t i = 0; i < p->policy_count; i++)
         if (p->policies[i].document != NULL && strcmp(p->policies[i].document->name, name) == 0)
@@ -27,7 +27,7 @@ struct policy_file *plan_find_policy(const struct planning *p, const char *name)
     return NULL;
 }
 
-bool plan_policy_differs(const struct planning *p, const struct policy_file *draft)
+bool plan_policy_differs(const struct planning *p, const struct planned_policy *draft)
 {
     const struct document *newest = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(draft->document->name));
     return newest == NULL || !policy_draft_is_same(newest, draft->document);
@@ -37,7 +37,7 @@ bool plan_policy_differs(const struct planning *p, const struct policy_file *dra
 
 static int add_draft(struct planning *p, const char *path, const struct policy_draft *d, struct err *err)
 {
-    const struct policy_file *other = plan_find_policy(p, d->name);
+    const struct planned_policy *other = plan_find_policy(p, d->name);
     const struct document *newest = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(d->name));
     if (d->name[0] == '\0' || strcmp(d->network, p->file->network) != 0)
         return err_set(err, ERR_CONFIG, "%s: a policy needs `enfilade: policy/v1`, `network: %s` and a `name`", path,
@@ -47,7 +47,7 @@ static int add_draft(struct planning *p, const char *path, const struct policy_d
     if (p->policy_count == SHELF_POLICIES_MAX)
         return err_set(err, ERR_CONFIG, "a network has at most %d policies", SHELF_POLICIES_MAX);
 
-    struct policy_file *draft = &p->policies[p->policy_count++];
+    struct planned_policy *draft = &p->policies[p->policy_count++];
     words_copy(draft->path.text, sizeof(draft->path.text), path);
     const uint64_t version = restore_floor_next(p->live->shelf, newest != NULL ? newest->version : 0);
     TRY(policy_draft_document(d, path, version, p->now_ms, &draft->document, err));
@@ -76,11 +76,11 @@ int plan_add_policy(struct planning *p, const char *path, struct bytes text, str
 /* ---- test cases */
 
 /* Cases are in STEM-cases.yaml, where STEM is a policy's name, or the name of its file without the extension. */
-static const struct policy_file *policy_of_cases(const struct planning *p, const char *path)
+static const struct planned_policy *policy_of_cases(const struct planning *p, const char *path)
 {
     static const char suffix[] = "-cases.";
     const char *file = strrchr(path, '/') + 1;
-    for (const struct policy_file *d = p->policies; d < p->policies + p->policy_count; d++) {
+    for (const struct planned_policy *d = p->policies; d < p->policies + p->policy_count; d++) {
         const size_t len = (size_t)(strrchr(d->path.text, '.') - d->path.text);
         if (strncmp(path, d->path.text, len) == 0 && strncmp(path + len, suffix, strlen(suffix)) == 0)
             return d;
@@ -96,7 +96,7 @@ static const struct policy_file *policy_of_cases(const struct planning *p, const
 
 static int run_cases(const struct planning *p, const char *path, struct err *err)
 {
-    const struct policy_file *draft = policy_of_cases(p, path);
+    const struct planned_policy *draft = policy_of_cases(p, path);
     if (draft == NULL)
         return err_set(
             err, ERR_CONFIG,
@@ -169,7 +169,8 @@ static int read_other_policy(struct planning *p, const char *path, struct bytes 
     struct policy_draft d;
     struct document *copy = NULL;
     struct err why = {.code = 0};
-    const struct policy_file *used = policy_draft_read(text, path, &d, &why) == 0 ? plan_find_policy(p, d.name) : NULL;
+    const struct planned_policy *used =
+        policy_draft_read(text, path, &d, &why) == 0 ? plan_find_policy(p, d.name) : NULL;
     const bool is_copy = used != NULL && policy_draft_document(&d, path, 1, p->now_ms, &copy, &why) == 0 &&
                          policy_draft_is_same(copy, used->document);
     document_unref(copy);

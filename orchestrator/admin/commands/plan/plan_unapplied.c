@@ -36,7 +36,7 @@ static void check_documents(const struct planning *p)
         check_in_force(p, plan_current(p, DOCUMENT_INVENTORY));
 }
 
-static void check_policy(const struct planning *p, const struct policy_file *draft)
+static void check_policy(const struct planning *p, const struct planned_policy *draft)
 {
     const char *name = draft->document->name;
     const struct document *newest = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(name));

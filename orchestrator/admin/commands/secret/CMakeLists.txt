@@ -8,7 +8,7 @@ target_sources(enfilade-admin PRIVATE
   put.c
   put_plan.c
   put_version.c
-  restore.c
+  restore_versions.c
   show.c
   status_withdrawal.c
   token_key.c

@@ -24,11 +24,11 @@ int closed_check(struct survey *s, struct document *envelope, struct closed *ret
     struct survey_secret secret = {.envelope = envelope};
     TRY(survey_secrets_examine(s, &secret, err));
 
-    *ret = (struct closed){.now.bears = secret.bears};
+    *ret = (struct closed){.now.margin = secret.margin};
     words_copy(ret->now.why, sizeof(ret->now.why), secret.why);
 
     const struct msg_closure *c = awaited_enrolment(s, &envelope->envelope);
-    if (secret.bears < 0)
+    if (secret.margin < 0)
         words_copy(ret->why, sizeof(ret->why), secret.why);
     else if (c != NULL)
         (void)snprintf(ret->why, sizeof(ret->why), "nobody can pass policy %s: %.*s", envelope->envelope.policy_name,

@@ -143,7 +143,7 @@ static void warn_after_success(const struct put_command *c)
 
     if (p->choices.token_key != NULL)
         return;
-    if (p->tolerance.nodes.bears == 0)
+    if (p->tolerance.nodes.margin == 0)
         (void)fprintf(stderr,
                       "enfilade: warning: the failure of one node can close %s: %s. `enfilade network status` shows "
                       "whether nodes are down; otherwise add nodes or change the policy, and store it again\n",

@@ -165,7 +165,7 @@ static void ask_whether_it_opens(struct put *p)
     if (closed_check(&survey, p->envelope, &p->closed, &ignored) != 0)
         return;
 
-    if (p->closed.now.bears < p->tolerance.nodes.bears)
+    if (p->closed.now.margin < p->tolerance.nodes.margin)
         p->tolerance.nodes = p->closed.now;
 }
 
@@ -197,7 +197,7 @@ int put_version_publish(struct put *p, const struct bytes *notes, size_t count, 
         (void)!remote_publish(p->remote, &batch, NULL, &(struct err){0}); /* the nodes' errors count below */
 
     TRY(count_tolerance(p, err));
-    if (p->tolerance.nodes.bears < 0)
+    if (p->tolerance.nodes.margin < 0)
         return err_set(err, ERR_UNAVAILABLE,
                        "version %" PRIu64 " is stored, but cannot be opened until more nodes are up: %s", p->version,
                        p->tolerance.nodes.why);

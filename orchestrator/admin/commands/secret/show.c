@@ -67,7 +67,7 @@ static void write_members(const struct showing *s, struct buf *out)
         buf_str(out, "\n");
     }
 
-    if (s->tolerance.nodes.bears < 0) /* write_text has said why */
+    if (s->tolerance.nodes.margin < 0) /* write_text has said why */
         return;
 
     buf_str(out, "\n");

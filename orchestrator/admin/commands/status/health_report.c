@@ -63,10 +63,10 @@ void health_report_add(struct health_report *sum, const struct msg_status *s, co
 
     /* A node counts itself as serving, so one that refuses overstates what the network still tolerates. */
     const bool is_overstated = obstacle_find(s, h).refuses == OBSTACLE_ALL && margin_of(h) >= 0;
-    const bool is_worst = sum->bears_why[0] == '\0' || margin_of(h) < sum->bears;
+    const bool is_worst = sum->margin_why[0] == '\0' || margin_of(h) < sum->margin;
     if (h->bears_why.len > 0 && !is_overstated && is_worst) {
-        sum->bears = margin_of(h);
-        snprintf(sum->bears_why, sizeof(sum->bears_why), "%.*s", PRINTF_BYTES(h->bears_why));
+        sum->margin = margin_of(h);
+        snprintf(sum->margin_why, sizeof(sum->margin_why), "%.*s", PRINTF_BYTES(h->bears_why));
     }
 }
 
@@ -80,12 +80,12 @@ void health_report_print(const struct health_report *sum)
     if (sum->in_host.len > 0)
         printf("shares pass through the host's memory on%.*s which `shares: in_token` excludes\n",
                PRINTF_BYTES(sum->in_host));
-    if (sum->bears < 0)
-        printf("the network has %" PRId64 " more node failure%s than it tolerates: %s\n", -sum->bears,
-               sum->bears == -1 ? "" : "s", sum->bears_why);
-    else if (sum->bears_why[0] != '\0')
-        printf("the network tolerates %" PRId64 " more node failure%s: %s\n", sum->bears, sum->bears == 1 ? "" : "s",
-               sum->bears_why);
+    if (sum->margin < 0)
+        printf("the network has %" PRId64 " more node failure%s than it tolerates: %s\n", -sum->margin,
+               sum->margin == -1 ? "" : "s", sum->margin_why);
+    else if (sum->margin_why[0] != '\0')
+        printf("the network tolerates %" PRId64 " more node failure%s: %s\n", sum->margin, sum->margin == 1 ? "" : "s",
+               sum->margin_why);
 
     if (sum->network_level > 0)
         printf("the network is at level %" PRIu64 "; this release supports up to %u\n", sum->network_level,

@@ -11,8 +11,8 @@ struct health_report {         /* of all nodes that answered */
     uint64_t network_level;    /* 0 if no node reported it */
     struct buf older, in_host; /* nodes with an older release, and with shares in host memory: " n2, n5," */
     uint64_t least_level;
-    int64_t bears; /* further node failures that the network tolerates, by the worst report */
-    char bears_why[ERR_TEXT_MAX];
+    int64_t margin; /* further node failures that the network tolerates, by the worst report */
+    char margin_why[ERR_TEXT_MAX];
 };
 
 void health_report_init(struct health_report *sum);

@@ -65,7 +65,7 @@ void survey_findings_write_progress(const struct survey *s, const struct pending
 /* The nodes' faults are the cause if a secret is closed, and so they are listed as part of the outage. */
 static enum survey_state state_of_cause(const struct survey *s, const struct survey_node *n)
 {
-    const bool is_outage = s->secret_count > 0 && s->secrets[0].bears < 0 && s->secrets[0].lost_count > 0;
+    const bool is_outage = s->secret_count > 0 && s->secrets[0].margin < 0 && s->secrets[0].lost_count > 0;
     return is_outage && (n->entry->roles & NODE_HSM) != 0 ? SURVEY_OUTAGE : SURVEY_DEGRADED;
 }
 
@@ -180,7 +180,7 @@ static uint64_t closed_at_nodes(const struct survey *s)
 static size_t count_closed_alike(const struct survey *s, size_t first)
 {
     size_t count = 0;
-    for (size_t i = 0; i < s->secret_count && s->secrets[i].bears < 0; i++) {
+    for (size_t i = 0; i < s->secret_count && s->secrets[i].margin < 0; i++) {
         if (strcmp(s->secrets[i].why, s->secrets[first].why) != 0)
             continue;
         if (i < first)
@@ -215,9 +215,9 @@ static void find_secret_faults(struct survey *s)
     const bool is_cut = s->secret_total > s->secret_count;
     for (const struct survey_secret *secret = s->secrets; secret != NULL && secret < s->secrets + s->secret_count;
          secret++) {
-        closed += secret->bears < 0;
-        fragile += secret->bears == 0;
-        incomplete += secret->bears > 0 && secret->lost_count > 0;
+        closed += secret->margin < 0;
+        fragile += secret->margin == 0;
+        incomplete += secret->margin > 0 && secret->lost_count > 0;
         unverified += holders_have_unverified(&secret->envelope->envelope);
         if (secret->has_two_values)
             findings_add(s, SURVEY_DEGRADED, NULL,

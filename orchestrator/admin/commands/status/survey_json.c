@@ -80,8 +80,8 @@ static void put_secrets(const struct survey *s, const char *key, struct json *j)
         json_text(j, "operation", e->operation);
         json_text(j, "policy", e->policy_name);
         json_number(j, "generation", e->generation);
-        json_number(j, "bears", secret->bears > 0 ? (uint64_t)secret->bears : 0);
-        json_number(j, "lacks", secret->bears < 0 ? (uint64_t)-secret->bears : 0);
+        json_number(j, "bears", secret->margin > 0 ? (uint64_t)secret->margin : 0);
+        json_number(j, "lacks", secret->margin < 0 ? (uint64_t)-secret->margin : 0);
         json_text(j, "reason", secret->why);
         json_flag(j, "at_risk", survey_secrets_is_at_risk(secret));
         json_flag(j, "exposed", exposure_report_has(&exposed, BYTES_OF(e->owner), BYTES_OF(e->id)));

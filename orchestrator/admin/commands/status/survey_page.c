@@ -68,7 +68,7 @@ static void put_totals(const struct survey *s, struct buf *out)
     for (size_t i = 0; i < s->secret_count; i++)
         at_risk += survey_secrets_is_at_risk(&s->secrets[i]);
     const bool has_list = s->secret_count > 0 || s->secrets_error.code == 0;
-    const int least = s->secret_count > 0 ? s->secrets[0].bears : 0;
+    const int least = s->secret_count > 0 ? s->secrets[0].margin : 0;
 
     buf_printf(out, "<div class=\"totals\"><p><b class=\"%s\">%zu of %zu</b>nodes serve</p>\n",
                serving == s->node_count ? "good" : "warn", serving, s->node_count);
@@ -112,8 +112,8 @@ static void put_secrets_at_risk(const struct survey *s, struct buf *out)
         html_text(out, secret->name);
         buf_str(out, "</code></td><td>");
         html_text(out, secret->owner);
-        buf_printf(out, "</td><td class=\"%s\">", survey_picture_margin_class(secret->bears));
-        survey_text_margin(secret->bears, out);
+        buf_printf(out, "</td><td class=\"%s\">", survey_picture_margin_class(secret->margin));
+        survey_text_margin(secret->margin, out);
         buf_str(out, "</td><td>");
         html_text(out, secret->why);
         buf_str(out, "</td></tr>\n");

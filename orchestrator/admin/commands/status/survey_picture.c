@@ -12,11 +12,11 @@
 #define NAMES_SHOWN 4u
 #define LINKS_NODES_MAX 24u
 
-const char *survey_picture_margin_class(int bears)
+const char *survey_picture_margin_class(int margin)
 {
-    if (bears < 0)
+    if (margin < 0)
         return "bad";
-    return bears == 0 ? "warn" : "good";
+    return margin == 0 ? "warn" : "good";
 }
 
 /* ---- stages */
@@ -31,7 +31,7 @@ static bool has_member(const struct envelope_stage *stage, const char *node)
 
 static bool is_same_group(const struct survey_secret *a, const struct survey_secret *b)
 {
-    if (a->bears != b->bears || a->sharing->stage_count != b->sharing->stage_count)
+    if (a->margin != b->margin || a->sharing->stage_count != b->sharing->stage_count)
         return false;
 
     for (size_t i = 0; i < a->sharing->stage_count; i++) {
@@ -59,19 +59,19 @@ static void put_stage(const struct survey *s, const struct survey_secret *secret
 {
     const struct envelope_stage *stage = &secret->sharing->stages[index];
     const struct survey_stage state = survey_secrets_stage(s, secret, index);
-    buf_printf(out, "<div class=\"stage %s\"><p><b>", survey_picture_margin_class(state.bears));
+    buf_printf(out, "<div class=\"stage %s\"><p><b>", survey_picture_margin_class(state.margin));
     html_text(out, stage->name);
     buf_printf(out, "</b> <small>needs %u of %zu</small></p><ul>", stage->need, stage->count);
     for (size_t i = 0; i < stage->count; i++)
         put_member(s, stage->members[i].node, state.fault[i], out);
 
     const char *what = state.is_limited_by_mirrors ? "mirror" : "member";
-    if (state.bears < 0)
-        buf_printf(out, "</ul><em>%d member%s missing</em></div>\n", -state.bears, state.bears == -1 ? "" : "s");
-    else if (state.bears == 0)
+    if (state.margin < 0)
+        buf_printf(out, "</ul><em>%d member%s missing</em></div>\n", -state.margin, state.margin == -1 ? "" : "s");
+    else if (state.margin == 0)
         buf_printf(out, "</ul><em>no spare %s</em></div>\n", what);
     else
-        buf_printf(out, "</ul><em>%d spare %s%s</em></div>\n", state.bears, what, state.bears == 1 ? "" : "s");
+        buf_printf(out, "</ul><em>%d spare %s%s</em></div>\n", state.margin, what, state.margin == 1 ? "" : "s");
 }
 
 static void put_workloads(const struct survey *s, const struct survey_secret *secret, struct buf *out)
@@ -98,14 +98,14 @@ static void put_workloads(const struct survey *s, const struct survey_secret *se
 static void put_policy(const struct survey *s, size_t first, bool *is_drawn, struct buf *out)
 {
     const struct survey_secret *secret = &s->secrets[first];
-    const char *class = survey_picture_margin_class(secret->bears);
+    const char *class = survey_picture_margin_class(secret->margin);
 
     buf_str(out, "<figure><figcaption><span>Policy <b>");
     html_text(out, secret->envelope->envelope.policy_name);
     buf_str(out, secret->sharing->template[0] != '\0' ? "</b>, template <b>" : "");
     html_text(out, secret->sharing->template);
     buf_printf(out, "</b></span><span class=\"badge %s\">", class);
-    survey_text_margin(secret->bears, out);
+    survey_text_margin(secret->margin, out);
 
     buf_str(out, "</span></figcaption>\n<div class=\"walk\">");
     put_workloads(s, secret, out);

@@ -9,6 +9,6 @@ void survey_picture_stages(const struct survey *s, struct buf *out);
 /* A card for each node, and a table of the connections between them. */
 void survey_picture_nodes(const struct survey *s, struct buf *out);
 /* The CSS class for a number of tolerated failures: "good", "warn" or "bad". */
-const char *survey_picture_margin_class(int bears);
+const char *survey_picture_margin_class(int margin);
 
 #endif

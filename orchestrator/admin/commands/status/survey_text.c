@@ -15,14 +15,14 @@
 #define EXPIRIES_SHOWN 8u /* and all that are near */
 #define ALIKE_SHOWN 3u    /* more secrets than this with one owner and reason share a line */
 
-void survey_text_margin(int bears, struct buf *out)
+void survey_text_margin(int margin, struct buf *out)
 {
-    if (bears < 0)
+    if (margin < 0)
         buf_str(out, "cannot be opened");
-    else if (bears == 0)
+    else if (margin == 0)
         buf_str(out, "tolerates no further node failure");
     else
-        buf_printf(out, "tolerates %d more node failure%s", bears, bears == 1 ? "" : "s");
+        buf_printf(out, "tolerates %d more node failure%s", margin, margin == 1 ? "" : "s");
 }
 
 static void put_span(uint64_t span_ms, struct buf *out)
@@ -52,7 +52,7 @@ void survey_text_verdict(const struct survey *s, struct buf *out)
     for (size_t i = 0; i < s->node_count; i++)
         serving += s->nodes[i].state == SURVEY_SERVING;
     for (size_t i = 0; i < s->secret_count; i++)
-        closed += s->secrets[i].bears < 0;
+        closed += s->secrets[i].margin < 0;
     buf_printf(out, "%zu of %zu nodes serve. ", serving, s->node_count);
     if (s->secret_count == 0) {
         buf_str(out, s->secrets_error.code != 0 ? "The secrets could not be listed." : "There are no secrets yet.");
@@ -64,7 +64,7 @@ void survey_text_verdict(const struct survey *s, struct buf *out)
             buf_str(out, "The secret can be opened, and it ");
         else
             buf_printf(out, "All %zu secrets can be opened, and the weakest ", s->secret_total);
-        survey_text_margin(s->secrets[0].bears, out);
+        survey_text_margin(s->secrets[0].margin, out);
         buf_str(out, ".");
     }
 }
@@ -111,7 +111,7 @@ static void put_secret(const struct survey_secret *secret, size_t other_count, c
 
     buf_printable(out, bytes_str(secret->owner));
     buf_str(out, ", ");
-    survey_text_margin(secret->bears, out);
+    survey_text_margin(secret->margin, out);
     buf_str(out, ": ");
     buf_printable(out, bytes_str(secret->why));
     buf_str(out, "\n");
@@ -121,7 +121,7 @@ static size_t count_alike(const struct survey *s, const struct survey_secret *li
 {
     size_t count = 0;
     for (const struct survey_secret *other = s->secrets; other < s->secrets + end; other++)
-        count += other->bears == like->bears && survey_secrets_is_at_risk(other) &&
+        count += other->margin == like->margin && survey_secrets_is_at_risk(other) &&
                  strcmp(other->owner, like->owner) == 0 && strcmp(other->why, like->why) == 0;
     return count;
 }

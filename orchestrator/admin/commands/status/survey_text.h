@@ -10,7 +10,7 @@ void survey_text_write_secrets(const struct survey *s, struct buf *out); /* one 
 
 /* The page uses the same words. */
 void survey_text_verdict(const struct survey *s, struct buf *out);                 /* "All 5 nodes serve, and …" */
-void survey_text_margin(int bears, struct buf *out);                               /* "tolerates 1 more node failure" */
+void survey_text_margin(int margin, struct buf *out);                              /* "tolerates 1 more node failure" */
 void survey_text_time_left(uint64_t expires_ms, uint64_t now_ms, struct buf *out); /* "in 3 days", "expired" */
 
 #endif

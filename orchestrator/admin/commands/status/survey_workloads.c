@@ -16,7 +16,7 @@ static bool needs_own_finding(const struct survey *s, const struct msg_closure *
     for (size_t i = 0; i < s->secret_count; i++) {
         if (!bytes_is(c->policy, s->secrets[i].envelope->envelope.policy_name))
             continue;
-        if (s->secrets[i].bears < 0)
+        if (s->secrets[i].margin < 0)
             return false;
         is_used = true;
     }

@@ -17,7 +17,7 @@
 static const struct pending_change *find_next(const struct change_pending *pending)
 {
     const struct pending_change *next = change_pending_next(pending);
-    if (next == NULL || !change_guard_applies(next->change, next->progress.phases_done))
+    if (next == NULL || !change_guard_must_check(next->change, next->progress.phases_done))
         return next;
 
     for (const struct pending_change *p = pending->at; p < pending->at + pending->count; p++)

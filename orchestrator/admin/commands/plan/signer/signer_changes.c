@@ -77,7 +77,7 @@ static int apply_phase(struct signer_changes *c, struct remote *r, const struct 
                        bool is_claimed, struct err *err)
 {
     const uint64_t began_ms = clock_system_monotonic_ms();
-    const bool reads_envelopes = change_guard_applies(p->change, phase);
+    const bool reads_envelopes = change_guard_must_check(p->change, phase);
     if (reads_envelopes && c->is_resting)
         return err_set(err, ERR_BUSY, "%s", c->last_check.text);
 

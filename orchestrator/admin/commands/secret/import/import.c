@@ -164,7 +164,7 @@ static void write_text(const struct import_command *c, struct buf *out)
     else
         buf_printf(out, "Stored %zu of %zu entries.\n", im->stored_count, count);
 
-    const int failures = im->tolerance.nodes.bears;
+    const int failures = im->tolerance.nodes.margin;
     if (im->stored_count > 0 && failures > 0)
         buf_printf(out, "Each tolerates at least %d node failure%s.\n", failures, failures == 1 ? "" : "s");
     if (c->env_file != NULL && !c->is_dry_run)
@@ -209,12 +209,12 @@ static int print_result(const struct import_command *c)
     else
         write_text(c, &out);
 
-    if (im->stored_count > 0 && im->tolerance.nodes.bears == 0)
+    if (im->stored_count > 0 && im->tolerance.nodes.margin == 0)
         (void)fprintf(stderr,
                       "enfilade: warning: the failure of one node can close these secrets: %s. `enfilade network "
                       "status` shows whether nodes are down\n",
                       im->tolerance.nodes.why);
-    if (im->stored_count > 0 && im->tolerance.nodes.bears < 0)
+    if (im->stored_count > 0 && im->tolerance.nodes.margin < 0)
         (void)fprintf(
             stderr,
             "enfilade: warning: no workload can open these secrets now, because %s. See `enfilade network status`\n",

@@ -207,7 +207,7 @@ static void mark_stored(struct import *im, struct import_item *item, uint64_t ve
 static void note_outcome(struct import *im, const struct put *p, int rc)
 {
     im->may_have_stored = im->may_have_stored || p->stored != PUT_STORED_NO;
-    if (rc == 0 && (im->stored_count == 0 || p->tolerance.nodes.bears < im->tolerance.nodes.bears))
+    if (rc == 0 && (im->stored_count == 0 || p->tolerance.nodes.margin < im->tolerance.nodes.margin))
         im->tolerance = p->tolerance;
 }
 

@@ -113,7 +113,7 @@ static int plan(struct making *m, struct err *err)
 static int ask_servers(struct making *m, struct err *err)
 {
     gather_result_done(&m->papers);
-    TRY(open_papers(m->e, m->wanted.name, NULL, &m->papers, err));
+    TRY(open_gather_documents(m->e, m->wanted.name, NULL, &m->papers, err));
     if (m->e->config->server_count > 0 && !m->papers.is_confirmed)
         return err_set(err, m->papers.fetch_error.code, "no server reported which version is the newest: %s",
                        m->papers.fetch_error.text);
@@ -200,7 +200,7 @@ static bool has_origins(const struct making *m)
 static int check_still_current(struct making *m, struct err *err)
 {
     struct gather_result now = {0};
-    int rc = open_papers(m->e, m->wanted.name, NULL, &now, err);
+    int rc = open_gather_documents(m->e, m->wanted.name, NULL, &now, err);
     if (rc == 0 && now.envelope->version != m->papers.envelope->version)
         rc = err_set(err, ERR_BUSY, "a new version was stored while it was opened");
     gather_result_done(&now);

@@ -1,6 +1,6 @@
-/* restore: the parts of `node restore` that the restore of a whole network shares. `from` is the backup. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_RESTORE_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_RESTORE_H
+/* restore_node: the parts of `node restore` that the restore of a whole network shares. `from` is the backup. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_RESTORE_NODE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_RESTORE_NODE_H
 
 #include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/host/host.h"

@@ -1,4 +1,4 @@
-/* restore: `enfilade secret restore` and `rollback`, which bring earlier versions of a secret back. */
+/* restore_versions: `enfilade secret restore` and `rollback`, which bring earlier versions of a secret back. */
 #include "common/admission/impact.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include <inttypes.h>

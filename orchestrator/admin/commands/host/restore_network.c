@@ -1,4 +1,4 @@
-/* restore_command: `enfilade network restore` prepares a host, waits for the signed change, and applies it. */
+/* restore_network: `enfilade network restore` prepares a host, waits for the signed change, and applies it. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"

@@ -1,8 +1,8 @@
-/* restore: `node restore` turns an empty host into the node of a backup.
+/* restore_node: `node restore` turns an empty host into the node of a backup.
  *
  * An HSM node gets a new identity key. The roster has one identity for each name, mirrors accept no other, and a
  * node appends nothing before its mirrors have answered. So only one of all existing copies can continue the log. */
-#include "orchestrator/admin/commands/host/restore.h"
+#include "orchestrator/admin/commands/host/restore_node.h"
 #include "common/base/cleanup.h"
 #include "common/base/duration.h"
 #include "common/base/file.h"
