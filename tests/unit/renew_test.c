@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "orchestrator/admin/publish/next_version.h"
 #include "orchestrator/admin/publish/renew.h"
 #include "tests/lib/network.h"
 #include <stdlib.h>
@@ -165,14 +166,20 @@ static void only_names_that_somebody_has(void **state)
     assert_int_equal(try(&c), ERR_NOT_FOUND);
 }
 
+static void no_role_renews_a_record(void **state)
+{
+    (void)state;
+    const struct document record = {.type = DOCUMENT_RECORD};
+    struct required_signers who;
+    assert_int_equal(next_version_signers(all, &record, &who, &err), ERR_USAGE);
+}
+
 int main(void)
 {
 #define STORY(name_) cmocka_unit_test_setup_teardown(name_, begin, end)
     const struct CMUnitTest tests[] = {
-        STORY(a_policy_that_is_not_here_stays_named),
-        STORY(the_newest_version_is_named),
-        STORY(new_holders_begin_anew),
-        STORY(only_names_that_somebody_has),
+        STORY(a_policy_that_is_not_here_stays_named), STORY(the_newest_version_is_named), STORY(new_holders_begin_anew),
+        STORY(only_names_that_somebody_has),          STORY(no_role_renews_a_record),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
