@@ -64,7 +64,8 @@ static const char *reason(const struct chain_candidate *all, size_t count, const
         size_t i = 0;
         while (i < COST_COUNT && c->cost[i] == chosen->cost[i])
             i++;
-        closest = i > closest ? i : closest;
+        if (i > closest)
+            closest = i;
         result = reasons[closest];
     }
     return result;

@@ -208,7 +208,8 @@ static int refuse(const struct chain_candidate *all, size_t count, struct err *e
     CLEANUP(buf_done) struct buf words;
     buf_init(&words, (size_t)TEMPLATES_MAX * 2 * ERR_TEXT_MAX);
     for (const struct chain_candidate *c = all; c < all + count; c++) {
-        code = weight(c->why.code) > weight(code) ? c->why.code : code;
+        if (weight(c->why.code) > weight(code))
+            code = c->why.code;
         buf_printf(&words, "%stemplate %s: %s", c > all ? "; " : "", c->pool.template->name, c->why.text);
     }
     return err_set(err, code, "%.*s", PRINTF_BYTES(words));

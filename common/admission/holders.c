@@ -83,9 +83,11 @@ const char *holders_find_needed(const struct document *envelope, bool (*is_retir
                                 const void *arg, const struct envelope_member **ret_unverified)
 {
     const struct envelope *e = &envelope->envelope, *original = &repair_original(envelope)->envelope;
+    if (e->repairs.count == 0)
+        return NULL;
 
     /* The members for which the owner sealed. */
-    for (size_t s = 0; e->repairs.count > 0 && s < e->stage_count; s++)
+    for (size_t s = 0; s < e->stage_count; s++)
         for (size_t i = 0; i < original->stages[s].count; i++) {
             const struct envelope_member *m = &original->stages[s].members[i];
             *ret_unverified = awaited_by(&e->stages[s], m);

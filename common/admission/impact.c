@@ -154,7 +154,10 @@ int impact_opens(const struct impact_state *s, const struct document *policy, co
     struct status_entry named = {.type = DOCUMENT_POLICY, .version = policy->version};
     memcpy(named.name, policy->name, sizeof(named.name));
     memcpy(named.hash, policy->hash, HASH_LEN);
-    p.expires_ms = e.expires_ms = roster.expires_ms = status.expires_ms = UINT64_MAX;
+    p.expires_ms = UINT64_MAX;
+    e.expires_ms = UINT64_MAX;
+    roster.expires_ms = UINT64_MAX;
+    status.expires_ms = UINT64_MAX;
     status.status.documents = &named;
     status.status.document_count = 1;
     status.status.halt_count = status.status.withdrawal_count = 0;
@@ -163,7 +166,8 @@ int impact_opens(const struct impact_state *s, const struct document *policy, co
     struct chain_request request = {.operation = e.envelope.operation, .now_ms = ANY_TIME_MS, .only_up = true};
     struct chain_hint *down = NULL;
     if (s->nodes != NULL) {
-        request.hints = down = calloc((size_t)STAGES_ALL_MAX * SLOT_MAX, sizeof(*down));
+        down = calloc((size_t)STAGES_ALL_MAX * SLOT_MAX, sizeof(*down));
+        request.hints = down;
         if (down == NULL)
             return err_set(err, ERR_NOMEM, "out of memory");
         request.hint_count = list_down(s, &p.policy, &e.envelope, down);

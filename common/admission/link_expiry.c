@@ -143,7 +143,10 @@ static uint64_t leaves_named(const struct factor *tree, const struct msg_link_bo
 static int check_approvers(const struct link_expiry_walk *w, const char *stage, const struct msg_entry *entry,
                            struct err *err)
 {
-    for (size_t i = 0; i < entry->approvers.count && w->status != NULL; i++) {
+    if (w->status == NULL)
+        return 0;
+
+    for (size_t i = 0; i < entry->approvers.count; i++) {
         const struct msg_approver *a = &entry->approvers.at[i];
         if (status_revokes(w->status, REVOKED_APPROVER, a->key))
             return err_set(err, ERR_APPROVALS,
@@ -210,8 +213,9 @@ int link_expiry_check(const struct link_expiry_walk *w, const struct msg_link *l
         is_limited = is_limited || link_expiry_is_limited(w, stage);
 
     uint64_t end_ms = w->chain->expires_ms;
-    for (size_t i = 0; is_limited && i < count; i++)
-        TRY(check_link(w, &links[i], now_ms, &end_ms, err));
+    if (is_limited)
+        for (size_t i = 0; i < count; i++)
+            TRY(check_link(w, &links[i], now_ms, &end_ms, err));
 
     if (ret_end_ms != NULL)
         *ret_end_ms = end_ms;

@@ -17,7 +17,10 @@ static bool is_measurement(const struct claim_rule *rule)
 
 bool measurement_pin_supports(const struct evidence_format *f)
 {
-    for (const struct claim_rule *rule = f->rules; f->subject != OF_ACCESSORY && rule->key != NULL; rule++)
+    if (f->subject == OF_ACCESSORY)
+        return false;
+
+    for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++)
         if (is_measurement(rule) && (rule->flags & RULE_IDENTIFIES) != 0)
             return true;
     return false;
@@ -86,7 +89,10 @@ static bool matches(const struct measurement_pin *pin, struct appraise_evidence 
 
 void measurement_pin_filter(const struct measurement_pin *pin, struct appraise_evidence *all, size_t count)
 {
-    for (size_t i = 0; i < count && pin->count > 0; i++)
+    if (pin->count == 0)
+        return;
+
+    for (size_t i = 0; i < count; i++)
         if (all[i].code == 0 && measurement_pin_supports(all[i].format) && !matches(pin, &all[i]))
             all[i].code = ERR_EVIDENCE;
 }
@@ -96,22 +102,28 @@ void measurement_pin_filter(const struct measurement_pin *pin, struct appraise_e
 void measurement_pin_registers(const struct measurement_pin *pin, const char *format, struct registers *to)
 {
     static const char *const banks[BANK_COUNT] = {"pcrs.sha256.", "pcrs.sha384.", "pcrs.sha512."};
-    for (size_t i = 0; i < pin->count; i++)
-        for (size_t b = 0; b < BANK_COUNT && strcmp(pin->values[i].format, format) == 0; b++) {
+    for (size_t i = 0; i < pin->count; i++) {
+        if (strcmp(pin->values[i].format, format) != 0)
+            continue;
+        for (size_t b = 0; b < BANK_COUNT; b++) {
             size_t len = strlen(banks[b]);
             if (strncmp(pin->values[i].claim, banks[b], len) != 0)
                 continue;
             unsigned long index = strtoul(pin->values[i].claim + len, NULL, 10);
             to->bank[b] |= index < BANK_REGISTERS ? 1u << index : 0;
         }
+    }
 }
 
 static bool is_suggested(const struct claim_rule *rule, const char *index)
 {
-    for (size_t i = 0; rule->words != NULL && rule->words[i] != NULL; i++)
+    if (rule->words == NULL)
+        return true;
+
+    for (size_t i = 0; rule->words[i] != NULL; i++)
         if (strcmp(rule->words[i], index) == 0)
             return true;
-    return rule->words == NULL;
+    return false;
 }
 
 static int add_rule(struct measurement_pin *pin, const char *format, const struct claim_rule *rule,

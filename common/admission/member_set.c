@@ -136,7 +136,8 @@ static bool can_complete(struct search *s, size_t first)
             enough = enough && count_distinct(s->chosen + before, count - before, t) >=
                                    rules_min_distinct(&s->pool->template->stages[stage], t);
         if (!enough) {
-            s->deepest = stage > s->deepest ? stage : s->deepest;
+            if (stage > s->deepest)
+                s->deepest = stage;
             return false;
         }
     }
@@ -169,7 +170,8 @@ static bool descend(struct search *s, size_t stage, unsigned own, unsigned next)
     if (own == from->need)
         return stage + 1 == s->pool->stage_count || (can_complete(s, stage + 1) && descend(s, stage + 1, 0, 0));
 
-    s->deepest = stage > s->deepest ? stage : s->deepest;
+    if (stage > s->deepest)
+        s->deepest = stage;
     for (unsigned i = next; i + from->need - own <= candidates->count; i++) {
         s->steps++;
         if (s->steps > MEMBER_SET_STEPS_MAX)

@@ -84,10 +84,13 @@ void preference_order(const struct chain_request *request, const struct member_p
 
 bool preference_spans_stages(const struct needs *n)
 {
-    for (size_t t = 0; n != NULL && t < TRAIT_COUNT; t++)
+    if (n == NULL)
+        return false;
+
+    for (size_t t = 0; t < TRAIT_COUNT; t++)
         if (n->least[t] > 0)
             return true;
-    return n != NULL && n->latency_ms > 0;
+    return n->latency_ms > 0;
 }
 
 bool preference_is_none(const struct chain_request *request)

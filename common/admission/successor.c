@@ -142,10 +142,13 @@ static int check_diversity(const struct candidate *c, struct err *err)
 static bool has_holders_traits(const struct candidate *c)
 {
     const struct roster_node *holder = roster_find(c->w->roster, bytes_str(c->holder->node));
-    for (enum trait t = 0; holder != NULL && t < TRAIT_COUNT; t++)
+    if (holder == NULL)
+        return false;
+
+    for (enum trait t = 0; t < TRAIT_COUNT; t++)
         if (strcmp(rules_trait(holder, t), rules_trait(c->node, t)) != 0)
             return false;
-    return holder != NULL;
+    return true;
 }
 
 /* ---- former holders: a token keeps its share after a repair */

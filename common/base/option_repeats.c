@@ -69,7 +69,9 @@ void option_repeats_report(const struct options *p, void (*warn)(const void *arg
             warn(arg, text);
         }
 
-        for (size_t i = 0; o->keys != NULL && i < o->list->count; i++) {
+        if (o->keys == NULL)
+            continue;
+        for (size_t i = 0; i < o->list->count; i++) {
             if (!begins_conflict(o->list, i) || has_list_key(o->keys, o->list->at[i]))
                 continue;
             describe_key(o, o->list->at[i], text);

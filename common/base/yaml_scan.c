@@ -125,7 +125,8 @@ static int scan_push(struct scan *s, bool mapping, size_t line, struct err *err)
         return err_set(err, ERR_TOO_LONG, "line %zu: nested deeper than %d levels", line, YAML_DEPTH_MAX);
 
     struct level *l = &s->level[++s->depth];
-    l->mapping = l->key_next = mapping;
+    l->mapping = mapping;
+    l->key_next = mapping;
     l->index = SIZE_MAX; /* the first entry makes it 0 */
     l->key_count = 0;
     l->line = line;

@@ -9,10 +9,15 @@
 void collateral_builds_each(const struct shelf *s, void (*visit)(void *arg, const struct reference *want), void *arg)
 {
     const struct document *status = shelf_last_status(s);
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+    if (status == NULL)
+        return;
+
+    for (size_t i = 0; i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *d = e->type == DOCUMENT_POLICY ? shelf_find_hash(s, e->type, e->hash) : NULL;
-        for (size_t k = 0; d != NULL && status_entry_names(e, d) && k < d->policy.stage_count; k++)
+        if (d == NULL || !status_entry_names(e, d))
+            continue;
+        for (size_t k = 0; k < d->policy.stage_count; k++)
             evidence_each_with_builds(&d->policy.stages[k].factors, visit, arg);
     }
 }

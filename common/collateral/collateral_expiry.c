@@ -23,9 +23,14 @@ static void each_below(const struct factor *f, leaf_visit visit, void *arg)
 static void each_leaf(const struct shelf *s, leaf_visit visit, void *arg)
 {
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+    if (status == NULL)
+        return;
+
+    for (size_t i = 0; i < status->status.document_count; i++) {
         const struct document *d = shelf_find_hash(s, DOCUMENT_POLICY, status->status.documents[i].hash);
-        for (size_t k = 0; d != NULL && k < d->policy.stage_count; k++)
+        if (d == NULL)
+            continue;
+        for (size_t k = 0; k < d->policy.stage_count; k++)
             each_below(&d->policy.stages[k].factors, visit, arg);
     }
 }

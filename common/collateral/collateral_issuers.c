@@ -57,10 +57,15 @@ static void search_tree(struct search *s, const struct factor *f)
 static void search_policies(struct search *s, const struct shelf *shelf)
 {
     s->status = shelf_last_status(shelf);
-    for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
+    if (s->status == NULL)
+        return;
+
+    for (size_t i = 0; i < s->status->status.document_count; i++) {
         const struct status_entry *e = &s->status->status.documents[i];
         const struct document *d = e->type == DOCUMENT_POLICY ? shelf_find_hash(shelf, e->type, e->hash) : NULL;
-        for (size_t k = 0; d != NULL && status_entry_names(e, d) && k < d->policy.stage_count; k++)
+        if (d == NULL || !status_entry_names(e, d))
+            continue;
+        for (size_t k = 0; k < d->policy.stage_count; k++)
             search_tree(s, &d->policy.stages[k].factors);
     }
 }

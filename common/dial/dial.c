@@ -13,7 +13,8 @@ static struct dial *take_warm(const struct dial *d)
     dial_pool_remove(p);
     p->events = d->events;
     p->arg = d->arg;
-    p->warm = p->is_unproven = p->ready && !p->is_replacement;
+    p->warm = p->ready && !p->is_replacement;
+    p->is_unproven = p->warm;
     p->is_replacement = false;
     return p;
 }
@@ -78,7 +79,8 @@ void dial_pool_verify(uv_loop_t *loop, struct tls_context *tls, const struct dia
 
     dial_pool_remove(unverified);
     dial_take_connection(d, unverified);
-    d->ready = d->was_verified_late = true;
+    d->ready = true;
+    d->was_verified_late = true;
     dial_pool_add(d);
 }
 

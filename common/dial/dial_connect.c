@@ -341,8 +341,11 @@ static void on_proxy_close(void *arg, const struct err *why)
 static bool try_proxy(struct dial *d)
 {
     static const struct dial_events events = {.on_ready = on_proxy_ready, .on_close = on_proxy_close};
+    if (d->proxy == NULL)
+        return false;
+
     bool is_covered = false;
-    for (size_t i = 0; d->proxy != NULL && i < d->address_count; i++)
+    for (size_t i = 0; i < d->address_count; i++)
         is_covered = is_covered || http_proxy_covers(d->proxy, d->addresses[i]);
     if (!is_covered || d->uses_proxy || d->has_tried_proxy || is_direct(d))
         return false;

@@ -48,7 +48,10 @@ const bool *keepalive_busy(const struct keepalive *k)
 
 void keepalive_free(struct keepalive *k)
 {
-    for (size_t i = 0; k != NULL && i < k->count; i++)
+    if (k == NULL)
+        return;
+
+    for (size_t i = 0; i < k->count; i++)
         fetch_free(k->requests[i]);
     free(k);
 }

@@ -175,7 +175,8 @@ int tunnel_start(uv_loop_t *loop, const struct tunnel_order *order, tunnel_done 
     }
 
     (void)uv_timer_init(loop, &t->timer);
-    t->poll.data = t->timer.data = t;
+    t->poll.data = t;
+    t->timer.data = t;
     t->fd = fd;
     t->is_vsock = order->at->sa_family == AF_VSOCK;
     t->handles = 2;

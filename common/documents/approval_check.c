@@ -206,6 +206,14 @@ int approval_check_approvers(const struct approval_context *c, const struct docu
                    c->terms->count, c->terms->of, left);
 }
 
+static bool has_counted(const struct approval_tally *tally, const struct approval *a)
+{
+    for (size_t i = 0; i < tally->count; i++)
+        if (memcmp(tally->yes[i]->signer.public, a->signer.public, ED25519_PUBLIC_LEN) == 0)
+            return true;
+    return false;
+}
+
 void approval_tally_add(const struct approval_context *c, const struct document *status, uint64_t now_ms,
                         const struct approval *a, struct approval_tally *tally)
 {
@@ -219,9 +227,8 @@ void approval_tally_add(const struct approval_context *c, const struct document 
     }
 
     /* Each approver counts once, however many approvals they sign. */
-    for (size_t i = 0; i < tally->count && !mutant("APPROVAL_DISTINCT"); i++)
-        if (memcmp(tally->yes[i]->signer.public, a->signer.public, ED25519_PUBLIC_LEN) == 0)
-            return;
+    if (has_counted(tally, a) && !mutant("APPROVAL_DISTINCT"))
+        return;
     if (tally->count < c->terms->count)
         tally->yes[tally->count++] = a;
 }

@@ -19,8 +19,11 @@ unsigned audit_levels_of_policy(const struct document *policy)
 unsigned audit_levels_in_force(const struct shelf *shelf)
 {
     const struct document *status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE);
+    if (status == NULL)
+        return 0;
+
     unsigned levels = 0;
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+    for (size_t i = 0; i < status->status.document_count; i++) {
         const struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, status->status.documents[i].hash);
         if (policy != NULL)
             levels |= audit_levels_of_policy(policy);

@@ -194,7 +194,10 @@ static int check_column(struct comparison *c, struct bytes listed, struct parts 
         TRY(add_changed(c, row));
     TRY(parts_each(p, checked, add_changed, c, c->err));
 
-    for (unsigned i = 0; i < p->count && c->changed.count > 0; i++) {
+    if (c->changed.count == 0)
+        return 0;
+
+    for (unsigned i = 0; i < p->count; i++) {
         if (!parts_have_in_common(p, checked, i))
             continue;
         for (size_t k = 0; k < p->at[i]->count; k++)

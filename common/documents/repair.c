@@ -39,9 +39,12 @@ bool repair_is_in_service(const struct envelope_member *m, const struct document
 int repair_each_holder(const struct document *envelope, size_t stage, repair_holder_visit visit, void *arg)
 {
     const struct envelope *e = &repair_original(envelope)->envelope;
-    for (size_t s = 0; s < e->stage_count; s++)
-        for (size_t i = 0; i < e->stages[s].count && repair_holders_is_same_template(e, s, stage); i++)
+    for (size_t s = 0; s < e->stage_count; s++) {
+        if (!repair_holders_is_same_template(e, s, stage))
+            continue;
+        for (size_t i = 0; i < e->stages[s].count; i++)
             TRY(visit(arg, s, &e->stages[s].members[i]));
+    }
 
     for (size_t i = 0; i < e->repairs.count; i++) {
         const struct repair_record *r = &e->repairs.records[i];
@@ -127,7 +130,10 @@ static const struct repair_record *next_replacement(struct selection *s, const c
             next = r;
     }
 
-    for (size_t i = 0; next != NULL && i < h->valid_count; i++)
+    if (next == NULL)
+        return NULL;
+
+    for (size_t i = 0; i < h->valid_count; i++)
         s->is_followed[i] = s->is_followed[i] || repair_holders_is_same_replacement(h->valid[i], next);
     return next;
 }

@@ -64,7 +64,10 @@ bool repair_holders_has_owners_commitment(const struct envelope *e, const struct
 {
     const struct envelope_stage *stage = &e->stages[r->stage];
     unsigned slot = r->member.commitment_slot != 0 ? r->member.commitment_slot : r->member.slot;
-    for (size_t i = 0; i < stage->count && (slot == r->member.slot || stage->need == 1); i++)
+    if (slot != r->member.slot && stage->need != 1)
+        return false;
+
+    for (size_t i = 0; i < stage->count; i++)
         if (stage->members[i].slot == slot)
             return memcmp(stage->members[i].commitment, r->member.commitment, HASH_LEN) == 0;
     return false;
@@ -114,12 +117,15 @@ static bool has_known_keys(const struct repair_record *r, const struct document 
 
 static bool is_owners_member_elsewhere(const struct envelope *e, const struct repair_record *r)
 {
-    for (size_t s = 0; s < e->stage_count; s++)
-        for (size_t i = 0; i < e->stages[s].count && repair_holders_is_same_template(e, s, r->stage); i++) {
+    for (size_t s = 0; s < e->stage_count; s++) {
+        if (!repair_holders_is_same_template(e, s, r->stage))
+            continue;
+        for (size_t i = 0; i < e->stages[s].count; i++) {
             const struct envelope_member *m = &e->stages[s].members[i];
             if ((s != r->stage || m->slot != r->member.slot) && strcmp(m->node, r->member.node) == 0)
                 return true;
         }
+    }
     return false;
 }
 

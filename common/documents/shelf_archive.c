@@ -75,7 +75,10 @@ static bool can_evict_envelope(const struct shelf *s, const struct document *d, 
     if (is_same_secret(d, incoming))
         return !is_newest && d->version != incoming->version;
 
-    for (size_t i = 0; is_newest && i < s->envelopes.count; i++)
+    if (!is_newest)
+        return true;
+
+    for (size_t i = 0; i < s->envelopes.count; i++)
         if (s->envelopes.at[i] != d && is_same_secret(s->envelopes.at[i], d))
             return false;
     return true;

@@ -134,11 +134,13 @@ static bool is_disposable(const struct offer *o, const struct document *d)
 static int row_add(struct offer *o, struct row *r, struct document *d)
 {
     shelf_evict_for(o->s, d);
-    for (size_t i = 0; d->type != DOCUMENT_ROOT && r->count == r->max && i < r->count; i++)
-        if (is_disposable(o, r->at[i])) {
-            shelf_row_remove(r, i);
-            break;
-        }
+    if (d->type != DOCUMENT_ROOT && r->count == r->max) {
+        for (size_t i = 0; i < r->count; i++)
+            if (is_disposable(o, r->at[i])) {
+                shelf_row_remove(r, i);
+                break;
+            }
+    }
 
     if (r->count == r->max)
         return err_set(o->err, ERR_FULL,
@@ -477,7 +479,8 @@ static int put_in_force(struct offer *o, struct document *d)
     TRY(rc);
 
     document_unref(*place);
-    *place = o->taken = document_ref(d);
+    o->taken = document_ref(d);
+    *place = o->taken;
 
     struct document *previous = *last;
     *last = document_ref(d);
@@ -549,8 +552,10 @@ static int replace_by_both(struct offer *o, struct document *held, const struct 
     TRY(rc);
 
     for (size_t i = 0; i < r->count; i++)
-        if (r->at[i] == held)
-            r->at[i] = o->taken = both;
+        if (r->at[i] == held) {
+            r->at[i] = both;
+            o->taken = both;
+        }
     document_unref(held);
     return 0;
 }
@@ -872,7 +877,10 @@ bool shelf_judges(const struct shelf *s, const struct document_claim *claim, con
     const struct document *root = claim->type == DOCUMENT_ROOT ? shelf_root_before(s, claim->version) : shelf_root(s);
     if (root != NULL && claim->type != DOCUMENT_ENVELOPE && claim->type != DOCUMENT_CHAIN)
         ret->root = document_ref((struct document *)(uintptr_t)root);
-    for (size_t i = s->policies.count; claim->type == DOCUMENT_ENVELOPE && i-- > 0;)
+    if (claim->type != DOCUMENT_ENVELOPE)
+        return true;
+
+    for (size_t i = s->policies.count; i-- > 0;)
         if (strcmp(s->policies.at[i]->name, claim->policy) == 0 && ret->policy_count < SHELF_POLICY_JUDGES_MAX)
             ret->policy[ret->policy_count++] = document_ref(s->policies.at[i]);
     return true;

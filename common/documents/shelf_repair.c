@@ -109,7 +109,10 @@ static bool has_same_members(const struct envelope *a, const struct envelope *b)
 static bool revokes_same_nodes(const struct shelf *s, const struct document *a, const struct document *b)
 {
     const struct document *roster = s->last[IN_FORCE_ROSTER];
-    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
+    if (roster == NULL)
+        return true;
+
+    for (size_t i = 0; i < roster->roster.count; i++) {
         const struct bytes name = bytes_str(roster->roster.nodes[i].name);
         if ((a != NULL && status_revokes(a, REVOKED_NODE, name)) != status_revokes(b, REVOKED_NODE, name))
             return false;

@@ -133,7 +133,10 @@ bool build_terms_cover(const struct build_terms *t, const struct claim_rule *rul
 
 bool build_terms_name_signer(const struct build_terms *t, const uint8_t key[ED25519_PUBLIC_LEN])
 {
-    for (size_t i = 0; t != NULL && i < t->signer_count; i++)
+    if (t == NULL)
+        return false;
+
+    for (size_t i = 0; i < t->signer_count; i++)
         if (memcmp(t->signers[i].public, key, ED25519_PUBLIC_LEN) == 0)
             return true;
     return false;
@@ -141,7 +144,10 @@ bool build_terms_name_signer(const struct build_terms *t, const uint8_t key[ED25
 
 bool build_terms_name_pcr11_key(const struct build_terms *t, struct bytes key)
 {
-    for (size_t i = 0; t != NULL && i < t->pcr11_key_count; i++)
+    if (t == NULL)
+        return false;
+
+    for (size_t i = 0; i < t->pcr11_key_count; i++)
         if (bytes_equal(t->pcr11_keys[i], key))
             return true;
     return false;
@@ -176,11 +182,13 @@ const char *build_terms_exceed(const struct build_terms *a, const struct build_t
     if (b == NULL)
         return NULL;
 
-    if (b->pcr11_key_count > 0 && (a == NULL || a->pcr11_key_count == 0))
-        return "a PCR 11 without a signature";
-    for (size_t i = 0; b->pcr11_key_count > 0 && i < a->pcr11_key_count; i++)
-        if (!build_terms_name_pcr11_key(b, a->pcr11_keys[i]))
-            return "a kernel image whose PCR 11 another key has signed";
+    if (b->pcr11_key_count > 0) {
+        if (a == NULL || a->pcr11_key_count == 0)
+            return "a PCR 11 without a signature";
+        for (size_t i = 0; i < a->pcr11_key_count; i++)
+            if (!build_terms_name_pcr11_key(b, a->pcr11_keys[i]))
+                return "a kernel image whose PCR 11 another key has signed";
+    }
 
     return b->signer_count > 0 ? builds_exceed(a, b) : NULL;
 }

@@ -12,6 +12,9 @@
 #define ALGORITHMS_MAX 8u
 #define RTMR_COUNT 4u
 
+/* Offsets in TCG_PCR_EVENT2. The first event, a TCG_PCClientPCREvent, has its type at the same offset. */
+enum { INDEX_AT = 0, TYPE_AT = 4, DIGEST_COUNT_AT = 8 };
+
 static const struct bank {
     uint16_t id; /* TPM_ALG_ID */
     size_t len;
@@ -42,7 +45,7 @@ static int take_header(struct cursor *c, struct header *h)
     TRY(cursor_take(&spec, 24, &fixed));
     TRY(field_take_le(&spec, 4, &h->count));
 
-    if (field_le(head, 4, 4) != EV_NO_ACTION || memcmp(fixed.p, signature, sizeof(signature)) != 0 ||
+    if (field_le(head, TYPE_AT, 4) != EV_NO_ACTION || memcmp(fixed.p, signature, sizeof(signature)) != 0 ||
         h->count > ALGORITHMS_MAX)
         return ERR_FORMAT;
 
@@ -65,8 +68,8 @@ static int take_event(struct cursor *c, const struct header *h, struct log_event
 {
     struct bytes head;
     TRY(cursor_take(c, 12, &head));
-    struct log_event e = {.index = (unsigned)field_le(head, 0, 4), .type = (uint32_t)field_le(head, 4, 4)};
-    uint64_t count = field_le(head, 8, 4);
+    struct log_event e = {.index = (unsigned)field_le(head, INDEX_AT, 4), .type = (uint32_t)field_le(head, TYPE_AT, 4)};
+    uint64_t count = field_le(head, DIGEST_COUNT_AT, 4);
     if (count > h->count)
         return ERR_FORMAT;
 

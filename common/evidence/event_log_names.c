@@ -35,20 +35,22 @@ static void add_text(struct bytes data, char *to)
 /* UEFI_VARIABLE_DATA: a GUID, the lengths of the name and the value, and the name. */
 static void add_variable(struct bytes data, char *to)
 {
-    if (data.len >= 32 && field_le(data, 16, 8) <= (data.len - 32) / 2)
-        add_text(field_at(data, 32, 2 * field_le(data, 16, 8)), to);
+    enum { NAME_LEN_AT = 16, NAME_AT = 32 };
+    if (data.len >= NAME_AT && field_le(data, NAME_LEN_AT, 8) <= (data.len - NAME_AT) / 2)
+        add_text(field_at(data, NAME_AT, 2 * field_le(data, NAME_LEN_AT, 8)), to);
 }
 
 /* UEFI_IMAGE_LOAD_EVENT: four numbers and a device path, whose nodes of type 4 and subtype 4 are file names. */
 static void add_image(struct bytes data, char *to)
 {
+    enum { NODE_LEN_AT = 2 };
     struct cursor c = {data};
     struct bytes head, node;
     if (cursor_take(&c, 32, &head) != 0)
         return;
 
-    while (cursor_take(&c, 4, &head) == 0 && field_le(head, 2, 2) >= 4 &&
-           cursor_take(&c, field_le(head, 2, 2) - 4, &node) == 0)
+    while (cursor_take(&c, 4, &head) == 0 && field_le(head, NODE_LEN_AT, 2) >= 4 &&
+           cursor_take(&c, field_le(head, NODE_LEN_AT, 2) - 4, &node) == 0)
         if (head.p[0] == 4 && head.p[1] == 4)
             add_text(node, to);
 }
@@ -56,8 +58,9 @@ static void add_image(struct bytes data, char *to)
 /* TCG_PCClientTaggedEvent: an id, a length and the data. */
 static void add_tagged(struct bytes data, char *to)
 {
-    if (data.len > 8)
-        add_text(field_at(data, 8, data.len - 8), to);
+    enum { DATA_AT = 8 };
+    if (data.len > DATA_AT)
+        add_text(field_at(data, DATA_AT, data.len - DATA_AT), to);
 }
 
 static void add_description(struct bytes data, char *to)

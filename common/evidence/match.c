@@ -15,7 +15,10 @@ static const struct match_overrides no_overrides;
 
 static bool is_among(const char *text, const char *const *texts, size_t count)
 {
-    for (size_t i = 0; text != NULL && i < count; i++)
+    if (text == NULL)
+        return false;
+
+    for (size_t i = 0; i < count; i++)
         if (strcmp(texts[i], text) == 0)
             return true;
     return false;

@@ -12,9 +12,14 @@
 #define SYMBOL_LEN 18u
 #define PE32 0x10bu
 #define PE32_PLUS 0x20bu
-#define CHECKSUM_AT 64u /* in the optional header */
 #define SIGNATURES_ENTRY 4u
 #define ENTRY_LEN 8u
+
+/* The offsets of fields, from Microsoft's "PE Format". */
+enum { COFF_HEADER_OFFSET_AT = 60 };                                                               /* DOS header */
+enum { SECTION_COUNT_AT = 6, SYMBOLS_OFFSET_AT = 12, SYMBOL_COUNT_AT = 16, OPTIONAL_LEN_AT = 20 }; /* COFF header */
+enum { HEADERS_LEN_AT = 60, CHECKSUM_AT = 64, PE32_ENTRIES_AT = 96, PE32_PLUS_ENTRIES_AT = 112 };  /* optional header */
+enum { LOADED_LEN_AT = 8, ADDRESS_AT = 12, DATA_LEN_AT = 16, DATA_OFFSET_AT = 20 };                /* section header */
 
 static int take(struct bytes file, uint64_t at, uint64_t len, struct bytes *ret, struct err *err)
 {
@@ -32,10 +37,11 @@ static int refuse(const char *why, struct err *err)
 
 static int add_section(struct pe_image *image, struct bytes header, struct err *err)
 {
-    struct pe_section s = {.loaded_len = field_le(header, 8, 4), .address = field_le(header, 12, 4)};
-    uint64_t len = field_le(header, 16, 4);
+    struct pe_section s = {.loaded_len = field_le(header, LOADED_LEN_AT, 4),
+                           .address = field_le(header, ADDRESS_AT, 4)};
+    uint64_t len = field_le(header, DATA_LEN_AT, 4);
     memcpy(s.name, header.p, sizeof(s.name) - 1);
-    TRY(take(image->file, len > 0 ? field_le(header, 20, 4) : 0, len, &s.data, err));
+    TRY(take(image->file, len > 0 ? field_le(header, DATA_OFFSET_AT, 4) : 0, len, &s.data, err));
 
     /* Keep the sections in the order of the file, in which they are hashed. */
     size_t at = image->section_count++;
@@ -49,7 +55,8 @@ static int add_section(struct pe_image *image, struct bytes header, struct err *
 static int check_symbols(struct bytes file, struct bytes coff, struct err *err)
 {
     struct bytes names = BYTES_NONE;
-    uint64_t at = field_le(coff, 12, 4), names_at = at + SYMBOL_LEN * field_le(coff, 16, 4);
+    uint64_t at = field_le(coff, SYMBOLS_OFFSET_AT, 4);
+    uint64_t names_at = at + SYMBOL_LEN * field_le(coff, SYMBOL_COUNT_AT, 4);
     if (at == 0)
         return 0;
 
@@ -60,14 +67,15 @@ static int check_symbols(struct bytes file, struct bytes coff, struct err *err)
 static int split_headers(struct pe_image *image, struct bytes optional, uint64_t *ret_signatures_len, struct err *err)
 {
     uint64_t magic = optional.len >= 2 ? field_le(optional, 0, 2) : 0;
-    size_t entries_at = magic == PE32 ? 96 : 112, entry_at = entries_at + (size_t)SIGNATURES_ENTRY * ENTRY_LEN;
+    size_t entries_at = magic == PE32 ? PE32_ENTRIES_AT : PE32_PLUS_ENTRIES_AT;
+    size_t entry_at = entries_at + (size_t)SIGNATURES_ENTRY * ENTRY_LEN;
     if ((magic != PE32 && magic != PE32_PLUS) || optional.len < entries_at)
         return refuse("it has no optional header", err);
 
     struct bytes all = BYTES_NONE, signatures = BYTES_NONE;
     size_t at = (size_t)(optional.p - image->file.p), after_checksum = at + CHECKSUM_AT + 4;
     bool has_entry = field_le(optional, entries_at - 4, 4) > SIGNATURES_ENTRY;
-    TRY(take(image->file, 0, field_le(optional, 60, 4), &all, err));
+    TRY(take(image->file, 0, field_le(optional, HEADERS_LEN_AT, 4), &all, err));
     if (all.len < at + optional.len || (has_entry && optional.len < entry_at + ENTRY_LEN))
         return refuse("the sizes of its headers are inconsistent", err);
 
@@ -108,16 +116,16 @@ int pe_image_read(struct bytes file, struct pe_image *ret, struct err *err)
         return refuse("it does not begin with MZ", err);
 
     TRY(take(file, 0, DOS_HEADER_LEN, &dos, err));
-    uint64_t at = field_le(dos, 60, 4);
+    uint64_t at = field_le(dos, COFF_HEADER_OFFSET_AT, 4);
     TRY(take(file, at, COFF_HEADER_LEN, &coff, err));
     if (memcmp(coff.p, "PE\0", 4) != 0)
         return refuse("it has no PE header", err);
 
-    uint64_t count = field_le(coff, 6, 2);
+    uint64_t count = field_le(coff, SECTION_COUNT_AT, 2);
     if (count > PE_IMAGE_SECTIONS_MAX)
         return refuse("it has too many sections", err);
 
-    TRY(take(file, at + COFF_HEADER_LEN, field_le(coff, 20, 2), &optional, err));
+    TRY(take(file, at + COFF_HEADER_LEN, field_le(coff, OPTIONAL_LEN_AT, 2), &optional, err));
     TRY(split_headers(&image, optional, &signatures_len, err));
 
     TRY(take(file, at + COFF_HEADER_LEN + optional.len, count * SECTION_HEADER_LEN, &table, err));

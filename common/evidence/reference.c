@@ -100,7 +100,10 @@ bool reference_needs_enrolment(const struct reference *want)
 
 bool reference_allows(const struct reference *want, const struct caveat *caveat)
 {
-    for (size_t i = 0; want->allow.is_given && i < want->allow.lists->count; i++)
+    if (!want->allow.is_given)
+        return false;
+
+    for (size_t i = 0; i < want->allow.lists->count; i++)
         if (strcmp(want->allow.lists->texts[i], caveat->name) == 0)
             return true;
     return false;
@@ -121,10 +124,13 @@ unsigned reference_level(const struct reference *want)
     if (want->builds != NULL)
         return LEVEL_BUILDS;
 
-    for (size_t i = 0; want->known != NULL && want->known->rules[i].key != NULL; i++)
+    if (want->known == NULL)
+        return LEVEL_FIRST;
+
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
         if (want->terms[i].is_given && (want->known->rules[i].flags & RULE_THIRD_LEVEL) != 0)
             return LEVEL_DEVICES;
-    for (size_t i = 0; want->known != NULL && want->known->rules[i].key != NULL; i++)
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
         if (want->terms[i].is_given && (want->known->rules[i].flags & RULE_FIRST_LEVEL) == 0)
             return LEVEL_EVIDENCE;
     return LEVEL_FIRST;

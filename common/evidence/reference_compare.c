@@ -9,7 +9,10 @@
 
 static bool lists(const struct value_list *l, const char *text)
 {
-    for (size_t i = 0; l != NULL && i < l->count; i++)
+    if (l == NULL)
+        return false;
+
+    for (size_t i = 0; i < l->count; i++)
         if (strcmp(l->texts[i], text) == 0)
             return true;
     return false;
@@ -39,7 +42,10 @@ static uint64_t bound_of(const struct claim_rule *rule, const struct rule_value 
 /* `usual` is NULL, or a value that always counts as listed. */
 static bool is_within(const struct value_list *some, const struct value_list *all, const char *usual)
 {
-    for (size_t i = 0; some != NULL && i < some->count; i++)
+    if (some == NULL)
+        return true;
+
+    for (size_t i = 0; i < some->count; i++)
         if (!lists(all, some->texts[i]) && (usual == NULL || strcmp(usual, some->texts[i]) != 0))
             return false;
     return true;
@@ -167,9 +173,13 @@ static json_t *value_of(const struct example *e, size_t i)
         return pick(e, i, t->lists);
 
     json_t *object = json_object();
-    for (size_t j = 0; rule->kind == RULE_EACH && j < t->lists->count; j++)
-        object = with_member(object, t->lists->texts[j], json_true());
-    for (size_t j = 0; rule->kind == RULE_REGISTERS && j < t->count; j++) {
+    if (rule->kind == RULE_EACH) {
+        for (size_t j = 0; j < t->lists->count; j++)
+            object = with_member(object, t->lists->texts[j], json_true());
+        return object;
+    }
+
+    for (size_t j = 0; j < t->count; j++) {
         char index[16];
         (void)snprintf(index, sizeof(index), "%u", t->lists[j].index);
         object = with_member(object, index, pick(e, i, &t->lists[j]));
@@ -196,9 +206,10 @@ int reference_example(const struct reference *want, const struct reference *cons
     const struct evidence_format *f = want->known;
     *ret = (struct claims){.fields = json_object(), .is_read = true};
 
-    for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
-        if (reference_allows(want, f->allowable[i]) && ret->caveat_count < CAVEATS_MAX)
-            ret->caveats[ret->caveat_count++] = f->allowable[i];
+    if (f->allowable != NULL)
+        for (size_t i = 0; f->allowable[i] != NULL; i++)
+            if (reference_allows(want, f->allowable[i]) && ret->caveat_count < CAVEATS_MAX)
+                ret->caveats[ret->caveat_count++] = f->allowable[i];
 
     for (size_t i = 0; f->rules[i].key != NULL; i++)
         if (f->rules[i].kind != RULE_COUNT && f->rules[i].kind != RULE_TOKEN &&

@@ -257,8 +257,9 @@ static int read_allow(struct reader *r, const struct raw_reference *raw, const s
                       struct rule_value *ret)
 {
     const char *caveats[2 * CAVEATS_MAX] = {NULL};
-    for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
-        caveats[i] = f->allowable[i]->name;
+    if (f->allowable != NULL)
+        for (size_t i = 0; f->allowable[i] != NULL; i++)
+            caveats[i] = f->allowable[i]->name;
 
     struct claim_rule allow = allow_rule;
     allow.words = caveats;

@@ -105,8 +105,9 @@ json_t *suggest_of_text(const struct evidence_format *f, struct bytes text)
         text = field_at(text, 1, text.len - 1);
 
     json_t *json = jose_parse(&q, text);
-    for (const struct claim_rule *rule = f->rules; json != NULL && rule->key != NULL; rule++)
-        add_from_json(&q, rule, json);
+    if (json != NULL)
+        for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++)
+            add_from_json(&q, rule, json);
 
     /* Anything but JSON is taken as the value of the format's first key. */
     char word[256];

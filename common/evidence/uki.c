@@ -170,7 +170,10 @@ static int add_passed_line(struct bytes line, struct boot_values *to, struct err
         wide[2 * i] = line.p[i];
     }
 
-    for (int i = 0; line.len > 0 && i < 2; i++) {
+    if (line.len == 0)
+        return 0;
+
+    for (int i = 0; i < 2; i++) {
         TRY(boot_phases_measure(value, to->digest_len, BYTES(wide, 2 * line.len + 2)));
         TRY(boot_phases_add_value(to, 12, value));
     }

@@ -15,7 +15,8 @@ struct owned {
 void verification_begin(struct verification *q)
 {
     static const struct anchors none;
-    q->anchors = q->anchors != NULL ? q->anchors : &none;
+    if (q->anchors == NULL)
+        q->anchors = &none;
     q->claims = (struct claims){.fields = json_object()};
     q->is_out_of_memory = q->claims.fields == NULL;
 }

@@ -74,9 +74,10 @@ bool approver_is_requester(const struct approver_set *set, const struct approver
         return false;
 
     /* A workload without an id could belong to anybody in the set, who could then approve their own request. */
-    for (size_t i = 0; device[0] == '\0' && i < set->count; i++)
-        if (set->people[i].device_count > 0)
-            return true;
+    if (device[0] == '\0')
+        for (size_t i = 0; i < set->count; i++)
+            if (set->people[i].device_count > 0)
+                return true;
 
     for (size_t i = 0; i < who->device_count; i++)
         if (strcmp(who->devices[i], device) == 0)

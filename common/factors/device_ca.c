@@ -30,7 +30,10 @@ static int read_cas(struct reader *r, const void *raw, void *ret_terms)
 
 bool device_ca_holds(const struct device_ca_terms *f, const uint8_t *hash)
 {
-    for (size_t i = 0; hash != NULL && i < f->count; i++)
+    if (hash == NULL)
+        return false;
+
+    for (size_t i = 0; i < f->count; i++)
         if (memcmp(f->hashes[i], hash, HASH_LEN) == 0)
             return true;
     return false;

@@ -88,7 +88,10 @@ bool device_name_holds(const struct device_name_terms *f, const char *id)
 
 bool device_name_holds_spiffe(const struct device_name_terms *f, const char *spiffe_id)
 {
-    for (size_t i = 0; spiffe_id != NULL && i < f->spiffe_count; i++)
+    if (spiffe_id == NULL)
+        return false;
+
+    for (size_t i = 0; i < f->spiffe_count; i++)
         if (spiffe_matches(f->spiffe_patterns[i], spiffe_id))
             return true;
     return false;

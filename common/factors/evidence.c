@@ -85,8 +85,11 @@ static int refuse_chip(const struct appraise_evidence *e, const struct device *d
 
 static unsigned find_revoked_signers(const struct issuer_signers *s, const struct build_facts *node)
 {
+    if (s == NULL || node == NULL)
+        return 0;
+
     unsigned revoked = 0;
-    for (size_t i = 0; s != NULL && node != NULL && i < s->count; i++)
+    for (size_t i = 0; i < s->count; i++)
         revoked |= (unsigned)node->is_revoked(node->status, BUILD_REVOKED_SIGNER, s->signers[i].public) << i;
     return revoked;
 }
@@ -152,19 +155,21 @@ static int evaluate_evidence(const void *terms, const struct appraise_facts *fac
     const struct reference *want = terms;
     uint64_t met = 0, count = 0, need = reference_devices(want);
     int code = explain_failure(want, ERR_EVIDENCE, need > 1 ? "no more" : "none", ret);
-    for (size_t i = 0; want->known != NULL && i < facts->evidence_count && code != 0; i++) {
-        if (facts->evidence[i].format != want->known)
-            continue;
+    if (want->known != NULL) {
+        for (size_t i = 0; i < facts->evidence_count && code != 0; i++) {
+            if (facts->evidence[i].format != want->known)
+                continue;
 
-        struct explanation found = {"", ""};
-        int rc = evaluate_piece(want, &facts->evidence[i], facts, NULL, &found);
-        if (rc == 0 && is_new_device(facts->evidence, i, met)) {
-            met |= UINT64_C(1) << i;
-            count++;
-        }
-        if (rc != 0 || count == need) {
-            code = rc;
-            *ret = found;
+            struct explanation found = {"", ""};
+            int rc = evaluate_piece(want, &facts->evidence[i], facts, NULL, &found);
+            if (rc == 0 && is_new_device(facts->evidence, i, met)) {
+                met |= UINT64_C(1) << i;
+                count++;
+            }
+            if (rc != 0 || count == need) {
+                code = rc;
+                *ret = found;
+            }
         }
     }
 
@@ -240,7 +245,10 @@ bool evidence_uses_item(const struct factor *leaf, const char *item_name)
     const struct reference *want = leaf->terms;
     if (f->subject == OF_CALLER)
         return want->issuer != NULL && issuer_signers_use_item(want->issuer, item_name);
-    for (size_t i = 0; f->items != NULL && f->items[i] != NULL; i++)
+    if (f->items == NULL)
+        return false;
+
+    for (size_t i = 0; f->items[i] != NULL; i++)
         if (strncmp(item_name, f->items[i], strlen(f->items[i])) == 0)
             return true;
     return false;

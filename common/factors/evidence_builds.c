@@ -225,8 +225,9 @@ int evidence_builds_check(const struct reference *want, const struct appraise_ev
         return rc;
     }
 
-    for (size_t i = 0; used != NULL && i < found.count; i++)
-        add_used(used, &found.at[i]);
+    if (used != NULL)
+        for (size_t i = 0; i < found.count; i++)
+            add_used(used, &found.at[i]);
     return 0;
 }
 

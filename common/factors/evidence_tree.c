@@ -70,7 +70,10 @@ static int check_accessories(struct reader *r, const struct factor *f)
                          "%s does not attest the machine that it is in: require a TEE's evidence in the same all",
                          format->name);
 
-    for (size_t i = 0; i < f->child_count && !needs_tee(f); i++)
+    if (needs_tee(f))
+        return 0;
+
+    for (size_t i = 0; i < f->child_count; i++)
         TRY(check_accessories(r, &f->children[i]));
     return 0;
 }

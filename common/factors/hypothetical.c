@@ -36,7 +36,10 @@ struct appraise_facts hypothetical_facts(struct hypothetical *s, const struct fa
     s->device.ak_hash[0] = ENROLLED_KEY;
     memcpy(facts.address, s->address, sizeof(facts.address));
 
-    for (size_t i = 0; asked != NULL && i < s->approver_count; i++) {
+    if (asked == NULL)
+        return facts;
+
+    for (size_t i = 0; i < s->approver_count; i++) {
         const struct approver *who = approver_by_key(asked->set, s->approvers[i]->key.public);
         if (who != NULL)
             memcpy(s->names[facts.approver_count++], who->key.name, sizeof(name_text));

@@ -55,7 +55,8 @@ unsigned factors_level(const struct factor *tree)
     unsigned level = LEVEL_FIRST;
     for (size_t i = 0; i < tree->child_count; i++) {
         unsigned below = factors_level(&tree->children[i]);
-        level = below > level ? below : level;
+        if (below > level)
+            level = below;
     }
     return level;
 }

@@ -159,7 +159,9 @@ static void add_cas(struct solver_space *a)
     add_ca(a, NULL);
     for (size_t i = 0; i < leaf_total(a); i++) {
         const struct device_ca_terms *t = terms_at(a, i, &device_ca_factor);
-        for (size_t j = 0; t != NULL && j < t->count; j++)
+        if (t == NULL)
+            continue;
+        for (size_t j = 0; j < t->count; j++)
             add_ca(a, t->hashes[j]);
     }
 }
@@ -181,7 +183,9 @@ static void add_spiffe_ids(struct solver_space *a)
     add_spiffe_id(a, NULL);
     for (size_t i = 0; i < leaf_total(a); i++) {
         const struct device_name_terms *t = terms_at(a, i, &device_name_factor);
-        for (size_t j = 0; t != NULL && j < t->spiffe_count; j++)
+        if (t == NULL)
+            continue;
+        for (size_t j = 0; j < t->spiffe_count; j++)
             add_spiffe_id(a, t->spiffe_patterns[j]);
     }
 }
@@ -276,6 +280,18 @@ static void add_joined_ids(struct solver_space *a, const char *head, const char 
     }
 }
 
+static void add_patterns(struct solver_space *a, const struct device_name_terms *t, struct affixes *heads,
+                         struct affixes *tails)
+{
+    for (size_t j = 0; j < t->count; j++) {
+        if (t->patterns[j].has_star)
+            add_affix(a, heads, t->patterns[j].head);
+        else
+            add_device(a, t->patterns[j].head);
+        add_affix(a, tails, t->patterns[j].tail);
+    }
+}
+
 static void add_devices(struct solver_space *a)
 {
     begin_dimension(a, DIMENSION_DEVICE);
@@ -286,15 +302,12 @@ static void add_devices(struct solver_space *a)
     for (size_t i = 0; i < leaf_total(a); i++) {
         const struct device_name_terms *t = terms_at(a, i, &device_name_factor);
         const struct approvals_terms *asked = terms_at(a, i, &approvals_factor);
-        for (size_t j = 0; t != NULL && j < t->count; j++) {
-            if (t->patterns[j].has_star)
-                add_affix(a, &heads, t->patterns[j].head);
-            else
-                add_device(a, t->patterns[j].head);
-            add_affix(a, &tails, t->patterns[j].tail);
-        }
+        if (t != NULL)
+            add_patterns(a, t, &heads, &tails);
 
-        for (size_t j = 0; asked != NULL && j < asked->set->count; j++)
+        if (asked == NULL)
+            continue;
+        for (size_t j = 0; j < asked->set->count; j++)
             for (size_t k = 0; k < asked->set->people[j].device_count; k++)
                 add_device(a, asked->set->people[j].devices[k]);
     }
@@ -411,7 +424,9 @@ static void add_pin(struct solver_space *a, size_t first, const struct pin *pin)
 
     begin_dimension(a, DIMENSION_OTHER);
     for (size_t i = first; i < total; i++) {
-        for (size_t v = 0; lists[i] != NULL && v < lists[i]->count; v++) {
+        if (lists[i] == NULL)
+            continue;
+        for (size_t v = 0; v < lists[i]->count; v++) {
             struct choice c = {.holds = 0};
             for (size_t j = first; j < total; j++)
                 mark(a, j, lists[j] == NULL || has_value(lists[j], lists[i]->decoded[v]), &c);

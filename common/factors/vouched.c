@@ -24,7 +24,10 @@ static int read_vouched(struct reader *r, const void *raw, void *ret_terms)
 
 bool vouchers_have(const struct vouchers *v, const struct note_key *signer)
 {
-    for (size_t i = 0; v != NULL && i < v->count; i++)
+    if (v == NULL)
+        return false;
+
+    for (size_t i = 0; i < v->count; i++)
         if (memcmp(v->signers[i], signer->public, ED25519_PUBLIC_LEN) == 0)
             return true;
     return false;

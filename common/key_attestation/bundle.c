@@ -166,9 +166,10 @@ static int add_signature(struct bundle *b, struct bytes file, struct err *err)
 {
     uint8_t text[2 * SIGNATURE_MAX], decoded[SIGNATURE_MAX];
     size_t len = 0;
-    for (size_t i = 0; file.len <= sizeof(text) && i < file.len; i++)
-        if (memchr(" \t\r\n", file.p[i], 4) == NULL)
-            text[len++] = file.p[i];
+    if (file.len <= sizeof(text))
+        for (size_t i = 0; i < file.len; i++)
+            if (memchr(" \t\r\n", file.p[i], 4) == NULL)
+                text[len++] = file.p[i];
     if (len > 0 && base64_decode(BYTES(text, len), decoded, sizeof(decoded), &len) == 0)
         file = BYTES(decoded, len);
 

@@ -84,10 +84,11 @@ int checkpoint_set_choose(const struct checkpoint_source *source, enum checkpoin
 
     /* Wait only for the entries that are signed now, because a busy log keeps growing. */
     uint64_t size = size_of(set, CHECKPOINT_SET_SIGNED);
-    for (unsigned ms = 0; source->is_running && ms < CHECKPOINT_SET_WAIT_MS && should_wait(set, kind, size);
-         ms += PAUSE_MS) {
-        (void)nanosleep(&pause, NULL);
-        TRY(reload(source, set, err));
+    if (source->is_running) {
+        for (unsigned ms = 0; ms < CHECKPOINT_SET_WAIT_MS && should_wait(set, kind, size); ms += PAUSE_MS) {
+            (void)nanosleep(&pause, NULL);
+            TRY(reload(source, set, err));
+        }
     }
 
     if (kind == CHECKPOINT_SET_BEST)

@@ -31,7 +31,9 @@ struct limits *limits_new(unsigned connections, unsigned per_address, unsigned b
     if (l != NULL) {
         l->connections_max = connections;
         l->per_address = per_address;
-        l->per_minute[BEGINS] = l->per_minute[DOCUMENTS] = l->per_minute[ARRIVALS] = begins_per_minute;
+        l->per_minute[BEGINS] = begins_per_minute;
+        l->per_minute[DOCUMENTS] = begins_per_minute;
+        l->per_minute[ARRIVALS] = begins_per_minute;
         l->per_minute[HANDSHAKES] = LIMITS_HANDSHAKES;
     }
     return l;

@@ -192,7 +192,8 @@ int resolve_start(uv_loop_t *loop, const char *host, uint16_t port, unsigned ms,
     }
 
     (void)uv_timer_init(loop, &r->timeout);
-    r->answered.data = r->timeout.data = r;
+    r->answered.data = r;
+    r->timeout.data = r;
     r->open_handles = HANDLES;
     r->done = done;
     r->arg = arg;

@@ -80,12 +80,13 @@ static int read_realm(struct verification *q, const struct item *r)
 static int read_rak(struct verification *q, struct bytes rak, EVP_PKEY **ret)
 {
     enum { KEY_TYPE = 1, TYPE_EC2 = 2, KEY_X = -2, KEY_Y = -3 };
+    enum { X_AT = 1, Y_AT = 49, COORDINATE_LEN = 48 }; /* an uncompressed point on P-384: SEC 1, section 2.3.3 */
     bool is_raw = rak.len == 97 && rak.p[0] == 0x04;
     struct item key;
     field_set(q, q->claims.fields, "rak_encoding", json_string(is_raw ? "raw" : "cose_key"));
 
     if (is_raw) {
-        *ret = key_own(q, key_ec(field_at(rak, 1, 48), field_at(rak, 49, 48)));
+        *ret = key_own(q, key_ec(field_at(rak, X_AT, COORDINATE_LEN), field_at(rak, Y_AT, COORDINATE_LEN)));
     } else {
         TRY(item_parse(q, rak, &key));
         TRY(REQUIRE(q, KEY, item_get(&key, KEY_TYPE)->number == TYPE_EC2, "the realm's key is not an EC key"));

@@ -6,13 +6,15 @@
 #define KEY_ECDSA_P256 2
 #define CERTIFIED_BY_QE 6
 enum { BODY_ENCLAVE = 1, BODY_TD = 2, BODY_NEWEST = 4 };
+enum { KEY_TYPE_AT = 2, TEE_TYPE_AT = 4, VENDOR_AT = 12 }; /* in the Quote Header of Intel's DCAP quote format */
 
 static const uint8_t intel[] = {0x93, 0x9a, 0x72, 0x33, 0xf7, 0x9c, 0x4c, 0xa9,
                                 0x94, 0x0a, 0x0d, 0xb3, 0x95, 0x7f, 0x06, 0x07};
 
 static const struct field header_fields[] = {
-    {"version", AS_NUMBER, 0, 2},     {"att_key_type", AS_NUMBER, 2, 2}, {"tee_type", AS_MASK, 4, 4},
-    {"qe_vendor_id", AS_HEX, 12, 16}, {"user_data", AS_HEX, 28, 20},     {0},
+    {"version", AS_NUMBER, 0, 2},          {"att_key_type", AS_NUMBER, KEY_TYPE_AT, 2},
+    {"tee_type", AS_MASK, TEE_TYPE_AT, 4}, {"qe_vendor_id", AS_HEX, VENDOR_AT, 16},
+    {"user_data", AS_HEX, 28, 20},         {0},
 };
 static const struct field v3_fields[] = {{"qe_svn", AS_NUMBER, 8, 2}, {"pce_svn", AS_NUMBER, 10, 2}, {0}};
 
@@ -100,7 +102,8 @@ int dcap_quote_read(struct verification *q, struct bytes data, bool is_tdx, json
     struct bytes header;
     TRY(REQUIRE(q, FORMAT, cursor_take(&c, HEADER_LEN, &header) == 0, "the quote is truncated"));
     uint64_t version = field_le(header, 0, 2);
-    TRY(REQUIRE(q, FORMAT, field_le(header, 4, 4) == (is_tdx ? TEE_TDX : 0), "the quote is from another kind of TEE"));
+    TRY(REQUIRE(q, FORMAT, field_le(header, TEE_TYPE_AT, 4) == (is_tdx ? TEE_TDX : 0),
+                "the quote is from another kind of TEE"));
     TRY(REQUIRE(q, FORMAT, version >= (is_tdx ? 4 : 3) && version <= 5,
                 "the quote has the unsupported version %u; this release reads versions up to 5", (unsigned)version));
 
@@ -108,8 +111,8 @@ int dcap_quote_read(struct verification *q, struct bytes data, bool is_tdx, json
     if (version == 3)
         field_table(q, to, header, v3_fields);
 
-    TRY(REQUIRE(q, ALGORITHM, field_le(header, 2, 2) == KEY_ECDSA_P256, "its key is not ECDSA P-256"));
-    TRY(REQUIRE(q, FORMAT, bytes_equal(field_at(header, 12, 16), BYTES_OF(intel)),
+    TRY(REQUIRE(q, ALGORITHM, field_le(header, KEY_TYPE_AT, 2) == KEY_ECDSA_P256, "its key is not ECDSA P-256"));
+    TRY(REQUIRE(q, FORMAT, bytes_equal(field_at(header, VENDOR_AT, 16), BYTES_OF(intel)),
                 "the vendor of its quoting enclave is not Intel"));
 
     TRY(take_body(q, &c, version, &d));

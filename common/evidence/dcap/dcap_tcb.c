@@ -21,6 +21,10 @@ const char *const dcap_statuses[] = {
 
 enum { PLATFORM, MODULE, QE, LEVELS };
 
+/* Offsets in the Enclave Report Body and in the TD Quote Body of Intel's DCAP quote format. */
+enum { MISCSELECT_AT = 16, ATTRIBUTES_AT = 48, MRSIGNER_AT = 128, ISV_PROD_ID_AT = 256 };
+enum { MRSIGNER_SEAM_AT = 64, SEAM_ATTRIBUTES_AT = 112 };
+
 static bool reaches(uint64_t is, const json_t *least)
 {
     return json_is_integer(least) && is >= (uint64_t)json_integer_value(least);
@@ -91,7 +95,8 @@ static const json_t *module_identity(const json_t *info, uint8_t major)
 static bool find_levels(const json_t *info, const struct dcap_pck *pck, const uint8_t *td_svn,
                         const json_t *ret[LEVELS])
 {
-    ret[PLATFORM] = ret[MODULE] = platform_level(info, pck, td_svn);
+    ret[PLATFORM] = platform_level(info, pck, td_svn);
+    ret[MODULE] = ret[PLATFORM];
     if (td_svn != NULL && td_svn[1] > 0)
         ret[MODULE] = identity_level(module_identity(info, td_svn[1]), td_svn[0]);
     return ret[PLATFORM] != NULL && ret[MODULE] != NULL;
@@ -145,17 +150,17 @@ static int check_identities(struct verification *q, const struct dcap_quote *quo
                             const json_t *qe)
 {
     struct bytes r = quote->qe_report, td = quote->body;
-    bool is_qe = is_masked(q, qe, "miscselect", "miscselectMask", field_at(r, 16, 4)) &&
-                 is_masked(q, qe, "attributes", "attributesMask", field_at(r, 48, 16)) &&
-                 is_hex_of(q, qe, "mrsigner", field_at(r, 128, 32)) &&
-                 json_integer_value(json_object_get(qe, "isvprodid")) == (json_int_t)field_le(r, 256, 2);
+    bool is_qe = is_masked(q, qe, "miscselect", "miscselectMask", field_at(r, MISCSELECT_AT, 4)) &&
+                 is_masked(q, qe, "attributes", "attributesMask", field_at(r, ATTRIBUTES_AT, 16)) &&
+                 is_hex_of(q, qe, "mrsigner", field_at(r, MRSIGNER_AT, 32)) &&
+                 json_integer_value(json_object_get(qe, "isvprodid")) == (json_int_t)field_le(r, ISV_PROD_ID_AT, 2);
     TRY(REQUIRE(q, KEY, is_qe, "its quoting enclave is not the one that Intel's identity describes"));
 
     if (!quote->is_tdx)
         return 0;
     return REQUIRE(q, TCB,
-                   is_hex_of(q, module_identity(info, td.p[1]), "mrsigner", field_at(td, 64, 48)) &&
-                       bytes_is_zero(field_at(td, 112, 8)),
+                   is_hex_of(q, module_identity(info, td.p[1]), "mrsigner", field_at(td, MRSIGNER_SEAM_AT, 48)) &&
+                       bytes_is_zero(field_at(td, SEAM_ATTRIBUTES_AT, 8)),
                    "Intel does not list its TDX module");
 }
 

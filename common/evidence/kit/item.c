@@ -107,7 +107,10 @@ static int take_head(struct parser *p, struct item *ret)
 
 static const struct item *find(const struct item *map, const struct item *key)
 {
-    for (size_t i = 0; map->kind == ITEM_MAP && i < map->count; i++) {
+    if (map->kind != ITEM_MAP)
+        return &none;
+
+    for (size_t i = 0; i < map->count; i++) {
         const struct item *k = &map->at[2 * i];
         if (k->kind == key->kind && k->number == key->number && bytes_equal(k->bytes, key->bytes))
             return k + 1;

@@ -62,9 +62,10 @@ int snp_keys_fetch(struct verification *q, const struct snp_report *r, struct by
     bool is_new = snp_may_be(r, &snp_new_product) && snp_read_new_chain(q, q->piece, &other);
     if (is_new)
         products[count++] = other.name;
-    for (size_t i = 0; !is_new && i < SNP_PRODUCTS; i++)
-        if (snp_may_be(r, &snp_products[i]))
-            products[count++] = snp_products[i].name;
+    else
+        for (size_t i = 0; i < SNP_PRODUCTS; i++)
+            if (snp_may_be(r, &snp_products[i]))
+                products[count++] = snp_products[i].name;
 
     for (size_t i = 0; i < count; i++)
         TRY(fetch_crl(q, r, products[i], f));

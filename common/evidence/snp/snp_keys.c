@@ -131,10 +131,12 @@ static int find_chain(struct verification *q, const struct snp_report *r, struct
     bool is_complete = given.texts[1].len > 0 && given.texts[2].len > 0;
 
     name_text name;
-    for (size_t i = 0; !is_complete && i < new_root_count(q, r); i++) {
-        name_product(&snp_new_product, q->anchors->roots[i].p, r->is_vlek, name);
-        from = verification_collateral(q, name);
-        add_upper(&from, &given, &count);
+    if (!is_complete) {
+        for (size_t i = 0; i < new_root_count(q, r); i++) {
+            name_product(&snp_new_product, q->anchors->roots[i].p, r->is_vlek, name);
+            from = verification_collateral(q, name);
+            add_upper(&from, &given, &count);
+        }
     }
 
     for (size_t i = 0, n = 0; i < SNP_PRODUCTS; i++) {
@@ -157,8 +159,9 @@ static void describe_root(struct verification *q, const struct snp_product *p, c
 {
     char hex[2 * HASH_LEN + 1];
     bool is_from_policy = false;
-    for (size_t i = 0; q->anchors->certificates.len == 0 && i < q->anchors->root_count; i++)
-        is_from_policy |= bytes_equal(q->anchors->roots[i], BYTES_OF(chain->root));
+    if (q->anchors->certificates.len == 0)
+        for (size_t i = 0; i < q->anchors->root_count; i++)
+            is_from_policy |= bytes_equal(q->anchors->roots[i], BYTES_OF(chain->root));
 
     hex_encode(BYTES_OF(chain->root), hex);
     if (p == &snp_new_product || (is_from_policy && strcmp(hex, p->root) != 0))

@@ -124,8 +124,10 @@ static void read_tcbs(struct verification *q, struct bytes data, json_t *to, str
     const int *at = snp_products[r->has_fmc ? SNP_TURIN : SNP_MILAN].tcb_at;
     size_t first = at[SNP_FMC] < 0 ? (size_t)SNP_BL : (size_t)SNP_FMC;
 
-    for (size_t i = first; i < SNP_COMPONENTS; i++)
-        r->least[i] = r->reported[i] = data.p[AT_REPORTED_TCB + at[i]];
+    for (size_t i = first; i < SNP_COMPONENTS; i++) {
+        r->reported[i] = data.p[AT_REPORTED_TCB + at[i]];
+        r->least[i] = r->reported[i];
+    }
 
     /* `least` becomes the minimum of the reported, committed and launch TCB, so that an update after the launch does
      * not hide the older firmware that the VM has run under. */

@@ -25,7 +25,9 @@ static const struct value_list *wanted_for(const struct reference *want, struct 
 {
     for (size_t r = 0; want->known->rules[r].key != NULL; r++) {
         const struct claim_rule *rule = &want->known->rules[r];
-        for (size_t i = 0; rule->kind == RULE_REGISTERS && i < want->terms[r].count; i++)
+        if (rule->kind != RULE_REGISTERS)
+            continue;
+        for (size_t i = 0; i < want->terms[r].count; i++)
             if (rule->len == pcr.bank->len && want->terms[r].lists[i].index == pcr.index)
                 return &want->terms[r].lists[i];
     }
@@ -38,10 +40,12 @@ static struct bytes guess(struct verification *q, const struct tpm2_attest *a, c
     struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
     size_t count = list_selected(a, pcrs);
     uint8_t *values = verification_alloc(q, VALUES_MAX);
+    if (values == NULL)
+        return BYTES_NONE;
 
     /* The digits of n, with each list's length as their base, choose a value from each list. A remainder means that all
      * combinations have been tried. */
-    for (size_t n = 0, digits = 0; values != NULL && digits == 0 && n < GUESSES_MAX; n++) {
+    for (size_t n = 0, digits = 0; digits == 0 && n < GUESSES_MAX; n++) {
         size_t len = 0;
         digits = n;
         for (size_t i = 0; i < count; i++) {
