@@ -46,7 +46,10 @@ static bool withdraws(const struct approval *a, const struct approval *standing)
 
 bool approval_state_is_withdrawn(const struct approval_state *b, const struct approval *standing)
 {
-    for (const struct approval_entry *p = b->notes; p != NULL && !mutant("STANDING_WITHDRAWN"); p = p->next)
+    if (mutant("STANDING_WITHDRAWN"))
+        return false;
+
+    for (const struct approval_entry *p = b->notes; p != NULL; p = p->next)
         if (withdraws(&p->a, standing))
             return true;
     return false;

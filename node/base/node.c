@@ -17,7 +17,8 @@ static uint64_t signed_ms(const struct node *n)
     uint64_t floor = 0;
     for (size_t i = 0; i < COUNT_OF(signed_); i++) {
         const struct document *d = shelf_find(n->shelf, signed_[i], BYTES_NONE);
-        floor = d != NULL && d->issued_ms > floor ? d->issued_ms : floor;
+        if (d != NULL)
+            floor = max_u64(floor, d->issued_ms);
     }
     return floor;
 }

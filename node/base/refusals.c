@@ -284,13 +284,19 @@ bool refusals_are_open(const struct node *n)
 
 void refusals_write_tags(const struct node *n, struct buf *ret_tags)
 {
-    for (size_t i = 0; n->refusals != NULL && i < n->refusals->count; i++)
+    if (n->refusals == NULL)
+        return;
+
+    for (size_t i = 0; i < n->refusals->count; i++)
         buf_put(ret_tags, BYTES_OF(n->refusals->at[i].tag));
 }
 
 void refusals_write_grants(const struct node *n, struct bytes tags, struct buf *ret_granted)
 {
-    for (size_t at = 0; n->refusals != NULL && at + REFUSALS_TAG_LEN <= tags.len; at += REFUSALS_TAG_LEN) {
+    if (n->refusals == NULL)
+        return;
+
+    for (size_t at = 0; at + REFUSALS_TAG_LEN <= tags.len; at += REFUSALS_TAG_LEN) {
         struct last_grant *g = find_grant(n->refusals, tags.p + at);
         if (g == NULL)
             continue;
@@ -325,7 +331,10 @@ static void learn_grant(struct refusals *r, const uint8_t *tag, uint64_t time_ms
 void refusals_learn_grants(const struct node *n, struct bytes granted)
 {
     const size_t row_len = REFUSALS_TAG_LEN + 8;
-    for (size_t at = 0; n->refusals != NULL && at + row_len <= granted.len; at += row_len) {
+    if (n->refusals == NULL)
+        return;
+
+    for (size_t at = 0; at + row_len <= granted.len; at += row_len) {
         struct cursor c = {.left = BYTES(granted.p + at + REFUSALS_TAG_LEN, 8)};
         uint64_t time_ms = 0;
         if (cursor_u64be(&c, &time_ms) == 0)

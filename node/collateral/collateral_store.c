@@ -146,7 +146,8 @@ int collateral_store_load(struct store *store, struct collateral_set **ret, size
         rc = store_scan(t, STORE_DOCUMENTS, bytes_str(PREFIX), on_record, &l);
     store_abort(t);
 
-    rc = l.is_out_of_memory ? ERR_NOMEM : rc;
+    if (l.is_out_of_memory)
+        rc = ERR_NOMEM;
     if (rc != 0) {
         collateral_set_unref(l.stock);
         return err_set(err, rc, "cannot read the stored collateral: %s", err_advice_text(rc));

@@ -251,7 +251,9 @@ static void hash_inputs(const struct evaluation *e, const struct document *inven
 
     for (size_t k = 0; k < e->status->status.document_count; k++) {
         const struct document *policy = policy_at(e->node, e->status, k);
-        for (size_t i = 0; policy != NULL && i < HASH_LEN; i++)
+        if (policy == NULL)
+            continue;
+        for (size_t i = 0; i < HASH_LEN; i++)
             ret[i] ^= policy->hash[i];
     }
 }

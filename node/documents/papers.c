@@ -653,7 +653,10 @@ static int delete_dead(struct node *n, const struct notes *notes, struct err *er
 static void follow_status(struct node *n)
 {
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
+    if (status == NULL)
+        return;
+
+    for (size_t i = 0; i < status->status.document_count; i++)
         if (status->status.documents[i].type == DOCUMENT_POLICY)
             shelf_load_archived(n->shelf, DOCUMENT_POLICY, BYTES_NONE, status->status.documents[i].hash);
 }

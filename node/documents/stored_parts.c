@@ -76,11 +76,15 @@ static int delete_key(struct store_txn *t, struct bytes key)
 static int replace_parts(struct store_txn *t, const struct parts *next, const struct parts *previous,
                          const struct parts *kept, bool repair, struct err *err)
 {
-    for (unsigned i = 0; next != NULL && i <= next->count; i++)
-        if (repair || (!is_named_too(next, i, previous) && !is_named_too(next, i, kept)))
-            TRY(put_one(t, next, i, err));
+    if (next != NULL)
+        for (unsigned i = 0; i <= next->count; i++)
+            if (repair || (!is_named_too(next, i, previous) && !is_named_too(next, i, kept)))
+                TRY(put_one(t, next, i, err));
 
-    for (unsigned i = 0; previous != NULL && i <= previous->count; i++) {
+    if (previous == NULL)
+        return 0;
+
+    for (unsigned i = 0; i <= previous->count; i++) {
         const struct key k = key_of(hash_of(previous, i));
         if (!is_named_too(previous, i, next) && !is_named_too(previous, i, kept))
             TRY(delete_key(t, BYTES_OF(k.at)));

@@ -132,7 +132,8 @@ static void end_scan(struct updater_envelopes *b)
 {
     (void)closedir(b->dir);
     b->dir = NULL;
-    b->is_due = b->has_ended = false;
+    b->is_due = false;
+    b->has_ended = false;
     b->since_s = b->began_s - SETTLED_S;
     b->ticks = 0;
 

@@ -51,7 +51,8 @@ bool updater_watch_is_due(struct updater_watch *w, const struct directory_snapsh
         if (!w->was_refused || now_ms - w->loaded_ms < UPDATER_WATCH_RETRY_MS)
             return false;
     } else {
-        w->changed_ms = w->changed_ms != 0 ? w->changed_ms : now_ms;
+        if (w->changed_ms == 0)
+            w->changed_ms = now_ms;
         if (!is_stable && now_ms - w->changed_ms < UPDATER_WATCH_UNSTABLE_MS)
             return false;
     }

@@ -3,6 +3,7 @@
  * An expired document still gives rights, and the time is read without the checks of node_now. Otherwise
  * nobody could log in to find such a fault or to publish the document that repairs it. */
 #include "node/operator/access.h"
+#include "common/base/minmax.h"
 #include "common/collateral/collateral_builds.h"
 #include "common/collateral/collateral_issuers.h"
 #include "common/documents/approval_check.h"
@@ -147,7 +148,7 @@ static int verify_node_leaf(const struct node *n, const struct msg_login *login,
         return ERR_EXPIRED;
 
     a->proof = ACCESS_NODE_LEAF;
-    a->expires_ms = to_ms < a->expires_ms ? to_ms : a->expires_ms;
+    a->expires_ms = min_u64(a->expires_ms, to_ms);
     sha256(identity, a->id);
     return from_ms <= node_believed_ms(n) ? 0 : ERR_EXPIRED;
 }

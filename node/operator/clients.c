@@ -248,8 +248,11 @@ static void send_error(struct client *c, int code)
 
 static struct client *longest_waiting(const struct clients *all, const struct account *account)
 {
+    if (account == NULL)
+        return NULL;
+
     struct client *found = NULL;
-    for (struct client *c = all->first; account != NULL && c != NULL; c = c->next)
+    for (struct client *c = all->first; c != NULL; c = c->next)
         if (c->account == account && c->state == WAITING && (found == NULL || c->since_ms <= found->since_ms))
             found = c;
     return found;
@@ -445,14 +448,17 @@ static int take_session(void *arg, struct conn *conn, const struct visit_peer *p
 int clients_start(const struct request_context *context, struct clients **ret)
 {
     struct clients *all = calloc(1, sizeof(*all));
-    bool has_memory = all != NULL;
+    if (all == NULL)
+        return ERR_NOMEM;
+
+    bool has_memory = true;
     for (size_t i = 0; has_memory && i < POOL_COUNT; i++) {
         const struct pool_limits *l = &pool_limits[i];
         all->pools[i].limits = limits_new(l->connections, l->per_account, l->requests_per_minute);
         has_memory = all->pools[i].limits != NULL;
     }
     if (!has_memory) {
-        for (size_t i = 0; all != NULL && i < POOL_COUNT; i++)
+        for (size_t i = 0; i < POOL_COUNT; i++)
             limits_free(all->pools[i].limits);
         free(all);
         return ERR_NOMEM;

@@ -141,8 +141,9 @@ static void hash_inputs(const struct node *n, uint64_t bytes, const struct mesh 
         buf_put(&all, BYTES_OF(roster->hash));
         buf_u64be(&all, bytes);
     }
-    for (size_t i = 0; is_partial && mesh != NULL && i < roster->roster.count; i++)
-        buf_u8(&all, mesh_is_peer_down(mesh, roster->roster.nodes[i].name));
+    if (is_partial && mesh != NULL)
+        for (size_t i = 0; i < roster->roster.count; i++)
+            buf_u8(&all, mesh_is_peer_down(mesh, roster->roster.nodes[i].name));
 
     sha256(buf_view(&all), ret);
     buf_done(&all);

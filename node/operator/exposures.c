@@ -78,7 +78,10 @@ static bool is_plainly_safe(const struct search *s, struct bytes note)
 
 static struct bytes owner_name(const struct policy *p, const uint8_t owner[ED25519_PUBLIC_LEN])
 {
-    for (size_t i = 0; p != NULL && i < p->owner_count; i++)
+    if (p == NULL)
+        return BYTES_NONE;
+
+    for (size_t i = 0; i < p->owner_count; i++)
         if (memcmp(p->owners[i].public, owner, ED25519_PUBLIC_LEN) == 0)
             return bytes_str(p->owners[i].name);
     return BYTES_NONE;

@@ -26,7 +26,8 @@ int health_refusal(const struct node *n, const struct mesh *mesh, const struct e
 
     TRY(store_damage(n->store, err));
     const struct err *broken = n->log != NULL ? node_log_broken(n->log) : NULL;
-    broken = broken != NULL ? broken : disk;
+    if (broken == NULL)
+        broken = disk;
     if (broken->code != 0)
         return err_set(err, broken->code, "%s", broken->text);
 

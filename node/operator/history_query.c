@@ -83,8 +83,9 @@ static void on_read(struct worker_job *job, bool cancelled)
 
     if (cancelled)
         (void)err_set(&r->err, ERR_CLOSED, "the node is stopping");
-    for (size_t i = 0, at = 0; r->err.code == 0 && i < r->roster_count; at += r->rosters[i++].text.len)
-        r->rosters[i].text.p = r->notes.p + at;
+    if (r->err.code == 0)
+        for (size_t i = 0, at = 0; i < r->roster_count; at += r->rosters[i++].text.len)
+            r->rosters[i].text.p = r->notes.p + at;
 
     r->done(r->arg, r->err.code == 0 ? &answer : NULL, r->err.code == 0 ? NULL : &r->err);
     buf_done(&r->notes);

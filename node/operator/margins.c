@@ -38,9 +38,10 @@ struct margins_context {
 static bool is_lost(const struct document *status, const struct mesh *mesh, const struct msg_margins_get *question,
                     const char *node)
 {
-    for (size_t i = 0; question != NULL && i < question->lost.count; i++)
-        if (bytes_is(question->lost.at[i].text, node))
-            return true;
+    if (question != NULL)
+        for (size_t i = 0; i < question->lost.count; i++)
+            if (bytes_is(question->lost.at[i].text, node))
+                return true;
     return rules_in_service(status, "", node, NULL) != 0 || (mesh != NULL && mesh_is_peer_down(mesh, node));
 }
 
@@ -102,11 +103,14 @@ static bool is_sealed_to(const struct margins_context *context, const struct ros
 static bool is_asked_for(const struct margins_context *context)
 {
     const struct envelope *e = context->envelope;
-    for (size_t i = 0; context->without_seal[0] != 0 && i < e->stage_count; i++)
+    if (context->without_seal[0] == 0)
+        return true;
+
+    for (size_t i = 0; i < e->stage_count; i++)
         for (size_t k = 0; k < e->stages[i].count; k++)
             if (memcmp(e->stages[i].members[k].seal, context->without_seal, EC_POINT_LEN) == 0)
                 return true;
-    return context->without_seal[0] == 0;
+    return false;
 }
 
 static bool is_available(const void *arg, const char *node)
@@ -170,7 +174,10 @@ static void add_margin(struct margins_context *context, const struct envelope_re
     for (size_t i = 0; i < m->lost.count; i++)
         w->lost[i].text = bytes_str(w->names[i]);
 
-    for (size_t i = 0; *count == MARGINS_MAX && i < MARGINS_MAX; i++)
+    if (*count != MARGINS_MAX)
+        return;
+
+    for (size_t i = 0; i < MARGINS_MAX; i++)
         if (score_of(&context->all->at[i]) > score_of(&context->all->at[context->best]))
             context->best = i;
 }

@@ -239,8 +239,9 @@ static void on_sorted(struct worker_job *job, bool cancelled)
     (void)uv_timer_init(p->host->loop, &p->timer);
     p->timer.data = p;
 
-    for (size_t i = 0; cancelled && i < p->count; i++)
-        (void)err_set(&p->outcomes[i].err, ERR_BUSY, "the node is stopping");
+    if (cancelled)
+        for (size_t i = 0; i < p->count; i++)
+            (void)err_set(&p->outcomes[i].err, ERR_BUSY, "the node is stopping");
     offer_next(p);
 }
 

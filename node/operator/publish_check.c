@@ -36,7 +36,8 @@ static int check_bridge_key(struct store_txn *t, const struct document *d, struc
         return 0;
 
     struct envelope_record from = envelope_record_of(d), newest;
-    from.generation = from.issued_ms = UINT64_MAX;
+    from.generation = UINT64_MAX;
+    from.issued_ms = UINT64_MAX;
     const bool replaces = envelope_store_seek(t, &from, &newest) == 0 &&
                           envelope_record_is_same_secret(&from, &newest) && newest.generation < d->version;
     struct bytes note;

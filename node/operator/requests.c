@@ -2,6 +2,7 @@
 #include "node/operator/requests.h"
 #include "common/base/log.h"
 #include "common/base/macros.h"
+#include "common/base/minmax.h"
 #include "common/evidence/build_statement.h"
 #include "common/evidence/issuer_keys.h"
 #include "common/net/identity.h"
@@ -222,7 +223,7 @@ static int on_endings(const struct call *c)
 
 static int read_log(const struct call *c, struct bytes author, uint64_t from, uint64_t count)
 {
-    count = count < ENTRIES_MAX ? count : ENTRIES_MAX;
+    count = min_u64(count, ENTRIES_MAX);
     if (author.len == 0 || bytes_is(author, c->node->config->name))
         return c->node->log != NULL ? node_log_read(c->node->log, from, count, c->reply, c->arg) : ERR_NOT_FOUND;
     return c->mesh != NULL ? mesh_read(c->mesh, author, from, count, c->reply, c->arg) : ERR_NOT_FOUND;

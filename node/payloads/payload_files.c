@@ -4,6 +4,7 @@
 #include "node/payloads/payload_files.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/minmax.h"
 #include "node/documents/lazy_load.h"
 #include <dirent.h>
 #include <errno.h>
@@ -51,7 +52,8 @@ struct path {
 int payload_id_compare(const struct payload_id *a, const struct payload_id *b)
 {
     int order = memcmp(a->hash, b->hash, HASH_LEN);
-    order = order != 0 ? order : memcmp(a->owner, b->owner, ED25519_PUBLIC_LEN);
+    if (order == 0)
+        order = memcmp(a->owner, b->owner, ED25519_PUBLIC_LEN);
     return order != 0 ? order : (a->len > b->len) - (a->len < b->len);
 }
 
@@ -176,7 +178,7 @@ static int check_disk(const struct payload_files *f, uint64_t wanted_len, struct
         return storage_error(&path, err);
 
     uint64_t reserve_len = (uint64_t)disk.f_blocks * disk.f_frsize / 20;
-    reserve_len = reserve_len < DISK_RESERVE_LEN ? reserve_len : DISK_RESERVE_LEN;
+    reserve_len = min_u64(reserve_len, DISK_RESERVE_LEN);
     if ((uint64_t)disk.f_bavail * disk.f_frsize < reserve_len + wanted_len)
         return err_set(err, ERR_FULL, "%s: the disk has too little free space for a payload", path.text);
     return 0;
@@ -200,7 +202,8 @@ static int begin_upload(struct payload_files *f, const struct payload_id *id, st
 
     end_idle_uploads(f);
     for (struct upload *u = f->uploads; u < f->uploads + UPLOADS_MAX; u++) {
-        slot = u->hash == NULL ? u : slot;
+        if (u->hash == NULL)
+            slot = u;
         own_count += u->hash != NULL && memcmp(u->id.owner, id->owner, ED25519_PUBLIC_LEN) == 0;
     }
     if (slot == NULL || own_count >= UPLOADS_PER_OWNER_MAX)

@@ -1,6 +1,7 @@
 /* payload_scan: keeps a list of the envelopes whose payloads are on the nodes. */
 #include "node/payloads/payload_scan.h"
 #include "common/base/duration.h"
+#include "common/base/minmax.h"
 #include "common/documents/payload_holders.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/removals.h"
@@ -289,13 +290,13 @@ static void check_present(struct payload_scan *s, struct payload_reference *r, u
     }
 
     if (r->retry_ms <= now_ms && has_room_for_missing(s, &r->id)) {
-        unsigned doublings = r->attempt_count < RETRY_DOUBLINGS_MAX ? r->attempt_count : RETRY_DOUBLINGS_MAX;
+        uint64_t doublings = min_u64(r->attempt_count, RETRY_DOUBLINGS_MAX);
         r->retry_ms = now_ms + ((uint64_t)RETRY_MS << doublings);
         r->attempt_count++;
         s->missing[s->missing_count++] = *r;
     }
 
-    s->due_ms = r->retry_ms < s->due_ms ? r->retry_ms : s->due_ms;
+    s->due_ms = min_u64(s->due_ms, r->retry_ms);
 }
 
 static void compare(struct payload_scan *s, uint64_t now_ms)
@@ -317,7 +318,8 @@ static void compare(struct payload_scan *s, uint64_t now_ms)
         check_present(s, r, now_ms);
         s->references[kept++] = *r;
     }
-    s->count = s->sorted_count = kept;
+    s->count = kept;
+    s->sorted_count = kept;
 }
 
 static void read_uses(struct payload_scan *s, struct store_txn *t)

@@ -369,8 +369,11 @@ static int check_session_key(struct visit *v)
     if (b->session_key.len != EC_POINT_LEN || (ec_point_check(b->session_key) != 0 && !mutant("POINT")))
         return err_set(&v->err, ERR_SESSION_KEY, "E is not an uncompressed point on P-256");
 
+    if (mutant("NETWORK_KEYS"))
+        return 0;
+
     const struct roster *r = &v->roster->roster;
-    for (size_t i = 0; i < r->count && !mutant("NETWORK_KEYS"); i++) {
+    for (size_t i = 0; i < r->count; i++) {
         const struct roster_node *o = &r->nodes[i];
         if (roster_keys_has_point(o, b->session_key.p))
             return err_set(&v->err, ERR_SESSION_KEY, "E is a key of node %s", o->name);

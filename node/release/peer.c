@@ -35,7 +35,10 @@ bool peer_is_member(const struct shelf *shelf, const struct visit_peer *peer)
 
 bool peer_has_device_ca(const struct document *root, const struct visit_peer *peer)
 {
-    for (size_t i = 0; root != NULL && i < root->root.device_ca_count; i++)
+    if (root == NULL)
+        return false;
+
+    for (size_t i = 0; i < root->root.device_ca_count; i++)
         if (is_issuer(BYTES(root->root.device_cas[i].der, root->root.device_cas[i].len), peer))
             return true;
     return false;
@@ -52,21 +55,30 @@ int peer_check_revoked(const struct shelf *shelf, const struct visit_peer *peer,
     return 0;
 }
 
-/* A request that also asks for a secret's documents is refused as a whole. With a partial answer, a workload without
- * stored state would report a missing envelope instead of the revocation. */
-bool peer_may_send_while_revoked(const struct message *m)
+static bool asks_only_for_network_documents(const struct message *m)
 {
-    for (size_t i = 0; m->type == MESSAGE_GET_DOCUMENTS && i < m->get_documents.wants.count; i++) {
+    for (size_t i = 0; i < m->get_documents.wants.count; i++) {
         enum document_type type = document_type_from(m->get_documents.wants.at[i].type);
         if (type != DOCUMENT_ROOT && type != DOCUMENT_ROSTER && type != DOCUMENT_STATUS && type != DOCUMENT_INVENTORY)
             return false;
     }
+    return true;
+}
 
-    for (size_t i = 0; m->type == MESSAGE_DOCUMENTS && i < m->documents.notes.count; i++) {
+/* A request that also asks for a secret's documents is refused as a whole. With a partial answer, a workload without
+ * stored state would report a missing envelope instead of the revocation. */
+bool peer_may_send_while_revoked(const struct message *m)
+{
+    if (m->type == MESSAGE_GET_DOCUMENTS)
+        return asks_only_for_network_documents(m);
+    if (m->type != MESSAGE_DOCUMENTS)
+        return false;
+
+    for (size_t i = 0; i < m->documents.notes.count; i++) {
         struct bytes text = m->documents.notes.at[i].text;
         if (!bytes_start_with(text, "enfilade: root/") && !bytes_start_with(text, "enfilade: status/"))
             return false;
     }
 
-    return m->type == MESSAGE_GET_DOCUMENTS || m->type == MESSAGE_DOCUMENTS;
+    return true;
 }

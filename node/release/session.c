@@ -693,7 +693,8 @@ static void make_room_at_address(const struct session *newcomer)
         if (!is_idle || (found != NULL && found->asked_ms < s->asked_ms))
             continue;
         limits_source(s->peer.address, other);
-        found = memcmp(source, other, sizeof(source)) == 0 ? s : found;
+        if (memcmp(source, other, sizeof(source)) == 0)
+            found = s;
     }
 
     if (found == NULL || monotonic_ms(found) < found->asked_ms + RESTING_MS)
@@ -816,7 +817,10 @@ void session_renew_nonces(struct session_host *host)
 void session_set_disk_hung(struct session_host *host, bool is_hung)
 {
     host->is_disk_hung = is_hung;
-    for (struct session *s = host->sessions; is_hung && s != NULL; s = s->next) {
+    if (!is_hung)
+        return;
+
+    for (struct session *s = host->sessions; s != NULL; s = s->next) {
         if (s->visit == NULL || visit_is_challenged(s->visit))
             continue;
 

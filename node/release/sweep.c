@@ -12,7 +12,8 @@ static void sweep_run(struct worker_job *job)
 {
     struct sweep *s = sweep_of(job);
     struct store_txn *t = NULL;
-    s->found = s->found_reserve = (struct err){.code = 0};
+    s->found = (struct err){.code = 0};
+    s->found_reserve = (struct err){.code = 0};
     if (store_check_writes(s->node->store, &s->found) != 0)
         return;
     if (store_begin(s->node->store, true, &t, &s->found) != 0)

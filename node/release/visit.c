@@ -506,14 +506,20 @@ static int fetch_receipt(struct visit *v)
 /* Passes the links' checkpoints to replication, which detects a log that was forked for this workload alone. */
 static void show_links(const struct visit *v)
 {
-    for (size_t i = 0; i < v->seen->count && v->visits->mesh != NULL && !mutant("SHOWN"); i++)
+    if (v->visits->mesh == NULL || mutant("SHOWN"))
+        return;
+
+    for (size_t i = 0; i < v->seen->count; i++)
         mesh_shown(v->visits->mesh, v->seen->at[i].node, v->seen->at[i].note);
 }
 
 /* Is another visit working on the same grant? Only one may, so that the token is not asked twice for it. */
 static bool has_twin(const struct visit *v)
 {
-    for (const struct visit *o = v->visits->first; o != NULL && !mutant("ONCE"); o = o->next) {
+    if (mutant("ONCE"))
+        return false;
+
+    for (const struct visit *o = v->visits->first; o != NULL; o = o->next) {
         bool is_at_grant = o->state > APPRAISING && o->state < REFUSING;
         if (o != v && is_at_grant && memcmp(o->grant_key, v->grant_key, GRANT_KEY_LEN) == 0)
             return true;

@@ -49,8 +49,11 @@ const struct approval *visit_approvals_refusal(const struct visit *v)
 uint64_t visit_approvals_expiry_ms(const struct visit *v)
 {
     const struct visit_approvals *p = v->approved;
+    if (p == NULL)
+        return 0;
+
     uint64_t until_ms = 0;
-    for (size_t i = 0; p != NULL && i < p->count; i++)
+    for (size_t i = 0; i < p->count; i++)
         until_ms = i == 0 ? p->by[i].expires_ms : min_u64(until_ms, p->by[i].expires_ms);
     return until_ms;
 }

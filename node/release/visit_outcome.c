@@ -40,7 +40,10 @@ static bool is_lasting(int code)
 
 static const char *failed_factor(const struct visit *v)
 {
-    for (size_t i = 0; v->verdict != NULL && i < v->verdict->count; i++)
+    if (v->verdict == NULL)
+        return NULL;
+
+    for (size_t i = 0; i < v->verdict->count; i++)
         if (v->verdict->leaf[i].code == v->err.code)
             return v->verdict->leaf[i].name;
     return NULL;

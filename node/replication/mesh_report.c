@@ -133,8 +133,11 @@ uint64_t mesh_confirmation_age_ms(const struct mesh *m)
 
 size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max)
 {
+    if (m->carrier == NULL)
+        return 0;
+
     size_t count = 0;
-    for (uint32_t i = 1; m->carrier != NULL && i < m->member_count && count < max; i++) {
+    for (uint32_t i = 1; i < m->member_count && count < max; i++) {
         const struct member *o = m->members[i];
         unsigned level = carrier_peer_level(m->carrier, i);
         if (o->active && o->session_state == SESSION_OPEN && level > 0)

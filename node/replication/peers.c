@@ -87,7 +87,8 @@ static void on_connected(void *mesh, uint32_t peer, bool up)
 
     struct member *o = m->members[peer];
     o->up = up;
-    o->fork_told = o->is_unresponsive = false;
+    o->fork_told = false;
+    o->is_unresponsive = false;
     o->hello_at_ms = o->hello_wait_ms = 0;
     if (o->session_state == SESSION_OPEN)
         o->session_state = SESSION_NONE;
@@ -163,8 +164,9 @@ int peers_connect(struct mesh *m, struct err *err)
         return 0;
 
     int rc = set_identity(m, err);
-    for (uint32_t i = 1; i < m->member_count && m->carrier != NULL; i++)
-        try_peer(m, i);
+    if (m->carrier != NULL)
+        for (uint32_t i = 1; i < m->member_count; i++)
+            try_peer(m, i);
     if (rc == 0)
         return 0;
 
@@ -274,7 +276,8 @@ static void on_session(struct mesh_call *c, struct message *answer)
     o->session_state = SESSION_OPEN;
     o->told = 0;
     o->hello_wait_ms = 0;
-    o->fault = o->owes_since_ms = 0;
+    o->fault = 0;
+    o->owes_since_ms = 0;
     o->state_asked_ms = mesh_now(m);
     gossip_connected(m->gossip, c->peer, mesh_now(m));
 }
@@ -331,9 +334,10 @@ static bool wants_hello(const struct member *o)
 bool peers_are_waiting(const struct mesh *m)
 {
     uint64_t now = mesh_now(m);
-    for (uint32_t i = 1; i < m->member_count && m->carrier != NULL; i++)
-        if (m->members[i]->greeted || (wants_hello(m->members[i]) && now >= m->members[i]->hello_at_ms))
-            return true;
+    if (m->carrier != NULL)
+        for (uint32_t i = 1; i < m->member_count; i++)
+            if (m->members[i]->greeted || (wants_hello(m->members[i]) && now >= m->members[i]->hello_at_ms))
+                return true;
     return m->connect_ms != 0 && now >= m->connect_ms;
 }
 
@@ -349,7 +353,10 @@ void peers_tick(struct mesh *m)
         peers_connect_failed(m, &err);
     }
 
-    for (uint32_t i = 1; i < m->member_count && m->carrier != NULL; i++) {
+    if (m->carrier == NULL)
+        return;
+
+    for (uint32_t i = 1; i < m->member_count; i++) {
         const struct member *o = m->members[i];
         if (o->greeted)
             call_again(m, i);

@@ -15,7 +15,8 @@ static struct stranger *stranger_of(struct mesh *m, uint64_t guest)
         struct stranger *s = &m->strangers[i];
         if (s->since_ms != 0 && s->guest == guest)
             return s;
-        oldest = s->since_ms < oldest->since_ms ? s : oldest;
+        if (s->since_ms < oldest->since_ms)
+            oldest = s;
     }
 
     *oldest = (struct stranger){.guest = guest};

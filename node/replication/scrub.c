@@ -149,7 +149,8 @@ static void begin(struct mesh *m)
     if (s == NULL)
         return;
 
-    s->began_ms = s->reported_ms = mesh_now(m);
+    s->began_ms = mesh_now(m);
+    s->reported_ms = s->began_ms;
     go_to_log(m, MESH_ME);
     s->total = scrub_left(m);
     if (s->total > 0)

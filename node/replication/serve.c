@@ -61,18 +61,26 @@ static void on_segment_get(struct mesh *m, struct incoming *in)
         gossip_on_get(m->gossip, in->peer, in->request, author, g->from, mesh_now(m));
 }
 
-static void on_frontier(struct mesh *m, struct incoming *in)
+/* Skips unknown nodes and malformed roots, and returns the number of items that it has copied. */
+static size_t copy_items(struct mesh *m, const struct msg_frontier *f, struct gossip_item *items)
 {
-    const struct msg_frontier *f = &in->message->frontier;
-    size_t count = 0, all = f->items.count;
-    struct gossip_item *items = all <= GOSSIP_PAGE_MAX ? calloc(all + 1, sizeof(*items)) : NULL;
-    for (size_t i = 0; items != NULL && i < all; i++) {
+    size_t count = 0;
+    for (size_t i = 0; i < f->items.count; i++) {
         uint32_t number = gossip_number(m->gossip, f->items.at[i].node);
         if (number == GOSSIP_NONE || f->items.at[i].root.len != HASH_LEN)
             continue;
         items[count] = (struct gossip_item){.node = number, .head = {.size = f->items.at[i].size}};
         memcpy(items[count++].head.root, f->items.at[i].root.p, HASH_LEN);
     }
+    return count;
+}
+
+static void on_frontier(struct mesh *m, struct incoming *in)
+{
+    const struct msg_frontier *f = &in->message->frontier;
+    size_t all = f->items.count;
+    struct gossip_item *items = all <= GOSSIP_PAGE_MAX ? calloc(all + 1, sizeof(*items)) : NULL;
+    size_t count = items != NULL ? copy_items(m, f, items) : 0;
 
     in->with_notes = f->with_notes != 0;
     if (in->with_notes && hears_of_its_fork(m, in)) { /* it asks whether it may go on */

@@ -214,8 +214,10 @@ bool feed_items_deliver(struct feed_items *items, size_t from, size_t to, struct
     sha256(text, hash);
     for (size_t i = from; i < to; i++) {
         struct feed_item *item = &items->at[i];
-        if (item->was_asked && !item->was_delivered && memcmp(item->row.hash, hash, HASH_LEN) == 0)
-            was_asked = item->was_delivered = true;
+        if (item->was_asked && !item->was_delivered && memcmp(item->row.hash, hash, HASH_LEN) == 0) {
+            item->was_delivered = true;
+            was_asked = true;
+        }
     }
     return was_asked;
 }

@@ -107,9 +107,10 @@ static void list_current(struct feed_server *f)
     shelf_roots_each_of_tail(shelf, add_root, f);
     add_with_baseline(f, DOCUMENT_ROSTER);
     add_with_baseline(f, DOCUMENT_INVENTORY);
-    for (size_t i = 0; status != NULL && i < status->status.document_count && f->document_count < CURRENT_MAX - 2; i++)
-        if (status->status.documents[i].type == DOCUMENT_POLICY)
-            add_current(f, shelf_find_hash(shelf, DOCUMENT_POLICY, status->status.documents[i].hash), "");
+    if (status != NULL)
+        for (size_t i = 0; i < status->status.document_count && f->document_count < CURRENT_MAX - 2; i++)
+            if (status->status.documents[i].type == DOCUMENT_POLICY)
+                add_current(f, shelf_find_hash(shelf, DOCUMENT_POLICY, status->status.documents[i].hash), "");
     add_with_baseline(f, DOCUMENT_STATUS);
 
     f->current_count = f->document_count;

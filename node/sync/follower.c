@@ -126,7 +126,8 @@ static void ask_for_page(struct follower *f)
         f->cursor = f->done;
         f->retry.has_gap = false;
         f->retry.at_ms = 0;
-        f->retry.is_running = f->wants_current = true;
+        f->retry.is_running = true;
+        f->wants_current = true;
     }
 
     uint64_t wait_ms = WAIT_MS;
@@ -234,7 +235,8 @@ static void finish_page(struct follower *f)
         f->was_reported = f->was_reported && f->retry.at_ms != 0;
     }
 
-    f->has_failed = f->wants_current = false;
+    f->has_failed = false;
+    f->wants_current = false;
     f->pause_ms = 0;
     pause_for(f, 0);
 
@@ -277,7 +279,10 @@ static bool ask_for_batch(struct follower *f, size_t end)
 static bool has_unwritten(const struct follower *f)
 {
     const struct papers *p = f->host->papers;
-    for (size_t i = f->page.items.current_count; p->unwritten_count + p->writing > 0 && i < f->page.items.count; i++)
+    if (p->unwritten_count + p->writing == 0)
+        return false;
+
+    for (size_t i = f->page.items.current_count; i < f->page.items.count; i++)
         if (feed_item_presence(&f->page.items.at[i], p) == FEED_UNWRITTEN)
             return true;
     return false;
@@ -452,7 +457,8 @@ static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
 {
     struct follower *f = arg;
     (void)peer;
-    f->was_connected = f->wants_current = true;
+    f->was_connected = true;
+    f->wants_current = true;
     if (tls_level(conn_tls(c)) < LEVEL_ONLINE)
         fail_with(f, ERR_VERSION, "it runs a release that does not support level 3; upgrade it");
     else

@@ -116,17 +116,19 @@ static int list_peers(struct sync *s, const struct document *roster, const struc
     int rc = peers != NULL ? 0 : ERR_NOMEM;
     s->is_member = me != NULL && !is_revoked(status, me->name);
 
-    for (size_t i = 1; me != NULL && i < r->count && rc == 0; i++) {
-        const struct roster_node *node = &r->nodes[((size_t)(me - r->nodes) + i) % r->count];
-        if (is_revoked(status, node->name))
-            continue;
-        struct peer *p = take_peer(s, node);
-        if (p == NULL) {
-            rc = ERR_NOMEM;
-            break;
+    if (me != NULL) {
+        for (size_t i = 1; i < r->count && rc == 0; i++) {
+            const struct roster_node *node = &r->nodes[((size_t)(me - r->nodes) + i) % r->count];
+            if (is_revoked(status, node->name))
+                continue;
+            struct peer *p = take_peer(s, node);
+            if (p == NULL) {
+                rc = ERR_NOMEM;
+                break;
+            }
+            peers[count++] = p;
+            p->is_followed = s->is_member && is_followed(r, node, count);
         }
-        peers[count++] = p;
-        p->is_followed = s->is_member && is_followed(r, node, count);
     }
 
     free_peers(s);
@@ -231,7 +233,8 @@ static void update_state(struct sync *s, bool knows_peers)
         s->has_started = true;
 
     if (!s->has_caught_up && knows_peers && has_enough(s)) {
-        s->has_caught_up = s->has_started = true;
+        s->has_caught_up = true;
+        s->has_started = true;
         s->save_ms = 0;
         if (s->peer_count > 0)
             log_info("caught up with %zu of the %zu other nodes; %llu documents were new", caught_up_count(s),

@@ -28,22 +28,30 @@ static struct key_pair owner_pair(const struct pkcs11 *p, const struct owner_key
     return k;
 }
 
+/* Finds the use and the type that give this label. */
+static bool find_use_and_type(struct pkcs11 *p, const struct value *id, const struct value *label,
+                              struct owner_key *ret)
+{
+    for (enum key_use use = KEY_USE_SIGN; use <= KEY_USE_DECRYPT; use++) {
+        *ret = (struct owner_key){.use = use};
+        memcpy(ret->id, id->at, HASH_LEN);
+        for (; ret->type < KEY_TYPE_COUNT; ret->type++) {
+            struct key_pair k = owner_pair(p, ret);
+            if (objects_value_is(label, bytes_str(k.label)))
+                return true;
+        }
+    }
+    return false;
+}
+
 static int identify_owner_key(struct pkcs11 *p, CK_OBJECT_HANDLE o, const struct value *label, struct owner_key *ret,
                               struct err *err)
 {
     struct value id;
     TRY(objects_read(&p->token[PKCS11_MAIN], o, CKA_ID, &id, err));
 
-    /* Find the use and the type that give this label. */
-    for (enum key_use use = KEY_USE_SIGN; use <= KEY_USE_DECRYPT && id.len == HASH_LEN; use++) {
-        *ret = (struct owner_key){.use = use};
-        memcpy(ret->id, id.at, HASH_LEN);
-        for (; ret->type < KEY_TYPE_COUNT; ret->type++) {
-            struct key_pair k = owner_pair(p, ret);
-            if (objects_value_is(label, bytes_str(k.label)))
-                return 0;
-        }
-    }
+    if (id.len == HASH_LEN && find_use_and_type(p, &id, label, ret))
+        return 0;
     return err_set(err, ERR_KEYS,
                    "the main token holds a key " KEYS_OWNER_PREFIX "... that `enfilade-tokend key` did not create");
 }

@@ -31,7 +31,8 @@ struct trial {
 
 static void set_accept(struct trial *t, unsigned accept)
 {
-    t->vault.p.token[PKCS11_MAIN].accept = t->vault.p.token[PKCS11_LOG].accept = accept;
+    t->vault.p.token[PKCS11_MAIN].accept = accept;
+    t->vault.p.token[PKCS11_LOG].accept = accept;
 }
 
 /* Creating a key may reload the module, so all are created before any is loaded. */

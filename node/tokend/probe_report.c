@@ -119,8 +119,9 @@ static bool print_json(const struct probe *p, const char *configuration)
     json_t *tokens = json_array(), *profiles = json_array(), *lacks = json_array(), *unenforced = json_array();
     for (size_t i = 0; i < p->token_count; i++)
         tokens = append(tokens, json_string(p->tokens[i]));
-    for (int i = DERIVE_PROFILE_MIN; p->is_tried && i <= DERIVE_PROFILE_MAX; i++)
-        profiles = append(profiles, profile_json(i, &p->profile[i]));
+    if (p->is_tried)
+        for (int i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
+            profiles = append(profiles, profile_json(i, &p->profile[i]));
     for (unsigned i = 0; i < WAIVER_COUNT; i++)
         if ((p->config.accept & 1u << i) != 0)
             lacks = append(lacks, json_string(waivers_table[i].name));

@@ -113,7 +113,8 @@ static int handle_cosignature(struct witness *w, struct bytes lines)
         return err_set(&w->err, ERR_FORMAT, "its response contains no signature lines");
     TRY(cosign_find(buf_view(&note), &w->peer->key, w->cosignature, &w->err));
 
-    w->cosigned_size = w->submission.old_size = w->client->head.size;
+    w->cosigned_size = w->client->head.size;
+    w->submission.old_size = w->client->head.size;
     return 0;
 }
 
@@ -257,7 +258,8 @@ static void on_read(struct worker_job *job, bool cancelled)
     struct witness_client *s = (struct witness_client *)job;
     const struct node_config *c = s->node->config;
     if (cancelled || s->head.size == 0) {
-        s->next_ms = s->err.code != 0 ? s->next_ms : 0;
+        if (s->err.code == 0)
+            s->next_ms = 0;
         on_round_ended(job, cancelled);
         return;
     }

@@ -46,6 +46,7 @@ void carrier_plan(struct carrier *c)
         due = min_u64(due, guest_due(g));
 
     (void)uv_timer_stop(&c->timer);
-    c->planned_ms = c->box.due_ms = UINT64_MAX;
+    c->planned_ms = UINT64_MAX;
+    c->box.due_ms = UINT64_MAX;
     carrier_plan_by(c, due);
 }
