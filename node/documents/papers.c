@@ -753,8 +753,9 @@ static int load_folder(struct papers *p, struct err *err)
     int rc = notes_read_folder(&notes, n->config->documents, err);
     notes_sort(&notes, &first);
 
-    for (size_t i = 0; i < notes.wrong_count && rc == 0; i++)
-        leave_out(p, &notes.wrong[i], true);
+    if (rc == 0)
+        for (size_t i = 0; i < notes.wrong_count; i++)
+            leave_out(p, &notes.wrong[i], true);
 
     for (size_t i = 0; i < notes.count; i++) {
         struct err why = {.code = 0};

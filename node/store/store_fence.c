@@ -31,10 +31,12 @@ int store_fence(struct store_txn *t, enum store_table table, struct bytes prefix
     memcpy(key_bytes, prefix.p, prefix.len);
 
     int rc = store_scan(t, table, key, on_row, &is_followed);
-    for (*last = 0; rc == 0 && is_followed && *last < PADDING_ROWS; ++*last)
-        TRY(store_put(t, table, key, value, false, err));
-    for (*last = 0; rc == 0 && is_followed && *last < PADDING_ROWS - 1; ++*last)
-        rc = store_delete(t, table, key);
+    if (rc == 0 && is_followed) {
+        for (*last = 0; *last < PADDING_ROWS; ++*last)
+            TRY(store_put(t, table, key, value, false, err));
+        for (*last = 0; rc == 0 && *last < PADDING_ROWS - 1; ++*last)
+            rc = store_delete(t, table, key);
+    }
     if (rc != 0)
         return err_set(err, rc, "cannot read the rows that follow a log");
     return 0;
