@@ -47,8 +47,11 @@ static void find_usable_names(struct access *a, size_t stage)
     const struct factor *leaves[FACTOR_LEAVES_MAX];
     const size_t count = factors_leaves(&a->policy->stages[stage].factors, leaves);
     for (size_t i = 0; i < count; i++) {
+        if (leaves[i]->type != &device_name_factor)
+            continue;
+
         const struct device_name_terms *t = leaves[i]->terms;
-        for (size_t k = 0; leaves[i]->type == &device_name_factor && k < t->count; k++) {
+        for (size_t k = 0; k < t->count; k++) {
             const enum name_use use = use_of(a->network, &t->patterns[k]);
             a->names_for_key[stage] |= (uint64_t)(use != NAME_FIXED) << i;
             a->names_for_tpm[stage] |= (uint64_t)(use == NAME_TAKES_TPM) << i;

@@ -16,7 +16,10 @@ static bool has_key(const struct access_entry *e, const uint8_t *key)
 static void merge(struct access_people *p, size_t a, size_t b)
 {
     const size_t first = a < b ? a : b, other = a < b ? b : a;
-    for (size_t i = other; first != other && i < p->count; i++)
+    if (first == other)
+        return;
+
+    for (size_t i = other; i < p->count; i++)
         if (p->at[i].person == other)
             p->at[i].person = first;
 }
@@ -85,9 +88,10 @@ static void add_policy(struct access_people *p, const struct policy *policy)
 static void add_status_key(struct access_people *p, const struct roster *roster, const struct note_key *key)
 {
     const char *slash = strrchr(key->name, '/'), *host = slash != NULL ? slash + 1 : key->name;
-    for (size_t i = 0; roster != NULL && i < roster->count; i++)
-        if (strcmp(roster->nodes[i].name, host) == 0)
-            add(p, roster->nodes[i].operator_, key->public);
+    if (roster != NULL)
+        for (size_t i = 0; i < roster->count; i++)
+            if (strcmp(roster->nodes[i].name, host) == 0)
+                add(p, roster->nodes[i].operator_, key->public);
     add_keys(p, key, 1);
 }
 
@@ -100,14 +104,17 @@ int access_people_open(const struct document *root, const struct roster *roster,
     if (ret->at == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
 
-    for (enum role role = 0; root != NULL && role < ROLE_COUNT; role++)
-        if (role != ROLE_STATUS)
-            add_keys(ret, root->root.role[role].keys, root->root.role[role].count);
+    if (root != NULL)
+        for (enum role role = 0; role < ROLE_COUNT; role++)
+            if (role != ROLE_STATUS)
+                add_keys(ret, root->root.role[role].keys, root->root.role[role].count);
     add_policy(ret, &policy->policy);
-    for (size_t i = 0; roster != NULL && i < roster->count; i++)
-        add(ret, roster->nodes[i].operator_, NULL);
-    for (size_t i = 0; root != NULL && i < root->root.role[ROLE_STATUS].count; i++)
-        add_status_key(ret, roster, &root->root.role[ROLE_STATUS].keys[i]);
+    if (roster != NULL)
+        for (size_t i = 0; i < roster->count; i++)
+            add(ret, roster->nodes[i].operator_, NULL);
+    if (root != NULL)
+        for (size_t i = 0; i < root->root.role[ROLE_STATUS].count; i++)
+            add_status_key(ret, roster, &root->root.role[ROLE_STATUS].keys[i]);
 
     if (ret->is_full)
         return err_set(err, ERR_FULL, "policy %s concerns more than %u keys", policy->name, ACCESS_ENTRIES_MAX);
@@ -129,7 +136,10 @@ static bool has_person(const struct access_group *g, size_t person)
 
 bool access_group_has_key(const struct access_group *g, const uint8_t key[ED25519_PUBLIC_LEN])
 {
-    for (size_t i = 0; g != NULL && i < g->people->count; i++)
+    if (g == NULL)
+        return false;
+
+    for (size_t i = 0; i < g->people->count; i++)
         if (has_key(&g->people->at[i], key))
             return has_person(g, g->people->at[i].person);
     return false;
@@ -137,7 +147,10 @@ bool access_group_has_key(const struct access_group *g, const uint8_t key[ED2551
 
 bool access_group_has_name(const struct access_group *g, const char *name)
 {
-    for (size_t i = 0; g != NULL && i < g->people->count; i++)
+    if (g == NULL)
+        return false;
+
+    for (size_t i = 0; i < g->people->count; i++)
         if (strcmp(g->people->at[i].name, name) == 0)
             return has_person(g, g->people->at[i].person);
     return false;

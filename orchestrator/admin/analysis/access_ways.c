@@ -9,10 +9,13 @@
 static bool has_role(const struct access_question *q, enum role role)
 {
     const struct document *root = q->access->network->root;
+    if (root == NULL)
+        return false;
+
     unsigned count = 0;
-    for (size_t i = 0; root != NULL && i < root->root.role[role].count; i++)
+    for (size_t i = 0; i < root->root.role[role].count; i++)
         count += access_group_has_key(q->group, root->root.role[role].keys[i].public);
-    return root != NULL && count >= root->root.role[role].threshold;
+    return count >= root->root.role[role].threshold;
 }
 
 static bool has_or_appoints(const struct access_question *q, enum role role)
@@ -50,7 +53,10 @@ static struct shares count_shares(const struct access_question *q, const struct 
 {
     const struct roster *roster = q->access->network->roster;
     struct shares count = {0, 0};
-    for (size_t k = 0; roster != NULL && k < stage->count; k++) {
+    if (roster == NULL)
+        return count;
+
+    for (size_t k = 0; k < stage->count; k++) {
         const char *holder = holder_of(q->access, stage->members[k].node);
         for (size_t i = 0; i < roster->count; i++) {
             if (strcmp(holder, roster->nodes[i].name) != 0)
@@ -182,7 +188,10 @@ static bool opens_sharing(const struct access_question *q, const struct envelope
 
 static bool by_shares(const struct access_question *q)
 {
-    for (size_t i = 0; q->envelope != NULL && i < q->envelope->sharing_count; i++)
+    if (q->envelope == NULL)
+        return false;
+
+    for (size_t i = 0; i < q->envelope->sharing_count; i++)
         if (opens_sharing(q, &q->envelope->sharings[i]))
             return !by_device_ca(q); /* otherwise the shares add nothing */
     return false;

@@ -64,7 +64,10 @@ static void lint_signers(const struct findings *f, const struct build_terms *t)
     (t->threshold > 1 ? diagnostics_note : diagnostics_warn)(f->r, TOPIC_ALONE, "build-signers", t->name, "%s",
                                                              text.text);
 
-    for (size_t i = 0; f->status != NULL && i < t->signer_count; i++)
+    if (f->status == NULL)
+        return;
+
+    for (size_t i = 0; i < t->signer_count; i++)
         if (status_revokes(f->status, REVOKED_APPROVER, BYTES_OF(t->signers[i].public)))
             diagnostics_warn(f->r, TOPIC_FACTORS, "revoked", t->signers[i].name,
                              "%s is revoked, and no longer counts as a signer of build %s", t->signers[i].name,

@@ -314,11 +314,13 @@ static int read_expected(struct reading *g, struct test_case *c)
     if (!has_stage)
         return read_fail(&g->r, ERR_FORMAT, "stage", "the policy does not define this name");
 
-    for (size_t i = 0; own->reason != NULL && i < COUNT_OF(reasons); i++)
-        if (strcmp(own->reason, err_name(reasons[i])) == 0)
-            c->reason = reasons[i];
-    if (own->reason != NULL && c->reason == 0)
-        return read_fail(&g->r, ERR_FORMAT, "reason", "must be one of device, network, time, evidence, approvals");
+    if (own->reason != NULL) {
+        for (size_t i = 0; i < COUNT_OF(reasons); i++)
+            if (strcmp(own->reason, err_name(reasons[i])) == 0)
+                c->reason = reasons[i];
+        if (c->reason == 0)
+            return read_fail(&g->r, ERR_FORMAT, "reason", "must be one of device, network, time, evidence, approvals");
+    }
     return read_templates(g, c);
 }
 
@@ -365,8 +367,10 @@ int cases_each(const char *path, const struct document *policy, cases_visit visi
 
     if (rc == 0)
         rc = read_cases(&g, raw, visit, arg);
-    if (rc == ERR_FORMAT)
-        rc = err->code = ERR_CONFIG;
+    if (rc == ERR_FORMAT) {
+        err->code = ERR_CONFIG;
+        rc = ERR_CONFIG;
+    }
 
     yaml_free(&file_value, raw);
     arena_done(&memory);

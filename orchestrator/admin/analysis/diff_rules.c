@@ -261,11 +261,13 @@ static void compare_class(const struct pass *p, const struct policy *a, const st
     const struct policy_class *same = policy_class(a, class->name);
     struct description text = {""};
     description_add(&text, "", "class %s to use template", class->name);
-    if (same == NULL)
+    if (same == NULL) {
         diagnostics_note(p->r, TOPIC_CHANGED, "class", class->name, "class %s is %s", class->name,
                          p->is_forward ? "new" : "gone");
+        return;
+    }
 
-    for (size_t i = 0; same != NULL && i < b->template_count; i++) {
+    for (size_t i = 0; i < b->template_count; i++) {
         const struct policy_template *t = policy_template(a, b->templates[i].name);
         if ((class->templates >> i & 1) != 0 && (t == NULL || (same->templates >> (t - a->templates) & 1) == 0))
             allows(p, "class", text.text, b->templates[i].name);

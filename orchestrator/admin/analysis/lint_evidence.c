@@ -18,8 +18,11 @@ static void warn(void *remarks, const char *code, const char *subject, const cha
 static bool admits_unverified_root(const struct reference *want)
 {
     for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
+        if (!boot_pcrs_is_rule(&want->known->rules[i]))
+            continue;
+
         const struct rule_value *t = &want->terms[i];
-        for (size_t j = 0; boot_pcrs_is_rule(&want->known->rules[i]) && j < t->count; j++)
+        for (size_t j = 0; j < t->count; j++)
             if (t->lists[j].index == BOOT_PHASES_PCR && boot_phases_lack_verity(t->lists[j].decoded, t->lists[j].count))
                 return true;
     }
@@ -28,10 +31,11 @@ static bool admits_unverified_root(const struct reference *want)
 
 void lint_evidence(const struct reference *want, struct diagnostics *r)
 {
-    for (const struct caveat *const *c = want->known->allowable; c != NULL && *c != NULL; c++)
-        if (reference_allows(want, *c))
-            diagnostics_warn(r, TOPIC_FACTORS, "caveat", (*c)->name, "%s evidence passes although %s", want->format,
-                             (*c)->words);
+    if (want->known->allowable != NULL)
+        for (const struct caveat *const *c = want->known->allowable; *c != NULL; c++)
+            if (reference_allows(want, *c))
+                diagnostics_warn(r, TOPIC_FACTORS, "caveat", (*c)->name, "%s evidence passes although %s", want->format,
+                                 (*c)->words);
 
     boot_pcrs_check(want, warn, r);
     if (admits_unverified_root(want))

@@ -241,8 +241,11 @@ static void report_approver(const struct policy_context *s, const struct approve
         diagnostics_warn(r, TOPIC_FACTORS, "revoked", who->key.name,
                          "approver %s is revoked: there are fewer approvers than the policy lists", who->key.name);
 
+    if (s->inventory == NULL)
+        return;
+
     /* A mistyped id would let a person approve their own request. */
-    for (size_t i = 0; s->inventory != NULL && i < who->device_count; i++)
+    for (size_t i = 0; i < who->device_count; i++)
         if (devices_by_id(s->inventory, bytes_str(who->devices[i]), &(struct device){.id = ""}, NULL) == ERR_NOT_FOUND)
             diagnostics_warn(r, TOPIC_FACTORS, "no-device", who->devices[i],
                              "approver %s's own workload %s is not in the inventory", who->key.name, who->devices[i]);

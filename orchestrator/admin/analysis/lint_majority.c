@@ -5,8 +5,11 @@
 
 static size_t count_mirrors(const struct roster *all)
 {
+    if (all == NULL)
+        return 0;
+
     size_t count = 0;
-    for (size_t i = 0; all != NULL && i < all->count; i++)
+    for (size_t i = 0; i < all->count; i++)
         count += (all->nodes[i].roles & NODE_MIRROR) != 0;
     return count;
 }

@@ -62,7 +62,8 @@ static void take_varied(const struct roster_node **some, size_t count, struct me
     while (to->count < SLOT_MAX && to->count < count) {
         size_t best = 0;
         for (size_t i = 1; i < count; i++)
-            best = shared[i] < shared[best] ? i : best;
+            if (shared[i] < shared[best])
+                best = i;
 
         to->node[to->count++] = some[best];
         shared[best] = SLOT_MAX * TRAIT_COUNT; /* more than any other can reach */
@@ -333,16 +334,20 @@ static void report_attestations(const struct policy_context *s, struct diagnosti
     bool is_required = false;
     for (size_t i = 0; i < p->stage_count; i++)
         is_required |= p->stages[i].hsm_keys == HSM_KEYS_ATTESTED;
-    for (size_t i = 0; is_required && s->roster != NULL && i < s->roster->count; i++)
-        if ((s->roster->nodes[i].roles & NODE_HSM) != 0 && !roster_attestation_exists(&s->roster->nodes[i]))
-            description_add(&lacking, ", ", "%s", s->roster->nodes[i].name);
+    if (!is_required)
+        return;
+
+    if (s->roster != NULL)
+        for (size_t i = 0; i < s->roster->count; i++)
+            if ((s->roster->nodes[i].roles & NODE_HSM) != 0 && !roster_attestation_exists(&s->roster->nodes[i]))
+                description_add(&lacking, ", ", "%s", s->roster->nodes[i].name);
 
     if (lacking.text[0] != '\0')
         diagnostics_note(r, TOPIC_FAILURE, "unattested", "",
                          "these nodes have no key attestation, and cannot serve where the policy requires one: %s",
                          lacking.text);
 
-    for (size_t at = 0; is_required && at < p->hsm_roots.len; at += HASH_LEN) {
+    for (size_t at = 0; at < p->hsm_roots.len; at += HASH_LEN) {
         char root[2 * HASH_LEN + 1];
         hex_encode(BYTES(p->hsm_roots.p + at, HASH_LEN), root);
         diagnostics_note(r, TOPIC_ALONE, "hsm-root", root,
@@ -358,8 +363,9 @@ void lint_nodes(const struct policy_context *s, struct diagnostics *r)
             report_template(s, r->template, r);
         if (uses_majority(r->template))
             lint_majority_liars(s->roster, r);
-        for (enum trait trait = 0; s->roster == NULL && trait < TRAIT_COUNT; trait++)
-            report_filters(r->template, trait, r);
+        if (s->roster == NULL)
+            for (enum trait trait = 0; trait < TRAIT_COUNT; trait++)
+                report_filters(r->template, trait, r);
     }
 
     r->template = NULL;

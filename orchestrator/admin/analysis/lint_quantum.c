@@ -18,7 +18,10 @@ static void report_nodes(const struct roster *roster, struct diagnostics *r)
 void lint_quantum_envelopes(const struct policy_context *s, struct diagnostics *r)
 {
     enum post_quantum rule = s->policy->policy.post_quantum;
-    for (size_t i = 0; i < s->group_count && rule != POST_QUANTUM_UNSET; i++) {
+    if (rule == POST_QUANTUM_UNSET)
+        return;
+
+    for (size_t i = 0; i < s->group_count; i++) {
         const struct document *d = s->groups[i].envelope;
         const struct envelope *e = &d->envelope;
         struct description who = {""};

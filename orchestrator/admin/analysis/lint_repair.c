@@ -33,7 +33,10 @@ static bool may_have_old_workloads(const struct policy_context *s)
 
 static void check_operators(const struct policy_repair *repair, const struct roster *roster, struct diagnostics *r)
 {
-    for (size_t i = 0; i < repair->operator_count && roster != NULL; i++) {
+    if (roster == NULL)
+        return;
+
+    for (size_t i = 0; i < repair->operator_count; i++) {
         size_t k = 0;
         while (k < roster->count && strcmp(roster->nodes[k].operator_, repair->operators[i]) != 0)
             k++;

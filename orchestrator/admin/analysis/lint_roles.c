@@ -72,10 +72,11 @@ static void report_unvouched_stages(const struct policy_template *t, struct diag
     for (size_t s = 0; s < t->stage_count; s++)
         has_vouchers |= vouched_is_asked(&t->stages[s].factors);
 
-    for (r->stage = t->stages; has_vouchers && r->stage < t->stages + t->stage_count; r->stage++)
-        if (asks_for_evidence(&r->stage->factors) && !vouched_is_asked(&r->stage->factors))
-            diagnostics_warn(r, TOPIC_FACTORS, "unvouched", "",
-                             "it compares evidence with the inventory alone: add `vouched` to this stage too");
+    if (has_vouchers)
+        for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
+            if (asks_for_evidence(&r->stage->factors) && !vouched_is_asked(&r->stage->factors))
+                diagnostics_warn(r, TOPIC_FACTORS, "unvouched", "",
+                                 "it compares evidence with the inventory alone: add `vouched` to this stage too");
     r->stage = NULL;
 }
 

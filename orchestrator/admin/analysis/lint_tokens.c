@@ -14,10 +14,14 @@
 
 static bool lists_issuer(const struct reference *want, const char *prefix)
 {
-    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
-        for (size_t j = 0; strcmp(want->known->rules[i].key, "issuer") == 0 && j < want->terms[i].lists->count; j++)
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
+        if (strcmp(want->known->rules[i].key, "issuer") != 0)
+            continue;
+
+        for (size_t j = 0; j < want->terms[i].lists->count; j++)
             if (strncmp(want->terms[i].lists->texts[j], prefix, strlen(prefix)) == 0)
                 return true;
+    }
     return false;
 }
 
@@ -29,11 +33,14 @@ static bool restricts(const struct reference *want, const char *const *path)
 static bool requires_confidential_vm(const struct reference *want)
 {
     const struct token_rule *rule = token_rules_find(want->token, LIST_OF("hwmodel"));
-    for (size_t i = 0; rule != NULL && i < rule->patterns.count; i++)
+    if (rule == NULL)
+        return false;
+
+    for (size_t i = 0; i < rule->patterns.count; i++)
         if (strncmp(rule->patterns.at[i], "GCP_AMD_SEV", strlen("GCP_AMD_SEV")) != 0 &&
             strncmp(rule->patterns.at[i], "GCP_INTEL_TDX", strlen("GCP_INTEL_TDX")) != 0)
             return false;
-    return rule != NULL;
+    return true;
 }
 
 static bool restricts_pod_or_node(const struct reference *want)
@@ -82,12 +89,15 @@ static void report_subjects(const struct token_rule *subject, struct diagnostics
 {
     for (size_t i = 0; i < subject->patterns.count; i++) {
         const char *pattern = subject->patterns.at[i], *star = strchr(pattern, '*');
+        if (star == NULL)
+            continue;
+
         size_t separators = 0;
-        for (const char *c = pattern; star != NULL && c < star; c++)
+        for (const char *c = pattern; c < star; c++)
             separators += *c == ':' || *c == '/';
 
-        bool is_in_a_word = star != NULL && isalnum((unsigned char)star[-1]); /* no subject begins with a star */
-        if (star != NULL && (is_in_a_word || separators < 2 || strncmp(pattern, "system:serviceaccount:*", 23) == 0))
+        bool is_in_a_word = isalnum((unsigned char)star[-1]); /* no subject begins with a star */
+        if (is_in_a_word || separators < 2 || strncmp(pattern, "system:serviceaccount:*", 23) == 0)
             diagnostics_warn(r, TOPIC_FACTORS, "token-subject", pattern,
                              "the subject %s also matches other owners: write the whole account, namespace or "
                              "project and its separator before the *",
@@ -106,7 +116,10 @@ static void report_signers(const struct issuer_signers *s, const struct document
         "%u of the signers of the issuer keys %s can publish a key of their own, and then forge any token: %s",
         s->threshold, s->name, names.text);
 
-    for (size_t i = 0; status != NULL && i < s->count; i++)
+    if (status == NULL)
+        return;
+
+    for (size_t i = 0; i < s->count; i++)
         if (status_revokes(status, REVOKED_APPROVER, BYTES_OF(s->signers[i].public)))
             diagnostics_warn(r, TOPIC_FACTORS, "revoked", s->signers[i].name,
                              "%s is revoked, and no longer counts as a signer of the issuer keys %s",

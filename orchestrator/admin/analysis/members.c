@@ -53,7 +53,8 @@ size_t members_largest_group(const struct document *roster, const struct seal_st
         nodes[i] = roster_find(roster, bytes_str(stage->nodes[i]));
         for (size_t k = 0; k < i; k++)
             size += is_alike(nodes[i], nodes[k], trait);
-        largest = size > largest ? size : largest;
+        if (size > largest)
+            largest = size;
     }
     return largest;
 }
@@ -254,7 +255,8 @@ static bool search_with(struct search *s, unsigned spread, size_t spares)
         if (limit < need)
             return false;
 
-        s->least[i] = s->most[i] = min_size(need + spares, limit);
+        s->least[i] = min_size(need + spares, limit);
+        s->most[i] = s->least[i];
         if ((spread & s->can_spread[i]) != 0 && need > spares)
             s->most[i] = min_size(2 * need, limit);
         s->count[i] = 0;

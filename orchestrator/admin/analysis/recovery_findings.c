@@ -17,10 +17,11 @@ static struct description names_of(const struct policy_recovery *all)
 void recovery_findings_lint(const struct policy *p, struct diagnostics *r)
 {
     const struct policy_recovery *all = &p->recovery;
-    for (size_t i = 0; all->need == 1 && i < all->count; i++)
-        diagnostics_warn(r, TOPIC_ALONE, "recovery", all->keys[i].name,
-                         "the holder of recovery key %s, " BYPASS ". Raise the `need` of `recovery`",
-                         all->keys[i].name);
+    if (all->need == 1)
+        for (size_t i = 0; i < all->count; i++)
+            diagnostics_warn(r, TOPIC_ALONE, "recovery", all->keys[i].name,
+                             "the holder of recovery key %s, " BYPASS ". Raise the `need` of `recovery`",
+                             all->keys[i].name);
 
     if (all->need > 1)
         diagnostics_note(r, TOPIC_ALONE, "recovery", "", "any %u of the recovery keys %s together, " BYPASS, all->need,
@@ -52,10 +53,12 @@ void recovery_findings_diff(const struct policy *was, const struct policy *now, 
                          "recovery needs %u keys instead of %u, but only for what is put from now on", b->need,
                          a->need);
 
-    for (size_t i = 0; a->count > 0 && i < b->count; i++)
-        if (!has_key(a, &b->keys[i]))
-            diagnostics_warn(r, TOPIC_WEAKER, "recovery-key", b->keys[i].name,
-                             "now seals to a new recovery key named %s; compare it with its holder", b->keys[i].name);
+    if (a->count > 0)
+        for (size_t i = 0; i < b->count; i++)
+            if (!has_key(a, &b->keys[i]))
+                diagnostics_warn(r, TOPIC_WEAKER, "recovery-key", b->keys[i].name,
+                                 "now seals to a new recovery key named %s; compare it with its holder",
+                                 b->keys[i].name);
     for (size_t i = 0; i < a->count; i++)
         if (!has_key(b, &a->keys[i]))
             diagnostics_note(r, TOPIC_STRICTER, "recovery-key", a->keys[i].name,

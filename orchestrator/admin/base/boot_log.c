@@ -37,7 +37,8 @@ int boot_log_open_for(struct boot_log *b, const char *path, const struct evidenc
             continue;
         if (claims_at(c, rule->claim) != NULL)
             return boot_log_open(b, path, rule->len, false, err);
-        len = len == 0 ? rule->len : len;
+        if (len == 0)
+            len = rule->len;
     }
 
     if (len == 0)
@@ -281,9 +282,10 @@ static bool explain(const struct denial *d, const struct boot_log *logs, size_t 
     }
 
     explain_phase(d, refused, other != NULL && d->out->len == start);
-    for (unsigned i = 0; other != NULL && i < EVENT_LOG_REGISTERS; i++)
-        if ((done & UINT32_C(1) << i) == 0)
-            explain_register(d, refused, other, i);
+    if (other != NULL)
+        for (unsigned i = 0; i < EVENT_LOG_REGISTERS; i++)
+            if ((done & UINT32_C(1) << i) == 0)
+                explain_register(d, refused, other, i);
 
     if (d->out->len == start)
         buf_printf(d->out, "%sthe event logs show no %s\n", d->prefix, other != NULL ? "difference" : "component");

@@ -21,10 +21,14 @@ static int check_node(const struct roster_node *n, struct err *err)
 
 int network_precheck(const struct document *d, uint64_t now_ms, struct err *err)
 {
-    for (size_t i = 0; d->type == DOCUMENT_ROSTER && i < d->roster.count; i++)
-        TRY(check_node(&d->roster.nodes[i], err));
+    if (d->type == DOCUMENT_ROSTER)
+        for (size_t i = 0; i < d->roster.count; i++)
+            TRY(check_node(&d->roster.nodes[i], err));
 
-    for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.device_ca_count; i++) {
+    if (d->type != DOCUMENT_ROOT)
+        return 0;
+
+    for (size_t i = 0; i < d->root.device_ca_count; i++) {
         const struct certificate *ca = &d->root.device_cas[i];
         int rc = certificate_check_ca(BYTES(ca->der, ca->len), now_ms, d->expires_ms, err);
         if (rc != 0)

@@ -23,9 +23,21 @@ __attribute__((format(printf, 2, 3))) static void append(char path[POLICY_LOCATI
     va_end(ap);
 }
 
-void policy_location_path(const struct policy_location *at, const char *key, char ret[POLICY_LOCATION_PATH_MAX])
+/* Descends from the root of the stage's tree to the factor. */
+static void append_factor(const struct policy_location *at, char ret[POLICY_LOCATION_PATH_MAX])
 {
     static const char *const keys[] = {[FACTOR_ALL] = "all", [FACTOR_ANY] = "any", [FACTOR_AT_LEAST] = "at_least.of"};
+    for (const struct factor *f = &at->stage->factors; f != at->factor;) {
+        size_t i = 0;
+        while (!contains(&f->children[i], at->factor))
+            i++;
+        append(ret, ".%s[%zu]", keys[f->kind], i);
+        f = &f->children[i];
+    }
+}
+
+void policy_location_path(const struct policy_location *at, const char *key, char ret[POLICY_LOCATION_PATH_MAX])
+{
     const struct policy *p = &at->policy->policy;
     const struct policy_template *t = p->templates;
     while (at->stage >= t->stages + t->stage_count)
@@ -36,15 +48,8 @@ void policy_location_path(const struct policy_location *at, const char *key, cha
         append(ret, "templates[%td].", t - p->templates);
     append(ret, "stages[%td]%s", at->stage - t->stages, at->factor != NULL ? ".factors" : "");
 
-    /* Descend from the root of the stage's tree to the factor. */
-    for (const struct factor *f = &at->stage->factors; at->factor != NULL && f != at->factor;) {
-        size_t i = 0;
-        while (!contains(&f->children[i], at->factor))
-            i++;
-        append(ret, ".%s[%zu]", keys[f->kind], i);
-        f = &f->children[i];
-    }
-
+    if (at->factor != NULL)
+        append_factor(at, ret);
     if (key != NULL)
         append(ret, ".%s", key);
 }

@@ -75,7 +75,10 @@ bool precheck_filter_allows(struct trait_filter f, const char *name)
 
 int precheck_evidence(const struct document *d, struct err *err)
 {
-    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
+    if (d->type != DOCUMENT_POLICY)
+        return 0;
+
+    for (size_t i = 0; i < d->policy.stage_count; i++) {
         const struct policy_stage *s = &d->policy.stages[i];
         if (evidence_check_usable(&s->factors, err) != 0)
             return err_wrap(err, ERR_CONFIG, "policy %s: stage %s", d->name, s->name);
@@ -100,7 +103,8 @@ static int check_tree(struct policy_location at, struct span when, struct err *e
         return policy_location_fail(&at, NULL, err, "no workload can meet this %s while the policy is valid",
                                     f->type->name);
 
-    for (size_t i = 0; f->kind == FACTOR_ALL && i < f->child_count; i++) {
+    const size_t required_count = f->kind == FACTOR_ALL ? f->child_count : 0;
+    for (size_t i = 0; i < required_count; i++) {
         TRY(check_tree((struct policy_location){at.policy, at.source, at.stage, &f->children[i]}, when, err));
         for (size_t j = 0; j < i; j++) {
             at.factor = &f->children[i];
@@ -141,12 +145,15 @@ static int check_filter(const struct policy_location *at, const struct policy_te
     char key[16];
     (void)snprintf(key, sizeof(key), "%ss", trait_name(trait));
 
-    if (own.count > 0 && own.count < wanted)
+    if (own.count == 0)
+        return 0;
+
+    if (own.count < wanted)
         return policy_location_fail(at, key, err, "its members must have %zu different %s, but it allows only %zu",
                                     wanted, key, own.count);
 
     /* Two stages that must differ in this trait need enough values between them. */
-    for (size_t i = 0; own.count > 0 && i < stage; i++) {
+    for (size_t i = 0; i < stage; i++) {
         struct trait_filter other = precheck_filter(&t->stages[i], trait);
         size_t both = other.count, needed = wanted + distinct_needed(t, i, trait);
         for (size_t j = 0; j < own.count; j++)
@@ -202,8 +209,11 @@ static bool has_ca(const struct root *root, const uint8_t wanted[HASH_LEN])
 static int check_cas(void *arg, const struct policy_location *at, struct err *err)
 {
     const struct root *const *root = arg;
+    if (at->factor->type != &device_ca_factor)
+        return 0;
+
     const struct device_ca_terms *t = at->factor->terms;
-    for (size_t i = 0; at->factor->type == &device_ca_factor && i < t->count; i++) {
+    for (size_t i = 0; i < t->count; i++) {
         char key[48];
         (void)snprintf(key, sizeof(key), "device_ca.sha256[%zu]", i);
         if (!has_ca(*root, t->hashes[i]))
@@ -232,9 +242,10 @@ static int check_traits(const struct policy_location *at, const struct roster *r
 int precheck_names(const struct document *policy, const char *source, const struct roster *roster,
                    const struct root *root, struct err *err)
 {
-    for (size_t i = 0; roster != NULL && i < policy->policy.stage_count; i++)
-        for (enum trait trait = 0; trait < TRAIT_COUNT; trait++)
-            TRY(check_traits(&(struct policy_location){policy, source, &policy->policy.stages[i], NULL}, roster, trait,
-                             err));
+    if (roster != NULL)
+        for (size_t i = 0; i < policy->policy.stage_count; i++)
+            for (enum trait trait = 0; trait < TRAIT_COUNT; trait++)
+                TRY(check_traits(&(struct policy_location){policy, source, &policy->policy.stages[i], NULL}, roster,
+                                 trait, err));
     return root != NULL ? policy_location_each_leaf(policy, source, check_cas, &root, err) : 0;
 }

@@ -170,8 +170,11 @@ static int check_follows(const struct change *c, const struct change_document *d
     if (must_be_next && !is_next)
         return err_set(err, ERR_FORMAT, "version %" PRIu64 " of its %s is not the next one", next->version, type);
 
+    if (next->type != DOCUMENT_POLICY)
+        return 0;
+
     /* The owners sign every new text. An unchanged policy keeps the owners' signatures that it has. */
-    for (size_t i = 0; next->type == DOCUMENT_POLICY && i < next->policy.owner_count; i++)
+    for (size_t i = 0; i < next->policy.owner_count; i++)
         next->policy.owner_signed[i] = !is_same_policy || d->before->policy.owner_signed[i];
     return 0;
 }
@@ -423,12 +426,14 @@ bool change_is_superseded(struct bytes text, uint64_t root_version)
     struct document_claim claim;
     uint64_t distance = SHELF_ROOTS_RECENT;
     for (bool has_more = true; has_more;) {
-        if (change_lines_block(&in, "base", &block))
-            base_root = is_root(block) ? block : base_root;
-        else if (change_lines_block(&in, "document", &block))
+        if (change_lines_block(&in, "base", &block)) {
+            if (is_root(block))
+                base_root = block;
+        } else if (change_lines_block(&in, "document", &block)) {
             distance += is_root(block);
-        else
+        } else {
             has_more = cursor_line(&in, &block) == 0;
+        }
     }
 
     return root_version > distance && base_root.len > 0 && document_peek(base_root, &claim, NULL) == 0 &&

@@ -23,8 +23,11 @@ struct applying {
 
 bool change_apply_has_key(const struct remote *r, const struct change *c, size_t phase)
 {
+    if (r->key == NULL)
+        return false;
+
     const struct role_keys *role = &c->phases[phase].root->root.role[ROLE_STATUS];
-    for (size_t i = 0; r->key != NULL && i < role->count; i++)
+    for (size_t i = 0; i < role->count; i++)
         if (memcmp(role->keys[i].public, r->key->signer.public, ED25519_PUBLIC_LEN) == 0)
             return true;
     return false;
@@ -209,8 +212,9 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
     else
         rc = publish_phase(&a, status_span_ms, signed_notes, notes, err);
 
-    for (size_t i = 0; signed_notes != NULL && i < phase->document_count; i++)
-        buf_done(&signed_notes[i]);
+    if (signed_notes != NULL)
+        for (size_t i = 0; i < phase->document_count; i++)
+            buf_done(&signed_notes[i]);
     free(signed_notes);
     free(notes);
     return rc;

@@ -216,7 +216,10 @@ bool change_draft_policy_is_due(const struct shelf *base, const struct document 
 bool change_draft_renewal_is_due(const struct shelf *base, uint64_t now_ms)
 {
     const struct document *status = shelf_last_status(base);
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+    if (status == NULL)
+        return false;
+
+    for (size_t i = 0; i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *d = shelf_find(base, e->type, bytes_str(e->name));
         const bool expires_soon = d != NULL && policy_end_ms(d) == 0 && d->expires_ms < now_ms + CHANGE_RENEW_AHEAD_MS;
@@ -236,7 +239,10 @@ static int renew_all(struct change_draft *d, uint64_t now_ms, struct err *err)
         TRY(change_draft_renew(d, old, now_ms, err));
     }
 
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+    if (status == NULL)
+        return 0;
+
+    for (size_t i = 0; i < status->status.document_count; i++) {
         const struct document *policy = change_draft_policy(d->base, &status->status.documents[i]);
         if (change_draft_policy_is_due(d->base, policy, now_ms))
             TRY(change_draft_renew(d, policy, now_ms, err));

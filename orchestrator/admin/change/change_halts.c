@@ -44,7 +44,10 @@ bool change_has_halt(const struct document *status, const char *name)
 
 const struct withdrawal *change_find_withdrawal(const struct document *status, const char *what)
 {
-    for (size_t i = 0; strcmp(what, "*") != 0 && i < status->status.withdrawal_count; i++)
+    if (strcmp(what, "*") == 0)
+        return NULL;
+
+    for (size_t i = 0; i < status->status.withdrawal_count; i++)
         if (revoked_names_withdrawal(status->network, what, &status->status.withdrawals[i]))
             return &status->status.withdrawals[i];
     return NULL;

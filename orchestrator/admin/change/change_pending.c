@@ -54,7 +54,10 @@ static void set_result(struct pending_change *p, struct bytes body)
 bool change_pending_is_from_role(const struct document *root, const struct remote_item *item)
 {
     const struct bytes author = item->stored.author;
-    for (enum role role = 0; author.len == ED25519_PUBLIC_LEN && role < ROLE_COUNT; role++)
+    if (author.len != ED25519_PUBLIC_LEN)
+        return false;
+
+    for (enum role role = 0; role < ROLE_COUNT; role++)
         if (change_keys_include(root->root.role[role].keys, root->root.role[role].count, author.p))
             return true;
     return false;
@@ -143,7 +146,10 @@ static int by_age(const void *left, const void *right)
 /* unshared_counts has one element for each node. */
 static bool is_within_limit(const struct remote *r, const struct remote_item *item, size_t *unshared_counts)
 {
-    for (size_t i = 0; item->holder_count == 1 && i < r->count; i++)
+    if (item->holder_count != 1)
+        return true;
+
+    for (size_t i = 0; i < r->count; i++)
         if (item->holders[i])
             return ++unshared_counts[i] <= UNSHARED_MAX;
     return true;
@@ -287,9 +293,10 @@ static void mention_document(struct summary *s, const struct change_document *d)
         mention_nodes(s, "remove node", d->before, next);
     }
 
-    for (size_t i = 0; next->type == DOCUMENT_INVENTORY && i < next->inventory.count; i++)
-        if (inventory_find(d->before, bytes_str(next->inventory.devices[i].id)) == NULL)
-            mention(s, "add workload", next->inventory.devices[i].id);
+    if (next->type == DOCUMENT_INVENTORY)
+        for (size_t i = 0; i < next->inventory.count; i++)
+            if (inventory_find(d->before, bytes_str(next->inventory.devices[i].id)) == NULL)
+                mention(s, "add workload", next->inventory.devices[i].id);
 
     if (next->type == DOCUMENT_POLICY)
         mention(s, d->before == NULL ? "add policy" : "update policy", next->name);
@@ -314,7 +321,10 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
         const struct document *roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
         for (size_t i = 0; i < phase->document_count; i++)
             mention_document(&s, &phase->documents[i]);
-        for (const struct change_edit *e = phase->edits; e != NULL && e < phase->edits + phase->edit_count; e++)
+        if (phase->edits == NULL)
+            continue;
+
+        for (const struct change_edit *e = phase->edits; e < phase->edits + phase->edit_count; e++)
             if (e->kind != CHANGE_REVOKE_NODE || phase->document_count == 0 || roster_find(roster, bytes_str(e->name)))
                 mention(&s, verbs[e->kind], e->name);
     }

@@ -112,7 +112,10 @@ static void compare_documents(struct comparing *k)
     for (size_t i = 0; i < c->document_count; i++)
         if (c->documents[i].next->type != DOCUMENT_STATUS)
             compare(k, c->documents[i].next->type, c->documents[i].next->name);
-    for (size_t i = 0; i < status->document_count && !k->has_begun; i++)
+    if (k->has_begun)
+        return;
+
+    for (size_t i = 0; i < status->document_count; i++)
         compare(k, status->documents[i].type, status->documents[i].name);
 }
 
@@ -139,8 +142,9 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
     if (shelf_last_status(live) == NULL || shelf_find(live, DOCUMENT_ROOT, BYTES_NONE) == NULL)
         return (struct change_progress){CHANGE_OUTDATED, 0, "it does not start from a root and status known here"};
 
-    for (size_t i = 0; is_complete && i < c->document_count; i++)
-        k.has_begun = k.has_begun || is_published_by(c, find_live(live, c->documents[i].next));
+    if (is_complete)
+        for (size_t i = 0; i < c->document_count; i++)
+            k.has_begun = k.has_begun || is_published_by(c, find_live(live, c->documents[i].next));
     compare_documents(&k);
     const bool is_unbegun_restore = c->restore_since_ms != 0 && !k.has_begun;
     if (is_unbegun_restore && (p.state == CHANGE_OUTDATED || !change_restore_covers(c, live)))

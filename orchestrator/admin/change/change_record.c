@@ -223,7 +223,10 @@ static int post_and_load(struct remote *r, struct change_record *c, struct bytes
 
 static const struct note_key *own_role_key(const struct remote *r, const struct change_record *c)
 {
-    for (size_t i = 0; r->key != NULL && i < c->role->count; i++)
+    if (r->key == NULL)
+        return NULL;
+
+    for (size_t i = 0; i < c->role->count; i++)
         if (memcmp(c->role->keys[i].public, r->key->signer.public, ED25519_PUBLIC_LEN) == 0)
             return &c->role->keys[i];
     return NULL;

@@ -433,11 +433,15 @@ int change_signatures_note(const struct change_signatures *s, const struct chang
     if (!buf_ok(ret_note))
         return err_set(err, ERR_NOMEM, "out of memory");
 
-    for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++)
-        for (size_t i = 0; n->signs[number] && i < n->count; i++) {
+    for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++) {
+        if (!n->signs[number])
+            continue;
+
+        for (size_t i = 0; i < n->count; i++) {
             const struct change_signer *signer = find_signer(s, n->keys[i].public);
             if (signer != NULL && signer->signatures != NULL)
                 TRY(add_to_note(ret_note, &n->keys[i], signer->signatures[number], err));
         }
+    }
     return 0;
 }

@@ -375,9 +375,12 @@ static void describe_people(const struct comparison *k, struct change_words *w)
                          "people who can read or destroy them alone.",
                          ENVELOPES_MAX);
 
-    if (after->has_more)
+    if (after->has_more) {
         change_words_add(w, WORDS_WEAKER, "More people than these can read or destroy a secret alone.");
-    for (const struct access_finding *f = before->at; !after->has_more && f < before->at + before->count; f++)
+        return;
+    }
+
+    for (const struct access_finding *f = before->at; f < before->at + before->count; f++)
         if (access_findings_match(after, f) == NULL)
             change_words_add(w, WORDS_ACCESS, "It is no longer true that %s.", access_findings_describe(f).text);
 }

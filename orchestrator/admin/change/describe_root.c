@@ -77,7 +77,10 @@ static void quote_name(struct bytes der, char ret[QUOTED_NAME_MAX])
 
 static void describe_cas(const struct root *in, const struct root *not_in, bool is_added, struct change_words *w)
 {
-    for (const struct certificate *ca = in->device_cas; ca != NULL && ca < in->device_cas + in->device_ca_count; ca++) {
+    if (in->device_cas == NULL)
+        return;
+
+    for (const struct certificate *ca = in->device_cas; ca < in->device_cas + in->device_ca_count; ca++) {
         const struct bytes der = BYTES(ca->der, ca->len);
         size_t i = 0;
         while (i < not_in->device_ca_count &&

@@ -47,7 +47,8 @@ static void find_states(struct checking *k)
     for (size_t phases = 0; phases <= k->last; phases++) {
         const struct document *roster = state_after(k, phases).roster;
         const struct document *status = state_after(k, k->question->counts_stops ? phases : k->last).status;
-        k->during[phases] = k->settled[phases] = (struct impact_state){roster, status, NULL};
+        k->during[phases] = (struct impact_state){roster, status, NULL};
+        k->settled[phases] = k->during[phases];
         if (phases > 0 && guard_nodes_differ(k->during[phases - 1].roster, roster))
             k->has_new_nodes = true;
     }
@@ -63,9 +64,10 @@ static int find_serving(struct checking *k, struct err *err)
             continue;
 
         const struct document *before = phases > 0 ? k->during[phases - 1].roster : state.roster;
-        k->during[phases].nodes = k->nodes[phases][0] = guard_nodes_during(&nodes, before, state.roster, state.status);
-        k->settled[phases].nodes = k->nodes[phases][1] =
-            guard_nodes_during(&nodes, state.roster, state.roster, state.status);
+        k->nodes[phases][0] = guard_nodes_during(&nodes, before, state.roster, state.status);
+        k->nodes[phases][1] = guard_nodes_during(&nodes, state.roster, state.roster, state.status);
+        k->during[phases].nodes = k->nodes[phases][0];
+        k->settled[phases].nodes = k->nodes[phases][1];
         if (k->nodes[phases][0] == NULL || k->nodes[phases][1] == NULL)
             rc = err_set(err, ERR_NOMEM, "out of memory");
     }

@@ -39,7 +39,8 @@ static void find_dev_network(struct host *h)
         return;
 
     h->dev_network = network;
-    h->node_user.directory = h->token_user.directory = h->dev_network.text;
+    h->node_user.directory = h->dev_network.text;
+    h->token_user.directory = h->dev_network.text;
 }
 
 static bool has_connected_config(const struct host *h)
@@ -76,7 +77,8 @@ int host_locate(const struct node_command *o, const char *directory, bool is_new
         return file_fault(etc, errno, "opened", err);
 
     if (!ret->is_installed) {
-        ret->vault = ret->run = ret->etc;
+        ret->vault = ret->etc;
+        ret->run = ret->etc;
         ret->state = path_in(ret->etc.text, "state");
         find_dev_network(ret);
     }

@@ -9,7 +9,10 @@
 static int find_in_files(const struct cli_list *files, const struct roster_node *node, struct buf *text,
                          struct err *err)
 {
-    for (size_t i = 0; files != NULL && i < files->count && !roster_attestation_is(node, buf_view(text)); i++) {
+    if (files == NULL)
+        return 0;
+
+    for (size_t i = 0; i < files->count && !roster_attestation_is(node, buf_view(text)); i++) {
         buf_done(text);
         TRY(file_read(files->at[i], ROSTER_ATTESTATION_MAX, text, err));
     }

@@ -11,7 +11,10 @@
 static bool is_software_named(const struct tpm_proof_options *o)
 {
     static const char *const names[] = {"swtpm", "mssim", "libtpms"};
-    for (size_t i = 0; o->tcti != NULL && i < COUNT_OF(names); i++)
+    if (o->tcti == NULL)
+        return o->software;
+
+    for (size_t i = 0; i < COUNT_OF(names); i++)
         if (memmem(o->tcti, strcspn(o->tcti, ":"), names[i], strlen(names[i])) != NULL)
             return true;
     return o->software;

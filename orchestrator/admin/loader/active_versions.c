@@ -97,7 +97,10 @@ static void write_if_changed(const char *path, struct bytes note)
 
 static bool names_hash(const struct document *status, const uint8_t hash[HASH_LEN])
 {
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
+    if (status == NULL)
+        return false;
+
+    for (size_t i = 0; i < status->status.document_count; i++)
         if (memcmp(status->status.documents[i].hash, hash, HASH_LEN) == 0)
             return true;
     return false;
@@ -173,8 +176,11 @@ void active_versions_serve(const struct loader *l, const char *directory)
 {
     const struct shelf *s = l->shelf;
     const struct document *status = shelf_last_status(s);
+    if (status == NULL)
+        return;
+
     char path[PATH_MAX];
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+    for (size_t i = 0; i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *newest = e->type == DOCUMENT_POLICY ? shelf_find(s, e->type, bytes_str(e->name)) : NULL;
         if (newest == NULL ||

@@ -230,6 +230,20 @@ static size_t resembled_column(const struct table *t, const char *name)
     return COLUMN_COUNT;
 }
 
+static int check_misnamed(const struct table *t, struct err *err)
+{
+    const struct cells *c = &t->heading;
+    for (size_t i = 0; i < c->count; i++) {
+        size_t column = resembled_column(t, c->at[i]);
+        if (column < COLUMN_COUNT)
+            return err_set(
+                err, ERR_CONFIG,
+                "column %zu is called '%s': rename it to %s if it should be read, or to something else if not", i + 1,
+                c->at[i], names[column]);
+    }
+    return 0;
+}
+
 /* An extra column may be a misnamed `ek`, and the device would then be enrolled without it. See also check_extra. */
 static int read_heading(struct table *t, struct err *err)
 {
@@ -250,14 +264,8 @@ static int read_heading(struct table *t, struct err *err)
     if (t->cell_of[ID] == CELLS_MAX)
         return err_set(err, ERR_CONFIG, "no column is called id");
 
-    for (size_t i = 0; t->needs_keys && i < c->count; i++) {
-        size_t column = resembled_column(t, c->at[i]);
-        if (column < COLUMN_COUNT)
-            return err_set(
-                err, ERR_CONFIG,
-                "column %zu is called '%s': rename it to %s if it should be read, or to something else if not", i + 1,
-                c->at[i], names[column]);
-    }
+    if (t->needs_keys)
+        TRY(check_misnamed(t, err));
 
     t->width = c->count;
     t->has_heading = true;
@@ -268,7 +276,10 @@ static int read_heading(struct table *t, struct err *err)
 
 static int check_extra(const struct table *t, const struct cells *c, struct err *err)
 {
-    for (size_t i = 0; t->needs_keys && count_known(&t->heading) < COLUMN_COUNT && i < c->count; i++)
+    if (!t->needs_keys || count_known(&t->heading) >= COLUMN_COUNT)
+        return 0;
+
+    for (size_t i = 0; i < c->count; i++)
         if ((t->extra >> i & 1) != 0 && is_hash(c->at[i]))
             return err_set(err, ERR_CONFIG,
                            "column %zu is called '%s' and holds a hash, which would not be enrolled: call it key, ak, "

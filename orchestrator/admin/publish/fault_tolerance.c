@@ -12,7 +12,8 @@ static size_t nodes_to_tolerate_one(const struct document *policy)
         size_t own = 0;
         for (size_t s = 0; s < t->stage_count; s++)
             own += t->stages[s].need + 1;
-        nodes = own > nodes ? own : nodes;
+        if (own > nodes)
+            nodes = own;
     }
 
     enum audit_level level = tolerance_audit_level(policy);

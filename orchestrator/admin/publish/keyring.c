@@ -97,8 +97,9 @@ int keyring_open_for(struct loader *l, const char *directory, struct keyring *re
     /* The remote logs in with the status key. If there is none and the remote has no key yet, any role's key will
      * do. */
     const struct user_key *login = find_holder(ret, l->shelf, ROLE_STATUS);
-    for (enum role role = ROLE_ROOT; login == NULL && l->remote->key == NULL && role < ROLE_COUNT; role++)
-        login = find_holder(ret, l->shelf, role);
+    if (l->remote->key == NULL)
+        for (enum role role = ROLE_ROOT; login == NULL && role < ROLE_COUNT; role++)
+            login = find_holder(ret, l->shelf, role);
     if (login != NULL || l->remote->key == NULL)
         remote_use_key(l->remote, login != NULL ? login : &ret->keys[0]);
     return 0;

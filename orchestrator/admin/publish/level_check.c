@@ -14,10 +14,14 @@
 /* Only a halt that names the node counts, not a halt of the whole network. */
 static bool is_excused(const struct document *status, const char *node, bool by_halts, bool by_revocations)
 {
-    for (size_t i = 0; by_halts && status != NULL && i < status->status.halt_count; i++)
-        if (bytes_is(bytes_str(node), status->status.halts[i].node))
-            return true;
-    return by_revocations && status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(node));
+    if (status == NULL)
+        return false;
+
+    if (by_halts)
+        for (size_t i = 0; i < status->status.halt_count; i++)
+            if (bytes_is(bytes_str(node), status->status.halts[i].node))
+                return true;
+    return by_revocations && status_revokes(status, REVOKED_NODE, bytes_str(node));
 }
 
 static int evaluate(const struct roster *r, const struct node_probe *all, const struct document *last, unsigned level,

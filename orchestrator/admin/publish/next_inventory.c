@@ -188,7 +188,8 @@ int next_inventory(const struct document *inventory, const struct device_changes
                          .expires_ms = (now_ms + span_ms) / 1000 * 1000};
     memcpy(d.network, inventory->network, sizeof(d.network));
 
-    m.old_ids.column = m.ids.column = DEVICE_ID;
+    m.old_ids.column = DEVICE_ID;
+    m.ids.column = DEVICE_ID;
     m.keys.column = DEVICE_KEY;
     buf_init(&m.rows, PARTS_PACKED_MAX);
     m.listed.devices = calloc(INVENTORY_LISTED_MAX, sizeof(*m.listed.devices));

@@ -50,7 +50,10 @@ void next_version_each_due(const struct shelf *s, uint64_t now_ms, void (*due)(v
 
 static const struct status_entry *find_entry(const struct document *status, const struct document *d)
 {
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+    if (status == NULL)
+        return NULL;
+
+    for (size_t i = 0; i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         if (e->type == d->type && strcmp(e->name, d->name) == 0)
             return e;
@@ -285,7 +288,10 @@ int next_version_missing_signers(const struct required_signers *who, struct byte
 
 int next_version_check_consent(const struct document *d, struct bytes next, struct err *err)
 {
-    for (size_t i = 0; d->type == DOCUMENT_POLICY && is_signed(next) && i < d->policy.owner_count; i++) {
+    if (d->type != DOCUMENT_POLICY || !is_signed(next))
+        return 0;
+
+    for (size_t i = 0; i < d->policy.owner_count; i++) {
         struct bytes text;
         bool has_signed = false;
         TRY(note_verify(next, &d->policy.owners[i], 1, &has_signed, &text, err));

@@ -138,11 +138,14 @@ static int check_outage(const struct sending *p, struct err *err)
 static void report_policy(const struct shelf *s, const struct document_claim *claim)
 {
     const struct document *d = shelf_find(s, DOCUMENT_POLICY, bytes_str(claim->name));
-    for (size_t i = 0; d != NULL && i < d->policy.owner_count; i++)
+    if (d == NULL)
+        return;
+
+    for (size_t i = 0; i < d->policy.owner_count; i++)
         if (!d->policy.owner_signed[i])
             (void)fprintf(stderr, "enfilade: owner %s has not signed policy %s yet\n", d->policy.owners[i].name,
                           d->name);
-    if (d != NULL && d != shelf_policy_in_force(s, bytes_str(claim->name)))
+    if (d != shelf_policy_in_force(s, bytes_str(claim->name)))
         (void)fprintf(stderr, "enfilade: policy %s becomes active when a status names this version\n", d->name);
 }
 

@@ -150,11 +150,9 @@ static void apply(struct status *s, const struct renew_changes *c)
 
 /* ---- statuses that have diverged from the last one */
 
-static int merge_status(struct status *s, const struct status *other, const struct renew_changes *c, struct err *err)
+static int merge_revocations(struct status *s, const struct status *other, struct err *err)
 {
-    for (size_t i = 0; !c->lift_halts && i < other->halt_count; i++)
-        halt(s, other->halts[i]);
-    for (size_t i = 0; !c->lift_revocations && i < other->revocation_count; i++) {
+    for (size_t i = 0; i < other->revocation_count; i++) {
         const struct revocation *r = &other->revocations[i];
         if (s->revocation_count >= STATUS_LISTED_MAX + 2 * RENEW_CHANGES_MAX)
             return err_set(err, ERR_FULL, "the statuses that the nodes hold have too many revocations to be merged");
@@ -163,6 +161,16 @@ static int merge_status(struct status *s, const struct status *other, const stru
         else if (r->kind != REVOKED_DEVICE)
             revoke_hash(s, r);
     }
+    return 0;
+}
+
+static int merge_status(struct status *s, const struct status *other, const struct renew_changes *c, struct err *err)
+{
+    if (!c->lift_halts)
+        for (size_t i = 0; i < other->halt_count; i++)
+            halt(s, other->halts[i]);
+    if (!c->lift_revocations)
+        TRY(merge_revocations(s, other, err));
 
     if (other->level > s->level)
         s->level = other->level;
@@ -172,9 +180,10 @@ static int merge_status(struct status *s, const struct status *other, const stru
 static void lift(struct status *s, const struct halt *h)
 {
     size_t kept = 0;
-    for (const struct halt *own = s->halts; own != NULL && own < s->halts + s->halt_count; own++)
-        if (!is_same_halt(own, h))
-            s->halts[kept++] = *own;
+    if (s->halts != NULL)
+        for (const struct halt *own = s->halts; own < s->halts + s->halt_count; own++)
+            if (!is_same_halt(own, h))
+                s->halts[kept++] = *own;
     s->halt_count = kept;
 }
 
@@ -223,8 +232,9 @@ static void compare_revoked(struct names *n, enum revoked_kind kind)
 static void add_nodes(struct names *n)
 {
     const struct document *roster = shelf_find(n->f->shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++)
-        add_name(n, roster->roster.nodes[i].name);
+    if (roster != NULL)
+        for (size_t i = 0; i < roster->roster.count; i++)
+            add_name(n, roster->roster.nodes[i].name);
     compare_revoked(n, REVOKED_NODE);
     for (size_t i = 0; i < n->last->halt_count; i++)
         compare(n, n->last->halts[i].node);
@@ -279,7 +289,10 @@ static int check_names(const struct filling *f, const struct status *last, const
     } rows[] = {{"node", c->revoke_nodes, c->revoke_node_count, add_nodes},
                 {"node", c->halt_nodes, c->halt_node_count, add_nodes},
                 {"policy", c->halt_policies, c->halt_policy_count, add_policies}};
-    for (size_t r = 0; r < COUNT_OF(rows) && !c->are_names_checked; r++)
+    if (c->are_names_checked)
+        return 0;
+
+    for (size_t r = 0; r < COUNT_OF(rows); r++)
         for (size_t i = 0; i < rows[r].count; i++)
             TRY(check_name((struct names){.f = f, .last = last, .wanted = rows[r].names[i]}, rows[r].kind, rows[r].add,
                            err));
@@ -301,9 +314,10 @@ static int make_room(struct status *s, const struct status *old, const struct re
     if (s->documents == NULL || s->revocations == NULL || s->halts == NULL || s->withdrawals == NULL)
         return ERR_NOMEM;
 
-    for (size_t i = 0; old != NULL && !c->lift_revocations && i < old->revocation_count; i++)
-        if (old->revocations[i].kind != REVOKED_DEVICE)
-            s->revocations[s->revocation_count++] = old->revocations[i];
+    if (old != NULL && !c->lift_revocations)
+        for (size_t i = 0; i < old->revocation_count; i++)
+            if (old->revocations[i].kind != REVOKED_DEVICE)
+                s->revocations[s->revocation_count++] = old->revocations[i];
     if (halts > 0)
         memcpy(s->halts, old->halts, halts * sizeof(*s->halts));
     s->halt_count = halts;
@@ -525,20 +539,22 @@ static unsigned higher(unsigned a, unsigned b)
 static unsigned level_of(const struct document *d)
 {
     unsigned level = document_type_info(d->type)->level;
-    if (d->type == DOCUMENT_POLICY)
-        level = higher(level, d->policy.level);
     if (d->parts != NULL)
         level = higher(level, LEVEL_PARTS);
 
-    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
-        level = higher(level, factors_level(&d->policy.stages[i].factors));
-        if (d->policy.stages[i].shares != SHARES_ANYWHERE)
-            level = higher(level, LEVEL_SHARES);
+    if (d->type == DOCUMENT_POLICY) {
+        level = higher(level, d->policy.level);
+        for (size_t i = 0; i < d->policy.stage_count; i++) {
+            level = higher(level, factors_level(&d->policy.stages[i].factors));
+            if (d->policy.stages[i].shares != SHARES_ANYWHERE)
+                level = higher(level, LEVEL_SHARES);
+        }
     }
 
-    for (size_t i = 0; d->type == DOCUMENT_ROSTER && i < d->roster.count; i++)
-        if (d->roster.nodes[i].profile == DERIVE_PROFILE_HOST)
-            level = higher(level, LEVEL_SHARES);
+    if (d->type == DOCUMENT_ROSTER)
+        for (size_t i = 0; i < d->roster.count; i++)
+            if (d->roster.nodes[i].profile == DERIVE_PROFILE_HOST)
+                level = higher(level, LEVEL_SHARES);
     return level;
 }
 

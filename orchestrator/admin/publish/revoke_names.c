@@ -47,7 +47,10 @@ struct approver_search {
 static void add_approver_keys(void *arg, struct document *d)
 {
     struct approver_search *s = arg;
-    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.approver_set_count; i++) {
+    if (d->type != DOCUMENT_POLICY)
+        return;
+
+    for (size_t i = 0; i < d->policy.approver_set_count; i++) {
         const struct approver_set *set = &d->policy.approver_sets[i];
         for (size_t j = 0; j < set->count && s->rc != ERR_USAGE; j++)
             if (strcmp(set->people[j].key.name, s->name) == 0)
@@ -101,13 +104,19 @@ static void search_issuer_signers(struct search *s, const struct factor *f)
     const struct issuer_signers *t = evidence_of(f) != NULL ? ((const struct reference *)f->terms)->issuer : NULL;
     for (size_t i = 0; i < f->child_count; i++)
         search_issuer_signers(s, &f->children[i]);
-    for (size_t i = 0; t != NULL && i < t->count; i++)
+    if (t == NULL)
+        return;
+
+    for (size_t i = 0; i < t->count; i++)
         compare_signer(s, &t->signers[i]);
 }
 
 static void search_policy(void *arg, struct document *d)
 {
-    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
+    if (d->type != DOCUMENT_POLICY)
+        return;
+
+    for (size_t i = 0; i < d->policy.stage_count; i++) {
         evidence_each_with_builds(&d->policy.stages[i].factors, search_factor, arg);
         search_issuer_signers(arg, &d->policy.stages[i].factors);
     }

@@ -27,14 +27,20 @@ struct attempt {
 
 /* ---- the documents that the status names */
 
+static void add_parts(const struct attempt *a, struct parts *parts)
+{
+    for (unsigned pass = 0; pass < 2; pass++) /* twice, because the index may come after its parts */
+        for (size_t i = 0; i < a->request->note_count; i++)
+            if (parts_is_text(a->request->notes[i]))
+                (void)!parts_add(parts, a->request->notes[i], "a new part", NULL);
+}
+
 static int preload_parts(const struct attempt *a, struct bytes note, struct err *err)
 {
     struct parts *parts = NULL;
     TRY(parts_from_text(note, "a new document", &parts, err));
-    for (unsigned pass = 0; parts != NULL && pass < 2; pass++) /* twice, because the index may come after its parts */
-        for (size_t i = 0; i < a->request->note_count; i++)
-            if (parts_is_text(a->request->notes[i]))
-                (void)!parts_add(parts, a->request->notes[i], "a new part", NULL);
+    if (parts != NULL)
+        add_parts(a, parts);
 
     shelf_preload_parts(a->documents.shelf, parts);
     parts_unref(parts);
@@ -70,7 +76,10 @@ static int offer_baseline(const struct attempt *a, struct err *err)
 
 static bool is_lacking_somewhere(const struct remote *r, const struct document *d, bool is_baseline)
 {
-    for (size_t i = 0; d != NULL && i < r->count; i++) {
+    if (d == NULL)
+        return false;
+
+    for (size_t i = 0; i < r->count; i++) {
         const struct remote_node *n = r->nodes[i];
         const struct msg_document_version *held = remote_view_entry(n, d->type);
         if (n->view != NULL &&

@@ -195,7 +195,10 @@ static int take_note(struct fetching *f, const struct source *s, struct bytes no
 /* See remote_secret_ask_early. An honest node's answer has two notes, unless several owners use the id. */
 static int take_early_documents(struct fetching *f, const struct message *answer, struct err *err)
 {
-    for (size_t k = 0; answer != NULL && k < answer->documents.notes.count && k < EARLY_NOTES_MAX; k++) {
+    if (answer == NULL)
+        return 0;
+
+    for (size_t k = 0; k < answer->documents.notes.count && k < EARLY_NOTES_MAX; k++) {
         const struct bytes note = answer->documents.notes.at[k].text;
         for (size_t i = 0; i < f->count && i < EARLY_NOTES_MAX; i++)
             if (!f->progress[i].is_done)
@@ -211,8 +214,9 @@ static int take_answer(struct fetching *f, size_t node, const struct message *an
     const size_t done_before = f->done_count;
     bool has_sole_claim = false;
     s->has_failed = answer == NULL;
-    for (size_t i = 0; answer != NULL && i < answer->documents.notes.count && i < NOTES_PER_ANSWER_MAX; i++)
-        TRY(take_note(f, s, answer->documents.notes.at[i].text, err));
+    if (answer != NULL)
+        for (size_t i = 0; i < answer->documents.notes.count && i < NOTES_PER_ANSWER_MAX; i++)
+            TRY(take_note(f, s, answer->documents.notes.at[i].text, err));
 
     for (size_t k = 0; k < s->question.get_documents.wants.count; k++) {
         struct progress *p = &f->progress[s->indexes[k]];

@@ -28,7 +28,10 @@
 
 bool remote_view_lists(const struct remote_node *n, const uint8_t hash[HASH_LEN])
 {
-    for (size_t i = 0; n->view != NULL && i < n->view->view.documents.count; i++) {
+    if (n->view == NULL)
+        return false;
+
+    for (size_t i = 0; i < n->view->view.documents.count; i++) {
         const struct bytes listed = n->view->view.documents.at[i].hash;
         if (listed.len == HASH_LEN && memcmp(listed.p, hash, HASH_LEN) == 0)
             return true;
@@ -38,8 +41,11 @@ bool remote_view_lists(const struct remote_node *n, const uint8_t hash[HASH_LEN]
 
 const struct msg_document_version *remote_view_entry(const struct remote_node *n, enum document_type type)
 {
+    if (n->view == NULL)
+        return NULL;
+
     const struct msg_document_version *newest = NULL;
-    for (size_t i = 0; n->view != NULL && i < n->view->view.documents.count; i++) {
+    for (size_t i = 0; i < n->view->view.documents.count; i++) {
         const struct msg_document_version *e = &n->view->view.documents.at[i];
         if (document_type_from(e->type) == type && e->hash.len == HASH_LEN &&
             (newest == NULL || e->version > newest->version))
@@ -54,8 +60,11 @@ static bool count_holders(const struct remote *r, struct remote_candidates *cand
     size_t view_count = 0;
     for (size_t i = 0; i < r->count; i++) {
         const struct remote_node *n = r->nodes[i];
-        view_count += n->is_voter && n->view != NULL;
-        for (size_t k = 0; n->is_voter && k < candidates->count; k++)
+        if (!n->is_voter)
+            continue;
+
+        view_count += n->view != NULL;
+        for (size_t k = 0; k < candidates->count; k++)
             candidates->at[k].holder_count += remote_view_lists(n, candidates->at[k].hash);
     }
     return view_count > 0 && view_count >= r->majority;
@@ -324,18 +333,25 @@ int remote_cache_update(struct remote *r, struct remote_candidates *candidates, 
     return rebuild_locked(r, candidates, rules, true, err);
 }
 
+/* Adds the roots and rosters that a node has sent in its answer, if it has answered. */
+static void add_introduced(const struct message *answer, struct remote_candidates *candidates)
+{
+    if (answer == NULL)
+        return;
+
+    for (size_t k = 0; k < answer->documents.notes.count && k <= SHELF_ROOTS_UNPAGED; k++) {
+        const struct bytes note = answer->documents.notes.at[k].text;
+        struct document_claim claim;
+        if (document_peek(note, &claim, NULL) == 0 && (claim.type == DOCUMENT_ROOT || claim.type == DOCUMENT_ROSTER))
+            (void)remote_candidates_add(candidates, note, true);
+    }
+}
+
 int remote_cache_take_introductions(struct remote *r, struct err *err)
 {
     CLEANUP(remote_candidates_done) struct remote_candidates candidates = {.count = 0};
     for (size_t i = 0; i < r->count; i++) {
-        const struct message *answer = r->nodes[i]->answer;
-        for (size_t k = 0; answer != NULL && k < answer->documents.notes.count && k <= SHELF_ROOTS_UNPAGED; k++) {
-            const struct bytes note = answer->documents.notes.at[k].text;
-            struct document_claim claim;
-            if (document_peek(note, &claim, NULL) == 0 &&
-                (claim.type == DOCUMENT_ROOT || claim.type == DOCUMENT_ROSTER))
-                (void)remote_candidates_add(&candidates, note, true);
-        }
+        add_introduced(r->nodes[i]->answer, &candidates);
         remote_roots_add_missing(r, r->nodes[i], &candidates);
     }
 

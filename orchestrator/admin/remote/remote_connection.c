@@ -253,7 +253,10 @@ static bool allowed(void *arg, enum message_type type)
 
 static const char *configured_address(const struct client_config *config, const char *node)
 {
-    for (size_t i = 0; config != NULL && i < config->server_count; i++)
+    if (config == NULL)
+        return NULL;
+
+    for (size_t i = 0; i < config->server_count; i++)
         if (strcmp(config->servers[i].node, node) == 0)
             return config->servers[i].address;
     return NULL;
@@ -348,9 +351,10 @@ static void step(struct remote_connection *c, uint64_t now)
 
 static bool is_positive(const struct message *m)
 {
-    for (size_t i = 0; m->type == MESSAGE_PUBLISHED && i < m->published.outcomes.count; i++)
-        if (m->published.outcomes.at[i].code != 0)
-            return false;
+    if (m->type == MESSAGE_PUBLISHED)
+        for (size_t i = 0; i < m->published.outcomes.count; i++)
+            if (m->published.outcomes.at[i].code != 0)
+                return false;
     return !(m->type == MESSAGE_VIEW && m->view.is_catching_up != 0) &&
            !(m->type == MESSAGE_POSTED && m->posted.code != 0) &&
            !(m->type == MESSAGE_RESERVED && m->reserved.code != 0) &&

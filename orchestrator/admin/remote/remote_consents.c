@@ -62,15 +62,18 @@ int remote_consents_list(struct remote *r, struct remote_consents *ret, struct e
         if (questions[i] != NULL && r->nodes[i]->answer != NULL)
             count += r->nodes[i]->answer->repair_answer.consents.count;
     ret->at = calloc(count + 1, sizeof(*ret->at));
-    for (size_t i = 0; ret->at != NULL && i < r->count; i++)
+    if (ret->at == NULL) {
+        free((void *)questions);
+        return err_set(err, ERR_NOMEM, "out of memory");
+    }
+
+    for (size_t i = 0; i < r->count; i++)
         if (questions[i] != NULL && r->nodes[i]->answer != NULL)
             take_answer(r->nodes[i], ret);
         else
             note_unknown(r->nodes[i], ret);
     free((void *)questions);
 
-    if (ret->at == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
     qsort(ret->at, ret->count, sizeof(*ret->at), oldest_first);
     return 0;
 }

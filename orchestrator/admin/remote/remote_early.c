@@ -61,8 +61,11 @@ static bool is_same(const struct remote_early *e, const struct message *question
 
 void remote_early_match(struct remote_connection *c)
 {
+    if (c->question == NULL)
+        return;
+
     const struct remote_private *p = c->remote->private;
-    for (size_t i = 0; c->question != NULL && i < p->early_count; i++) {
+    for (size_t i = 0; i < p->early_count; i++) {
         if (!is_same(&p->early[i], c->question))
             continue;
 

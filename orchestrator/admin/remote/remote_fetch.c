@@ -44,9 +44,10 @@ static size_t count_hash(const struct buf *hashes, const uint8_t hash[HASH_LEN])
 
 static bool is_held(const struct remote *r, enum document_type type, const uint8_t hash[HASH_LEN])
 {
-    for (size_t i = 0; type == DOCUMENT_STATUS && i < r->status_count; i++)
-        if (memcmp(r->statuses[i]->hash, hash, HASH_LEN) == 0)
-            return true;
+    if (type == DOCUMENT_STATUS)
+        for (size_t i = 0; i < r->status_count; i++)
+            if (memcmp(r->statuses[i]->hash, hash, HASH_LEN) == 0)
+                return true;
     return shelf_find_hash(r->shelf, type, hash) != NULL;
 }
 
@@ -62,10 +63,13 @@ static bool is_missing(const struct remote *r, const struct remote_node *n, cons
 
 bool remote_fetch_is_complete(const struct remote *r, const struct remote_node *n)
 {
-    for (size_t i = 0; n->view != NULL && i < n->view->view.documents.count; i++)
+    if (n->view == NULL)
+        return false;
+
+    for (size_t i = 0; i < n->view->view.documents.count; i++)
         if (is_missing(r, n, &n->view->view.documents.at[i]))
             return false;
-    return n->view != NULL;
+    return true;
 }
 
 /* ---- choosing what to ask for */

@@ -12,8 +12,9 @@
 
 static void free_nodes(struct remote *r)
 {
-    for (size_t i = 0; r->nodes != NULL && i < r->count; i++)
-        remote_node_free(r->nodes[i]);
+    if (r->nodes != NULL)
+        for (size_t i = 0; i < r->count; i++)
+            remote_node_free(r->nodes[i]);
     free(r->nodes);
     r->nodes = NULL;
     r->count = 0;
@@ -54,11 +55,13 @@ static int open_invitation(struct remote *r, struct invitation invitation, struc
     memcpy(r->private->root_hash, invitation.root_hash, HASH_LEN);
 
     r->nodes = calloc(INVITATION_ADDRESSES_MAX, sizeof(*r->nodes));
-    for (size_t i = 0; r->nodes != NULL && i < invitation.address_count; i++) {
-        entries[i] = (struct roster_node){.addresses = &invitation.addresses[i], .address_count = 1};
-        memcpy(entries[i].name, invitation.addresses[i], sizeof(invitation.addresses[i]));
-        r->nodes[r->count] = remote_node_new(r, &entries[i]);
-        r->count += r->nodes[r->count] != NULL;
+    if (r->nodes != NULL) {
+        for (size_t i = 0; i < invitation.address_count; i++) {
+            entries[i] = (struct roster_node){.addresses = &invitation.addresses[i], .address_count = 1};
+            memcpy(entries[i].name, invitation.addresses[i], sizeof(invitation.addresses[i]));
+            r->nodes[r->count] = remote_node_new(r, &entries[i]);
+            r->count += r->nodes[r->count] != NULL;
+        }
     }
     r->voter_count = r->count;
     r->majority = 1;

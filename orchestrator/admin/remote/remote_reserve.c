@@ -76,8 +76,11 @@ static uint64_t confirmed_number(const struct remote *r, uint64_t asked)
     uint64_t best = asked;
     for (size_t i = 0; i < r->count; i++) {
         const struct message *own = r->nodes[i]->answer;
+        if (own == NULL || own->reserved.highest <= best)
+            continue;
+
         size_t count = 0;
-        for (size_t k = 0; own != NULL && own->reserved.highest > best && k < r->count; k++)
+        for (size_t k = 0; k < r->count; k++)
             count += r->nodes[k]->answer != NULL && r->nodes[k]->answer->reserved.highest >= own->reserved.highest;
         if (count >= r->majority)
             best = own->reserved.highest;
@@ -91,8 +94,11 @@ static uint64_t next_number(const struct remote *r, uint64_t asked, uint64_t gap
     uint64_t best = UINT64_MAX;
     for (size_t i = 0; i < r->count; i++) {
         uint64_t candidate = highest_at(r->nodes[i], asked, gap_max);
+        if (candidate >= best)
+            continue;
+
         size_t count = 0;
-        for (size_t k = 0; candidate < best && k < r->count; k++)
+        for (size_t k = 0; k < r->count; k++)
             count += highest_at(r->nodes[k], asked, gap_max) <= candidate;
         if (count >= r->majority)
             best = candidate;
@@ -180,7 +186,10 @@ int remote_reserve(struct remote *r, const struct remote_reservation *wanted, ui
     request.fence = wanted->fence;
     TRY(reserve(r, request, wanted->gives_way, ret_version, err));
 
-    for (size_t i = 0; wanted->has_granted != NULL && i < r->count; i++)
+    if (wanted->has_granted == NULL)
+        return 0;
+
+    for (size_t i = 0; i < r->count; i++)
         wanted->has_granted[i] = r->nodes[i]->answer != NULL && r->nodes[i]->answer->reserved.code == 0;
     return 0;
 }

@@ -50,8 +50,11 @@ static int fetch_from(struct remote_rosters *rosters, struct remote_node *node)
 
 void remote_rosters_fetch(struct remote_rosters *rosters)
 {
+    if (rosters->is_fetched)
+        return;
+
     const struct remote *r = rosters->remote;
-    for (size_t i = 0, count = 0; !rosters->is_fetched && i < r->count && count < SOURCES_MAX; i++)
+    for (size_t i = 0, count = 0; i < r->count && count < SOURCES_MAX; i++)
         if (r->nodes[i]->is_voter && r->nodes[i]->view != NULL)
             count += fetch_from(rosters, r->nodes[i]) == 0;
     rosters->is_fetched = true;

@@ -51,11 +51,14 @@ static uint64_t agreed_root_version(const struct remote *r)
 {
     for (size_t i = 0; i < r->count; i++) {
         const struct msg_document_version *root = remote_view_entry(r->nodes[i], DOCUMENT_ROOT);
+        if (root == NULL)
+            continue;
+
         size_t count = 0;
-        for (size_t k = i; root != NULL && k < r->count; k++)
+        for (size_t k = i; k < r->count; k++)
             count += has_root(r->nodes[k], root->hash) &&
                      remote_view_entry(r->nodes[k], DOCUMENT_ROOT)->version == root->version;
-        if (root != NULL && count >= r->majority)
+        if (count >= r->majority)
             return root->version;
     }
     return 0;
@@ -211,8 +214,11 @@ static int repin(struct remote *r, struct err *err)
 
 static bool has_sent(const struct remote_node *n, const struct document *d)
 {
+    if (n->answer == NULL)
+        return false;
+
     struct bytes text;
-    for (size_t i = 0; n->answer != NULL && i < n->answer->documents.notes.count; i++)
+    for (size_t i = 0; i < n->answer->documents.notes.count; i++)
         if (note_text(n->answer->documents.notes.at[i].text, &text, NULL) == 0 && bytes_equal(text, d->text))
             return true;
     return false;

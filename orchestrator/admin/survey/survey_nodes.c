@@ -43,7 +43,10 @@ const struct survey_node *survey_nodes_find(const struct survey *s, const char *
 
 static const struct msg_audit_peer *find_peer(const struct survey_node *from, const struct survey_node *to)
 {
-    for (size_t i = 0; from->audit != NULL && i < from->audit->audit.peers.count; i++)
+    if (from->audit == NULL)
+        return NULL;
+
+    for (size_t i = 0; i < from->audit->audit.peers.count; i++)
         if (bytes_is(from->audit->audit.peers.at[i].node, to->entry->name))
             return &from->audit->audit.peers.at[i];
     return NULL;
@@ -67,7 +70,10 @@ static bool is_connected_to(const struct survey_node *from, const struct survey_
     if (!has_unusable_copy(from, to))
         return bytes_is(survey_nodes_link(from, to), "connected");
 
-    for (size_t i = 0; from->health != NULL && i < from->health->health.peers.count; i++)
+    if (from->health == NULL)
+        return false;
+
+    for (size_t i = 0; i < from->health->health.peers.count; i++)
         if (bytes_is(from->health->health.peers.at[i].node, to->entry->name))
             return true;
     return false;
@@ -229,7 +235,11 @@ static void compare_documents(const struct survey *s, struct survey_node *n)
     for (size_t i = 0; i < COUNT_OF(current); i++)
         if (current[i] != NULL)
             compare_document(n, current[i]);
-    for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
+
+    if (s->status == NULL)
+        return;
+
+    for (size_t i = 0; i < s->status->status.document_count; i++) {
         const struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, s->status->status.documents[i].hash);
         if (policy != NULL)
             compare_document(n, policy);

@@ -138,7 +138,8 @@ static void evaluate_copies(struct survey_secret *secret)
         return;
 
     if (count == 0) {
-        secret->margin = secret->margin < 0 ? secret->margin : -1;
+        if (secret->margin >= 0)
+            secret->margin = -1;
         words_copy(secret->why, sizeof(secret->why), "no reachable node has a copy of its large value");
         return;
     }
@@ -166,7 +167,8 @@ static void evaluate(const struct survey *s, struct survey_secret *secret)
     if (rc == 0)
         return;
 
-    secret->margin = secret->margin < 0 ? secret->margin : -1;
+    if (secret->margin >= 0)
+        secret->margin = -1;
     words_copy(secret->why, sizeof(secret->why), why.text);
 }
 
