@@ -81,8 +81,9 @@ static int publish(struct enf_request *r)
     r->is_stopping = true; /* nothing changes it any more */
 
     r->result = result_of(o, r->items != NULL ? failed : r->name);
-    for (size_t i = 0; r->items != NULL && i < r->item_count; i++)
-        r->items[i].result = result_of(o->parts != NULL ? &o->parts[i] : o, r->items[i].name);
+    if (r->items != NULL)
+        for (size_t i = 0; i < r->item_count; i++)
+            r->items[i].result = result_of(o->parts != NULL ? &o->parts[i] : o, r->items[i].name);
     return r->result.code;
 }
 

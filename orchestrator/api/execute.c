@@ -374,7 +374,8 @@ static uint64_t plan_retry(const struct execution *t)
 static void connect_order(struct execution *t, struct open_order *order)
 {
     order->observer = on_visit;
-    order->observer_arg = order->arg = t;
+    order->observer_arg = t;
+    order->arg = t;
     order->begin = t->r->output < 0 ? on_begin : NULL;
     order->sink = t->r->output < 0 ? keep_piece : write_piece;
 }
@@ -498,9 +499,12 @@ static int open_missing(struct missing *m, const struct execution *t)
         queue_renew_deadline(t->engine, OPEN_MANY_DEADLINES * m->orders[0].deadline_ms);
 
     int rc = open_many(t->e, m->orders, m->count, choose_lookup(t), on_item_done, m, t->r->may_split ? groups : NULL);
-    for (size_t i = 0; rc == OPEN_MANY_SPLIT && i < m->count; i++)
+    if (rc != OPEN_MANY_SPLIT)
+        return rc;
+
+    for (size_t i = 0; i < m->count; i++)
         m->executions[i].outcome->group = groups[i] + 1;
-    return rc == OPEN_MANY_SPLIT ? 0 : rc;
+    return 0;
 }
 
 static uint64_t fail_for_memory(struct outcome *o)

@@ -233,7 +233,10 @@ void queue_observe_notices(struct queue *q, enf_notice_observer observer, void *
     q->notice_arg = arg;
     queue_unlock(q);
 
-    for (size_t i = 0; observer != NULL && copy_notice(q, i, &one); i++)
+    if (observer == NULL)
+        return;
+
+    for (size_t i = 0; copy_notice(q, i, &one); i++)
         observer(arg, &one.view);
 }
 

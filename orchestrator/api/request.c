@@ -96,5 +96,6 @@ static uint64_t total_ms(const struct enf_request *r)
 void request_begin(struct enf_request *r, uint64_t now)
 {
     r->began_ms = now;
-    r->end_ms = r->limit_ms = total_ms(r) < INT64_MAX ? now + total_ms(r) : REQUEST_NEVER;
+    r->end_ms = total_ms(r) < INT64_MAX ? now + total_ms(r) : REQUEST_NEVER;
+    r->limit_ms = r->end_ms;
 }

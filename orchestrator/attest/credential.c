@@ -61,7 +61,8 @@ static bool agree(struct making *m, TPMS_ECC_POINT *ret)
               EVP_PKEY_derive(ctx, m->scratch, &len) == 1 &&
               EVP_PKEY_get1_encoded_public_key(own, &point) == 1 + 2 * len;
     if (ok) {
-        ret->x.size = ret->y.size = (UINT16)len;
+        ret->x.size = (UINT16)len;
+        ret->y.size = (UINT16)len;
         memcpy(ret->x.buffer, point + 1, len);
         memcpy(ret->y.buffer, point + 1 + len, len);
     }

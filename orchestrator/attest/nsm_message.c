@@ -29,7 +29,10 @@ static struct bytes text_of(const cbor_item_t *item)
 
 static const cbor_item_t *member(const cbor_item_t *map, const char *key)
 {
-    for (size_t i = 0; map != NULL && cbor_isa_map(map) && i < cbor_map_size(map); i++)
+    if (map == NULL || !cbor_isa_map(map))
+        return NULL;
+
+    for (size_t i = 0; i < cbor_map_size(map); i++)
         if (bytes_is(text_of(cbor_map_handle(map)[i].key), key))
             return cbor_map_handle(map)[i].value;
     return NULL;

@@ -98,10 +98,12 @@ TPMT_PUBLIC tpm_key_ek_template(const struct tpm_ek_kind *kind)
     }
 
     set_policy(&t, POLICY_A_SHA256);
-    if (type->curve != 0)
-        t.unique.ecc.x.size = t.unique.ecc.y.size = type->bits / 8;
-    else
+    if (type->curve != 0) {
+        t.unique.ecc.x.size = type->bits / 8;
+        t.unique.ecc.y.size = type->bits / 8;
+    } else {
         t.unique.rsa.size = type->bits / 8;
+    }
     return t;
 }
 

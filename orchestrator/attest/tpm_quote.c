@@ -42,8 +42,9 @@ static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out,
 
     size_t before = out->len;
     uint32_t got = 0;
-    for (unsigned i = 0; given.count == 1 && i < 3; i++)
-        got |= (uint32_t)given.pcrSelections[0].pcrSelect[i] << (8 * i);
+    if (given.count == 1)
+        for (unsigned i = 0; i < 3; i++)
+            got |= (uint32_t)given.pcrSelections[0].pcrSelect[i] << (8 * i);
     for (UINT32 i = 0; i < values.count; i++)
         buf_put(out, BYTES(values.digests[i].buffer, values.digests[i].size));
 

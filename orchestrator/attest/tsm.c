@@ -197,7 +197,8 @@ static int tsm_open(const char *const *settings, void **ret, struct err *err)
     if (t.sev_guest != NULL) {
         t.provider = &providers[0];
         t.may_rise = t.privlevel == PRIVLEVEL_FLOOR;
-        t.privlevel = t.may_rise ? 0 : t.privlevel;
+        if (t.may_rise)
+            t.privlevel = 0;
     } else if (rc != 0) {
         return err_set(err, rc, "%s", why.text);
     }

@@ -148,8 +148,9 @@ void vault_call_string(struct vault_call *c, struct bytes utf8)
 
     vault_call_printf(c, "\"");
     char *to = (char *)extend(c, len);
-    for (size_t i = 0; to != NULL && i < utf8.len; i++)
-        to += escape(utf8.p[i], to);
+    if (to != NULL)
+        for (size_t i = 0; i < utf8.len; i++)
+            to += escape(utf8.p[i], to);
     vault_call_printf(c, "\"");
 }
 

@@ -203,13 +203,15 @@ static int run_row(const struct dispatch_program *program, const struct command_
 
     const bool begins_with_option = argc > 0 && argv[0][0] == '-';
     bool has_commands_elsewhere = false;
-    for (size_t i = 0; begins_with_option && i < command_row_count; i++) {
-        const char *words = command_rows_below(&command_rows[i], row);
-        const struct command *below = program->commands[i];
-        if (words != NULL && below != NULL && take_words(below, words, &argc, argv))
-            return run_command(&command_rows[i], below, argc, argv);
-        if (words != NULL && below == NULL && command_rows[i].kind == COMMAND_ADMIN)
-            has_commands_elsewhere = true;
+    if (begins_with_option) {
+        for (size_t i = 0; i < command_row_count; i++) {
+            const char *words = command_rows_below(&command_rows[i], row);
+            const struct command *below = program->commands[i];
+            if (words != NULL && below != NULL && take_words(below, words, &argc, argv))
+                return run_command(&command_rows[i], below, argc, argv);
+            if (words != NULL && below == NULL && command_rows[i].kind == COMMAND_ADMIN)
+                has_commands_elsewhere = true;
+        }
     }
 
     if (command_of(program, row) != NULL)

@@ -40,10 +40,12 @@ static void find_device(struct enf *e, struct self *s)
         devices_by_key(inventory, s->key, &s->device, NULL) == 0)
         s->facts.device = &s->device;
 
-    for (size_t i = 0; der.len > 0 && i < root->root.device_ca_count && s->facts.device_ca == NULL; i++) {
-        struct bytes ca = BYTES(root->root.device_cas[i].der, root->root.device_cas[i].len);
-        sha256(ca, s->ca);
-        s->facts.device_ca = identity_issued(ca, buf_view(&der)) == 0 ? s->ca : NULL;
+    if (der.len > 0) {
+        for (size_t i = 0; i < root->root.device_ca_count && s->facts.device_ca == NULL; i++) {
+            struct bytes ca = BYTES(root->root.device_cas[i].der, root->root.device_cas[i].len);
+            sha256(ca, s->ca);
+            s->facts.device_ca = identity_issued(ca, buf_view(&der)) == 0 ? s->ca : NULL;
+        }
     }
 
     if (s->facts.device_ca != NULL) {
@@ -113,8 +115,10 @@ static bool may_meet_unverified(const struct self *s, const struct factor *leaf)
     const struct evidence_format *format = evidence_of(leaf);
     const struct reference *want = leaf->terms;
     bool needs_node = format != NULL && (format->items != NULL || want->builds != NULL);
+    if (!needs_node)
+        return false;
 
-    for (size_t i = 0; needs_node && i < s->shown.count; i++) {
+    for (size_t i = 0; i < s->shown.count; i++) {
         const struct appraise_evidence *e = &s->shown.at[i];
         enum check failed =
             e->format == format ? match_values(leaf->terms, &e->claims, &(struct explanation){"", ""}) : CHECK_FORMAT;
@@ -193,7 +197,8 @@ enum dry_run_state dry_run_template(struct enf *e, struct attesters *all, const 
         s.facts.tree = &r->stage->factors;
         find_vouchers(e, &r->stage->factors, &s);
         enum dry_run_state own = evaluate_stage(&s, &r->stage->factors, r);
-        worst = own > worst ? own : worst;
+        if (own > worst)
+            worst = own;
         evidence_set_done(&s.shown);
     }
 

@@ -12,8 +12,10 @@ const char *cli_program(const char *name, char path[CLI_PROGRAM_MAX])
     char self[CLI_PROGRAM_MAX - 104];
     ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
     char *slash = n > 0 ? memrchr(self, '/', (size_t)n) : NULL;
+    if (slash == NULL)
+        return name;
 
-    for (size_t i = 0; slash != NULL && i < COUNT_OF(places); i++) {
+    for (size_t i = 0; i < COUNT_OF(places); i++) {
         char at[CLI_PROGRAM_MAX];
         (void)snprintf(at, sizeof(at), "%.*s/%s/%.64s", (int)(slash - self), self, places[i], name);
         if (access(at, X_OK) == 0) {

@@ -191,7 +191,8 @@ static int offer_timeless(struct depot *d, struct bytes note, const char *source
         return rc;
 
     uint64_t at = now < doc->expires_ms ? now : doc->expires_ms - 1;
-    at = at < doc->issued_ms ? doc->issued_ms : at;
+    if (at < doc->issued_ms)
+        at = doc->issued_ms;
     document_unref(doc);
     if (err != NULL)
         *err = (struct err){0};
@@ -217,9 +218,12 @@ static void judge_by(void *arg, struct document *root)
 /* An envelope counts as undamaged unless it has a wrong signature of an owner that the policy lists now. */
 static bool is_whole(const struct document *policy, struct bytes envelope)
 {
+    if (policy == NULL)
+        return true;
+
     struct bytes text;
     bool signed_;
-    for (size_t i = 0; policy != NULL && i < policy->policy.owner_count; i++)
+    for (size_t i = 0; i < policy->policy.owner_count; i++)
         if (note_verify(envelope, &policy->policy.owners[i], 1, &signed_, &text, NULL) != 0)
             return false;
     return true;
@@ -607,7 +611,10 @@ bool depot_other_source(const struct depot *d, const char *node, unsigned turn, 
             return true;
         }
 
-    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
+    if (roster == NULL)
+        return false;
+
+    for (size_t i = 0; i < roster->roster.count; i++) {
         const struct roster_node *n = &roster->roster.nodes[i];
         if ((n->roles & NODE_HSM) != 0 && strcmp(n->name, node) != 0 && turn-- == 0) {
             *ret = (struct client_server){.address = ""};

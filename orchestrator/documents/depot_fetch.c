@@ -205,7 +205,10 @@ static struct depot_other *find_other(const struct depot *d, const struct docume
  * being used. */
 static void take_others(struct depot *d, const struct msg_documents *docs, const char *source)
 {
-    for (size_t i = 0; i < docs->notes.count && d->other_count > 0; i++) {
+    if (d->other_count == 0)
+        return;
+
+    for (size_t i = 0; i < docs->notes.count; i++) {
         const struct bytes note = docs->notes.at[i].text;
         struct document_claim claim;
         if (document_peek(note, &claim, NULL) != 0)

@@ -101,8 +101,11 @@ bool depot_parts_take(const struct shelf *s, const struct msg_documents *answer)
 {
     bool has_grown = false;
     for (size_t i = 0; i < answer->notes.count; i++) {
+        if (!parts_is_text(answer->notes.at[i].text))
+            continue;
+
         bool is_taken = false;
-        for (size_t k = 0; k < TYPE_COUNT && !is_taken && parts_is_text(answer->notes.at[i].text); k++) {
+        for (size_t k = 0; k < TYPE_COUNT && !is_taken; k++) {
             struct parts *p = current_parts(s, types[k]);
             is_taken = !parts_is_complete(p) && parts_add(p, answer->notes.at[i].text, "", NULL) == 0;
         }

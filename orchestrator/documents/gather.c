@@ -51,7 +51,10 @@ static void want(struct wants *all, enum document_type type, const char *name, c
 static const struct status_entry *named_policy(const struct shelf *shelf, const char *name)
 {
     const struct document *status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE);
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
+    if (status == NULL)
+        return NULL;
+
+    for (size_t i = 0; i < status->status.document_count; i++)
         if (status->status.documents[i].type == DOCUMENT_POLICY && strcmp(status->status.documents[i].name, name) == 0)
             return &status->status.documents[i];
     return NULL;
@@ -260,9 +263,10 @@ static struct answers ask_round(const struct gather_request *s, const struct cli
     }
 
     /* If those have all moved, the roster's own configuration servers may know where to. */
-    for (size_t i = 0; i < r->count && c->server_count == 0; i++)
-        if (a.asked > 0 && !has_answer(&a) && (r->nodes[i].roles & NODE_HSM) == 0)
-            ask_node(s, op, envelope_hex, &r->nodes[i], &a);
+    if (c->server_count == 0)
+        for (size_t i = 0; i < r->count; i++)
+            if (a.asked > 0 && !has_answer(&a) && (r->nodes[i].roles & NODE_HSM) == 0)
+                ask_node(s, op, envelope_hex, &r->nodes[i], &a);
 
     document_unref(roster);
     return a;

@@ -21,7 +21,8 @@ static size_t slot_for(struct node_hints *h, const char *node)
         at = h->count++;
     else
         for (size_t i = 1; i < h->count; i++)
-            at = h->seen_ms[i] < h->seen_ms[at] ? i : at;
+            if (h->seen_ms[i] < h->seen_ms[at])
+                at = i;
 
     h->hints[at] = (struct chain_hint){.down = false};
     words_copy(h->hints[at].node, sizeof(h->hints[at].node), node);

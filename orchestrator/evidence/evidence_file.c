@@ -47,7 +47,10 @@ static const char *path_of(struct evidence_file *x, const char *name)
 
 static int read_parts(struct evidence_file *x, const char *const *names, struct piece *to, struct err *err)
 {
-    for (; x->folder != NULL && names != NULL && *names != NULL; names++) {
+    if (x->folder == NULL || names == NULL)
+        return 0;
+
+    for (; *names != NULL; names++) {
         const char *path = path_of(x, *names);
         struct bytes data;
         if (access(path, F_OK) != 0)
@@ -63,7 +66,8 @@ static int read_as(struct evidence_file *x, const char *path, const struct evide
 {
     struct bytes data;
     x->format = f;
-    x->piece = x->item = (struct piece){.format = bytes_str(f->name)};
+    x->piece = (struct piece){.format = bytes_str(f->name)};
+    x->item = x->piece;
 
     TRY(evidence_file_read(x, x->folder != NULL ? path_of(x, first) : path, &data, err));
     piece_add(&x->piece, first, data);
@@ -190,7 +194,10 @@ int evidence_file_write(const struct piece *p, const char *folder, struct err *e
     char path[PATH_MAX];
     TRY(file_make_folder(folder, 0755, err));
 
-    for (size_t i = 0; f != NULL && f->parts[i] != NULL; i++) {
+    if (f == NULL)
+        return 0;
+
+    for (size_t i = 0; f->parts[i] != NULL; i++) {
         struct bytes data = piece_part(p, f->parts[i]);
         TRY(file_join(folder, f->parts[i], path, sizeof(path), err));
         if (data.len > 0)

@@ -102,7 +102,8 @@ static CK_RV initialize(void *arguments)
         return leave(CKR_HOST_MEMORY);
 
     end_all_sessions();
-    module.watches_forks = module.is_initialized = true;
+    module.watches_forks = true;
+    module.is_initialized = true;
     module.is_inherited = false;
     return leave(CKR_OK);
 }

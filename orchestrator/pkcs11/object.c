@@ -196,7 +196,8 @@ CK_RV object_read(struct object o, CK_ATTRIBUTE *all, CK_ULONG count)
             memcpy(a->pValue, v.at, v.len);
 
         a->ulValueLen = fault == CKR_OK ? v.len : CK_UNAVAILABLE_INFORMATION;
-        rv = fault != CKR_OK ? fault : rv;
+        if (fault != CKR_OK)
+            rv = fault;
     }
     return rv;
 }

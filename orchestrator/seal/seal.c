@@ -191,7 +191,10 @@ bool seal_binds(const struct document *status)
 /* Older workloads do not read a roster's next keys, so they cannot use a member whose share is sealed to one. */
 static bool excludes_older_workloads(const struct seal_order *o)
 {
-    for (size_t i = 0; o->policy->policy.level < LEVEL_ROTATION && i < o->stage_count; i++) {
+    if (o->policy->policy.level >= LEVEL_ROTATION)
+        return false;
+
+    for (size_t i = 0; i < o->stage_count; i++) {
         size_t usable = 0;
         for (size_t k = 0; k < o->stages[i].count; k++) {
             const struct roster_node *node = roster_find(o->roster, bytes_str(o->stages[i].nodes[k]));
@@ -497,8 +500,11 @@ static int seal_stages(struct sealing *s, struct err *err)
 /* Is there a chain that the policy admits for what was just sealed, by each of its templates? */
 static int check_openable(const struct seal_order *o, const struct document *envelope, struct err *err)
 {
+    if (o->status == NULL)
+        return 0;
+
     struct chain_world w = {.policy = o->policy, .envelope = envelope, .roster = o->roster, .status = o->status};
-    for (size_t i = 0; o->status != NULL && i < envelope->envelope.sharing_count; i++) {
+    for (size_t i = 0; i < envelope->envelope.sharing_count; i++) {
         const struct chain_request wish = {
             .operation = o->operation, .now_ms = o->issued_ms, .template = envelope->envelope.sharings[i].template};
         struct buf text;
@@ -528,8 +534,9 @@ static void sealing_done(struct sealing *s)
 {
     for (size_t i = 0; i < STAGES_ALL_MAX; i++)
         secret_free(s->secrets[i]);
-    for (size_t i = 0; s->stages != NULL && i < s->o->stage_count; i++)
-        free(s->stages[i].members);
+    if (s->stages != NULL)
+        for (size_t i = 0; i < s->o->stage_count; i++)
+            free(s->stages[i].members);
     free(s->stages);
     arena_done(&s->ciphertexts);
     arena_done(&s->doc.memory);

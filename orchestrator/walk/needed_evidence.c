@@ -43,7 +43,10 @@ void needed_evidence_order(const struct factor *tree, const struct measurement_p
 {
     *ret = (struct attest_order){.count = 0};
     needed_evidence_add(tree, ret);
-    for (size_t i = 0; pin != NULL && i < ret->count; i++)
+    if (pin == NULL)
+        return;
+
+    for (size_t i = 0; i < ret->count; i++)
         measurement_pin_registers(pin, ret->wants[i].format, &ret->wants[i].registers);
 }
 

@@ -80,7 +80,10 @@ static int open_keys(const struct walk_inputs *in, struct secret *const *joined,
     for (size_t i = 0; i < in->secrets.count && rc == 0; i++)
         rc = open_one_key(in, i, joined, &ret_keys[i], err);
 
-    for (size_t i = 0; i < in->secrets.count && rc != 0; i++) {
+    if (rc == 0)
+        return 0;
+
+    for (size_t i = 0; i < in->secrets.count; i++) {
         secret_free(ret_keys[i]);
         ret_keys[i] = NULL;
     }

@@ -60,7 +60,8 @@ void plan_answered(struct plan *p, unsigned member)
 void plan_working(struct plan *p, unsigned member, uint64_t now_ms)
 {
     plan_alive(p, member, now_ms);
-    p->members[member].has_answered = p->members[member].is_working = true;
+    p->members[member].has_answered = true;
+    p->members[member].is_working = true;
 }
 
 void plan_quoting(struct plan *p, unsigned member, uint64_t until_ms)

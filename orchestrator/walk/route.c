@@ -133,8 +133,9 @@ bool route_again(struct route *r, unsigned stage, const struct plan *p)
         if (p->members[i].state == PLAN_FAILED && !route_has(&r->disputing, stage, i))
             put(&r->failed, stage, i);
 
-    for (unsigned i = 0; r->disputing.members[stage] != 0 && i < r->count[stage - 1]; i++)
-        r->rank[stage - 1][i] += route_has(&r->used, stage - 1, i); /* the unused ones first */
+    if (r->disputing.members[stage] != 0)
+        for (unsigned i = 0; i < r->count[stage - 1]; i++)
+            r->rank[stage - 1][i] += route_has(&r->used, stage - 1, i); /* the unused ones first */
 
     if (!end_failed_walk(r))
         return false;

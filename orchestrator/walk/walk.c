@@ -225,7 +225,8 @@ static int start_refresh(struct attempt *a, struct err *err)
 
     TRY(depot_fetch(w->in.depot, wants, COUNT_OF(wants), &at, on_refreshed, w, err));
     w->refreshes++;
-    w->refreshing = a->asked = true;
+    w->refreshing = true;
+    a->asked = true;
     return 0;
 }
 

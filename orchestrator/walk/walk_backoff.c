@@ -18,7 +18,8 @@
 
 static void be_patient(struct walk *w)
 {
-    w->patient_until_ms = w->plan.patient_until_ms = uv_now(w->in.loop) + PATIENT_MS;
+    w->patient_until_ms = uv_now(w->in.loop) + PATIENT_MS;
+    w->plan.patient_until_ms = w->patient_until_ms;
 }
 
 /* The pause grows with the age of the stage. Up to 50% of jitter keeps workloads that arrived together from retrying
@@ -61,7 +62,8 @@ void walk_backoff_busy(const struct attempt *a, uint64_t named_ms)
 {
     struct walk *w = a->walk;
     be_patient(w);
-    w->heard_busy = w->plan.is_overloaded = true;
+    w->heard_busy = true;
+    w->plan.is_overloaded = true;
     plan_answered(&w->plan, a->member);
     plan_busy(&w->plan, a->member, pause_ms(w, named_ms), uv_now(w->in.loop));
 }

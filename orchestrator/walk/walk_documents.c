@@ -139,8 +139,11 @@ bool walk_may_be_outdated(int code)
 
 size_t walk_disagreeing(const struct walk *w, const char *ret_nodes[SLOT_MAX])
 {
+    if (w->rc == 0)
+        return 0;
+
     size_t count = 0;
-    for (unsigned i = 0; w->rc != 0 && i < w->plan.count; i++)
+    for (unsigned i = 0; i < w->plan.count; i++)
         if (w->attempts[i].disagrees)
             ret_nodes[count++] = member_of(&w->attempts[i])->node;
     return count;

@@ -101,12 +101,16 @@ static void drop_surplus(struct walk *w)
 {
     struct harvested *g = w->grants[w->stage - 1];
     size_t *count = &w->grant_count[w->stage - 1];
-    for (unsigned m = 0; m < w->plan.count; m++)
-        for (size_t i = 0; w->plan.members[m].state != PLAN_GOT && i < *count; i++)
+    for (unsigned m = 0; m < w->plan.count; m++) {
+        if (w->plan.members[m].state == PLAN_GOT)
+            continue;
+
+        for (size_t i = 0; i < *count; i++)
             if (g[i].slot == stage_of(w)->members[m].slot) {
                 harvest_done(&g[i]);
                 g[i] = g[--*count];
             }
+    }
 }
 
 int walk_grants_combine(struct walk *w)
@@ -138,8 +142,9 @@ int walk_grants_combine(struct walk *w)
         secret_free(g[i].share);
         g[i].share = NULL;
     }
-    for (size_t i = 0; w->stage > 1 && i < w->grant_count[w->stage - 2]; i++)
-        harvest_forget(&w->grants[w->stage - 2][i]);
+    if (w->stage > 1)
+        for (size_t i = 0; i < w->grant_count[w->stage - 2]; i++)
+            harvest_forget(&w->grants[w->stage - 2][i]);
 
     keep_links(w);
     return 0;

@@ -23,10 +23,14 @@ static uint16_t find_team(void *arg, const uint8_t *members, unsigned count)
     unsigned current = w->stage - 1;
 
     /* Earlier stages offer the members that have served, and later stages all that are not barred. */
-    for (unsigned s = 0; s < w->listed.stage_count; s++)
-        for (unsigned m = 0; s != current && m < w->listed.stages[s].count; m++)
+    for (unsigned s = 0; s < w->listed.stage_count; s++) {
+        if (s == current)
+            continue;
+
+        for (unsigned m = 0; m < w->listed.stages[s].count; m++)
             if (s < current ? route_has(&w->in.route->used, s, m) : !is_barred(w, s, m))
                 offers[s].member[offers[s].count++] = (uint8_t)m;
+    }
     offers[current].count = count;
     memcpy(offers[current].member, members, count);
 

@@ -95,7 +95,10 @@ static void add_later_stages(struct walk *w)
         return;
 
     q->ahead = calloc(AHEAD_MAX, sizeof(*q->ahead));
-    for (unsigned stage = w->stage + 1; q->ahead != NULL && stage <= chain->stage_count; stage++) {
+    if (q->ahead == NULL)
+        return;
+
+    for (unsigned stage = w->stage + 1; stage <= chain->stage_count; stage++) {
         uint8_t first[SLOT_MAX];
         unsigned count = walk_members_first(w, stage - 1, first);
         for (unsigned i = 0; i < count && q->ahead_count < AHEAD_MAX; i++)

@@ -236,7 +236,10 @@ int systemd_sockets_open(struct enf *e, const struct access *a, struct systemd_s
 
 void systemd_sockets_close(struct systemd_sockets *all)
 {
-    for (size_t i = 0; all != NULL && i < all->count; i++) {
+    if (all == NULL)
+        return;
+
+    for (size_t i = 0; i < all->count; i++) {
         struct systemd_socket *d = &all->at[i];
         (void)unlink(d->address.sun_path);
         if (d->fd >= 0 && (agent_io_events(d->fd) & POLLIN) != 0)

@@ -16,9 +16,10 @@ static int add(const struct context *c, enum binding_kind kind, const char *opti
 {
     if (c->all->count == BINDINGS_COUNT_MAX)
         return err_set(c->err, ERR_USAGE, "there are more than %d variables", BINDINGS_COUNT_MAX);
-    for (size_t i = 0; i < c->all->count && kind != BINDING_FIELDS; i++)
-        if (c->all->at[i].kind != BINDING_FIELDS && strcmp(c->all->at[i].variable, variable) == 0)
-            return err_set(c->err, ERR_USAGE, "the variable %s is given twice", variable);
+    if (kind != BINDING_FIELDS)
+        for (size_t i = 0; i < c->all->count; i++)
+            if (c->all->at[i].kind != BINDING_FIELDS && strcmp(c->all->at[i].variable, variable) == 0)
+                return err_set(c->err, ERR_USAGE, "the variable %s is given twice", variable);
 
     *ret = &c->all->at[c->all->count++];
     (*ret)->kind = kind;

@@ -200,11 +200,13 @@ static void take_changes(struct supervisor *s)
     struct changes c = {.count = 0};
     const bool has_taken_all = take_versions(s, all->at, all->count, &c, &(struct err){0}) == 0;
 
-    for (size_t i = 0; !has_taken_all && i < all->count; i++) {
-        struct err why = {0};
-        if (take_versions(s, &all->at[i], 1, &c, &why) != 0)
-            warn(s, &why);
-        drop_fresh(&all->at[i]);
+    if (!has_taken_all) {
+        for (size_t i = 0; i < all->count; i++) {
+            struct err why = {0};
+            if (take_versions(s, &all->at[i], 1, &c, &why) != 0)
+                warn(s, &why);
+            drop_fresh(&all->at[i]);
+        }
     }
 
     notify_command(s, &c);
