@@ -131,6 +131,13 @@ static bool allowed(void *arg, enum message_type type)
     return type == MESSAGE_BOARD || type == MESSAGE_DENY || type == ((const struct board_node *)arg)->awaited;
 }
 
+static void print_awaited(const struct board_client *r)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->awaited != 0)
+            (void)fprintf(stderr, "enfilade: waiting for %s\n", r->nodes[i]->node);
+}
+
 /* Waits for the outstanding answers, and closes the connections of nodes that are too slow. */
 static void await_answers(struct board_client *r, bool reports_slow)
 {
@@ -139,9 +146,8 @@ static void await_answers(struct board_client *r, bool reports_slow)
     if (loop_run_while(r->loop, &r->is_asking, from_ms + SLOW_MS))
         return;
 
-    for (size_t i = 0; reports_slow && i < r->count; i++)
-        if (r->nodes[i]->awaited != 0)
-            (void)fprintf(stderr, "enfilade: waiting for %s\n", r->nodes[i]->node);
+    if (reports_slow)
+        print_awaited(r);
     if (loop_run_while(r->loop, &r->is_asking, from_ms + ANSWER_MS))
         return;
 

@@ -48,8 +48,9 @@ static void find_missing(const struct board_node *s, struct missing *ret)
     const struct shelf *shelf = shelf_of(s->client);
     const struct document *status = shelf_last_status(shelf);
     ret->count = 0;
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
-        want(ret, shelf, status->status.documents[i].type, status->status.documents[i].hash);
+    if (status != NULL)
+        for (size_t i = 0; i < status->status.document_count; i++)
+            want(ret, shelf, status->status.documents[i].type, status->status.documents[i].hash);
 
     for (size_t i = 0; i < s->board->board.requests.count; i++) {
         struct document *chain = NULL;
@@ -63,6 +64,16 @@ static void find_missing(const struct board_node *s, struct missing *ret)
     }
 }
 
+static void add_envelopes(const struct shelf *shelf, const struct document *chain, struct depot_parts *needs)
+{
+    for (size_t i = 0; i < chain_envelope_count(&chain->chain); i++) {
+        const struct document *envelope =
+            shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain_envelope_hash(&chain->chain, i));
+        if (envelope != NULL)
+            depot_parts_add_envelope(needs, envelope->envelope.id);
+    }
+}
+
 /* Fetches the parts of the inventory and status that would list or revoke the request's device, or withdraw its
  * envelopes. */
 static void fetch_parts(struct board_node *s, const struct msg_request *request)
@@ -72,12 +83,8 @@ static void fetch_parts(struct board_node *s, const struct msg_request *request)
     if (request->device_key.len != HASH_LEN || document_parse(request->chain, "chain", &chain, NULL) != 0)
         return;
 
-    for (size_t i = 0; chain->type == DOCUMENT_CHAIN && i < chain_envelope_count(&chain->chain); i++) {
-        const struct document *envelope =
-            shelf_find_hash(shelf_of(s->client), DOCUMENT_ENVELOPE, chain_envelope_hash(&chain->chain, i));
-        if (envelope != NULL)
-            depot_parts_add_envelope(&needs, envelope->envelope.id);
-    }
+    if (chain->type == DOCUMENT_CHAIN)
+        add_envelopes(shelf_of(s->client), chain, &needs);
     document_unref(chain);
 
     memcpy(needs.device_key, request->device_key.p, HASH_LEN);
@@ -121,7 +128,10 @@ static int open_under(const struct document *policy, struct bytes note, struct a
 static bool open_note(const struct shelf *shelf, struct bytes note, struct approval *ret)
 {
     const struct document *status = shelf_last_status(shelf);
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
+    if (status == NULL)
+        return false;
+
+    for (size_t i = 0; i < status->status.document_count; i++)
         if (open_under(shelf_policy_in_force(shelf, bytes_str(status->status.documents[i].name)), note, ret) == 0)
             return ret->expires_ms > now_ms();
     return false;
@@ -195,7 +205,10 @@ static void fetch_envelopes_of_standing(struct board_node *s)
     struct msg_document_want wants[FETCH_WANTS_MAX];
     char ids[FETCH_WANTS_MAX][2 * ENVELOPE_ID_LEN + 1];
     size_t count = 0;
-    for (size_t i = 0; s->board != NULL && i < s->board->board.notes.count && count < FETCH_WANTS_MAX; i++) {
+    if (s->board == NULL)
+        return;
+
+    for (size_t i = 0; i < s->board->board.notes.count && count < FETCH_WANTS_MAX; i++) {
         struct approval a;
         if (!open_note(shelf_of(s->client), s->board->board.notes.at[i].text, &a) || a.kind != APPROVAL_STANDING ||
             envelope_of(shelf_of(s->client), &a) != NULL)
@@ -427,8 +440,9 @@ int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
         fetch(r->nodes[i], (is_due && asked < SOURCES) || shelf_fresh(shelf_of(r), now_ms(), NULL) != 0);
         asked++;
     }
-    for (size_t i = 0; i < r->count && !d->is_for_draft; i++)
-        fetch_envelopes_of_standing(r->nodes[i]);
+    if (!d->is_for_draft)
+        for (size_t i = 0; i < r->count; i++)
+            fetch_envelopes_of_standing(r->nodes[i]);
     TRY(shelf_fresh(shelf_of(r), now_ms(), err));
 
     for (size_t i = 0; i < r->count; i++)
@@ -451,16 +465,23 @@ void inbox_done(struct inbox *d)
     d->skipped = (struct err){0};
 }
 
-int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, struct err *err)
+/* Returns how many items have an id that begins with `id`, and sets `ret` to the first. */
+static size_t find_by_prefix(const struct inbox *d, const char *id, struct inbox_item **ret)
 {
     size_t found = 0;
-    for (size_t i = 0; id[0] != '\0' && i < d->count; i++) {
+    for (size_t i = 0; i < d->count; i++) {
         if (strncmp(d->items[i]->id, id, strlen(id)) != 0)
             continue;
         if (found == 0)
             *ret = d->items[i];
         found++;
     }
+    return found;
+}
+
+int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, struct err *err)
+{
+    const size_t found = id[0] != '\0' ? find_by_prefix(d, id, ret) : 0;
 
     if (found == 0)
         return err_set(err, ERR_NOT_FOUND,

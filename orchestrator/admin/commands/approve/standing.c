@@ -188,8 +188,9 @@ int standing_draft(const struct standing_options *w, struct board_client *r, str
 
     TRY(find_stage(w, envelope, ret, &stage, err));
     TRY(read_limits(w, ret->c.terms, a, err));
-    for (size_t i = 0; w->devices.count > 0 && i < r->count; i++)
-        board_client_fetch_parts(r->nodes[i], &(struct depot_parts){.needs_all = true});
+    if (w->devices.count > 0)
+        for (size_t i = 0; i < r->count; i++)
+            board_client_fetch_parts(r->nodes[i], &(struct depot_parts){.needs_all = true});
     TRY(read_devices(&w->devices, depot_shelf(r->depot), a, err));
     TRY(divide(&w->nodes, r, stage, a, err));
 

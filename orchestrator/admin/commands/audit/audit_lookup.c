@@ -47,7 +47,8 @@ static bool hash_stream(FILE *file, struct input *ret, struct buf *text)
 static int read_digest(const char *hex, struct input *ret, struct err *err)
 {
     const size_t len = strlen(hex) / 2;
-    ret->digest_lens[0] = ret->digest_lens[1] = sign_scheme_takes(SIGN_SCHEME_PKCS1, len) ? (unsigned)len : HASH_LEN;
+    ret->digest_lens[0] = sign_scheme_takes(SIGN_SCHEME_PKCS1, len) ? (unsigned)len : HASH_LEN;
+    ret->digest_lens[1] = ret->digest_lens[0];
     TRY(cli_value(text_hex(hex, "--digest", ret->digests[0], ret->digest_lens[0], err), err));
     memcpy(ret->digests[1], ret->digests[0], SIGN_DIGEST_MAX);
     return 0;
@@ -140,8 +141,9 @@ static int lookup_work(const struct audit_given *g, struct loader *shelf, struct
                                                    BYTES(input.digests[2], input.digest_lens[2])}}};
 
     int rc = report_gather(g, shelf, &c, j, ret_exit, err);
-    for (size_t i = 0; rc == 0 && j == NULL && i < c.walk_record_count; i++)
-        print_walk(&c, &c.walk_records[i]);
+    if (rc == 0 && j == NULL)
+        for (size_t i = 0; i < c.walk_record_count; i++)
+            print_walk(&c, &c.walk_records[i]);
     if (rc == 0)
         *ret_exit = conclude(&c, j, *ret_exit);
     walk_history_done(&c);

@@ -68,10 +68,13 @@ static int read_filter(const struct audit_given *g, struct walk_history_filter *
     if (ret->since_ms >= ret->until_ms)
         return err_set(err, ERR_USAGE, "audit report: --since must be earlier than --until");
 
-    for (enum outcome o = 0; g->outcome != NULL && o < OUTCOME_COUNT; o++)
+    if (g->outcome == NULL)
+        return 0;
+
+    for (enum outcome o = 0; o < OUTCOME_COUNT; o++)
         if (strcmp(g->outcome, walk_history_outcome_name(o)) == 0)
             ret->outcome = o;
-    if (g->outcome != NULL && ret->outcome == OUTCOME_COUNT)
+    if (ret->outcome == OUTCOME_COUNT)
         return err_set(err, ERR_USAGE, "--outcome: '%s' is not granted, refused or unfinished", g->outcome);
     return 0;
 }
@@ -387,7 +390,8 @@ static int print_gaps(const struct walk_history *c, struct json *j)
     int exit_code = EXIT_DONE;
     for (struct gaps gaps = list_gaps(c); next_gap(&gaps, &gap);) {
         (void)fprintf(stderr, "enfilade: %s: %s\n", gap.is_missing ? "MISSING" : "note", gap.text);
-        exit_code = gap.is_missing ? EXIT_UNAVAILABLE : exit_code;
+        if (gap.is_missing)
+            exit_code = EXIT_UNAVAILABLE;
         if (gap.is_missing && j != NULL)
             report_put_gap(j, &gap);
     }
@@ -450,10 +454,14 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     walk_history_changes_finish(&c->changes);
 
     *ret_exit = judge_logs(c, print_gaps(c, j));
-    for (size_t i = 0; j != NULL && i < c->walk_record_count; i++)
+    if (j == NULL)
+        return 0;
+
+    for (size_t i = 0; i < c->walk_record_count; i++)
         put_walk(j, c, &c->walk_records[i]);
-    for (size_t i = 0; j != NULL && g->secret != NULL && i < c->changes.count; i++)
-        put_change(j, &c->changes.at[i]);
+    if (g->secret != NULL)
+        for (size_t i = 0; i < c->changes.count; i++)
+            put_change(j, &c->changes.at[i]);
     return 0;
 }
 

@@ -69,10 +69,12 @@ static void add_named(struct candidates *c, const uint8_t owner[ED25519_PUBLIC_L
 
 static void add_owners(void *arg, struct document *d)
 {
-    for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.owner_count; i++)
-        add_named(arg, d->root.owners[i].key.public);
-    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.owner_count; i++)
-        add_named(arg, d->policy.owners[i].public);
+    if (d->type == DOCUMENT_ROOT)
+        for (size_t i = 0; i < d->root.owner_count; i++)
+            add_named(arg, d->root.owners[i].key.public);
+    if (d->type == DOCUMENT_POLICY)
+        for (size_t i = 0; i < d->policy.owner_count; i++)
+            add_named(arg, d->policy.owners[i].public);
 }
 
 const struct candidate *candidates_named(const struct candidates *c, size_t *ret_count)
@@ -104,7 +106,8 @@ static int each_device(struct candidates *c, const struct history *h, struct err
         int one = devices_each_changed(h->inventories[i], i > 0 ? h->inventories[i - 1] : NULL, add_device, c, err);
         if (one == ERR_FULL || one == ERR_NOMEM)
             return one;
-        rc = one != 0 ? one : rc;
+        if (one != 0)
+            rc = one;
     }
     return rc;
 }
@@ -206,7 +209,8 @@ const struct candidate *candidates_secret(struct candidates *c, struct bytes sal
 
     if (!c->has_bulk && envelope_index_add(&c->bulk, c->shelf, 0, &why) != 0)
         (void)fprintf(stderr, "enfilade: some secrets cannot be identified: %s\n", why.text);
-    c->has_bulk = c->bulk.is_quiet = true; /* the report prints its own progress */
+    c->has_bulk = true;
+    c->bulk.is_quiet = true; /* the report prints its own progress */
 
     bool is_found = envelope_index_each(&c->bulk, NULL, header_matches, add_found, &trial, &why) > 0;
     return is_found ? find_match(&c->secrets, salt, hash) : NULL;
@@ -231,7 +235,10 @@ struct candidates *candidates_new(const struct history *h, const char *name)
     }
 
     shelf_each(shelf->shelf, name != NULL ? add_owners : add_document, c);
-    for (size_t i = 0; name == NULL && i < config->operation_count; i++) {
+    if (name != NULL)
+        return c;
+
+    for (size_t i = 0; i < config->operation_count; i++) {
         const struct client_operation *o = &config->operations[i];
         add_secret(c, BYTES_OF(o->owner.public), BYTES_OF(o->envelope), bytes_str(o->name));
     }

@@ -102,11 +102,15 @@ static void add_known_to(struct coverage *c, const struct client_node *n, const 
 
     if (bytes_is(reported->status->status.role, "hsm"))
         add_held(c, reported->status->status.node);
-    for (size_t i = 0; reported->held != NULL && i < reported->held->history.logs.count; i++)
-        add_held(c, reported->held->history.logs.at[i].node);
+    if (reported->held != NULL)
+        for (size_t i = 0; i < reported->held->history.logs.count; i++)
+            add_held(c, reported->held->history.logs.at[i].node);
 
     struct message *m = node_access_get(n, MESSAGE_AUDIT_GET, MESSAGE_AUDIT, NULL);
-    for (size_t i = 0; m != NULL && i < m->audit.peers.count; i++) {
+    if (m == NULL)
+        return;
+
+    for (size_t i = 0; i < m->audit.peers.count; i++) {
         const struct msg_audit_peer *peer = &m->audit.peers.at[i];
         struct covered_log *log = add(c, peer->node);
         if (log != NULL && (bytes_is(peer->state, "lost") || bytes_is(peer->state, "unseen")))

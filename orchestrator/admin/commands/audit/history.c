@@ -329,7 +329,10 @@ const struct document *history_roster_of(const struct history *h, const char *no
 
 static void fetch_parts(struct history *h, size_t node, const struct parts *parts)
 {
-    for (size_t before = SIZE_MAX; parts != NULL && before != parts->count + parts->held;) {
+    if (parts == NULL)
+        return;
+
+    for (size_t before = SIZE_MAX; before != parts->count + parts->held;) {
         const uint8_t *hashes[WANTS_MAX];
         struct msg_document_want wants[WANTS_MAX];
         size_t count = parts_missing(parts, hashes, WANTS_MAX);
@@ -414,9 +417,11 @@ void history_load_names(struct history *h)
 
 void history_done(struct history *h)
 {
-    for (size_t i = 0; h->nodes != NULL && i < h->shelf->config->node_count; i++) {
-        message_free(h->nodes[i].status);
-        message_free(h->nodes[i].held);
+    if (h->nodes != NULL) {
+        for (size_t i = 0; i < h->shelf->config->node_count; i++) {
+            message_free(h->nodes[i].status);
+            message_free(h->nodes[i].held);
+        }
     }
     for (size_t i = 0; i < h->inventory_count; i++)
         document_unref(h->inventories[i]);

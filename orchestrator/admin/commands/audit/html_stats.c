@@ -130,7 +130,8 @@ static void reasons(const struct walk_history *c, struct buf *out)
     for (bool is_first = true;; is_first = false) {
         unsigned top = 0;
         for (unsigned code = 1; code < CODES_MAX; code++)
-            top = all[code].count > all[top].count ? code : top;
+            if (all[code].count > all[top].count)
+                top = code;
         if (all[top].count == 0) {
             buf_printf(out, "%s</section>\n", is_first ? "<p class=\"dim\">None.</p>" : "</table>");
             return;

@@ -79,7 +79,10 @@ const uint8_t *node_access_owner(void)
 {
     const struct remote *r = session.remote;
     uint64_t rights = 0;
-    for (size_t i = 0; r != NULL && i < r->count; i++)
+    if (r == NULL)
+        return NULL;
+
+    for (size_t i = 0; i < r->count; i++)
         rights |= r->nodes[i]->rights;
     return (rights & (LOGIN_OWNER | LOGIN_AUDIT)) == LOGIN_OWNER ? r->key->signer.public : NULL;
 }

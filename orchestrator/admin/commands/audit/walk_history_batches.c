@@ -213,9 +213,11 @@ int walk_history_build(struct walk_history *c, struct err *err)
     c->by_walk = (struct log_event **)calloc(WALK_HISTORY_BATCH, sizeof(struct log_event *));
     c->found = calloc(WALK_HISTORY_BATCH, sizeof(*c->found));
 
-    for (size_t i = 0; b.queue != NULL && i < c->coverage.keyed_count; i++) {
-        b.queue[i].unread = c->source[i].count;
-        b.all += c->source[i].count;
+    if (b.queue != NULL) {
+        for (size_t i = 0; i < c->coverage.keyed_count; i++) {
+            b.queue[i].unread = c->source[i].count;
+            b.all += c->source[i].count;
+        }
     }
 
     bool has_memory =

@@ -58,12 +58,18 @@ struct signer_search {
     const char *name;
 };
 
+static void find_in_root(struct signer_search *s, const struct root *root)
+{
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (memcmp(root->owners[i].key.public, s->key, ED25519_PUBLIC_LEN) == 0)
+            s->name = root->owners[i].key.name;
+}
+
 static void find_signer(void *arg, struct document *d)
 {
     struct signer_search *s = arg;
-    for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.owner_count; i++)
-        if (memcmp(d->root.owners[i].key.public, s->key, ED25519_PUBLIC_LEN) == 0)
-            s->name = d->root.owners[i].key.name;
+    if (d->type == DOCUMENT_ROOT)
+        find_in_root(s, &d->root);
 
     const struct note_key *owner = policy_owners_find(d, s->key);
     if (s->name == NULL && owner != NULL)

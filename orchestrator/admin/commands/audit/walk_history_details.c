@@ -49,7 +49,8 @@ static void take(struct walk_history *c, const struct log_event *e, const struct
     if (p->has_details || (!is_grant && has_better))
         return;
 
-    p->has_details = p->is_opened = is_grant;
+    p->has_details = is_grant;
+    p->is_opened = is_grant;
     p->secret = walk_history_batch_text(c, d->name);
     p->version = d->version;
     p->device = walk_history_batch_text(c, d->device);

@@ -41,7 +41,10 @@ static struct walk_approver *approver_of(struct walk_history *c, const struct lo
 
 static bool is_approver(const struct policy *policy, const struct msg_approver *named)
 {
-    for (size_t i = 0; i < policy->approver_set_count && named->key.len == ED25519_PUBLIC_LEN; i++) {
+    if (named->key.len != ED25519_PUBLIC_LEN)
+        return false;
+
+    for (size_t i = 0; i < policy->approver_set_count; i++) {
         const struct approver *person = approver_by_key(&policy->approver_sets[i], named->key.p);
         if (person != NULL && bytes_is(named->name, person->key.name))
             return true;
@@ -202,16 +205,21 @@ static int read_salts(struct naming *n, const struct client_node *node, bool wit
     return rc;
 }
 
+static void write_unmet_factors(const struct msg_explain *x, struct buf *out)
+{
+    for (const struct msg_factor_result *f = x->factors.at; f < x->factors.at + x->factors.count; f++)
+        if (f->met == 0)
+            buf_printf(out, "%s%.*s: expected %.*s, got %.*s", out->len > 0 ? "; " : "", AUDIT_STR(f->name),
+                       AUDIT_STR(f->expected), AUDIT_STR(f->actual));
+}
+
 static const char *message_of(struct walk_history *c, const struct msg_explain *x)
 {
     struct buf message;
     buf_init(&message, MESSAGE_MAX_LEN);
     unicode_line_message(x->text, false, &message);
-    for (const struct msg_factor_result *f = x->factors.at; x->text.len == 0 && f < x->factors.at + x->factors.count;
-         f++)
-        if (f->met == 0)
-            buf_printf(&message, "%s%.*s: expected %.*s, got %.*s", message.len > 0 ? "; " : "", AUDIT_STR(f->name),
-                       AUDIT_STR(f->expected), AUDIT_STR(f->actual));
+    if (x->text.len == 0)
+        write_unmet_factors(x, &message);
 
     const char *kept = walk_history_batch_text(c, buf_view(&message));
     buf_done(&message);

@@ -218,12 +218,19 @@ bool walk_history_needs_names(const struct walk_history_filter *f)
     return f->device != NULL || f->operation != NULL || f->secret != NULL || f->use != NULL || f->digest.len > 0;
 }
 
+static bool begins_longer_digest(const struct walk_history_filter *f, struct bytes input)
+{
+    for (size_t i = 0; i < 2; i++) /* a P-256 key signs the first 32 bytes of a longer digest */
+        if (input.len <= f->longer[i].len && bytes_equal(input, BYTES(f->longer[i].p, input.len)))
+            return true;
+    return false;
+}
+
 static bool matches_use(const struct walk_history_filter *f, const struct walk_record *p)
 {
     const struct bytes input = key_input_bytes(&p->input);
-    for (size_t i = 0; i < 2 && input.len > 0; i++) /* a P-256 key signs the first 32 bytes of a longer digest */
-        if (input.len <= f->longer[i].len && bytes_equal(input, BYTES(f->longer[i].p, input.len)))
-            return true;
+    if (input.len > 0 && begins_longer_digest(f, input))
+        return true;
 
     if (f->digest.len > 0)
         return input.len > 0 && (bytes_equal(input, f->digest) || bytes_equal(input, f->point));

@@ -44,7 +44,8 @@ struct outcome_counts walk_history_counts_at(const struct outcome_counts *ring, 
 void walk_history_count(struct walk_stats *f, const struct walk_record *p)
 {
     const uint64_t began_ms = p->events[0]->time_ms;
-    f->from_ms = f->total.all == 0 || began_ms < f->from_ms ? began_ms : f->from_ms;
+    if (f->total.all == 0 || began_ms < f->from_ms)
+        f->from_ms = began_ms;
     f->to_ms = max_u64(f->to_ms, began_ms);
 
     counts_add(&f->total, p);

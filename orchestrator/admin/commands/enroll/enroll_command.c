@@ -75,6 +75,13 @@ static int print_rows(const struct enrolment *e, const char *const rows[][2], si
 
 /* ---- the network */
 
+static void add_addresses(const struct client_config *c, struct invitation *ret)
+{
+    for (size_t i = 0; i < c->server_count && ret->address_count < INVITATION_ADDRESSES_MAX; i++)
+        if (c->servers[i].address[0] != '\0')
+            memcpy(ret->addresses[ret->address_count++], c->servers[i].address, sizeof(ret->addresses[0]));
+}
+
 /* An enrolled machine follows the roots from the one that it pins, and takes only addresses from an invitation. */
 static int choose_invitation(const struct enrolment *e, struct invitation *ret, struct err *err)
 {
@@ -86,9 +93,8 @@ static int choose_invitation(const struct enrolment *e, struct invitation *ret, 
         return err_set(err, ERR_USAGE, "%s is for network %s: name another directory with --dir",
                        e->me.config_path.text, c->network);
 
-    for (size_t i = 0; c != NULL && i < c->server_count && ret->address_count < INVITATION_ADDRESSES_MAX; i++)
-        if (c->servers[i].address[0] != '\0')
-            memcpy(ret->addresses[ret->address_count++], c->servers[i].address, sizeof(ret->addresses[0]));
+    if (c != NULL)
+        add_addresses(c, ret);
     if (ret->address_count == 0)
         return err_set(err, ERR_USAGE, "enroll needs an INVITATION, which the network's operator gives you");
 

@@ -194,8 +194,9 @@ static int save_documents(const struct enrollee *e, const struct shelf *s, struc
 {
     const bool has_image = e->config != NULL && e->config->host != NULL;
     struct path file;
-    for (size_t i = 0; has_image && i < shelf_roots_count(s); i++)
-        TRY(save_root(e, shelf_roots_at(s, i), &file, err));
+    if (has_image)
+        for (size_t i = 0; i < shelf_roots_count(s); i++)
+            TRY(save_root(e, shelf_roots_at(s, i), &file, err));
     file = path_in(e->documents.text, "roster.note");
     return file_write(file.text, shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE)->note, 0644, err);
 }

@@ -39,18 +39,24 @@ static int stop_matching(const char *pattern, bool spares_tokends, size_t *count
         return 0;
 
     const char **files = calloc(found.gl_pathc, sizeof(*files));
-    for (size_t i = 0; files != NULL && i < found.gl_pathc; i++) {
+    if (files == NULL) {
+        globfree(&found);
+        return err_set(err, ERR_NOMEM, "out of memory");
+    }
+
+    for (size_t i = 0; i < found.gl_pathc; i++) {
         if (spares_tokends && is_tokend(found.gl_pathv[i]))
             continue;
         files[kept++] = found.gl_pathv[i];
         *count += background_is_running(found.gl_pathv[i]);
     }
 
-    int rc = files != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    int rc = 0;
     if (!background_stop(files, kept, SIGTERM, STOP_MS) && !background_stop(files, kept, SIGKILL, STOP_MS))
         rc = err_set(err, ERR_UNAVAILABLE, "some programs do not exit; if they run in a container, stop them there");
-    for (size_t i = 0; rc == 0 && i < kept; i++)
-        (void)unlink(files[i]);
+    if (rc == 0)
+        for (size_t i = 0; i < kept; i++)
+            (void)unlink(files[i]);
 
     free((void *)files);
     globfree(&found);

@@ -68,7 +68,8 @@ static void each_signer(struct bytes file, void (*visit)(void *arg, struct bytes
 
         struct bytes name = BYTES(line.p + sizeof(dash) - 1, line.len - (sizeof(dash) - 1));
         const uint8_t *space = memchr(name.p, ' ', name.len);
-        name.len = space != NULL ? (size_t)(space - name.p) : name.len;
+        if (space != NULL)
+            name.len = (size_t)(space - name.p);
         if (!bytes_is(name, REPAIR_LINE_NAME) && !bytes_is(name, OBJECTION_LINE_NAME))
             visit(arg, name);
     }
@@ -84,6 +85,16 @@ static void print_signer(void *arg, struct bytes name)
     buf_done(&printable);
 }
 
+static void print_repair_records(const struct envelope *e)
+{
+    for (size_t i = 0; i < e->repairs.count; i++) {
+        const struct repair_record *r = &e->repairs.records[i];
+        if (r->kind == REPAIR_SHARE)
+            printf("# repair record: stage %s, slot %u, from %s to %s (not verified)\n", e->stages[r->stage].name,
+                   r->member.slot, r->replaced, r->member.node);
+    }
+}
+
 static void print_repairs(struct bytes file)
 {
     struct document *d = NULL;
@@ -92,12 +103,8 @@ static void print_repairs(struct bytes file)
     if (!repair_record_is_in_note(file) || document_parse_note(file, "", &d, NULL) != 0)
         return;
 
-    for (size_t i = 0; d->type == DOCUMENT_ENVELOPE && i < d->envelope.repairs.count; i++) {
-        const struct repair_record *r = &d->envelope.repairs.records[i];
-        if (r->kind == REPAIR_SHARE)
-            printf("# repair record: stage %s, slot %u, from %s to %s (not verified)\n",
-                   d->envelope.stages[r->stage].name, r->member.slot, r->replaced, r->member.node);
-    }
+    if (d->type == DOCUMENT_ENVELOPE)
+        print_repair_records(&d->envelope);
     document_unref(d);
 }
 
@@ -575,8 +582,9 @@ static int verify(void *arguments, struct operands operands, struct err *err)
 
     TRY(loader_open(&source, &documents, err));
     int rc = verify_parts(&documents, err);
-    for (size_t i = 0; rc == 0 && i < operands.count; i++)
-        printf("%s: ok\n", operands.at[i]);
+    if (rc == 0)
+        for (size_t i = 0; i < operands.count; i++)
+            printf("%s: ok\n", operands.at[i]);
     loader_close(&documents);
     return rc;
 }

@@ -140,7 +140,10 @@ static void warn_of_unsigned(const struct shelf *s, struct bytes note)
     if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_POLICY || claim.version == 1)
         return;
     const struct document *d = shelf_find(s, DOCUMENT_POLICY, bytes_str(claim.name));
-    for (size_t i = 0; d != NULL && i < d->policy.owner_count; i++)
+    if (d == NULL)
+        return;
+
+    for (size_t i = 0; i < d->policy.owner_count; i++)
         if (!d->policy.owner_signed[i])
             (void)fprintf(stderr,
                           "enfilade: owner %s has not signed policy %s yet; no status names it while it would "

@@ -195,7 +195,8 @@ static int publish_status(struct given *g, const struct loader *l, uint64_t span
 
     if (result.status != NULL && g->out != NULL) {
         int written = write_out(g, l->remote->shelf, result.status->note, rc == 0 ? err : NULL);
-        rc = rc != 0 ? rc : written;
+        if (rc == 0)
+            rc = written;
     }
     document_unref(result.status);
     return rc;

@@ -30,8 +30,10 @@ static int certify(struct remote *r, const char *config, const char *name, const
         return err_set(err, proof.why.code, "%s", proof.why.text);
 
     rc = join_device_issue(r, shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE), config, &proof.device, &a->ca, err);
-    if (rc == ERR_KEYS)
-        err->code = rc = ERR_CONFIG;
+    if (rc == ERR_KEYS) {
+        rc = ERR_CONFIG;
+        err->code = rc;
+    }
     return rc;
 }
 

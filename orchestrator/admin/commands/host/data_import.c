@@ -200,7 +200,8 @@ static int write_payload(void *arg, struct err *err)
         return 0;
 
     TRY(backup_directory_write_payload(s->host->state.text, s->envelope, backup_directory_read_fd, &s->fd, err));
-    s->is_stored = s->was_written = true;
+    s->is_stored = true;
+    s->was_written = true;
     return 0;
 }
 

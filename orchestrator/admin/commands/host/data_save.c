@@ -517,7 +517,8 @@ static int save_once(struct saving *s, const char *config, struct err *err)
     s->current.len = s->entries.len = s->unsaved.len = 0;
     s->result->envelope_count = s->result->payload_count = 0;
     s->result->lacks_payload = false;
-    s->result->incomplete = s->write_error = (struct err){0};
+    s->result->incomplete = (struct err){0};
+    s->write_error = (struct err){0};
 
     TRY(save_store(s, config, err));
     if (s->has_caught_up)

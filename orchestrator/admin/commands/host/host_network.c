@@ -187,8 +187,9 @@ int host_network_check_majority_without(const struct host *h, struct err *err)
 {
     const struct remote *r = h->link.remote;
     size_t count = 0;
-    for (size_t i = 0; r != NULL && i < r->count; i++)
-        count += r->nodes[i]->err.code == 0 && strcmp(r->nodes[i]->name, h->name) != 0;
+    if (r != NULL)
+        for (size_t i = 0; i < r->count; i++)
+            count += r->nodes[i]->err.code == 0 && strcmp(r->nodes[i]->name, h->name) != 0;
     if (r != NULL && count >= r->majority)
         return 0;
 

@@ -57,7 +57,10 @@ static struct key_dependent *find_room(struct key_dependents *all, bool closes)
         return &all->at[all->count++];
 
     all->omitted_count++;
-    for (size_t i = 0; closes && i < all->count; i++)
+    if (!closes)
+        return NULL;
+
+    for (size_t i = 0; i < all->count; i++)
         if (!all->at[i].closes)
             return &all->at[i];
     return NULL;

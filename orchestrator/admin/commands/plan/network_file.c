@@ -196,9 +196,13 @@ static int check_administrators(const struct network_file *f, struct err *err)
 /* The status keys are online. They belong to the hosts, which print their lines for `holders` under their own names. */
 static void set_default_holders(const struct network_file *f, enum role role, struct file_role *r)
 {
-    for (size_t i = 0; role != ROLE_STATUS && i < f->administrators_count; i++)
-        r->members[r->member_count++] = f->administrators[i];
-    for (size_t i = 0; role == ROLE_STATUS && i < f->nodes_count && r->member_count < NETWORK_FILE_ROLE_MAX; i++)
+    if (role != ROLE_STATUS) {
+        for (size_t i = 0; i < f->administrators_count; i++)
+            r->members[r->member_count++] = f->administrators[i];
+        return;
+    }
+
+    for (size_t i = 0; i < f->nodes_count && r->member_count < NETWORK_FILE_ROLE_MAX; i++)
         if (network_file_key(f, f->nodes[i].name) != NULL && !is_administrator(f, f->nodes[i].name))
             r->members[r->member_count++] = f->nodes[i].name;
 }
@@ -353,7 +357,8 @@ int network_file_parse(struct bytes text, const char *source, struct network_fil
     f->lists_removals = f->removed_count > 0 || f->administrators_count > 0 || yaml_has(buf_view(&plain), "removed");
     if (rc == 0 && check(f, err) != 0) {
         (void)yaml_place(buf_view(&plain), source, err);
-        rc = err->code = ERR_CONFIG;
+        rc = ERR_CONFIG;
+        err->code = rc;
     }
     buf_done(&plain);
 

@@ -120,6 +120,13 @@ static void revoke_removed_nodes(const struct planning *p, size_t phase, struct 
             change_draft_edit(d, CHANGE_REVOKE_NODE, n->name);
 }
 
+static void add_edited_policies(const struct planning *p, struct change_draft *d)
+{
+    for (size_t i = 0; i < p->policy_count; i++)
+        if (is_edited(p, &p->policies[i]))
+            change_draft_document(d, p->policies[i].document->text);
+}
+
 /* Adds the rosters from `first` on, and with the first of them the edited policies if those were deferred. */
 static void add_later_phases(const struct planning *p, size_t first, bool defers_edits, struct change_draft *d)
 {
@@ -127,9 +134,8 @@ static void add_later_phases(const struct planning *p, size_t first, bool defers
         change_draft_end_phase(d);
         if (phase < p->roster_count)
             change_draft_document(d, p->rosters[phase]->text);
-        for (size_t i = 0; defers_edits && phase == first && i < p->policy_count; i++)
-            if (is_edited(p, &p->policies[i]))
-                change_draft_document(d, p->policies[i].document->text);
+        if (defers_edits && phase == first)
+            add_edited_policies(p, d);
         if (phase < p->roster_count)
             revoke_removed_nodes(p, phase, d);
     }

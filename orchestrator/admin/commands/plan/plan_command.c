@@ -83,11 +83,10 @@ static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, s
     return change_draft_lifts(d, edits, lifts->count, err);
 }
 
-/* A node whose clock is still ahead would use the reset up, and then date its log ahead again. */
-static int add_clock_reset(const struct remote *r, struct change_draft *d, struct err *err)
+static int check_clocks(const struct remote *r, struct err *err)
 {
     const uint64_t now_ms = clock_system_now_ms();
-    for (size_t i = 0; r != NULL && i < r->count; i++) {
+    for (size_t i = 0; i < r->count; i++) {
         const struct message *view = r->nodes[i]->view;
         const int code = r->nodes[i]->err.code; /* of a certificate or a login with other dates */
         const bool differs = view != NULL ? llabs((int64_t)(view->view.time_ms - now_ms)) > CLOCK_SKEW_MS
@@ -98,6 +97,14 @@ static int add_clock_reset(const struct remote *r, struct change_draft *d, struc
                            "`enfilade network status` names it",
                            r->nodes[i]->name);
     }
+    return 0;
+}
+
+/* A node whose clock is still ahead would use the reset up, and then date its log ahead again. */
+static int add_clock_reset(const struct remote *r, struct change_draft *d, struct err *err)
+{
+    if (r != NULL)
+        TRY(check_clocks(r, err));
 
     const struct document *status = shelf_last_status(d->base);
     if (status == NULL)

@@ -101,12 +101,18 @@ static int copy_policies(struct planning *p, const struct root_owner *owner, str
 {
     const struct root *before = &plan_current(p, DOCUMENT_ROOT)->root;
     const size_t count = p->policy_count;
-    for (const struct root_owner *o = before->owners; o != NULL && o < before->owners + before->owner_count; o++)
-        for (size_t i = 0; strcmp(o->prefix, owner->prefix) == 0 && i < count; i++) {
+    if (before->owners == NULL)
+        return 0;
+
+    for (const struct root_owner *o = before->owners; o < before->owners + before->owner_count; o++) {
+        if (strcmp(o->prefix, owner->prefix) != 0)
+            continue;
+        for (size_t i = 0; i < count; i++) {
             const struct note_key *old = policy_owners_find(p->policies[i].document, o->key.public);
             if (old != NULL)
                 TRY(copy_policy(p, &p->policies[i], old, &owner->key, err));
         }
+    }
     return 0;
 }
 

@@ -28,7 +28,10 @@ static bool is_revoked(const struct planning *p, const char *name)
 
 static bool is_posted(const struct building *b, const char *fingerprint)
 {
-    for (size_t i = 0; fingerprint != NULL && i < b->requests.count; i++)
+    if (fingerprint == NULL)
+        return false;
+
+    for (size_t i = 0; i < b->requests.count; i++)
         if (strcmp(b->requests.at[i].topic + strlen("request/"), fingerprint) == 0)
             return true;
     return false;

@@ -139,7 +139,10 @@ static int build_ca(struct building *b, const struct file_ca *ca, struct err *er
 static int check_founding_key(const struct building *b, struct err *err)
 {
     const struct role_keys *founding = &b->before->role[ROLE_ROOT];
-    for (enum role role = 0; b->before->is_founding && role < ROLE_COUNT; role++)
+    if (!b->before->is_founding)
+        return 0;
+
+    for (enum role role = 0; role < ROLE_COUNT; role++)
         if (change_keys_include(b->next.role[role].keys, b->next.role[role].count, founding->keys[0].public))
             return err_set(err, ERR_CONFIG,
                            "%s: the %s role has the founding key, which is deleted after the first change; give the "

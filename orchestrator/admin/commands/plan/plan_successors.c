@@ -65,7 +65,10 @@ static void add_for_leaving(const struct network_file *f, const struct roster *c
     for (size_t i = 0; i < paired->count; i++)
         if (!is_decided_by_file(f, &paired->at[i]))
             add(l, paired->at[i].replaced, paired->at[i].successor);
-    for (const struct roster_node *n = current->nodes; paired->count > 0 && n < current->nodes + current->count; n++)
+    if (paired->count == 0)
+        return;
+
+    for (const struct roster_node *n = current->nodes; n < current->nodes + current->count; n++)
         if ((n->roles & NODE_HSM) != 0 && former_nodes_find_hsm(wanted, n->name) == NULL && !has_successor(l, n->name))
             add(l, n->name, paired->at[0].successor);
 }

@@ -23,7 +23,10 @@ static size_t list_policies(const struct planning *p, const char *holder, struct
     for (size_t i = 0; i < p->policy_count; i++)
         if (policy_owners_find(p->policies[i].document, key) != NULL)
             ret[count++] = (struct owned){p->policies[i].document, p->policies[i].path.text};
-    for (size_t i = 0; p->policies == NULL && i < status->document_count && count < SHELF_POLICIES_MAX; i++) {
+    if (p->policies != NULL)
+        return count;
+
+    for (size_t i = 0; i < status->document_count && count < SHELF_POLICIES_MAX; i++) {
         const struct document *policy = change_draft_policy(p->live->shelf, &status->documents[i]);
         if (policy_owners_find(policy, key) != NULL)
             ret[count++] = (struct owned){policy, NULL};

@@ -10,7 +10,10 @@
 
 static uint64_t held_size(const struct remote_node *node, const char *author)
 {
-    for (size_t i = 0; node != NULL && node->answer != NULL && i < node->answer->history.logs.count; i++)
+    if (node == NULL || node->answer == NULL)
+        return 0;
+
+    for (size_t i = 0; i < node->answer->history.logs.count; i++)
         if (bytes_is(node->answer->history.logs.at[i].node, author))
             return node->answer->history.logs.at[i].size;
     return 0;
@@ -59,7 +62,10 @@ static int check_log(struct remote *r, const struct document *roster, const char
 
 static const struct former_node *find_former(const struct document *roster, const char *name)
 {
-    for (size_t i = 0; roster_find(roster, bytes_str(name)) == NULL && i < roster->roster.former_count; i++)
+    if (roster_find(roster, bytes_str(name)) != NULL)
+        return NULL;
+
+    for (size_t i = 0; i < roster->roster.former_count; i++)
         if (strcmp(roster->roster.former[i].name, name) == 0)
             return &roster->roster.former[i];
     return NULL;
@@ -73,7 +79,11 @@ int returning_node_check(const struct change *c, struct remote *r, bool accepts_
     if (after != before && remote_rosters_check_log_keys(r, before, after, &why) != 0)
         return err_set(err, ERR_CONFIG, "%s", why.text);
 
-    for (size_t i = 0; !accepts_risk && c->phase_count > 0 && i < c->phases->edit_count; i++) {
+    if (accepts_risk)
+        return 0;
+
+    const size_t edit_count = c->phase_count > 0 ? c->phases->edit_count : 0;
+    for (size_t i = 0; i < edit_count; i++) {
         const struct change_edit *e = &c->phases->edits[i];
         if (e->kind == CHANGE_LIFT_REVOCATION && roster_find(before, bytes_str(e->name)) == NULL)
             TRY(check_log(r, after, e->name, err));
@@ -81,7 +91,7 @@ int returning_node_check(const struct change *c, struct remote *r, bool accepts_
 
     for (size_t i = 0; i < after->roster.count; i++) {
         const struct roster_node *n = &after->roster.nodes[i];
-        if (find_former(before, n->name) != NULL && !accepts_risk)
+        if (find_former(before, n->name) != NULL)
             TRY(check_log(r, after, n->name, err));
     }
     return 0;

@@ -343,8 +343,9 @@ static int strip_location(const struct err *why, struct err *err)
     const char *text = why->text, *key = strstr(text, "].evidence.");
     if (key != NULL)
         return err_set(err, ERR_USAGE, "%s", key + 2);
-    for (int i = 0; i < 3 && strncmp(why->text, SOURCE ": line ", strlen(SOURCE ": line ")) == 0; i++)
-        text = strstr(text, ": ") != NULL ? strstr(text, ": ") + 2 : text;
+    if (strncmp(text, SOURCE ": line ", strlen(SOURCE ": line ")) == 0)
+        for (int i = 0; i < 3 && strstr(text, ": ") != NULL; i++)
+            text = strstr(text, ": ") + 2;
     return err_set(err, ERR_USAGE, "%s", text);
 }
 

@@ -8,7 +8,10 @@
 
 static const struct note_key *owner_of_prefix(const struct root *root, const char *prefix)
 {
-    for (size_t i = 0; prefix != NULL && prefix[0] != '\0' && i < root->owner_count; i++)
+    if (prefix == NULL || prefix[0] == '\0')
+        return NULL;
+
+    for (size_t i = 0; i < root->owner_count; i++)
         if (strcmp(root->owners[i].prefix, prefix) == 0)
             return &root->owners[i].key;
     return NULL;

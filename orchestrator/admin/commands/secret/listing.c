@@ -189,7 +189,10 @@ static int collect_history(struct listing *l, struct err *err)
 
 static bool is_owner(const struct remote *r)
 {
-    for (size_t i = 0; r->key != NULL && i < r->count; i++)
+    if (r->key == NULL)
+        return false;
+
+    for (size_t i = 0; i < r->count; i++)
         if ((r->nodes[i]->rights & LOGIN_OWNER) != 0)
             return true;
     return false;
@@ -318,7 +321,10 @@ static void write_closed(const struct listing *l, struct buf *out)
 /* Only where post-quantum sealing is in use. */
 static void write_values_to_change(const struct listing *l, struct buf *out)
 {
-    for (size_t i = 0; i < l->count && l->name == NULL; i++) {
+    if (l->name != NULL)
+        return;
+
+    for (size_t i = 0; i < l->count; i++) {
         const struct row *row = &l->rows[i];
         const struct document *policy = shelf_policy_in_force(l->remote->shelf, bytes_str(row->policy));
         bool is_wanted = policy != NULL && policy->policy.post_quantum != POST_QUANTUM_UNSET;
@@ -331,7 +337,10 @@ static void write_values_to_change(const struct listing *l, struct buf *out)
 static void write_recovery(const struct listing *l, struct buf *out)
 {
     size_t count = 0;
-    for (size_t i = 0; i < l->count && l->name == NULL; i++) {
+    if (l->name != NULL)
+        return;
+
+    for (size_t i = 0; i < l->count; i++) {
         const enum recovery_state state = l->rows[i].recovery;
         count += state == RECOVERY_CURRENT || state == RECOVERY_OUTDATED;
         if (state == RECOVERY_MISSING || state == RECOVERY_OUTDATED)
@@ -348,8 +357,10 @@ static int write_table(const struct listing *l, struct buf *out, struct err *err
     int width = (int)strlen("NAME"), version_width = (int)strlen("VERSION");
     for (size_t i = 0; i < l->count; i++) {
         const int digits = snprintf(NULL, 0, "%" PRIu64, l->rows[i].version);
-        width = (int)strlen(l->rows[i].name) > width ? (int)strlen(l->rows[i].name) : width;
-        version_width = digits > version_width ? digits : version_width;
+        if ((int)strlen(l->rows[i].name) > width)
+            width = (int)strlen(l->rows[i].name);
+        if (digits > version_width)
+            version_width = digits;
     }
 
     if (l->count > 0)

@@ -153,7 +153,10 @@ static void verify_nodes(struct remote *r, const struct put_plan *plan, bool *re
     for (size_t i = 0; i < p->stage_count; i++)
         is_required |= p->stages[i].hsm_keys == HSM_KEYS_ATTESTED;
 
-    for (size_t i = 0; is_required && i < plan->roster->roster.count; i++) {
+    if (!is_required)
+        return;
+
+    for (size_t i = 0; i < plan->roster->roster.count; i++) {
         const struct roster_node *node = &plan->roster->roster.nodes[i];
         if (!roster_attestation_exists(node))
             continue;

@@ -204,8 +204,9 @@ static void write_group_json(const struct access_group *g, const struct access_w
     json_open(j, "people", '[');
     if (g == NULL)
         json_text(j, NULL, way->holder);
-    for (size_t i = 0; g != NULL && i < g->count; i++)
-        json_text(j, NULL, name_of(g, i));
+    else
+        for (size_t i = 0; i < g->count; i++)
+            json_text(j, NULL, name_of(g, i));
     json_close(j, ']');
     json_text(j, "way", way->code);
     json_close(j, '}');

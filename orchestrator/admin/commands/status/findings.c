@@ -12,7 +12,8 @@ void findings_add(struct survey *s, enum survey_state state, const struct survey
     (void)vsnprintf(line, sizeof(line), format, arguments);
     va_end(arguments);
 
-    s->state = state > s->state ? state : s->state;
+    if (state > s->state)
+        s->state = state;
     char *text = s->finding_count < SURVEY_FINDINGS_MAX ? arena_alloc(&s->memory, strlen(line) + 1, 1) : NULL;
     if (text == NULL)
         return;

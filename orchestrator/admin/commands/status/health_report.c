@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/minmax.h"
 #include "common/documents/expiry.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -40,7 +41,7 @@ static void add_level(struct health_report *sum, struct bytes node, uint64_t lev
     if (level >= newest)
         return;
 
-    sum->least_level = level < sum->least_level ? level : sum->least_level;
+    sum->least_level = min_u64(sum->least_level, level);
     add_name(&sum->older, node);
 }
 

@@ -220,10 +220,11 @@ int margin_report_list(const struct client_config *c, const struct cli_list *los
         code = put_all(&s, &exposed);
 
     assert(s.count == 0 || s.at != NULL);
-    for (size_t i = 0; !json && i < s.count; i++)
-        print_one(&s.at[i]);
-    if (!json)
+    if (!json) {
+        for (size_t i = 0; i < s.count; i++)
+            print_one(&s.at[i]);
         exposure_report_print(&exposed, stdout);
+    }
     exposure_report_done(&exposed);
 
     if (is_truncated(&s))

@@ -104,7 +104,8 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
     int exit_code = EXIT_DONE;
     for (size_t i = 0; i < c->node_count; i++) {
         int rc = ask_node(&c->nodes[i], &exposed, i, json ? &j : NULL, &sum);
-        exit_code = rc != EXIT_DONE ? rc : exit_code;
+        if (rc != EXIT_DONE)
+            exit_code = rc;
     }
 
     if (!json) {
@@ -112,7 +113,8 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
         exposure_report_print(&exposed, stdout);
         health_report_print(&sum);
     }
-    exit_code = health_report_is_ok(&sum) ? exit_code : EXIT_UNAVAILABLE;
+    if (!health_report_is_ok(&sum))
+        exit_code = EXIT_UNAVAILABLE;
 
     health_report_done(&sum);
     exposure_report_done(&exposed);

@@ -56,9 +56,11 @@ static void print_local(const char *node, const struct node_snapshot *s)
         return;
     }
 
-    for (size_t i = 0; s->audit != NULL && i < s->audit->audit.peers.count; i++) {
-        connected += bytes_is(s->audit->audit.peers.at[i].state, "connected");
-        peers += !bytes_is(s->audit->audit.peers.at[i].state, "gone");
+    if (s->audit != NULL) {
+        for (size_t i = 0; i < s->audit->audit.peers.count; i++) {
+            connected += bytes_is(s->audit->audit.peers.at[i].state, "connected");
+            peers += !bytes_is(s->audit->audit.peers.at[i].state, "gone");
+        }
     }
 
     printf("%-14s %9" PRIu64 " %3zu/%-3zu", node, s->status->status.tree_size, connected, peers);

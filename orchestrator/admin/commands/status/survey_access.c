@@ -4,15 +4,20 @@
 #include "orchestrator/admin/commands/status/findings.h"
 #include <string.h>
 
+static void add_findings(struct survey *s, const struct document *policy, struct access *a)
+{
+    access_findings_add(&s->access, a, NULL);
+    for (size_t i = 0; i < s->secret_count; i++)
+        if (s->secrets[i].policy == policy)
+            access_findings_add(&s->access, a, &s->secrets[i].envelope->envelope);
+}
+
 static int take_policy(struct survey *s, const struct document *policy, struct err *err)
 {
     struct access a;
     const int rc = access_open(&s->network, policy, &a, err);
     if (rc == 0)
-        access_findings_add(&s->access, &a, NULL);
-    for (size_t i = 0; rc == 0 && i < s->secret_count; i++)
-        if (s->secrets[i].policy == policy)
-            access_findings_add(&s->access, &a, &s->secrets[i].envelope->envelope);
+        add_findings(s, policy, &a);
     access_close(&a);
     return rc;
 }

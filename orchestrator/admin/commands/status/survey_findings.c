@@ -169,9 +169,13 @@ static uint64_t closed_at_nodes(const struct survey *s)
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
         uint64_t own = n->status != NULL ? health_report_closed_secrets(&n->status->status) : 0;
         size_t agreeing = 0;
-        for (const struct survey_node *other = s->nodes; own > closed && other < s->nodes + s->node_count; other++)
+        if (own <= closed)
+            continue;
+
+        for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++)
             agreeing += other->status != NULL && health_report_closed_secrets(&other->status->status) >= own;
-        closed = agreeing >= s->remote->majority ? own : closed;
+        if (agreeing >= s->remote->majority)
+            closed = own;
     }
     return closed;
 }
@@ -255,7 +259,10 @@ static bool covers_secret(const struct survey *s, const struct remote_consent *c
 {
     const struct chain_world w = {secret->policy, secret->envelope, s->roster, s->status};
     const struct envelope *e = &secret->envelope->envelope;
-    for (size_t stage = 0; secret->policy != NULL && stage < e->stage_count; stage++)
+    if (secret->policy == NULL)
+        return false;
+
+    for (size_t stage = 0; stage < e->stage_count; stage++)
         for (size_t i = 0; i < e->stages[stage].count; i++)
             if (remote_consents_covers(c, &w, stage, &e->stages[stage].members[i], past))
                 return true;
@@ -311,7 +318,10 @@ static void find_payload_faults(struct survey *s)
 /* Returns the secret whose envelope expires, or NULL. */
 static const struct survey_secret *secret_of(const struct survey *s, const struct expiry_item *item)
 {
-    for (size_t i = 0; i < s->secret_count && strcmp(item->type, "envelope") == 0; i++)
+    if (strcmp(item->type, "envelope") != 0)
+        return NULL;
+
+    for (size_t i = 0; i < s->secret_count; i++)
         if (strcmp(s->secrets[i].envelope->name, item->name) == 0)
             return &s->secrets[i];
     return NULL;

@@ -65,12 +65,16 @@ static int take_expiries(struct survey *s, struct err *err)
     add_document(s, s->roster);
     add_document(s, shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE));
     add_document(s, s->status);
-    for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++)
-        add_document(s, shelf_find_hash(shelf, DOCUMENT_POLICY, s->status->status.documents[i].hash));
+    if (s->status != NULL)
+        for (size_t i = 0; i < s->status->status.document_count; i++)
+            add_document(s, shelf_find_hash(shelf, DOCUMENT_POLICY, s->status->status.documents[i].hash));
 
-    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
-        for (size_t i = 0; n->endings != NULL && i < n->endings->endings.endings.count; i++)
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        if (n->endings == NULL)
+            continue;
+        for (size_t i = 0; i < n->endings->endings.endings.count; i++)
             add_ending(s, &n->endings->endings.endings.at[i]);
+    }
 
     qsort(s->expiries, s->expiry_count, sizeof(*s->expiries), earliest_first);
     return 0;

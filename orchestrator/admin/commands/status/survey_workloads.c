@@ -1,5 +1,6 @@
 /* survey_workloads: combines what the nodes say in their Health. It evaluates no rule itself. */
 #include "orchestrator/admin/commands/status/survey_workloads.h"
+#include "common/base/minmax.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
@@ -68,14 +69,14 @@ static size_t count_alike(const struct refusal_list *l, size_t first, struct acc
 
         at_node = l->from[i] == node ? at_node + 1 : 1;
         node = l->from[i];
-        most = at_node > most ? at_node : most;
+        most = max_u64(most, at_node);
 
         name_text name;
         (void)snprintf(name, sizeof(name), "%.*s", TEXT(l->at[i]->workload));
         if (name[0] != '\0' && is_first(l, i, true))
             access_names_add(ret_names, name);
     }
-    return ret_names->count > most ? ret_names->count : most;
+    return max_u64(ret_names->count, most);
 }
 
 static void add_refusal(struct survey *s, const struct refusal_list *l, size_t first)

@@ -26,6 +26,15 @@ static const struct pending_change *find_next(const struct change_pending *pendi
     return next;
 }
 
+static const struct pending_change *find_by_id(const struct change_pending *pending, const char *id)
+{
+    const struct pending_change *p = NULL;
+    for (size_t i = 0; i < pending->count; i++)
+        if (strcmp(pending->at[i].change->id, id) == 0)
+            p = &pending->at[i];
+    return p;
+}
+
 static int find_change(struct remote *r, const struct change_pending *pending, const char *id,
                        const struct pending_change **ret, bool *ret_is_claimed, struct err *err)
 {
@@ -34,9 +43,8 @@ static int find_change(struct remote *r, const struct change_pending *pending, c
 
     if (id == NULL)
         p = claimed != NULL ? claimed : find_next(pending);
-    for (size_t i = 0; id != NULL && i < pending->count; i++)
-        if (strcmp(pending->at[i].change->id, id) == 0)
-            p = &pending->at[i];
+    else
+        p = find_by_id(pending, id);
 
     if (p == NULL)
         return err_set(err, ERR_NOT_FOUND, "%s; see `enfilade change list`",

@@ -242,6 +242,15 @@ const struct command command_change_sign = {
 
 /* ---- send */
 
+static int post_signatures(struct change_session *s, const struct change_signatures *carried, struct err *err)
+{
+    for (size_t i = 0; i < carried->signer_count; i++)
+        if (carried->signers[i].record.len > 0)
+            TRY(change_pending_post_signature(s->loader.remote, s->own.change, buf_view(&carried->signers[i].record),
+                                              err));
+    return 0;
+}
+
 static int send_file(struct change_session *s, const struct change_signing *o, const char *path, struct err *err)
 {
     TRY(change_signing_check_options(o, err));
@@ -260,10 +269,8 @@ static int send_file(struct change_session *s, const struct change_signing *o, c
         TRY(change_pending_post(s->loader.remote, carried, err));
         s->has_changed = true;
     }
-    for (size_t i = 0; is_pending && i < carried->signer_count; i++)
-        if (carried->signers[i].record.len > 0)
-            TRY(change_pending_post_signature(s->loader.remote, s->own.change, buf_view(&carried->signers[i].record),
-                                              err));
+    if (is_pending)
+        TRY(post_signatures(s, carried, err));
 
     change_session_say(s, "The nodes have change %s with the signatures from %s.", s->own.change->id, path);
     return change_signing_await(s, o, err);

@@ -174,7 +174,10 @@ static int certify_device(void *arg, const struct device *before, const struct d
     const struct enrolling *e = arg;
     const struct change *c = e->session->chosen->change;
     struct remote *r = e->session->loader.remote;
-    for (size_t i = 0; next != NULL && i < e->proof_count; i++)
+    if (next == NULL)
+        return 0;
+
+    for (size_t i = 0; i < e->proof_count; i++)
         if (!e->proofs[i].is_proven && strcmp(e->proofs[i].device.id, next->id) == 0) {
             (void)fprintf(stderr,
                           "enfilade: warning: %s. It gets no certificate from you now. When it is back and the change "
@@ -200,7 +203,10 @@ static int each_device(struct enrolling *e, const uint8_t *key, change_devices_v
     const struct change *c = e->session->chosen->change;
     for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
         const struct role_keys *role = &phase->root->root.role[ROLE_INVENTORY];
-        for (size_t i = 0; i < phase->document_count && change_keys_include(role->keys, role->count, key); i++)
+        if (!change_keys_include(role->keys, role->count, key))
+            continue;
+
+        for (size_t i = 0; i < phase->document_count; i++)
             if (phase->documents[i].next->type == DOCUMENT_INVENTORY)
                 TRY(change_devices_each(&phase->documents[i], visit, e, e->err));
     }
@@ -275,13 +281,11 @@ void change_signing_say_missing(const struct change_session *s)
     buf_done(&missing);
 }
 
-/* Others may have signed or cancelled meanwhile, and the signer service may have reported something. */
-static void read_again(struct remote *r, struct pending_change *own)
+/* Adds to `own` the signatures and the result that the nodes have. Returns whether the change was cancelled. */
+static bool merge_posted(const struct change_pending *now, struct pending_change *own)
 {
-    struct change_pending now = {.count = 0};
     bool is_cancelled = false;
-    int rc = change_pending_read(r, r->shelf, &now, &(struct err){.code = 0});
-    for (const struct pending_change *p = now.at; rc == 0 && p != NULL && p < now.at + now.count; p++) {
+    for (const struct pending_change *p = now->at; p < now->at + now->count; p++) {
         if (memcmp(p->change->hash, own->change->hash, HASH_LEN) != 0)
             continue;
         for (size_t i = 0; i < p->signatures.signer_count; i++)
@@ -289,6 +293,17 @@ static void read_again(struct remote *r, struct pending_change *own)
         words_copy(own->result, sizeof(own->result), p->result);
         is_cancelled = p->progress.state == CHANGE_CANCELLED;
     }
+    return is_cancelled;
+}
+
+/* Others may have signed or cancelled meanwhile, and the signer service may have reported something. */
+static void read_again(struct remote *r, struct pending_change *own)
+{
+    struct change_pending now = {.count = 0};
+    bool is_cancelled = false;
+    int rc = change_pending_read(r, r->shelf, &now, &(struct err){.code = 0});
+    if (rc == 0 && now.at != NULL)
+        is_cancelled = merge_posted(&now, own);
     change_pending_done(&now);
 
     own->progress = change_progress_of(&own->signatures, r->shelf);

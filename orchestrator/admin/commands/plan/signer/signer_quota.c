@@ -13,8 +13,9 @@ struct owner_search {
 static void search_owner(void *arg, struct document *d)
 {
     struct owner_search *s = arg;
-    for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.owner_count; i++)
-        s->is_found |= memcmp(d->root.owners[i].key.public, s->key, ED25519_PUBLIC_LEN) == 0;
+    if (d->type == DOCUMENT_ROOT)
+        for (size_t i = 0; i < d->root.owner_count; i++)
+            s->is_found |= memcmp(d->root.owners[i].key.public, s->key, ED25519_PUBLIC_LEN) == 0;
     s->is_found |= policy_owners_find(d, s->key) != NULL;
 }
 

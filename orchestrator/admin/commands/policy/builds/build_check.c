@@ -40,7 +40,10 @@ static bool lists_image(const struct matches *m, const struct build_statement *b
          wanted++) {
         if (!build_statement_lists(b, wanted->key, NULL))
             return false;
-        for (size_t i = 0; wanted->rule == boot_image_rule(c->format) && i < c->image.count; i++) {
+        if (wanted->rule != boot_image_rule(c->format))
+            continue;
+
+        for (size_t i = 0; i < c->image.count; i++) {
             char hex[2 * HASH512_LEN + 1];
             hex_encode(BYTES(c->image.at[i].value, c->image.digest_len), hex);
             if (c->image.at[i].index == wanted->index && !build_statement_lists(b, wanted->key, hex))

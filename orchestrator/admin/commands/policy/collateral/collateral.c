@@ -39,6 +39,22 @@ static int at_node(collateral_action action, const struct collateral_job *job)
     return rc != 0 ? (int)err_exit(rc) : EXIT_DONE;
 }
 
+static int at_each_node(collateral_action action, struct collateral_job job, const struct client_config *c)
+{
+    int exit_code = EXIT_DONE;
+    for (size_t i = 0; i < (job.remote != NULL ? job.remote->count : c->node_count); i++) {
+        if (job.remote != NULL && !job.remote->nodes[i]->is_voter)
+            continue;
+
+        job.node = job.remote != NULL ? job.remote->nodes[i]->name : c->nodes[i].node;
+        job.socket = job.remote != NULL ? NULL : c->nodes[i].control;
+        int code = at_node(action, &job);
+        if (exit_code == EXIT_DONE)
+            exit_code = code;
+    }
+    return exit_code;
+}
+
 /* If c is NULL, only the job's own socket is used. */
 static int at_nodes(collateral_action action, struct collateral_job job, const struct client_config *c, bool json)
 {
@@ -54,16 +70,8 @@ static int at_nodes(collateral_action action, struct collateral_job job, const s
     int exit_code = EXIT_DONE;
     if (c == NULL)
         exit_code = at_node(action, &job);
-    for (size_t i = 0; c != NULL && i < (job.remote != NULL ? job.remote->count : c->node_count); i++) {
-        if (job.remote != NULL && !job.remote->nodes[i]->is_voter)
-            continue;
-
-        job.node = job.remote != NULL ? job.remote->nodes[i]->name : c->nodes[i].node;
-        job.socket = job.remote != NULL ? NULL : c->nodes[i].control;
-        int code = at_node(action, &job);
-        if (exit_code == EXIT_DONE)
-            exit_code = code;
-    }
+    else
+        exit_code = at_each_node(action, job, c);
 
     if (!json)
         return exit_code;
@@ -98,7 +106,8 @@ static int run(const struct arguments *a, collateral_action action, struct colla
 {
     struct client_config *c = NULL;
     int result = 0;
-    job.node = job.socket = a->control;
+    job.node = a->control;
+    job.socket = a->control;
     if (a->control == NULL)
         result = load_nodes(cli_config(a->config), action == missing_list, &c, &job.remote, err);
     if (result == 0 && action == import_into && job.remote != NULL)

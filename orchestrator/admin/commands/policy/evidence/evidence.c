@@ -23,8 +23,9 @@ static void show_value(const char *name, json_t *value, int depth, struct buf *o
 
     for (void *at = json_object_iter(value); at != NULL; at = json_object_iter_next(value, at))
         show_value(json_object_iter_key(at), json_object_iter_value(at), depth + 1, out);
-    for (size_t i = 0; is_list && i < json_array_size(value); i++)
-        show_value("-", json_array_get(value, i), depth + 1, out);
+    if (is_list)
+        for (size_t i = 0; i < json_array_size(value); i++)
+            show_value("-", json_array_get(value, i), depth + 1, out);
 }
 
 static int show_text(const struct evidence_format *f, const struct claims *c, const json_t *log)

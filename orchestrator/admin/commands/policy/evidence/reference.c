@@ -58,7 +58,10 @@ static void write_warnings(const struct request *r, struct factor_text *t)
 
 static bool is_allowable(const struct evidence_format *f, const char *caveat)
 {
-    for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
+    if (f->allowable == NULL)
+        return false;
+
+    for (size_t i = 0; f->allowable[i] != NULL; i++)
         if (strcmp(f->allowable[i]->name, caveat) == 0)
             return true;
     return false;
@@ -312,10 +315,13 @@ static int read_options(struct request *r, struct err *err)
         TRY(boot_image_needed_in(&r->boot, &r->needed_in, err));
     TRY(expectation_time(r->at, &r->options.now_ms, err));
 
-    for (enum platform p = PLATFORM_AWS; r->platform != NULL && p < PLATFORM_COUNT; p++)
+    if (r->platform == NULL)
+        return 0;
+
+    for (enum platform p = PLATFORM_AWS; p < PLATFORM_COUNT; p++)
         if (strcmp(r->platform, platform_names[p]) == 0)
             r->options.platform = p;
-    if (r->platform != NULL && r->options.platform == PLATFORM_UNKNOWN)
+    if (r->options.platform == PLATFORM_UNKNOWN)
         return err_set(err, ERR_USAGE, "--platform: must be aws, azure, google or own");
     return 0;
 }

@@ -68,10 +68,11 @@ int show_log_read(const struct evidence_file *x, const struct claims *c, struct 
     int rc = boot_log_open_for(&now, paths.log != NULL ? paths.log : x->folder, x->format, c, err);
     if (rc == 0 && paths.before != NULL)
         rc = boot_log_open_for(&before, paths.before, x->format, c, err);
-    if (rc == 0)
+    if (rc == 0) {
         *ret = json_array();
-    for (unsigned i = 0; rc == 0 && i < EVENT_LOG_REGISTERS; i++)
-        (void)json_array_append_new(*ret, register_of(&now, paths.before != NULL ? &before : NULL, c, i));
+        for (unsigned i = 0; i < EVENT_LOG_REGISTERS; i++)
+            (void)json_array_append_new(*ret, register_of(&now, paths.before != NULL ? &before : NULL, c, i));
+    }
 
     boot_log_close(&now);
     boot_log_close(&before);
@@ -96,9 +97,10 @@ static void write_register(const json_t *one, struct buf *out)
     buf_printf(out, "  %s: %s\n", text_of(one, "register"), state);
     for (size_t i = 0; i < json_array_size(changes); i++)
         buf_printf(out, "    %s\n", json_string_value(json_array_get(changes, i)));
-    for (size_t i = 0; changes == NULL && i < json_array_size(events); i++)
-        buf_printf(out, "    %.16s  %s\n", text_of(json_array_get(events, i), "digest"),
-                   text_of(json_array_get(events, i), "component"));
+    if (changes == NULL)
+        for (size_t i = 0; i < json_array_size(events); i++)
+            buf_printf(out, "    %.16s  %s\n", text_of(json_array_get(events, i), "digest"),
+                       text_of(json_array_get(events, i), "component"));
 }
 
 void show_log_text(const json_t *registers, struct buf *out)

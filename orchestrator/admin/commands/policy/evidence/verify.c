@@ -45,6 +45,15 @@ static bool find_item(const void *arg, const char *name, struct piece *ret)
     return false;
 }
 
+static void warn_of_unused_items(struct verify_command *t)
+{
+    for (size_t i = 0; i < t->items->pieces.pieces.count; i++) {
+        struct err why = {0};
+        if (!is_genuine(t, i, &(struct piece){.count = 0}, &(struct collateral_label){.name = ""}, &why))
+            (void)fprintf(stderr, "enfilade: %s: item %zu is not used: %s\n", t->collateral, i + 1, why.text);
+    }
+}
+
 static int read_items(struct verify_command *t)
 {
     struct buf file;
@@ -53,11 +62,8 @@ static int read_items(struct verify_command *t)
         rc = message_unpack(MESSAGE_PIECES, buf_view(&file), &t->items, t->err);
     buf_done(&file);
 
-    for (size_t i = 0; rc == 0 && i < t->items->pieces.pieces.count; i++) {
-        struct err why = {0};
-        if (!is_genuine(t, i, &(struct piece){.count = 0}, &(struct collateral_label){.name = ""}, &why))
-            (void)fprintf(stderr, "enfilade: %s: item %zu is not used: %s\n", t->collateral, i + 1, why.text);
-    }
+    if (rc == 0)
+        warn_of_unused_items(t);
     t->q.collateral = (struct collateral){.find = find_item, .arg = t};
     if (rc != 0)
         return err_wrap(t->err, rc, "%s", t->collateral);
@@ -219,10 +225,12 @@ static int run(void *arguments, struct operands operands, struct err *err)
     t->err = err;
 
     int result = check_all(t, operands.at[0]);
-    if (result == 0 || t->q.claims.failed != CHECK_NONE)
+    if (result == 0 || t->q.claims.failed != CHECK_NONE) {
         result = print_verdict(t, result == 0);
-    else
-        result = err->code = result == ERR_NOMEM ? ERR_NOMEM : ERR_USAGE;
+    } else {
+        result = result == ERR_NOMEM ? ERR_NOMEM : ERR_USAGE;
+        err->code = result;
+    }
 
     claims_done(&t->q.claims);
     message_free(t->items);

@@ -54,9 +54,10 @@ static int read_keys(struct publication *p, struct err *err)
     }
     buf_done(&file);
 
-    for (size_t i = 0; rc == 0 && i < p->skipped.count; i++)
-        (void)fprintf(stderr, "enfilade: warning: %s: key %zu is skipped: %s\n", p->jwks, p->skipped.at[i].number,
-                      p->skipped.at[i].why);
+    if (rc == 0)
+        for (size_t i = 0; i < p->skipped.count; i++)
+            (void)fprintf(stderr, "enfilade: warning: %s: key %zu is skipped: %s\n", p->jwks, p->skipped.at[i].number,
+                          p->skipped.at[i].why);
     return p->q.is_out_of_memory ? err_set(err, ERR_NOMEM, "out of memory") : rc;
 }
 

@@ -100,11 +100,13 @@ static int find_used_names(struct import *im, struct err *err)
     struct remote_envelopes list;
     bool has_any = false;
     int rc = remote_envelopes_list_prefix(r, r->key->signer.public, im->prefix, true, &list, err);
-    for (struct import_item *item = im->items; rc == 0 && item < im->items + im->entries->count; item++) {
-        item->is_alone =
-            remote_envelopes_record(&list, r->key->signer.public, item->id) != NULL ||
-            (list.count > 0 && bsearch(item->id, list.at, list.count, sizeof(*list.at), compare_id) != NULL);
-        has_any = has_any || item->is_alone;
+    if (rc == 0) {
+        for (struct import_item *item = im->items; item < im->items + im->entries->count; item++) {
+            item->is_alone =
+                remote_envelopes_record(&list, r->key->signer.public, item->id) != NULL ||
+                (list.count > 0 && bsearch(item->id, list.at, list.count, sizeof(*list.at), compare_id) != NULL);
+            has_any = has_any || item->is_alone;
+        }
     }
     remote_envelopes_done(&list);
     TRY(rc);
@@ -310,8 +312,9 @@ static int publish_next(struct import *im, struct group *g, struct put *p, struc
 
     int rc = put_version_publish(p, notes, count, err);
     note_outcome(im, p, rc);
-    for (size_t i = 0; p->stored == PUT_STORED_YES && i < count; i++)
-        mark_stored(im, items[i], p->version);
+    if (p->stored == PUT_STORED_YES)
+        for (size_t i = 0; i < count; i++)
+            mark_stored(im, items[i], p->version);
     g->published_count += count;
     show_progress(im, "stored", im->stored_count, im->total);
     return rc;

@@ -57,10 +57,13 @@ static bool is_known_tag(const yaml_char_t *tag)
 {
     static const char *const known[] = {YAML_STR_TAG, YAML_INT_TAG, YAML_FLOAT_TAG,    YAML_BOOL_TAG,
                                         YAML_MAP_TAG, YAML_SEQ_TAG, YAML_TIMESTAMP_TAG};
-    for (size_t i = 0; tag != NULL && i < COUNT_OF(known); i++)
+    if (tag == NULL)
+        return true;
+
+    for (size_t i = 0; i < COUNT_OF(known); i++)
         if (strcmp((const char *)tag, known[i]) == 0)
             return true;
-    return tag == NULL;
+    return false;
 }
 
 static bool has_marker(const yaml_event_t *e)

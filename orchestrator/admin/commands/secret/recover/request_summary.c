@@ -52,7 +52,8 @@ static int compare_names(const void *left, const void *right)
 static int compare_headings(const struct row *a, const struct row *b)
 {
     int order = strcmp(a->network, b->network);
-    order = order != 0 ? order : strcmp(a->owner, b->owner);
+    if (order == 0)
+        order = strcmp(a->owner, b->owner);
     return order != 0 ? order : strcmp(a->policy, b->policy);
 }
 

@@ -79,6 +79,13 @@ static void add_planned(struct repair_wishes *wishes, const struct change *chang
     }
 }
 
+static void add_applying(struct repair_wishes *wishes, const struct change_pending *pending)
+{
+    for (size_t i = 0; i < pending->count; i++)
+        if (pending->at[i].progress.state == CHANGE_APPLYING)
+            add_planned(wishes, pending->at[i].change);
+}
+
 static int find_replacements(struct invocation *c, struct err *err)
 {
     c->wishes.replacement_count = 0;
@@ -87,9 +94,8 @@ static int find_replacements(struct invocation *c, struct err *err)
 
     struct change_pending pending = {.count = 0};
     int rc = change_pending_read(c->remote, c->remote->shelf, &pending, err);
-    for (size_t i = 0; rc == 0 && i < pending.count; i++)
-        if (pending.at[i].progress.state == CHANGE_APPLYING)
-            add_planned(&c->wishes, pending.at[i].change);
+    if (rc == 0)
+        add_applying(&c->wishes, &pending);
     change_pending_done(&pending);
     return rc;
 }

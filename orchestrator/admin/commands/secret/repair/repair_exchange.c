@@ -157,6 +157,13 @@ static void take_result(const char *node, const struct msg_repair_result *result
     buf_done(&text);
 }
 
+static void take_results(struct exchange *x, const struct party *p, const struct remote_node *n)
+{
+    for (size_t i = 0; i < x->count; i++)
+        if (p->slots[i].is_skipped == 0)
+            take_result(n->name, &n->answer->repair_answer.results.at[i], &x->tasks[i]->err);
+}
+
 static void take_answer(struct exchange *x, struct party *p)
 {
     struct remote_node *n = x->link->remote->nodes[p->node];
@@ -167,9 +174,8 @@ static void take_answer(struct exchange *x, struct party *p)
     else if (n->answer->repair_answer.results.count != x->count)
         (void)err_set(silence, ERR_FORMAT, "its answer does not match the request");
 
-    for (size_t i = 0; silence->code == 0 && i < x->count; i++)
-        if (p->slots[i].is_skipped == 0)
-            take_result(n->name, &n->answer->repair_answer.results.at[i], &x->tasks[i]->err);
+    if (silence->code == 0)
+        take_results(x, p, n);
     n->answer = NULL;
 }
 

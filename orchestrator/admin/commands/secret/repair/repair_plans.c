@@ -51,10 +51,13 @@ struct search {
 static bool is_in_other_stage(const struct envelope *e, size_t stage, const char *node)
 {
     const struct envelope_sharing *sharing = envelope_sharing(e, envelope_template_of(e, stage));
-    for (const struct envelope_stage *s = sharing->stages; s < sharing->stages + sharing->stage_count; s++)
-        for (size_t i = 0; s != &e->stages[stage] && i < s->count; i++)
+    for (const struct envelope_stage *s = sharing->stages; s < sharing->stages + sharing->stage_count; s++) {
+        if (s == &e->stages[stage])
+            continue;
+        for (size_t i = 0; i < s->count; i++)
             if (strcmp(s->members[i].node, node) == 0)
                 return true;
+    }
     return false;
 }
 
@@ -79,7 +82,10 @@ static int mark_envelope(void *arg, struct document *d, struct err *err)
                                   shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE),
                                   shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)};
     (void)err;
-    for (size_t s = 0; w.policy != NULL && s < d->envelope.stage_count; s++)
+    if (w.policy == NULL)
+        return 0;
+
+    for (size_t s = 0; s < d->envelope.stage_count; s++)
         for (size_t i = 0; i < d->envelope.stages[s].count; i++)
             mark_slot(search, &w, s, &d->envelope.stages[s].members[i]);
     return 0;

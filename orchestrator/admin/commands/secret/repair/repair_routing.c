@@ -294,7 +294,10 @@ static void try_successors(struct batch *b)
 static bool find_consent(struct repair_routing *r, const struct repair_task *t, struct err *ret)
 {
     struct past_nodes *past = remote_rosters_past(&r->plans->rosters, r->link.remote);
-    for (size_t i = 0; r->wishes->is_dry_run && i < r->consents.count; i++) {
+    if (!r->wishes->is_dry_run)
+        return false;
+
+    for (size_t i = 0; i < r->consents.count; i++) {
         const struct remote_consent *c = &r->consents.at[i];
         if (!remote_consents_covers(c, &t->world, t->stage, holder_of(t), past))
             continue;

@@ -95,7 +95,8 @@ static int plan(struct making *m, struct err *err)
     r->binds = can_bind(m, &next);
     bool is_due =
         r->members.changes[0] != '\0' || m->terms->all || r->binds || recovery_is_due(&next, &m->world.policy->policy);
-    next.is_bound = is_due ? seal_binds(m->world.status) : next.is_bound;
+    if (is_due)
+        next.is_bound = seal_binds(m->world.status);
     r->stays_exposed = envelope_is_exposed(&next, &m->world.policy->policy);
     r->outcome = is_due ? NEXT_GENERATION_DUE : NEXT_GENERATION_UNCHANGED;
     r->generation = m->world.envelope->version + is_due;
@@ -295,7 +296,10 @@ static bool warn_of_unopened(const struct making *m)
     const struct policy *p = &m->papers.policy->policy;
     const struct policy_template *opened = policy_template(p, m->papers.chain->chain.template);
     bool has_warned = false;
-    for (const struct policy_template *t = p->templates; opened != NULL && t < opened; t++) {
+    if (opened == NULL)
+        return false;
+
+    for (const struct policy_template *t = p->templates; t < opened; t++) {
         if (envelope_sharing(&m->papers.envelope->envelope, t->name) == NULL)
             continue;
 

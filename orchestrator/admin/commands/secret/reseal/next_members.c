@@ -58,8 +58,11 @@ static int may_hold(const struct choosing *c, size_t stage, const char *node, st
 
 static int check_device(const struct choosing *c, const struct roster_node *n, struct err *err)
 {
+    if (!roster_attestation_exists(n))
+        return 0;
+
     for (const struct seal_stage *s = c->m->stages; s < c->m->stages + c->m->stage_count; s++)
-        for (size_t i = 0; roster_attestation_exists(n) && i < s->count; i++)
+        for (size_t i = 0; i < s->count; i++)
             if (roster_attestation_shares_device(n, roster_find(c->w->roster, bytes_str(s->nodes[i]))))
                 return err_set(err, ERR_POLICY, "%s uses the same device as %s", n->name, s->nodes[i]);
     return 0;
@@ -90,13 +93,16 @@ static bool keeps_stages_apart(const struct choosing *c, size_t stage, const str
     if (t == NULL)
         return false;
 
-    for (size_t i = 0; i < c->m->stage_count; i++)
-        for (size_t k = 0; i != stage && c->templates[i] == t && k < c->m->stages[i].count; k++) {
+    for (size_t i = 0; i < c->m->stage_count; i++) {
+        if (i == stage || c->templates[i] != t)
+            continue;
+        for (size_t k = 0; k < c->m->stages[i].count; k++) {
             const struct roster_node *other = roster_find(c->w->roster, bytes_str(c->m->stages[i].nodes[k]));
             if (rules_check_pair(t, (size_t)(c->rules[stage] - t->stages), n, (size_t)(c->rules[i] - t->stages), other,
                                  NULL) != 0)
                 return false;
         }
+    }
     return true;
 }
 
