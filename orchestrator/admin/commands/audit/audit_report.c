@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/base/macros.h"
 #include "common/documents/secret_name.h"
 #include "common/ledger/entry.h"

@@ -1,4 +1,5 @@
 /* html_stats: renders the numbers of walks in total, over time, by week, and by denial code. */
+#include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/commands/audit/html.h"
 #include <inttypes.h>

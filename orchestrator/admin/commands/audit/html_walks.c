@@ -2,6 +2,7 @@
  *
  * The filters work with CSS alone. Each row has a class for each of its values ("d3" for device number 3), and a
  * selected option hides all rows that lack its class. */
+#include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/commands/audit/html.h"

@@ -1,5 +1,6 @@
 /* walk_history: reads each log from the first node that has a complete copy, and saves its entries as events. */
 #include "orchestrator/admin/commands/audit/walk_history.h"
+#include "common/base/duration.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/ledger/entry.h"

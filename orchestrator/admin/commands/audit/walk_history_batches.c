@@ -4,6 +4,7 @@
  * walks may have older entries, and are deferred to the next batch: those that reach into the older half of this
  * batch, and those that lack grants, because a workload may have waited for an approval. The second kind is deferred
  * for up to a day, as far as there is space. The other walks are counted and, if they are new enough, listed. */
+#include "common/base/duration.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/commands/audit/progress.h"

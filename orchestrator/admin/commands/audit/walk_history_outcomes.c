@@ -1,4 +1,5 @@
 /* walk_history_outcomes: groups events by walk id, determines each walk's outcome, and applies the filter. */
+#include "common/base/duration.h"
 #include "common/walk/link.h"
 #include "orchestrator/admin/commands/audit/key_input.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
