@@ -174,7 +174,8 @@ static void describe_version(const struct change_document *d, struct change_word
     change_words_add(w, WORDS_CHANGES, "Publish version %" PRIu64 " of %s%s, which expires on %.10s.", next->version,
                      what, name, expires);
     if (next->type != DOCUMENT_POLICY && next->expires_ms - next->issued_ms > CHANGE_LIFETIME_MS)
-        change_words_add(w, WORDS_WEAKER, "The %s is valid for %llu days, which is longer than the usual %llu.", name,
+        change_words_add(w, WORDS_WEAKER,
+                         "The %s is valid for %" PRIu64 " days, which is longer than the usual %" PRIu64 ".", name,
                          (next->expires_ms - next->issued_ms) / DAY_MS, CHANGE_LIFETIME_MS / DAY_MS);
 }
 

@@ -10,6 +10,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_WALK_HISTORY_H
 
 #include "common/base/arena.h"
+#include "common/base/duration.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/commands/audit/coverage.h"
