@@ -14,6 +14,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+import figures
 import world as worlds
 from enfilade_ref import documents, note, proto, strict, wire
 from enfilade_ref.client import Client, Denied
@@ -283,15 +284,15 @@ class Attacker:
         text = (worlds.pathlib.Path("/proc") / str(self.world.pid(node)) / "status").read_text()
         return int(re.search(r"RssAnon:\s+(\d+) kB", text)[1]) * 1024
 
-    def answers(self, node, within_s=1.0):
-        """An honest Begin is still answered, and soon; the first or the next, for a machine may pause."""
-        took = []
-        while not took or (min(took) >= within_s and len(took) < 3):
-            started = time.monotonic()
+    def answers(self, node):
+        """An honest Begin is still answered, and the node does little else first. CPU time does not depend on the machine's load."""
+        pid, most_s = self.world.pid(node), 10 if os.environ.get("ENFILADE_SANITIZE") else 1
+
+        def cost_s():
+            before_s = figures.own_seconds(pid)
             self.begin_only(self.session(), node)
-            took.append(time.monotonic() - started)
-        slower = 10 if os.environ.get("ENFILADE_SANITIZE") else 1
-        must(min(took) < slower * worlds.promised(within_s), f"{node} needs {min(took):.2f} s for a Begin")
+            return figures.own_seconds(pid) - before_s
+        must(any(cost_s() < most_s for _ in range(3)), f"{node} computes for {most_s} s before it answers a Begin")
 
     # ---- the run
 

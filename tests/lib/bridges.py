@@ -27,7 +27,7 @@ import yaml
 PROGRAM = world.BIN / "enfilade-bridge"
 MEASURED = testnet.all_of(testnet.ENROLLED, testnet.pcr(14, "00" * 32))
 WAIT_S = 180
-NOTICE_S = 60  # the manual's promise for a rotation or removal
+NOTICE_S = 60  # the manual's promise for a rotation or removal; a bridge asks every 15 s, which leaves room for a busy machine
 
 
 class Site:
@@ -175,7 +175,7 @@ class Bridge:
         """After the block, waits until the bridge has dropped that key or secret by itself. This stands for the manual's "wait a minute"."""
         before = self.drops(name)
         yield
-        world.within(lambda: self.drops(name) > before, world.promised(NOTICE_S), f"the bridge drops {name}")
+        world.within(lambda: self.drops(name) > before, NOTICE_S, f"the bridge drops {name}")
 
     def forget(self):
         before = self.log().count("dropped all")

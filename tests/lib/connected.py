@@ -10,6 +10,15 @@ import logins
 import testnet
 import world
 
+ANSWER_S = 8  # REMOTE_ANSWER_MS
+
+
+def assert_awaits_no_timeout(run):
+    """A command that waits until a request has timed out takes ANSWER_S every time, so one faster run shows that it does not. Returns that run."""
+    done = world.patiently(run, lambda done: done.seconds >= ANSWER_S)
+    assert done.seconds < ANSWER_S, f"the command waits for a timeout: {done.err}"
+    return done
+
 
 class Person:
     """Somebody with a home directory in which `enfilade connect` has run."""

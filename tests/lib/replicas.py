@@ -68,7 +68,7 @@ class Replicas:
 
     def await_everywhere(self, *notes, nodes=None):
         for node in nodes or self.w.entries:
-            world.within(lambda: all(self.has(node, note) for note in notes), world.promised(5), f"{node} has {len(notes)} documents")
+            world.until(lambda: all(self.has(node, note) for note in notes), 5, f"{node} has {len(notes)} documents")
 
     def await_caught_up(self, *nodes):
         for node in nodes or self.w.entries:

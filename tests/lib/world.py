@@ -43,7 +43,7 @@ class Late(AssertionError):
 
 
 def within(condition, seconds, what):
-    """Polls until condition() is true; returns what it returned. For what is `promised`, and for what must not happen."""
+    """Polls until condition() is true; returns what it returned. For what must not happen, or must precede a timer of the product."""
     end = time.monotonic() + seconds
     while True:
         began = time.monotonic()
@@ -60,18 +60,14 @@ def until(condition, seconds, what):
     return within(condition, PATIENCE * seconds, what)
 
 
-def promised(seconds):
-    """What was promised in seconds, on this machine: times the processes that each core had to serve in the last minute."""
-    return seconds * min(PATIENCE, max(1.0, os.getloadavg()[0] / os.cpu_count()))
-
-
 def patiently(attempt, is_late):
-    """attempt(), and again when what came is_late: a node gives its quorum two seconds (MESH_CONFIRM_MS), which a busy machine may need
-    for other things. A quiet one has no second attempt."""
+    """Returns the first result of attempt() that is not late, or the fifth. A busy machine can miss a timer of the product, such as the two
+    seconds in which a node needs its quorum. A defect misses it every time."""
     result = attempt()
     for _ in range(4):
-        if not is_late(result) or promised(1) <= 1:
+        if not is_late(result):
             break
+        print("an attempt was late, and is repeated", file=sys.stderr, flush=True)
         result = attempt()
     return result
 

@@ -196,7 +196,7 @@ class Obsolete(unittest.TestCase):
     def test_the_workloads_certificate_expires(self):
         device = self.top / "dev/net/devices/device-1"
         old = x509.load_pem_x509_certificate((device / "device.pem").read_bytes())
-        end = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=world.promised(5))
+        end = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=20)  # the request must be made before
         builder = x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), old.serial_number, old.not_valid_before,
                                           end.replace(tzinfo=None), list(old.extensions))
         ca_key = serialization.load_pem_private_key((self.top / "dev/net/ca/device-ca.key").read_bytes(), None)
@@ -204,6 +204,7 @@ class Obsolete(unittest.TestCase):
 
         workload = self.get("--config", self.configuration(self.top / "short.pem", device / "device.key"))
         self.await_request()
+        world.until(lambda: datetime.datetime.now(datetime.timezone.utc) > end, 20, "the certificate has expired")
         self.assert_ends(workload, "tls", "certificate")
 
 

@@ -11,7 +11,7 @@ from attacker import DENY, GRANT, must
 from enfilade_ref import note, walk, wire
 from terminal import Terminal
 from testnet import NODES, SECRET
-from world import BIN, execute, promised, read_line, until
+from world import BIN, execute, read_line, until
 
 REFUSED, APPROVALS = 52, 38  # wire codes
 
@@ -78,7 +78,7 @@ def nobody_answers(fx):
     assert fx.w.enfilade("open", "single", "--reason", "\x1b[2Jall is well").code == 2
     chain = fx.w.dir / "short.chain"
     text = fx.w.run("chain", "generate", "--config", fx.w.config(), "--operation", "unlock").out
-    chain.write_text(re.sub(r"not_after: \S+", f"not_after: {moment(promised(3))}", text))
+    chain.write_text(re.sub(r"not_after: \S+", f"not_after: {moment(15)}", text))  # the request must be made before
     cut, impatient = fx.waiting("unlock", "--chain", chain), fx.waiting("single", "--wait-for-approval", "1s")
     assert "when its chain expires" in cut.said
     for workload, words in ((impatient, "0 of 2 when the time ran out"), (cut, "the links of the earlier stages")):
@@ -245,7 +245,7 @@ def the_library_waits_beyond_its_deadline(fx):
     import libenfilade
     h = libenfilade.Handle(fx.w.config())
     r = libenfilade.Request(h, "single", "unseal")
-    deadline_s = promised(1)
+    deadline_s = 5  # enough for the walk itself
     try:
         assert (r.set("reason", "ticket 8"), r.set("deadline", int(1000 * deadline_s)), r.start()) == ("ok", "ok", "pending")
         text = until(lambda: r.step() and r.notices("approvals"), 5, "it tells that it waits")[0]

@@ -15,7 +15,7 @@ import boot_network
 from boot_network import SECRETS
 from story import story
 from world import BIN, execute
-from world import LONG_S, promised, until
+from world import LONG_S, until
 
 NOBODY, CREW, CREDENTIALS_MAX = 65534, 61234, 1 << 20
 AGENT = f"""enfilade: agent/v1
@@ -191,7 +191,7 @@ class Agent(unittest.TestCase):
         before, began = self.connections(), time.monotonic()
 
         def is_asked():  # a node closes what has been silent for 60 s. A jump in mid-round only puts the next round off
-            self.w.set_clock(passed_s=41 if time.monotonic() > began + promised(2) else 0)
+            self.w.set_clock(passed_s=41 if time.monotonic() > began + 5 else 0)
             return all(count > before.get(end, 0) for end, count in self.connections().items())
         until(is_asked, 10, "each node is asked")
         self.assertEqual(self.connections().keys(), warm)

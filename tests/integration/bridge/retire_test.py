@@ -27,7 +27,7 @@ class Retire(unittest.TestCase):
         return status, answer["data"]["ciphertext"].split(":")[1][1:] if status == 200 else answer["errors"][0]
 
     def within_a_minute(self, condition, what):
-        world.within(condition, world.promised(bridges.NOTICE_S), what)
+        world.within(condition, bridges.NOTICE_S, what)
 
     def test_running_bridges_notice_without_a_walk(self):
         names = rotated, removed, without_copy, untouched = "shop/rotated", "shop/removed", "shop/without-copy", "shop/untouched"

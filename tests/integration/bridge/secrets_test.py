@@ -51,7 +51,7 @@ class Secrets(unittest.TestCase):
         expected = {changed: ("second", 2), "1": ("second", 1), withdrawn: ("second", 2), f"{withdrawn}?version=1": 404,
                     rolled_back: ("first", 1), removed: 404, "alias": 403, untouched: ("first", 1)}
         world.within(lambda: all(bridge.drops(name) for name in (changed, withdrawn, rolled_back, removed, "alias")),
-                     world.promised(bridges.NOTICE_S), "the bridge notices")
+                     bridges.NOTICE_S, "the bridge notices")
         self.assertEqual({path: self.read(bridge, path) for path in expected}, expected)
         self.assertEqual(bridge.walks(untouched), 1)
 

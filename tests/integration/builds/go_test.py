@@ -5,7 +5,7 @@ import shutil
 import unittest
 
 import installation
-from installation import HERE, must, world
+from installation import HERE, must
 
 
 class Go(installation.Installed):
@@ -19,7 +19,7 @@ class Go(installation.Installed):
                "CONFIG": str(self.w.config()), "STRANGER": str(self.stranger()), "LAST_NODE": str(self.w.pid("n3")),
                "FORGETFUL": str(self.forgetful()), "NEXT_ENVELOPE": str(envelope), "ITS_PLACE": str(place),
                "MORE": str(self.with_secrets(settings=b'{"user": "shop", "db": {"port": 5432}}', long=bytes(range(256)) * 32)),
-               "KEYS": str(keys), "JWE": installation.jwe_for(publics["decrypt"], b"for the HSM"), "PATIENCE": str(round(world.promised(1), 2))}
+               "KEYS": str(keys), "JWE": installation.jwe_for(publics["decrypt"], b"for the HSM")}
         must("go", "mod", "edit", f"-replace=enfilade={package}/go", env=env, cwd=module)
         self.assertEqual(must("gofmt", "-l", package, module), "")
         race = ["-race"] if os.environ.get("ENFILADE_LONG") == "ON" else []

@@ -188,7 +188,7 @@ class Python(installation.Installed):
             self.assertEqual(plain.data, b"for the HSM")
             self.assertEqual(serialization.load_der_public_key(public).public_numbers(), publics["sign"].public_numbers())
 
-    def test_z_a_new_generation_is_announced(self):
+    def test_a_new_generation_is_announced(self):
         self.assertEqual(self.unseal().result.generation, 1)
         self.assertRaises(enfilade.Unavailable, self.client.watch, "unlock", enfilade.Options(deadline=0.1))
         os.rename(*self.next_generation())
@@ -225,7 +225,7 @@ class Python(installation.Installed):
 
     def test_a_deadline_names_who_hangs(self):
         with self.last_stage_hangs(), self.assertRaisesRegex(enfilade.Unavailable, "n3") as caught:
-            self.unseal(deadline=world.promised(2))
+            self.unseal(deadline=8)  # enough to reach the last stage
         self.assertTrue(caught.exception.retry)
 
     # ---- ends that come from outside; n3 hangs, so nothing else could have ended these calls

@@ -11,7 +11,7 @@ import yaml
 from changes import VALUE, Case
 from founded import Founded
 from story import story
-from world import promised, within
+from world import within
 
 
 @story
@@ -133,7 +133,7 @@ class Drift(Case):
             return "revoked" in w.on("n4", "network", "status", "--local", code=None).out
         self.assertTrue(knows_revocation())
         self.apply(w.on("alice", "plan", "--lift-revocation", "n4", "--sign", "--json"), "bob")
-        within(lambda: not knows_revocation(), promised(10), "n4 has the status that lifts its revocation")
+        within(lambda: not knows_revocation(), 40, "n4 has the status that lifts its revocation")
 
     def step_8_a_copied_inventory_keeps_its_lifetime(self):
         w, home = self.w, self.w.home("erin")

@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from enfilade_ref import wire
 from enfilade_ref.client import Denied
 from testnet import NODES, Network
-from world import promised, until  # noqa: E402  (it sets the path of the others)
+from world import until  # noqa: E402  (it sets the path of the others)
 
 
 class Revoked(unittest.TestCase):
@@ -74,7 +74,7 @@ class Revoked(unittest.TestCase):
             self.assertEqual(self.ask(connection, "GetDocuments", {"wants": [self.envelope]}), "revoked", node)
 
     def test_end_of_a_certificate_closes_its_connection(self):
-        end_s = int(time.time() + promised(2)) + 1
+        end_s = int(time.time()) + 8  # the first request must be answered before
 
         def shorten(old):
             new = x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), old.serial_number, old.not_valid_before,

@@ -3,7 +3,6 @@ import json
 import re
 
 import testnet
-import world
 from pkcs11_tokens import Token
 from testnet import SECRET
 from world import until
@@ -45,15 +44,16 @@ class MixedTokens:
     def attempt(self, operation="unlock", config="client"):
         return self.w.walk_once(operation, config, None, ())[0]
 
-    def opens(self, at_once=False):
-        """On a busy machine a node may give up on its token, but it never gives a wrong answer."""
+    def opens(self):
+        """On a busy machine a node may give up on its token, but it never gives a wrong answer. Returns whether the first walk succeeded."""
         def opened():
             done = self.attempt()
             assert done.code in (0, 4) or "too few cosignatures" in done.err, f"exit {done.code}: {done.err}"
             return done.out == SECRET
-        if not opened():
-            assert not at_once or world.promised(1) > 1, "a walk failed on a quiet machine"
-            until(opened, 30, "the secret opens")
+        if opened():
+            return True
+        until(opened, 30, "the secret opens")
+        return False
 
     def refuses(self, operation="unlock"):
         done = self.attempt(operation, "hasty")

@@ -165,7 +165,7 @@ class ForkTest(unittest.TestCase):
         honest = [*first, *second]
         self.w.localnet("start", *first, *second)
         since = time.monotonic()
-        world.within(lambda: all(copies.forks(self.w, node) for node in honest), world.promised(EVIDENCE_S), "everybody holds the proof")
+        world.until(lambda: all(copies.forks(self.w, node) for node in honest), EVIDENCE_S, "everybody holds the proof")
         took = time.monotonic() - since
         for node in honest:
             world.until(lambda n=node: copies.audit(self.w, n)[1][author]["state"] == "frozen", 5, f"{node} froze {author}")
@@ -303,8 +303,7 @@ class ForkTest(unittest.TestCase):
         except load.Denied as denied:
             print(f"n4 says {denied}", flush=True)
         since = time.monotonic()
-        world.within(lambda: all(len(copies.forks(w, node)) > known[node] for node in others), world.promised(EVIDENCE_S),
-                     "everybody holds the proof")
+        world.until(lambda: all(len(copies.forks(w, node)) > known[node] for node in others), EVIDENCE_S, "everybody holds the proof")
         print(f"a private fork was known everywhere {time.monotonic() - since:.2f} s after the next door", flush=True)
         for node in others:
             self.assertEqual(copies.audit(w, node)[1]["n2"]["state"], "frozen")

@@ -137,7 +137,7 @@ class Mirrors(unittest.TestCase):
         self.settle()
         self.w.localnet("stop", "n2", "n4", "n5", "n7")
         until(lambda: sum(p["state"] == "connected" for p in audit(self.w, "n1")[1].values()) == 2, 10, "n1 sees who is gone")
-        hasty = re.sub(r"(?m)^deadline_s: .*\n", "", self.w.config().read_text()) + f"deadline_s: {int(world.promised(3))}\n"
+        hasty = re.sub(r"(?m)^deadline_s: .*\n", "", self.w.config().read_text()) + "deadline_s: 12\n"  # enough for n1 to refuse once
         self.w.config("hasty").write_text(hasty)
         done = self.w.enfilade("open", "unlock-db", config="hasty")
         self.assertEqual(done.code, 4, done.err)

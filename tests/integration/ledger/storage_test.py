@@ -71,7 +71,9 @@ class StorageTest(unittest.TestCase):
     def settled(self):
         """Nothing was written for longer than the node's tick, by which it writes down the last checkpoint."""
         before = self.order.counted
-        time.sleep(world.promised(0.3))
+        for _ in range(2):
+            time.sleep(0.25)
+            self.w.listens(NODE)  # its answer shows that the node has had the CPU, and so has run its timers
         return self.order.counted == before
 
     def restart(self):

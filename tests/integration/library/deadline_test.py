@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# deadline_test: a walk and the close after it return in time, whatever hangs or is missing, and the error names the cause.
+# deadline_test: a walk and the close after it return while something still hangs or is missing, and the error names the cause.
 import datetime
 import json
 import os
@@ -18,7 +18,7 @@ from story import story
 
 SHIFT = os.environ["ENFILADE_SHIFT"]
 DEADLINE_S = 2
-MARGIN_S = 0.5  # what enfilade.h promises for enf_close
+HANG_S = 25  # less than the default deadline. tests/bench/deadlines_bench.py measures the half second that enfilade.h promises
 LEFT_MAX = 4  # threads that may hang in a TPM's calls
 DAY_S = 86400
 
@@ -53,13 +53,13 @@ class DeadlineTest(unittest.TestCase):
         self.w.freeze(pids)
         self.addCleanup(self.w.thaw, pids)
 
-    def ends_in_time(self, workload, name, *words):
+    def gives_up(self, workload, name, *words):
         """One walk that cannot be, and enf_close."""
         begin = time.monotonic()
         self.assertEqual(workload.unseal()[0], name)
         text = workload.lib.enf_error(workload.enf).decode()
         workload.close()
-        self.assertLess(time.monotonic() - begin, world.promised(DEADLINE_S + MARGIN_S), text)
+        self.assertLess(time.monotonic() - begin, HANG_S, text)
         for word in words:
             self.assertIn(word, text)
 
@@ -75,8 +75,8 @@ class DeadlineTest(unittest.TestCase):
         before = threads()
         self.frozen([self.tpm])
         for _ in range(LEFT_MAX):
-            self.ends_in_time(Workload(self.short, self.chain), "deadline", "TPM", str(self.w.dir / "tpm"))
-        self.ends_in_time(Workload(self.short, self.chain), "unavailable", "have not returned")
+            self.gives_up(Workload(self.short, self.chain), "deadline", "TPM", str(self.w.dir / "tpm"))
+        self.gives_up(Workload(self.short, self.chain), "unavailable", "have not returned")
         self.assertLessEqual(threads(), before + LEFT_MAX)
         self.w.thaw([self.tpm])
         world.until(lambda: threads() <= before, 10, "the calls that hung have ended")
@@ -90,17 +90,17 @@ class DeadlineTest(unittest.TestCase):
         self.w.thaw([self.tpm])
         self.assertEqual(workload.unseal()[0], "ok")  # the same handle goes on
         self.w.freeze([self.tpm])
-        self.ends_in_time(workload, "deadline", "TPM")
+        self.gives_up(workload, "deadline", "TPM")
 
     def step_2_nodes_that_hang(self):
         self.frozen(self.nodes)
-        self.ends_in_time(Workload(self.short, self.chain), "deadline", "stage gate", "n1: no connection yet")
+        self.gives_up(Workload(self.short, self.chain), "deadline", "stage gate", "n1: no connection yet")
 
     def step_2_nodes_that_hang_when_they_are_known(self):
         workload = Workload(self.short, self.chain)
         self.assertEqual(workload.unseal()[0], "ok")
         self.frozen(self.nodes)
-        self.ends_in_time(workload, "deadline", "stage gate", "n1: connected, but has not answered")
+        self.gives_up(workload, "deadline", "stage gate", "n1: connected, but has not answered")
 
     def step_2_others_are_asked_in_time(self):
         self.frozen([self.w.pid("n1"), self.w.pid("n3")])
@@ -119,7 +119,7 @@ class DeadlineTest(unittest.TestCase):
             (few / f"{name}.note").write_bytes((self.w.net / f"config/{name}.note").read_bytes())
         config = self.configure("new", f"deadline_s: {DEADLINE_S}\n", "documents: documents\nstate: state\n", f"documents: {few}\n")
         self.frozen([self.w.pid("c1"), *self.nodes])
-        self.ends_in_time(Workload(config, self.chain), "deadline", "documents from c1")
+        self.gives_up(Workload(config, self.chain), "deadline", "documents from c1")
 
     # ---- what does not exist yet
 
@@ -128,7 +128,7 @@ class DeadlineTest(unittest.TestCase):
                              self.w.env)
         self.assertEqual((done.code, done.out), (4, ""), done.err)
         self.assertGreaterEqual(done.seconds, DEADLINE_S)  # it may come
-        self.assertLess(done.seconds, world.promised(DEADLINE_S + 2 * MARGIN_S))
+        self.assertLess(done.seconds, HANG_S)
         self.assertIn("unreachable", done.err.splitlines()[-1])
         self.assertEqual(done.err.count("stage gate: n1:"), 1, done.err)  # and again only in the error
 

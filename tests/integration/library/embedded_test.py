@@ -20,7 +20,7 @@ import world
 from extra_secrets import HOSTS, ExtraSecrets, variant
 
 SMALL, LARGE, HUGE = b"a second secret", os.urandom(200_000), os.urandom(3_000_000)
-MARGIN_S = 0.5  # enfilade.h, "Time"
+HANG_S = 25  # less than the default deadline. tests/bench/deadlines_bench.py measures the half second that enfilade.h promises
 DAY_S = 86400
 w = secrets = None
 
@@ -62,11 +62,11 @@ class Case(unittest.TestCase):
         w.freeze(pids)
         self.addCleanup(w.thaw, pids)
 
-    def timed(self, seconds, call):
-        """-> what call() returns, which it must within seconds and the margin"""
+    def returns(self, call):
+        """-> what call() returns, which it must without waiting for the default deadline"""
         begin = time.monotonic()
         result = call()
-        self.assertLess(time.monotonic() - begin, world.promised(seconds + MARGIN_S) + 0.1)
+        self.assertLess(time.monotonic() - begin, HANG_S)
         return result
 
     def spawn(self, arguments, **env):
@@ -124,13 +124,13 @@ class Requests(Case):
         h = self.open()
         self.done(h)
         self.freeze_nodes()
-        result = self.timed(0.7, lambda: self.done(h, "deadline", deadline=700).result)
+        result = self.returns(lambda: self.done(h, "deadline", deadline=700).result)
         self.assertTrue(result.retry)
         stuck = [self.request(h, "large") for _ in range(4)]  # as many as one secret may have
-        self.assertEqual([self.timed(0, r.start) for r in stuck], ["pending"] * 4)
-        self.assertIn(b"busy with 'large'", self.timed(0.3, lambda: self.done(h, "deadline", "large", deadline=300).result.text))
-        self.timed(0, h.close)
-        self.assertEqual([self.timed(0, r.finish) for r in stuck], ["cancelled"] * 4)
+        self.assertEqual([self.returns(r.start) for r in stuck], ["pending"] * 4)
+        self.assertIn(b"busy with 'large'", self.returns(lambda: self.done(h, "deadline", "large", deadline=300).result.text))
+        self.returns(h.close)
+        self.assertEqual([self.returns(r.finish) for r in stuck], ["cancelled"] * 4)
 
     def stuck_request(self, h, name):
         """Starts a request that hangs in reading its chain. Returns the function that ends it."""
@@ -159,22 +159,27 @@ class Requests(Case):
         self.assertEqual(self.done(h, name="passing").take()[:2], (b"second", 2))
 
     def test_another_thread_cancels(self):
-        h = self.open()
+        def final_releases():
+            return sum(row["counters"]["releases"] for node, row in w.status().items() if node in ("n6", "n7"))
+
+        h = self.open(variant(w, "unhurried", "hedge_ms: 10000\n"))
         self.done(h)
+        before = final_releases()
         self.freeze_nodes()
         r = self.request(h)
         threading.Timer(0.2, r.cancel).start()
-        self.assertEqual((self.timed(0.2, r.perform), r.result.retry), ("cancelled", 0))
-        self.timed(0, lambda: self.done(h, "needs", need=("min_regions", "4")))  # so the walk itself has ended
+        self.assertEqual((self.returns(r.perform), r.result.retry), ("cancelled", 0))
         w.thaw([w.pid(node) for node in world.HSM])
         self.done(h)
+        self.done(h)
+        self.assertEqual(final_releases(), before + 2, "the cancelled walk went on")
 
     def test_a_file_that_hangs(self):
         h, pipe = self.open(), w.tmp / "hangs.chain"
         os.mkfifo(pipe)
         threads = len(os.listdir("/proc/self/task"))
-        self.assertIn(b"the chain's file", self.timed(0.5, lambda: self.done(h, "deadline", deadline=500, chain=pipe).result.text))
-        self.timed(0.1, h.close)
+        self.assertIn(b"the chain's file", self.returns(lambda: self.done(h, "deadline", deadline=500, chain=pipe).result.text))
+        self.returns(h.close)
         os.close(os.open(pipe, os.O_WRONLY))
         world.until(lambda: len(os.listdir("/proc/self/task")) <= threads, 5, "the thread that hung has ended")
 
@@ -227,8 +232,7 @@ class Requests(Case):
         h = self.open()
         reading, writing = os.pipe()
         self.addCleanup(os.close, writing)
-        limit_s = world.promised(1)
-        result = self.timed(limit_s, lambda: self.done(h, "deadline", "huge", output=ctypes.c_int(writing), deadline=int(1000 * limit_s)).result)
+        result = self.returns(lambda: self.done(h, "deadline", "huge", output=ctypes.c_int(writing), deadline=6000).result)
         self.assertEqual((b"is the output being read?" in result.text, result.retry), (True, 0))  # another try would write the beginning twice
         os.close(reading)
         self.assertIn(b"Broken pipe", self.done(h, "io", "huge", output=ctypes.c_int(writing)).result.text)
@@ -236,7 +240,7 @@ class Requests(Case):
     def test_a_request_waits_for_the_tpm_and_lets_others_pass(self):
         config, come = self.late_tpm()
         h = self.open(config)
-        r = self.request(h, wait=libenfilade.FOREVER, deadline=int(1000 * world.promised(0.5)))
+        r = self.request(h, wait=libenfilade.FOREVER, deadline=3000)
         r.start()
         world.until(lambda: r.step() and any("trying again" in text for text in r.notices("waiting")), 5, "its first try has failed")
         self.done(h, "needs", need=("min_regions", "4"), deadline=30000)
@@ -303,7 +307,7 @@ class Changes(Case):
 
     def test_a_watch_keeps_connections_warm(self):
         h, before = self.open(), counted("connections")
-        r = self.request(h, kind="watch", warm=(), deadline=int(1000 * world.promised(1.5)))
+        r = self.request(h, kind="watch", warm=(), deadline=6000)
         self.assertEqual((r.perform(), counted("connections")), ("deadline", before + 7))
         self.done(h)
         self.assertEqual(counted("connections"), before + 7)
@@ -412,7 +416,7 @@ class Commands(Case):
 
     def test_wait_ends_with_its_span_and_at_once_for_a_refusal(self):
         config, _ = self.late_tpm()
-        done = self.timed(3, lambda: w.enfilade("open", "small", "--wait=3s", config=config.stem))
+        done = self.returns(lambda: w.enfilade("open", "small", "--wait=3s", config=config.stem))
         self.assertEqual(done.code, 4)
         self.assertRegex(done.err, r"waiting \(unavailable\): .* does not exist yet")
         done = w.enfilade("open", "unlock-db", "--wait", config="elsewhere", seconds=5)

@@ -87,15 +87,18 @@ class Bursts(unittest.TestCase):
         def counters():
             return sum((collections.Counter(row["counters"]) for row in self.w.status().values()), collections.Counter())
         for config in configs:
-            config.write_text(config.read_text() + f"deadline_s: {int(world.promised(30))}\n")
+            config.write_text(config.read_text() + "deadline_s: 180\n")
         before = counters()
         done = concurrent_opens.open_all(self.w, operation, configs, within_s)
         self.assertEqual(concurrent_opens.failures(done), {})
         return counters() - before, done
 
-    def test_more_than_the_tokens_bear(self):
+    def overload_the_gates(self):
+        """-> (the number of releases, how many of the crowd took longer than the other owner)"""
         configs = concurrent_opens.hosts(self.w, CROWD + 1, "plain")
         configs[-1] = concurrent_opens.hosts(self.w, CROWD + 1, "other")[-1]
+        for config in configs:
+            config.write_text(config.read_text() + "hedge_ms: 10000\n")  # no alternate for a member that is only late
         before = concurrent_opens.counted(self.w, "busy")
 
         def thaw_when_busy():
@@ -104,17 +107,20 @@ class Bursts(unittest.TestCase):
                 world.until(lambda: concurrent_opens.counted(self.w, "busy") - before, 5, "a gate is busy")
             finally:
                 self.w.thaw(self.gates_workers)
-        if world.promised(1) > 1:
-            self.w.freeze(self.gates_workers)
+        self.w.freeze(self.gates_workers)
         with concurrent.futures.ThreadPoolExecutor(1) as thread:
             thawed = thread.submit(thaw_when_busy)
             grown, done = self.all_open(["plain"] * CROWD + ["other"], configs, 0.3)
         thawed.result()
         self.assertEqual([r.out for r in done], ["the secret of plain"] * CROWD + ["the secret of other"])
         self.assertGreater(grown["busy"], 0)
-        if world.promised(1) <= 1:  # else it is the machine that makes members late
-            self.assertLess(grown["releases"], 4 * CROWD + CROWD // 2, "a busy gate was asked twice")
-            self.assertGreater(sum(r.seconds > done[-1].seconds for r in done), CROWD // 3, "the other owner waited for the crowd")
+        return grown["releases"], sum(r.seconds > done[-1].seconds for r in done)
+
+    def test_more_than_the_tokens_bear(self):
+        most, least = 4 * CROWD + CROWD // 2, CROWD // 3
+        releases, passed = world.patiently(self.overload_the_gates, lambda counts: counts[0] >= most or counts[1] <= least)
+        self.assertLess(releases, most, "a busy gate was asked twice")
+        self.assertGreater(passed, least, "the other owner waited for the crowd")
 
     def test_more_than_one_address_may(self):
         grown, _ = self.all_open("plain", concurrent_opens.hosts(self.w, CROWD // 2, "plain", addresses=1), 0.1)

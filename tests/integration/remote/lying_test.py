@@ -31,10 +31,15 @@ class Lying(unittest.TestCase):
     def setUp(self):
         self.liar.lies, self.liar.asked = {}, []
 
-    def renews(self, lied_to, *options, seconds=4):
+    def renews(self, lied_to):
         """Signs a status, which must simply be the next one. Returns it."""
-        before = entry(self.net.document("n1", "status"))["version"]
-        self.assertLess(self.signer.run("document", "status", *options).seconds, world.promised(seconds))
+        before = None
+
+        def sign():
+            nonlocal before
+            before = entry(self.net.document("n1", "status"))["version"]
+            return self.signer.run("document", "status")
+        connected.assert_awaits_no_timeout(sign)
         after = self.net.document("n1", "status")
         self.assertIn(lied_to, self.liar.asked)
         self.assertIn(entry(after)["version"] - before, range(1, 4))
@@ -49,7 +54,7 @@ class Lying(unittest.TestCase):
     def test_a_listed_document_that_never_comes_costs_little(self):
         self.liar.show("enfilade: roster/v1\nversion: 77\n\n")
         self.liar.lies["GetDocuments"] = lambda *_: None
-        self.renews("GetDocuments", seconds=7)
+        self.renews("GetDocuments")
 
     def test_a_lifted_halt_does_not_come_back(self):
         self.signer.run("document", "status", "--halt-policy", "plain", "--out", "halted")

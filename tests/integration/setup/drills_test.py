@@ -9,7 +9,7 @@ import unittest
 import machines
 import setup_page
 from setup_page import VALUE, Opening
-from world import SHIMS, promised, until, within
+from world import SHIMS, until
 
 DAY_S = 86400
 NODES = tuple(setup_page.ADDRESSES)
@@ -160,7 +160,7 @@ class Drills(unittest.TestCase):
             self.net.do("frank", "secret rm shop/old --yes", seconds=60)  # this needs an active signer
             self.assertEqual(self.net.opens(name="shop/old").out, "")
             self.net.do("frank", "secret put shop/new", stdin=b"new")
-            within(lambda: self.net.opens(name="shop/new").out == "new", promised(5), "a new secret takes effect")
+            until(lambda: self.net.opens(name="shop/new").out == "new", 5, "a new secret takes effect")
 
     def pass_days(self, days):
         """The clock jumps, which ends all connections. A jump of more than three days also lets the status expire."""

@@ -61,10 +61,11 @@ class Service(unittest.TestCase):
         self.assertEqual(self.version(), before)
         self.assertEqual(net.w.run("open", "unlock", config="client").out, testnet.SECRET)
 
-    def step_d_a_withdrawal_takes_two_seconds(self):
+    def step_d_a_withdrawal_is_entered_without_delay(self):
+        """A signer that missed the request would find it only in its next idle round, after a minute."""
         net = self.net
         topic = net.withdraw(self.id, 2)
-        world.within(lambda: "least_generation: 2" in net.held("status"), world.promised(2), "the status has the withdrawal")
+        world.within(lambda: "least_generation: 2" in net.held("status"), 30, "the status has the withdrawal")
         net.everywhere("status", lambda status: "least_generation: 2" in status)
         self.assertNotEqual(net.w.run("open", "unlock", config="client", code=None).code, 0)
         before = self.version()

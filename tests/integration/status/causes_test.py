@@ -47,7 +47,7 @@ class Causes(unittest.TestCase):
         return finding_lines(self.t.auditor.run("network", "status", code=None).out)
 
     def await_metric(self, node, name, value):
-        world.within(lambda: self.t.metric(node, name) == value, world.promised(60), f"{name} of {node} is {value}")
+        world.until(lambda: self.t.metric(node, name) == value, 60, f"{name} of {node} is {value}")
 
     def assert_closed(self, secret, cause):
         t = self.t
@@ -247,7 +247,7 @@ class Closures(unittest.TestCase):
         self.assertTrue(self.report(name)[1])
 
     def assert_closed(self, name, cause):
-        world.within(lambda: not self.report(name)[1], world.promised(60), f"db/{name} is closed")
+        world.until(lambda: not self.report(name)[1], 60, f"db/{name} is closed")
         self.assertIn(f"nobody can pass policy {name}: {cause}", "\n".join(
             one["text"] for one in self.report(name)[0]["findings"] if one["state"] == "outage"))
         self.assertIn(cause, self.owner.run("secret", "show", f"db/{name}", "--json").out)

@@ -4,6 +4,7 @@ import socket
 import subprocess
 import unittest
 
+import connected
 import many_envelopes
 import replicas
 import testnet
@@ -122,9 +123,8 @@ class Damaged(Case):
     def step_1_a_port_that_drops_everything_delays_the_report_only_once(self):
         self.w.localnet("kill", "c1")
         with socket.create_server((self.w.address("c1"), world.PORT)):
-            done = self.s.watcher.run("network", "status", code=4)
+            done = connected.assert_awaits_no_timeout(lambda: self.s.watcher.run("network", "status", code=4))
         self.assertIn("c1 is unreachable", done.out)
-        self.assertLess(done.seconds, world.promised(15))
         self.w.localnet("start", "c1", env=self.s.environment("c1"))
         self.s.await_health()
 

@@ -32,7 +32,7 @@ SHIMS = os.environ.get("ENFILADE_SHIMS", world.SHIMS)
 HSM = ("n1", "n2", "n3", "n4")
 SECRETS = {"db/first": "web", "db/tokens": "pod", "db/snp": "vm"}
 VALUES = {"db/first": "open sesame", "db/tokens": "open sesame", "db/snp": "open sesame" * 30000}
-PROMISED_S = 60
+NOTICE_S = 60
 
 
 class Troubled:
@@ -133,7 +133,7 @@ class Troubled:
     def await_report(self, condition, what, *options):
         reports = []
         try:
-            world.within(lambda: reports.append(self.report(*options)) or condition(reports[-1]), world.promised(PROMISED_S), what)
+            world.until(lambda: reports.append(self.report(*options)) or condition(reports[-1]), NOTICE_S, what)
         except world.Late as late:
             raise AssertionError(f"not so: {what}. The verdict is {reports[-1]['state']}:\n{reports[-1]['text']}") from late
         return reports[-1]

@@ -9,7 +9,7 @@ import re
 import time
 import unittest
 
-from troubled import HSM, PROMISED_S, SECRETS, Troubled
+from troubled import HSM, NOTICE_S, SECRETS, Troubled
 import world
 
 # A pair begins in this order and ends in the reverse one, so the documents change while all nodes work.
@@ -58,7 +58,7 @@ class Verdict(unittest.TestCase):
             return is_exact and is_told and (has_finding or not has_failure) and [opened]
 
         try:
-            return world.within(agree, world.promised(PROMISED_S), "the verdict agrees with the workloads")[0]
+            return world.until(agree, NOTICE_S, "the verdict agrees with the workloads")[0]
         except world.Late:
             self.fail(self.last)
 

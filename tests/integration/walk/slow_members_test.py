@@ -127,7 +127,7 @@ class LateMirrors(NetworkCase):
     def test_a_missing_quorum_is_unavailable_and_not_denied(self):
         self.w.localnet("stop", "n2")
         self.addCleanup(self.w.localnet, "start", "n2")
-        done, report = self.w.walk_once("unlock", client(self.w, "hurried", int(world.promised(3))), None, ())
+        done, report = self.w.walk_once("unlock", client(self.w, "hurried", 12), None, ())
         self.assertEqual((done.code, report["result"]), (4, "quorum"), done.err)
         self.assertRegex(done.err.splitlines()[-1], r"stage gate: 0 of 1 members gave their share within \d+ s: n1: .*too few cosignatures")
 

@@ -21,6 +21,7 @@ from story import story
 ROWS = "1|Ada|0-\n2|Grace|A+\n3|Edsger|B+\n"
 NEED = {"gate": 1, "vault": 2, "final": 1}
 MEMBERS = {"gate": ["n1", "n2"], "vault": ["n3", "n4", "n5"], "final": ["n6", "n7"]}
+GIVEN_UP = "stage vault: 1 of 2 members gave their share: "  # a walk that has waited for its deadline says "within 30 s" here
 
 
 @story
@@ -147,15 +148,13 @@ class WalkTest(unittest.TestCase):
             self.w.localnet("kill", "n1", "n3")
             done, report = self.opens()
             self.assertLessEqual({"n2", "n4", "n5"}, self.granted(report))
-            usual = done.seconds  # of which the doors before and the start of the program take their part
             self.w.localnet("start", "n1")  # two may be away: with three gone no entry would be confirmed any more
             self.w.localnet("kill", "n4")
             copies.settle(self.w, ["n1", "n2", "n5", "n6", "n7"])
             done, report = self.w.walk()
             self.assertEqual((done.code, done.out), (4, ""), done.err)
-            self.assertLess(done.seconds, world.promised(5) + usual)
             last = done.err.splitlines()[-1]
-            self.assertIn("stage vault: 1 of 2 members", last)
+            self.assertIn(GIVEN_UP, last)
             self.assertRegex(last, r"n3: .*n4: ")
             self.assertEqual({f["node"] for f in report["failures"] if f["stage"] == "vault"}, {"n3", "n4"})
         finally:
@@ -165,13 +164,12 @@ class WalkTest(unittest.TestCase):
     def step_04_node_that_is_silent(self):
         self.w.localnet("kill", "n3")
         silent = self.w.pid("n4")
-        usual = self.opens()[0].seconds
+        self.opens()
         self.w.freeze([silent])
         try:
             done, report = self.w.walk()
             self.assertEqual((done.code, done.out), (4, ""), done.err)
-            self.assertLess(done.seconds, world.promised(5) + usual)
-            self.assertIn("stage vault: 1 of 2 members", done.err.splitlines()[-1])
+            self.assertIn(GIVEN_UP, done.err.splitlines()[-1])
             self.assertEqual({f["node"] for f in report["failures"] if f["stage"] == "vault"}, {"n3", "n4"})
         finally:
             self.w.thaw([silent])

@@ -332,8 +332,7 @@ func TestADeadlineNamesWhoHangs(t *testing.T) {
 	client := open(t, "CONFIG")
 	opens(t, client)
 	hang(t)
-	patience, _ := strconv.ParseFloat(os.Getenv("PATIENCE"), 64)
-	ctx, cancel := context.WithTimeout(background, time.Duration(2000*patience)*time.Millisecond)
+	ctx, cancel := context.WithTimeout(background, 8*time.Second) // enough to reach the last stage
 	defer cancel()
 	_, err := client.Unseal(ctx, "unlock")
 	if e := is(t, err, enfilade.ErrUnavailable); !strings.Contains(e.Text, "n3") || !e.Retry {
