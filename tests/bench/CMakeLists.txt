@@ -29,6 +29,7 @@ endif()
 enf_test(bench.reseal PYTHON reseal_bench.py ARGS --envelopes $<IF:$<BOOL:${LONG}>,2000,3> LABELS bench ENV ${SHIFT})
 enf_test(bench.repair PYTHON repair_bench.py ARGS --envelopes $<IF:$<BOOL:${LONG}>,1000,3> LABELS bench TIMEOUT 900)
 if(LONG)
+  enf_test(bench.deadlines PYTHON deadlines_bench.py ARGS --rounds 1 LABELS bench TIMEOUT 600 ENV ${LIBRARY})
   enf_test(bench.store PYTHON store_bench.py ARGS --secrets 50 --entries 10 LABELS bench TIMEOUT 900)
   enf_test(bench.runs PYTHON confirm_bench ARGS --nodes 4 --rates 5 --seconds 2 --walks 1 --faults dead,slow --fault-rate 5
            LABELS bench integration TIMEOUT 900)
