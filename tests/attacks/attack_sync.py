@@ -104,7 +104,7 @@ def entry(note, name=""):
     return {"type": note.split("/")[0].split()[1], "name": name, "version": int(many_envelopes.field(note, "version")), "hash": text_hash(note)}
 
 
-class Sync(unittest.TestCase):
+class Case(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.w = w = testnet.Network("lying", nodes=2, level=3, mirrors=False, sealed_to=("gate:1:n1", "final:1:n2"))
@@ -136,6 +136,8 @@ class Sync(unittest.TestCase):
 
     # ---- callers
 
+
+class Sync(Case):
     def test_only_members_read_the_feed_and_only_readers_list_secrets(self):
         device = replicas.load_pair(self.w.net / "devices/web-1/device.pem", self.w.net / "devices/web-1/device.key")
         for name in ("FeedGet", "SecretsGet"):
@@ -238,7 +240,11 @@ class Sync(unittest.TestCase):
         self.assertEqual(self.liar.cursors[0], b"kept")
         self.w.localnet("start", "n2")
 
-    def test_z_a_revoked_node_is_neither_followed_nor_answered(self):
+
+class Revoked(Case):
+    """It has a network of its own, in which the liar stays revoked."""
+
+    def test_a_revoked_node_is_neither_followed_nor_answered(self):
         text = replicas.revoking(self.r.next_text("n1", "status"), "c1").replace("kind: device", "kind: node")
         self.r.publish("n1", self.r.signed(text, "status"))
         self.r.await_everywhere(self.r.signed(text, "status"), nodes=["n2"])

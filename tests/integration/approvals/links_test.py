@@ -80,9 +80,7 @@ class Walk(Session):
         return proto.unpack("LinkBody", self.links[0]["body"])["not_after_ms"] // 1000
 
 
-class Links(unittest.TestCase):
-    """The cases run in the order of their names: the window is open only at first, and a revocation is for good."""
-
+class Case(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.closes_s = (int(time.time()) // 60 + 30) * 60
@@ -98,6 +96,7 @@ class Links(unittest.TestCase):
         return session
 
     def standing(self, who, operation="once", until="4d"):
+        self.assertEqual(Walk(self.fx, operation).stage(1), "approvals")  # n1 learns of the secret from a workload
         signed = self.fx.approve(who, "standing", "--operation", operation, "--secret", self.fx.secrets[operation], "--uses", "8",
                                  "--stage", "first", "--until", until, "--comment", os.urandom(4).hex(), "--json")
         return self.fx.listed(who)[json.loads(signed.out)["id"]]
@@ -110,7 +109,11 @@ class Links(unittest.TestCase):
         self.fx.shown(second, 1, "alice")
         return second
 
-    def test_a_link_ends_with_its_window(self):
+
+class Window(Case):
+    """It has a network of its own, because the other cases move the clock past the window."""
+
+    def test_link_ends_with_its_window(self):
         early, late = self.passed("hours"), self.passed("hours")
         self.fx.w.jump(self.closes_s - 120 - int(time.time()))
         self.assertEqual(early.stage(2), "Release")
@@ -119,6 +122,10 @@ class Links(unittest.TestCase):
         self.fx.w.jump(600)
         self.assertEqual(late.stage(2), "time")
         self.assertEqual(late.link_ends_s(), self.closes_s)
+
+
+class Approvals(Case):
+    """A revocation cannot be undone, so each case revokes another person or device."""
 
     def test_link_ends_with_its_approval(self):
         early, late, short = self.passed("once", "alice"), self.passed("once", "alice"), self.passed("once", "alice", lasts_s=100)

@@ -16,9 +16,7 @@ def in_days(days):
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + days * testnet.DAY))
 
 
-class Commands(unittest.TestCase):
-    """One network. Only the last test changes it."""
-
+class Case(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.w = testnet.Network("commands", fake_clock=True)
@@ -47,6 +45,8 @@ class Commands(unittest.TestCase):
                          for i, node in enumerate(nodes))
         return self.copied.sign(f"{head}templates:\n{templates}stages:\n{stages}")
 
+
+class Commands(Case):
     def test_node_remove_counts_those_that_have_no_template_left(self):
         self.put("either.note", self.with_templates(ENVELOPES, "n1", "n2"))
         self.put("neither.note", self.with_templates(1, "n1", "n1"))
@@ -82,6 +82,10 @@ class Commands(unittest.TestCase):
         self.assertGreater(many_envelopes.field(file.read_text(), "expires"), many_envelopes.field(before, "expires"))
         self.put("next.note", self.copied.sign(self.copied.text_of(100, generation=2)))
         self.assertIn("version 2 exists", self.w.enfilade("document", "renew", file, "--key", key, config=None).err)
+
+
+class Later(Case):
+    """It has a network of its own, because it moves the clock and renews documents."""
 
     def test_when_time_has_passed_all_that_is_due_is_renewed(self):
         def renewed():

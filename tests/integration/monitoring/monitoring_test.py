@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # monitoring_test: real faults show in /metrics, /readyz and the log, and fire their alerts.
-"""The cases share one network and run in the order of their names."""
 import contextlib
 import os
 import re
@@ -15,6 +14,7 @@ import monitored
 import world
 from alert_rules import held
 from monitored import HSM, PORT
+from story import story
 from testnet import DAY
 
 REFERENCE = (world.TOP / "deploy/manual/reference/metrics.md").read_text()
@@ -24,6 +24,7 @@ CONNECTIONS_PER_ADDRESS = 64
 NOBODY_REFUSED = {"workloads_refused": 0}  # the revoked workload's attempt counts for a day
 
 
+@story
 class Monitoring(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -54,7 +55,7 @@ class Monitoring(unittest.TestCase):
     def opens(self):
         world.until(lambda: self.w.enfilade("open", "unlock").out == "open sesame", 20, "it opens")
 
-    def test_a_wrong_places_are_named(self):
+    def step_01_wrong_places_are_named(self):
         config, taken = self.w.net / "nodes/c1/wrong.yaml", self.w.address("c1")
         cases = {"0.0.0.0:7800": "neither a loopback", "[::]:7800": "neither a loopback", "n1.test:7800": "neither",
                  "unix:": "nor unix:PATH", "unix:" + "x" * 108: "shorten"}
@@ -69,7 +70,7 @@ class Monitoring(unittest.TestCase):
                 self.assertRegex(done.err, rf"wrong.yaml: line \d+.*metrics_listen.*{words}")
         self.assertTrue((config.parent / "taken").exists())
 
-    def test_b_ready_only_after_the_start(self):
+    def step_02_ready_only_after_the_start(self):
         self.replays.fires(held(self.metrics.page()), "NodeDown")
         journal = self.w.net / "run/n1.node.log"
         journal.parent.mkdir(exist_ok=True)
@@ -82,7 +83,7 @@ class Monitoring(unittest.TestCase):
         for node in (*HSM, "c1"):
             self.is_ready(node)
 
-    def test_c_decisions(self):
+    def step_03_decisions(self):
         before = self.metrics.settled()
         self.opens()
         walk = re.findall(r"decision=\w+ walk=(\w{32}) stage=2 .* sent=yes", self.w.log("n2"))[-1]
@@ -99,24 +100,7 @@ class Monitoring(unittest.TestCase):
         self.replays.fires(held(denied, granted), "Denials", "WorkloadRefused")
         self.replays.fills_dashboard(held(denied, before))
 
-    def test_d_the_page_is_well_formed_and_names_nobody(self):
-        text = self.metrics.get("/metrics")[1]
-        alert_rules.promtool("check", "metrics", stdin=text.encode())
-        envelope = re.search(r"envelope: (\w{32})", self.w.config().read_text())[1]
-        decisions = "\n".join(re.findall("decision=.*", self.w.log("n1")))
-        for name in ("unlock", "plain", "web-1", "sesame", envelope):
-            self.assertNotIn(name, text + decisions)
-        served = set(re.findall(r"# TYPE enfilade_(\w+)", text))
-        section = REFERENCE.partition("## Series")[2].partition("\n## ")[0]
-        documented = dict(re.findall(r"(?m)^\| `(\w+)` \|(.*?)\|", section))
-        self.assertEqual(set(documented), served)
-        for name, labels in re.findall(r"(?m)^enfilade_(\w+)(\S*) ", text):
-            if name in served:  # the others are the parts of a histogram
-                self.assertEqual(re.findall(r"\w+", documented[name]), re.findall(r"(\w+)=", labels), name)
-        used = re.findall(r"enfilade_(\w+?)(?:_bucket)?\b", f"{alert_rules.RULES} {alert_rules.PANELS}")
-        self.assertLessEqual(set(used), served)
-
-    def test_e_http(self):
+    def step_04_http(self):
         self.assertEqual(self.metrics.get("/livez?verbose")[0], 200)
         self.assertEqual(self.metrics.get("/livez/more")[0], 404)
         self.assertEqual(self.metrics.ask(*(bytes([one]) for one in b"GET /livez HTTP/1.0\r\n\r\n"))[0], 200)
@@ -137,7 +121,7 @@ class Monitoring(unittest.TestCase):
         self.assertFalse(self.metrics.socket_path.exists())
         self.w.localnet("start", "c1")
 
-    def test_f_strangers_get_no_line_each(self):
+    def step_05_strangers_get_no_line_each(self):
         before = self.metrics.page()
 
         def are_turned_away():
@@ -151,7 +135,52 @@ class Monitoring(unittest.TestCase):
         page = self.metrics.page()
         self.replays.fires(held(page, before), "TurningAway")
 
-    def test_g_a_token_that_hangs(self):
+    def step_06_a_halt_and_a_broken_file(self):
+        broken = self.w.net / "nodes/n1/documents/broken.note"
+        broken.write_text("half a document")
+        monitored.publish_status(self.w, "--halt-policy", "plain")
+        self.replays.fires(held(self.refuses("halted")), "Halted")
+        self.replays.fires(held(self.metrics.shows(lambda page: page["documents_left_out"])), "DocumentsLeftOut")
+        broken.unlink()
+        monitored.publish_status(self.w, "--lift-halts")
+        self.metrics.shows(lambda page: page["ready"] and not page["documents_left_out"])
+
+    def step_07_a_policy_that_closes_a_secret(self):
+        draft, keys = self.w.tmp / "policy", self.w.net / "keys"
+        self.w.run("document", "renew", self.w.net / "config/policy-plain.note", "--key", keys / "policy.pem", "--out", draft)
+        self.w.run("network", "publish", self.w.net, draft)
+        monitored.publish_status(self.w, "--allow-outage")
+        self.replays.fires(held(self.metrics.shows(lambda page: page["secrets_closed"] == 1, "c1")), "SecretClosed")
+        self.assertRegex(self.w.log("c1"), r"secret unlock .* of year.example/owner/dba cannot be opened .* did not sign")
+        status = self.w.enfilade("network", "status")
+        self.assertEqual(status.code, 4)
+        self.assertIn("published secrets that cannot be opened: 1", status.out)
+        self.w.run("document", "sign", "--key", keys / "owner-dba.pem", "--name", "year.example/owner/dba", draft, draft)
+        self.w.run("network", "publish", self.w.net, draft)
+        for node in ("c1", "n1"):
+            self.metrics.shows(lambda page: page["secrets_closed"] == 0, node)
+        self.opens()
+
+    # ---- monitoring.monitoring.quick ends here
+
+    def step_08_the_page_is_well_formed_and_names_nobody(self):
+        text = self.metrics.get("/metrics")[1]
+        alert_rules.promtool("check", "metrics", stdin=text.encode())
+        envelope = re.search(r"envelope: (\w{32})", self.w.config().read_text())[1]
+        decisions = "\n".join(re.findall("decision=.*", self.w.log("n1")))
+        for name in ("unlock", "plain", "web-1", "sesame", envelope):
+            self.assertNotIn(name, text + decisions)
+        served = set(re.findall(r"# TYPE enfilade_(\w+)", text))
+        section = REFERENCE.partition("## Series")[2].partition("\n## ")[0]
+        documented = dict(re.findall(r"(?m)^\| `(\w+)` \|(.*?)\|", section))
+        self.assertEqual(set(documented), served)
+        for name, labels in re.findall(r"(?m)^enfilade_(\w+)(\S*) ", text):
+            if name in served:  # the others are the parts of a histogram
+                self.assertEqual(re.findall(r"\w+", documented[name]), re.findall(r"(\w+)=", labels), name)
+        used = re.findall(r"enfilade_(\w+?)(?:_bucket)?\b", f"{alert_rules.RULES} {alert_rules.PANELS}")
+        self.assertLessEqual(set(used), served)
+
+    def step_09_a_token_that_hangs(self):
         def slow(page):
             return page['phase_seconds_count{phase="token"}'] - page['phase_seconds_bucket{phase="token",le="1"}']
 
@@ -168,13 +197,13 @@ class Monitoring(unittest.TestCase):
         self.w.thaw(pids[::-1])  # the master last: it may replace workers
         self.is_ready()
 
-    def test_h_an_idle_token_is_removed(self):
+    def step_10_an_idle_token_is_removed(self):
         self.token_removed.touch()
         self.replays.fires(held(self.refuses("token")), "TokenDown")
         self.token_removed.unlink()
         self.is_ready()
 
-    def test_h_tokend_restarts(self):
+    def step_11_tokend_restarts(self):
         before, worker = self.metrics.settled(), 'token_restarts_total{process="worker"}'
 
         def is_counted():
@@ -188,39 +217,29 @@ class Monitoring(unittest.TestCase):
         self.w.localnet("token-start", "n1")
         self.metrics.shows(lambda page: page["ready"] and page['token_restarts_total{process="tokend"}'])
 
-    def test_i_a_full_disk(self):
+    def step_12_a_full_disk(self):
         self.disk.set(failing.NO_ROOM)
         self.replays.fires(held(self.refuses("storage")), "Refusing")
         self.disk.set()
         self.is_ready()
 
-    def test_j_a_halt_and_a_broken_file(self):
-        broken = self.w.net / "nodes/n1/documents/broken.note"
-        broken.write_text("half a document")
-        monitored.publish_status(self.w, "--halt-policy", "plain")
-        self.replays.fires(held(self.refuses("halted")), "Halted")
-        self.replays.fires(held(self.metrics.shows(lambda page: page["documents_left_out"])), "DocumentsLeftOut")
-        broken.unlink()
-        monitored.publish_status(self.w, "--lift-halts")
-        self.metrics.shows(lambda page: page["ready"] and not page["documents_left_out"])
+    def step_13_backups(self):
+        """The network's level is too low for `keys_backed_up`. recovery/damage_test.py reads that series from a real node."""
+        def back_up(target):
+            return self.w.enfilade("node", "backup", "--data-only", target, "--dir", self.w.net / "nodes/n1", config=None).code
+        upgraded = {"keys_backed_up": 1}
+        self.replays.fires(held(self.metrics.settled() | upgraded), "NoRecentBackup")
 
-    def test_j_a_policy_that_closes_a_secret(self):
-        draft, keys = self.w.tmp / "policy", self.w.net / "keys"
-        self.w.run("document", "renew", self.w.net / "config/policy-plain.note", "--key", keys / "policy.pem", "--out", draft)
-        self.w.run("network", "publish", self.w.net, draft)
-        monitored.publish_status(self.w, "--allow-outage")
-        self.replays.fires(held(self.metrics.shows(lambda page: page["secrets_closed"] == 1, "c1")), "SecretClosed")
-        self.assertRegex(self.w.log("c1"), r"secret unlock .* of year.example/owner/dba cannot be opened .* did not sign")
-        status = self.w.enfilade("network", "status")
-        self.assertEqual(status.code, 4)
-        self.assertIn("published secrets that cannot be opened: 1", status.out)
-        self.w.run("document", "sign", "--key", keys / "owner-dba.pem", "--name", "year.example/owner/dba", draft, draft)
-        self.w.run("network", "publish", self.w.net, draft)
-        for node in ("c1", "n1"):
-            self.metrics.shows(lambda page: page["secrets_closed"] == 0, node)
-        self.opens()
+        self.assertNotEqual(back_up(self.w.node_yaml("n1")), 0)
+        self.replays.fires(held(self.metrics.shows(lambda page: page["backup_fault_age_seconds"] < 600)), "BackupDamaged")
 
-    def test_k_thresholds(self):
+        self.assertEqual(back_up(self.w.tmp / "backups"), 0)
+        page = self.metrics.shows(lambda page: page["backup_age_seconds"] < 600 and "backup_fault_age_seconds" not in page) | upgraded
+        self.replays.is_quiet(held(page | NOBODY_REFUSED))
+        self.replays.fires(held(page | {"backup_age_seconds": DAY + 1}), "NoRecentBackup")
+        self.replays.fires(held(page | {"keys_backed_up": 0}), "KeysNotBackedUp")
+
+    def step_14_thresholds(self):
         well = held(self.metrics.settled() | NOBODY_REFUSED)
 
         def but(changes):
@@ -246,23 +265,7 @@ class Monitoring(unittest.TestCase):
         self.replays.fires(but({"uptime_seconds": "10 70 " * 10 + "10"}), "NodeRestarting")
         self.replays.fires(but({'peers{state="frozen"}': "1x20"}), "Fork")
 
-    def test_k_backups(self):
-        """The network's level is too low for `keys_backed_up`. recovery/damage_test.py reads that series from a real node."""
-        def back_up(target):
-            return self.w.enfilade("node", "backup", "--data-only", target, "--dir", self.w.net / "nodes/n1", config=None).code
-        upgraded = {"keys_backed_up": 1}
-        self.replays.fires(held(self.metrics.settled() | upgraded), "NoRecentBackup")
-
-        self.assertNotEqual(back_up(self.w.node_yaml("n1")), 0)
-        self.replays.fires(held(self.metrics.shows(lambda page: page["backup_fault_age_seconds"] < 600)), "BackupDamaged")
-
-        self.assertEqual(back_up(self.w.tmp / "backups"), 0)
-        page = self.metrics.shows(lambda page: page["backup_age_seconds"] < 600 and "backup_fault_age_seconds" not in page) | upgraded
-        self.replays.is_quiet(held(page | NOBODY_REFUSED))
-        self.replays.fires(held(page | {"backup_age_seconds": DAY + 1}), "NoRecentBackup")
-        self.replays.fires(held(page | {"keys_backed_up": 0}), "KeysNotBackedUp")
-
-    def test_l_mirrors_that_cannot_cosign(self):
+    def step_15_mirrors_that_cannot_cosign(self):
         self.w.localnet("token-stop", "n3", "n4")
         monitored.publish_status(self.w)  # an entry
         self.metrics.shows(lambda page: page["log_unconfirmed_entries"])
@@ -272,7 +275,7 @@ class Monitoring(unittest.TestCase):
         self.w.localnet("token-start", "n3", "n4")
         self.metrics.shows(lambda page: page["ready"] and page["confirmation_age_seconds"] < 60)
 
-    def test_m_mirrors_that_are_lost(self):
+    def step_16_mirrors_that_are_lost(self):
         self.w.localnet("kill", "n4")
         self.opens()
         page = self.metrics.shows(lambda page: page['mirror_lag_entries{mirror="n4"}'] and page["spare_nodes"] == 0 and
@@ -282,7 +285,7 @@ class Monitoring(unittest.TestCase):
         self.replays.fires(held(self.metrics.shows(lambda page: page["spare_nodes"] < 0)), "TooFewNodes")
         self.refuses("quorum")
 
-    def test_n_an_altered_copy(self):
+    def step_17_an_altered_copy(self):
         self.assertEqual(world.execute([world.FLIP, self.w.state("n4"), "2", "n1"]).code, 0)
         self.w.localnet("start", "n3", "n4")
         page = self.metrics.shows(lambda page: page['peers{state="damaged"}'], "n4")
@@ -290,7 +293,7 @@ class Monitoring(unittest.TestCase):
         self.assertLess(page["uptime_seconds"], self.metrics.page()["uptime_seconds"])
 
     @unittest.skipUnless(os.environ.get("ENFILADE_LONG") == "ON", "starts all nodes once more")
-    def test_o_a_fork(self):
+    def step_18_a_fork(self):
         """Three nodes lose their disks together and begin anew; the fourth remembers."""
         self.w.localnet("kill", *HSM)
         for node in HSM[1:]:
@@ -301,7 +304,7 @@ class Monitoring(unittest.TestCase):
         page = self.metrics.shows(lambda page: page.get('refusing{code="equivocation"}') or page['peers{state="frozen"}'])
         self.replays.fires(held(page), "Fork")
 
-    def test_p_documents_end(self):
+    def step_19_documents_end(self):
         status = 'document_remaining_seconds{type="status"}'
         self.w.localnet("kill", *HSM[1:])
         self.assertAlmostEqual(self.metrics.page()[status], 3 * DAY, delta=3600)
@@ -310,7 +313,7 @@ class Monitoring(unittest.TestCase):
         self.w.jump(15 * DAY)
         self.replays.fires(held(self.refuses("status", "c1")), "Refusing", "RenewNow", "RenewSoon")
 
-    def test_q_every_alert_fires_and_stands_in_the_reference(self):
+    def step_20_every_alert_fires_and_stands_in_the_reference(self):
         alert_rules.promtool("check", "config", alert_rules.FOLDER / "prometheus.yml")
         self.replays.check(self.w.tmp / "replays.yml")
         names = [rule["alert"] for rule in alert_rules.RULES]
@@ -321,4 +324,4 @@ class Monitoring(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(failfast=True)
+    unittest.main()

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # restores_test: imports and restores bring back what they can, name what they lose, and take nothing from a restored copy of the network.
-"""The cases share one network and run in the order of their names. Each also runs alone."""
 import concurrent.futures
 import datetime
 import json
@@ -14,12 +13,14 @@ import yaml
 
 import world
 from founded import OPERATORS, Administered
+from story import story
 from world import until
 
 NODES = tuple(OPERATORS)
 DAY_S = 86400
 
 
+@story
 class Restores(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -96,7 +97,7 @@ class Restores(unittest.TestCase):
             w.on(who, "connect", w.invitation)
         return shown[:2]
 
-    def test_1_an_administrator_who_knows_only_the_first_node_learns_the_remedy(self):
+    def step_1_an_administrator_who_knows_only_the_first_node_learns_the_remedy(self):
         w = self.w
         w.kill("c1")
         self.addCleanup(w.node, "c1", "start")
@@ -104,7 +105,7 @@ class Restores(unittest.TestCase):
         w.on("carol", "connect", w.on("alice", "invite").out.strip())
         w.on("carol", "change", "list")
 
-    def test_2_an_import_takes_versions_after_their_window(self):
+    def step_2_an_import_takes_versions_after_their_window(self):
         w = self.w
 
         def set_window(seconds):
@@ -132,7 +133,7 @@ class Restores(unittest.TestCase):
         until(lambda: self.get("shop/late") == "late", 20, "the other nodes have copied it")
         w.on("frank", "secret", "restore", "shop/gone", code=2)
 
-    def test_3_nothing_of_a_restored_copy_reaches_the_network(self):
+    def step_3_nothing_of_a_restored_copy_reaches_the_network(self):
         w = self.w
         self.put("shop/db", "real")
         self.assertEqual(self.get("shop/db"), "real")
@@ -189,7 +190,7 @@ class Restores(unittest.TestCase):
             self.assertRegex(w.node("n2", "import", self.here / "rootless").err, r"skipped \S+/envelopes/\S+: it comes from a restore")
             self.assertEqual(self.get("shop/db"), "real")
 
-    def test_4_the_host_of_the_signer_is_restored_at_a_new_address(self):
+    def step_4_the_host_of_the_signer_is_restored_at_a_new_address(self):
         w = self.w
         w.on("bob", "change", "list")  # he learns of the other nodes
         self.save_keys(nodes=("c1",))
@@ -198,7 +199,7 @@ class Restores(unittest.TestCase):
         self.assertEqual(w.finish("c1")["state"], "serving")
         w.on("web-1", "enroll", "--dir", w.etc("web-1"))
 
-    def test_5_a_restore_from_old_keys_names_its_losses(self):
+    def step_5_a_restore_from_old_keys_names_its_losses(self):
         w, rotated = self.w, ("n1", "n2", "n3")  # one stage has only such members
         self.put("shop/before", "before")
         self.save_keys()
@@ -255,7 +256,7 @@ class Restores(unittest.TestCase):
         refused = w.node("n5", "restore", self.here / "keys-n1", w.invitation, "--down", "n1", "--wait", "1s", code=2)
         self.assertIn("other keys than this backup", refused.err)
 
-    def test_6_a_restore_after_other_things_have_changed(self):
+    def step_6_a_restore_after_other_things_have_changed(self):
         w = self.w
         end = datetime.datetime.fromtimestamp(int(time.time()) + w.ahead_s + DAY_S, datetime.timezone.utc)
 
@@ -304,7 +305,7 @@ class Restores(unittest.TestCase):
                 silent.setblocking(False)
                 self.assertRaises(BlockingIOError, silent.accept)
 
-    def test_7_a_restore_after_eleven_years(self):
+    def step_7_a_restore_after_eleven_years(self):
         w = self.w
         self.put("shop/old", "old")
         self.save_keys()

@@ -22,7 +22,7 @@ def logged_in(w, node, source):
     return line
 
 
-class RoundTrips(unittest.TestCase):
+class Case(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.w = w = testnet.Network("trips", level=3, mirrors=False)
@@ -93,6 +93,8 @@ class RoundTrips(unittest.TestCase):
         out, err = process.communicate(timeout=LONG_S)
         return process.returncode, out, err
 
+
+class RoundTrips(Case):
     def test_with_a_roster_one_request_brings_everything(self):
         self.workload(["roster.note"])
         self.assertLessEqual(self.first.flights, 3)  # the last one only closes the connection
@@ -175,8 +177,11 @@ class RoundTrips(unittest.TestCase):
         self.assert_opens(config)
         self.assertEqual({link.node for link in self.relay.links} - {"c1"}, {"n2", "n3"})
 
-    def test_z_a_generation_and_a_halt_that_only_the_server_has(self):
-        """It runs last, because the network stays halted."""
+
+class Halted(Case):
+    """It has a network of its own, which stays halted."""
+
+    def test_a_generation_and_a_halt_that_only_the_server_has(self):
         config = self.workload()
         self.isolate_server()
         self.seal_next(["c1"])
