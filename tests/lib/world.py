@@ -35,7 +35,13 @@ PORT = 7600
 PATIENCE = 6  # a wait that ends when its condition holds costs nothing, so it may be long: two cores may have ten other things to do
 START_S = 20  # until a node serves
 LONG_S = 10 * PATIENCE  # for what takes a moment: a process that ends, a line that comes, a socket that answers
-Result = collections.namedtuple("Result", "code out err seconds")
+
+
+class Result(collections.namedtuple("Result", "code out err seconds")):
+    @property
+    def error(self):
+        """The name of the error with which a command with --json failed, such as "not-found"."""
+        return json.loads(self.err)["error"]
 
 
 class Late(AssertionError):

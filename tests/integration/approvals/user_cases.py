@@ -74,7 +74,7 @@ def one_says_no(fx):
 @case()
 def nobody_answers(fx):
     done = fx.w.enfilade("open", "single", "--wait-for-approval", "0", "--json")
-    assert (done.code, json.loads(done.err)["error"]) == (3, "approvals"), done.err
+    assert (done.code, done.error) == (3, "approvals"), done.err
     assert fx.w.enfilade("open", "single", "--reason", "\x1b[2Jall is well").code == 2
     chain = fx.w.dir / "short.chain"
     text = fx.w.run("chain", "generate", "--config", fx.w.config(), "--operation", "unlock").out

@@ -293,7 +293,7 @@ class Api(unittest.TestCase):
         for arguments in (["vault", "--key", KEY, "--socket", "a", "--socket", "b"], ["kms", "--socket", "s", "--key", KEY, "--key", OTHER],
                           ["key", KEY, "--policy", "a", "--policy", "b"]):
             done = world.execute([bridges.PROGRAM, *arguments, "--json"], self.site.env, cwd=self.site.home)
-            self.assertEqual((done.code, json.loads(done.err)["error"]), (2, "usage"), arguments)
+            self.assertEqual((done.code, done.error), (2, "usage"), arguments)
 
     def test_a_value_in_the_place_of_a_name_is_not_printed(self):
         planted, vault = "sk_live_51planted", ["vault", "--socket", "s", "--key", KEY]

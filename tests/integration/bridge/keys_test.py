@@ -61,7 +61,7 @@ class Keys(unittest.TestCase):
         self.assertEqual((done.code, "is not a key" in done.err), (2, True), done.err)
         self.assertEqual([row["version"] for row in self.site.secrets("shop/password")], [1])
         done = self.site.key_command("shop/new", "--policy", "absent", "--json")
-        self.assertEqual((done.code, json.loads(done.err)["error"], self.site.secrets("shop/new")), (2, "usage", []))
+        self.assertEqual((done.code, done.error, self.site.secrets("shop/new")), (2, "usage", []))
 
     def step_4_reseal_and_withdrawal(self):
         site, before = self.site, self.site.secrets(KEY)

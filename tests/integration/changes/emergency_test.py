@@ -30,7 +30,7 @@ class Emergency(Case):
                                    ("stranger", "halt network", "enfilade connect")):
             with self.subTest(words):
                 self.assertIn(advice, w.on(who, *words.split(), code=2).err)
-        self.assertEqual(json.loads(w.on("c1", "revoke", "nobody", "--json", code=2).err)["error"], "not-found")
+        self.assertEqual(w.on("c1", "revoke", "nobody", "--json", code=2).error, "not-found")
         self.assert_opens()
 
     def step_2_a_halt_is_undone_by_the_command_that_it_prints(self):

@@ -72,7 +72,7 @@ class ThreeRegions(unittest.TestCase):
     def step_3_only_the_majority_opens_without_a_region(self):
         w = self.w
         w.localnet("kill", *LOST)
-        self.assertIn("too few cosignatures", w.run("open", "strict", code=4, config="hasty").err)
+        self.assertEqual(w.run("open", "strict", "--json", code=4, config="hasty").error, "quorum")
         self.assertEqual([self.cosignatures(visit) for visit in self.open("unlock")], [5, 5])
         session = self.reference_session()
         for stage, node in enumerate(("n1", "n2"), 1):

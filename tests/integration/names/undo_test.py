@@ -34,7 +34,7 @@ class Undo(unittest.TestCase):
     def get(self, *options):
         """Returns the value, or the error's name."""
         done = self.w.on("web-1", "secret", "get", self.name, "--json", *options, code=None)
-        return json.loads(done.err)["error"] if done.code else done.out
+        return done.error if done.code else done.out
 
     def history(self):
         found = json.loads(self.secret("history", "--json").out)

@@ -59,7 +59,7 @@ class Workload(unittest.TestCase):
 
     def test_the_needs_of_the_configuration_apply(self):
         config = workload(self.w, "needs", needs={"regions": ["nowhere"]})
-        self.assertEqual(json.loads(self.enfilade("open", "shop/db", "--json", code=3, config=config).err)["error"], "needs")
+        self.assertEqual(self.enfilade("open", "shop/db", "--json", code=3, config=config).error, "needs")
 
     def test_list(self):
         rows = json.loads(self.enfilade("list", "shop/db", "shop/gone", "--json", code=3).out)["secrets"]

@@ -79,7 +79,7 @@ class Builds(PageTest):
     def check_signing(self, hash_42):
         again = self.sign(f"web 42 --format snp --value measurement={IMAGES[42].hex().upper()} --json")
         self.assertEqual(json.loads(again.out)["hash"], hash_42)
-        self.assertIn("use a higher version", self.sign("web 42 --format snp --value measurement=MEASUREMENT_41", code=5).err)
+        self.assertEqual(self.sign("web 42 --format snp --value measurement=MEASUREMENT_41 --json", code=5).error, "equivocation")
         offline = ("enfilade build sign web 42 --format snp --value measurement=MEASUREMENT_{} --key ../ci/ci.pem --network example.net "
                    "--expires 90d --out web.build && enfilade collateral import web.build")
         self.assertIn("this key has already published web 42", self.on("frank", offline.format(41), code=5).err)

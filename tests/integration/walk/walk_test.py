@@ -108,7 +108,7 @@ class WalkTest(unittest.TestCase):
                                            "--json").out)[0]
         self.assertEqual((entry["type"], entry["code"]), ("deny", code))
         plain = self.w.enfilade("run", operation, "--json", "--", "cat", config=config)
-        self.assertEqual((plain.code, json.loads(plain.err)["error"]), (3, code))
+        self.assertEqual((plain.code, plain.error), (3, code))
 
     def step_03_a_pcr_that_no_policy_names_may_change_all_the_time(self):
         real, path = self.w.dir / "tpm/tpm", self.w.tmp / "ima"
