@@ -7,6 +7,7 @@ import unittest
 
 import logins
 import testnet
+import wording
 from connected import Connected
 
 
@@ -60,7 +61,7 @@ class Changes(unittest.TestCase):
         id_ = self.post(text, records)
         self.assertEqual(self.state(id_), "outdated")
         self.status.run("change", "apply", id_, code=2)
-        self.assertIn("does not follow from the root", self.net.person("inventory").run("change", "sign", carried, code=5).err)
+        self.assertIn(wording.OTHER_ROOT, self.net.person("inventory").run("change", "sign", carried, code=5).err)
         self.assertEqual(self.w.enfilade("open", "unlock").code, 0)
 
     def test_an_edit_is_added_to_signed_documents(self):
@@ -69,7 +70,7 @@ class Changes(unittest.TestCase):
         moved = record.replace(hashlib.sha256(text).hexdigest().encode(), hashlib.sha256(forged).hexdigest().encode())
         id_ = self.post(forged, [record, moved])
         self.assertEqual(self.state(id_), "waiting")
-        self.assertIn("still needs the signatures", self.status.run("change", "apply", id_, code=2).err)
+        self.assertIn(wording.SIGNATURES_MISSING, self.status.run("change", "apply", id_, code=2).err)
 
     def test_a_change_under_the_id_of_another(self):
         text, _ = self.planned(402)
@@ -99,7 +100,7 @@ class Changes(unittest.TestCase):
         both = (self.planner.home / "carried").read_bytes()
         holder = self.net.person("root-a")
         (holder.home / "carried").write_bytes(both.replace(b"lift-halt: node/n3\n", b""))
-        self.assertIn("may change nothing else", holder.run("change", "sign", "carried", code=5).err)
+        self.assertIn(wording.LIFT_ONLY, holder.run("change", "sign", "carried", code=5).err)
         id_ = self.post(both)
         for who in ("root-a", "root-b"):
             self.net.person(who).run("change", "sign", id_, "--wait", "0")

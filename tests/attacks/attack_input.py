@@ -3,6 +3,7 @@
 """Whatever comes before a good Begin closes the connection, or is refused in the handshake: no denial, no entry, no memory."""
 import sys
 
+import wording  # noqa: E402
 import world as worlds  # noqa: E402  (sets the path of enfilade_ref)
 from attacker import GROWTH_MAX, Missed, attack, closed, denied, main, must
 from cryptography import x509
@@ -334,7 +335,7 @@ def idle_connections(a):
         os.close(number)
     a.move()
     a.answers("n1")
-    must("too many connections: closed to admit a newer one" in a.world.log("n1")[said:], "there was room for all")
+    must(f"{wording.TOO_MANY_CONNECTIONS}: closed to admit a newer one" in a.world.log("n1")[said:], "there was room for all")
     for raw in kept:
         raw.close()
 

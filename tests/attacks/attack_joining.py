@@ -15,6 +15,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 import logins
+import wording
 from founded import DOMAIN, Founded
 from world import until
 
@@ -77,7 +78,7 @@ class Joining(unittest.TestCase):
         genuine = self.enroll("web-2", tpm=False)
         unposted = with_new_key(genuine)
         self.put(f"request/{fingerprint(unposted)}", genuine)
-        self.assertIn("no request of workload web-2", self.refusal("workloads", "web-2", fingerprint(unposted)))
+        self.assertIn(f"{wording.NO_SUCH_REQUEST} workload web-2", self.refusal("workloads", "web-2", fingerprint(unposted)))
         self.w.interrupt("web-2")
 
     def test_malformed_requests_are_refused(self):
@@ -85,7 +86,7 @@ class Joining(unittest.TestCase):
         self.w.interrupt("web-3")
         self.w.describe("workloads", "web-3")
         twice = base64.b64encode((b"\x04" + bytes(32)) * 2)
-        for body, message in [(genuine.replace(DOMAIN.encode(), b"other.net"), "is for network other.net"),
+        for body, message in [(genuine.replace(DOMAIN.encode(), b"other.net"), f"{wording.OTHER_NETWORK} other.net"),
                               (re.sub(rb"ek: .*\n", b"", genuine), "needs all of"),
                               (re.sub(rb"pcrs: .*", b"pcrs: " + twice, genuine), "not a sorted list"),
                               (genuine.replace(b"web-3", b"web-3\x1b[2J"), "not a valid request"), (os.urandom(500), "not a valid request")]:

@@ -17,6 +17,7 @@ import time
 import builds
 import resealing
 import testnet
+import wording
 import world as worlds
 from attacker import Missed, People, denied, edited, must, versioned
 from enfilade_ref import client, documents, note, wire
@@ -193,9 +194,9 @@ def clock_set_by_a_day(t):
         t.w.set_clock(ahead_s, file=clock)
         guard(words, denied, "clock", begin, s, "n1")
         # Not the warning that the clock was set, which comes before n1 has judged it.
-        worlds.until(lambda: re.search("Z error .*the system clock", t.w.log("n1")[since:]), 10, "n1 says that its clock is wrong")
+        worlds.until(lambda: re.search(f"Z error .*{wording.SYSTEM_CLOCK}", t.w.log("n1")[since:]), 10, "n1 says that its clock is wrong")
         t.w.set_clock(0, file=clock)
-        worlds.until(lambda: "is trusted again" in t.w.log("n1")[since:], 10, "n1 believes its clock again")
+        worlds.until(lambda: wording.CLOCK_TRUSTED in t.w.log("n1")[since:], 10, "n1 believes its clock again")
     s.visit("n1", 1, 1)  # its denials were not dated tomorrow
 
 

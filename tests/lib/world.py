@@ -20,6 +20,7 @@ import sys
 import tempfile
 import time
 
+import wording
 from enfilade_ref import documents, proto, wire
 from enfilade_ref.refuse import Refused
 
@@ -364,7 +365,7 @@ class World:
 
     def walk(self, operation="unlock-db", config="client", command=None, options=()):
         """One walk with a report. -> (Result, report as a dict); the command by default writes the secret to stdout."""
-        return patiently(lambda: self.walk_once(operation, config, command, options), lambda done: "too few cosignatures" in done[0].err)
+        return patiently(lambda: self.walk_once(operation, config, command, options), lambda done: wording.TOO_FEW_COSIGNATURES in done[0].err)
 
     def walk_once(self, operation, config, command, options):
         report = self.tmp / "report.json"

@@ -8,6 +8,7 @@ import time
 import unittest
 
 import testnet
+import wording
 from approval_fixture import Fixture, moment
 from attack_cases import REASON, Session, quoted, word
 from enfilade_ref import proto
@@ -180,7 +181,7 @@ class Approvals(Case):
         self.assertIn(f"# the text reads: {TEXT}\n", signed)
         self.fx.approve("alice", "no", workload.id, "--comment", comment)
         code, _, said = workload.ends()
-        self.assertEqual((code, f"alice said no to request {workload.id}: {comment}" in said), (3, True), said)
+        self.assertEqual((code, f"alice {wording.APPROVER_SAID_NO} {workload.id}: {comment}" in said), (3, True), said)
         page = self.fx.w.dir / "report.html"
 
         def reported():

@@ -6,6 +6,7 @@ import re
 import signal
 
 import many_devices
+import wording
 from approval_fixture import PASSPHRASE, PIN, SOFTHSM, TEXT, Running, case, guarded_rules, moment
 from attacker import DENY, GRANT, must
 from enfilade_ref import note, walk, wire
@@ -65,7 +66,7 @@ def one_says_no(fx):
     fx.approve("carol", "yes", workload.id)
     fx.approve("bob", "no", workload.id, "--comment", "not during the freeze")
     code, out, err = workload.ends()
-    assert (code, out) == (3, "") and f"bob said no to request {workload.id}: not during the freeze" in err, err
+    assert (code, out) == (3, "") and f"bob {wording.APPROVER_SAID_NO} {workload.id}: not during the freeze" in err, err
     entry, = until(lambda: fx.entries("n1", walk_id(matter)), 5, "the refusal is in the ledger")
     assert (entry["type"], entry["code"]) == (DENY, REFUSED) and "not during the freeze" in proven(fx, "n1", entry)["bob"]
     assert "it has been refused" in fx.approve("carol", "yes", workload.id, code=3).err
@@ -137,10 +138,10 @@ def keys_of_ssh_and_in_a_token(fx):
     token = ["--module", SOFTHSM, "--pin-file"]
     for options, words in ((["--key", fx.w.dir / "ecdsa"], "not a plain Ed25519 key"),
                            (["--key", fx.w.dir / "ecdsa.pub"], "not a plain Ed25519 key"),
-                           ([*token, fx.w.dir / "wrong"], "the PIN is wrong"),
+                           ([*token, fx.w.dir / "wrong"], wording.WRONG_PIN),
                            ([*token, fx.w.dir / "pin", "--token", "other"], "0 tokens match"),
                            ([*token, fx.w.dir / "pin", "--key-label", "other"], "no private Ed25519 key"),
-                           (["--module", fx.w.dir / "pin"], "cannot load a PKCS#11 library"), ([], "--key FILE")):
+                           (["--module", fx.w.dir / "pin"], wording.NO_PKCS11_LIBRARY), ([], "--key FILE")):
         done = execute([BIN / "enfilade", "approve", "key", "--name", "x", *options], fx.w.env)
         assert done.code == 2 and words in done.err, (options, done)
 
@@ -166,7 +167,7 @@ def a_terminal_at_each_end(fx):
     workload.shows(r"1 of 2 \(locked\)")
     for typed, code in (("\n", 4), ("y\n", 0)):
         other = fx.start(Terminal, "approve", "yes", id_[:6], "--module", SOFTHSM, config="approver")
-        other.shows("PIN of the token mine: ")
+        other.shows(f"{wording.PIN_PROMPT} mine: ")
         other.types(PIN + "\n")
         other.shows(r"(?s)deploy 4\.2.*1 of 2 from on-call: locked.*Approve it\? \[y/N\] ")
         other.types(typed)
@@ -178,7 +179,7 @@ def a_terminal_at_each_end(fx):
     watcher.types("n\n")
     watcher.shows("Why not.*: ")
     watcher.types("once is enough\n")
-    workload.shows(f"locked said no to request {id_}: once is enough")
+    workload.shows(f"locked {wording.APPROVER_SAID_NO} {id_}: once is enough")
     assert workload.ends() == 3
     watcher.types("\x03")
     assert watcher.ends() == -signal.SIGINT and PASSPHRASE not in watcher.seen
@@ -282,7 +283,7 @@ def the_agent_and_run_serve_others_while_one_secret_waits(fx):
             fx.approve(who, "yes", id_)
 
     agent = start("agent", "--config", w.tmp / "agent.yaml")
-    agent.says("ready in")
+    agent.says(wording.AGENT_READY)
     first = start("agent", "get", "single", "--sockets", w.tmp / "sockets")
     first_id, = waiting_ids(agent, 1)
     second = start("agent", "get", "pair", "--sockets", w.tmp / "sockets")

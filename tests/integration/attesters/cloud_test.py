@@ -9,6 +9,7 @@ import unittest
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding
 
+import wording
 from case import NONCE, Case, files
 from provisioned_tpm import Authority, Chip, der, pem
 
@@ -156,7 +157,7 @@ class Azure(Case):
                 (sized(b'{"quote": "?"}'), "holds no quote")):
             self.evidence(self.azure, code=4, says=says)
         self.service.answer = None
-        self.evidence(self.azure | {"timeout_ms": 50}, code=4, says="not finished within 50 ms")
+        self.evidence(self.azure | {"timeout_ms": 50}, code=4, says=f"{wording.ATTESTER_TIMED_OUT} 50 ms")
         self.evidence(self.azure | {"service": "none"}, code=2, says="TDX needs the metadata service")
         self.evidence(self.azure | {"service": "http://" + self.places["service"]}, code=2,
                       says="must be IPV4")

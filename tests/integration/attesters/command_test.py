@@ -5,6 +5,7 @@ import select
 import signal
 import unittest
 
+import wording
 from case import BIND, CLIENT, Case, files
 
 
@@ -53,13 +54,13 @@ class Command(Case):
         self.assertTrue(select.select([held], [], [], 20)[0])
 
     def test_bounds_and_failures(self):
-        self.evidence(shell("sleep 60", timeout_ms=50), code=4, says="not finished within 50 ms")
-        self.evidence(shell("yes", timeout_ms=50), code=4, says="not finished within 50 ms")
+        self.evidence(shell("sleep 60", timeout_ms=50), code=4, says=f"{wording.ATTESTER_TIMED_OUT} 50 ms")
+        self.evidence(shell("yes", timeout_ms=50), code=4, says=f"{wording.ATTESTER_TIMED_OUT} 50 ms")
         self.evidence([shell("head -c 60000 /dev/zero >a")] * 5, code=2, says="than one visit")
         for script, code, says in (
                 ("seq 3000; echo >a; echo no GPU >&2; exit 7", 4, "3000 no GPU\n"),
                 ("kill $$", 4, "signal 15"),
-                ("true", 4, "no evidence was produced"),
+                ("true", 4, wording.NO_EVIDENCE),
                 ("head -c 70000 /dev/zero >a; sleep 60", 2, "more than 64 KiB"),
                 ("mkdir $(seq 5); for n in *; do head -c 60000 /dev/zero >$n/a; done", 2, "255 KiB"),
                 ("head -c 40000 /dev/zero | tee a >b", 2, "its output"),

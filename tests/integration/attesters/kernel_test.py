@@ -4,6 +4,7 @@ import os
 import socket
 import unittest
 
+import wording
 from case import BIND, Case, files
 from fake_kernel import need, table
 from fake_nitrotpm import DEFINE, NSM_REQUEST, WRITTEN, NitroTpm
@@ -154,7 +155,7 @@ class Kernel(Case):
         auto = self.auto(tsm=self.guest.tsm, nsm=self.guest.nsm)
         self.assertEqual(set(self.made(auto)), {"snp"})
         self.guest.provider = None
-        self.evidence(auto, code=4, says="no evidence was produced")
+        self.evidence(auto, code=4, says=wording.NO_EVIDENCE)
         self.guest.nsm.touch()
         self.assertEqual(set(self.made(auto)), {"nitro"})
         self.guest.is_root = False

@@ -10,6 +10,7 @@ import unittest
 import attacker
 import many_devices
 import testnet
+import wording
 import world
 
 
@@ -31,7 +32,7 @@ class Documents(unittest.TestCase):
         device = many_devices.enrol(w, 600, walking=1)[0]
         self.assertNotIn(device, (w.net / "config/inventory.note").read_text())
         w.localnet("start")
-        done = world.patiently(lambda: w.enfilade("open", "unlock", config=device), lambda done: "too few cosignatures" in done.err)
+        done = world.patiently(lambda: w.enfilade("open", "unlock", config=device), lambda done: wording.TOO_FEW_COSIGNATURES in done.err)
         self.assertEqual(done.code, 0, done.err)
         self.assertEqual(json.loads(self.audit("report", "--json"))[0].get("device"), device)
 

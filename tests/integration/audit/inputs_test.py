@@ -11,6 +11,7 @@ import unittest
 
 import control_proxy
 import testnet
+import wording
 import world
 from browser import Browser
 from enfilade_ref import proto
@@ -40,7 +41,7 @@ def make_key(use):
 
 
 def walk(verb, config, *more):
-    done = world.patiently(lambda: w.enfilade(verb, "unlock", *more, config=config), lambda done: "too few cosignatures" in done.err)
+    done = world.patiently(lambda: w.enfilade(verb, "unlock", *more, config=config), lambda done: wording.TOO_FEW_COSIGNATURES in done.err)
     assert done.code == 0, done
 
 

@@ -21,6 +21,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 import testnet
+import wording
 import world
 from enfilade_ref import note, tree
 from fake_history import cosigned
@@ -208,7 +209,7 @@ class SubmitTest(unittest.TestCase):
             self.assertNotEqual(w.walk_once("unlock", "client", None, ())[0].code, 0)
             refused = json.loads(w.enfilade("audit", "report", "--json", "--count", "1").out)[0]
             self.assertEqual((refused["outcome"], refused["device"], refused["address"][:4]), ("refused", "web-1", "127."))
-            self.assertIn("required mirrors", refused["text"])
+            self.assertIn(wording.REQUIRED_MIRRORS, refused["text"])
             row = export("n1")[1]
             self.assertEqual((row["confirmed"], row["entries"] > size), (False, True))
             confirmed = export("n1", "--until", "confirmed")[1]

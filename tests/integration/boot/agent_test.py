@@ -12,6 +12,7 @@ import time
 import unittest
 
 import boot_network
+import wording
 from boot_network import SECRETS
 from story import story
 from world import BIN, execute
@@ -59,7 +60,7 @@ class Agent(unittest.TestCase):
             self.agent = subprocess.Popen([BIN / "enfilade", "agent", "--config", self.config], env=self.w.env, stderr=log, umask=0o022)
         self.addCleanup(self.agent.wait)
         self.addCleanup(self.agent.kill)
-        self.logs("ready in")
+        self.logs(wording.AGENT_READY)
 
     def log(self):
         return (self.w.dir / "agent.log").read_text()
@@ -104,7 +105,7 @@ class Agent(unittest.TestCase):
         gone.close()
         self.assertEqual([read_all(line) for line in lines], [SECRETS[name] for name in ("db", "db", "big", "disk")])
         self.assertEqual(read_all(self.load("db", "other.service")), "too large")
-        self.logs("refused to other.service: it is not among")
+        self.logs(f"refused to other.service: {wording.UNIT_NOT_LISTED}")
         for who in (None, "cryptsetup/db.service", "unit/db.service"):
             self.assertEqual(read_all(self.knock("credentials/db", who)), "too large")
         self.assertEqual(read_all(self.knock("disks/disk", "cryptsetup/other")), b"")
@@ -155,7 +156,7 @@ class Agent(unittest.TestCase):
             waiting, program = self.load("db"), self.knock("socket", says=b"db\n")
             self.assertEqual(read_all(self.load("disk")), "reset")  # which waits for nothing
             self.assertEqual(read_all(self.knock("disks/disk", "cryptsetup/root")), b"")
-            self.logs(r"secret 'disk' is not delivered, so the unit .* does not start: .*n2")
+            self.logs(rf"secret 'disk' is not delivered, so the unit .* {wording.UNIT_NOT_STARTED}: .*n2")
             if ending:
                 self.agent.send_signal(ending)
                 self.assertEqual(read_all(waiting), "reset")
@@ -169,7 +170,7 @@ class Agent(unittest.TestCase):
         self.start()
         wrong = self.etc / "wrong.yaml"
         for old, new, words in (("", "", "another agent"), ("name: big", "name: db", r"line 5.*twice"),
-                                ("name: big", "name: gone", r"secrets\[1\].name: .* has no secret or owner"),
+                                ("name: big", "name: gone", rf"secrets\[1\].name: .* {wording.NO_SECRET_OR_OWNER}"),
                                 ("units: [db.service], users", "unit: [db.service], users", "line 5.*unit"),
                                 ("[db.service, ", "[db, ", r"line 4.*'db.service'"),
                                 ("disks: [root], units: [db.service], ", "", "no one has access"),

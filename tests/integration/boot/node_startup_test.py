@@ -13,6 +13,7 @@ import sys
 import time
 import unittest
 
+import wording
 from story import story
 from testnet import DAY, Network
 from world import BIN, until
@@ -109,7 +110,7 @@ class Boot(unittest.TestCase):
     def refuses(self):
         done = self.w.enfilade("open", "unlock")
         self.assertEqual(done.code, 3, done.err)
-        self.assertIn("n1: refused: the node's own clock is or was wrong", done.err)
+        self.assertIn(f"n1: refused: {wording.NODE_CLOCK_WRONG}", done.err)
 
     def step_1_all_is_late(self):
         w, host = self.w, self.host
@@ -118,9 +119,9 @@ class Boot(unittest.TestCase):
         host.set_clock(-3650 * DAY)
         host.start()
         host.hang_up(0.1)
-        host.says("waiting for the system clock")
+        host.says(f"waiting for {wording.SYSTEM_CLOCK}")
         host.set_clock(0)
-        host.says("waiting for tokend")
+        host.says(wording.WAITING_FOR_TOKEND)
         w.localnet("token-start", "n1")
         host.says("no interface has this address yet")
         self.assertFalse(host.is_ready(), host.heard)
@@ -141,7 +142,7 @@ class Boot(unittest.TestCase):
         host.stop()
         host.set_clock(-3600)
         host.start()
-        host.says("the system clock is behind this node's newest ledger entry")
+        host.says(wording.CLOCK_BEHIND_LEDGER)
         self.assertFalse(host.is_ready(), host.heard)
         host.set_clock(0)
         host.says("^READY=1")
@@ -150,7 +151,7 @@ class Boot(unittest.TestCase):
         """What it writes meanwhile is not of that time: it would keep the node from granting for an hour."""
         host = self.host
         host.set_clock(3600)
-        host.says("the system clock was set forward by 3600 s: nothing is granted")
+        host.says(f"{wording.CLOCK_SET_FORWARD} by 3600 s: nothing is granted")
         self.refuses()  # and an entry says so
         host.set_clock(0)
         host.stop()

@@ -12,6 +12,7 @@ import threading
 import unittest
 
 import boot_network
+import wording
 from boot_network import SECRETS, extended
 from story import story
 from system import System, sh
@@ -130,7 +131,7 @@ class Systemd(unittest.TestCase):
             self.w.tpm("measure", 7, MEASURED.hex())
             for end in (".ctrl", ""):
                 (self.w.dir / f"tpm/measured{end}").symlink_to(f"tpm{end}")
-        for lack, comes in (("clock is behind", self.w.set_clock), ("no network yet", network),
+        for lack, comes in ((wording.HOST_CLOCK_BEHIND, self.w.set_clock), ("no network yet", network),
                             ("c1.*refused", lambda: self.w.localnet("start", "c1")), ("is there a TPM", tpm),
                             ("n1.*refused", lambda: self.w.localnet("start", "n1", "n2"))):
             self.journal("enfilade-agent", lack)
@@ -144,14 +145,14 @@ class Systemd(unittest.TestCase):
 
     def step_3_a_unit_that_is_not_named(self):
         self.on("systemctl start other")
-        self.fails("other", "refused to other.service: it is not among")
+        self.fails("other", f"refused to other.service: {wording.UNIT_NOT_LISTED}")
         self.on("systemctl start typo")
         self.fails("typo")
 
     def step_4_a_denial(self):
         self.w.tpm("measure", 7, MEASURED.hex())
         self.on("systemctl start big")
-        self.fails("big", "does not start: .*denial [0-9a-f]{32}")
+        self.fails("big", f"{wording.UNIT_NOT_STARTED}: .*denial [0-9a-f]{{32}}")
 
     def step_5_the_agent_ends_while_a_unit_waits(self):
         self.w.localnet("kill")

@@ -10,6 +10,7 @@ import time
 
 import yaml
 
+import wording
 from founded import Administered
 from platform_page import COMMAND, MANUAL
 from system import sh
@@ -85,7 +86,7 @@ class Fleet(Administered):
     def unexpected_pcrs(self, denial, image):
         """Returns the PCRs whose values in the denial are not those of this image on `ci`. The node lists all that a build measures."""
         explained = self.on("alice", "audit", "explain", denial).out
-        seen = re.search(r"no statement lists (.*)", explained)
+        seen = re.search(rf"{wording.BUILD_NOT_LISTED} (.*)", explained)
         assert seen, explained
         values = {int(index): start for index, start in re.findall(r"pcrs\.(\d+) = ([0-9a-f]{16})", seen[1])}
         reference = self.on("ci", "policy", "reference", "--format", "tpm2", "--from", image, "--loader", "loader.efi").out

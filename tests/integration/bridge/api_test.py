@@ -10,6 +10,7 @@ import time
 import unittest
 
 import bridges
+import wording
 import world
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
@@ -118,7 +119,7 @@ class Api(unittest.TestCase):
                 (ENCRYPT, b'{"plaintext": "", "plaintext": ""}', 400, "twice"), (ENCRYPT, HELLO | {"type": "rsa-2048"}, 400, "'type'"),
                 (ENCRYPT, b"[1]", 400, "JSON object"), (ENCRYPT, b"", 400, "JSON object"), (ENCRYPT, b"[" * 100000, 400, "JSON object"),
                 ("/v1/transit/encrypt/shop/unlisted", HELLO, 403, "--key shop/unlisted"),
-                ("/v1/transit/encrypt/shop/password", HELLO, 500, "is not a key"),
+                ("/v1/transit/encrypt/shop/password", HELLO, 500, wording.NOT_A_BRIDGE_KEY),
                 (f"/v1/transit/export/encryption-key/{KEY}", HELLO, 400, "does not serve")):
             with self.subTest(why):
                 self.refused(bridge.ask("PUT", path, body), status, why)
@@ -224,7 +225,7 @@ class Api(unittest.TestCase):
         self.site.w.localnet("stop", "n1")
         try:
             hold_end = time.monotonic() + 3
-            world.until(lambda: status(held) != 200 or "could not refresh" in held.log(), 30, "a refresh fails")
+            world.until(lambda: status(held) != 200 or wording.BRIDGE_NOT_REFRESHED in held.log(), 30, "a refresh fails")
             world.until(lambda: status(brief) != 200 or time.monotonic() > hold_end, 30, "the brief hold is over")
             self.assertEqual((status(held), status(brief)), (200, 503))
             self.assertEqual([bridge.ask("GET", "/v1/sys/health")[0] for bridge in (held, brief)], [200, 503])
@@ -314,7 +315,7 @@ class Api(unittest.TestCase):
                       self.refused(bridge.ask("PUT", "/v1/transit/encrypt/k", HELLO), 404, "--key number 2"),
                       self.refused(bridge.ask("PUT", "/v1/transit/decrypt/k", {"ciphertext": EARLIER_CIPHERTEXT}), 404, "--key number 2")]
             self.assertNotIn(planted, bridge.log() + "".join(errors))
-        self.assertIn("could not open '<--secret number 1>'", bridge.log())
+        self.assertIn(f"{wording.BRIDGE_NOT_OPENED} '<--secret number 1>'", bridge.log())
 
     # ---- KMS
 
@@ -357,7 +358,7 @@ class Api(unittest.TestCase):
         self.site.change_machine()
         bridge.forget()
         self.assertEqual(grpc.call("Status")[2], b"ok")
-        world.until(lambda: "could not open" in bridge.log(), 15, "the walk is refused")
+        world.until(lambda: wording.BRIDGE_NOT_OPENED in bridge.log(), 15, "the walk is refused")
         self.assertRegex(grpc.call("Status")[2], b"denial [0-9a-f]{32}", "although the first denial is forgotten")
         self.assertRegex(self.curl(bridge, "v2.KeyManagementService/Encrypt", bridges.message(b"x")), "(?s)grpc-status: 7.*denial")
 

@@ -8,6 +8,7 @@ import unittest.mock
 
 import bridges
 import releases
+import wording
 import world
 from story import story
 
@@ -48,7 +49,8 @@ class Expiry(unittest.TestCase):
 
     def advice(self, subject):
         """The command that `network status` gives for this expiry, or None."""
-        found = re.search(rf"{subject}.*?renew it with `enfilade ([^`]*)`", " ".join(self.owner.run("network", "status", code=None).out.split()))
+        found = re.search(rf"{subject}.*?{wording.RENEW_WITH} `enfilade ([^`]*)`",
+                          " ".join(self.owner.run("network", "status", code=None).out.split()))
         return found and shlex.split(found[1])
 
     def step_1_bridges_of_0_3_use_new_keys(self):

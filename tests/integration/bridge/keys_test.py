@@ -10,6 +10,7 @@ import unittest
 import bridges
 import repairs
 import testnet
+import wording
 import world
 from story import story
 from testnet import stage
@@ -58,7 +59,7 @@ class Keys(unittest.TestCase):
     def step_3_another_secret_is_not_overwritten(self):
         self.site.put("shop/password", b"hunter2")
         done = self.site.key_command("shop/password")
-        self.assertEqual((done.code, "is not a key" in done.err), (2, True), done.err)
+        self.assertEqual((done.code, wording.NOT_A_BRIDGE_KEY in done.err), (2, True), done.err)
         self.assertEqual([row["version"] for row in self.site.secrets("shop/password")], [1])
         done = self.site.key_command("shop/new", "--policy", "absent", "--json")
         self.assertEqual((done.code, done.error, self.site.secrets("shop/new")), (2, "usage", []))

@@ -8,6 +8,7 @@ import unittest
 import bridges
 import installed
 import kube
+import wording
 import world
 import yaml
 
@@ -65,7 +66,7 @@ class Kubernetes(unittest.TestCase):
             steps.run("secret rm", owner)
             self.cluster.stop_api()
         self.cluster.start(*self.flags, wait=False)
-        world.until(lambda: f"could not open '{old}'" in bridge.log(), 60, "the API server asks for the removed key")
+        world.until(lambda: f"{wording.BRIDGE_NOT_OPENED} '{old}'" in bridge.log(), 60, "the API server asks for the removed key")
         self.assertIsNone(self.password())
         steps.run("secret restore", owner)
         self.cluster.wait_until_ready()
@@ -86,7 +87,7 @@ class Kubernetes(unittest.TestCase):
     def outlast_an_outage(self, bridge):
         """The API server passes a question about its readiness on to the bridge every 20 seconds."""
         self.site.w.localnet("stop", "n1")
-        world.until(lambda: not self.cluster.is_ready() or "could not refresh" in bridge.log(), 90, "the bridge notices the outage")
+        world.until(lambda: not self.cluster.is_ready() or wording.BRIDGE_NOT_REFRESHED in bridge.log(), 90, "the bridge notices the outage")
         self.assertTrue(self.cluster.is_ready())
         self.cluster.must("POST", SECRETS, {"metadata": {"name": "written-in-an-outage"}})
         bridge.forget()  # as at the end of --hold

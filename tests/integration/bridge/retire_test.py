@@ -4,6 +4,7 @@ import unittest
 
 import bridges
 import testnet
+import wording
 import world
 from testnet import stage
 
@@ -86,7 +87,7 @@ class Retire(unittest.TestCase):
         ciphertext = self.start(name).encrypt(name, b"text")
         for _ in range(2):  # it has the length of a key, and can still be replaced
             self.site.put(ordinary, b"x" * self.site.secrets(name)[0]["size"])
-        self.assertIn("is not a key", self.site.key_command(ordinary).err)
+        self.assertIn(wording.NOT_A_BRIDGE_KEY, self.site.key_command(ordinary).err)
         for target in (name, copy, ordinary):  # so the keys' window ends first
             self.owner.run("secret", "rm", target, "--yes")
         world.until(lambda: ordinary not in self.site.removed(), 60, "the nodes delete the ordinary secret")

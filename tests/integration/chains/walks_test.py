@@ -9,6 +9,7 @@ import unittest
 
 import builds
 import testnet
+import wording
 import world
 import yaml
 from testnet import SECRET
@@ -115,7 +116,7 @@ class Walks(unittest.TestCase):
     def test_the_last_value_of_a_need_counts(self):
         served, said = self.opens("near=west", "near=east")
         self.assertEqual(served, ["n2", "n7"])
-        self.assertIn("--need near is given several times", said)
+        self.assertIn(f"--need near {wording.GIVEN_TWICE}", said)
 
     def test_a_latency_budget_looks_who_answers(self):
         with without(self.w, "n1"):

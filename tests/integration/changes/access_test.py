@@ -8,10 +8,11 @@ import unittest
 import yaml
 
 import changes
+import wording
 from founded import ADMINS, OPERATORS, Administered
 from story import story
 
-NOBODY = "No single person can read or destroy another's secret"
+NOBODY = wording.NOBODY_ALONE
 
 
 def pairs(people):
@@ -64,7 +65,7 @@ class Access(changes.Case):
         text = self.w.on("bob", "secret", "show", "shop/db").out
         for words in ("n1 (alice, r1)", "It tolerates 1 node failure.", "\n  web-1\n", "\n  alice and bob, by "):
             self.assertIn(words, text)
-        self.assertIn("there is no secret", self.w.on("frank", "secret", "show", "shop/none", code=2).err)
+        self.assertIn(wording.NO_SUCH_SECRET, self.w.on("frank", "secret", "show", "shop/none", code=2).err)
 
     def step_3_the_inventory_role_needs_a_name_that_it_can_take(self):
         def roles(*replacement):
@@ -95,7 +96,7 @@ class Access(changes.Case):
         change = self.planned("--dry-run")
         self.policy.write_text(kept)
         self.w.described["workloads"].insert(0, {"name": "web-1"})
-        self.assertEqual(change["access"], ["web-2 can now open shop/ (policy frank).", "web-1 can no longer open shop/ (policy frank)."])
+        self.assertEqual(change["access"], [f"web-2 {wording.CAN_NOW_OPEN} shop/ (policy frank).", "web-1 can no longer open shop/ (policy frank)."])
         self.says(change, "weaker", "More workloads can open shop/")
         self.says(change, "weaker", "Only the root role can undo the revocation of workload web-1.")
         self.says(change, "warnings", "Policy frank: Who could open alone: vendor softhsm")
@@ -110,7 +111,7 @@ class Access(changes.Case):
         frank = self.w.described["owners"][0]
         for change, prefix, closed in ((plan(frank, {"holder": "carol", "prefix": "shop/eu/"}), "shop/eu/", ["shop/eu/db"]),
                                        (plan(frank | {"prefix": "shpo/"}), "shop/", ["shop/db", "shop/eu/db"])):
-            self.says(change, "weaker", f"The names {prefix}* are taken from frank")
+            self.says(change, "weaker", f"The names {prefix}* {wording.NAMES_TAKEN} frank")
             self.assertEqual(sorted(line.split()[1] for line in change["secrets"]), closed)
         change = plan(frank, {"holder": "carol", "prefix": "pay/"}, frank | {"prefix": "shop/eu/"})
         self.assertEqual((change["weaker"], change["secrets"]), ([], []))
@@ -131,7 +132,7 @@ class Access(changes.Case):
         w.settle()
         self.assertEqual(self.alone(), {("carol", "inventory"), ("carol", "roster")})
         self.assertEqual(self.groups("shop/db", "read"), {frozenset({"carol"}): "inventory"})
-        self.assertIn("\nA single person can read or destroy another's secret: carol.\n", w.on("frank", "network", "status").out)
+        self.assertIn(f"\n{wording.SOMEBODY_ALONE}: carol.\n", w.on("frank", "network", "status").out)
         self.says(self.said("alice", "plan", "--renew", "--dry-run"), "warnings", "As before, carol alone can read a secret")
 
     def step_8_the_page_has_one_picture_for_each_policy(self):

@@ -8,6 +8,7 @@ import yaml
 
 import many_devices
 import testnet
+import wording
 from connected import Connected
 from founded import Founded
 from story import story
@@ -48,7 +49,7 @@ class Adopt(unittest.TestCase):
     def step_2_a_configuration_that_is_not_connected_can_export_and_plan(self):
         printed = self.w.run("plan", "--export", config="client").out
         self.assertEqual(printed.splitlines()[:-1], self.file.read_text().splitlines()[:-1])
-        self.assertIn("no changes", self.w.run("plan", self.file, "--dry-run", config="client").out)
+        self.assertIn(wording.NO_CHANGES, self.w.run("plan", self.file, "--dry-run", config="client").out)
         self.assertIn("is not connected", self.w.run("plan", self.file, config="client", code=2).err)
 
     def step_3_a_renewal_gives_the_long_lifetimes(self):
@@ -104,7 +105,7 @@ class Adopt(unittest.TestCase):
         self.assertIn("base-part: ", carried)
         for name in lifted:  # the signers would not be told of this one
             (self.planner.home / "carried").write_text(carried.replace(f"lift-device: {name}\n", ""))
-            self.assertIn("may change nothing else", self.planner.run("change", "show", "carried", code=5).err)
+            self.assertIn(wording.LIFT_ONLY, self.planner.run("change", "show", "carried", code=5).err)
 
         status.run("revoke", self.ids[70])  # while the holders sign
         self.complete(change, "root-a", "root-b")

@@ -10,11 +10,12 @@ import unittest
 
 import yaml
 
+import wording
 from founded import ADMINS, OPERATORS, Administered
 from story import story
 from world import patiently, until
 
-NOBODY = "No single person can read or destroy another's secret"
+NOBODY = wording.NOBODY_ALONE
 OWNERS = {"frank": ("shop/db", "web-1"), "paula": ("pay/card", "pay-1")}  # the secret and the workload
 HOSTS = OPERATORS | {workload: owner for owner, (_, workload) in OWNERS.items()}  # and who is root there
 WORKLOADS = [workload for _, workload in OWNERS.values()]
@@ -77,7 +78,7 @@ class Party:
             return DONE
         if "c1" in self.machines:
             applied = self.attempt("change", "apply", change["id"], "--wait", "1s", on="c1")
-            assert "still needs the signatures" in applied, applied
+            assert wording.SIGNATURES_MISSING in applied, applied
         self.w.on("carol", "change", "cancel", change["id"])
         return f"waits for the {' and the '.join(lacking)}"
 
@@ -235,20 +236,20 @@ class Alone(unittest.TestCase):
 
     def assert_all_fail(self, party):
         is_admin, has_role = party.name in ADMINS, party.name in (*ADMINS, *OWNERS, "c1")
-        no_role = "your key has no role in the network"
+        no_role = f"{wording.KEY_WITHOUT_ROLE} in the network"
 
         def needs(role):
             if is_admin:
                 return f"^waits for the {role} role"
-            return "does not need your key" if has_role else no_role
+            return wording.KEY_NOT_NEEDED if has_role else no_role
 
-        roster = f"the next roster needs the signature of {1 if is_admin else 2} more" + f"|{no_role}" * (not has_role)
+        roster = f"the next roster {wording.NEEDS_SIGNATURE} {1 if is_admin else 2} more" + f"|{no_role}" * (not has_role)
         for workload in set(party.machines) & set(WORKLOADS):
-            self.assertRegex(party.get(workload), f"policy {party.owner} does not name the workload {workload}")
+            self.assertRegex(party.get(workload), f"policy {party.owner} {wording.WORKLOAD_NOT_NAMED} {workload}")
         self.assertRegex(party.enrol_a_machine(), needs("inventory"))
         self.assertRegex(party.admit_every_workload(), needs("policy"))
         for attempt in (party.free_the_name_of_the_workload, party.take_the_name_of_the_workload):
-            self.assertRegex(attempt(), f"{int(is_admin)} of the 2 signatures that role inventory needs")
+            self.assertRegex(attempt(), f"{int(is_admin)} of the 2 {wording.SIGNATURES_OF_ROLE} inventory needs")
         self.assertRegex(party.read_under_that_name(), "refused: the workload is not enrolled, or its keys")
         self.assertRegex(party.plan_a_node(), needs("roster"))
         self.assertRegex(party.admit_a_node(), roster)
@@ -311,13 +312,13 @@ class Alone(unittest.TestCase):
         w = self.w
         frank = Party(w, "frank", owner="frank")
         self.assertEqual(frank.sign_a_removal(), DONE)
-        until(lambda: "was removed by its owner" in frank.get("web-1"), 10, "the secret is removed")
+        until(lambda: wording.REMOVED_BY_OWNER in frank.get("web-1"), 10, "the secret is removed")
         w.on("frank", "secret", "restore", "shop/db")
         w.wait_until_it_opens("frank")
         *others, destroy = frank.act_as_the_owner()
         self.assertEqual(others, [DONE] * 4)
         self.assertIn("The policy role must sign too", destroy)
-        until(lambda: "was removed by its owner" in frank.get("web-1"), 10, "the secret is removed again")
+        until(lambda: wording.REMOVED_BY_OWNER in frank.get("web-1"), 10, "the secret is removed again")
 
     def step_7_control_with_thresholds_of_one_the_same_attempts_succeed(self):
         w = self.w
@@ -326,7 +327,7 @@ class Alone(unittest.TestCase):
         w.sign("alice", "bob")
         w.settle()
         w.fetch()
-        self.assertIn("A single person can read or destroy another's secret: alice", w.on("paula", "network", "status", code=None).out)
+        self.assertIn(f"{wording.SOMEBODY_ALONE}: alice", w.on("paula", "network", "status", code=None).out)
         alice = Party(w, "alice")
         self.assertEqual(alice.enrol_a_machine(), DONE)
         w.finish("pay-9")

@@ -7,6 +7,7 @@ import unittest
 
 import logins
 import testnet
+import wording
 from changes import VALUE, Case
 from founded import DOMAIN, Founded
 from signed_directly import chain_of, key_of, newest, publish
@@ -135,7 +136,7 @@ class Capacity(Case):
             policy = line.get("GetDocuments", {"wants": [{"type": "policy", "name": "frank"}]}, "Documents")["notes"][0]["text"].decode()
             text = policy.partition("\n\n")[0].replace("name: frank\n", "name: another\n", 1) + "\n"
             self.assertEqual(line.publish(testnet.signer(w.home("grace") / ".config/enfilade/key.pem", f"{DOMAIN}/grace")(text)), ["ok"])
-        until(lambda: "held back: policy another" in self.status("--revoke-device", "web-1").err, 30, "the command sees the policy")
+        until(lambda: f"{wording.HELD_BACK}: policy another" in self.status("--revoke-device", "web-1").err, 30, "the command sees the policy")
         self.assertFalse(self.opens())
 
 

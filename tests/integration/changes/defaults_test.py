@@ -7,6 +7,7 @@ import unittest
 
 import yaml
 
+import wording
 from changes import VALUE, Case
 from founded import Founded
 from story import story
@@ -93,13 +94,13 @@ class Defaults(Case):
         line = next(number for number, text in enumerate((self.drafts / "paula.yaml").read_text().splitlines(), 1) if "pay-1" in text)
         self.assertRegex(done.err, rf"not applied: web-1 will not be admitted to the secrets of paula.*paula\.yaml, line {line}\.")
         self.assertRegex(done.err, rf"not applied: web-1 stays admitted to the secrets of frank.*frank\.yaml, line {line}\n")
-        self.assertNotIn("no changes", done.out)
+        self.assertNotIn(wording.NO_CHANGES, done.out)
 
     def step_4_an_export_keeps_the_key(self):
         self.w.on("alice", "plan", "--export", "exported.yaml")
         workloads = yaml.safe_load((self.w.home("alice") / "exported.yaml").read_text())["workloads"]
         self.assertEqual({row["name"]: row["for"] for row in workloads}, {"web-1": ["shop/"], "pay-1": ["pay/"]})
-        self.assertIn("no changes", self.w.on("alice", "plan", "exported.yaml", "--dry-run").out)
+        self.assertIn(wording.NO_CHANGES, self.w.on("alice", "plan", "exported.yaml", "--dry-run").out)
 
     def step_5_policy_new_takes_its_answers_from_the_network(self):
         first = yaml.safe_load((self.drafts / "paula.yaml").read_text())

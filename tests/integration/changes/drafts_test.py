@@ -8,6 +8,7 @@ import unittest
 import yaml
 
 import changes
+import wording
 from founded import Founded
 from story import story
 
@@ -169,7 +170,7 @@ class Drafts(changes.Case):
     def step_9_an_ended_policy_is_removed_and_that_ends_the_warning(self):
         w = self.w
         (self.directory / "frank.yaml").unlink()
-        self.assertIn("secrets would close", w.plan("c1", code=2).err)
+        self.assertIn(wording.SECRETS_WOULD_CLOSE, w.plan("c1", code=2).err)
         w.jump(8 * HOUR)
         self.assertIn("its end date", w.on("alice", "network", "status", code=4).out)
         w.change("grace")

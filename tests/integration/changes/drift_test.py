@@ -8,6 +8,7 @@ import unittest
 
 import yaml
 
+import wording
 from changes import VALUE, Case
 from founded import Founded
 from story import story
@@ -29,7 +30,7 @@ class Drift(Case):
 
     def assert_named(self, text, *options, **keys):
         done = self.plan(*options, "--dry-run", **keys)
-        self.assertNotIn("no changes", done.out)
+        self.assertNotIn(wording.NO_CHANGES, done.out)
         self.assertIn(text, done.err)
         checked = json.loads(self.plan(*options, "--check", "--json", code=3, **keys).out)
         self.assertEqual((checked["id"], checked["matches"]), (None, False))
@@ -50,10 +51,10 @@ class Drift(Case):
         self.plan("--check", "--sign", code=2)
 
     def step_2_a_mistyped_fingerprint_is_named_even_without_the_request(self):
-        self.assertIn("no changes", self.plan("--check", "--offline").out)  # as after the request has expired
+        self.assertIn(wording.NO_CHANGES, self.plan("--check", "--offline").out)  # as after the request has expired
         # One wrong fingerprint in 4,096 passes the check bits.
         wrong = [[{"name": "web-1", "fingerprint": digit * 32}] for digit in "ab"]
-        passes = "no changes" in self.plan("--dry-run", workloads=wrong[0]).out
+        passes = wording.NO_CHANGES in self.plan("--dry-run", workloads=wrong[0]).out
         self.assert_named("web-1 is enrolled, but not known by the fingerprint", workloads=wrong[passes])
 
     def step_3_an_old_checkout_removes_nothing(self):

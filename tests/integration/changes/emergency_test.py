@@ -4,6 +4,7 @@ import json
 import re
 import unittest
 
+import wording
 from changes import Case
 from story import story
 
@@ -89,7 +90,7 @@ class Emergency(Case):
         w.kill("n3")
         sign, publish = re.findall(r"`enfilade (.*?)`", w.on("c1", "halt", "network", code=4).err.splitlines()[-1])
         w.on("c1", *sign.split())
-        self.assertIn("1 of 3 nodes have it", w.on("c1", *publish.split(), code=4).err)
+        self.assertIn(f"1 of 3 {wording.NODES_HAVE_IT}", w.on("c1", *publish.split(), code=4).err)
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ import json
 import subprocess
 import unittest
 
+import wording
 import world
 from changes import Case, add_narrow_policy
 from founded import Founded
@@ -67,7 +68,7 @@ class Guard(Case):
         w.describe("holders", "grace")
         self.edit_policy(lambda draft: draft["operations"].append("other"))
         first, second = "\n".join(self.planned()["changes"]).split("Step 2 of 2:")
-        self.assertIn("The policy role signs the unchanged policy frank again.", first)
+        self.assertIn(f"{wording.SIGNS_UNCHANGED_POLICY} frank again.", first)
         self.assertIn("version 3 of policy frank", second)
         w.sign("alice", "bob", "judy", "frank")
         self.assert_unchanged()
@@ -75,7 +76,7 @@ class Guard(Case):
     def step_1_plan_counts_an_older_version(self):
         change = self.without_n1("--dry-run")
         self.assertRegex("\n".join(change["secrets"]), r"Secret shop/db of frank closes: .* \(version 1\)")
-        self.assertIn("secrets would close", self.without_n1(code=2))
+        self.assertIn(wording.SECRETS_WOULD_CLOSE, self.without_n1(code=2))
 
     def step_2_plan_refuses_if_it_cannot_list_the_secrets(self):
         w = self.w
@@ -91,7 +92,7 @@ class Guard(Case):
             self.says(self.without_n1("--dry-run", who="zoe"), "secrets", "your key cannot list them")
         finally:
             w.on("alice", "change", "cancel", invitation["id"])
-        self.says(self.without_n1("--dry-run", "--offline"), "secrets", "only the secrets on this machine were checked")
+        self.says(self.without_n1("--dry-run", "--offline"), "secrets", wording.ONLY_LOCAL_SECRETS)
 
     def step_3_destroy_keys_counts_older_versions_and_only_working_hsms(self):
         w = self.w
@@ -110,7 +111,7 @@ class Guard(Case):
             return sorted(row["generation"] for row in listed if row["closes"])
         try:
             self.assertEqual(closing(), [1])
-            self.assertIn("1 of the listed envelopes would never open again", w.node("n1", "destroy-keys", "--yes", code=2).err)
+            self.assertIn(f"1 {wording.LISTED_ENVELOPES_LOST}", w.node("n1", "destroy-keys", "--yes", code=2).err)
             self.kill_hsm("n2")
             self.assertEqual(closing(), [1, 1, 2])
             for node in ("n2", "n3", "n4"):
@@ -166,7 +167,7 @@ class Guard(Case):
     def step_7_put_avoids_the_node_that_leaves(self):
         self.put("shop/new", "frank")
         change = self.without_n1("--dry-run")
-        self.says(change, "secrets", "Secret shop/pair of frank tolerates 0 node failures instead of 1")
+        self.says(change, "secrets", f"Secret shop/pair of frank tolerates 0 {wording.TOLERATES_FEWER} 1")
         self.assertNotIn("shop/new", "\n".join(change["secrets"]))
 
     def step_8_a_key_is_replaced_while_the_change_waits(self):
@@ -175,7 +176,7 @@ class Guard(Case):
         w.described["roles"]["roster"]["holders"] = ["ivan"]
         w.describe("holders", "dave")
         w.describe("nodes", "n1")
-        self.assertIn("secrets would close", w.plan("alice", code=2).err)
+        self.assertIn(wording.SECRETS_WOULD_CLOSE, w.plan("alice", code=2).err)
         Guard.change = change = self.planned("--allow-outage", who="alice")
         self.kill_hsm("n2")
         for who in ("alice", "bob", "ivan"):

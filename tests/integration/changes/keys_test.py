@@ -3,6 +3,7 @@
 import json
 import unittest
 
+import wording
 from changes import VALUE, Case
 from story import story
 
@@ -33,7 +34,7 @@ class Keys(Case):
         self.replace("roster", "dave", "ivan")
         self.replace("policy", "grace", "judy")
         change = self.planned()
-        self.says(change, "changes", "The policy role signs the unchanged policy frank again.")
+        self.says(change, "changes", f"{wording.SIGNS_UNCHANGED_POLICY} frank again.")
         self.assert_signers(change, root_role=(2, ["alice", "bob", "heidi"]), new_roster_role=(1, ["ivan"]), new_policy_role=(1, ["judy"]))
         self.w.sign("ivan", "judy", "alice", "heidi")
         self.assert_opens()
@@ -51,7 +52,7 @@ class Keys(Case):
         change = json.loads(w.on("alice", "plan", "--lift-halt", "network", "--sign", "--json").out)
         self.assert_signers(change, root_role=(2, ["alice", "bob", "heidi"]))
         w.on("c1", "document", "status", "--revoke-device", "web-2")
-        self.assertIn("drops the revocation of workload web-2", w.on("bob", "change", "sign", change["id"]).out)
+        self.assertIn(f"{wording.DROPS_REVOCATION} workload web-2", w.on("bob", "change", "sign", change["id"]).out)
         self.assert_opens()
         w.on("c1", "document", "status")  # the next status must not merge the halt back in
         self.assert_opens()
@@ -74,7 +75,7 @@ class Keys(Case):
         change = self.planned()
         self.assertEqual((w.home("c1") / "policies/frank.yaml").read_text(), old)
         self.says(change, "changes", "Publish version 1 of policy frank-2")
-        self.says(change, "weaker", "The names shop/* are taken from frank")
+        self.says(change, "weaker", f"The names shop/* {wording.NAMES_TAKEN} frank")
         self.assertEqual(change["outages"], 0)
         w.sign("alice", "bob", "judy", "frank2")
         self.assert_opens()
@@ -97,7 +98,7 @@ class Keys(Case):
 
     def step_6_a_renewal_changes_only_dates(self):
         w = self.w
-        self.assertRegex(w.on("judy", "plan", "--renew", "--sign", code=2).err, "nothing was proposed.* leave out --sign.* does not need your key")
+        self.assertRegex(w.on("judy", "plan", "--renew", "--sign", code=2).err, f"nothing was proposed.* leave out --sign.* {wording.KEY_NOT_NEEDED}")
         change = json.loads(w.on("alice", "plan", "--renew", "--sign", "--json").out)
         self.assertEqual([line.split(" of ")[1].split(",")[0] for line in change["changes"]], ["the root", "the roster", "the inventory"])
         self.assertEqual(change["weaker"], [])

@@ -4,6 +4,7 @@ import hashlib
 import unittest
 
 import founded
+import wording
 from changes import VALUE, Case
 from story import story
 from world import until
@@ -22,7 +23,7 @@ class Members(Case):
         self.assertNotIn("version", text)
         self.assert_opens()
         self.assert_unchanged()
-        self.assertIn("no changes", self.w.on("c1", "plan").out)
+        self.assertIn(wording.NO_CHANGES, self.w.on("c1", "plan").out)
         self.edit_policy(lambda draft: None)  # another layout
         self.assert_unchanged()
 
@@ -52,7 +53,7 @@ class Members(Case):
         self.says(change, "changes", "The endorsement key of web-2 is ")
         w.on("erin", "change", "show", change["id"], "--out", "carried")
         self.assertIn("cannot be challenged without a connection", w.on("erin", "change", "sign", "carried", code=2).err)
-        self.assertIn("the TPM of web-2 holds its attestation key", w.on("erin", "change", "sign", change["id"]).err)
+        self.assertIn(f"the TPM of web-2 {wording.TPM_CONFIRMED}", w.on("erin", "change", "sign", change["id"]).err)
         w.sign("grace", "frank")
         w.settle()
         self.assert_opens("web-2")
@@ -75,7 +76,7 @@ class Members(Case):
         lines = [line.split(" (")[0] for line in change["changes"] if not line.startswith("Publish")]
         self.assertEqual(lines, ["Step 1 of 2:", "Remove node n4.", "Revoke node n4. Its name cannot be used again.", "Step 2 of 2:", "Add node n5"])
         self.says(change, "changes", fingerprint)
-        self.says(change, "secrets", "Secret shop/db of frank tolerates 0 node failures instead of 1")
+        self.says(change, "secrets", f"Secret shop/db of frank tolerates 0 {wording.TOLERATES_FEWER} 1")
         self.assert_signers(change, roster_role=(1, ["dave"]))
         w.sign("dave")
         self.assert_opens()

@@ -7,6 +7,7 @@ import shutil
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import wording
 from changes import Case
 from story import story
 from terminal import Terminal
@@ -31,9 +32,9 @@ class Signing(Case):
         self.assertEqual(json.loads(w.on("dave", "change", "show", "--json").out) | {"changed": True, "matches": False, "not_applied": []}, change)
         self.assertEqual(self.planned()["id"], change["id"])  # planning again proposes nothing new
         self.assertIn("to sign: dave (roster role)", w.on("alice", "change", "list").out)
-        self.assertIn("does not need your key", w.on("alice", "change", "sign", change["id"], code=2).err)
+        self.assertIn(wording.KEY_NOT_NEEDED, w.on("alice", "change", "sign", change["id"], code=2).err)
         self.assertIn("nothing was signed", w.on("dave", "change", "sign", code=2).err)
-        for answer, result in (("n", "nothing was signed"), ("y", "is applied")):
+        for answer, result in (("n", "nothing was signed"), ("y", wording.IS_APPLIED)):
             self.assertEqual(self.states()[change["id"]], "waiting")
             terminal = Terminal([BIN / "enfilade", "change", "sign"], w.env_of("dave"))
             terminal.shows("Log entries are pruned after 400 days")
@@ -42,7 +43,7 @@ class Signing(Case):
             terminal.shows(result)
             self.assertEqual(terminal.ends(), 3 if answer == "n" else 0)
         self.assertIn("too late", w.on("dave", "change", "cancel", change["id"], code=3).err)
-        self.assertEqual(w.on("alice", "change", "list").out, "No change is pending.\n")
+        self.assertEqual(w.on("alice", "change", "list").out, f"{wording.NONE_PENDING}\n")
 
     def step_1_applied_changes_stay_applied(self):
         applied = []
@@ -82,7 +83,7 @@ class Signing(Case):
 
         shutil.move(w.home("c1") / "carried", w.home("safe"))
         sign = ("change", "sign", "carried", "--key", "key.pem", "--json", "--root-hash")
-        self.assertIn("does not follow from the root", w.on("safe", *sign, "00" * 32, code=5).err)
+        self.assertIn(wording.OTHER_ROOT, w.on("safe", *sign, "00" * 32, code=5).err)
         shown = json.loads(w.on("safe", *sign, self.root_hash("dave")).out)
         for section in ("id", "changes", "weaker", "policies"):
             self.assertEqual(shown[section], change[section])
@@ -95,7 +96,7 @@ class Signing(Case):
         with ThreadPoolExecutor(len(NODES)) as pool:  # each waits for a majority of the others
             list(pool.map(lambda node: w.node(node, "start"), NODES))
         w.settle()
-        self.assertIn("is applied", w.on("frank", "change", "send", "carried").out)
+        self.assertIn(wording.IS_APPLIED, w.on("frank", "change", "send", "carried").out)
         self.assert_opens()
         self.assert_unchanged()
 
@@ -139,7 +140,7 @@ class Signing(Case):
                  r"line \d+: owners\[0\].prefix": edit("owners", 0, "prefix", "shop"),
                  r"line \d+: nodes\[2\].name: n1 is listed twice": edit("nodes", 2, "name", "n1"),
                  r"line \d+.*worklaods": edit("worklaods", [{"name": "web-1"}]),
-                 r"no request of node n1 with the fingerprint": edit("nodes", 1, "fingerprint", "ab" * 16),
+                 rf"{wording.NO_SUCH_REQUEST} node n1 with the fingerprint": edit("nodes", 1, "fingerprint", "ab" * 16),
                  r"the fingerprint of node n9 belongs to n1": edit("nodes", 1, "name", "n9"),
                  r"workload web-9 is new": edit("workloads", [{"name": "web-9"}]),
                  r"describes the network other.net": edit("network", "other.net"),

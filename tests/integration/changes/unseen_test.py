@@ -9,6 +9,7 @@ import unittest
 import connected
 import many_devices
 import testnet
+import wording
 from story import story
 
 
@@ -42,7 +43,7 @@ class Unseen(unittest.TestCase):
     def step_1_a_policy_that_is_signed_again_is_shown_unless_it_is_accepted(self):
         self.carry(text_of(self.weak.read_text()))
         shown = self.holder.run("change", "show", self.carried).out
-        self.assertIn("signs the unchanged policy plain again", shown)
+        self.assertIn(f"{wording.SIGNS_UNCHANGED_POLICY} plain again", shown)
         self.assertIn("0.0.0.0/0", shown)
 
     def step_2_another_change_does_not_activate_the_waiting_policy(self):
@@ -82,15 +83,15 @@ class Unseen(unittest.TestCase):
         roster = many_devices.next_version_text(self.net.document("n1", "roster"))
         without_n3 = re.sub(r"(?ms)^  - name: n3\n.*?(?=^  - name)", "", roster)
         self.carry(f"{without_n3}# former-node: n0 {'ab' * 32}\n# successor: n2 n1\n")
-        changes, _, weaker = self.holder.run("change", "show", self.carried).out.partition("What becomes weaker")
+        changes, _, weaker = self.holder.run("change", "show", self.carried).out.partition(wording.WEAKER_HEADING)
         self.assertIn(f"new line for the former node n0. Whoever has the log key {'ab' * 32}", weaker)
         self.assertIn("drops the log key of node n3", weaker)
-        self.assertIn("Node n1 becomes the successor of n2.", changes)
+        self.assertIn(f"Node n1 {wording.BECOMES_SUCCESSOR} n2.", changes)
 
     def step_5_a_holder_does_not_sign_another_log_key(self):
         roster = many_devices.next_version_text(self.net.document("n1", "roster"))
         self.carry(f"{roster}# former-node: n3 {'ab' * 32}\n")
-        self.assertIn("changes the log key of node n3", self.net.person("roster").run("change", "sign", self.carried, "--yes", code=5).err)
+        self.assertIn(f"{wording.CHANGES_LOG_KEY} n3", self.net.person("roster").run("change", "sign", self.carried, "--yes", code=5).err)
 
     def step_6_the_name_of_a_device_ca_cannot_end_its_quotation(self):
         name = 'a" (fingerprint 0). Remove the device CA "b\\'
@@ -105,7 +106,7 @@ class Unseen(unittest.TestCase):
         rows = "".join(f"  - {{id: host-{i}, key: {i + 1:064x}, ak: {i + 5000:064x}}}\n" for i in range(3000))
         self.carry(many_devices.next_version_text(self.net.document("n1", "inventory")).replace("devices:\n", "devices:\n" + rows))
         shown = json.loads(self.holder.run("change", "show", self.carried, "--json").out)
-        self.assertRegex("\n".join(shown["access"]), r"^host-0, (host-\d, ){6}host-7 and 2992 more can now open .*\(policy plain\).*$")
+        self.assertRegex("\n".join(shown["access"]), rf"^host-0, (host-\d, ){{6}}host-7 and 2992 more {wording.CAN_NOW_OPEN} .*\(policy plain\).*$")
         self.assertLess(len(shown["weaker"]), 5)
 
 

@@ -11,6 +11,7 @@ import unittest
 import yaml
 
 import founded
+import wording
 from world import Late, until, within
 from enfilade_ref import note, proto, tree
 
@@ -79,7 +80,7 @@ class Jumps(unittest.TestCase):
 
     def assert_all_serve(self):
         try:
-            until(lambda: "5 of 5 nodes serve" in self.status().out, 10, "all nodes serve")
+            until(lambda: wording.ALL_FIVE_SERVE in self.status().out, 10, "all nodes serve")
         except Late:
             self.fail(f"{self.status()}\n{self.w.log('c1', 'signer')[-1500:]}\n{self.w.log('n1')[-1500:]}")
         self.assert_opens()
@@ -103,7 +104,7 @@ class Jumps(unittest.TestCase):
         def signer_is_active():
             self.w.jump(SETTLED_S)
             with contextlib.suppress(Late):
-                return "c1" not in hosts or within(lambda: "active as" in self.w.log("c1", "signer")[seen:], 3, "")
+                return "c1" not in hosts or within(lambda: wording.SIGNER_ACTIVE in self.w.log("c1", "signer")[seen:], 3, "")
         self.w.set_wrong(hosts, seconds)
         seen = len(self.w.log("c1", "signer"))
         until(signer_is_active, 10, "the signer believes its clock")
@@ -143,7 +144,7 @@ class Jumps(unittest.TestCase):
                 w.kill("c1", ["signer"])  # the revocation must be in force without it
                 w.wrong_s.clear()
                 w.jump(0)
-                until(lambda: "refuses every workload: the system clock" not in self.status().out, 10, "the nodes trust their clocks")
+                until(lambda: f"{wording.REFUSES_ALL}: {wording.SYSTEM_CLOCK}" not in self.status().out, 10, "the nodes trust their clocks")
                 after, refused, status = self.cached("alice", "status"), self.get(), self.status().out
                 w.node("c1", "start")
 
@@ -169,13 +170,13 @@ class Jumps(unittest.TestCase):
         self.remove("shop/short")
         for hosts, seconds in ((SERVERS, 31 * DAY), (("c1", "n1", "n2"), 20 * HOUR), (EVERYBODY, 3650 * DAY), (SERVERS, -3650 * DAY)):
             with self.subTest(hosts=hosts, seconds=seconds):
-                before = w.log("c1", "signer").count("renewed the status")
+                before = w.log("c1", "signer").count(wording.RENEWED_STATUS)
                 w.set_wrong(hosts, seconds)
                 self.assertNotEqual(self.get().code, 0)
                 w.jump(10)
                 self.status()
                 w.set_wrong(hosts, 0)
-                self.assertEqual(w.log("c1", "signer").count("renewed the status"), before)
+                self.assertEqual(w.log("c1", "signer").count(wording.RENEWED_STATUS), before)
                 self.assert_all_serve()
         self.assert_restorable("shop/short")
 
@@ -184,7 +185,7 @@ class Jumps(unittest.TestCase):
         w.set_wrong(["n2"], 31 * DAY)
         self.assertIn("n2 has a clock that jumped", self.status().out)
         local = w.on("n2", "network", "status", "--local", code=4).out
-        self.assertIn("refuses every workload", local)
+        self.assertIn(wording.REFUSES_ALL, local)
         self.assertNotIn("network tolerates", local)
         w.set_wrong(["n2"], 0)
 
@@ -199,7 +200,7 @@ class Jumps(unittest.TestCase):
         w.set_wrong(SERVERS, 0)
 
         w.set_wrong(NODES, 31 * DAY)
-        self.assertIn("the node's own clock", self.get().err)
+        self.assertIn(wording.NODE_CLOCK_WRONG, self.get().err)
         w.set_wrong(NODES, 0)
         self.assert_all_serve()
 
@@ -292,7 +293,7 @@ class Jumps(unittest.TestCase):
         self.assertEqual([entry["count"] for entry in read if proto.ENTRY_TYPES[entry["type"]] == "CLOCK"], list(range(1, earlier + 2)))
 
     def test_a_workload_that_was_enrolled_meanwhile_is_reported_until_it_has_a_new_certificate(self):
-        w, told = self.w, "the certificate of 1 workload (web-1) is refused: it is not valid yet"
+        w, told = self.w, f"{wording.CERTIFICATE_REFUSED}: it is not valid yet"
         self.settle(EVERYBODY, 31 * DAY)
         self.assert_all_serve()
         shutil.rmtree(w.etc("web-1"))  # the machine is rebuilt
@@ -302,14 +303,14 @@ class Jumps(unittest.TestCase):
 
         self.settle(EVERYBODY, 0)
         w.sign("bob", change=json.loads(w.on("alice", "plan", "--reset-clock", "--sign", "--yes", "--json").out)["id"])
-        until(lambda: "5 of 5 nodes serve" in self.status().out, 10, "all nodes serve")
+        until(lambda: wording.ALL_FIVE_SERVE in self.status().out, 10, "all nodes serve")
 
         w.kill("c1", ("node",))  # only the other nodes compare a refusal with the last grant, which is dated ahead
         self.assertNotEqual(self.get().code, 0)
         until(lambda: told in self.status().out, 10, "the status reports it")
         self.assertRaises(Late, within, lambda: told not in self.status().out, 3, "the earlier grant ends the report")
         w.node("c1", "start")
-        until(lambda: "5 of 5 nodes serve" in self.status().out, 10, "c1 is back")
+        until(lambda: wording.ALL_FIVE_SERVE in self.status().out, 10, "c1 is back")
 
         w.sign("bob", change=json.loads(w.on("alice", "plan", "--renew", "--sign", "--yes", "--json").out)["id"])
         w.enroll("web-1")
@@ -335,7 +336,7 @@ class Jumps(unittest.TestCase):
         w.node("n1", "start")
         w.on("c1", "document", "status")
         w.planned = json.loads(w.on("alice", "plan", "--reset-clock", "--sign", "--yes", "--json").out)["id"]
-        until(lambda: "n1 refuses every workload" in self.status().out, 10, "n1 is bound by its log")
+        until(lambda: f"n1 {wording.REFUSES_ALL}" in self.status().out, 10, "n1 is bound by its log")
         self.assertEqual(self.resets("n1"), used)
 
         w.sign("bob")

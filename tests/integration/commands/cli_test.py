@@ -11,6 +11,7 @@ import subprocess
 import threading
 import unittest
 
+import wording
 import world
 import liar
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -84,12 +85,12 @@ class CliTest(unittest.TestCase):
                 (hello, "this is not a document", ("document", "verify", net / "config/root.note", hello)),
                 (tmp / "empty", "the file is empty", ("document", "verify", net / "config/root.note", tmp / "empty")),
                 (key, r"a key or a certificate \(PEM\), not a document", ("chain", "show", key)),
-                (status, "is not a chain", ("chain", "show", status)),
+                (status, wording.NOT_A_CHAIN, ("chain", "show", status)),
                 (hello, "this is not a document", ("network", "publish", net, hello)),
                 (hello, "this is not a document", (*seal, hello, "--policy", hello)),
                 (tmp, "name a file in it", (*seal, hello, "--policy", net / "config/policy-default.note", "--stage", "vault:1:n2", "--out", tmp)),
-                (tmp / "no/such", "check the path", ("device", "renew", net / "devices/d1/device.pem", *self.ca, "--out", tmp / "no/such")),
-                (tmp / "no/such", "check the path", (*local, tmp / "no/such", *self.ca, *self.inventory)),
+                (tmp / "no/such", wording.CHECK_PATH, ("device", "renew", net / "devices/d1/device.pem", *self.ca, "--out", tmp / "no/such")),
+                (tmp / "no/such", wording.CHECK_PATH, (*local, tmp / "no/such", *self.ca, *self.inventory)),
                 (hello, "Not a directory", ("network", "init", hello)),
                 (hello, "Not a directory", ("audit", "export", "n1", hello, *config)),
                 (hello, "does not begin with log", ("audit", "receipt", status, "--entry", status, "--policy", hello)),
@@ -137,7 +138,7 @@ class CliTest(unittest.TestCase):
                       ("audit", "policy", "n1", *config)):
             with self.subTest(words), open("/dev/full", "wb") as full:
                 done = subprocess.run([world.BIN / "enfilade", *words], env=self.w.env, stdout=full, stderr=subprocess.PIPE, check=False)
-                self.assertEqual((done.returncode, done.stderr), (1, b"enfilade: the output could not be written\n"))
+                self.assertEqual((done.returncode, done.stderr), (1, f"enfilade: {wording.OUTPUT_NOT_WRITTEN}\n".encode()))
 
     def test_errors_about_bytes_that_are_no_text(self):
         for words in (("audit", "show", os.fsdecode(b"\xff\x1b")), ("open", os.fsdecode(b"\xff\x1b"))):
@@ -199,10 +200,10 @@ class CliTest(unittest.TestCase):
         root = self.write("root-2.note", self.next(net, "root", "policy", "inventory"), "root-a", "root-b")
         policy = self.write("policy-2.note", self.next(net, "policy-default", "policy", "policy"), "inventory", "owner-owner")
         done = self.run_cli(3, "network", "publish", net, root)
-        self.assertIn("config/policy-default.note would become invalid", done.err)
+        self.assertIn(f"config/policy-default.note {wording.BECOMES_INVALID}", done.err)
         other = self.write("other.note", self.next(net, "policy-default", "policy", "policy").replace(b"name: default", b"name: other"),
                            "policy", "owner-owner")
-        self.assertIn("other.note would become invalid", self.run_cli(3, "network", "publish", net, other, root, policy).err)
+        self.assertIn(f"other.note {wording.BECOMES_INVALID}", self.run_cli(3, "network", "publish", net, other, root, policy).err)
         self.assertFalse((net / "config/root-2.note").exists())
         self.run_cli(0, "document", "status", "--network", net)
         self.run_cli(0, "network", "publish", net, root, policy)

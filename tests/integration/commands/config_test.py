@@ -10,6 +10,7 @@ import socket
 import subprocess
 import unittest
 
+import wording
 import world
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from enfilade_ref import note
@@ -23,12 +24,12 @@ NODE = (
     ("duplicate key", "^(name: n1)", r"name: n1\n\1", "name", "appears twice; keep one"),
     ("a word for a list", "^listen: .*", 'listen: "127.0.0.1:7600"', "listen", "must be a list"),
     ("a list for a word", "^state: .*", "state: [a]", "state", "must be one value"),
-    ("missing key", "^state: .*\n", "", None, "state: missing; add this key"),
+    ("missing key", "^state: .*\n", "", None, f"state: {wording.ADD_THIS_KEY}"),
     ("short hash", "root_hash: ..", "root_hash: ", "root_hash", "must be 32 bytes as lower-case hex"),
     ("wrong hash", "root_hash: ....", "root_hash: 0000", None, "root.note: the first root must be the one that root_hash pins"),
-    ("missing root", "^root: .*", "root: nothing.note", None, "nothing.note: no such file; check the path"),
+    ("missing root", "^root: .*", "root: nothing.note", None, f"nothing.note: {wording.NO_SUCH_FILE}"),
     ("missing folder", "^documents: .*", "documents: nothing", "documents", "cannot be read: No such file"),
-    ("missing identity", "^identity: .*", "identity: nothing.pem", "identity", "no such file; check the path"),
+    ("missing identity", "^identity: .*", "identity: nothing.pem", "identity", wording.NO_SUCH_FILE),
     ("a name for an address", "^listen: .*", 'listen: ["n1.test:7600"]', "listen", "is not a numeric address with a port"),
     ("impossible port", "^listen: .*", 'listen: ["127.0.0.1:99999"]', "listen", "is not a numeric address with a port"),
     ("gossip on a name", "^listen: .*", '\\g<0>\ngossip_listen: "n1.test:7700"', "gossip_listen",
@@ -46,28 +47,28 @@ NODE = (
     ("second document", r"\Z", "---\nx: y\n", None, "a second document begins here"),
     ("tab", "^  socket:", "\tsocket:", None, r"line \d+: this line contains a tab; indent with spaces"),
     ("smart quotes", "^name: n1", "name: \u201cn1\u201d", None, r"line 4, character 7: a smart quote \(U\+201C\); type a plain one"),
-    ("no-break space", "^name: n1", "name:\u00a0n1", None, "character 6: a no-break space .*; type a plain space"),
+    ("no-break space", "^name: n1", "name:\u00a0n1", None, f"character 6: {wording.NO_BREAK_SPACE} .*; type a plain space"),
 )
 TOKEND = (
     ("bad version", "tokend/v1", "tokend/v2", "enfilade", "must be tokend/v1"),
     ("unknown key", "^node:", "colour: blue\nnode:", "colour", "unknown key; see the manual"),
     ("duplicate key", "^(node: n1)", r"node: n1\n\1", "node", "appears twice; keep one"),
-    ("missing key", "^node: .*\n", "", None, "node: missing; add this key"),
+    ("missing key", "^node: .*\n", "", None, f"node: {wording.ADD_THIS_KEY}"),
     ("missing module", "^module: .*", "module: /nothing.so", "module", "/nothing.so: cannot open"),
     ("not a module", "^module: .*", "module: /usr/lib/x86_64-linux-gnu/libuv.so.1", "module", "is not a PKCS#11 module"),
     ("missing PIN", "^pin_file: pin", "pin_file: nothing", "pin_file", "enfilade-tokend init creates it"),
     ("PIN that others may read", "^pin_file: pin", "pin_file: open-pin", "pin_file", "with mode 0400"),
-    ("another PIN", "^pin_file: pin", "pin_file: other-pin", "pin_file", "does not hold the PIN of token enfilade"),
-    ("another label", "^token: enfilade", "token: other", None, 'no token has the label "other"; enfilade-tokend init creates it'),
+    ("another PIN", "^pin_file: pin", "pin_file: other-pin", "pin_file", f"{wording.WRONG_PIN_FILE} enfilade"),
+    ("another label", "^token: enfilade", "token: other", None, f'{wording.NO_SUCH_TOKEN} the label "other"; enfilade-tokend init creates it'),
     ("one token for both", "^log_token: .*", "log_token: enfilade", "log_token", "must differ from `token`"),
     ("unknown profile", "^profile: 1", "profile: 7", "profile", "7 is not between 1 and 4"),
     ("profile of another HSM", "^profile: 1", "profile: 3", "profile", "enfilade-tokend probe"),
     ("long socket path", "^socket: .*", "socket: " + "a" * 120, "socket", "longer than 100 bytes"),
     ("socket in no folder", "^socket: .*", "socket: nowhere/x.sock", "socket", "create it"),
     ("no workers", "^workers: 2", "workers: 0", "workers", "0 is not between 1 and 16"),
-    ("missing softhsm2.conf", "^softhsm_conf: .*", "softhsm_conf: nothing", "softhsm_conf", "no such file; check the path"),
+    ("missing softhsm2.conf", "^softhsm_conf: .*", "softhsm_conf: nothing", "softhsm_conf", wording.NO_SUCH_FILE),
     ("another identity", "^identity: .*", "identity: ../n2/identity.pem", "identity", "does not belong to key identity of token"),
-    ("missing identity", "^identity: .*", "identity: nothing.pem", "identity", "no such file; check the path"),
+    ("missing identity", "^identity: .*", "identity: nothing.pem", "identity", wording.NO_SUCH_FILE),
 )
 CLIENT = (
     ("bad version", "client/v1", "client/v2", "enfilade", "must be client/v1"),
@@ -75,12 +76,12 @@ CLIENT = (
     ("duplicate key", "^(documents: .*)", r"documents: here\n\1", "documents", "appears twice; keep one"),
     ("short hash", "root_hash: ..", "root_hash: ", "root_hash", "must be 32 bytes as lower-case hex"),
     ("wrong hash", "root_hash: ....", "root_hash: 0000", None, "root.note: the first root must be the one that root_hash pins"),
-    ("missing root", "^root: .*", "root: nothing.note", None, "nothing.note: no such file; check the path"),
+    ("missing root", "^root: .*", "root: nothing.note", None, f"nothing.note: {wording.NO_SUCH_FILE}"),
     ("missing folder", "^documents: .*", "documents: nothing", None, "nothing: cannot be read: No such file"),
     ("another network", "^network: quick", "network: slow", None, "belongs to network quickstart.example"),
     ("short id", "envelope: ..", "envelope: ", None, "operations: envelope: must be 16 bytes"),
     ("no key", "owner: .*", "owner: bob", None, "owner of 'unlock-db': not a verification key: expected name"),
-    ("missing certificate", "certificate: .*", "certificate: nothing.pem", None, "nothing.pem: no such file; check the path"),
+    ("missing certificate", "certificate: .*", "certificate: nothing.pem", None, f"nothing.pem: {wording.NO_SUCH_FILE}"),
     ("missing key", "key: .*device.key", "key: nothing.key", None, "nothing.key: No such file"),
     ("a key as certificate", "device.pem", "device.key", None, "web-1/device.key: a private key.* where a certificate"),
     ("another's key", "key: .*device.key", "key: ../ca/device-ca.key", None, "device-ca.key is not the key of .*web-1/device.pem"),
@@ -97,7 +98,7 @@ POLICY, STATUS, ROSTER = (("policy", f"{NET}/policy"), ("status", f"{NET}/status
 DOCUMENTS = (
     ("altered after signing", "roster", "west", "East", None, False, "the signature of quickstart.example/roster is wrong"),
     ("not signed", "roster", r"\n\n.*\Z", "\n", None, False, "no empty line between text and signatures"),
-    ("signed by another role", "roster", "west", "east", POLICY, False, "0 of the 1 signatures that role roster needs; have more"),
+    ("signed by another role", "roster", "west", "east", POLICY, False, f"0 of the 1 {wording.SIGNATURES_OF_ROLE} roster needs; have more"),
     ("of another network", "roster", f"network: {NET}", "network: other", ROSTER, False, f"belongs to network other, this is {NET}"),
     ("unknown key", "policy-db-policy", "^operations:", "colour: blue\noperations:", POLICY, True, "colour: unknown key; see"),
     ("duplicate key", "policy-db-policy", "^(    need: 2)", r"    need: 2\n\1", POLICY, True, "need: this key appears twice; keep one"),
@@ -109,7 +110,7 @@ DOCUMENTS = (
 )
 # Age is no mistake: the start says it and goes on, and releases stop until a successor comes.
 AGED = (
-    ("expired", "2020-01-01T00:00:00Z", "2020-01-02T00:00:00Z", "has expired; issue a new one"),
+    ("expired", "2020-01-01T00:00:00Z", "2020-01-02T00:00:00Z", wording.EXPIRED_ISSUE_NEW),
     ("from the future", "2099-01-01T00:00:00Z", "2099-01-02T00:00:00Z", "issued in the future; check the clock"),
 )
 
@@ -193,7 +194,7 @@ class ConfigTest(unittest.TestCase):
             self.refused_after_start(self.node(file, verb), "device-ca.key is not the key of .*c1/identity.pem")
 
     def step_1_node_without_a_file(self):
-        self.refused(self.node("/no/such.yaml"), "no such file; check the path", "/no/such.yaml")
+        self.refused(self.node("/no/such.yaml"), wording.NO_SUCH_FILE, "/no/such.yaml")
         check = world.execute([world.BIN / "enfilade-node", "check", "--config", self.n1 / "node.yaml"], self.w.env)
         self.assertEqual(check.code, 0, check.err)
 
@@ -297,7 +298,7 @@ class ConfigTest(unittest.TestCase):
     def step_5_a_tokend_that_is_away_is_waited_for(self):
         node = subprocess.Popen([str(word) for word in self.node(self.n1 / "node.yaml")], env=self.w.env, stderr=subprocess.PIPE, text=True)
         try:
-            self.assertRegex(world.read_line(node, errors=True), rf"waiting for tokend at {re.escape(str(self.n1))}/tokend\.sock: "
+            self.assertRegex(world.read_line(node, errors=True), rf"{wording.WAITING_FOR_TOKEND} at {re.escape(str(self.n1))}/tokend\.sock: "
                              rf"no connection; is enfilade-tokend running as uid {os.getuid()}\?$")
             self.start_tokens("n1")
             self.assertRegex(world.read_line(node, errors=True), "ready: ")  # it asked again, and had nothing else to say
@@ -345,8 +346,8 @@ class ConfigTest(unittest.TestCase):
     def step_6_port_taken(self):
         self.start_tokens("n1")
         with socket.create_server((self.w.address("n1"), world.PORT)):
-            self.refused_after_start(self.node(self.n1 / "node.yaml"), rf"node\.yaml: line 7: listen: {self.w.address('n1')}:7600 is in use "
-                                     "by another program; stop it or choose another port")
+            self.refused_after_start(self.node(self.n1 / "node.yaml"), rf"node\.yaml: line 7: listen: {self.w.address('n1')}:7600 "
+                                     f"{wording.PORT_IN_USE}; stop it or choose another port")
 
     def step_6_other_token_than_the_rosters(self):
         self.start_tokens("n2")

@@ -13,6 +13,7 @@ import unittest
 
 import yaml
 
+import wording
 from world import BIN, TOP, execute
 
 SHARED = TOP.parent / "shared/inputs"
@@ -135,8 +136,8 @@ class Drafts(Desk):
     def test_errors_name_the_line_of_the_draft(self):
         for name in ("a comment first", "PyYAML"):
             for old, new, words in (("within_s: 900", "within_s: soon", "within_s"), ("within_s: 900", "colour: 900", "unknown key"),
-                                    ("Europe/Berlin", "Europe/Atlantis", "no time zone"), ("name: vault", "name: vält", "not ASCII"),
-                                    ("of: people", "of: null", "null is not allowed"), ("name: web", "name:\u00a0web", "a no-break space")):
+                                    ("Europe/Berlin", "Europe/Atlantis", wording.NO_TIME_ZONE), ("name: vault", "name: vält", "not ASCII"),
+                                    ("of: people", "of: null", "null is not allowed"), ("name: web", "name:\u00a0web", wording.NO_BREAK_SPACE)):
                 draft = self.forms()[name].replace(old, new)
                 line = draft[:draft.index(new)].count("\n") + 1
                 with self.subTest(name, new=new):
@@ -207,7 +208,7 @@ class Networks(Desk):
     def test_device_lists_that_would_be_misread(self):
         for table, words in ((f"id,key,EK hash\nrack-1,{KEY},", "line 1: column 3 is called 'EK hash': rename it to ek"),
                              (f"id,key,chip_id\nrack-1,{KEY},0102", "rename it to chip"),
-                             (f"id,key,tpm\nrack-1,{KEY},{colons(EK)}", "line 2: column 3 is called 'tpm' and holds a hash"),
+                             (f"id,key,tpm\nrack-1,{KEY},{colons(EK)}", f"line 2: column 3 is called 'tpm' {wording.COLUMN_HOLDS_HASH}"),
                              (f'id,key,note\nrack-1,{KEY},"a\nb"\nrack-2,{EK},"open\nrack-3,{"3" * 64},', "line 4: the quote"),
                              (f"Our racks\nid,key\nrack-1,{KEY}", "put # before a title"),
                              (f"id,note,key\nrack-1,a,b,{KEY}", "line 2: 4 columns"), (f"rack-1 {colons(KEY)[:-3]}", "64 hex digits")):

@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 import unittest
 
+import wording
 import world
 from story import story
 
@@ -196,7 +197,7 @@ class KeepTest(unittest.TestCase):
         target = self.base / "other"
         self.quickstart("--stop", self.dir)  # when this test runs alone
         with socket.create_server(("127.0.0.14", world.PORT)):
-            self.refused(2, r"127\.0\.0\.14:7600 is in use by another program; .*--stop DIR", target)
+            self.refused(2, rf"127\.0\.0\.14:7600 {wording.PORT_IN_USE}; .*--stop DIR", target)
         self.refused(2, r"has only \d+ MiB free: quickstart needs \d+ MiB; choose another directory", target,
                      QUICKSTART_DISK_KIB=str(1 << 50))
         target.mkdir(exist_ok=True)

@@ -7,6 +7,7 @@ import re
 import tempfile
 import unittest
 
+import wording
 from world import BIN, TOP, execute
 
 FIRST, SECOND = "planted-first", "planted-second"
@@ -16,7 +17,7 @@ KEEP_EVERY_VALUE = {("run", "--file"), ("run", "--template"), ("run", "--env"), 
 
 
 def warning(option, which="last"):
-    return f"{option} is given several times with different values; only the {which} one counts"
+    return f"{option} {wording.GIVEN_TWICE}; only the {which} one counts"
 
 
 class Programs(unittest.TestCase):

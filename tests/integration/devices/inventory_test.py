@@ -7,6 +7,7 @@ import unittest
 
 import many_devices
 import testnet
+import wording
 import world
 
 DEVICES = 4000
@@ -51,7 +52,7 @@ class Inventory(unittest.TestCase):
         self.enrol(w, 1)  # nodes ask once a minute: the workload is faster
         world.until(lambda: self.versions(w, "c1")["status"] == 3, 10, "c1 has the next status")
         is_behind = self.versions(w, "n3")["inventory"] == 2
-        done = world.patiently(lambda: w.enfilade("open", "unlock"), lambda done: "too few cosignatures" in done.err)
+        done = world.patiently(lambda: w.enfilade("open", "unlock"), lambda done: wording.TOO_FEW_COSIGNATURES in done.err)
         self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
         self.assertEqual(self.versions(w, "n3")["inventory"], 3)
         if not is_behind:

@@ -8,6 +8,7 @@ import unittest
 
 import many_devices
 import testnet
+import wording
 import world
 from enfilade_ref import parts
 from story import story
@@ -46,7 +47,7 @@ class LargeInventory(unittest.TestCase):
         w.localnet("start")
 
     def open(self, config="client"):
-        return world.patiently(lambda: self.w.enfilade("open", "unlock", config=config), lambda done: "too few cosignatures" in done.err)
+        return world.patiently(lambda: self.w.enfilade("open", "unlock", config=config), lambda done: wording.TOO_FEW_COSIGNATURES in done.err)
 
     def opens(self, config="client"):
         done = self.open(config)
@@ -114,7 +115,7 @@ class LargeInventory(unittest.TestCase):
                                   (f"new,{known['key']}", 3, f"has the key of workload {known['id']}"),
                                   (f"new,{other},,{known['ek']}", 3, "have the same ek"),
                                   (f"new,{other}\nnewer,{other}", 3, "has the key of workload new"),
-                                  (f"id,key,tpm\nnew,{other},{other}", 2, "line 2: column 3 is called 'tpm' and holds a hash"),
+                                  (f"id,key,tpm\nnew,{other},{other}", 2, f"line 2: column 3 is called 'tpm' {wording.COLUMN_HOLDS_HASH}"),
                                   (f"\nnew,{other[1:]}", 2, "line 2: key:")):
             table.write_text(rows)
             done = self.tool("device", "enroll", "many", table, "--network", self.w.net)
@@ -136,7 +137,7 @@ class LargeInventory(unittest.TestCase):
         self.assertEqual(len(list((self.w.net / f"client/state-{self.ids[0]}/parts").iterdir())), 2)  # the index and one part
         done = self.w.enfilade("chain", "generate", "--operation", "unlock", config=self.ids[0])
         self.assertEqual(done.code, 0, done.err)
-        self.assertIn("the workload is revoked", self.w.enfilade("list", config=self.ids[1]).out)
+        self.assertIn(wording.WORKLOAD_REVOKED, self.w.enfilade("list", config=self.ids[1]).out)
 
     def step_05_what_the_state_lacks_is_found_beside_a_second_copy(self):
         w, device = self.w, self.ids[0]

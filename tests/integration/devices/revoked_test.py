@@ -12,6 +12,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
+import wording
 from enfilade_ref import wire
 from enfilade_ref.client import Denied
 from testnet import NODES, Network
@@ -104,7 +105,7 @@ class Revoked(unittest.TestCase):
 
     def test_list_says_so(self):
         done = self.world.enfilade("list", "unlock", config="kept")
-        self.assertEqual((done.code, "the workload is revoked" in done.out), (3, True), done.out)
+        self.assertEqual((done.code, wording.WORKLOAD_REVOKED in done.out), (3, True), done.out)
 
     def test_open_with_state_fetches_no_new_envelope(self):
         def stored():
@@ -124,7 +125,7 @@ class Revoked(unittest.TestCase):
 
     def test_open_without_state(self):
         self.image("fresh")
-        self.assertIn("the workload is revoked", self.is_told("fresh"))
+        self.assertIn(wording.WORKLOAD_REVOKED, self.is_told("fresh"))
 
     def test_open_with_the_root_alone(self):
         self.image("bare")

@@ -10,6 +10,7 @@ import subprocess
 import unittest
 
 import testnet
+import wording
 from story import story
 from world import BIN, denial_ids, until
 
@@ -101,7 +102,7 @@ class Vouched(unittest.TestCase):
         self.assertIn(words, listed.out)
 
     def step_1_the_factor_waits_for_level_3(self):
-        self.assertIn("needs level 3", self.too_early)
+        self.assertIn(f"{wording.NEEDS_LEVEL} 3", self.too_early)
 
     def step_2_a_device_opens_with_its_owners_voucher(self):
         self.assertEqual(self.w.enfilade("open", "vouched").code, 3, "there is no such file yet")

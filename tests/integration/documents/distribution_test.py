@@ -10,6 +10,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
 import testnet
+import wording
 import world
 from attacker import People, edited, versioned
 from enfilade_ref import note
@@ -125,8 +126,8 @@ class SupplyTest(unittest.TestCase):
         self.w.jump(3000)
         self.ending_device()
         self.assertEqual(self.open()[:2], (0, "open sesame"))
-        words = (f"the status document, version {self.version}, expires at {soon[1].split()[1]}: renew it with `enfilade document status`",
-                 "the certificate of workload web-1 expires at ")
+        words = (f"the status document, version {self.version}, expires at {soon[1].split()[1]}: {wording.RENEW_WITH} `enfilade document status`",
+                 f"{wording.WORKLOAD_CERTIFICATE} web-1 expires at ")
         world.until(lambda: all(one in self.w.log("n3") for one in words), 10, "n3 says both")
         told = self.w.enfilade("network", "status")
         self.assertEqual((told.code, told.out.count(words[0])), (0, 4), told.out)

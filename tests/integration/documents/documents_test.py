@@ -4,6 +4,7 @@ import os
 import re
 import unittest
 
+import wording
 import world
 import load
 from attacker import People, edited, versioned
@@ -135,7 +136,7 @@ class DocumentsTest(unittest.TestCase):
         """Who has seen the halt, and not the status that lifted it, takes what follows."""
         self.publish("--halt-network")
         told = self.w.enfilade("network", "status")
-        self.assertEqual((told.code, told.out.count("refuses every workload: the network is halted")), (4, 7), told.out)
+        self.assertEqual((told.code, told.out.count(f"{wording.REFUSES_ALL}: the network is halted")), (4, 7), told.out)
         done, _ = self.w.walk("load", "load")
         self.assertEqual((done.code, done.out), (3, ""), done.err)
         self.assertRegex(done.err, "the network is halted$")
@@ -152,7 +153,7 @@ class DocumentsTest(unittest.TestCase):
         for words in ("expires", "has expired"):
             world.until(lambda: f"the status document, version {version}, {words} at " in self.w.log("n1"), 10, f"n1 says: {words}")
         told = self.w.enfilade("network", "status")
-        said = f"refuses every workload: the status document, version {version}, has expired; issue a new one"
+        said = f"{wording.REFUSES_ALL}: the status document, version {version}, {wording.EXPIRED_ISSUE_NEW}"
         self.assertEqual((told.code, told.out.count(said)), (4, 7), told.out)
         self.publish()
         self.assertEqual(self.w.enfilade("network", "status").code, 0)

@@ -9,6 +9,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
+import wording
 from testnet import DAY, Network
 from world import until
 
@@ -19,7 +20,7 @@ ALL = sorted([*SIGNERS, "device"])
 
 def kinds(text):
     """What is said to end, a kind for each line."""
-    return sorted(kind or "device" for kind in re.findall(r"(?:the (\w+) document|the certificate of workload web-1)[^\n]* expires at ", text))
+    return sorted(kind or "device" for kind in re.findall(rf"(?:the (\w+) document|{wording.WORKLOAD_CERTIFICATE} web-1)[^\n]* expires at ", text))
 
 
 class EndingsTest(unittest.TestCase):

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import unittest
 
+import wording
 from testnet import DAY, Network
 from world import BIN, execute, read_line, until
 
@@ -46,7 +47,7 @@ class Renew(unittest.TestCase):
         before = self.version("status")
         early = self.renew()
         self.assertEqual((early.code, self.version("status")), (0, before), early.err)
-        self.assertIn("nothing is due", early.err)
+        self.assertIn(wording.NOTHING_DUE, early.err)
         for _ in range(2):  # so that more than two days are always left
             self.w.jump(DAY // 2 - 3600)
             before += 1
@@ -58,7 +59,7 @@ class Renew(unittest.TestCase):
         self.assertEqual(self.version("roster"), 1)
         other = self.renew()
         self.assertEqual((other.code, self.version("status"), self.version("roster")), (4, before + 2, 1), other.err)
-        self.assertRegex(other.err, r"roster, version 1, expires at \S+, and renewing it needs the signature of 1 more of year.example/roster")
+        self.assertRegex(other.err, rf"roster, version 1, expires at \S+, and renewing it {wording.NEEDS_SIGNATURE} 1 more of year.example/roster")
         self.hold("roster", "inventory")
         whole = self.renew()
         self.assertEqual((whole.code, self.version("status"), self.version("roster")), (0, before + 3, 2), whole.err)
@@ -77,7 +78,7 @@ class Renew(unittest.TestCase):
         self.w.jump(200 * DAY)
         before = self.version("status")
         done = self.renew()
-        self.assertRegex(done.err, "envelope.* cannot be renewed: policy plain .* does not list the envelope's owner")
+        self.assertRegex(done.err, f"envelope.* {wording.CANNOT_BE_RENEWED}: policy plain .* does not list the envelope's owner")
         self.assertEqual((done.code, self.version("status")), (4, before + 1), done.err)
 
     def test_a_lifted_halt_stays_known(self):
@@ -110,7 +111,7 @@ class Renew(unittest.TestCase):
         loop = subprocess.Popen([BIN / "enfilade", "renew", "--config", self.operator, "--keys", self.keys, "--every", "12h"],
                                 env=self.w.env, stderr=subprocess.PIPE)
         try:
-            self.assertIn("nothing is due", read_line(loop, errors=True))
+            self.assertIn(wording.NOTHING_DUE, read_line(loop, errors=True))
             self.w.jump(2 * DAY)
             loop.send_signal(signal.SIGHUP)
             self.assertIn("renewed status", read_line(loop, errors=True))

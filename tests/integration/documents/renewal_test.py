@@ -10,6 +10,8 @@ import tempfile
 import time
 import unittest
 
+import wording
+
 TOP = pathlib.Path(__file__).resolve().parents[3]
 BIN = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")).resolve()
 ROLES = ("root-a", "root-b", "root-c", "roster", "inventory", "policy", "status", "owner-dba")
@@ -246,13 +248,13 @@ class Renewal(Desk):
 
     def test_nobody_signs_at_first(self):
         out = self.folder / "next.yaml"
-        self.assertRegex(self.renew("roster", more=("--out", out)), f"needs the signature of 1 more of {self.name('roster')}")
+        self.assertRegex(self.renew("roster", more=("--out", out)), f"{wording.NEEDS_SIGNATURE} 1 more of {self.name('roster')}")
         self.tool("document", "sign", "--key", "roster.pem", "--name", self.name("roster"), out, self.path("roster"))
         self.verify("roster")
 
     def test_a_policy_needs_its_owners(self):
         """Without them it would open nothing that was sealed before."""
-        self.assertRegex(self.renew("policy", "policy", code=2), f"also needs the signature of {self.name('owner-dba')}")
+        self.assertRegex(self.renew("policy", "policy", code=2), f"{wording.ALSO_NEEDS_SIGNATURE} {self.name('owner-dba')}")
         self.renew("policy", "policy", "owner-dba")
         self.assertEqual(self.show(self.path("policy"))["signers"], [self.name("policy"), self.name("owner-dba")])
 

@@ -10,6 +10,7 @@ import unittest
 from cryptography.hazmat.primitives import serialization
 
 import testnet
+import wording
 from terminal import Terminal
 from world import BIN, execute, until
 
@@ -120,7 +121,8 @@ class SigningKeys(unittest.TestCase):
         return "document", "status", "--config", self.operator_config(), *self.w.key_options("status"), "--out", self.w.served / "status.note"
 
     def prompts(self, role):
-        return {"root-a": [(f"Passphrase for {re.escape(str(self.keys['root-a']))}: ", PASSPHRASE)], "root-b": [("PIN of the token card: ", PIN)],
+        return {"root-a": [(f"Passphrase for {re.escape(str(self.keys['root-a']))}: ", PASSPHRASE)],
+                "root-b": [(f"{wording.PIN_PROMPT} card: ", PIN)],
                 "policy": [("Enter passphrase.*: ", PASSPHRASE)]}.get(role, [])
 
     # ---- tests
@@ -182,10 +184,10 @@ class SigningKeys(unittest.TestCase):
     def test_a_new_encrypted_key_is_standard_pkcs8(self):
         path, passphrase = self.home("new") / "key.pem", write_private(self.home("new") / "passphrase", PASSPHRASE)
         command = "document", "key", "--encrypt", "--name", "x", path
-        self.assertIn("differ", self.at_terminal(*command, answers=[("New passphrase", PASSPHRASE), ("Repeat", "another")], code=2))
-        self.assertIn("no passphrase", self.at_terminal(*command, answers=[("New passphrase", "")], code=2))
+        self.assertIn("differ", self.at_terminal(*command, answers=[(wording.PASSPHRASE_PROMPT, PASSPHRASE), ("Repeat", "another")], code=2))
+        self.assertIn("no passphrase", self.at_terminal(*command, answers=[(wording.PASSPHRASE_PROMPT, "")], code=2))
         self.assertFalse(path.exists())
-        shown = self.at_terminal(*command, answers=[("New passphrase", PASSPHRASE), ("Repeat", PASSPHRASE)])
+        shown = self.at_terminal(*command, answers=[(wording.PASSPHRASE_PROMPT, PASSPHRASE), ("Repeat", PASSPHRASE)])
         self.assertEqual(path.stat().st_mode & 0o777, 0o600)
         self.assertRegex(self.tool("openssl", "asn1parse", "-in", path), f"(?s)PBKDF2.*:0{600_000:X}.*hmacWithSHA256.*aes-256-cbc")
         plain = self.tool("openssl", "pkey", "-in", path, "-passin", f"file:{passphrase}")
@@ -200,7 +202,7 @@ class SigningKeys(unittest.TestCase):
 
     def test_a_wrong_or_missing_passphrase_or_pin_is_named(self):
         for role, wrong, missing in (("root-a", "the passphrase is wrong", "type its passphrase on a terminal"),
-                                     ("root-b", "the PIN is wrong", "name a file with pin-source=FILE")):
+                                     ("root-b", wording.WRONG_PIN, "name a file with pin-source=FILE")):
             answers = [(self.prompts(role)[0][0], "000000")]
             self.assertIn(wrong, self.at_terminal("document", "vkey", "--name", "x", "--key", self.keys[role], answers=answers, code=2))
             self.assertIn(missing, self.refusal(self.keys[role]))
@@ -217,7 +219,7 @@ class SigningKeys(unittest.TestCase):
             with self.subTest(path):
                 self.assertIn(message, self.refusal(f"pkcs11:{path}{query}"))
         self.assertIn("add ?module-path=", self.refusal("pkcs11:token=hsm;object=roster"))
-        self.assertIn("cannot load a PKCS#11 library", self.refusal(f"pkcs11:token=hsm?module-path={self.pin}"))
+        self.assertIn(wording.NO_PKCS11_LIBRARY, self.refusal(f"pkcs11:token=hsm?module-path={self.pin}"))
 
     def test_a_pin_in_a_uri_is_refused_and_not_repeated(self):
         for uri in (f"pkcs11:token=card?module-path={SOFTHSM}&pin-value={PIN}", f"pkcs11:token=card;pin-value={PIN}?module-path={SOFTHSM}"):

@@ -7,6 +7,7 @@ import threading
 import unittest
 import urllib.parse
 
+import wording
 from evidence_cases import BIN, M, NOW, TEST_BIN, TOP, file, folder, made, run, verify
 from fake_evidence import amd, every, gpu, intel, pki
 
@@ -57,7 +58,7 @@ class Commands(unittest.TestCase):
         said = run("evidence", "show", file(made("snp", fields={10: b"\x0b"})["report.bin"])).stdout
         self.assertRegex(said, f"(?s)^AMD SEV-SNP report .* not verified\n.*measurement +{M}\n.*caveat debug")
         self.assertNotIn("\x1b", run("evidence", "show", folder(made("ear", claims={"\x1b[2J": "\x1b[2J"}))).stdout)
-        self.wrong("not evidence of a known format", "evidence", "show", file("hello"))
+        self.wrong(wording.UNKNOWN_EVIDENCE, "evidence", "show", file("hello"))
 
     def test_files_as_editors_save_them(self):
         parts = made("ear")
@@ -87,9 +88,9 @@ class Commands(unittest.TestCase):
         def factor(*pcrs):
             place = folder(made("tpm2", banks=((32, sum(1 << pcr for pcr in pcrs)),)))
             return run("policy", "reference", "--trust-given", "--from", place).stdout
-        self.assertIn("# warning: no boot PCR", factor(14))
-        self.assertIn("# PCR 16 is left out: software can reset it", factor(4, 7, 16))
-        self.assertIn("# warning: PCR 11 is read without PCR 12", factor(4, 7, 11))
+        self.assertIn(f"# warning: {wording.NO_BOOT_PCR}", factor(14))
+        self.assertIn(f"# PCR 16 {wording.PCR_LEFT_OUT}: software can reset it", factor(4, 7, 16))
+        self.assertIn(f"# warning: {wording.PCR_11_WITHOUT_12} 12", factor(4, 7, 11))
         self.assertRegex(factor(4, 7, 11, 12, 13), r"index: 13.*\n$")
 
     def test_the_manual_has_every_key_caveat_and_reason(self):

@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import unittest
 
+import wording
 from evidence_cases import BIND, CA, VECTORS, file, folder, parts_of, run, verify
 from fake_evidence import boot, every, tpm
 
@@ -57,16 +58,16 @@ class EventLog(unittest.TestCase):
             return {name: one["changes"] for name, one in found.items() if one["changes"]}
         self.assertEqual(changes(OLD.events), {})
         self.assertEqual(changes(NEW.events), {"PCR 4": [f"changed: EFI application {boot.LOADER}"], "PCR 9": ["changed: tagged event Linux initrd"],
-                                               "PCR 11": ["changed: boot loader event .initrd"]})
+                                               "PCR 11": [f"changed: {wording.BOOT_LOADER_EVENT} .initrd"]})
         self.assertEqual(changes([*OLD.events[:-1], (12, 0xd, b"x", boot.wide("init=/bin/sh"))]),
-                         {"PCR 9": ["removed: tagged event Linux initrd"], "PCR 12": ["added: boot loader event init=/bin/sh"]})
+                         {"PCR 9": ["removed: tagged event Linux initrd"], "PCR 12": [f"added: {wording.BOOT_LOADER_EVENT} init=/bin/sh"]})
         self.assertIn("in another order", changes(OLD.events[::-1])["PCR 11"][0])
         self.assertEqual(changes(OLD.events + [(8, 0xd, b"%d" % i, b"x") for i in range(4000)])["PCR 8"][16:], ["further components differ"])
 
     def test_names_stay_text(self):
         names = (b"a\x1b[2J", b"one\nevidence: \xff", b"x" * 9000, boot.wide("\u202eb"))
         done = run("evidence", "show", QUOTE, "--event-log", file(boot.log([(8, 0xd, name, name) for name in names])))
-        self.assertRegex(done.stdout, r"PCR 8: .*\n( +\w{16}  boot loader event[ -~]{0,150}\n){4}\Z")
+        self.assertRegex(done.stdout, rf"PCR 8: .*\n( +\w{{16}}  {wording.BOOT_LOADER_EVENT}[ -~]{{0,150}}\n){{4}}\Z")
 
     def test_malformed_logs(self):
         header, one = boot.log([]), boot.log([(4, 4, b"", b"data")])

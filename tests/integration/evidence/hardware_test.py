@@ -6,6 +6,7 @@ import socket
 import subprocess
 import unittest
 
+import wording
 from evidence_cases import BIN, BIND, M, NOW, TEST_BIN, VECTORS, file, folder, made, run, verify
 from fake_evidence import every, gpu, intel, pki
 from vendor_services import Vendors
@@ -124,7 +125,7 @@ class Snp(Case):
         genoa = STRANGER.certificate("rsa SEV-Genoa", "rsa ARK-Future", is_ca=True)
         item = {"leaf.der": made("snp", ca=STRANGER)["leaf.der"], "intermediate.pem": pki.pem(*chain, genoa)}
         done = run("evidence", "verify", "--format", "snp", "--at", NOW, "--collateral", file(pki.pack(("snp", item))), folder(made("snp")))
-        self.assertIn("item 1 is not used: snp: a known product's certificate leads to an unknown root", done.stderr)
+        self.assertIn(f"{wording.ITEM_NOT_USED}: snp: a known product's certificate leads to an unknown root", done.stderr)
 
     def test_the_vcek_of_a_version_2_report_is_fetched(self):
         parts = made("snp", ca=TESTERS, version=2)
@@ -202,7 +203,7 @@ class Nvidia(Case):
         self.gives("collateral", "nvidia", parts, both, "--collateral", self.out, words=f"nvidia-rim-{signers[0]}")
         self.mock.revoke(gpu.signer_chain(TESTERS, "p384 driver")[0])
         self.fetch("--samples", manifests, sample)
-        self.gives("revocation", "nvidia", parts, both, "--collateral", self.out, words="withdrawn by NVIDIA")
+        self.gives("revocation", "nvidia", parts, both, "--collateral", self.out, words=wording.WITHDRAWN_BY_NVIDIA)
         either = f"{{any: [{factor('nvidia', both)}, {factor('nvidia', f'manifest_signers: [{signers[1]}]')}]}}"
         self.gives("ok", "nvidia", parts, "", "--collateral", self.out, factors=f"{{all: [{factor('snp')}, {either}]}}")
 

@@ -5,6 +5,7 @@ import unittest.mock
 
 import cbor2
 
+import wording
 from evidence_cases import CA, M, NOW, TEST_BIN, file, folder, made, run, verify
 from fake_evidence import amd, every, gpu, intel, pki, tokens, tpm
 
@@ -82,7 +83,7 @@ class Malformed(unittest.TestCase):
             with self.subTest(f"{name}: {words}"):
                 done = run("evidence", "verify", "--format", name, "--at", NOW, "--collateral", file(pki.pack((name, parts))),
                            folder(made(name, ca=TESTERS)), program=TEST_BIN / "enfilade")
-                self.assertRegex(done.stderr, f"item 1 is not used: .*{words}")
+                self.assertRegex(done.stderr, f"{wording.ITEM_NOT_USED}: .*{words}")
                 self.assertRegex(done.stdout, '"no-(revocation|collateral)"')
 
     def test_manifests(self):

@@ -6,6 +6,7 @@ import unittest
 from evidence_cases import M, VECTORS, file, folder, made, run, verify
 from fake_evidence import every
 import testnet
+import wording
 
 SAMPLE = VECTORS.parent / "samples/nitrotpm"
 ENCLAVE_PCRS = {i: every.MEASUREMENT for i in range(16)}
@@ -45,7 +46,7 @@ class NitroTpm(unittest.TestCase):
     def test_pcrs_that_any_system_can_reproduce_get_a_warning(self):
         computed = file(json.dumps({"Measurements": {"HashAlgorithm": "SHA384", "PCR12": M}}))
         done = run("policy", "reference", "--format", "nitrotpm", "--from", computed)
-        self.assertIn("no boot PCR", done.stdout + done.stderr)
+        self.assertIn(wording.NO_BOOT_PCR, done.stdout + done.stderr)
 
     def test_the_computed_pcrs_of_two_images(self):
         def computed(**pcrs):
@@ -57,7 +58,7 @@ class NitroTpm(unittest.TestCase):
             self.assertEqual(said["reason"], reason)
         for other in (computed(PCR4=M), computed(PCR4=M, PCR7=M), computed()):
             done = run(*call, *other)
-            self.assertEqual((done.returncode, done.stdout, "only some of the samples" in done.stderr), (2, "", True), done.stderr)
+            self.assertEqual((done.returncode, done.stdout, wording.SAMPLES_DIFFER in done.stderr), (2, "", True), done.stderr)
 
     def test_such_a_policy_waits_for_level_3(self):
         w = testnet.Network("nitrotpm", 1, mirrors=False, level=2, sealed_to=())
@@ -69,7 +70,7 @@ class NitroTpm(unittest.TestCase):
         for key, name in (("policy", "policy"), ("owner-dba", "owner/dba")):
             w.run("document", "sign", "--key", w.net / f"keys/{key}.pem", "--name", f"{w.domain}/{name}", note, note)
         w.run("network", "publish", w.net, note)
-        self.assertIn("policy instance needs level 3", w.new_status(code=None).err)
+        self.assertIn(f"policy instance {wording.NEEDS_LEVEL} 3", w.new_status(code=None).err)
 
 
 unittest.main(verbosity=2)

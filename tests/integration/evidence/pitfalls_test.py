@@ -7,6 +7,7 @@ import unittest
 import cbor2
 from cryptography.hazmat.primitives.asymmetric import utils
 
+import wording
 from evidence_cases import BIND, CA, M, NOW, TEST_BIN, file, folder, made, run, verify
 from fake_evidence import amd, every, gpu, intel, pki, tokens, tpm
 from fake_evidence.pki import DAY, b64url, le
@@ -175,7 +176,7 @@ class Snp(Case):
     def test_extensions_match_exactly_and_once(self):
         self.gives("key", extensions=lambda all_: [(all_[0][0] + "0", all_[0][1]), *all_[1:]], words="is missing, malformed")
         self.gives("key", extensions=lambda all_: all_ + all_[:1], words="duplicated")
-        self.gives("key", fields={0x187: b"\xff"}, words="does not match the reported TCB")
+        self.gives("key", fields={0x187: b"\xff"}, words=wording.WRONG_TCB)
 
     def test_an_spl_above_127_and_milan_by_opt_in_badfuse(self):
         self.gives("policy", policy="", product="Milan", words="Milan")
@@ -364,7 +365,7 @@ class Nitro(Case):
 
     def test_zero_pcrs_are_debug_whatever_a_policy_says(self):
         self.gives("debug", policy="", measurement=bytes(48))
-        self.unusable(f"{self.named}, allow: [debug]", "no such key")
+        self.unusable(f"{self.named}, allow: [debug]", wording.NO_SUCH_FORMAT_KEY)
 
     def test_a_named_pcr_must_be_there(self):
         self.gives("measurement", policy="", claims={"pcrs": {0: every.MEASUREMENT}})

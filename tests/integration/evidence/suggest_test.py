@@ -3,6 +3,7 @@ import json
 import re
 import unittest
 
+import wording
 from evidence_cases import BIND, M, TEST_BIN, VECTORS, file, folder, run, verify
 from fake_evidence import boot, every, pki
 
@@ -99,7 +100,7 @@ class Suggest(unittest.TestCase):
     def test_azure_fits_other_vms_and_paravisors_but_no_other_signer(self):
         factor = self.factor(sample("azure-snp"))
         self.assertEqual(indexes(factor), [2, 3, 4, 7, 8, 9, 11, 12, 13, 14])
-        self.assertIn("# PCR 6 is left out", factor)
+        self.assertIn(f"# PCR 6 {wording.PCR_LEFT_OUT}", factor)
         self.assertEqual(self.reason("azure", sample("azure-snp", "vm-2", firmware="2") / "azure", factor), "ok")
         self.assertEqual(self.reason("azure", sample("azure-snp", image="other") / "azure", factor), "measurement")
         self.assertEqual(self.reason("azure", folder(boot.Vm(CA, "vm-1", "shop 1").azure(BIND, id_key=bytes(48))), factor), "policy")
@@ -113,7 +114,7 @@ class Suggest(unittest.TestCase):
 
     def test_software_that_differs_is_listed_and_never_dropped(self):
         factor = self.factor(machine("a"), machine("b", "shop 2"))
-        self.assertRegex(factor, r"# PCR 11 differs between .*: each value is listed\n  #   changed: boot loader event .initrd\n")
+        self.assertRegex(factor, rf"# PCR 11 differs between .*: each value is listed\n  #   changed: {wording.BOOT_LOADER_EVENT} .initrd\n")
         self.assertEqual([self.reason("tpm2", machine("c", image), factor) for image in ("shop 1", "shop 2", "other")], ["ok", "ok", "measurement"])
 
     def test_one_sample_does_not_pin_what_changes_with_the_memory(self):
@@ -145,10 +146,10 @@ class Suggest(unittest.TestCase):
     def test_samples_that_do_not_belong_together(self):
         one = machine("a")
         self.refused("differ in platform or formats", one, sample("azure-snp"))
-        self.refused("only some of the samples have PCR 0", one, folder(every.evidence(CA, "tpm2", BIND)))
+        self.refused(f"{wording.SAMPLES_DIFFER} PCR 0", one, folder(every.evidence(CA, "tpm2", BIND)))
         self.refused("at most 16", *[one] * 17)
-        self.refused("not evidence of a known format", one, file("hello"))
-        self.refused("not evidence of a known format", folder({}))
+        self.refused(wording.UNKNOWN_EVIDENCE, one, file("hello"))
+        self.refused(wording.UNKNOWN_EVIDENCE, folder({}))
         self.refused("--allow milan", one, options=["--allow", "milan"])
 
     def test_lint_warns_where_a_guest_passes_on_firmware_alone(self):

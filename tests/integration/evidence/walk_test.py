@@ -7,6 +7,7 @@ import unittest
 
 from evidence_cases import BIN, M, TEST_BIN, file
 from fake_evidence import every, intel, pki
+import wording
 import world
 from story import story
 
@@ -47,7 +48,7 @@ class Walk(unittest.TestCase):
         for key, name in (("policy", "policy"), ("owner-dba", "owner/dba")):
             self.must("document", "sign", "--key", net / f"keys/{key}.pem", "--name", f"quickstart.example/{name}", note, note)
         self.must("network", "publish", net, note)
-        self.assertIn("policy gpus needs level 2", self.w.enfilade("document", "status", "--network", net, config=None).err)
+        self.assertIn(f"policy gpus {wording.NEEDS_LEVEL} 2", self.w.enfilade("document", "status", "--network", net, config=None).err)
 
     def step_2_snp_tdx_and_a_tpm_open(self):
         self.w.tool("deploy/examples/add-tees", self.w.dir, "snp")
@@ -67,7 +68,7 @@ class Walk(unittest.TestCase):
         configure(0x30, "00")  # the control: VMPL 0, as in the unchanged report
         self.assertEqual(self.must("open", "guest", config="altered"), "the secret of guest\n")
         for offset, value, words in ((0x08, "00000b00", "debug"), (0x08, "00000700", "migration"), (0x30, "02", "vmpl"), (0x1e7, "53", "tcb"),
-                                     (0x187, "ff", "does not match the reported TCB")):
+                                     (0x187, "ff", wording.WRONG_TCB)):
             with self.subTest(words):
                 configure(offset, value)
                 self.assertRegex(self.explained("guest", "altered"), f"(?i){words}")
@@ -75,7 +76,7 @@ class Walk(unittest.TestCase):
     def step_4_evidence_of_another_visit_is_refused(self):
         text = self.w.config("mixed").read_text().replace("command: [", """command: [sh, -c, 'yes | "$0" "$@"', """)
         self.w.config("replay").write_text(text)
-        self.assertIn("generated for another session", self.explained("mixed", "replay"))
+        self.assertIn(wording.OTHER_SESSION, self.explained("mixed", "replay"))
 
     def step_5_gpus_count_once_each_and_only_beside_a_tee(self):
         def has(*cards, formats="nitro, nvidia"):

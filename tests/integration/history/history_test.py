@@ -17,6 +17,7 @@ import checker
 import connected
 import releases
 import testnet
+import wording
 import world
 from clients import Client, History, has_command
 from faulty_links import LONG_UPLOAD, FaultyLinks
@@ -196,7 +197,7 @@ class Run:
             self.w.ahead_s += SETTLED_S
             self.w.set_clock(wrong_s, self.w.ahead_s)
             with contextlib.suppress(world.Late):
-                return world.within(lambda: "active as" in self.signer_log.read_text()[said:], 3, "")
+                return world.within(lambda: wording.SIGNER_ACTIVE in self.signer_log.read_text()[said:], 3, "")
         seen, said = {node: len(self.w.log(node)) for node in self.w.entries}, len(self.signer_log.read_text())
         self.w.set_clock(wrong_s, self.w.ahead_s)
         world.until(lambda: all_have("clock jumped"), 10, "all nodes see the jump")
@@ -210,7 +211,7 @@ class Run:
         self.settle_clocks(0)
         planned = self.net.person("root-a").run("plan", "--reset-clock", "--sign", "--yes", "--json")
         self.net.person("root-b").run("change", "sign", json.loads(planned.out)["id"])
-        world.until(lambda: "5 of 5 nodes serve" in self.net.person("root-a").run("network", "status", code=None).out, 10, "all serve again")
+        world.until(lambda: wording.ALL_FIVE_SERVE in self.net.person("root-a").run("network", "status", code=None).out, 10, "all serve again")
 
     def read(self, client, name, version=0):
         world.until(lambda: client.get(name, version).outcome == checker.OK, 10, f"{name} can be read or is absent")

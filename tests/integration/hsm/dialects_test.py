@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
+import wording
 from pkcs11_tokens import Token
 from world import BIN, execute, read_line
 
@@ -40,7 +41,7 @@ class Case(unittest.TestCase):
         """Returns what probe has printed."""
         lines = self.token.configuration(tag_profile)
         self.configure(lines)
-        self.says(0, "made the keys", "init", "--existing")
+        self.says(0, wording.MADE_KEYS, "init", "--existing")
         self.starts()
         return lines
 
@@ -60,9 +61,9 @@ class Dialects(Case):
         self.assertIn("\necdh_kdf: 0x80000006\n", self.serves(2))
         self.assertIn("C_GenerateKeyPair: CKR_MECHANISM_INVALID", token.found["why_no_ed25519"])
         token.begin("unusual-kdf")
-        self.assertIn("no profile works", token.probe().err)
+        self.assertIn(wording.NO_PROFILE_WORKS, token.probe().err)
         self.assertIn("\necdh_kdf: 0x80004711\n", token.probe("--ecdh-kdf", "0x80004711").out)
-        self.assertIn("--ecdh-kdf: must be a number like", token.probe("--ecdh-kdf", "six").err)
+        self.assertIn(f"--ecdh-kdf: {wording.NUMBER_LIKE}", token.probe("--ecdh-kdf", "six").err)
 
     def test_keys_are_rotated_in_each_dialect(self):
         for kind, tag_profile, *quirks in (("like-luna", 2), ("like-cloudhsm", 2), ("like-yubihsm", 1, "late-attributes"), ("nss", 2)):
@@ -92,7 +93,7 @@ class Dialects(Case):
         token = self.make("like-nshield")
         self.configure(token.configuration())
         token.begin("useless-read-sessions")
-        self.assertIn("no profile works", token.probe().err)
+        self.assertIn(wording.NO_PROFILE_WORKS, token.probe().err)
         self.says(4, "CKR_FUNCTION_FAILED", "init", "--existing")
 
     def test_softhsm_keeps_shares_in_the_token_with_every_tag_profile(self):
@@ -121,7 +122,7 @@ class Replacing(Case):
                 token.begin(quirk)
                 done = execute([TOKEND, key, "--config", self.config, "--out", out], token.env)
                 token.end(quirk)
-                self.assertIn("the old key is kept", done.err)
+                self.assertIn(wording.OLD_KEY_KEPT, done.err)
                 self.assertEqual(self.public_keys(), before)
                 self.starts()
                 self.says(0, f"another {key} key", key, "--out", out)

@@ -3,6 +3,7 @@ import json
 import re
 
 import testnet
+import wording
 from pkcs11_tokens import Token
 from testnet import SECRET
 from world import until
@@ -48,7 +49,7 @@ class MixedTokens:
         """On a busy machine a node may give up on its token, but it never gives a wrong answer. Returns whether the first walk succeeded."""
         def opened():
             done = self.attempt()
-            assert done.code in (0, 4) or "too few cosignatures" in done.err, f"exit {done.code}: {done.err}"
+            assert done.code in (0, 4) or wording.TOO_FEW_COSIGNATURES in done.err, f"exit {done.code}: {done.err}"
             return done.out == SECRET
         if opened():
             return True

@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
+import wording
 from pkcs11_tokens import LABEL, PIN, Token
 from world import BIN, TOP, execute, read_line
 
@@ -52,7 +53,7 @@ class Setup(unittest.TestCase):
         before = token.vendor_tool("--list-objects")
         refusal = execute(self.command("init --existing", {}))
         self.keys["accept"] = re.search(r"add accept: (\[.*\])", refusal.err)[1]
-        self.says(0, "made the keys")
+        self.says(0, wording.MADE_KEYS)
         self.assertEqual(sorted(token.vendor_tool("--list-objects").split()), sorted(before.split()))
         with self.running() as hear:
             hear("accepted by the configuration")
@@ -77,16 +78,16 @@ class Setup(unittest.TestCase):
         self.says(2, "2 tokens have the label")
         self.keys["token"] = "pkcs11:" + re.search(r"serial=\w+", found["tokens"][0])[0]
         self.says(2, "add accept: [OTHER_KEYS]")
-        self.says(0, "made the keys", accept="[other_keys]")
+        self.says(0, wording.MADE_KEYS, accept="[other_keys]")
 
     def test_mistakes_in_the_configuration(self):
         self.make("softhsm")
         for uri in (f"token=a?pin-value={PIN}", f"pin-value={PIN}", "object=kem", "serail=1", "token=%z"):
             self.says(2, "write a URI like", token=f"pkcs11:{uri}")
-        self.says(2, "no token has the URI", token="pkcs11:token=Partition%207;manufacturer=Other")
+        self.says(2, f"{wording.NO_SUCH_TOKEN} the URI", token="pkcs11:token=Partition%207;manufacturer=Other")
         self.says(2, "must be raw or der", ecdh_point="pem")
-        self.says(2, "a number like", wrap_mechanism="CKM_AES_KW")
-        self.says(2, "a number like", ecdh_kdf="CKD_CLOUDHSM_X963_SHA256_KDF")
+        self.says(2, wording.NUMBER_LIKE, wrap_mechanism="CKM_AES_KW")
+        self.says(2, wording.NUMBER_LIKE, ecdh_kdf="CKD_CLOUDHSM_X963_SHA256_KDF")
         self.says(2, "must be true or false", unwrap_value_len="64")
         self.says(2, "log_token: missing", log_module="module.so")
         self.says(2, "write the token's PIN", pin_file="nothing")
@@ -103,7 +104,7 @@ class Setup(unittest.TestCase):
         self.keys["accept"] = "[ALLOWED_MECHANISMS, COPYABLE]"
         self.says(2, "only profile 4 allows")
         self.keys["profile"] = 4
-        self.says(0, "made the keys")
+        self.says(0, wording.MADE_KEYS)
         self.says(2, "add accept: [ALLOWED_MECHANISMS]", "run", accept="[]")
         self.says(2, "to 32 characters", "pin")
         token.write_pin("pin.new", "a shorter one")
@@ -117,12 +118,12 @@ class Setup(unittest.TestCase):
         signer = self.make("like-nethsm")
         done = signer.probe()
         self.assertEqual(done.code, 2)
-        self.assertIn("no profile works", done.err)
+        self.assertIn(wording.NO_PROFILE_WORKS, done.err)
         self.assertIn("Ed25519 works", done.out)
         signer.add_softhsm("shares", PIN)
         self.keys.update(module=signer.inner, token="shares", log_module="module.so", log_token=LABEL,
                          log_accept="[ALLOWED_MECHANISMS]")
-        self.says(0, "made the keys")
+        self.says(0, wording.MADE_KEYS)
         signer.begin("short-pins")
         self.says(2, "set log_pin_file to a copy of pin_file", "pin")
         self.keys["log_pin_file"] = signer.write_pin("log-pin", PIN)
@@ -134,7 +135,7 @@ class Setup(unittest.TestCase):
         self.make("like-nshield").begin("own-numbers")
         self.keys["accept"] = "[ALLOWED_MECHANISMS]"
         self.says(2, "CKR_MECHANISM_INVALID")
-        self.says(0, "made the keys", ecdh_mechanism="0x80001050", eddsa_mechanism="0x80001057")
+        self.says(0, wording.MADE_KEYS, ecdh_mechanism="0x80001050", eddsa_mechanism="0x80001057")
 
     def test_what_older_nodes_cannot_read_needs_level_2(self):
         token = self.make("softhsm")
@@ -151,17 +152,17 @@ class Setup(unittest.TestCase):
                 token.tool(enfilade, "document", "sign", "--key", net / f"keys/{signer}.pem",
                            "--name", line.split()[1], text, note)
             self.assertRegex(execute([enfilade, "document", "status", "--network", net]).err,
-                             f"{signers[0]} .* needs level 2")
+                             f"{signers[0]} .* {wording.NEEDS_LEVEL} 2")
             note.write_text(before)
 
     def test_a_token_that_comes_late(self):
         token = self.make("like-nshield")
-        self.says(0, "made the keys")
+        self.says(0, wording.MADE_KEYS)
         token.begin("firewall")
         self.says(4, "hung", "run", timeout_s=1)
         token.end("firewall")
         token.begin("removed")
-        self.says(4, "no token has", "run", wait_s=1)
+        self.says(4, wording.NO_SUCH_TOKEN, "run", wait_s=1)
         with self.running(wait_s=600) as hear:
             hear("waiting for the token")
             token.end("removed")

@@ -9,6 +9,7 @@ import unittest
 
 import testnet
 import token_keys
+import wording
 import yubihsm_device
 from pkcs11_tokens import LIB
 from world import BIN, denial_ids, execute, until
@@ -96,7 +97,7 @@ class YubiHSM(unittest.TestCase):
         logins = self.device.counts["logins"]
         for _ in range(yubihsm_device.SESSIONS_MAX + 2):
             refusal = token_keys.sh(w, sign).err
-        self.assertIn("no key to sign with", json.dumps(w.explain(denial_ids(refusal)[0])))
+        self.assertIn(wording.NO_KEY_TO.format("sign"), json.dumps(w.explain(denial_ids(refusal)[0])))
         self.assertEqual(self.device.counts["logins"], logins)
         self.opens()
         seal_key_of("n2", 2)
@@ -111,7 +112,7 @@ class YubiHSM(unittest.TestCase):
         self.device.is_full = True
         done = execute([TOKEND, "mirror", "--config", config, "--out", self.w.dir / "mirror"])
         self.device.is_full = False
-        self.assertIn("the old key is kept", done.err)
+        self.assertIn(wording.OLD_KEY_KEPT, done.err)
         self.assertEqual(self.device.keys(), keys)
 
         done = execute([TOKEND, "mirror", "--config", config, "--out", self.w.dir / "mirror"])

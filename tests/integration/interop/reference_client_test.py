@@ -16,6 +16,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 import testnet
+import wording
 import world
 from enfilade_ref import approvals, chain, client, envelope, key_types, note, proto, vouchers, walk, wire, wrap
 from enfilade_ref.refuse import Refused
@@ -181,7 +182,7 @@ class Keys(Case):
         file, _ = token_key(w, name := new_secret(w), "sign")
         c_seals(w, name, "guarded", "--use", "sign", "--public-key", file)
         session = past_gate(w, name, "guarded", sign=sha256(b"release 1.4"))
-        self.denied("approvals", finished, approved(session, input=f"signs the digest {sha256(b'another').hex()}"))
+        self.denied("approvals", finished, approved(session, input=f"{wording.SIGNS_DIGEST} {sha256(b'another').hex()}"))
         self.assertEqual(len(finished(approved(session)).result()), 64)  # result() verifies it
 
     def test_python_decrypts(self):

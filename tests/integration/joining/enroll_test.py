@@ -10,6 +10,7 @@ from cryptography.hazmat.primitives import serialization
 
 import founded
 import logins
+import wording
 from founded import Founded
 from story import story
 from world import until
@@ -133,7 +134,7 @@ class Enroll(unittest.TestCase):
                                      ("new", (w.invitation, "--name", "x", "--pcrs", "4"), "require --tcti"),
                                      ("new", (w.invitation, "--name", "x", "--tcti", w.tcti("web-1"), "--pcrs", "4,24"), "--pcrs"),
                                      ("web-1", (w.invitation, "--name", "other"), "another name"),
-                                     ("web-1", (w.invitation.replace(founded.DOMAIN, "other.net"),), "is for network")]:
+                                     ("web-1", (w.invitation.replace(founded.DOMAIN, "other.net"),), wording.OTHER_NETWORK)]:
             with self.subTest(words):
                 self.assertIn(message, self.enroll(host, *words, code=2).err)
         self.assertEqual(list(w.etc("new").iterdir()), [])

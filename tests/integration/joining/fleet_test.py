@@ -6,6 +6,7 @@ import re
 import unittest
 
 import founded
+import wording
 from story import story
 
 VALUE = "open sesame"
@@ -36,14 +37,14 @@ class Fleet(unittest.TestCase):
             self.assertEqual(re.findall(r"workload (\S+) has no certificate", said), ["web-3"])
 
         self.assertEqual(w.enroll("web-3")["state"], "pending", "its TPM is not proven, so it has no certificate")
-        self.assertIn("the TPM of web-3 holds its attestation key", w.on("alice", "device", "certify", "web-3").err)
+        self.assertIn(f"the TPM of web-3 {wording.TPM_CONFIRMED}", w.on("alice", "device", "certify", "web-3").err)
         self.assertEqual(w.finish("web-3")["state"], "enrolled")
         w.plan("c1", "--check")
         self.assertNotIn("no certificate", w.on("alice", "network", "status", code=None).out)
 
     def step_2_a_workload_that_the_policy_does_not_name_is_told_so(self):
         refused = self.w.on("web-2", "secret", "get", "shop/db", code=3)
-        self.assertIn("policy frank does not name the workload web-2", refused.err)
+        self.assertIn(f"policy frank {wording.WORKLOAD_NOT_NAMED} web-2", refused.err)
         self.assertNotIn("not enrolled", refused.err)
         self.assertNotIn("web-1", refused.err)
 

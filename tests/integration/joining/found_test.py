@@ -9,6 +9,7 @@ import yaml
 
 import founded
 import testnet
+import wording
 from founded import Founded
 from world import PORT, until
 
@@ -90,7 +91,7 @@ class FromNothing(unittest.TestCase):
         w = self.w
         before = (w.etc("n1") / "node.yaml").read_text()
         done = w.on("n1", "network", "found", "other.net", "--name", "c9", *w.place("c9"), "--dir", w.etc("n1"), code=2)
-        self.assertIn("a host has one node", done.err)
+        self.assertIn(wording.ONE_NODE_PER_HOST, done.err)
         self.assertEqual((w.etc("n1") / "node.yaml").read_text(), before)
         self.assertFalse((w.etc("n1") / "founding.pem").exists())
 

@@ -5,6 +5,7 @@ import shutil
 import signal
 import unittest
 
+import wording
 from found_test import pinned_root
 from founded import Founded
 from story import story
@@ -87,7 +88,7 @@ class Nodes(unittest.TestCase):
     def step_5_a_node_that_still_runs_is_not_restored(self):
         w = self.w
         w.node("n1", "backup", w.home("n1-safe") / "backup")
-        self.assertIn("still answers", w.node("twin", "restore", w.home("n1-safe") / "backup", w.invitation, code=4).err)
+        self.assertIn(wording.STILL_ANSWERS, w.node("twin", "restore", w.home("n1-safe") / "backup", w.invitation, code=4).err)
         self.assertEqual(list(w.etc("twin").iterdir()), [])
 
     def step_6_without_a_majority_a_node_starts_but_keeps_its_keys(self):

@@ -9,6 +9,7 @@ import unittest
 from fake_evidence import jwt, pki
 from testnet import signer
 from token_page import TokenPageTest
+import wording
 import world
 
 OLD, NEW = jwt.KEY, "p256 Next"
@@ -98,7 +99,7 @@ class IssuerKeys(TokenPageTest):
         self.on("frank", "enfilade policy new --defaults --evidence boot.yaml --network example.net --owners OWNER --name boot "
                          "--operations boot >policies/boot.yaml && enfilade plan network.yaml --sign")
         self.sign_change()
-        self.assertRegex(self.on("frank", "enfilade network status", code=before.code).out, r"policy boot: PCR 11 is read without PCR\s+12")
+        self.assertRegex(self.on("frank", "enfilade network status", code=before.code).out, rf"policy boot: {wording.PCR_11_WITHOUT_12}\s+12")
 
     def a_rotation_needs_no_policy_and_cannot_be_undone(self):
         self.assertIn("if the issuer has a new key", self.refusal("new", "shop/ci"))
@@ -111,7 +112,7 @@ class IssuerKeys(TokenPageTest):
     def nodes_refuse_foreign_notes(self):
         self.assertIn("no policy in force lists your key", self.publish("henry", NEW, name="other", code=3).err)
         far = time.strftime("%FT%TZ", time.gmtime(time.time() + 400 * pki.DAY))
-        for note, expected in ((self.note("mallory"), "no current policy lists this key"), (self.note("alice", name="other"), "no current policy"),
+        for note, expected in ((self.note("mallory"), wording.SIGNER_NOT_LISTED), (self.note("alice", name="other"), wording.NO_CURRENT_POLICY),
                                (self.note("alice", signed_by="mallory"), "alice has not signed"),
                                (self.note("alice", network="other.example"), "for the network other.example"),
                                (self.note("alice", issued_ms=int(time.time() + 1800) * 1000), "not valid yet"),

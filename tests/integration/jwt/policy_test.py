@@ -5,6 +5,7 @@ import json
 import time
 import unittest
 
+import wording
 from evidence_cases import file, run
 
 
@@ -49,7 +50,7 @@ class Policies(unittest.TestCase):
                                   (token(signers="ann ann"), "signers"), (token("a*b*"), r"at most one \*"),
                                   ({"evidence": {"format": "jwt", "issuer": ["i"], "roots": ["00" * 32]}}, "subject: missing"),
                                   ({"evidence": {"format": "jwt", "subject": ["s"], "roots": ["00" * 32]}}, "issuer: missing"),
-                                  ({"evidence": {"format": "snp", "measurement": ["00" * 48], "subject": ["s"]}}, "no such key"),
+                                  ({"evidence": {"format": "snp", "measurement": ["00" * 48], "subject": ["s"]}}, wording.NO_SUCH_FORMAT_KEY),
                                   *((names(*bad), "must be like spiffe://") for bad in (
                                       ["spiffe://example.org/web", "web-1"], ["spiffe://*"], ["spiffe://example.org"], ["spiffe://example.org/a*"],
                                       ["spiffe://example.org/a/../b"], ["spiffe://Example.org/a"], ["spiffe://example.org/*/a"]))):

@@ -9,6 +9,7 @@ import unittest
 
 import yaml
 
+import wording
 from founded import Founded
 from hsm_vendors import Luna, Securosys, YubiHSM, node_keys
 from story import story
@@ -48,7 +49,7 @@ class Connected(unittest.TestCase):
         attested = self.attest("n1")["fingerprint"]
         self.w.interrupt("n1")
         self.assertEqual((plain != attested, self.w.join("n1", "--vendor", "yubihsm")["fingerprint"]), (True, attested))
-        self.assertIn(f"root {ROOTS[0]}, which is not a known root of yubihsm", self.w.plan("c1", code=3).err)
+        self.assertIn(f"root {ROOTS[0]}, which is {wording.UNKNOWN_VENDOR_ROOT} yubihsm", self.w.plan("c1", code=3).err)
 
     def step_2_holders_verify_the_attestations_in_a_change(self):
         w = self.w
@@ -89,7 +90,7 @@ class Connected(unittest.TestCase):
 
     def step_4_sealing_refuses_other_members(self):
         self.seal("n1,n2", "n3")
-        self.assertIn("n5 has no key attestation", self.seal("n1,n5", "n3", code=3))
+        self.assertIn(f"n5 {wording.NO_KEY_ATTESTATION}", self.seal("n1,n5", "n3", code=3))
         self.assertIn("n1 and n4 use the same device", self.seal("n1,n2", "n4", code=3))
 
     def step_5_reseal_fetches_them_and_chooses_an_attested_successor(self):
@@ -108,7 +109,7 @@ class Connected(unittest.TestCase):
         linted = self.w.on("frank", "policy", "lint", signed, "--config", next(self.w.home("frank").rglob("client.yaml")), code=None)
         self.assertIn("cannot serve where the policy requires one: n5", " ".join((linted.out + linted.err).split()))
         self.write_policy(hsm_roots=ROOTS)
-        self.assertIn("no longer requires hsm_keys: attested", str(json.loads(self.w.plan("c1", "--dry-run").out)["weaker"]))
+        self.assertIn(f"{wording.NO_LONGER_REQUIRES} hsm_keys: attested", str(json.loads(self.w.plan("c1", "--dry-run").out)["weaker"]))
 
     def step_7_put_fails_closed_without_trusted_attestations(self):
         self.write_policy(hsm_keys="attested")

@@ -6,6 +6,7 @@ import shutil
 import unittest
 
 import testnet
+import wording
 from enfilade_ref import documents
 from hosts import Hosts
 from hsm_vendors import Luna, YubiHSM, new_key, node_keys
@@ -24,7 +25,7 @@ class Offline(unittest.TestCase):
         cls.keys = node_keys(f.host("n2"))
         cls.files = DEVICE.attest(w.dir / "statements", cls.keys)
         f.do(["node", "attest", "--dir", f.host("n2"), *cls.files, "--vendor", "yubihsm"], "pending")
-        f.refuses(f.signer("admit", "n2.entry"), 3, "not a known root of yubihsm")
+        f.refuses(f.signer("admit", "n2.entry"), 3, f"{wording.UNKNOWN_VENDOR_ROOT} yubihsm")
         cls.policies = {}
         for name, stage in STAGES.items():
             signed = w.sign_policy(f"hsm_roots: [{DEVICE.root_hash}]\n" + testnet.stages(stage), name=f"{name}-keys")
@@ -62,17 +63,17 @@ class Offline(unittest.TestCase):
         self.assertNotIn("warning", self.seal("attested", "n2"))
         self.assertIn("attestation of n2 is not here", self.seal("attested", "n2", attestation=None, code=3))
         self.assertIn("warning: a member's HSM was not verified", self.seal("plain", "n2", attestation=None))
-        self.assertIn("n1 has no key attestation", self.seal("attested", "n1,n2", code=3))
+        self.assertIn(f"n1 {wording.NO_KEY_ATTESTATION}", self.seal("attested", "n1,n2", code=3))
         self.seal("plain", "n1")
 
     def test_the_signers_cannot_lend_an_attestation_to_other_keys(self):
         moved = self.roster.replace("attestation: n2", "attestation: n1").replace("vendor: softhsm", "vendor: yubihsm")
         for policy in STAGES:
-            self.assertIn("no statement is about the node's key `seal`", self.seal(policy, "n1", moved, code=5))
+            self.assertIn(f"{wording.KEY_WITHOUT_STATEMENT} `seal`", self.seal(policy, "n1", moved, code=5))
         for key in ("kem", "peer"):
             ours, theirs = re.findall(rf"(?m)^    {key}: .*$", self.roster)
             swapped = self.roster.replace(ours, "?").replace(theirs, ours).replace("?", theirs)
-            self.assertIn(f"no statement is about the node's key `{key}`", self.seal("attested", "n2", swapped, code=5))
+            self.assertIn(f"{wording.KEY_WITHOUT_STATEMENT} `{key}`", self.seal("attested", "n2", swapped, code=5))
 
     def test_the_signers_cannot_change_the_vendor_or_the_device(self):
         self.assertIn("vendor is luna", self.seal("attested", "n2", self.roster.replace("vendor: yubihsm", "vendor: luna"), code=5))

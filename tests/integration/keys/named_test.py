@@ -5,6 +5,7 @@ import os
 import tempfile
 import unittest
 
+import wording
 import world
 
 NODES = ("n1", "n2", "n3", "n4")
@@ -71,7 +72,7 @@ class NamedKeys(unittest.TestCase):
         listing = "{ cat $ENFILADE_CONFIG; echo 'operations: [{%s}]'; } >demo/listing.yaml; export ENFILADE_CONFIG=demo/listing.yaml; "
         self.assertIn("shop/listed", sh(listing % "name: shop/listed" + "enfilade list").out)
         self.assertIn("needs both", sh(listing % f"name: listed, envelope: {'ab' * 16}" + "enfilade list", code=2).err)
-        self.assertIn("not the name of a secret", sh(listing % "name: Listed" + "enfilade list", code=2).err)
+        self.assertIn(wording.BAD_SECRET_NAME, sh(listing % "name: Listed" + "enfilade list", code=2).err)
 
 
 if __name__ == "__main__":

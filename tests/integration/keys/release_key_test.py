@@ -10,6 +10,7 @@ import unittest
 
 import installed
 import testnet
+import wording
 from signing_examples import example, examples
 from world import LONG_S, execute, until
 
@@ -95,7 +96,7 @@ class ReleaseKey(unittest.TestCase):
         self.request("alice", "release 1.4")
         run("alice", APPROVE)
         shown = self.request("bob", "release 1.4")
-        self.assertEqual(shown["input"], "signs the digest " + hashlib.sha256((w.dir / "builder/SHA256SUMS").read_bytes()).hexdigest())
+        self.assertEqual(shown["input"], f"{wording.SIGNS_DIGEST} " + hashlib.sha256((w.dir / "builder/SHA256SUMS").read_bytes()).hexdigest())
         self.assertEqual((signing.poll(), (w.dir / "builder/SHA256SUMS.sig").read_bytes()), (None, b""))
         run("bob", APPROVE)
         errors = signing.communicate(timeout=LONG_S)[1]

@@ -12,6 +12,7 @@ import subprocess
 import unittest
 
 import token_keys
+import wording
 from signing_examples import example
 from world import LONG_S, denial_ids, until
 
@@ -87,7 +88,7 @@ class Sign(Case):
         self.assertEqual(token_keys.seal(w, "thief", "--use", "sign", "--public-key", w.dir / "tls.pem").code, 0)
         done = token_keys.sh(w, "enfilade sign thief --in message")
         self.fails(done, 2, "n3")
-        self.assertIn("no key to sign with", self.reason(done))
+        self.assertIn(wording.NO_KEY_TO.format("sign"), self.reason(done))
         self.assertEqual(token_keys.ceremony(w, "thief", "sign").code, 0)  # its own, which is not the one that it names
         self.fails(token_keys.sh(w, "enfilade sign thief --in message"), 5, "its signature is not by the key")
 

@@ -9,6 +9,7 @@ import shutil
 import time
 import unittest
 
+import wording
 import world
 import books
 import builds
@@ -103,7 +104,7 @@ class ForkTest(unittest.TestCase):
             self.assertEqual(after[:len(before)], before, f"age {age}")
             new = (proto.entry_read(entry)["type"] for entry in after[len(before):])
             self.assertEqual(next(kind for kind in new if kind != FRONTIER), START)  # n1 may have written one more, just before it was killed
-            self.assertIn("restored entries", w.log("n1")[since:])
+            self.assertIn(wording.RESTORED_ENTRIES, w.log("n1")[since:])
             copies.settle(w)
             heads.add_stores(w)
         self.grant("n1")

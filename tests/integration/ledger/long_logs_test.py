@@ -16,6 +16,7 @@ import books
 import copies
 import long_logs
 import testnet
+import wording
 import world
 from enfilade_ref import note, tree
 from world import until
@@ -97,7 +98,7 @@ class Verify(unittest.TestCase):
             self.assertEqual({key for key, row in rows.items() if WALKS - 4400 < row.get("resumed", 0) < WALKS - 4000},
                              {("n1", None), ("n1", "n1"), ("n1", "n2"), ("n3", "n1"), ("n3", "n2")})
             self.assertRegex(audit("verify", "--state", self.state, config="two").out, r"resumed: \d+ entries were skipped")
-            self.assertIn("entry 300 differs from the copy at n1", self.rows("--all", code=5)["n1", "n2"]["text"])
+            self.assertIn(f"entry 300 {wording.COPY_DIFFERS} n1", self.rows("--all", code=5)["n1", "n2"]["text"])
             self.assertEqual(self.rows(code=5)["n1", "n2"]["result"], "integrity", "what was found is not forgotten")
         self.assertEqual(self.rows()["n1", "n2"]["result"], "ok", "mended")
 

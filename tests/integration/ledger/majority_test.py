@@ -7,6 +7,7 @@ import shutil
 import unittest
 
 import copies
+import wording
 import world
 from connected import Connected
 from enfilade_ref import chain, client, cosign
@@ -54,7 +55,7 @@ class ThreeRegions(unittest.TestCase):
 
     def step_1_lint_and_diff_name_the_price(self):
         w = self.w
-        self.assertIn("needs 5 of a node's 8 mirrors and tolerates 1 lying mirror",
+        self.assertIn(wording.MAJORITY_NEEDS.format(5, 8, 1),
                       lint := w.run("policy", "lint", w.policy, code=None, config="client").out)
         self.assertNotIn("too few mirrors", lint)
         self.assertIn("without region north too few mirrors are left to confirm an entry; enough are left for audit: majority",
@@ -62,7 +63,7 @@ class ThreeRegions(unittest.TestCase):
         for audit in ("local", "majority", "confirmed"):
             (w.dir / audit).write_text(w.policy_text(gate_and_final(audit=audit)))
         self.assertIn("tolerates 2q - W - 1 that lie", w.run("policy", "diff", "confirmed", "majority", code=3).out)
-        self.assertIn("no longer requires audit: majority", w.run("policy", "diff", "majority", "local", code=3).out)
+        self.assertIn(f"{wording.NO_LONGER_REQUIRES} audit: majority", w.run("policy", "diff", "majority", "local", code=3).out)
         self.assertIn("now requires audit: confirmed", w.run("policy", "diff", "majority", "confirmed").out)
 
     def step_2_both_open_with_all_regions(self):

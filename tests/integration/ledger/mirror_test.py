@@ -12,6 +12,7 @@ import signal
 import time
 import unittest
 
+import wording
 import world
 import copies
 import load
@@ -141,9 +142,9 @@ class Mirrors(unittest.TestCase):
         self.w.config("hasty").write_text(hasty)
         done = self.w.enfilade("open", "unlock-db", config="hasty")
         self.assertEqual(done.code, 4, done.err)
-        self.assertIn("too few cosignatures", done.err)
+        self.assertIn(wording.TOO_FEW_COSIGNATURES, done.err)
         words = self.w.explain(world.denial_ids(done.err)[0])["text"]
-        self.assertIn("2 of the 4 required mirrors", words)
+        self.assertIn(f"2 of the 4 {wording.REQUIRED_MIRRORS}", words)
         self.w.localnet("start", "n2", "n4", "n5", "n7")
         self.settle()
         self.opens()
@@ -209,7 +210,7 @@ class Mirrors(unittest.TestCase):
         after, _ = read_log(w, "n1", "n1")
         self.assertEqual(after[:lost], read_log(w, "n2", "n1")[0][:lost])
         self.assertEqual(after[:len(before)], before)
-        self.assertIn("restored entries", w.log("n1"))
+        self.assertIn(wording.RESTORED_ENTRIES, w.log("n1"))
         kinds = [proto.unpack("Entry", e)["type"] for e in after[lost:]]
         self.assertEqual(kinds[0], START, "the first thing after the recovery is the START entry")
         self.assertEqual([audit(w, n)[1]["n1"]["state"] for n in ("n2", "n3")], ["connected"] * 2)
@@ -233,7 +234,7 @@ class Mirrors(unittest.TestCase):
         self.assertEqual(audit(w, "n1")[1]["n6"]["state"], "connected")
         found = w.enfilade("audit", "verify")
         self.assertEqual(found.code, 5, found.out + found.err)
-        self.assertRegex(found.out, f"(?m)^n6 at n4: ALTERED: entry 2 differs from the copy at n6: leaf hash {after} here")
+        self.assertRegex(found.out, f"(?m)^n6 at n4: ALTERED: entry 2 {wording.COPY_DIFFERS} n6: leaf hash {after} here")
         self.assertEqual(found.out.count("ALTERED"), 1, found.out)
         self.opens()  # the others hold it
         w.localnet("stop", "n4")

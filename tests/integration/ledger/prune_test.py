@@ -12,6 +12,7 @@ import re
 import shutil
 import unittest
 
+import wording
 import world
 import load
 from attacker import Attacker, People, edited, versioned
@@ -180,7 +181,7 @@ class Prune(unittest.TestCase):
         until(lambda: audit(self.w, "n1")[0]["state"] == "ready", 60, "n1 has its log back")
         self.assertGreaterEqual(audit(self.w, "n1")[0]["signed_size"], before)
         self.assertEqual(self.holds("n1", "n1"), 256)
-        self.assertRegex(self.w.log("n1"), r"restored entries \d+ to \d+ from n")
+        self.assertRegex(self.w.log("n1"), rf"{wording.RESTORED_ENTRIES} \d+ to \d+ from n")
 
     def opens(self, salts):
         """Does its salt open what n2's entry of the quote commits to?"""

@@ -3,6 +3,7 @@
 """n6 and n7 are away, so each receipt of n2's needs the cosignature of n1, whose store fails: an answer says that n1 holds the entry."""
 import unittest
 
+import wording
 import world
 import books
 import copies
@@ -132,7 +133,7 @@ class StorageMirrorTest(unittest.TestCase):
         """n1 catches up by itself; or its store does not know what its disk holds, and n1's log asks for a restart. It may find that
         out only with its next transaction, when it seems to be well already: so this is asked before each story, too."""
         def said():
-            return "check the disk and restart" in self.w.log(MIRROR)[self.since:]
+            return wording.CHECK_DISK in self.w.log(MIRROR)[self.since:]
         world.until(lambda: said() or not copies.settled(self.w, HERE), 20, "n1 holds everything again, or says why not")
         if said():
             self.restart()

@@ -5,6 +5,7 @@ storage_mirror_test: runs in which no call failed; a disk that loses what it ack
 import time
 import unittest
 
+import wording
 import world
 import books
 import failing
@@ -112,7 +113,7 @@ class StorageTest(unittest.TestCase):
             return ""
         if self.attempt(pair) == "answer":
             return ", 2nd"
-        world.until(lambda: "check the disk and restart" in self.w.log(NODE)[since:], 5, "the log says what is to be done")
+        world.until(lambda: wording.CHECK_DISK in self.w.log(NODE)[since:], 5, "the log says what is to be done")
         self.restart()
         self.assertEqual(self.attempt(pair), "answer")
         return ", restart"
@@ -164,7 +165,7 @@ class StorageTest(unittest.TestCase):
         self.assertEqual(self.attempt(self.session()), "storage")
         done = self.w.enfilade("network", "status")
         self.assertEqual(done.code, 4, done.out)
-        self.assertRegex(done.out, "(?m)^n1 .*\n +refuses every workload: .*/store: only 0 MiB of disk are free, fewer than 64: free some space$")
+        self.assertRegex(done.out, f"(?m)^n1 .*\n +{wording.REFUSES_ALL}: .*/store: only 0 MiB of disk are free, fewer than 64: free some space$")
         self.heal()
         self.assertEqual(self.attempt(self.session()), "answer")
         self.assertEqual(self.w.enfilade("network", "status").code, 0)

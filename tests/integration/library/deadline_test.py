@@ -12,6 +12,7 @@ import unittest
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
+import wording
 import world
 from embed_test import Workload
 from story import story
@@ -138,7 +139,7 @@ class DeadlineTest(unittest.TestCase):
         program = subprocess.Popen([world.BIN / "enfilade", "open", "unlock-db", "--config", config], env=self.w.env,
                                    stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         try:
-            self.assertIn(f"{late} does not exist yet", world.read_line(program, errors=True))
+            self.assertIn(f"{late} {wording.DEVICE_MISSING}", world.read_line(program, errors=True))
             os.symlink(self.w.dir / "tpm/tpm.ctrl", f"{late}.ctrl")
             os.symlink(self.w.dir / "tpm/tpm", late)
             secret, errors = program.communicate(timeout=world.LONG_S)
@@ -154,7 +155,7 @@ class DeadlineTest(unittest.TestCase):
                              {**self.w.env, "LD_PRELOAD": SHIFT, "ENFILADE_SHIFT_S": str(seconds)})
 
     def step_5_a_clock_that_is_wrong(self):
-        for seconds, words in ((-400 * DAY_S, "clock is behind"), (400 * DAY_S, "expired by this host's clock")):
+        for seconds, words in ((-400 * DAY_S, wording.HOST_CLOCK_BEHIND), (400 * DAY_S, "expired by this host's clock")):
             done = self.shifted(seconds)
             self.assertIn(done.code, (3, 4), done.err)
             self.assertIn(words, done.err.splitlines()[-1])
@@ -182,7 +183,7 @@ class DeadlineTest(unittest.TestCase):
         short.write_bytes(self.certify_again((self.w.net / "devices/web-1/device.pem").read_bytes(), datetime.timedelta(hours=10)))
         self.configure("ends", "", "../devices/web-1/device.pem", str(short))
         done = self.opens(config="ends")
-        self.assertRegex(done.err, "^enfilade: urgent: the certificate of workload web-1 expires at .*`enfilade device renew`\n$")
+        self.assertRegex(done.err, f"^enfilade: urgent: {wording.WORKLOAD_CERTIFICATE} web-1 expires at .*`enfilade device renew`\n$")
 
     def step_6_a_full_disk_prevents_nothing(self):
         state = self.w.dir / "new-state"

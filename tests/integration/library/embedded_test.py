@@ -16,6 +16,7 @@ import time
 import unittest
 
 import libenfilade
+import wording
 import world
 from extra_secrets import HOSTS, ExtraSecrets, variant
 
@@ -109,7 +110,7 @@ class Requests(Case):
         r = self.done(h, "usage", need=("colour", "blue"), deadline=0)
         self.assertIn(b"unknown need 'colour'", r.result.text)
         self.assertEqual((r.granted(), r.set("wait", 1), r.start()), ([], "usage", "usage"))
-        self.assertIn(b"not open for writing", self.done(h, "usage", output=ctypes.c_int(999)).result.text)
+        self.assertIn(wording.NOT_WRITABLE.encode(), self.done(h, "usage", output=ctypes.c_int(999)).result.text)
 
     def test_a_refusal_says_who_whether_and_when(self):
         result = self.done(self.open(w.config("night")), "time", "unlock-db-night").result
@@ -409,7 +410,7 @@ class Commands(Case):
         config = variant(w, "stateless", "", "state: state\n", "")
         program = self.spawn([world.BIN / "enfilade", "open", "small", "--wait", "--config", config],
                              LD_PRELOAD=os.environ["ENFILADE_SHIFT"], ENFILADE_SHIFT_FILE=str(shift))
-        self.assertRegex(world.read_line(program, errors=True), r"^enfilade: waiting \(clock\): this host's clock is behind")
+        self.assertRegex(world.read_line(program, errors=True), rf"^enfilade: waiting \(clock\): this host's {wording.HOST_CLOCK_BEHIND}")
         with shift.open("r+") as file:
             file.write("0 0".ljust(32))
         self.assertEqual((program.wait(world.LONG_S), program.stdout.read()), (0, SMALL))
@@ -418,7 +419,7 @@ class Commands(Case):
         config, _ = self.late_tpm()
         done = self.returns(lambda: w.enfilade("open", "small", "--wait=3s", config=config.stem))
         self.assertEqual(done.code, 4)
-        self.assertRegex(done.err, r"waiting \(unavailable\): .* does not exist yet")
+        self.assertRegex(done.err, rf"waiting \(unavailable\): .* {wording.DEVICE_MISSING}")
         done = w.enfilade("open", "unlock-db", "--wait", config="elsewhere", seconds=5)
         self.assertEqual((done.code, "waiting" in done.err), (3, False))
         self.assertEqual(w.enfilade("open", "small", "--wait=soon").code, 2)

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import unittest
 
+import wording
 import world
 from secret_sets import SecretSets
 from world import BIN, LONG_S, read_line
@@ -95,7 +96,7 @@ class Missing(Case):
         sets.publish(sets.record("shop/removed", removed_below=9))
         with self.takes_walks(0):
             done = run("--env-file", file("removed.env", "A=shop/0\nB=shop/removed\n"))
-        self.assertEqual((done.code, "removed by its owner" in done.err), (2, True), done.err)
+        self.assertEqual((done.code, wording.REMOVED_BY_OWNER in done.err), (2, True), done.err)
 
     def test_the_calls_that_need_all_secrets(self):
         names, lib = ["shop/0", "shop/no", "shop/second", "no/owner"], enfilade._c.lib

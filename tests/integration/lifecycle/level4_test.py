@@ -10,6 +10,7 @@ from unittest import mock
 
 import founded
 import releases
+import wording
 import world
 from story import story
 from world import until
@@ -97,7 +98,7 @@ class Upgrade(unittest.TestCase):
             for node in NODES[1:]:
                 self.replace(node, self.new)
             self.assert_both_releases_open(VALUES)
-            self.assertIn("an older release runs on n1", self.raise_level(code=3).err)
+            self.assertIn(f"{wording.OLDER_RELEASE_RUNS} n1", self.raise_level(code=3).err)
             self.replace("n1", self.new)
             self.raise_level()
         self.assert_both_releases_open(VALUES)

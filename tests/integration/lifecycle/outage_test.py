@@ -7,6 +7,7 @@ import unittest
 
 import separate_keys as keys
 import testnet
+import wording
 import world
 from separate_keys import HSM, next_version_text
 
@@ -76,7 +77,7 @@ class Replacing(Case):
         self.refused(self.signer("remove", "n2", "--lose-secrets"), "--allow-outage")
         done = w.run(*self.signer("admit", "n5.entry", "--allow-outage"), code=None)
         self.assertIn("`enfilade document status --allow-outage`", done.err)
-        self.assertIn("held back: roster, version 2", keys.sign_status(w).err)
+        self.assertIn(f"{wording.HELD_BACK}: roster, version 2", keys.sign_status(w).err)
         keys.sign_status(w, "--allow-outage")
         self.assertEqual(keys.named(w, "roster"), 2)
 
@@ -99,8 +100,8 @@ class Policies(Case):
         done = keys.renew(w)
         self.assertEqual((done.code, keys.named(w, "policy")), (0, 1), done)
         self.assertNotEqual(keys.notes(w)["status.note"], before)
-        self.assertRegex(done.err, r"(?s)held back: policy plain, version 2.*secret unlock .* year.example/owner/dba")
-        self.assertIn("nothing is due", keys.renew(w).err)
+        self.assertRegex(done.err, rf"(?s){wording.HELD_BACK}: policy plain, version 2.*secret unlock .* year.example/owner/dba")
+        self.assertIn(wording.NOTHING_DUE, keys.renew(w).err)
         keys.sign_status(w, "--revoke-device", "lost")
         keys.spread(w)
         keys.opens(w)
@@ -119,7 +120,7 @@ class Policies(Case):
         shutil.copy(draft, self.policy)
         keys.sign_status(w, "--allow-outage")
         keys.spread(w)
-        self.assertIn("did not sign", w.enfilade("open", "unlock").err)
+        self.assertIn(wording.OWNER_DID_NOT_SIGN, w.enfilade("open", "unlock").err)
         w.sign(draft, "owner-dba")
         shutil.copy(draft, self.policy)
 
@@ -144,7 +145,7 @@ class Policies(Case):
         dba = re.search(r'"year.example/owner/dba[^"]*", ', self.policy.read_text())[0]
         texts = {"not an owner": next_version_text(self.policy, (dba, "")),
                  "does not list operation": next_version_text(self.policy, ("[unlock]", "[other]")),
-                 "requires at least 2": next_version_text(self.policy, ("final, need: 1", "final, need: 2"))}
+                 f"{wording.REQUIRES_AT_LEAST} 2": next_version_text(self.policy, ("final, need: 1", "final, need: 2"))}
         for why, text in texts.items():
             shutil.copy(keys.signed(self.w, "draft", text, "policy", "owner-web", "owner-dba"), self.policy)
             self.assertRegex(keys.sign_status(self.w).err, f"owner/dba would close: .*{why}")
@@ -187,8 +188,8 @@ class Statuses(Case):
             shutil.copy(keys.signed(self.w, "draft", text, "policy", "owner-web", "owner-dba"), self.w.served / name)
         self.refused(("document", "status", "--config", keys.signer_config(self.w), *self.w.key_options("status"), "--out",
                       self.w.served / "status.note"),
-                     "needs level 3", code=3)
-        self.is_not_stopped("held back: policy plain needs level 3")
+                     f"{wording.NEEDS_LEVEL} 3", code=3)
+        self.is_not_stopped(f"{wording.HELD_BACK}: policy plain {wording.NEEDS_LEVEL} 3")
         self.assertEqual(keys.named(self.w, "policy"), 1)
         self.assertNotIn("name: new", self.status())
 
@@ -206,7 +207,7 @@ class Statuses(Case):
 
     def test_a_key_of_another_role_does_not_overwrite_the_status(self):
         self.refused(("document", "status", "--config", keys.signer_config(self.w), *self.w.key_options("roster"), "--revoke-device", "lost",
-                      "--out", self.w.served / "status.note"), "not a status key")
+                      "--out", self.w.served / "status.note"), wording.NOT_A_STATUS_KEY)
 
     def test_a_new_status_key_keeps_what_was_revoked_after_a_step(self):
         w = self.w
@@ -252,7 +253,7 @@ class RostersAndRoots(Case):
         w = self.w
         shutil.copy(self.roster_without_final_stage(), w.served / "roster.note")
         shutil.copy(keys.signed(w, "draft", next_version_text(self.policy), "policy", "owner-web", "owner-dba"), self.policy)
-        self.assertRegex(keys.sign_status(w, "--revoke-device", "lost").err, r"(?s)held back: roster.*secret unlock.*seal key")
+        self.assertRegex(keys.sign_status(w, "--revoke-device", "lost").err, rf"(?s){wording.HELD_BACK}: roster.*secret unlock.*seal key")
         self.assertEqual((keys.named(w, "roster"), keys.named(w, "policy")), (1, 2))
         self.assertIn("id: lost", (w.served / "status.note").read_text())
         host = w.net / "nodes/n1"
@@ -277,7 +278,7 @@ class RostersAndRoots(Case):
         w = self.w
         w.seal(generation=2, to=("gate:1:n1", "final:1:n2"), out=w.served / "envelope-second.note")
         roster = self.roster_without_final_stage()
-        self.refused(("network", "publish", w.net, roster), "version 1 of secret unlock .* would close", "only the secrets on this machine")
+        self.refused(("network", "publish", w.net, roster), "version 1 of secret unlock .* would close", wording.ONLY_LOCAL_SECRETS)
         w.run("document", "status", "--network", w.net, "--withdraw-older")
         self.assertRegex(w.run("network", "publish", w.net, roster).err, r"could no longer be restored:\n.*version 1 of secret unlock")
 
@@ -294,13 +295,13 @@ class RostersAndRoots(Case):
         shutil.copytree(w.served, carried)
         start = "node", "start", "--dir", w.net / "nodes/n1", "--documents", carried
         shutil.copy(self.next_root("roster"), carried)
-        self.refused(start, "the roster would become invalid", code=3)
-        self.assertIn("held back: the new root", keys.sign_status(w, "--revoke-device", "lost", documents=carried).err)
+        self.refused(start, f"the roster {wording.BECOMES_INVALID}", code=3)
+        self.assertIn(f"{wording.HELD_BACK}: the new root", keys.sign_status(w, "--revoke-device", "lost", documents=carried).err)
         self.assertEqual((keys.named(w, "root", carried), keys.named(w, "roster", carried)), (1, 1))
         self.refused(start, "the new root was not imported", code=3)
         self.assertIn("id: lost", (w.net / "nodes/n1/documents/status.note").read_text())
         shutil.copy(self.next_root("status"), carried)
-        self.refused(start, "the status would become invalid", "--allow-outage", code=3)
+        self.refused(start, f"the status {wording.BECOMES_INVALID}", "--allow-outage", code=3)
         self.assertFalse(list((w.net / "nodes/n1/documents").glob("root-*")))
         w.run("document", "status", "--config", keys.signer_config(w, carried), *w.key_options("owner-web"), "--out", carried / "status.note")
         w.run(*start)

@@ -11,6 +11,7 @@ import subprocess
 import termios
 import time
 
+import wording
 import world
 from hosts import Hosts
 
@@ -65,7 +66,7 @@ def a_second_node_joins(f):
     joined = f.do(f.join("n2", 12), "pending")
     assert joined == f.do(f.join("n2", 12), "pending")
     assert joined["fingerprint"] == hashlib.sha256((f.w.dir / "n2.entry").read_bytes()).hexdigest()
-    f.refuses(f.join("n9", 12, "--dir", f.host("n2")), 2, "a host has one node")
+    f.refuses(f.join("n9", 12, "--dir", f.host("n2")), 2, wording.ONE_NODE_PER_HOST)
     f.refuses(f.on("n2", "start"), 4, "the roster lacks")
     for was, now, why in (("profile: 1", "profile: 4", "--level 2"), ("nodes:", "nodez:", "nodez")):
         (f.w.dir / "odd.entry").write_text((f.w.dir / "n2.entry").read_text().replace(was, now))
@@ -141,9 +142,9 @@ def an_old_backup_is_restored(f):
     shutil.copytree(f.w.dir / "n2.saved", f.w.dir / "n2.cut")
     (f.w.dir / "n2.cut/tokens.tar").write_bytes(b"")
     f.refuses(f.on("n2b", "restore", "n2.cut"), 5, "is damaged")
-    f.refuses(restore, 4, "n2 still answers")
+    f.refuses(restore, 4, f"n2 {wording.STILL_ANSWERS}")
     f.do(f.on("n2c", "restore", "n2.saved", "--down", "n2"), "pending")
-    f.refuses(f.signer("admit", "n2.entry"), 4, "n2 still answers")
+    f.refuses(f.signer("admit", "n2.entry"), 4, f"n2 {wording.STILL_ANSWERS}")
     f.stop("n2", "kill")
     f.stop("n3")
     f.refuses(restore, 4, "mirror n3 does not answer")
@@ -195,7 +196,7 @@ def bring_own_token(f, node):
 
 
 def a_dead_node_is_replaced(f):
-    f.refuses(f.signer("remove", "n3"), 2, "would never open again")
+    f.refuses(f.signer("remove", "n3"), 2, wording.NEVER_OPENS_AGAIN)
     f.refuses(f.signer("remove", "n9"), 2, "has no node n9")
     f.seal(2, "n3", "n1", "n2")
     f.stop("n3", "kill")

@@ -4,6 +4,7 @@ import re
 import shutil
 import unittest
 
+import wording
 from testnet import DAY, Network
 from world import BIN, execute, until
 
@@ -56,17 +57,17 @@ class Replace(unittest.TestCase):
         w.starts_waiting("n1", env=own)
         w.localnet("start")
         self.set_clock(DAY, 0)
-        self.says("the system clock was set forward")
+        self.says(wording.CLOCK_SET_FORWARD)
         self.set_clock(DAY, SETTLED_S)
-        self.says("the system clock is trusted again")
+        self.says(wording.CLOCK_TRUSTED)
         w.enfilade("open", "unlock")  # n1 writes an entry of that day
         self.set_clock(-SETTLED_S, SETTLED_S)
-        self.says("the system clock is behind this node's newest ledger entry")
+        self.says(wording.CLOCK_BEHIND_LEDGER)
         w.localnet("stop", "n1")  # or five minutes
         w.localnet("start", "n1", env=own)
         done = w.enfilade("open", "unlock")  # by n2, whose entries n1 still confirms
         self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
-        self.assertIn("n1: refused: the node's own clock is or was wrong", done.err)
+        self.assertIn(f"n1: refused: {wording.NODE_CLOCK_WRONG}", done.err)
 
         self.publish("roster", self.roster() + self.make_node())
         w.localnet("start", "n4")

@@ -7,6 +7,7 @@ import subprocess
 import unittest
 
 import resealing
+import wording
 import world
 from story import story
 
@@ -68,7 +69,7 @@ class Reseal(unittest.TestCase):
             finally:
                 watcher.kill()
         said = self.w.enfilade("network", "status").out
-        self.assertIn(f"envelope {1:032x} (unlock, version 1) tolerates 0 more node failures; it depends on n2\n", said)
+        self.assertIn(f"envelope {1:032x} (unlock, version 1) tolerates 0 {wording.MORE_FAILURES}; it depends on n2\n", said)
         self.assertIn("3 of 4 envelopes lack a member", said)
         self.w.run("document", "status", "--network", self.w.net, "--revoke-node", "n2")
 

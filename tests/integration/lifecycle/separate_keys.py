@@ -5,6 +5,7 @@ import re
 import shutil
 
 import testnet
+import wording
 import world
 
 HSM = ("n1", "n2", "n3", "n4")
@@ -81,7 +82,7 @@ def wait_until(w, condition, what):
 
 
 def opens(w):
-    done = world.patiently(lambda: w.enfilade("open", "unlock"), lambda done: "too few cosignatures" in done.err)
+    done = world.patiently(lambda: w.enfilade("open", "unlock"), lambda done: wording.TOO_FEW_COSIGNATURES in done.err)
     assert done.out == "open sesame", done
 
 

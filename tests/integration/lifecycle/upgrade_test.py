@@ -20,6 +20,7 @@ import mixed_releases
 import releases
 import testnet
 import tiers
+import wording
 import world
 from enfilade_ref import proto
 
@@ -136,10 +137,10 @@ class FromRelease01(Upgrade, mixed_releases.Cases):
         self.w.localnet("start", "c1", "n7")
         peers = world.until(lambda: {p["node"]: p for p in self.w.status()["n1"]["peers"] if p["level"] == 1}, 10, "n1 has met n7")
         self.assertEqual(peers, {"n7": {"node": "n7", "level": 1, "release": ""}})
-        self.assertRegex(self.w.enfilade("network", "status").out, "an older release runs on n7, c1, so the level cannot be raised")
+        self.assertRegex(self.w.enfilade("network", "status").out, f"{wording.OLDER_RELEASE_RUNS} n7, c1, so the level cannot be raised")
         done = self.raise_level()
         self.assertEqual(done.code, 3)
-        self.assertIn("an older release runs on n7 c1", done.err)
+        self.assertIn(f"{wording.OLDER_RELEASE_RUNS} n7 c1", done.err)
         self.replace("n7", self.new)
         self.w.localnet("stop", "c1")
         self.assertIn("no answer from c1", self.raise_level().err)
@@ -164,7 +165,7 @@ class FromRelease01(Upgrade, mixed_releases.Cases):
         self.w.run("document", "status", "--network", self.w.net, "--halt-node", "c1")
         done = self.w.enfilade("document", "status", "--network", self.w.net, "--lift-halts", config=None)
         self.assertEqual(done.code, 3)
-        self.assertIn("an older release runs on c1", done.err)
+        self.assertIn(f"{wording.OLDER_RELEASE_RUNS} c1", done.err)
 
     def parts_and_the_old_release(self):
         """Its workloads open from a device in a part; its next status, which names no parts, is refused."""
@@ -181,7 +182,7 @@ class FromRelease01(Upgrade, mixed_releases.Cases):
         done = world.execute([old, "document", "status", "--config", w.config(), "--key", w.net / "keys/status.pem", "--name", name,
                               "--out", stray], w.env)
         self.assertEqual(done.code, 0, done.err)
-        world.until(lambda: "drops the revocation of" in w.log("n7"), 20, "n7 refuses the old command's status")
+        world.until(lambda: wording.DROPS_REVOCATION in w.log("n7"), 20, "n7 refuses the old command's status")
         stray.unlink()
 
     def test_there_and_back_and_on(self):
@@ -210,7 +211,7 @@ class FromRelease02(Upgrade, mixed_releases.Cases):
                 self.replace(node, self.new)
         done = self.raise_level(3)
         self.assertEqual(done.code, 3)
-        self.assertIn("an older release runs on n7", done.err)
+        self.assertIn(f"{wording.OLDER_RELEASE_RUNS} n7", done.err)
         self.replace("n7", self.new)
         self.old_workloads_open_at_level_3()
 

@@ -9,6 +9,7 @@ import unittest
 import concurrent_opens
 
 import load
+import wording
 import world
 
 WALKS, CROWD = 24, 36
@@ -131,7 +132,7 @@ class Bursts(unittest.TestCase):
         with concurrent_opens.Walkers(self.w, "cold", "plain", concurrent_opens.hosts(self.w, CROWD // 2, "plain"), 300) as flood:
             before = concurrent_opens.counted(self.w, "busy")
             flood.go()
-            world.until(lambda: all("spare workers serve" in self.w.log(node) for node in GATES), 20, "the side doors are open")
+            world.until(lambda: all(wording.SPARE_WORKERS in self.w.log(node) for node in GATES), 20, "the side doors are open")
             self.w.freeze(self.gates_workers)
             self.addCleanup(self.w.thaw, self.gates_workers)
             world.until(lambda: set(concurrent_opens.counted(self.w, "busy") - before) >= set(GATES), 20, "both gates are crowded")

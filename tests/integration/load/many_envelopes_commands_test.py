@@ -8,6 +8,7 @@ import unittest
 
 import many_envelopes
 import testnet
+import wording
 
 ENVELOPES, POLICIES, BRIEF = 4100, 200, 14
 
@@ -55,7 +56,7 @@ class Commands(Case):
         self.put("forged.note", self.forged(2, id=many_envelopes.name_of(1), generation=2))  # would hide the one that is closed
         done = self.w.enfilade("node", "remove", "n1", "--network", self.w.net, config=None)
         self.assertEqual(done.code, 2, done.err)
-        self.assertIn("without n1, 1 of the envelopes here would never open again", done.err)
+        self.assertIn(f"without n1, 1 of the envelopes here {wording.NEVER_OPENS_AGAIN}", done.err)
         self.assertRegex(done.err, "skipped in the envelopes directory: 1; the first: .*forged.note")
 
     def test_lint_and_diff_judge_all_of_a_policy(self):
@@ -96,8 +97,8 @@ class Later(Case):
         shutil.copytree(self.w.net / "keys", keys, ignore=shutil.ignore_patterns("owner-*"))
         config.write_text(re.sub(r"(?m)^documents: .*", f"documents: {self.documents}", self.w.config().read_text()))
         done = self.w.enfilade("renew", "--keys", keys, config="signer")
-        self.assertEqual((done.code, done.err.count("cannot be renewed: it needs the signature of"), renewed()), (4, 10, []), done.err)
-        self.assertIn(f"0 renewed, {BRIEF} due but not renewed", done.err)
+        self.assertEqual((done.code, done.err.count(f"{wording.CANNOT_BE_RENEWED}: it {wording.NEEDS_SIGNATURE}"), renewed()), (4, 10, []), done.err)
+        self.assertIn(f"0 renewed, {BRIEF} {wording.DUE_NOT_RENEWED}", done.err)
         done = self.w.run("renew", "--network", self.w.net)
         self.assertEqual((done.err.count("renewed policy p"), renewed()), (POLICIES + 1, list(range(BRIEF))))
         self.assertEqual(len(re.findall(r"name: p\d+\W+version: 2\b", (self.documents / "status.note").read_text())), POLICIES)

@@ -11,6 +11,7 @@ import unittest
 
 import many_envelopes
 import testnet
+import wording
 import world
 from enfilade_ref import proto, wire
 
@@ -129,12 +130,12 @@ class Envelopes(unittest.TestCase):
         worst = json.loads(done.out)[0]
         self.assertEqual((done.code, worst["id"], worst["lacks"], worst["lost"]), (4, FRAIL, 1, ["gone"]))
         self.assertIn("only its 1024 worst", done.err)
-        world.until(lambda: "the network has 1 more node failure than it tolerates" in self.w.enfilade("network", "status").out, 10,
+        world.until(lambda: wording.ONE_FAILURE_TOO_MANY in self.w.enfilade("network", "status").out, 10,
                     "the census knows it")
 
     def check_generations(self):
         self.publish("rival", self.copy("a" + "0" * 30 + "1", 1, "operation: unlock", "operation: other"))
-        self.logged("another envelope of version 1 was accepted earlier", 30)
+        self.logged(f"another envelope of version 1 {wording.ACCEPTED_EARLIER}", 30)
         self.publish("resealed-1", self.copy(RESEALED, 1))
         for node in FILLED:
             world.until(lambda node=node: any((d["name"], d["version"]) == (RESEALED, 1) for d in self.w.status()[node]["documents"]),

@@ -8,6 +8,7 @@ import unittest
 
 import failing
 import testnet
+import wording
 import world
 from enfilade_ref import wire
 
@@ -60,7 +61,7 @@ class Overload(unittest.TestCase):
 
     def test_a_node_that_refuses_everybody_says_why(self):
         self.w.localnet("start")
-        self.status_says("the network tolerates 0 more node failures", 0)
+        self.status_says(f"the network tolerates 0 {wording.MORE_FAILURES}", 0)
         self.w.localnet("stop", "n1")
         self.w.localnet("token-start", "n1")
         journal = self.w.tmp / "journal"
@@ -74,14 +75,14 @@ class Overload(unittest.TestCase):
             world.until(lambda: re.search(line, journal.read_text(), re.M), 10, f"the journal has '{line}'")
         hears("^<6>.* ready: ")
         self.w.localnet("stop", "n2")
-        hears("^<3>.* refuses every workload: the policy asks for confirmed entries")
-        self.assertIn("1 of the 2 required mirrors", self.w.status()["n1"]["refuses"])
-        self.status_says("the network has 1 more node failure than it tolerates", 4)
+        hears(f"^<3>.* {wording.REFUSES_ALL}: the policy asks for confirmed entries")
+        self.assertIn(f"1 of the 2 {wording.REQUIRED_MIRRORS}", self.w.status()["n1"]["refuses"])
+        self.status_says(wording.ONE_FAILURE_TOO_MANY, 4)
         self.w.localnet("start", "n2")
         hears("^<6>.* serves workloads again")
         self.w.run("document", "status", "--network", self.w.net, "--halt-node", "n1")
-        hears("^<4>.* refuses every workload: this node is halted")
-        self.assertEqual(journal.read_text().count("refuses every workload: the policy"), 1)
+        hears(f"^<4>.* {wording.REFUSES_ALL}: this node is halted")
+        self.assertEqual(journal.read_text().count(f"{wording.REFUSES_ALL}: the policy"), 1)
 
     def test_a_disk_that_hangs_keeps_nobody_waiting(self):
         order = failing.Order(self.w)
@@ -98,7 +99,7 @@ class Overload(unittest.TestCase):
         self.assertEqual(begin(), storage)  # one that waits
         self.assertEqual(begin(), storage)  # and one that comes later
         self.status_says("the disk has not answered", 4)
-        self.logs("n3", "error .* refuses every workload: .* the disk has not answered")
+        self.logs("n3", f"error .* {wording.REFUSES_ALL}: .* the disk has not answered")
         order.set()
         self.opens()
 

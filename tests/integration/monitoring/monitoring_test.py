@@ -11,6 +11,7 @@ import unittest
 import alert_rules
 import failing
 import monitored
+import wording
 import world
 from alert_rules import held
 from monitored import HSM, PORT
@@ -131,7 +132,7 @@ class Monitoring(unittest.TestCase):
             self.w.jump(1)  # past the page that the node keeps
             return self.metrics.page()["connections_refused_total"] >= 40
         world.until(are_turned_away, 20, "strangers are turned away")
-        self.assertIn(self.w.log("n1").count("too many connections"), range(1, 5))  # one a minute
+        self.assertIn(self.w.log("n1").count(wording.TOO_MANY_CONNECTIONS), range(1, 5))  # one a minute
         page = self.metrics.page()
         self.replays.fires(held(page, before), "TurningAway")
 
@@ -151,7 +152,7 @@ class Monitoring(unittest.TestCase):
         self.w.run("network", "publish", self.w.net, draft)
         monitored.publish_status(self.w, "--allow-outage")
         self.replays.fires(held(self.metrics.shows(lambda page: page["secrets_closed"] == 1, "c1")), "SecretClosed")
-        self.assertRegex(self.w.log("c1"), r"secret unlock .* of year.example/owner/dba cannot be opened .* did not sign")
+        self.assertRegex(self.w.log("c1"), rf"secret unlock .* of year.example/owner/dba cannot be opened .* {wording.OWNER_DID_NOT_SIGN}")
         status = self.w.enfilade("network", "status")
         self.assertEqual(status.code, 4)
         self.assertIn("published secrets that cannot be opened: 1", status.out)

@@ -11,6 +11,7 @@ import unittest
 import connected
 import named_network
 import testnet
+import wording
 from terminal import Terminal
 from testnet import stage, templates
 from world import BIN, LONG_S, until
@@ -145,7 +146,7 @@ class Commands(unittest.TestCase):
 
     def test_a_policy_counts_only_if_the_owner_has_signed_it(self):
         self.assertRegex(self.dba.run("secret", "put", "db/new", stdin=b"x", code=2).err, r"--policy: (plain, tiers|tiers, plain)\n")
-        self.assertIn("have not signed", self.dba.run("secret", "put", "db/new", "--policy", "planted", stdin=b"x", code=3).err)
+        self.assertIn(wording.POLICY_NOT_SIGNED, self.dba.run("secret", "put", "db/new", "--policy", "planted", stdin=b"x", code=3).err)
         self.dba.run("secret", "put", "db/new", "--policy", "none", stdin=b"x", code=2)
         self.shop.run("secret", "put", "shop/new", "--policy", "tiers", stdin=b"x", code=3)
         self.assertEqual(self.get("db/new", code=2), "not-found")

@@ -17,6 +17,7 @@ import installed
 import logins
 import named_network
 import testnet
+import wording
 import world
 from terminal import Terminal
 
@@ -31,7 +32,7 @@ BAD = {
     f"A=1\n{VALUE}=\n": "line 2 has no value",
     f"a: {VALUE}\nb:\n": "line 2 has no value",
     f"A=1\nP = #{VALUE}\n": "line 2.*begins with '#'",
-    f"A=1\n{VALUE}\n": "line 2 is not KEY=VALUE",
+    f"A=1\n{VALUE}\n": f"line 2 {wording.NOT_KEY_VALUE}",
     f"A=1\n__={VALUE}\n": "line 2 .*character 5 is '_'",
     f"A=1\n{VALUE * 20}=1\n": "line 2 .*it has 144 characters",
     f"A=1\n_A={VALUE}\n": "lines 1 and 2 both give the same name",

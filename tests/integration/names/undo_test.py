@@ -6,6 +6,7 @@ import json
 import time
 import unittest
 
+import wording
 from founded import OWNER, Founded
 from world import until
 
@@ -116,7 +117,7 @@ class Undo(unittest.TestCase):
         self.assertEqual(json.loads(self.w.on("ivan", "change", "sign", change, "--json").out)["state"], "applied")
         self.secret("restore", "--from", 1, code=2)
         until(lambda: self.history() == {2: "current"}, 30, "the nodes delete version 1")
-        self.assertEqual((self.get(), self.w.on("ivan", "change", "list").out), ("two", "No change is pending.\n"))
+        self.assertEqual((self.get(), self.w.on("ivan", "change", "list").out), ("two", f"{wording.NONE_PENDING}\n"))
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ import unittest
 import libenfilade
 import named_network
 import testnet
+import wording
 from enfilade_ref import documents, note
 from enfilade_ref.refuse import Refused
 from named_network import id_of, workload
@@ -39,10 +40,10 @@ class Workload(unittest.TestCase):
         self.assertEqual(list(self.config.parent.glob("state/envelope*")), [], "the state directory does not grow with the names")
 
     def test_what_cannot_be_opened(self):
-        for words, code, said in ((["shop/nothing"], 2, "there is no secret 'shop/nothing'"), (["shop/gone"], 2, "was removed"),
+        for words, code, said in ((["shop/nothing"], 2, f"{wording.NO_SUCH_SECRET} 'shop/nothing'"), (["shop/gone"], 2, "was removed"),
                                   (["shop/db", "--version", "9"], 2, "has no version 9"), (["shop/db", "--version", "0"], 2, "--version"),
                                   (["shop/rotated", "--version", "1"], 3, "has withdrawn version 1"), (["mail/db"], 2, "names no owner"),
-                                  (["shop/../db"], 2, "not the name of a secret"), ([LONGEST + "x"], 2, "not the name of a secret")):
+                                  (["shop/../db"], 2, wording.BAD_SECRET_NAME), ([LONGEST + "x"], 2, wording.BAD_SECRET_NAME)):
             with self.subTest(words=words):
                 done = self.enfilade("open", *words, code=code)
                 self.assertEqual(done.out, "")
@@ -103,7 +104,7 @@ class Workload(unittest.TestCase):
             self.assertEqual(line.makefile("rb").read(), b"shop/db 3")
 
     def test_the_agent_refuses_names_that_it_cannot_serve(self):
-        for names, said in ((["mail/db"], "has no secret or owner"), (["shop/db", "shop/db/old"], "cannot both have a socket")):
+        for names, said in ((["mail/db"], wording.NO_SECRET_OR_OWNER), (["shop/db", "shop/db/old"], "cannot both have a socket")):
             self.assertIn(said, self.w.run("agent", "--config", self.write_agent_config(*names), code=2).err)
 
     def test_a_name_must_give_the_id(self):

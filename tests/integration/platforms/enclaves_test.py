@@ -14,6 +14,7 @@ from fake_evidence import every
 from fake_kernel import Guest, table
 from fake_nitrotpm import NitroTpm
 from platform_page import MANUAL, VALUE, PageTest, blocks
+import wording
 import world
 
 IMAGES = {version: hashlib.sha384(f"shop {version}".encode()).digest() for version in ("1", "2", "stranger")}
@@ -106,7 +107,7 @@ class Enclaves(PageTest):
         self.unreachable("no vsock device", prefix="env -u ENFILADE_VSOCK ")
         self.unreachable("remove `source`", proxy="proxy: vsock://3:3128\nsource: 127.0.0.1")
         self.stop("socat")
-        self.unreachable("through the proxy vsock://3:3128: the connection was reset: is the relay running")
+        self.unreachable(f"{wording.THROUGH_PROXY} vsock://3:3128: the connection was reset: is the relay running")
 
     def test_nitrotpm(self):
         def computed(image):

@@ -9,6 +9,7 @@ from fake_evidence import every, gpu
 import pace
 from platform_page import MANUAL, TEST_BIN, VALUE, PageTest, blocks
 from vendor_services import Vendors
+import wording
 import world
 
 # nvattest's stand-in gets its output from the test's process, as the other stand-ins do: SOCKET MACHINE NONCE
@@ -96,7 +97,7 @@ class Gpus(PageTest):
         self.assertRegex(self.refusal("gpu-2", "shop/weights"), "a certificate is revoked.*7 of 8 devices")
         self.vendors.revoke(gpu.signer_chain(self.ca, "p384 driver 550.1")[0])
         self.run_timer()
-        self.assertIn("withdrawn by NVIDIA", self.refusal("vm-1", "shop/weights"))
+        self.assertIn(wording.WITHDRAWN_BY_NVIDIA, self.refusal("vm-1", "shop/weights"))
         self.assertEqual(self.on("vm-new", "enfilade secret get shop/weights").out, VALUE)
 
     def check_a_host_without_a_key_reads_all_nodes(self, name):

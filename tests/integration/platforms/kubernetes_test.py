@@ -6,6 +6,7 @@ import unittest
 import installed
 import kube
 from token_page import TokenPageTest
+import wording
 import world
 
 KUBECTL = installed.require("kubectl")
@@ -65,7 +66,7 @@ class Kubernetes(TokenPageTest):
         self.assertIn("sub = system:serviceaccount:shop:other", self.refusal("pod-2", "shop/pods"))
 
         self.vm("thief", {"jwt": lambda bind: {"token.jwt": (self.machines / "pod-1/token").read_bytes()}})
-        self.assertIn("generated for another session", self.refusal("thief", "shop/pods"))
+        self.assertIn(wording.OTHER_SESSION, self.refusal("thief", "shop/pods"))
 
 
 unittest.main()

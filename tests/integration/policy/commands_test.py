@@ -12,6 +12,7 @@ import unittest
 import zoneinfo
 
 import drafts
+import wording
 from drafts import A, B, BIN, HEAD, Commands, policy, tpm, vkey, warnings
 from world import LONG_S, TOP
 
@@ -53,7 +54,7 @@ class Signing(Commands):
                 (policy(both(CA % A, CA % B)), CA % B, "no workload can meet"),
                 (policy(both(tpm(A), tpm(B))), tpm(B), "no workload can meet"),
                 (policy(f"{{at_least: {{count: 2, of: [{CA % A}, {CA % B}]}}}}"), "factors:", "no workload can meet 2 of these"),
-                (policy(BERLIN.replace("Berlin", "Bonn")), "zone:", "has no time zone Europe/Bonn"),
+                (policy(BERLIN.replace("Berlin", "Bonn")), "zone:", f"{wording.NO_TIME_ZONE} Europe/Bonn"),
                 (policy(BERLIN.replace("Europe", "X/../Europe")), "zone:", "must be a time zone's name"),
                 (policy(NAMES % '"a*b*"'), '"a*b*"', r"at most one \*"),
                 (policy(NET % "::ffff:10.0.0.0/104"), '"::ffff', "write it as IPv4"),
@@ -122,7 +123,7 @@ class Cases(Commands):
     def test_mistakes_in_cases_are_no_verdicts(self):
         rules = self.file(policy(both(BERLIN, ASK % 1)) + people("alice"))
         for row, words in (("", "time: missing"), ("time: 2020-01-01T00:00:00Z, ", "not valid then"), ("time: tue 24:00, ", "must be like"),
-                           ("time: tue 10:00 Mars/Base, ", "no time zone"), ("time: tue 10:00, approvers: [alica], ", "no approver 'alica'"),
+                           ("time: tue 10:00 Mars/Base, ", wording.NO_TIME_ZONE), ("time: tue 10:00, approvers: [alica], ", "no approver 'alica'"),
                            ("stage: vault, ", "stage: the policy does not define"), ("adress: 10.0.0.1, ", "unknown key"),
                            (f"time: tue 10:00, shows: [{tpm(A).replace('tpm2', 'tmp2')}], ", "no format tmp2")):
             with self.subTest(words):
@@ -393,7 +394,7 @@ class Lint(Commands):
 
     def test_the_weakest_way_and_what_signing_would_refuse(self):
         text = policy(f"{{at_least: {{count: 2, of: [{tpm(A)}, {NET % '10.0.0.0/8'}, {ENROLLED}]}}}}")
-        self.assertIn("stage gate: 1 node asks for an address in 10.0.0.0/8; a workload that the inventory lists\n",
+        self.assertIn(f"stage gate: 1 node asks for an address in 10.0.0.0/8; {wording.LISTED_WORKLOAD}\n",
                       self.call("policy", "lint", self.file(text)).out)
         self.assertFalse(self.said("policy", "lint", self.file(policy(both(CA % A, CA % B))), code=2)["signable"])
 

@@ -3,6 +3,7 @@
 import os
 import unittest
 
+import wording
 from drafts import Commands, vkey, warnings
 from enfilade_ref import cosign
 from world import TOP
@@ -61,7 +62,7 @@ class Examples(Commands):
     def test_three_regions_are_enough_for_a_majority(self):
         report, _ = self.lint_majority(4)
         self.assertEqual({name for topic, kind, name in warnings(report) if topic == "failure" and kind in ("region", "committee")}, set())
-        self.assertIn("needs 6 of a node's 11 mirrors and tolerates 0 lying mirrors", str(report))
+        self.assertIn(wording.MAJORITY_NEEDS.format(6, 11, 0) + "s", str(report))
 
     def test_lint_finds_committees_that_depend_on_one_region(self):
         report, regions = self.lint_majority(16)

@@ -10,6 +10,7 @@ import unittest
 import zoneinfo
 
 import testnet
+import wording
 from drafts import A, tpm, vkey, warnings
 from world import BIN, execute, until
 
@@ -88,7 +89,7 @@ class Walks(unittest.TestCase):
         self.assertIn("no configured attester produces it", self.listed("good", config="bare")["good"]["remarks"][0]["text"])
 
     def test_new_keys_wait_for_the_level(self):
-        self.assertIn("policy ca needs level 2", self.too_early)
+        self.assertIn(f"policy ca {wording.NEEDS_LEVEL} 2", self.too_early)
 
     def test_a_time_counts_only_with_its_own_quote_and_before_any_sleep(self):
         def take(name):

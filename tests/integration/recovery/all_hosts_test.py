@@ -9,6 +9,7 @@ import unittest
 
 import machines
 import setup_page
+import wording
 from disasters_test import blocks_of
 from setup_page import ADDRESSES, VALUE
 from world import TOP, until
@@ -70,7 +71,7 @@ class AllHosts(unittest.TestCase):
         for name, key in self.operator_keys.items():
             net[name].run("cat >operator.key", stdin=key)
         self.follow(drill)
-        self.assertRegex(self.said, r"ok: 3 of 3 secrets would come back")
+        self.assertRegex(self.said, rf"ok: 3 of 3 {wording.SECRETS_COME_BACK}")
 
         # The workload and the auditor see versions and log entries that no backup has.
         self.assertEqual(self.put_large("shop/newer"), self.get_large("shop/newer"))
@@ -107,7 +108,7 @@ class AllHosts(unittest.TestCase):
         self.assertEqual(self.put_large("shop/newer"), self.get_large("shop/newer"))
         versions = {row["name"]: row["version"] for row in json.loads(net.do("frank", "secret list --json").out)["secrets"]}
         self.assertGreater(versions["shop/newer"], 2, "version 2 was used after the backup")
-        self.assertIn("no changes", net.do("c1", "plan network.yaml").out)
+        self.assertIn(wording.NO_CHANGES, net.do("c1", "plan network.yaml").out)
         net.do("carol", "audit verify", seconds=90)
         net.do("n1", "audit verify --config /etc/enfilade/operator.yaml", seconds=90)
         for name in ("c1", "n1"):

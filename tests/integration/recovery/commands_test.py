@@ -12,6 +12,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 import pkcs11_tokens
+import wording
 from enfilade_ref import documents, note as notes, recovery, walk, wrap
 from founded import OWNER, Founded
 from terminal import Terminal
@@ -75,7 +76,7 @@ class Recovery(unittest.TestCase):
     @classmethod
     def new_encrypted_key(cls):
         terminal = cls.terminal("key", "sam", "--new")
-        for prompt in ("New passphrase.*: ", "Repeat the passphrase.*: "):
+        for prompt in (f"{wording.PASSPHRASE_PROMPT}.*: ", "Repeat the passphrase.*: "):
             terminal.shows(prompt)
             terminal.types(PASSPHRASE + "\n")
         line = terminal.shows(r"    - \{name: sam, .*\}\n")[0]
@@ -153,7 +154,7 @@ class Recovery(unittest.TestCase):
         self.assertRegex(self.exported, r"^shop/never: .*put or reseal it\n.*: 5\. Recovery keys can open 4 ")
 
     def test_plan_and_lint_say_what_recovery_bypasses(self):
-        self.assertRegex(self.plan, "any 2 of the recovery keys rita, sam, tom .* no log records it")
+        self.assertRegex(self.plan, f"any 2 {wording.RECOVERY_KEYS} rita, sam, tom .* no log records it")
         remarks = [(remark["topic"], remark["code"]) for remark in self.lint]
         self.assertIn(("alone", "recovery"), remarks)
         self.assertEqual(remarks.count(("envelopes", "recovery-missing")), 2)
@@ -178,7 +179,7 @@ class Recovery(unittest.TestCase):
 
     def test_nothing_is_sealed_to_keys_that_the_owner_has_not_signed(self):
         self.assertEqual(self.unsigned.code, 3, self.unsigned)
-        self.assertIn("names recovery keys, and you have not signed it", self.unsigned.err)
+        self.assertIn(f"names recovery keys, and {wording.POLICY_NOT_SIGNED} it", self.unsigned.err)
 
     def test_a_key_is_never_overwritten(self):
         for who, line in (("rita", self.lines[0]), ("tom", self.lines[2])):

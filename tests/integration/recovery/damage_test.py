@@ -14,6 +14,7 @@ import unittest
 
 import founded
 import releases
+import wording
 import world
 from backups_test import DAY_S, LARGE, NODES, SIGNERS, Case
 from story import story
@@ -167,7 +168,7 @@ class Damage(Case):
         before = snapshot(self.shared)
         found = self.check(self.shared)
         self.assertEqual((found["secrets"], found["lost"], found["faults"], found["notices"]), (len(VALUES), [], [], []))
-        self.assertIn("ok: 4 of 4 secrets would come back", self.w.on("auditor", "node", "backup", "--check", self.backup).out)
+        self.assertIn(f"ok: 4 of 4 {wording.SECRETS_COME_BACK}", self.w.on("auditor", "node", "backup", "--check", self.backup).out)
         self.assertEqual((snapshot(self.shared), snapshot(self.w.home("auditor"))), (before, {}))
         self.check(self.w.home("auditor"), INCOMPLETE)
 

@@ -7,6 +7,7 @@ import unittest
 
 import machines
 import setup_page
+import wording
 from setup_page import VALUE, Opening
 from world import TOP, until
 
@@ -27,7 +28,7 @@ class Disasters(unittest.TestCase):
         keys, policy, copies = blocks_of("Recovery keys")
         lines = {line[1]: line[0] for line in re.finditer(KEY_LINE, self.follow(keys))}
         self.net["c1"].run("cat >>policies/frank.yaml", stdin=re.sub(KEY_LINE, lambda line: lines[line[1]], policy).encode())
-        self.assertIn("any 2 of the recovery keys rita, sam, tom", self.change("alice", "bob", "frank"))
+        self.assertIn(f"any 2 {wording.RECOVERY_KEYS} rita, sam, tom", self.change("alice", "bob", "frank"))
         self.follow(copies)
         self.net.do("n4", "node backup keys")
         self.net.invitation = self.net.do("carol", "invite").out.strip()
@@ -129,7 +130,7 @@ class Disasters(unittest.TestCase):
         self.change("alice", "bob", options="--allow-outage")
         self.assert_opens()
         self.net.do("carol", "audit verify", seconds=90)  # a fork would make it fail
-        self.assertRegex(self.net["n4-new"].run("cat /var/log/enfilade*node*").out, r"restored entries 0 to \d+ from n[12]")
+        self.assertRegex(self.net["n4-new"].run("cat /var/log/enfilade*node*").out, rf"{wording.RESTORED_ENTRIES} 0 to \d+ from n[12]")
 
         # Now only n1 can show the log of n3, and the two other mirrors would be a quorum.
         self.net.partition("n2")

@@ -8,6 +8,7 @@ import unittest
 import connected
 import many_devices
 import testnet
+import wording
 import world
 from story import story
 
@@ -34,7 +35,7 @@ class Commands(unittest.TestCase):
         self.assertIn("give --generation 2", self.seal(b"clash", "--id", self.id, code=2).err)
         done = self.seal(b"second", "--id", self.id, "--generation", 2)
         self.assertEqual(done.out, "")
-        self.assertIn("it replaces generation 1", done.err)
+        self.assertIn(f"{wording.REPLACES_GENERATION} 1", done.err)
         world.until(lambda: self.w.enfilade("open", "unlock").out == "second", 5, "the workload gets the new value")
         self.assertIn(self.id, self.signer.run("document", "status", "--withdraw-older").err)
         self.arrives("status", self.id)
@@ -51,7 +52,7 @@ class Commands(unittest.TestCase):
         self.assertIsNone(self.net.document("n1", "envelope", ids[0]))
         self.assertIn("published 10 more", self.owner.run("network", "publish", "out").err)
         self.arrives("envelope", ids[-1], ids[-1])
-        self.assertIn("nothing is due", self.owner.run("renew").err)
+        self.assertIn(wording.NOTHING_DUE, self.owner.run("renew").err)
         self.assertEqual(len(list((self.owner.cache / "envelopes").iterdir())), 21)
 
     def step_c_a_policy_waits_for_its_owner(self):
@@ -62,11 +63,11 @@ class Commands(unittest.TestCase):
         self.assertIn("has not signed policy plain yet", author.run("document", "sign", "draft", "signed").err)
         self.assertIn("already has another", author.run("document", "sign", "rival", "rival.note", code=3).err)
         self.assertFalse((author.home / "rival.note").exists())
-        self.assertIn("held back: policy plain", self.signer.run("document", "status").err)
+        self.assertIn(f"{wording.HELD_BACK}: policy plain", self.signer.run("document", "status").err)
         shutil.copy(author.home / "signed", self.owner.home)
         self.owner.run("document", "sign", "signed")
         self.arrives("policy", "/owner/dba ", "plain")
-        self.assertNotIn("held back", self.signer.run("document", "status").err)  # its cache had the text without that signature
+        self.assertNotIn(wording.HELD_BACK, self.signer.run("document", "status").err)  # its cache had the text without that signature
         self.arrives("status", "name: plain\n    version: 2")
         self.assertEqual(self.w.enfilade("open", "unlock").out, "second")
 
@@ -81,14 +82,14 @@ class Commands(unittest.TestCase):
     def step_d_renewing_by_name(self):
         self.assertIn("published roster, version 2", self.net.person("roster").run("document", "renew", "roster").err)
         self.arrives("roster", "\nversion: 2\n")
-        self.assertIn("also needs the signature", self.net.person("policy").run("document", "renew", "plain", code=2).err)
+        self.assertIn(wording.ALSO_NEEDS_SIGNATURE, self.net.person("policy").run("document", "renew", "plain", code=2).err)
         first, second = self.net.person("root-a"), self.net.person("root-b")
         first.run("document", "renew", "root", "--out", "next")
         shutil.copy(first.home / "next", second.home)
         self.assertIn("published root, version 2", second.run("document", "sign", "next").err)
         self.assertIn("renewed status", self.signer.run("renew").err)
         self.arrives("status", "type: root\n    version: 2")
-        self.assertIn("nothing is due", self.signer.run("renew").err)
+        self.assertIn(wording.NOTHING_DUE, self.signer.run("renew").err)
 
     def step_e_many_devices_travel_in_parts(self):
         holder = self.net.person("inventory")
@@ -108,7 +109,7 @@ class Commands(unittest.TestCase):
 
     def step_g_removing_a_node(self):
         holder = self.net.person("roster")
-        self.assertIn("would never open again", holder.run("node", "remove", "n3", code=2).err)  # its machine had no envelope
+        self.assertIn(wording.NEVER_OPENS_AGAIN, holder.run("node", "remove", "n3", code=2).err)  # its machine had no envelope
         self.assertIn("document status --revoke-node n4", holder.run("node", "remove", "n4", code=4).err)
         self.assertIn("name: n4", self.net.document("n1", "roster"))
         keys = holder.home / "keys"

@@ -8,6 +8,7 @@ import unittest
 import connected
 import many_devices
 import testnet
+import wording
 import world
 from story import story
 from terminal import Terminal
@@ -35,7 +36,7 @@ class Connect(unittest.TestCase):
         self.assertEqual(person.vkey, person.run("document", "vkey", "--key", person.key, "--name", f"{self.w.domain}/dana").out.strip())
         self.assertIn("no role yet", person.connected.err)
         self.assertEqual(sorted(file.name for file in person.cache.iterdir()), ["root-1.note", "roster.note"])
-        self.assertIn("your key has no role", person.run("document", "status", code=3).err)
+        self.assertIn(wording.KEY_WITHOUT_ROLE, person.run("document", "status", code=3).err)
 
     def step_b_connecting_again_keeps_the_key_and_added_lines(self):
         person = self.net.person("status")
@@ -145,13 +146,13 @@ class Connect(unittest.TestCase):
         self.w.localnet("kill")
         self.assertIn("0 of 3 nodes", person.run("document", "status", "--halt-network", "--out", "halt", code=4).err)
         self.assertFalse((person.home / "halt").exists())
-        self.assertIn("may be out of date", person.run("invite").err)
+        self.assertIn(wording.MAYBE_OUT_OF_DATE, person.run("invite").err)
         self.assertEqual(person.run("invite", "--offline").err, "")
         self.assertIn("--out", person.run("document", "status", "--offline", code=2).err)
         person.run("document", "status", "--halt-network", "--offline", "--out", "halt")
         self.assertEqual((person.cache / "status.note").read_text(), before)
         self.w.localnet("start", "c1")
-        self.assertIn("1 of 3 nodes have it, which is not a majority", person.run("network", "publish", "halt", code=4).err)
+        self.assertIn(f"1 of 3 {wording.NODES_HAVE_IT}, which is not a majority", person.run("network", "publish", "halt", code=4).err)
         self.assertEqual(self.net.document("c1", "status"), (person.home / "halt").read_text())
 
 

@@ -7,6 +7,7 @@ import unittest
 
 import connected
 import many_devices
+import wording
 
 
 class Consent(unittest.TestCase):
@@ -39,7 +40,7 @@ class Consent(unittest.TestCase):
     def test_sealing_under_the_name_of_a_policy(self):
         done = self.owner.run("seal", "--operation", "unlock", "--policy", "plain", "--stage", "gate:1:n1", "--stage", "final:1:n3", "--in", "-",
                               "--new", stdin=b"value", code=3)
-        self.assertIn("you have not signed version 2", done.err)
+        self.assertIn(f"{wording.POLICY_NOT_SIGNED} version 2", done.err)
 
 
 if __name__ == "__main__":

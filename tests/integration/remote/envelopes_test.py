@@ -6,6 +6,7 @@ import unittest
 
 import connected
 import testnet
+import wording
 import world
 
 COUNT = 1100
@@ -24,11 +25,11 @@ class Envelopes(unittest.TestCase):
                 (owner.home / f"out/{id_}.note").write_text(sign(text.replace(original, id_)))
             owner.run("network", "publish", "out")
 
-            self.assertIn(f"{COUNT} renewed, 0 due but not renewed", owner.run("renew").err)
+            self.assertIn(f"{COUNT} renewed, 0 {wording.DUE_NOT_RENEWED}", owner.run("renew").err)
             for id_ in ids[0], ids[-1]:
                 for node in net.nodes:
                     world.until(lambda id_=id_, node=node: long_ago not in (net.document(node, "envelope", id_) or long_ago), 5, "renewed")
-            self.assertIn("nothing is due", owner.run("renew").err)
+            self.assertIn(wording.NOTHING_DUE, owner.run("renew").err)
             cached = [file.read_text() for file in (owner.cache / "envelopes").iterdir()]
             self.assertEqual(len([note for note in cached if long_ago not in note]), COUNT + 1)
 

@@ -9,6 +9,7 @@ import unittest
 import connected
 import many_devices
 import testnet
+import wording
 import world
 from enfilade_ref.refuse import error_table
 from impostor import Impostor, entry
@@ -94,7 +95,8 @@ class Lying(unittest.TestCase):
 
     def test_a_refused_revocation_names_the_liar_and_ends(self):
         self.liar.lies["Publish"] = lambda *_: ("Published", {"outcomes": [{"code": code("stale"), "text": "no"}]})
-        self.assertIn("which is a majority. It is missing at: c1: no", self.signer.run("document", "status", "--revoke-device", "lost", code=4).err)
+        self.assertIn(f"which is a {wording.MAJORITY_MISSING_AT}: c1: no",
+                      self.signer.run("document", "status", "--revoke-device", "lost", code=4).err)
         self.assertLessEqual(self.liar.asked.count("Publish"), 2)
 
     def test_invented_envelopes_do_not_block_sealing(self):
@@ -109,7 +111,7 @@ class Lying(unittest.TestCase):
         self.liar.lies = {"SecretsGet": endless, "GetDocuments": count_envelopes}
         done = self.owner.run("seal", "--operation", "unlock", "--policy", "plain", "--stage", "gate:1:n1", "--stage", "final:1:n3", "--in", "-",
                               "--id", self.w.secrets["unlock"].id, "--generation", 2, stdin=b"true")
-        self.assertIn("generation 2 (it replaces generation 1)", done.err)
+        self.assertIn(f"generation 2 ({wording.REPLACES_GENERATION} 1)", done.err)
         self.assertIn(self.liar.asked.count("SecretsGet"), range(1, 5))
         self.assertIn(sum(fetches), range(1, 5))
 

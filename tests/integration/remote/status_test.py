@@ -8,6 +8,7 @@ import unittest
 
 import connected
 import logins
+import wording
 import world
 from story import story
 
@@ -43,9 +44,9 @@ class Status(unittest.TestCase):
 
     def step_a_missing_node_is_named_and_a_second_run_completes(self):
         self.w.localnet("kill", "n2")
-        self.assertIn("3 of 4 nodes have it", self.signer.run("document", "status").err)
+        self.assertIn(f"3 of 4 {wording.NODES_HAVE_IT}", self.signer.run("document", "status").err)
         done = self.signer.run("document", "status", "--revoke-device", "down", code=4)
-        self.assertRegex(done.err, "3 of 4 nodes have it, which is a majority. It is missing at: n2: ")
+        self.assertRegex(done.err, f"3 of 4 {wording.NODES_HAVE_IT}, which is a {wording.MAJORITY_MISSING_AT}: n2: ")
         self.assertIn("down", self.net.document("n1", "status"))
         self.start("n2")
         self.signer.run("document", "status", "--revoke-device", "down")
@@ -107,7 +108,7 @@ class Status(unittest.TestCase):
         self.signer.run("document", "status", "--lift-halts", "--out", "lift")
         first, second = self.net.person("root-a"), self.net.person("root-b")
         shutil.copy(self.signer.home / "lift", first.home)
-        self.assertIn("not published yet", first.run("document", "sign", "lift").err)
+        self.assertIn(wording.NOT_PUBLISHED, first.run("document", "sign", "lift").err)
         self.assertIn("node: c1", self.net.document("n1", "status"))
         shutil.copy(first.home / "lift", second.home)
         self.assertIn("published status", second.run("document", "sign", "lift").err)
@@ -129,7 +130,7 @@ class Status(unittest.TestCase):
         backup.rename(self.w.state("c1"))
         self.w.localnet("start", "c1")
         self.assertIn("c1: it is still catching up", operator.run("document", "status", "--revoke-device", "web-1", code=4).err)
-        self.assertNotIn("nothing is due", operator.run("renew", code=4).err)
+        self.assertNotIn(wording.NOTHING_DUE, operator.run("renew", code=4).err)
         self.assertEqual(self.net.document("c1", "status"), old)
         self.start(*self.w.nodes)
         world.until(lambda: self.w.enfilade("open", "unlock").code == 0, 10, "the device gets its secret")
@@ -140,8 +141,8 @@ class Status(unittest.TestCase):
 
     def step_h_a_dead_node_can_be_revoked(self):
         self.w.localnet("kill", "n2")
-        self.assertIn("3 of 3 nodes have it", self.signer.run("document", "status", "--revoke-node", "n2").err)
-        self.assertIn("not a status key", self.net.person("policy").run("document", "status", code=2).err)
+        self.assertIn(f"3 of 3 {wording.NODES_HAVE_IT}", self.signer.run("document", "status", "--revoke-node", "n2").err)
+        self.assertIn(wording.NOT_A_STATUS_KEY, self.net.person("policy").run("document", "status", code=2).err)
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ import unittest
 import connected
 import guest_visits
 import many_devices
+import wording
 import world
 from story import story
 
@@ -43,7 +44,7 @@ class Upkeep(unittest.TestCase):
         self.assertIn("write it with --out", holder.run("device", "compact", "--issued", issued, code=2).err)
         self.assertIn("removed: 1;", holder.run("device", "compact", "--issued", issued, "--out", "next").err)
         for person, following in ((holder, first), (first, second)):
-            self.assertIn("not published yet", person.run("document", "sign", "next", "next").err)
+            self.assertIn(wording.NOT_PUBLISHED, person.run("document", "sign", "next", "next").err)
             shutil.copy(person.home / "next", following.home)
         self.assertIn(ids[0], self.held("inventory"))
         self.assertIn("published inventory", second.run("document", "sign", "next").err)

@@ -5,6 +5,7 @@ import unittest
 import connected
 import repairs
 import testnet
+import wording
 from story import story
 from testnet import stage, stages
 
@@ -41,7 +42,7 @@ class Repair(unittest.TestCase):
 
     def step_1_a_healthy_network_needs_nothing(self):
         self.assertEqual(self.person.run("repair").out, f"Envelopes checked: {MANY + 4}. Shares repaired: 0. Shares left: 0.\n")
-        for wrong, why in (("n9", "has no node n9"), ("n1=c1", "another HSM node"), ("n1=n1", "another HSM node"), ("=n5", "name of a node")):
+        for wrong, why in (("n9", "has no node n9"), ("n1=c1", wording.OTHER_HSM_NODE), ("n1=n1", wording.OTHER_HSM_NODE), ("=n5", "name of a node")):
             self.assertIn(why, self.person.run("repair", "--replace", wrong, code=2).err)
 
     def step_2_a_living_node_moves_its_shares_after_its_operator_has_consented(self):

@@ -8,6 +8,7 @@ import unittest
 
 import founded
 import repairs
+import wording
 import world
 
 SECRETS = {f"shop/{name}": f"the value of {name}" for name in ("db", "api", "mail")}
@@ -44,7 +45,7 @@ class EveryNode(unittest.TestCase):
         """The new node starts late, so the signer waits for it first, and must then log that it waits for the repair."""
         self.w.waiting[new].send_signal(signal.SIGSTOP)
         self.w.sign("dave")
-        self.await_signer(f"waiting for the new node {new} to start")
+        self.await_signer(f"{wording.WAITING_FOR_NEW_NODE} {new} to start")
         self.w.waiting[new].send_signal(signal.SIGCONT)
 
     def replace(self, old, new, how):

@@ -8,6 +8,7 @@ import unittest
 import connected
 import repairs
 import testnet
+import wording
 import world
 from story import story
 from testnet import stage, stages
@@ -16,7 +17,7 @@ CHECK = 1
 RULES = repairs.ALLOWED + "apart: [{stages: [gate, vault], by: operator}]\n" + stages(stage("gate"), stage("vault"))
 OPERATORS = {"n4": "op3", "n5": "op1"}  # like n3 and n1
 STAGES = {"n1": 1, "n2": 2}
-NO_CONSENT = "has not run `enfilade node consent"
+NO_CONSENT = wording.NO_CONSENT
 
 
 @story
@@ -62,9 +63,9 @@ class Named(unittest.TestCase):
     def step_4_the_network_file_names_a_spare_node(self):
         def succeeding(name):
             return lambda text: text.replace("{name: n3,", f"{{name: n3, succeeds: [{name}],")
-        self.assertIn("Node n3 becomes the successor of n2.", self.planned(succeeding("n2")))
+        self.assertIn(f"Node n3 {wording.BECOMES_SUCCESSOR} n2.", self.planned(succeeding("n2")))
         self.assertIn("has no HSM node n9", self.planned(succeeding("n9"), code=2))
-        self.assertIn("must be another HSM node", self.planned(succeeding("n3"), code=2))
+        self.assertIn(f"must be {wording.OTHER_HSM_NODE}", self.planned(succeeding("n3"), code=2))
 
     def step_5_a_named_successor_and_its_operator_get_no_other_stage(self):
         for replaced, successor in (("n2", "n3"), ("n1", "n3"), ("n1", "n4")):
@@ -72,11 +73,11 @@ class Named(unittest.TestCase):
         self.w.run("repair", "--network", self.w.net, "--dry-run")  # it sends the documents to the nodes
         world.until(lambda: NO_CONSENT in self.verdict("n2", "n3"), 10, "n2 has the roster")
         world.until(lambda: "same operator, op3" in self.verdict("n1", "n4"), 10, "n1 has the roster")
-        self.assertIn("n3 is reserved for the share of n2", self.verdict("n1", "n3"))
+        self.assertIn(f"n3 {wording.RESERVED_FOR_SHARE} n2", self.verdict("n1", "n3"))
 
     def step_6_a_plan_keeps_the_lines_or_warns(self):
-        self.assertIn("no changes", self.planned(lambda text: text))
-        weaker = self.planned(lambda text: re.sub(r", succeeds: \[.*?\]", "", text)).partition("What becomes weaker")[2]
+        self.assertIn(wording.NO_CHANGES, self.planned(lambda text: text))
+        weaker = self.planned(lambda text: re.sub(r", succeeds: \[.*?\]", "", text)).partition(wording.WEAKER_HEADING)[2]
         self.assertIn("Node n3 is no longer reserved for the shares of n2.", weaker)
 
     def step_7_a_test_network_names_its_successors_itself(self):

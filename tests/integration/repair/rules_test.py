@@ -10,6 +10,7 @@ import connected
 import logins
 import repairs
 import testnet
+import wording
 import world
 from story import story
 from testnet import stage, stages
@@ -85,14 +86,14 @@ class Rules(unittest.TestCase):
         text = self.next_roster(edit, step)
         self.assertEqual(self.offer("n2", self.signed(text, "roster")), "equivocation")
         (self.person.home / "roster").write_text(text)
-        self.assertIn(f"changes the log key of node {node}", self.person.run("document", "sign", "roster", "--no-publish", code=5).err)
+        self.assertIn(f"{wording.CHANGES_LOG_KEY} {node}", self.person.run("document", "sign", "roster", "--no-publish", code=5).err)
         self.assertEqual((self.person.home / "roster").read_text(), text)
 
     def step_01_two_stages_are_never_asked_for_one_successor(self):
         self.assertEqual(self.asked("n1", "n2"), ({("n1", "n7"), ("n2", "n6")}, ""))
         pairs, reasons = self.asked("n1=n7", "n2=n7")
         self.assertEqual(pairs, {("n1", "n7")})
-        self.assertIn("n7 is reserved for the share of n1", reasons)
+        self.assertIn(f"n7 {wording.RESERVED_FOR_SHARE} n1", reasons)
 
     def step_02_nor_for_two_successors_of_one_operator(self):
         pairs, reasons = self.asked("n1=n4", "n2=n6")
@@ -143,16 +144,16 @@ class Rules(unittest.TestCase):
         self.net.wait_until_caught_up("n2")
         self.assertIn("same operator, op1", self.verdict("n5", **VAULT))
         self.assertIn("same operator, op1", self.asked("n2=n5")[1])
-        self.assertIn("has not run `enfilade node consent", self.verdict("n6", **VAULT))
+        self.assertIn(wording.NO_CONSENT, self.verdict("n6", **VAULT))
         self.assertEqual(self.asked("n2=n6"), ({("n2", "n6")}, ""))
 
     def step_08_the_roster_reserves_a_successor(self):
         gate = GATE | {"replaced": "n7", "members": ("n7",)}
-        self.assertIn("has not run `enfilade node consent", self.verdict("n6", **gate))
+        self.assertIn(wording.NO_CONSENT, self.verdict("n6", **gate))
         self.publish_roster(lambda text: text + "# successor: n2 n6\n")
-        world.until(lambda: "n6 is reserved for the share of n2" in self.verdict("n6", **gate), 10, "n7 refuses")
+        world.until(lambda: f"n6 {wording.RESERVED_FOR_SHARE} n2" in self.verdict("n6", **gate), 10, "n7 refuses")
         self.assertIn("same operator, op4", self.verdict("n4", **gate))
-        self.assertIn("has not run `enfilade node consent", self.verdict("n6", **VAULT))
+        self.assertIn(wording.NO_CONSENT, self.verdict("n6", **VAULT))
 
     def step_09_a_withdrawn_version_is_repaired_too(self):
         second = self.w.dir / "second.note"
@@ -165,7 +166,7 @@ class Rules(unittest.TestCase):
     def step_10_an_owner_cannot_lower_need_by_editing_the_envelope(self):
         edited = self.envelope.replace("need: 2", "need: 1").replace(self.w.secrets["unlock"].id, "ab" * 16)
         self.assertIsNone(self.offer("n2", self.signed(edited, self.w.owner_role)))
-        self.assertIn("the policy requires at least 2", self.verdict("n6", "n2", ("n2",), 2, edited))
+        self.assertIn(f"the policy {wording.REQUIRES_AT_LEAST} 2", self.verdict("n6", "n2", ("n2",), 2, edited))
 
     def step_11_a_listed_node_keeps_its_log_key(self):
         for step in (1, 2):  # skipping a version does not help

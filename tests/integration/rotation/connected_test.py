@@ -9,6 +9,7 @@ import unittest
 import yaml
 from cryptography.hazmat.primitives.asymmetric import ec
 
+import wording
 from founded import Founded
 from hsm_vendors import YubiHSM, node_keys
 from key_rotation import StolenToken
@@ -59,8 +60,8 @@ class Connected(unittest.TestCase):
 
     def step_1_the_new_keys_are_attested_and_admitted(self):
         w = self.w
-        self.assertIn("has no key attestation", w.node("n1", "rotate", "keys").err)
-        self.assertRaisesRegex(AssertionError, "no statement is about", self.attest, node_keys(w.etc("n1")))
+        self.assertIn(wording.NO_KEY_ATTESTATION, w.node("n1", "rotate", "keys").err)
+        self.assertRaisesRegex(AssertionError, wording.KEY_WITHOUT_STATEMENT, self.attest, node_keys(w.etc("n1")))
         public = yaml.safe_load((w.etc("n1") / "public.yaml").read_text())
         self.attest({name: ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), base64.b64decode(public[f"next_{name}"]))
                      for name in ("seal", "kem", "peer")})
@@ -72,7 +73,7 @@ class Connected(unittest.TestCase):
         w.on("frank", "secret", "put", "shop/new", stdin=b"sealed during the rotation")
         printed = w.describe_node(self.step("retire-keys"))
         self.assertEqual([(row["generation"], row["closes"]) for row in printed["envelopes"]], [(1, True)])
-        self.assertIn("secrets would close", w.plan("c1", code=2).err)
+        self.assertIn(wording.SECRETS_WOULD_CLOSE, w.plan("c1", code=2).err)
 
     def step_3_repair_moves_the_share_without_the_owner(self):
         self.w.on("dave", "repair")

@@ -7,6 +7,7 @@ import unittest
 
 import key_rotation as rotation
 import testnet
+import wording
 import world
 from enfilade_ref import documents, proto, walk
 from enfilade_ref import open as opening
@@ -82,7 +83,7 @@ class Files(unittest.TestCase):
         self.assertIn(id_, rotation.admit(w, "n1", code=2).err)
         rotation.admit(w, "n1", "--allow-outage", "--lose-secrets")
         self.assertIn("n1 has a different seal key", w.run("open", "unlock", config="client", code=4).err)
-        said = self.refuses("n1", "destroy-keys", "--yes", why="1 of the listed envelopes would never open again")
+        said = self.refuses("n1", "destroy-keys", "--yes", why=f"1 {wording.LISTED_ENVELOPES_LOST}")
         self.assertRegex(said, f"envelope {id_} .* would close\n.*never published cannot be known")
         rotation.step(w, "n1", "retire-keys", "--undo")
         self.opens()

@@ -11,6 +11,7 @@ import tempfile
 import unittest
 
 import testnet
+import wording
 import world
 from world import BIN, LONG_S, read_line, until
 
@@ -115,7 +116,7 @@ class Values(Case):
     def test_nothing_starts_if_one_value_is_missing(self):
         self.assertIn("secret 'never-sealed'", self.refusal("--file", "A=password", "--env", "B=never-sealed", code=3))
         for reference, words in (("json#host", "no field 'host'"), ("json#none", "is null"),
-                                 ("dotenv#TWICE", "line 8 sets 'TWICE' for the second time"), ("password#KEY", "line 1 is not KEY=VALUE"),
+                                 ("dotenv#TWICE", "line 8 sets 'TWICE' for the second time"), ("password#KEY", f"line 1 {wording.NOT_KEY_VALUE}"),
                                  ("dotenv#PLAI", "none of its lines sets"), ("binary", "zero byte")):
             with self.subTest(reference):
                 said = self.refusal("--env", f"A={reference}")

@@ -8,6 +8,7 @@ import unittest
 
 import machines
 import setup_page
+import wording
 from setup_page import VALUE, Opening
 from world import SHIMS, until
 
@@ -58,7 +59,7 @@ class Drills(unittest.TestCase):
     def check_replacement(self):
         until(lambda: sorted(self.statuses()) == ["c1", "n1", "n2", "n3", "n5"], 20, "n5 serves")
         self.assertEqual(self.pending(), [])
-        self.assertRegex(self.net.do("c1", "plan network.yaml").out, "(?i)no changes")
+        self.assertRegex(self.net.do("c1", "plan network.yaml").out, f"(?i){wording.NO_CHANGES}")
 
     def test_dead_node(self):
         with Opening(self.net):
@@ -120,7 +121,7 @@ class Drills(unittest.TestCase):
                 self.net.do(name, f"change sign {change}")
             self.net.do("carol", f"change sign {plans['alice']}")
             self.assertNotEqual(self.net.do("carol", f"change sign {plans['bob']}", code=None).code, 0)
-            self.assertRegex(self.net.do("alice", "plan network.yaml").out, "(?i)no changes")
+            self.assertRegex(self.net.do("alice", "plan network.yaml").out, f"(?i){wording.NO_CHANGES}")
             self.assertRegex(self.net.do("bob", "plan network.yaml --dry-run").out, "(?i)frank.*audit|audit.*frank")
 
     def test_kill_during_apply(self):

@@ -10,6 +10,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from enfilade_ref import note
 from fake_evidence import every
 from platform_page import PageTest, commands
+import wording
 import world
 
 IMAGES = {version: hashlib.sha384(b"image %d" % version).digest() for version in (41, 42)}
@@ -46,7 +47,7 @@ class Builds(PageTest):
         self.on("frank", "enfilade-collateral --out collateral . && enfilade collateral import collateral")
         self.follow(commands("images.md"))
         self.assertEqual(self.opened, ["vm-41", "vm-42", "vm-42"])
-        self.assertIn("version 41, but that version is revoked", self.said[-2][2].out)
+        self.assertIn(f"version 41, but {wording.BUILD_REVOKED}", self.said[-2][2].out)
         self.assertEqual(sorted(path.name for path in (self.machines / "ci").iterdir()), ["ci.pem", "etc", "tree"], "the job keeps no state")
 
         listed = json.loads(self.on("frank", "enfilade build list web --json").out)
@@ -84,8 +85,8 @@ class Builds(PageTest):
                    "--expires 90d --out web.build && enfilade collateral import web.build")
         self.assertIn("this key has already published web 42", self.on("frank", offline.format(41), code=5).err)
         self.on("frank", offline.format(42))
-        self.assertIn("no current policy lists this key", self.sign("db 1 --format snp --value measurement=MEASUREMENT_41", code=3).err)
-        self.assertIn("96 lower-case hex digits", self.sign("web 43 --format snp --value measurement=abcd", code=2).err)
+        self.assertIn(wording.SIGNER_NOT_LISTED, self.sign("db 1 --format snp --value measurement=MEASUREMENT_41", code=3).err)
+        self.assertIn(f"96 {wording.HEX_DIGITS}", self.sign("web 43 --format snp --value measurement=abcd", code=2).err)
         self.assertIn("which has: measurement", self.sign("web 43 --format snp --value mrtd=MEASUREMENT_41", code=2).err)
         self.on("ci", "openssl genpkey -algorithm ed25519 -out stranger.pem")
         self.assertIn("builds.signers", self.sign("web 43 --format snp --value measurement=MEASUREMENT_41", code=3, key="stranger.pem").err)
@@ -126,13 +127,13 @@ class Tools(unittest.TestCase):
     def test_lint_names_the_signers(self):
         key = rsa.generate_private_key(65537, 2048)
         for evidence, words in ((builds(), "any 2 of alice, bob can admit any code"), (builds((A,), 1), "! alice can admit any code"),
-                                (pcr11(key), "! the holder of a key in `pcr11_keys`"), (builds(of="tpm2", measures="pcrs.11"), "no boot PCR")):
+                                (pcr11(key), "! the holder of a key in `pcr11_keys`"), (builds(of="tpm2", measures="pcrs.11"), wording.NO_BOOT_PCR)):
             self.assertIn(words, self.w.run("policy", "lint", self.policy(evidence), code=None).out)
 
     def test_unsafe_terms_are_refused(self):
-        for evidence, words in ((builds(threshold=3), "threshold"), (builds((A, A)), "signers"), (builds(measures="host_data"), "add this key"),
-                                (builds(measures="min_snp"), "is not a measurement"), (builds(of="sev"), "no format sev"),
-                                (builds(of="tpm2", measures="pcrs.24"), "is not a measurement"),
+        for evidence, words in ((builds(threshold=3), "threshold"), (builds((A, A)), "signers"), (builds(measures="host_data"), wording.ADD_THIS_KEY),
+                                (builds(measures="min_snp"), wording.NOT_A_MEASUREMENT), (builds(of="sev"), "no format sev"),
+                                (builds(of="tpm2", measures="pcrs.24"), wording.NOT_A_MEASUREMENT),
                                 (pcr11(ec.generate_private_key(ec.SECP256R1())), "not an RSA public key"),
                                 (pcr11(rsa.generate_private_key(65537, 2048), index=0), "requires PCR 7 or 4")):
             with self.subTest(evidence):

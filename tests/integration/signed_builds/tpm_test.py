@@ -9,6 +9,7 @@ import unittest
 from enfilade_ref import builds, note
 from fake_evidence import boot, pki
 import testnet
+import wording
 from story import story
 from world import denial_ids, until
 
@@ -143,7 +144,7 @@ class Tpm(unittest.TestCase):
         self.settle()
 
     def step_1_the_keys_wait_for_level_3(self):
-        self.assertIn("needs level 3", self.too_early)
+        self.assertIn(f"{wording.NEEDS_LEVEL} 3", self.too_early)
 
     def step_2_two_signers_must_agree_on_version_and_measurements(self):
         self.boot("five")
@@ -161,7 +162,7 @@ class Tpm(unittest.TestCase):
         self.opens()
         self.assertIn("1 new", self.publish(statement("bob", 5, "five", issued_s=0, expires=stamp(86400))).out)
         self.boot("unsigned")
-        self.refused("no statement lists pcrs.14 = " + extended(image("unsigned")))
+        self.refused(f"{wording.BUILD_NOT_LISTED} pcrs.14 = " + extended(image("unsigned")))
         self.boot("five", secure_boot=bytes(32))
         self.refused("PCR 7 = ")
 
@@ -174,7 +175,7 @@ class Tpm(unittest.TestCase):
         self.revoke("--revoke-build", "web@7")
         self.assertIn(f"# revoked-build: {builds.build_id('web', 7).hex()}\n", (self.w.served / "status.note").read_text())
         self.publish(statement("bob", 7, "7"))
-        self.refused("that version is revoked")
+        self.refused(wording.BUILD_REVOKED)
 
         self.boot("8")
         self.publish(statement("alice", 8, "8"))
@@ -190,14 +191,14 @@ class Tpm(unittest.TestCase):
             return statement("alice", 9, "evil", edit=lambda text: text.replace(old, new))
 
         good, before, value = statement("alice", 9, "evil"), self.held(), extended(image("evil"))
-        cases = [(statement("mallory", 9, "evil"), "no current policy lists this key"),
-                 (statement("alice", 9, "evil", name="db"), "no current policy"),
+        cases = [(statement("mallory", 9, "evil"), wording.SIGNER_NOT_LISTED),
+                 (statement("alice", 9, "evil", name="db"), wording.NO_CURRENT_POLICY),
                  (statement("mallory", 9, "evil", signer="alice"), "not signed by alice"), (good.replace(b"version: 9", b"version: 8"), "signature"),
                  (note.sign(text_of(good), KEYS["alice"], KEYS["bob"]), "exactly one signature"),
                  (statement("alice", 9, "evil", network="test.example"), "belongs to network test.example"),
                  (statement("alice", 9, "evil", expires=stamp(-30)), "has expired"), (statement("alice", 9, "evil", issued_s=86400), "in the future"),
                  (edited("version: 9", "version: 09"), "version"), (edited("format: tpm2", "format: sev"), "not a format"),
-                 (edited("pcrs.14", "ak_roots"), "not a measurement"), (edited(value, value[2:]), "64 lower-case hex digits"),
+                 (edited("pcrs.14", "ak_roots"), wording.NOT_A_MEASUREMENT), (edited(value, value[2:]), f"64 {wording.HEX_DIGITS}"),
                  (edited(f"pcrs.14: {value}\n", ""), "no measurement"), (edited("pcrs.14", f"pcrs.14: {value}\npcrs.14"), "repeated"),
                  (good + bytes(16384), "may have 16384 bytes"), (good[:60], "build statement"), (b"\xff" * 40, "not a build statement")]
         refusals = self.publish(*(each for each, _ in cases), code=3).err.splitlines()
@@ -303,8 +304,8 @@ class Tpm(unittest.TestCase):
             self.assertIn("wrong phase of the boot: PCR 11 was read in the phase ready", line)
         changed = [EVENTS[0], *((index, kind, b"other", data) for index, kind, _, data in EVENTS[1:]), (12, 0xd, b"x", boot.wide("init=/bin/sh"))]
         self.start(changed + IN_INITRD)
-        program, added = f"PCR 4: changed: EFI application {boot.LOADER}", "PCR 12: added: boot loader event init=/bin/sh"
-        initramfs, phase = "changed: boot loader event .initrd", "PCR 11 was read in the phase enter-initrd"
+        program, added = f"PCR 4: changed: EFI application {boot.LOADER}", f"PCR 12: added: {wording.BOOT_LOADER_EVENT} init=/bin/sh"
+        initramfs, phase = f"changed: {wording.BOOT_LOADER_EVENT} .initrd", "PCR 11 was read in the phase enter-initrd"
         self.assertEqual(self.explained("pinned", changed, EVENTS), [initramfs, phase, program, added])
         self.assertEqual(self.explained("boot", EVENTS, changed), [program, "PCR 11: " + initramfs, added, phase])
 

@@ -7,6 +7,7 @@ import unittest
 
 import signers
 import testnet
+import wording
 import world
 from signers import text_of
 
@@ -46,7 +47,7 @@ class Apply(unittest.TestCase):
             code = self.interrupted(change, at, signal.SIGKILL).wait(world.LONG_S)
             states.add((text_of(net.held("inventory")) == first, text_of(net.held("policy")) == second))
             self.opens()
-            self.assertIn("is applied", self.b.run("change", "apply", change.id).out)
+            self.assertIn(wording.IS_APPLIED, self.b.run("change", "apply", change.id).out)
             change.wait()
             self.forget(change)
             if code != -signal.SIGKILL:
@@ -67,7 +68,7 @@ class Apply(unittest.TestCase):
             winner = changes[codes.index(0)]
             winner.wait()
             self.assertEqual({text_of(net.held("inventory", node)) for node in net.w.entries}, {winner.documents[0]})
-            self.assertNotIn("was accepted earlier", self.a.log() + second.err, "the nodes were sent both changes")
+            self.assertNotIn(wording.ACCEPTED_EARLIER, self.a.log() + second.err, "the nodes were sent both changes")
             winners.add((codes.index(0), "must be finished first" in second.err))
             self.forget(*changes)
             if not is_paused:

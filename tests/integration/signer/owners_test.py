@@ -14,6 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import ed25519
 import logins
 import many_devices
 import signers
+import wording
 from enfilade_ref import walk
 from fake_evidence import amd, pki
 from logins import error_name, public
@@ -90,7 +91,7 @@ class Items(Case):
         listed = [one["id"] for one in json.loads(holder.run("change", "list", "--json").out)["changes"]]
         self.assertIn(wanted.id, listed)
         self.assertLessEqual({one.id for one in flood}, set(listed))
-        self.assertIn("is applied", holder.run("change", "sign", wanted.id, seconds=180).out)
+        self.assertIn(wording.IS_APPLIED, holder.run("change", "sign", wanted.id, seconds=180).out)
 
     def test_a_proposal_does_not_replace_the_yearly_renewal(self):
         with self.signer_stopped():  # the roster has 30 days left

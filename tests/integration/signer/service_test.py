@@ -8,6 +8,7 @@ import unittest
 import many_devices
 import signers
 import testnet
+import wording
 import world
 from signers import field
 from story import story
@@ -115,7 +116,7 @@ class Service(unittest.TestCase):
         net.change([without]).post().sign().wait()
         again = re.sub(r"\nversion: \d+", f"\nversion: {int(field(without, 'version')) + 1}", whole, 1)
         change = net.change([again], [net.next_text("inventory")]).post().sign()
-        until(lambda: "waiting for the new node n2" in net.items("change/").get(f"change/{change.id}/result", ""), 10, "it reports")
+        until(lambda: f"{wording.WAITING_FOR_NEW_NODE} n2" in net.items("change/").get(f"change/{change.id}/result", ""), 10, "it reports")
         before = self.version()
         until(lambda: self.version() > before, 6, "renewals go on")
         self.assertFalse(change.is_in(net.held("status")))

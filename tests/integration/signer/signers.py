@@ -12,6 +12,7 @@ import connected
 import logins
 import many_devices
 import testnet
+import wording
 import world
 from logins import public
 from world import until
@@ -67,7 +68,7 @@ class Host:
         except world.Late as late:
             raise AssertionError(f"{late}:\n{self.log()[-2000:]}") from None
 
-    def start(self, *options, says="active as", env=None):
+    def start(self, *options, says=wording.SIGNER_ACTIVE, env=None):
         self.spawn("signer", *options, env=env)
         self.logs(says, 15)
 

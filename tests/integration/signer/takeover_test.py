@@ -7,6 +7,7 @@ import unittest
 
 import signers
 import testnet
+import wording
 from signers import field
 from story import story
 from world import until
@@ -41,13 +42,13 @@ class Takeover(unittest.TestCase):
         shutil.copytree(a.cache, a.dir / "backup")
         net.change(["revoke-device: early"]).post().sign()
         net.everywhere("status", lambda status: "early" in status)
-        self.assertNotIn("active as", b.log())
+        self.assertNotIn(wording.SIGNER_ACTIVE, b.log())
 
     def step_b_it_takes_over_when_the_first_is_lost(self):
         net = self.net
         self.a.kill()
         net.change(["revoke-device: late"]).post().sign()
-        self.b.logs("active as", 13)
+        self.b.logs(wording.SIGNER_ACTIVE, 13)
         net.everywhere("status", lambda status: "late" in status and f"— {self.b.name} " in status)
         self.assertEqual(net.signer(), self.b.name)
 
@@ -80,7 +81,7 @@ class Takeover(unittest.TestCase):
             return "applied step" in c.log()
         until(is_applied, 20, "the new key applies the change")
         change.wait()
-        c.logs(f"active as {c.name}")
+        c.logs(f"{wording.SIGNER_ACTIVE} {c.name}")
         self.assertTrue(all(word in net.held("status") for word in ("early", "late", f"— {c.name} ")))
         self.opens()
 
@@ -88,7 +89,7 @@ class Takeover(unittest.TestCase):
         net, d = self.net, self.d
         d.start(says="not signing")
         net.change([net.root_with(d)]).post(readers=[d]).sign().wait(20)
-        d.logs(f"active as {d.name}")
+        d.logs(f"{wording.SIGNER_ACTIVE} {d.name}")
         self.c.logs("not signing")
         self.opens()
 
@@ -103,7 +104,7 @@ class Takeover(unittest.TestCase):
         (w.dir / "next-root").write_text(net.root_with(e))
         for holder in ("root-a", "root-b"):
             net.connected.person(holder).run("document", "sign", "--allow-outage", w.dir / "next-root")
-        e.logs("renewed the status")
+        e.logs(wording.RENEWED_STATUS)
         self.assertTrue(all(word in net.held("status") for word in ("early", "late", "more-in-parts", f"— {e.name} ")))
         self.opens()
 

@@ -13,6 +13,7 @@ from enfilade_ref import note
 from fake_evidence import every
 import testnet
 from troubled import HSM, SECRETS, VALUES, Troubled
+import wording
 import world
 
 GUESTS = {"db/tokens", "db/snp"}
@@ -96,7 +97,7 @@ class Causes(unittest.TestCase):
             self.assert_owner_is_told(0, stores=False)
         with self.failure(t.token_lost("n1"), t.token_lost("n3")):
             t.await_report(lambda r: r["state"] == "outage", "two tokens are too many")
-            self.assertRegex(self.lines()[0], "^outage +each of n1 and n3 refuses every workload: its token")
+            self.assertRegex(self.lines()[0], f"^outage +each of n1 and n3 {wording.REFUSES_ALL}: its token")
             self.assert_owner_is_told(None, stores=False)
             self.assertEqual(t.opened(), set())
 
@@ -186,7 +187,7 @@ class Causes(unittest.TestCase):
     def test_a_certificate_that_the_handshake_refuses_is_one_unverified_hint(self):
         t = self.t
         for failure, cause in ((t.certificate_expired, "has expired"), (t.certificate_ahead, "is not valid yet")):
-            told = f"the certificate of 1 workload (web-1) is refused: it {cause}"
+            told = f"{wording.CERTIFICATE_REFUSED}: it {cause}"
             with self.subTest(cause), self.failure(failure()):
                 for _ in range(2):
                     self.assertEqual(t.opened(), GUESTS)
@@ -207,7 +208,7 @@ class Causes(unittest.TestCase):
         with self.failure(self.t.status_expired()):
             lines = self.lines()
             self.assertRegex(lines[0], "^outage +no status signer is active")
-            self.assertEqual(sum("refuses every workload" in line for line in lines), 1, lines)
+            self.assertEqual(sum(wording.REFUSES_ALL in line for line in lines), 1, lines)
 
     def test_a_single_person_is_a_warning(self):
         report = self.t.report()

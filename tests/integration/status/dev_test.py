@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
+import wording
 import world
 
 AWKWARD = "it's \"a\" $(touch expanded) `touch expanded` #=\\ é\n" + "x" * 120
@@ -49,7 +50,7 @@ class Dev(unittest.TestCase):
             self.user = {"user": NOBODY, "group": NOBODY, "extra_groups": []}
         self.assertEqual(self.within(AWKWARD, "printf sesame | enfilade secret put shop/db >&2; enfilade secret get shop/db").stdout, "sesame")
         self.assertFalse((self.home / "expanded").exists())
-        self.assertIn("\nok: 5 of 5 nodes serve", self.within(AWKWARD, "enfilade network status").stdout)
+        self.assertIn(f"\nok: {wording.ALL_FIVE_SERVE}", self.within(AWKWARD, "enfilade network status").stdout)
         self.assertIn('"secret":"shop/db"', self.within(AWKWARD, "enfilade audit report --json").stdout.replace(" ", ""))
 
     def test_secrets_survive_a_stop_a_move_and_a_crash(self):
@@ -68,7 +69,7 @@ class Dev(unittest.TestCase):
         self.assertEqual(self.within("moved", "enfilade secret get db").stdout, "sesame")
         self.assertEqual({name for name, pid in self.pids("moved").items() if pids[name] != pid}, {"n1", "n2", "n3-tokend"})
         os.kill(pids["n4"], signal.SIGTERM)  # it may still be stopping when the command looks
-        self.assertIn("5 of 5 nodes serve", self.within("moved", "enfilade network status").stdout)
+        self.assertIn(wording.ALL_FIVE_SERVE, self.within("moved", "enfilade network status").stdout)
 
     def test_a_node_is_replaced_and_the_network_restarted(self):
         directory = "it's #1 " + "x" * 120
@@ -95,7 +96,7 @@ class Dev(unittest.TestCase):
 
         self.sh('enfilade dev stop "$1"; mv "$1" moved', directory)
         self.assertEqual(self.pids("moved"), {})
-        self.assertIn("5 of 5 nodes serve", self.within("moved", "enfilade network status").stdout)
+        self.assertIn(wording.ALL_FIVE_SERVE, self.within("moved", "enfilade network status").stdout)
         self.assertEqual({name for name in self.pids("moved") if "-" not in name}, {"c1", "n2", "n3", "n4", "n5", "signer"})
         for node in ("n2", "n3", "n4"):  # one of them shares a stage with n5, which must then give its share
             script = f'enfilade node stop --dir "$HOME/moved/net/nodes/{node}" >&2; enfilade secret get db'

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import unittest
 
+import wording
 import world
 from surveyed import Surveyed
 
@@ -40,7 +41,7 @@ class Page(unittest.TestCase):
 
     def step_1_healthy(self):
         self.show("healthy", 0)
-        self.assertIn("Healthy 5 of 5 nodes serve", self.browser.text(".verdict"))
+        self.assertIn(f"Healthy {wording.ALL_FIVE_SERVE}", self.browser.text(".verdict"))
         self.assertEqual(self.texts(".bad, .risks"), [])
         self.assertEqual(set(self.texts(".stage em")), {"1 spare member"})
         self.assertIn("shop/cards", self.texts(".end code"))

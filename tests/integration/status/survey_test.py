@@ -8,6 +8,7 @@ import connected
 import many_envelopes
 import replicas
 import testnet
+import wording
 import world
 from story import story
 from surveyed import Surveyed
@@ -67,7 +68,7 @@ class Healthy(Case):
         with subprocess.Popen([world.BIN / "enfilade", "network", "status", "--watch"], env=self.watcher.env, stdout=subprocess.PIPE) as watch:
             try:
                 for _ in range(2):
-                    while "5 of 5 nodes serve" not in world.read_line(watch):
+                    while wording.ALL_FIVE_SERVE not in world.read_line(watch):
                         self.assertIsNone(watch.poll())
             finally:
                 watch.kill()

@@ -7,6 +7,7 @@ import logins
 import many_devices
 import replicas
 import testnet
+import wording
 from replicas import revoking
 from world import until
 
@@ -120,13 +121,13 @@ class Restart(unittest.TestCase):
         self.r.await_everywhere(theirs, nodes=HSM)
         self.w.localnet("start", "c1")
         self.r.await_caught_up("c1")
-        until(lambda: "drops the revocation of workload b" in str(self.w.status()["c1"]), 2, "c1 reports the conflict")
+        until(lambda: f"{wording.DROPS_REVOCATION} workload b" in str(self.w.status()["c1"]), 2, "c1 reports the conflict")
         self.r.publish("n1", self.r.envelope(30))
         self.r.await_everywhere(self.r.envelope(30))
 
         merged = self.revoke_at("n2", "b")
         self.r.await_everywhere(merged)
-        self.assertNotIn("drops the revocation", str(self.w.status()["c1"]))
+        self.assertNotIn(wording.DROPS_REVOCATION, str(self.w.status()["c1"]))
 
     def test_commands_on_a_host_continue_from_the_networks_documents(self):
         policy = self.r.signed(self.r.next_text("n1", "policy", "plain"), "policy", "owner-dba")
@@ -148,7 +149,7 @@ class Restart(unittest.TestCase):
         self.assertIn("has not caught up", self.sign_status_on_c1(code=4).err)
         self.assertEqual((self.w.served / "status.note").read_text(), signed)
         self.w.localnet("stop", "c1")
-        self.assertIn("may be out of date", self.sign_status_on_c1().err)
+        self.assertIn(wording.MAYBE_OUT_OF_DATE, self.sign_status_on_c1().err)
         self.w.localnet("start")
         self.r.await_everywhere((self.w.served / "status.note").read_text())
 
@@ -160,7 +161,7 @@ class Restart(unittest.TestCase):
         self.r.await_everywhere(newer)
         own = self.r.signed(revoking(base, "e"), "status")
         file.write_text(own)
-        self.assertIn("drops the revocation of workload e", self.sign_status_on_c1(code=5).err)
+        self.assertIn(f"{wording.DROPS_REVOCATION} workload e", self.sign_status_on_c1(code=5).err)
         self.assertEqual(file.read_text(), own)
         file.write_text(newer)
 

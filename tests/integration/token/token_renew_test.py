@@ -8,6 +8,7 @@ import shutil
 import signal
 import unittest
 
+import wording
 import world
 import books
 import builds
@@ -182,12 +183,12 @@ class TokenRenewTest(unittest.TestCase):
         self.kill_workers("n1")
         self.assertIn(self.answers(), AWAY)
         world.until(lambda: len(re.findall("not tried again", self.tokend_log("n1", since))) >= 3, 20, "tokend says what it waits for")
-        tried = len(re.findall("does not hold the PIN", self.tokend_log("n1", since)))
+        tried = len(re.findall(wording.WRONG_PIN_FILE, self.tokend_log("n1", since)))
         self.assertEqual(tried, 1, "real tokens lock themselves after a few wrong tries")
         self.assertEqual(self.answers("n2", 2), "ok")
         # a tokend that is started with it says so and ends; the node goes on
         self.w.localnet("token-stop", "n1")
-        with self.assertRaisesRegex(AssertionError, r"pin_file: \S+ does not hold the PIN of token enfilade"):
+        with self.assertRaisesRegex(AssertionError, rf"pin_file: \S+ {wording.WRONG_PIN_FILE} enfilade"):
             self.w.localnet("token-start", "n1")
         self.assertEqual(self.answers(), "token")
         self.put_pin("n1", new)

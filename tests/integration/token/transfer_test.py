@@ -17,6 +17,7 @@ import unittest
 import post_quantum
 import search
 import testnet
+import wording
 import world
 from enfilade_ref import shamir, transfer
 from tokends import ACCEPT, MOVE, RESEAL, SPLIT, SUM, Failed, Party, Repair, Stage, Tokend
@@ -225,7 +226,7 @@ class Rules(Tokens):
         self.nodes[0].must("consent", "--withdraw", "n1")
         self.nodes[0].must("consent", "--withdraw", "lost")
         for step in (r.move, s.splits, lambda: s.sum(1, splits), lambda: r.move(is_query=1)):
-            with self.fails("refused", "has not run `enfilade node consent --replace"):
+            with self.fails("refused", f"{wording.NO_CONSENT} --replace"):
                 step()
 
     def test_a_query_gives_the_time_of_the_first_consent_at_any_member(self):

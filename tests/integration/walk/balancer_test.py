@@ -12,6 +12,7 @@ import subprocess
 import unittest
 
 import testnet
+import wording
 from world import BIN, LONG_S, PORT, execute, read_line, until
 
 HAPROXY = shutil.which("haproxy") or shutil.which("haproxy", path="/usr/sbin")
@@ -126,7 +127,7 @@ class BehindHaproxy(unittest.TestCase):
     def test_limits_count_each_client(self):
         for _ in range(5):
             self.connect(77, PORT)
-        self.is_logged(f"connection from {self.world.subnet}.77 closed: too many connections")
+        self.is_logged(f"connection from {self.world.subnet}.77 closed: {wording.TOO_MANY_CONNECTIONS}")
         done = self.world.enfilade("open", "unlock", config=config_at(self.world, 3))
         self.assertEqual(done.code, 0, done.err)
 

@@ -15,6 +15,7 @@ import unittest
 
 import quote_hook
 import testnet
+import wording
 import world
 from enfilade_ref import documents
 from enfilade_ref.client import Client
@@ -169,7 +170,7 @@ class OneFlight(unittest.TestCase):
     def test_the_key_needs_level_3(self):
         with testnet.Network("flight-level", 1, mirrors=False, level=2, rules=testnet.stages(testnet.stage("gate")), sealed_to=()) as w:
             w.publish_next_policy("quotes: per_walk\n" + w.rules)
-            self.assertIn("needs level 3", w.new_status(code=None).err)
+            self.assertIn(f"{wording.NEEDS_LEVEL} 3", w.new_status(code=None).err)
 
 
 if __name__ == "__main__":

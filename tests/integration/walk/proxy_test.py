@@ -13,6 +13,7 @@ import threading
 import unittest
 
 import testnet
+import wording
 import yaml
 from world import BIN, PORT, denial_ids, execute, read_line, until
 
@@ -156,7 +157,7 @@ class ThroughTinyproxy(unittest.TestCase):
 
     def test_errors_name_the_proxy_and_its_status(self):
         wrong = f"http://carol:s3cret-guess@{PROXY}"
-        self.assertRegex(self.open(code=4, proxy=wrong).err, f"through the proxy {PROXY}: status 40[17]: it needs a valid user name")
+        self.assertRegex(self.open(code=4, proxy=wrong).err, f"{wording.THROUGH_PROXY} {PROXY}: status 40[17]: it needs a valid user name")
         self.assertRegex(self.open({"https_proxy": wrong}, 4, deadline_s=2).err, f"unreachable; cannot reach .* proxy {PROXY}: status 40[17]")
         closed_port = [{"node": "c1", "address": f"{self.w.address('c1')}:22"}]
         self.assertIn("status 403: it must allow CONNECT", self.open(code=4, proxy=URL, config_servers=closed_port).err)

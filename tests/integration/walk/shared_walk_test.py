@@ -14,6 +14,7 @@ import node_relay
 import repair_records
 import secret_sets
 import testnet
+import wording
 import world
 import yaml
 
@@ -236,7 +237,7 @@ class MissingQuorum(unittest.TestCase):
         w.localnet("kill", "n2", "n4")
         done = w.enfilade("run", *(f"--env=V{i}={name}" for i, name in enumerate(some)), "--config", w.config(), "--", "true", config=None)
         self.assertEqual(done.code, 4)
-        self.assertIn("too few cosignatures", done.err)
+        self.assertIn(wording.TOO_FEW_COSIGNATURES, done.err)
         self.assertNotIn("within", done.err)  # the word with which a walk reports its deadline
 
 

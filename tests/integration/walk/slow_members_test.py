@@ -10,6 +10,7 @@ import copies
 import metered_token
 import secret_sets
 import testnet
+import wording
 import world
 from enfilade_ref import proto
 from story import story
@@ -129,7 +130,8 @@ class LateMirrors(NetworkCase):
         self.addCleanup(self.w.localnet, "start", "n2")
         done, report = self.w.walk_once("unlock", client(self.w, "hurried", 12), None, ())
         self.assertEqual((done.code, report["result"]), (4, "quorum"), done.err)
-        self.assertRegex(done.err.splitlines()[-1], r"stage gate: 0 of 1 members gave their share within \d+ s: n1: .*too few cosignatures")
+        self.assertRegex(done.err.splitlines()[-1],
+                         rf"stage gate: 0 of 1 {wording.GAVE_SHARE} within \d+ s: n1: .*{wording.TOO_FEW_COSIGNATURES}")
 
 
 class SeveralSecrets(unittest.TestCase):
@@ -159,7 +161,7 @@ class SeveralSecrets(unittest.TestCase):
         for _ in range(2):  # n1 measures its token
             self.assertEqual(self.w.enfilade("open", "shop/single").code, 0)
         walks = [self.start_walk() for _ in range(2)]  # one for each of tokend's workers
-        until(lambda: "its spare workers serve" in self.w.log("n1"), 20, "n1 uses its spare workers")
+        until(lambda: wording.SPARE_WORKERS in self.w.log("n1"), 20, "n1 uses its spare workers")
         self.assertEqual(self.w.enfilade("open", "shop/single").out, "shop/single 1")
         self.assertEqual([walk.poll() for walk in walks], [None, None])
         for walk in walks:

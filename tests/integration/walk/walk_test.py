@@ -12,6 +12,7 @@ import socket
 import subprocess
 import unittest
 
+import wording
 import world
 import copies
 import changing_pcr
@@ -21,7 +22,7 @@ from story import story
 ROWS = "1|Ada|0-\n2|Grace|A+\n3|Edsger|B+\n"
 NEED = {"gate": 1, "vault": 2, "final": 1}
 MEMBERS = {"gate": ["n1", "n2"], "vault": ["n3", "n4", "n5"], "final": ["n6", "n7"]}
-GIVEN_UP = "stage vault: 1 of 2 members gave their share: "  # a walk that has waited for its deadline says "within 30 s" here
+GIVEN_UP = f"stage vault: 1 of 2 {wording.GAVE_SHARE}: "  # a walk that has waited for its deadline says "within 30 s" here
 
 
 @story
@@ -126,7 +127,7 @@ class WalkTest(unittest.TestCase):
         self.opens()
 
     def step_03_refused_unenrolled_device(self):
-        self.check_refusal("device", "gate", "device", "a workload that the inventory lists", "key [0-9a-f]{64}", config="stranger")
+        self.check_refusal("device", "gate", "device", wording.LISTED_WORKLOAD, "key [0-9a-f]{64}", config="stranger")
 
     def step_03_refused_address_outside_cidr(self):
         self.check_refusal("network", "gate", "network", re.escape(f"{self.w.subnet}.0/24"), r"127\.99\.99\.99",
@@ -306,16 +307,16 @@ class WalkTest(unittest.TestCase):
             ("killed by a signal", 128 + 9, "", w.enfilade(*denied, "--", "sh", "-c", "kill -9 $$")),
             ("not executable", 126, "cannot run", w.enfilade(*denied, "--", w.config())),
             ("no such command", 127, "cannot run", w.enfilade(*denied, "--", "/no/such/command")),
-            ("no such configuration", 2, "no such file", w.enfilade(*denied, "--config", "/no/such", "--", "cat", config=None)),
+            ("no such configuration", 2, wording.NO_SUCH_FILE, w.enfilade(*denied, "--config", "/no/such", "--", "cat", config=None)),
             ("no command", 2, "--help", w.enfilade(*denied)),
             ("no such option", 2, "unknown option", w.enfilade(*denied, "--bogus", "--", "cat")),
             ("no such verb", 2, "", w.enfilade("bogus", config=None)),
             ("nothing", 2, "", w.enfilade(config=None)),
             ("no such operation", 2, "lock-db", w.enfilade("run", "lock-db", "--", "cat")),
-            ("no such chain file", 2, "no such file", w.enfilade(*denied, "--chain", "/no/such", "--", "cat")),
-            ("a chain that is none", 2, "is not a chain for 'unlock-db'", w.enfilade(*denied, "--chain", status, "--", "cat")),
-            ("no chain", 2, "is not a chain", w.enfilade("chain", "check", status)),
-            ("no such descriptor", 2, "descriptor 9 is not open for writing", w.enfilade("open", "unlock-db", "--out-fd", "9")),
+            ("no such chain file", 2, wording.NO_SUCH_FILE, w.enfilade(*denied, "--chain", "/no/such", "--", "cat")),
+            ("a chain that is none", 2, f"{wording.NOT_A_CHAIN} for 'unlock-db'", w.enfilade(*denied, "--chain", status, "--", "cat")),
+            ("no chain", 2, wording.NOT_A_CHAIN, w.enfilade("chain", "check", status)),
+            ("no such descriptor", 2, f"descriptor 9 is {wording.NOT_WRITABLE}", w.enfilade("open", "unlock-db", "--out-fd", "9")),
             ("help", 0, "", w.enfilade("--help", config=None)),
             ("version", 0, "", w.enfilade("--version", config=None)),
             ("help of a verb", 0, "", w.enfilade("run", "--help", config=None)),
@@ -331,8 +332,8 @@ class WalkTest(unittest.TestCase):
         """Nothing of ours gets their number: libuv aborts when it closes one of them."""
         run = [world.BIN / "enfilade", "open", "unlock-db", "--config", self.w.config()]
         table = (("open, no stdin", "0<&-", 0, "", run), ("open, no stderr", "2>&-", 0, "", run),
-                 ("open, no stdout", ">&-", 2, "descriptor 1 is not open for writing", run),
-                 ("status, no stdout", ">&-", 1, "could not be written",
+                 ("open, no stdout", ">&-", 2, f"descriptor 1 is {wording.NOT_WRITABLE}", run),
+                 ("status, no stdout", ">&-", 1, wording.OUTPUT_NOT_WRITTEN,
                   [world.BIN / "enfilade", "network", "status", "--json", "--config", self.w.config()]))
         for what, how, code, words, command in table:
             with self.subTest(what):
