@@ -73,6 +73,11 @@ add_test(NAME structure.calls COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/che
          COMMAND_EXPAND_LISTS)
 set_tests_properties(structure structure.calls structure.self-test PROPERTIES LABELS unit)
 
+# Each phrase of a message is in one file of the tests, and a test that this check can fail.
+add_test(NAME wording COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_wording ${CMAKE_SOURCE_DIR})
+add_test(NAME wording.self-test COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_wording --self-test)
+set_tests_properties(wording wording.self-test PROPERTIES LABELS unit)
+
 # What the process that holds the PIN, the thin program and the library may contain.
 function(enf_check_program name target what)
   add_test(NAME ${name}.${what} COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_program ${what} $<TARGET_FILE:${target}> ${ARGN}
@@ -132,7 +137,7 @@ if(BUILDS)
   endfunction()
   # The excluded tests check sources, object files or other implementations, where a sanitizer adds nothing.
   # Give an excluded integration test the label "optimised", or CI will not run it at all.
-  enf_asan(unit "^(structure|format|units|ledger[.]sizes|vectors[.]python)" 1)
+  enf_asan(unit "^(structure|wording|format|units|ledger[.]sizes|vectors[.]python)" 1)
   enf_asan(integration "^interop" 4)
   enf_asan(sim "^sim[.]same" 1)
   enf_test(catalog COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/catalog ARGS ${CMAKE_BINARY_DIR} check LABELS machine quick)
