@@ -164,8 +164,9 @@ class Network(world.World):
             (self.dir / "policy.yaml").write_text(self.policy_text(rules or self.rules))
         tpm = ["--tcti", self.tcti] if self.tcti else []
         mlkem = ["--post-quantum"] if "post_quantum:" in (rules or self.rules) else []
+        tokend, variables = self.token_templates()
         self.init_result = self.run("network", "init", self.net, "--from", self.dir / "spec.yaml", *tpm, *mlkem,
-                                    *world.level_option(self.first_level))
+                                    *world.level_option(self.first_level), *tokend, env=variables)
         if self.limits:
             for node in self.entries:
                 self.configure(node, f"limits: {{{', '.join(f'{key}: {value}' for key, value in self.limits.items())}}}\n")

@@ -20,6 +20,7 @@ import sys
 import tempfile
 import time
 
+import token_templates
 import wording
 from enfilade_ref import documents, proto, wire
 from enfilade_ref.refuse import Refused
@@ -259,11 +260,16 @@ def chain_with(text, nodes):
     return re.sub(rb"\[\{slot.*\}\]", members, text)
 
 
+def is_release_0_4_or_later():
+    return (BIN / "enfilade-admin").exists()
+
+
 def level_option(level):
     """For `network init`. Releases before 0.3 lack the option, and start at the lowest level. None is the highest level."""
     if level is None:
         return []
-    return ["--level", str(level)] if "--level" in execute([BIN / "enfilade", "network", "init", "--help"], os.environ).out else []
+    has_option = is_release_0_4_or_later() or "--level" in execute([BIN / "enfilade", "network", "init", "--help"], os.environ).out
+    return ["--level", str(level)] if has_option else []
 
 
 class World:
@@ -273,7 +279,8 @@ class World:
         self.env |= env or {}
         try:
             options = [] if mirrors else ["--no-mirrors"]
-            self.tool("deploy/examples/make-network", "--subnet", self.subnet, *options, *level_option(level), self.dir)
+            tokend, variables = self.token_templates()
+            self.tool("deploy/examples/make-network", "--subnet", self.subnet, *options, *level_option(level), *tokend, self.dir, env=variables)
             if start:
                 self.localnet("start")
         except BaseException:
@@ -292,6 +299,13 @@ class World:
         for variable in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "ENFILADE_SPREAD"):
             if variable in os.environ:
                 self.env[variable] = os.environ[variable]
+        self.usual_env = dict(self.env)
+
+    def token_templates(self):
+        """The options and variables for `network init`. A fake clock, a shim or a mutant could change the tokens, so these get none."""
+        if self.env != self.usual_env or self.env["ENFILADE_BIN"] != str(BIN) or not is_release_0_4_or_later():
+            return [], {}
+        return token_templates.for_next_network(BIN)
 
     def __enter__(self):
         return self
@@ -356,10 +370,10 @@ class World:
         at = arguments.index("--") if "--" in arguments else len(arguments)
         return execute([BIN / "enfilade", *arguments[:at], *given, *arguments[at:]], self.env, seconds, stdin)
 
-    def run(self, *arguments, code=0, config=None, seconds=60, stdin=None):
+    def run(self, *arguments, code=0, config=None, seconds=60, stdin=None, env=None):
         """Runs `enfilade …` in the world's directory. It must exit with this code, unless that is None."""
         given = ["--config", self.config(config)] if config else []
-        done = execute([BIN / "enfilade", *arguments, *given], self.env, seconds, stdin, self.dir)
+        done = execute([BIN / "enfilade", *arguments, *given], self.env | (env or {}), seconds, stdin, self.dir)
         assert code in (None, done.code), f"enfilade {' '.join(map(str, arguments))[:400]}: exit {done.code}: {done.out[-600:]}{done.err}"
         return done
 

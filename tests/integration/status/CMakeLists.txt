@@ -3,6 +3,7 @@ enf_test(status.auditor PYTHON auditor_test.py LABELS integration quick TIMEOUT 
 enf_test(status.dev PYTHON dev_test.py LABELS integration quick optimised TIMEOUT 300)
 enf_test(status.large PYTHON large_test.py LABELS integration TIMEOUT 300)
 if(NOT SANITIZE)
+  enf_test(status.templates PYTHON templates_test.py TIMEOUT 300)
   enf_test(status.survey.healthy PYTHON survey_test.py ARGS Healthy LABELS integration quick TIMEOUT 300)
   enf_test(status.survey.partitioned PYTHON survey_test.py ARGS Partitioned TIMEOUT 300)
   enf_test(status.survey.damaged PYTHON survey_test.py ARGS Damaged TIMEOUT 300)
