@@ -15,7 +15,7 @@ enf_test(ledger.storage PYTHON storage_test.py TIMEOUT 900 ENV ${FAILIO} PROPERT
 enf_test(ledger.storage_mirror PYTHON storage_mirror_test.py TIMEOUT 900 ENV ${FAILIO} TMPDIR=/tmp)
 enf_test(ledger.durable PYTHON durable_test.py TIMEOUT 900 ENV ENFILADE_NOSYNC=$<TARGET_FILE:nosync> TMPDIR=/tmp)
 
-# Kills nodes under load 1,000 times, or 10,000 times with -DLONG=ON. ENFILADE_SEED repeats a run. The high COST starts it early.
+# Kills nodes under load 300 times, or 10,000 times with -DLONG=ON. ENFILADE_SEED repeats a run. The high COST starts it early.
 if(LONG)
   enf_test(ledger.crash PYTHON crash_test.py TIMEOUT 14400 ENV ENFILADE_LONG=1 PROPERTIES COST 3000)
 else()

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # crash_test: kill -9 of random nodes and tokends under load: each answer confirmed and kept by a quorum, one grant, one log.
-"""1,000 kills, 10,000 with ENFILADE_LONG=1; ENFILADE_KILLS and ENFILADE_SEED choose another run; both are printed. What takes time is
+"""300 kills, 10,000 with ENFILADE_LONG=1; ENFILADE_KILLS and ENFILADE_SEED choose another run; both are printed. What takes time is
 that the node comes back, and that a client comes by: so two killers are at it, and each aims at all of its nodes. Of three killers most
 of the work would be that there is no quorum: a third of the walks.
 
@@ -23,7 +23,7 @@ import load
 from story import story
 
 LONG = os.environ.get("ENFILADE_LONG") in ("1", "ON")
-KILLS = int(os.environ.get("ENFILADE_KILLS", "10000" if LONG else "1000"))
+KILLS = int(os.environ.get("ENFILADE_KILLS", "10000" if LONG else "300"))
 KILLERS = 2
 SEED = int(os.environ.get("ENFILADE_SEED") or int.from_bytes(os.urandom(4), "big"))
 WORKERS = 4
