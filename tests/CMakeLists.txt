@@ -3,6 +3,9 @@ if(SANITIZE AND NOT LONG) # optimising these takes longer than the tests spend i
   foreach(target enfilade enfilade-admin enf_admin enf_cli enf_orchestrator enf_attest enf_node enf_tokend enf_carrier)
     target_compile_options(${target} PRIVATE -O0)
   endforeach()
+  foreach(target enfilade enfilade-admin enfilade-node enfilade-tokend) # so that no start has to relocate the sanitizers' tables
+    target_link_options(${target} PRIVATE -no-pie)
+  endforeach()
 endif()
 
 set(MEASURE ${CMAKE_CURRENT_SOURCE_DIR}/measure) # the start of every test's command
