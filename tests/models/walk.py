@@ -41,6 +41,7 @@ import owner
 import quotes
 import recovery
 import rotation
+import team
 import transfer
 import verified
 from clauses import Clauses, att, attacker
@@ -119,7 +120,7 @@ VARIANTS = [  # name, family, changes, attack expected
     ("sealed-policy-role-stolen-no-consent", SEALED, {"ROLE": "stolen", "CONSENT": "off"}, True),
 ]
 VARIANTS += [(name, m.FLAGS, changes, attack)
-             for m in (owner, key_types, builds, devices, login, quotes, hybrid, recovery, rotation, transfer, verified, batch)
+             for m in (owner, key_types, builds, devices, login, quotes, hybrid, recovery, rotation, transfer, verified, batch, team)
              for name, changes, attack in m.VARIANTS]
 
 
@@ -324,7 +325,7 @@ def make(name):
             return {id(FLAGS): walk, id(BIND): connection, id(SEALED): sealed, id(owner.FLAGS): owner.model,
                     id(key_types.FLAGS): key_types.model,
                     id(builds.FLAGS): builds.model,
-                    id(batch.FLAGS): batch.model,
+                    id(batch.FLAGS): batch.model, id(team.FLAGS): team.model,
                     id(devices.FLAGS): devices.model, id(login.FLAGS): login.model, id(quotes.FLAGS): quotes.model,
                     id(hybrid.FLAGS): hybrid.model, id(transfer.FLAGS): transfer.model, id(verified.FLAGS): verified.model,
                     id(recovery.FLAGS): recovery.model, id(rotation.FLAGS): rotation.model}[id(family)](f)
