@@ -106,7 +106,7 @@ def model(f):
     c = Clauses("team " + " ".join("%s=%s" % i for i in f.items()))
     attacker(c)
     c.makes("public functions", ("team_grant", 4), ("root", 3), ("policy", 1), ("envelope", 3), ("sealed", 2))
-    c.knows("names and public keys", "shop", "hr", "strict", "lax", "forged", *ROLES, *("pk(%s)" % key for key in ("first", "heidi", "ci", "mallory")))
+    c.knows("names and public keys", "shop", "hr", "strict", "lax", "forged", *ROLES, "pk(first)", "pk(heidi)", "pk(ci)", "pk(mallory)")
     c.knows("stolen keys", *f["STOLEN"].split("+"))
 
     honest_documents(c, f)
