@@ -46,7 +46,8 @@ static int set_number(const char *key, const char *text, uint64_t max, uint64_t 
 
 int needs_set(struct needs *n, const char *key, const char *value, struct err *err)
 {
-    static const char *const least[TRAIT_COUNT] = {"min_regions", "min_operators", "min_vendors"};
+    static const char *const least[TRAIT_COUNT] = {
+        [TRAIT_REGION] = "min_regions", [TRAIT_OPERATOR] = "min_operators", [TRAIT_VENDOR] = "min_vendors"};
     if (strcmp(key, "class") == 0)
         return set_name(key, value, strlen(value), n->class, err);
     if (strcmp(key, "near") == 0)

@@ -161,7 +161,9 @@ struct comparison {
 
 static int refuse_duplicate(const struct comparison *c, const struct part_row *a, const struct part_row *b)
 {
-    static const char *const names[DEVICE_COLUMNS] = {"key", "id", "ak", "ek", "chip"};
+    static const char *const names[DEVICE_COLUMNS] = {
+        [DEVICE_KEY] = "key", [DEVICE_ID] = "id", [DEVICE_AK] = "ak", [DEVICE_EK] = "ek", [DEVICE_CHIP] = "chip",
+    };
     struct bytes x = part_row_value(a, DEVICE_ID), y = part_row_value(b, DEVICE_ID);
     if (c->changed.column == DEVICE_ID)
         return err_set(c->err, ERR_FORMAT, "two workloads have the id %.*s; an id cannot be reused", PRINTF_BYTES(x));

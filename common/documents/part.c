@@ -305,7 +305,11 @@ struct part *part_ref(struct part *p)
 
 void part_unref(struct part *p)
 {
-    if (p != NULL && --p->refs == 0)
+    if (p == NULL)
+        return;
+
+    p->refs--;
+    if (p->refs == 0)
         free(p);
 }
 

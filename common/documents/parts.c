@@ -85,7 +85,11 @@ struct parts *parts_ref(struct parts *p)
 
 void parts_unref(struct parts *p)
 {
-    if (p == NULL || --p->refs > 0)
+    if (p == NULL)
+        return;
+
+    p->refs--;
+    if (p->refs > 0)
         return;
 
     for (unsigned i = 0; i < p->count; i++)
@@ -274,12 +278,16 @@ static int load_from_dirs(struct parts *p, const uint8_t hash[HASH_LEN], struct 
 
 int parts_load_index(struct parts *p, struct err *err)
 {
-    return p->count > 0 ? 0 : load_from_dirs(p, p->hash, NULL, err);
+    if (p->count > 0)
+        return 0;
+    return load_from_dirs(p, p->hash, NULL, err);
 }
 
 int parts_load(struct parts *p, unsigned number, struct err *err)
 {
-    return p->at[number] != NULL ? 0 : load_from_dirs(p, p->hashes[number], &p->at[number], err);
+    if (p->at[number] != NULL)
+        return 0;
+    return load_from_dirs(p, p->hashes[number], &p->at[number], err);
 }
 
 int parts_load_shard(struct parts *p, uint16_t shard_key, struct err *err)

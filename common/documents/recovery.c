@@ -39,7 +39,12 @@ enum recovery_state recovery_state_on(const struct envelope *e, const struct doc
 
 const char *recovery_state_name(enum recovery_state state)
 {
-    static const char *const names[] = {"none", "current", "missing", "outdated"};
+    static const char *const names[] = {
+        [RECOVERY_NONE] = "none",
+        [RECOVERY_CURRENT] = "current",
+        [RECOVERY_MISSING] = "missing",
+        [RECOVERY_OUTDATED] = "outdated",
+    };
     return names[state];
 }
 

@@ -314,7 +314,10 @@ static int check_roster(const struct offer *o, const struct document *held, cons
 {
     TRY(check_log_keys(o, d, err));
     const bool is_consecutive = held != NULL && d->version == held->version + 1;
-    return is_consecutive ? succession_roster(held, d, err) : 0;
+
+    if (!is_consecutive)
+        return 0;
+    return succession_roster(held, d, err);
 }
 
 /* A device's id is not given to another device, since policies name ids. A revoked device stays listed with its key, so
@@ -325,7 +328,10 @@ static int check_inventory(const struct shelf *s, const struct document *held, c
     const struct document *status = s->last[IN_FORCE_STATUS];
     if (held != NULL)
         TRY(succession_inventory(held, d, err));
-    return last != NULL && status != NULL ? succession_revoked(last, d, status, err) : 0;
+
+    if (last == NULL || status == NULL)
+        return 0;
+    return succession_revoked(last, d, status, err);
 }
 
 /* ERR_THRESHOLD means that d takes back what only the root role may take back. The status key is online, so it is the

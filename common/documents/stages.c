@@ -48,6 +48,7 @@ struct bytes envelope_pin_hash(const struct envelope_stage *s)
 
 const char *trait_name(enum trait trait)
 {
-    static const char *const names[TRAIT_COUNT] = {"region", "operator", "vendor"};
+    static const char *const names[TRAIT_COUNT] = {
+        [TRAIT_REGION] = "region", [TRAIT_OPERATOR] = "operator", [TRAIT_VENDOR] = "vendor"};
     return names[trait];
 }

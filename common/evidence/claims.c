@@ -3,19 +3,21 @@
 #include <jansson.h>
 #include <string.h>
 
-const struct caveat caveat_debug = {"debug", CHECK_DEBUG, true, "it can be debugged, so its memory is not secret"};
-const struct caveat caveat_migration = {"migration", CHECK_POLICY, false, "a migration agent can export its memory"};
-const struct caveat caveat_no_collateral = {"no-collateral", CHECK_COLLATERAL, true,
-                                            "the vendor's collateral is missing"};
-const struct caveat caveat_stale_collateral = {"stale-collateral", CHECK_COLLATERAL, true,
-                                               "the vendor's collateral is out of date"};
-const struct caveat caveat_no_revocation = {"no-revocation", CHECK_COLLATERAL, false,
-                                            "the vendor's revocation data is missing"};
-const struct caveat caveat_test_key = {"test-key", CHECK_TEST_KEY, false,
-                                       "it is signed with a test key whose private key is published"};
-const struct caveat caveat_unknown_key = {"unknown-key", CHECK_TRUST, true, "the key that signed it is not trusted"};
-const struct caveat caveat_unmarked_ak = {"unmarked-ak", CHECK_KEY, false,
-                                          "its certificate does not mark the key as an attestation key"};
+const struct caveat caveat_debug = {"debug", CHECK_DEBUG, .is_grave = true,
+                                    .words = "it can be debugged, so its memory is not secret"};
+const struct caveat caveat_migration = {"migration", CHECK_POLICY, .words = "a migration agent can export its memory"};
+const struct caveat caveat_no_collateral = {"no-collateral", CHECK_COLLATERAL, .is_grave = true,
+                                            .words = "the vendor's collateral is missing"};
+const struct caveat caveat_stale_collateral = {"stale-collateral", CHECK_COLLATERAL, .is_grave = true,
+                                               .words = "the vendor's collateral is out of date"};
+const struct caveat caveat_no_revocation = {"no-revocation", CHECK_COLLATERAL,
+                                            .words = "the vendor's revocation data is missing"};
+const struct caveat caveat_test_key = {"test-key", CHECK_TEST_KEY,
+                                       .words = "it is signed with a test key whose private key is published"};
+const struct caveat caveat_unknown_key = {"unknown-key", CHECK_TRUST, .is_grave = true,
+                                          .words = "the key that signed it is not trusted"};
+const struct caveat caveat_unmarked_ak = {"unmarked-ak", CHECK_KEY,
+                                          .words = "its certificate does not mark the key as an attestation key"};
 
 const char *check_code(enum check check)
 {

@@ -20,6 +20,7 @@ enum { COFF_HEADER_OFFSET_AT = 60 };                                            
 enum { SECTION_COUNT_AT = 6, SYMBOLS_OFFSET_AT = 12, SYMBOL_COUNT_AT = 16, OPTIONAL_LEN_AT = 20 }; /* COFF header */
 enum { HEADERS_LEN_AT = 60, CHECKSUM_AT = 64, PE32_ENTRIES_AT = 96, PE32_PLUS_ENTRIES_AT = 112 };  /* optional header */
 enum { LOADED_LEN_AT = 8, ADDRESS_AT = 12, DATA_LEN_AT = 16, DATA_OFFSET_AT = 20 };                /* section header */
+enum { TABLE_OFFSET_AT = 0, TABLE_LEN_AT = 4 };                                                    /* data directory */
 
 static int take(struct bytes file, uint64_t at, uint64_t len, struct bytes *ret, struct err *err)
 {
@@ -85,8 +86,9 @@ static int split_headers(struct pe_image *image, struct bytes optional, uint64_t
     image->headers[1] = field_at(all, after_checksum, skip_at - after_checksum);
     image->headers[2] = field_at(all, resume_at, all.len - resume_at);
 
-    if (has_entry && field_le(all, skip_at + 4, 4) > 0)
-        TRY(take(image->file, field_le(all, skip_at, 4), field_le(all, skip_at + 4, 4), &signatures, err));
+    if (has_entry && field_le(all, skip_at + TABLE_LEN_AT, 4) > 0)
+        TRY(take(image->file, field_le(all, skip_at + TABLE_OFFSET_AT, 4), field_le(all, skip_at + TABLE_LEN_AT, 4),
+                 &signatures, err));
     *ret_signatures_len = signatures.len;
     return 0;
 }

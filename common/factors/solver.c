@@ -74,7 +74,7 @@ static int add_evidence(const struct solver *s, uint64_t met)
 }
 
 /* Builds the workload that the choices describe, and lets the factors themselves evaluate it. */
-static bool is_confirmed(struct solver *s, uint64_t met)
+static bool confirm_example(struct solver *s, uint64_t met)
 {
     hypothetical_done(s->found);
     *s->found = (struct hypothetical){.has_ca = true};
@@ -102,8 +102,10 @@ static bool descend(struct solver *s, size_t depth, const uint64_t fails[2], uin
     s->steps_left--;
     if (s->steps_left < 0 || is_hopeless(a, fails, holds))
         return false;
+    if (depth == a->count && !a->is_excluded)
+        return true;
     if (depth == a->count)
-        return !a->is_excluded || is_confirmed(s, ~fails[0]);
+        return confirm_example(s, ~fails[0]);
 
     for (size_t i = 0; i < a->at[depth].count; i++) {
         const struct choice *c = &a->at[depth].choices[i];

@@ -15,7 +15,8 @@
 
 DEFINE_CLEANUP_POINTER(BIO, BIO_free)
 
-static const char *const keys[BUNDLE_KINDS] = {"certificate: ", "xml: ", "signature: "};
+static const char *const keys[BUNDLE_KINDS] = {
+    [BUNDLE_CERTIFICATE] = "certificate: ", [BUNDLE_XML] = "xml: ", [BUNDLE_SIGNATURE] = "signature: "};
 
 static X509 *parse_certificate(struct bytes der)
 {

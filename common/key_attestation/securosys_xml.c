@@ -3,8 +3,13 @@
 #include <expat.h>
 #include <string.h>
 
-static const char *const names[SECUROSYS_FIELDS] = {"public_key", "sensitive", "always_sensitive", "extractable",
-                                                    "never_extractable"};
+static const char *const names[SECUROSYS_FIELDS] = {
+    [SECUROSYS_PUBLIC_KEY] = "public_key",
+    [SECUROSYS_SENSITIVE] = "sensitive",
+    [SECUROSYS_ALWAYS_SENSITIVE] = "always_sensitive",
+    [SECUROSYS_EXTRACTABLE] = "extractable",
+    [SECUROSYS_NEVER_EXTRACTABLE] = "never_extractable",
+};
 
 struct reading {
     struct securosys_key key;

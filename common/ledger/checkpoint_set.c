@@ -6,7 +6,9 @@
 
 #define PAUSE_MS 20u
 
-static const char *const kind_names[CHECKPOINT_SET_KINDS] = {"signed", "confirmed", "witnessed"};
+static const char *const kind_names[CHECKPOINT_SET_KINDS] = {[CHECKPOINT_SET_SIGNED] = "signed",
+                                                             [CHECKPOINT_SET_CONFIRMED] = "confirmed",
+                                                             [CHECKPOINT_SET_WITNESSED] = "witnessed"};
 
 void checkpoint_set_init(struct checkpoint_set *set)
 {

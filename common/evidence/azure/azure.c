@@ -13,9 +13,9 @@
 enum { AT_HARDWARE = 32, AT_TYPE = 0x4c8, AT_HASH = 0x4cc, AT_CLAIMS = 0x4d0 };
 enum { TYPE_SNP = 2, TYPE_TDX = 4 };
 
-static const struct caveat no_secure_boot = {"no-secure-boot", CHECK_POLICY, false, "secure boot is off"};
-static const struct caveat tpm_persisted = {"tpm-persisted", CHECK_POLICY, false,
-                                            "its TPM state is stored outside the VM"};
+static const struct caveat no_secure_boot = {"no-secure-boot", CHECK_POLICY, .words = "secure boot is off"};
+static const struct caveat tpm_persisted = {"tpm-persisted", CHECK_POLICY,
+                                            .words = "its TPM state is stored outside the VM"};
 
 static const struct field fields[] = {
     {"sig", AS_HEX, 0, 4},

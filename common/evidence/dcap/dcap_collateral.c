@@ -91,7 +91,7 @@ static bool has_known_kinds(const struct reading *r)
 /* `root` is Intel's root certificate, in case the item's chain omits it. */
 static int read_item(struct verification *q, struct reading *r, struct bytes root)
 {
-    struct x509_given given = {{piece_part(r->item, "tcb_signing_chain.pem"), root}, dcap_pins, false};
+    struct x509_given given = {.texts = {piece_part(r->item, "tcb_signing_chain.pem"), root}, .pins = dcap_pins};
     TRY(x509_chain(q, &given, &r->signer));
 
     /* The key of every platform has a chain to Intel's root too, and must not be able to sign TCB info. */
@@ -135,7 +135,7 @@ int dcap_collateral_endorse(struct verification *q, struct collateral_label *lab
     struct reading r = {.item = q->piece, .is_tdx = bytes_is(q->piece->format, "tdx"), .label = label};
     TRY(read_item(q, &r, BYTES_NONE));
 
-    struct x509_given given = {{piece_part(q->piece, "pck_crl_chain.pem")}, dcap_pins, false};
+    struct x509_given given = {.texts = {piece_part(q->piece, "pck_crl_chain.pem")}, .pins = dcap_pins};
     struct x509_chain ca;
     TRY(x509_chain(q, &given, &ca));
 

@@ -88,7 +88,8 @@ int dcap_pck_read(struct verification *q, const struct dcap_quote *quote, struct
 {
     if (quote->certificate_type != CERTIFIED_BY_CHAIN)
         return REFUSE(q, CHAIN, "the quote has no PCK certificates: its host needs a quote provider that adds them");
-    TRY(x509_chain(q, &(struct x509_given){{quote->certificates}, dcap_pins, true}, &ret->chain));
+    TRY(x509_chain(q, &(struct x509_given){.texts = {quote->certificates}, .pins = dcap_pins, .is_exact = true},
+                   &ret->chain));
 
     ret->ca = dcap_pck_ca(ret->chain.at[1]);
     TRY(REQUIRE(q, KEY,

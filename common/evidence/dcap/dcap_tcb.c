@@ -8,22 +8,23 @@
 
 enum status { CURRENT, HARDEN, CONFIGURE, CONFIGURE_HARDEN, OLD, OLD_CONFIGURE, RELAUNCH, RELAUNCH_CONFIGURE };
 const char *const dcap_statuses[] = {
-    "UpToDate",
-    "SWHardeningNeeded",
-    "ConfigurationNeeded",
-    "ConfigurationAndSWHardeningNeeded",
-    "OutOfDate",
-    "OutOfDateConfigurationNeeded",
-    "TDRelaunchAdvised",
-    "TDRelaunchAdvisedConfigurationNeeded",
+    [CURRENT] = "UpToDate",
+    [HARDEN] = "SWHardeningNeeded",
+    [CONFIGURE] = "ConfigurationNeeded",
+    [CONFIGURE_HARDEN] = "ConfigurationAndSWHardeningNeeded",
+    [OLD] = "OutOfDate",
+    [OLD_CONFIGURE] = "OutOfDateConfigurationNeeded",
+    [RELAUNCH] = "TDRelaunchAdvised",
+    [RELAUNCH_CONFIGURE] = "TDRelaunchAdvisedConfigurationNeeded",
     NULL,
 };
 
 enum { PLATFORM, MODULE, QE, LEVELS };
 
 /* Offsets in the Enclave Report Body and in the TD Quote Body of Intel's DCAP quote format. */
-enum { MISCSELECT_AT = 16, ATTRIBUTES_AT = 48, MRSIGNER_AT = 128, ISV_PROD_ID_AT = 256 };
+enum { MISCSELECT_AT = 16, ATTRIBUTES_AT = 48, MRSIGNER_AT = 128, ISV_PROD_ID_AT = 256, ISV_SVN_AT = 258 };
 enum { MRSIGNER_SEAM_AT = 64, SEAM_ATTRIBUTES_AT = 112 };
+enum { MODULE_SVN_AT = 0, MODULE_MAJOR_AT = 1 }; /* in TEE_TCB_SVN, which is the first field of the TD Quote Body */
 
 static bool reaches(uint64_t is, const json_t *least)
 {
@@ -46,7 +47,8 @@ static bool platform_reaches(const struct dcap_pck *pck, const uint8_t *td_svn, 
             return false;
 
         /* If the module has a major version, its own identity covers the first two components. */
-        if (td_svn != NULL && (i >= 2 || td_svn[1] == 0) && !reaches(td_svn[i], component(tcb, "tdxtcbcomponents", i)))
+        if (td_svn != NULL && (i >= 2 || td_svn[MODULE_MAJOR_AT] == 0) &&
+            !reaches(td_svn[i], component(tcb, "tdxtcbcomponents", i)))
             return false;
     }
     return reaches(pck->svn[DCAP_SVNS], json_object_get(tcb, "pcesvn"));
@@ -97,8 +99,8 @@ static bool find_levels(const json_t *info, const struct dcap_pck *pck, const ui
 {
     ret[PLATFORM] = platform_level(info, pck, td_svn);
     ret[MODULE] = ret[PLATFORM];
-    if (td_svn != NULL && td_svn[1] > 0)
-        ret[MODULE] = identity_level(module_identity(info, td_svn[1]), td_svn[0]);
+    if (td_svn != NULL && td_svn[MODULE_MAJOR_AT] > 0)
+        ret[MODULE] = identity_level(module_identity(info, td_svn[MODULE_MAJOR_AT]), td_svn[MODULE_SVN_AT]);
     return ret[PLATFORM] != NULL && ret[MODULE] != NULL;
 }
 
@@ -158,10 +160,11 @@ static int check_identities(struct verification *q, const struct dcap_quote *quo
 
     if (!quote->is_tdx)
         return 0;
-    return REQUIRE(q, TCB,
-                   is_hex_of(q, module_identity(info, td.p[1]), "mrsigner", field_at(td, MRSIGNER_SEAM_AT, 48)) &&
-                       bytes_is_zero(field_at(td, SEAM_ATTRIBUTES_AT, 8)),
-                   "Intel does not list its TDX module");
+    return REQUIRE(
+        q, TCB,
+        is_hex_of(q, module_identity(info, td.p[MODULE_MAJOR_AT]), "mrsigner", field_at(td, MRSIGNER_SEAM_AT, 48)) &&
+            bytes_is_zero(field_at(td, SEAM_ATTRIBUTES_AT, 8)),
+        "Intel does not list its TDX module");
 }
 
 static void add_advisory(struct verification *q, json_t *to, json_t *id)
@@ -218,7 +221,7 @@ int dcap_tcb_evaluate(struct verification *q, const struct dcap_quote *quote, co
                 "the TCB info is for another platform"));
     TRY(check_identities(q, quote, tcb_info, qe_identity));
 
-    const json_t *qe = identity_level(qe_identity, field_le(quote->qe_report, 258, 2));
+    const json_t *qe = identity_level(qe_identity, field_le(quote->qe_report, ISV_SVN_AT, 2));
     const json_t *launch[LEVELS] = {[QE] = qe};
     enum status status;
     TRY(REQUIRE(q, TCB, qe != NULL && find_levels(tcb_info, pck, quote->is_tdx ? quote->body.p : NULL, launch),

@@ -111,7 +111,7 @@ static void describe_envelope(struct verification *q, struct bytes data, const s
 static int find_key(struct verification *q, const struct item *d, EVP_PKEY **ret)
 {
     const struct item *bundle = item_named(d, "cabundle");
-    struct x509_given given = {{item_bytes(item_named(d, "certificate"))}, pins, false};
+    struct x509_given given = {.texts = {item_bytes(item_named(d, "certificate"))}, .pins = pins};
     struct x509_chain chain;
     TRY(REQUIRE(q, FORMAT, bundle->kind == ITEM_ARRAY && bundle->count < X509_GIVEN_MAX,
                 "its cabundle is missing or too long"));

@@ -12,6 +12,7 @@
 #define NVDEC_OFF 0x55
 #define NVDEC_BLOCK "36" /* NVIDIA's manifests and verifiers count from 0, and call it 35 */
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._"
+enum { NONCE_AT = 4, SLOT_AT = 36, BLOCK_COUNT_AT = 41 }; /* in the head; the slot is the request's last byte */
 enum {
     OPAQUE_DRIVER = 3,
     OPAQUE_VBIOS = 6,
@@ -24,8 +25,8 @@ enum {
     OPAQUE_KNOWN
 };
 
-static const struct caveat no_fwid = {"no-fwid", CHECK_POLICY, false,
-                                      "its driver does not tie the report to the certified firmware"};
+static const struct caveat no_fwid = {"no-fwid", CHECK_POLICY,
+                                      .words = "its driver does not tie the report to the certified firmware"};
 
 struct report {
     struct bytes head, signed_bytes, signature, tail;
@@ -82,7 +83,7 @@ static int read_report(struct verification *q, struct bytes data, struct report 
     TRY(cursor_take(&c, HEAD_LEN, &r->head));
 
     /* The request must ask for all measurements with a signature, and the response must be one of SPDM 1.1. */
-    if (memcmp(r->head.p, "\x11\xe0\x01\xff", 4) != 0 || memcmp(r->head.p + 36, "\x00\x11\x60", 3) != 0)
+    if (memcmp(r->head.p, "\x11\xe0\x01\xff", 4) != 0 || memcmp(r->head.p + SLOT_AT, "\x00\x11\x60", 3) != 0)
         return ERR_FORMAT;
 
     TRY(field_take_sized(&c, 3, &record.left));
@@ -93,7 +94,7 @@ static int read_report(struct verification *q, struct bytes data, struct report 
     TRY(cursor_take(&c, SIGNATURE_LEN, &r->signature));
     r->tail = c.left;
 
-    TRY(read_blocks(q, record, r->head.p[41]));
+    TRY(read_blocks(q, record, r->head.p[BLOCK_COUNT_AT]));
     return read_opaque(opaque, r);
 }
 
@@ -106,7 +107,7 @@ static struct bytes before(struct bytes text, char end)
 static void describe(struct verification *q, const struct report *r)
 {
     json_t *to = q->claims.fields;
-    field_hex(q, to, "nonce", field_at(r->head, 4, 32));
+    field_hex(q, to, "nonce", field_at(r->head, NONCE_AT, 32));
     field_text(q, to, "driver", before(r->opaque[OPAQUE_DRIVER], '\0'));
     field_hex(q, to, "vbios", r->opaque[OPAQUE_VBIOS]);
     if (r->opaque[OPAQUE_FWID].p != NULL)
@@ -115,7 +116,7 @@ static void describe(struct verification *q, const struct report *r)
         field_set(q, to, "fwid", json_null());
     field_hex(q, to, "unauthenticated_tail", r->tail);
 
-    verification_set_report_data(q, field_at(r->head, 4, 32));
+    verification_set_report_data(q, field_at(r->head, NONCE_AT, 32));
     verification_caveat(q, r->opaque[OPAQUE_FWID].p == NULL, &no_fwid);
     q->claims.is_read = true;
 }

@@ -13,7 +13,7 @@ static const char *const chain_parts[] = {[NVIDIA_DEVICE] = "chain.pem", [NVIDIA
 
 int nvidia_chain(struct verification *q, enum nvidia_kind kind, struct bytes pem, struct x509_chain *ret)
 {
-    return x509_chain(q, &(struct x509_given){{pem}, pins[kind], false}, ret);
+    return x509_chain(q, &(struct x509_given){.texts = {pem}, .pins = pins[kind]}, ret);
 }
 
 static bool names_responder(const X509 *x)

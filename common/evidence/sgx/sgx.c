@@ -3,6 +3,7 @@
 
 #define ATTRIBUTE_INIT 1u
 #define ATTRIBUTE_DEBUG 2u
+enum { ATTRIBUTES_AT = 48, REPORT_DATA_AT = 320 }; /* in the Enclave Report Body of Intel's DCAP quote format */
 
 static int verify(struct verification *q)
 {
@@ -10,9 +11,9 @@ static int verify(struct verification *q)
     json_t *body = field_set(q, q->claims.fields, "body", json_object());
     TRY(dcap_quote_read(q, piece_part(q->piece, "quote.bin"), false, q->claims.fields, &quote));
 
-    uint64_t attributes = field_le(quote.body, 48, 8);
+    uint64_t attributes = field_le(quote.body, ATTRIBUTES_AT, 8);
     field_table(q, body, quote.body, dcap_enclave_fields);
-    verification_set_report_data(q, field_at(quote.body, 320, 64));
+    verification_set_report_data(q, field_at(quote.body, REPORT_DATA_AT, 64));
     verification_caveat(q, (attributes & ATTRIBUTE_DEBUG) != 0, &caveat_debug);
 
     TRY(dcap_authenticate(q, &quote));

@@ -5,13 +5,13 @@
 #define POLICY_DEBUG (1u << 19)
 #define PLATFORM_ALIAS_CHECKED (1u << 5)
 
-const struct caveat snp_milan = {"milan", CHECK_POLICY, false,
-                                 "it comes from a Milan CPU, whose reports can be forged"};
-const struct caveat snp_report_v2 = {"report-v2", CHECK_POLICY, false, "its firmware is too old to identify the CPU"};
-const struct caveat snp_old_tcb = {"old-tcb", CHECK_TCB, false,
-                                   "its firmware or microcode is below the built-in minimum"};
-const struct caveat snp_no_alias_check = {"no-alias-check", CHECK_POLICY, false,
-                                          "its memory was not checked for aliases (BadRAM)"};
+const struct caveat snp_milan = {"milan", CHECK_POLICY,
+                                 .words = "it comes from a Milan CPU, whose reports can be forged"};
+const struct caveat snp_report_v2 = {"report-v2", CHECK_POLICY, .words = "its firmware is too old to identify the CPU"};
+const struct caveat snp_old_tcb = {"old-tcb", CHECK_TCB,
+                                   .words = "its firmware or microcode is below the built-in minimum"};
+const struct caveat snp_no_alias_check = {"no-alias-check", CHECK_POLICY,
+                                          .words = "its memory was not checked for aliases (BadRAM)"};
 
 int snp_authenticate(struct verification *q, struct snp_report *r, struct bytes leaf)
 {

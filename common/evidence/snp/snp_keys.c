@@ -126,7 +126,7 @@ static int find_chain(struct verification *q, const struct snp_report *r, struct
 
     const char *pins[SNP_PRODUCTS + 1] = {NULL};
     size_t count = 1;
-    struct x509_given given = {{leaf}, pins, false};
+    struct x509_given given = {.texts = {leaf}, .pins = pins};
     add_upper(&from, &given, &count);
     bool is_complete = given.texts[1].len > 0 && given.texts[2].len > 0;
 
@@ -227,7 +227,8 @@ int snp_keys_endorse(struct verification *q, struct collateral_label *label)
 {
     const char *pins[SNP_PRODUCTS + 1] = {NULL};
     struct bytes leaf = piece_part(q->piece, "leaf.der"), ask = piece_part(q->piece, "intermediate.pem");
-    struct x509_given given = {{leaf.len > 0 ? leaf : ask, ask, piece_part(q->piece, "root_ark.pem")}, pins, false};
+    struct x509_given given = {.texts = {leaf.len > 0 ? leaf : ask, ask, piece_part(q->piece, "root_ark.pem")},
+                               .pins = pins};
     struct x509_chain chain;
     struct validity valid;
     struct snp_new_chain other;

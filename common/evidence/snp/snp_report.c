@@ -2,7 +2,9 @@
 #include "common/evidence/snp/snp.h"
 #include <string.h>
 
+/* Offsets in the ATTESTATION_REPORT structure of AMD's SEV-SNP firmware ABI. */
 enum {
+    AT_VERSION = 0x00,
     AT_POLICY = 0x08,
     AT_VMPL = 0x30,
     AT_ALGORITHM = 0x34,
@@ -21,35 +23,38 @@ enum {
     AT_R = 0x2a0,
     AT_S = 0x2e8,
 };
+enum { SCALAR_LEN = 48, SCALAR_PADDING_LEN = 24 }; /* r and s are little-endian, and padded with zeros */
 enum { VERSION_NEWEST = 6, VERSION_MAX = 32 /* a file with a higher one is not a report */ };
 enum { FAMILY_MILAN = 0x19, FAMILY_TURIN = 0x1a, POLICY_BITS = 26 };
 
 /* The floors are what Azure's hosts reported after the updates against EntrySign (AMD-SB-3019). */
 const struct snp_product snp_products[SNP_PRODUCTS] = {
-    {"Milan",
-     "milan",
-     "69d063b45344d26a2e94e1f4210de49ef555308287d4c174445c95639a540bcd",
-     64,
-     {-1, 0, 1, 6, 7},
-     {[SNP_SNP] = 24, [SNP_UCODE] = 219}},
-    {"Genoa",
-     "genoa",
-     "4c6598d19c18719c5dfd4a7d335f674e5bfe1d8f800cea2cf270c10d103db2f1",
-     64,
-     {-1, 0, 1, 6, 7},
-     {[SNP_SNP] = 23, [SNP_UCODE] = 84}},
-    {"Turin",
-     "turin",
-     "1f084161a44bb6d93778a904877d4819cafa5d05ef4193b2ded9dd9c73dd3f6a",
-     8,
-     {0, 1, 2, 3, 7},
-     {[SNP_SNP] = 4, [SNP_UCODE] = 81}},
+    [SNP_MILAN] = {"Milan",
+                   "milan",
+                   "69d063b45344d26a2e94e1f4210de49ef555308287d4c174445c95639a540bcd",
+                   64,
+                   {-1, 0, 1, 6, 7},
+                   {[SNP_SNP] = 24, [SNP_UCODE] = 219}},
+    [SNP_GENOA] = {"Genoa",
+                   "genoa",
+                   "4c6598d19c18719c5dfd4a7d335f674e5bfe1d8f800cea2cf270c10d103db2f1",
+                   64,
+                   {-1, 0, 1, 6, 7},
+                   {[SNP_SNP] = 23, [SNP_UCODE] = 84}},
+    [SNP_TURIN] = {"Turin",
+                   "turin",
+                   "1f084161a44bb6d93778a904877d4819cafa5d05ef4193b2ded9dd9c73dd3f6a",
+                   8,
+                   {0, 1, 2, 3, 7},
+                   {[SNP_SNP] = 4, [SNP_UCODE] = 81}},
 };
 const struct snp_product snp_new_product = {"", "unknown", "", 8, {0, 1, 2, 3, 7}, {0}};
-static const char *const components[SNP_COMPONENTS] = {"fmc", "bl", "tee", "snp", "ucode"};
+static const char *const components[SNP_COMPONENTS] = {
+    [SNP_FMC] = "fmc", [SNP_BL] = "bl", [SNP_TEE] = "tee", [SNP_SNP] = "snp", [SNP_UCODE] = "ucode",
+};
 
 static const struct field fields[] = {
-    {"version", AS_NUMBER, 0, 4},
+    {"version", AS_NUMBER, AT_VERSION, 4},
     {"measurement", AS_HEX, AT_MEASUREMENT, 48},
     {"report_data", AS_HEX, AT_DATA, 64},
     {"guest_svn", AS_NUMBER, 4, 4},
@@ -216,7 +221,8 @@ static int check(struct verification *q, struct bytes data, json_t *to, const st
     uint64_t flags = field_le(data, AT_FLAGS, 4);
     TRY(REQUIRE(q, ALGORITHM, field_le(data, AT_ALGORITHM, 4) == 1, "not ECDSA P-384 with SHA-384"));
     TRY(REQUIRE(q, KEY, (flags & 2) == 0 && flags >> 2 <= 1, "signed by neither a VCEK nor a VLEK"));
-    if (!bytes_is_zero(field_at(data, AT_R + 48, 24)) || !bytes_is_zero(field_at(data, AT_S + 48, 24)))
+    if (!bytes_is_zero(field_at(data, AT_R + SCALAR_LEN, SCALAR_PADDING_LEN)) ||
+        !bytes_is_zero(field_at(data, AT_S + SCALAR_LEN, SCALAR_PADDING_LEN)))
         return REFUSE(q, SIGNATURE, "r or s of the signature is too large");
 
     if (r->vmpl > 3)
@@ -233,7 +239,7 @@ int snp_report_read(struct verification *q, struct bytes data, json_t *to, struc
         .report_data = field_at(data, AT_DATA, 64),
         .measurement = field_at(data, AT_MEASUREMENT, 48),
         .chip_id = field_at(data, AT_CHIP_ID, 64),
-        .version = field_le(data, 0, 4),
+        .version = field_le(data, AT_VERSION, 4),
         .policy = field_le(data, AT_POLICY, 8),
         .platform_info = field_le(data, AT_PLATFORM, 8),
         .vmpl = field_le(data, AT_VMPL, 4),

@@ -6,9 +6,9 @@
 #define UNDER_DEBUG 0xffu /* any of these bits */
 enum { BIT_SEPT_VE_DISABLE = 28, BIT_MIGRATABLE = 29, BIT_PERFMON = 63 };
 
-const struct caveat tdx_sept_ve = {"sept-ve", CHECK_POLICY, false,
-                                   "the host can raise #VE at any access to private memory"};
-const struct caveat tdx_perfmon = {"perfmon", CHECK_POLICY, false, "performance counters are on"};
+const struct caveat tdx_sept_ve = {"sept-ve", CHECK_POLICY,
+                                   .words = "the host can raise #VE at any access to private memory"};
+const struct caveat tdx_perfmon = {"perfmon", CHECK_POLICY, .words = "performance counters are on"};
 
 static const struct field fields[] = {
     {"tee_tcb_svn", AS_HEX, 0, 16},

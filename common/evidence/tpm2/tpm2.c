@@ -97,7 +97,7 @@ static int gather(struct verification *q, struct quote *ret)
         return ERR_NOMEM;
 
     const struct msg_tpm_evidence *e = &m->tpm_evidence;
-    *ret = (struct quote){e->attest, e->signature, e->ak, BYTES_NONE, e};
+    *ret = (struct quote){.attest = e->attest, .signature = e->signature, .public = e->ak, .message = e};
     return 0;
 }
 
@@ -155,7 +155,8 @@ static bool is_marked_as_ak(const X509 *x)
 static int read_certificate(struct verification *q, struct bytes certificate, EVP_PKEY **key)
 {
     struct x509_given given = {
-        {certificate, piece_part(q->piece, "intermediate.pem"), piece_part(q->piece, "root.pem")}, pins, false};
+        .texts = {certificate, piece_part(q->piece, "intermediate.pem"), piece_part(q->piece, "root.pem")},
+        .pins = pins};
     struct x509_chain chain;
     TRY(x509_chain(q, &given, &chain));
     TRY(x509_in_date(q, &chain));
@@ -179,6 +180,8 @@ static int read_certificate(struct verification *q, struct bytes certificate, EV
 static int find_key(struct verification *q, const struct quote *quote, const struct tpm2_signature *sig, EVP_PKEY **ret)
 {
     *ret = NULL;
+
+    /* Only evidence in named parts may omit the key. In a message, read_public refuses an empty one. */
     if (quote->public.len > 0 || quote->message != NULL)
         TRY(read_public(q, quote->public, sig, ret));
     if (quote->certificate.len > 0)
