@@ -92,18 +92,14 @@ void spare_workers_stop(struct spare_workers *s, void (*stopped)(void *arg), voi
         stopped(arg);
 }
 
-/* On a slow token, a few releases of many shares occupy all workers for longer than a workload waits. */
-static bool has_long_release(struct spare_workers *s, uint64_t now_ms)
-{
-    if (token_speed(ask_token(s->main)).batch_ms == 0)
-        s->without_batch_ms = now_ms;
-    return now_ms >= s->without_batch_ms + LONG_RELEASE_MS;
-}
-
 bool spare_workers_tick(struct spare_workers *s, bool is_needed, uint64_t now_ms)
 {
-    if (has_long_release(s, now_ms))
+    /* On a slow token, a few releases of many shares occupy all workers for longer than a workload waits. */
+    if (token_speed(ask_token(s->main)).batch_ms == 0)
+        s->without_batch_ms = now_ms;
+    if (now_ms >= s->without_batch_ms + LONG_RELEASE_MS)
         is_needed = true;
+
     s->is_needed = is_needed;
     if (is_needed)
         s->needed_ms = now_ms;

@@ -87,7 +87,7 @@ static bool is_wanted(const struct node *n, const struct msg_collateral_label *m
         return false;
 
     memcpy(label.name, m->name.p, m->name.len);
-    (void)!node_stamp(n, &passed_ms, NULL);
+    (void)!node_stamp(n, &passed_ms, NULL); /* after an error too, it gives a time that has passed */
     if (m->expires_ms <= passed_ms || !collateral_set_lacks(n->stock, &label))
         return false;
 

@@ -60,8 +60,11 @@ static bool check_envelope(struct portion *p, const struct document *d)
                    d->name, owner != NULL ? owner->name : "a former owner", (unsigned long long)policy->version,
                    policy->name, why.text);
 
-    if (p->scan->logged_count++ < LOGGED_MAX && log_once_is_new(&p->scan->logged, line))
-        log_warn("%s", line);
+    if (p->scan->logged_count < LOGGED_MAX) {
+        if (log_once_is_new(&p->scan->logged, line))
+            log_warn("%s", line);
+    }
+    p->scan->logged_count++;
     return true;
 }
 

@@ -38,7 +38,7 @@ struct evaluation {
 /* ---- factors that nobody can meet. Each check returns 0 or the cause. */
 
 /* Also lowers until_ms, so that the result is computed again when this item expires. */
-static bool is_valid(const struct evaluation *e, const struct collateral_item *item)
+static bool use_if_valid(const struct evaluation *e, const struct collateral_item *item)
 {
     struct closures *c = e->result;
     if (item == NULL || item->size == 0 || item->label.expires_ms <= c->from_ms)
@@ -60,7 +60,8 @@ static int check_issuer_keys(const struct evaluation *e, const struct issuer_sig
         name_text name;
         issuer_keys_item_name(s->name, &s->signers[i], name);
         const struct collateral_item *item = collateral_set_find(e->node->stock, bytes_str(name));
-        count += is_valid(e, item) && !is_key_revoked(e, &s->signers[i]);
+        const bool is_valid = use_if_valid(e, item);
+        count += is_valid && !is_key_revoked(e, &s->signers[i]);
     }
 
     if (count >= s->threshold)
@@ -76,7 +77,11 @@ static int check_collateral(const struct evaluation *e, const struct factor *lea
     const bool accepts_expired = reference_allows(leaf->terms, &caveat_stale_collateral);
     for (size_t i = 0; i < collateral_set_count(e->node->stock); i++) {
         const struct collateral_item *item = collateral_set_at(e->node->stock, i);
-        if (evidence_uses_item(leaf, item->label.name) && (accepts_expired || is_valid(e, item)))
+        if (!evidence_uses_item(leaf, item->label.name))
+            continue;
+        if (accepts_expired)
+            return 0;
+        if (use_if_valid(e, item))
             return 0;
     }
 
@@ -106,7 +111,9 @@ static int check_evidence(const struct evaluation *e, const struct factor *leaf,
 
     if (!evidence_needs_collateral(leaf))
         return 0;
-    return want->issuer != NULL ? check_issuer_keys(e, want->issuer, err) : check_collateral(e, leaf, err);
+    if (want->issuer != NULL)
+        return check_issuer_keys(e, want->issuer, err);
+    return check_collateral(e, leaf, err);
 }
 
 static int check_device_cas(const struct evaluation *e, const struct device_ca_terms *t, struct err *err)

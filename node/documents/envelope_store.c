@@ -235,7 +235,11 @@ static bool on_hash(void *arg, struct bytes key, struct bytes value)
 {
     size_t *left = arg;
     (void)value;
-    return bytes_start_with(key, "hash/") && --*left > 0;
+    if (!bytes_start_with(key, "hash/"))
+        return false;
+
+    (*left)--;
+    return *left > 0;
 }
 
 bool envelope_store_exceeds(struct store_txn *t, size_t count)
@@ -315,7 +319,10 @@ int envelope_store_count(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC
     TRY(change_number(t, bytes_key(owner), more, less, err));
     TRY(change_number(t, bytes_key(NULL), more, less, err));
     TRY(change_number(t, key_of("count/", BYTES(owner, ED25519_PUBLIC_LEN)), more > 0, less > 0, err));
-    return was_complete ? mark_feed_complete(t, err) : 0;
+
+    if (!was_complete)
+        return 0;
+    return mark_feed_complete(t, err);
 }
 
 static struct feed_row row_of(const struct envelope_record *c)

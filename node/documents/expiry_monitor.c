@@ -109,8 +109,9 @@ static void log_warning(void *arg, const struct expiry_item *i, enum expiry_step
     log_warn("%s", message);
 }
 
-/* Nothing is released without a valid status, so it is checked on every tick. */
-static bool has_status_changed(struct expiry_monitor *c, const struct node *n, uint64_t now_ms)
+/* Nothing is released without a valid status, so it is checked on every tick. Returns true if its version or its step
+ * has changed. */
+static bool note_status(struct expiry_monitor *c, const struct node *n, uint64_t now_ms)
 {
     const struct document *d = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     uint64_t version = d != NULL ? d->version : 0;
@@ -126,7 +127,7 @@ void expiry_monitor_tick(struct expiry_monitor *c, const struct node *n)
 {
     struct logger s = {c, clock_now_ms(&n->clock)};
     uint64_t at_ms = clock_monotonic_ms(&n->clock);
-    const bool has_changed = has_status_changed(c, n, s.now_ms);
+    const bool has_changed = note_status(c, n, s.now_ms);
     if (!has_changed && at_ms < c->next_ms)
         return;
 

@@ -81,5 +81,7 @@ int fence_check(struct store_txn *t, const struct document *d, struct err *err)
 int fence_note_arrival(struct store_txn *t, const struct document *d, struct err *err)
 {
     int rc = fence_check(t, d, NULL);
-    return rc == ERR_STALE ? late_arrivals_add(t, d->hash, err) : rc;
+    if (rc != ERR_STALE)
+        return rc;
+    return late_arrivals_add(t, d->hash, err);
 }

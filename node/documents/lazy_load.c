@@ -118,7 +118,10 @@ static int load_next(const struct node *n, struct store_txn *t, struct envelope_
 
     bool matches =
         envelope_record_is_same_secret(&c, &from) && (generation == UINT64_MAX || c.generation == generation);
-    return matches ? load(n, t, DOCUMENT_ENVELOPE, c.hash) : 0;
+
+    if (!matches)
+        return 0;
+    return load(n, t, DOCUMENT_ENVELOPE, c.hash);
 }
 
 static int load_current(const struct node *n, struct store_txn *t, const struct envelope_record *newest)
@@ -127,7 +130,10 @@ static int load_current(const struct node *n, struct store_txn *t, const struct 
     TRY(secret_state_read(NULL, shelf_find_record(n->shelf, newest->owner, newest->id), newest->owner, newest->id,
                           &secret.state, NULL));
     TRY(record_store_read_secret(t, newest->owner, newest->id, &secret));
-    return secret.best.generation != 0 ? load(n, t, DOCUMENT_ENVELOPE, secret.hash) : 0;
+
+    if (secret.best.generation == 0)
+        return 0;
+    return load(n, t, DOCUMENT_ENVELOPE, secret.hash);
 }
 
 /* Loads each owner's newest generation, and also the current one or the one that the name asks for. */

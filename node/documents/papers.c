@@ -619,7 +619,9 @@ static void restore_all(struct papers *p, enum document_type type, struct notes 
     for (size_t i = 0; i < notes->count; i++) {
         struct note_item *item = &notes->at[i];
         struct err why = {.code = 0};
-        int rc = item->claim.type == DOCUMENT_CHAIN ? ERR_STALE : restore_one(p, item->text, &why);
+        int rc = ERR_STALE;
+        if (item->claim.type != DOCUMENT_CHAIN)
+            rc = restore_one(p, item->text, &why);
         if (rc != 0 && !is_outlived(p->node, item, rc))
             say_unread(p, type, rc, why.text);
 
@@ -793,5 +795,7 @@ int papers_load(struct papers *p, struct err *err)
     TRY(load_pinned_root(p, err));
     if (n->store != NULL)
         TRY(load_stored(p, err));
-    return n->config->documents != NULL ? load_folder(p, err) : 0;
+    if (n->config->documents != NULL)
+        TRY(load_folder(p, err));
+    return 0;
 }

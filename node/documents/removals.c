@@ -221,7 +221,10 @@ int removals_apply_envelope(struct store_txn *t, const struct document *envelope
     const struct envelope_record c = envelope_record_of(envelope);
     struct stored_state stored;
     TRY(record_store_state(t, c.owner, c.id, &stored));
-    return stored.state.number > 0 ? apply_to_version(t, &stored.state, false, &c, now_ms, err) : 0;
+
+    if (stored.state.number == 0)
+        return 0;
+    return apply_to_version(t, &stored.state, false, &c, now_ms, err);
 }
 
 /* ---- the recovery window */

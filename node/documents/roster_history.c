@@ -23,8 +23,10 @@ static bool on_row(void *arg, struct bytes key, struct bytes value)
     struct scan *s = arg;
     if (key.len != KEY_LEN || memcmp(key.p, PREFIX, PREFIX_LEN) != 0)
         return false;
-    if (s->count++ == 0)
+
+    if (s->count == 0)
         memcpy(s->oldest, key.p, KEY_LEN);
+    s->count++;
     return s->visit == NULL || s->visit(s->arg, value);
 }
 
@@ -67,7 +69,10 @@ int roster_history_add_past(struct store_txn *t, const struct document *roster, 
 {
     struct scan s = {.count = 0};
     TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(PREFIX), on_row, &s));
-    return s.count < ROSTER_HISTORY_MAX ? put(t, roster, roster->note, err) : 0;
+
+    if (s.count >= ROSTER_HISTORY_MAX)
+        return 0;
+    return put(t, roster, roster->note, err);
 }
 
 /* A damaged roster is skipped, so that it cannot prevent its successor from being stored. */

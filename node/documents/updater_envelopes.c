@@ -85,8 +85,9 @@ static bool is_stored(struct store_txn *t, struct bytes note)
 
 static void refuse(struct updater_envelopes *b, const struct err *why)
 {
-    if (b->refused++ == 0)
+    if (b->refused == 0)
         b->first = *why;
+    b->refused++;
 }
 
 static void read_file(struct updater_envelopes *b, struct store_txn *t, const char *name)
@@ -198,9 +199,13 @@ static void schedule(struct updater_envelopes *b)
 {
     const struct document *status = shelf_last_status(b->papers->node->shelf);
     uint64_t version = status != NULL ? status->version : 0;
-    b->is_due = ++b->ticks >= SCAN_TICKS;
+    b->ticks++;
+    b->is_due = b->ticks >= SCAN_TICKS;
 
-    if (b->was_refused && (version != b->status_version || ++b->ticks_refused >= RETRY_TICKS)) {
+    const bool has_new_status = version != b->status_version;
+    if (b->was_refused && !has_new_status)
+        b->ticks_refused++;
+    if (b->was_refused && (has_new_status || b->ticks_refused >= RETRY_TICKS)) {
         b->was_refused = false;
         b->ticks_refused = 0;
         b->since_s = 0;

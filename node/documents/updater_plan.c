@@ -37,9 +37,13 @@ static size_t count(const struct shelf *s, const struct document *roster, const 
 static const struct roster_node *nth(const struct shelf *s, const struct document *roster, const char *me, bool config,
                                      size_t n)
 {
-    for (size_t i = 0; i < roster->roster.count; i++)
-        if (can_be_asked(s, &roster->roster.nodes[i], me, config) && n-- == 0)
+    for (size_t i = 0; i < roster->roster.count; i++) {
+        if (!can_be_asked(s, &roster->roster.nodes[i], me, config))
+            continue;
+        if (n == 0)
             return &roster->roster.nodes[i];
+        n--;
+    }
     return NULL;
 }
 

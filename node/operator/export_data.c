@@ -39,7 +39,9 @@ static bool is_text(struct bytes value)
 static bool on_row(void *arg, struct bytes key, struct bytes value)
 {
     struct portion *p = arg;
-    if ((p->out.len >= PORTION_LEN || p->row_count++ == PORTION_ROWS) && key.len <= KEY_MAX) {
+    const bool is_full = p->out.len >= PORTION_LEN || p->row_count == PORTION_ROWS;
+    p->row_count++;
+    if (is_full && key.len <= KEY_MAX) {
         memcpy(p->next_key, key.p, key.len);
         p->next_key_len = key.len;
         return false;

@@ -42,7 +42,8 @@ static void make_room(struct payload_scan *s)
         const struct payload_reference *r = &s->references[i];
         if (kept > 0 && memcmp(r->id.owner, s->references[kept - 1].id.owner, ED25519_PUBLIC_LEN) != 0)
             own_count = 0;
-        if (own_count++ < PAYLOAD_SCAN_OWNER_REFERENCES_MAX)
+        own_count++;
+        if (own_count <= PAYLOAD_SCAN_OWNER_REFERENCES_MAX)
             s->references[kept++] = *r;
         else
             s->has_cut[r->id.owner[0]] = true;

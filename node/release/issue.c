@@ -69,7 +69,9 @@ void issue_failed(struct visit *v, const struct err *err)
 
 static int look(struct visit *v, struct store_txn *t, struct err *err)
 {
-    int rc = mutant("ONCE") ? ERR_NOT_FOUND : grant_find(t, v->grant_key, &v->grant_owner, &v->grant, err);
+    int rc = ERR_NOT_FOUND;
+    if (!mutant("ONCE"))
+        rc = grant_find(t, v->grant_key, &v->grant_owner, &v->grant, err);
     v->grant_found = rc == 0;
     if (rc != ERR_NOT_FOUND)
         return rc;

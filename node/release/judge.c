@@ -628,7 +628,7 @@ static int check_key_exchange(struct visit *v)
         return 0;
 
     struct err why = {.text = "the workload did not offer it"};
-    (void)!mlkem_require(&why);
+    (void)!mlkem_require(&why); /* replaces the reason if it is this node that lacks ML-KEM */
     return err_set(&v->err, ERR_TLS, "this secret needs the key exchange X25519MLKEM768: %s", why.text);
 }
 

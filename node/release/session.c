@@ -736,7 +736,8 @@ static void await_header(struct session *s)
 {
     s->awaits_header = true;
     conn_expect_proxy(s->conn, on_proxied);
-    if (++s->host->headers_awaited > s->host->visits->node->config->connections)
+    s->host->headers_awaited++;
+    if (s->host->headers_awaited > s->host->visits->node->config->connections)
         refuse_connection(s);
 }
 

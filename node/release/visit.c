@@ -198,7 +198,7 @@ static void on_token(void *arg, const struct message *reply, const struct err *e
 {
     struct visit *v = arg;
     if (reply != NULL)
-        (void)!issue_answer(v, reply);
+        (void)!issue_answer(v, reply); /* it leaves its error in v->err, for visit_step */
     else
         v->err = *err;
     resume(v);

@@ -74,7 +74,8 @@ static int take_roster(struct mesh *m, const struct document *roster)
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct roster_node *n = &roster->roster.nodes[i];
         if ((n->roles & NODE_HSM) != 0)
-            at[count++] = (struct gossip_member){n->name, n->operator_, true, (n->roles & NODE_MIRROR) != 0};
+            at[count++] = (struct gossip_member){
+                .name = n->name, .operator_ = n->operator_, .author = true, .mirror = (n->roles & NODE_MIRROR) != 0};
     }
 
     int rc = make_room(m, at, count);

@@ -99,9 +99,13 @@ static bool try_send(struct mesh_call *c, struct message *request)
 void mesh_call_send(struct mesh_call *c, struct message *request)
 {
     struct member *o = c->mesh->members[c->peer];
-    if (!try_send(c, request))
+    if (!try_send(c, request)) {
         mesh_call_fail_later(c);
-    else if (o->call_count++ == 0)
+        return;
+    }
+
+    o->call_count++;
+    if (o->call_count == 1)
         o->silent_since_ms = mesh_now(c->mesh);
 }
 

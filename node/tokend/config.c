@@ -80,7 +80,12 @@ static int resolve(const char *config, const char *value, const char *field, cha
 
 struct dialect tokend_config_dialect(void)
 {
-    return (struct dialect){1, 1, false, CKM_ECDH1_DERIVE, CKM_AES_KEY_WRAP, CKM_EDDSA, CKD_SHA256_KDF, false};
+    return (struct dialect){.profile = 1,
+                            .tag_profile = 1,
+                            .ecdh = CKM_ECDH1_DERIVE,
+                            .key_wrap = CKM_AES_KEY_WRAP,
+                            .eddsa = CKM_EDDSA,
+                            .kdf = CKD_SHA256_KDF};
 }
 
 static int take_token(const char *value, const char *field, char *ret, struct err *err)

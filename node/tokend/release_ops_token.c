@@ -90,8 +90,13 @@ static int expand(struct vault *v, const struct derivation *d, CK_OBJECT_HANDLE 
 {
     const struct partition *token = token_of(v);
     CK_AES_CBC_ENCRYPT_DATA_PARAMS cbc = {{0}, (CK_BYTE *)(uintptr_t)d->ctx, HASH_LEN};
-    struct hkdf_params hkdf = {CK_TRUE, CK_TRUE,           CKM_SHA256, HKDF_SALT_NULL, NULL,
-                               0,       CK_INVALID_HANDLE, d->ctx,     HASH_LEN};
+    struct hkdf_params hkdf = {.extract = CK_TRUE,
+                               .expand = CK_TRUE,
+                               .hash = CKM_SHA256,
+                               .salt_type = HKDF_SALT_NULL,
+                               .salt_key = CK_INVALID_HANDLE,
+                               .info = d->ctx,
+                               .info_len = HASH_LEN};
     CK_MECHANISM m = {CKM_AES_CBC_ENCRYPT_DATA, &cbc, sizeof(cbc)};
     if (d->profile == PROFILE_HKDF)
         m = (CK_MECHANISM){HKDF_DERIVE, &hkdf, sizeof(hkdf)};
