@@ -83,9 +83,13 @@ const struct event_list_item *event_list_take(struct event_list *n)
 
 const struct event_list_item *event_list_at(const struct event_list *n, enum event_list_kind kind, size_t index)
 {
-    for (const struct event_list_item *item = n->first; item != n->undelivered; item = item->next)
-        if (item->kind == kind && index-- == 0)
+    for (const struct event_list_item *item = n->first; item != n->undelivered; item = item->next) {
+        if (item->kind != kind)
+            continue;
+        if (index == 0)
             return item;
+        index--;
+    }
     return NULL;
 }
 

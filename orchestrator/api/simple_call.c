@@ -28,8 +28,10 @@ static void drop_old_requests(struct queue *q)
         if (r->is_kept && is_mine(r)) {
             r->is_kept = false;
             queue_drop(r);
-        } else if (r->is_kept && count++ == 0) {
-            oldest = r;
+        } else if (r->is_kept) {
+            if (count == 0)
+                oldest = r;
+            count++;
         }
     }
 

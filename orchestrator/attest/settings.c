@@ -6,9 +6,13 @@
 
 const char *settings_at(const char *const *s, const char *key, size_t index)
 {
-    for (; s[0] != NULL; s += 2)
-        if (strcmp(s[0], key) == 0 && index-- == 0)
+    for (; s[0] != NULL; s += 2) {
+        if (strcmp(s[0], key) != 0)
+            continue;
+        if (index == 0)
             return s[1];
+        index--;
+    }
     return NULL;
 }
 

@@ -605,22 +605,29 @@ bool depot_follows_inventory(const struct depot *d)
 bool depot_other_source(const struct depot *d, const char *node, unsigned turn, struct client_server *ret)
 {
     const struct document *roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    for (size_t i = 0; i < d->config->server_count; i++)
-        if (strcmp(d->config->servers[i].node, node) != 0 && turn-- == 0) {
+    for (size_t i = 0; i < d->config->server_count; i++) {
+        if (strcmp(d->config->servers[i].node, node) == 0)
+            continue;
+        if (turn == 0) {
             *ret = d->config->servers[i];
             return true;
         }
+        turn--;
+    }
 
     if (roster == NULL)
         return false;
 
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct roster_node *n = &roster->roster.nodes[i];
-        if ((n->roles & NODE_HSM) != 0 && strcmp(n->name, node) != 0 && turn-- == 0) {
+        if ((n->roles & NODE_HSM) == 0 || strcmp(n->name, node) == 0)
+            continue;
+        if (turn == 0) {
             *ret = (struct client_server){.address = ""};
             memcpy(ret->node, n->name, sizeof(ret->node));
             return true;
         }
+        turn--;
     }
     return false;
 }

@@ -44,13 +44,13 @@ struct attempt {
     EVP_MD_CTX *hash;
     uint64_t received;
     bool is_waiting;
-    bool is_local_fault; /* so no other node can help */
+    bool is_final; /* a write has failed, the deadline has passed or the call was cancelled: no other node can help */
     struct err err;
 };
 
 static void fail_locally(struct attempt *a)
 {
-    a->is_local_fault = true;
+    a->is_final = true;
     (void)err_set(&a->err, ERR_IO,
                   "cannot write the download to a temporary file in the state directory or $TMPDIR: %s",
                   strerror(errno));
@@ -61,11 +61,17 @@ static void on_chunk(void *arg, struct bytes chunk, const struct err *err)
     struct attempt *a = arg;
     a->is_waiting = false;
     a->received += chunk.len;
-    if (err != NULL)
+    if (err != NULL) {
         a->err = *err;
-    else if (fwrite(chunk.p, 1, chunk.len, a->file) != chunk.len || fflush(a->file) != 0)
+        return;
+    }
+
+    if (fwrite(chunk.p, 1, chunk.len, a->file) != chunk.len || fflush(a->file) != 0) {
         fail_locally(a);
-    else if (EVP_DigestUpdate(a->hash, chunk.p, chunk.len) != 1)
+        return;
+    }
+
+    if (EVP_DigestUpdate(a->hash, chunk.p, chunk.len) != 1)
         (void)err_set(&a->err, ERR_INTERNAL, "cannot hash the payload");
 }
 
@@ -74,7 +80,7 @@ static int await_chunk(const struct payload_download *d, struct attempt *a)
     uint64_t began_ms = loop_now_ms(d->loop), len = a->envelope->envelope.payload_len;
     a->is_waiting = true;
     if (!loop_run_while(d->loop, &a->is_waiting, *d->until_ms)) {
-        a->is_local_fault = true;
+        a->is_final = true;
         if (loop_is_cancelled(d->loop))
             return err_set(&a->err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
         return err_set(&a->err, ERR_DEADLINE,
@@ -165,7 +171,7 @@ static int download(const struct payload_download *d, struct attempt *a, struct 
         int rc = download_from(d, sources.at[i], a);
         if (rc == 0)
             return 0;
-        if (a->is_local_fault)
+        if (a->is_final)
             return err_set(err, rc, "%s", a->err.text);
 
         is_damaged[i] = rc == ERR_PAYLOAD;

@@ -109,9 +109,11 @@ static bool search(struct route *r, struct route_set out, struct route_set kept,
                 continue;
             struct route_set more = out;
             put(&more, stage, i);
-            if (leaves_enough(r, &more, stage) && ++*steps <= SEARCH_STEPS_MAX &&
-                search(r, more, kept, next + 1, steps))
-                return true;
+            if (leaves_enough(r, &more, stage)) {
+                (*steps)++;
+                if (*steps <= SEARCH_STEPS_MAX && search(r, more, kept, next + 1, steps))
+                    return true;
+            }
             put(&kept, stage, i);
         }
     return false;

@@ -39,9 +39,9 @@ static bool admits(const struct policy *p, const struct envelope *envelope, stru
 enum access_admission access_workloads_admission(const struct policy *p, const struct envelope *envelope,
                                                  const struct device *d)
 {
-    if (!admits(p, envelope, (struct caller){d, true}))
+    if (!admits(p, envelope, (struct caller){.device = d, .uses_name = true}))
         return ACCESS_REFUSED;
-    return admits(p, envelope, (struct caller){d, false}) ? ACCESS_BY_FACTORS : ACCESS_BY_NAME;
+    return admits(p, envelope, (struct caller){.device = d, .uses_name = false}) ? ACCESS_BY_FACTORS : ACCESS_BY_NAME;
 }
 
 struct listing {
@@ -55,7 +55,7 @@ struct listing {
 static int visit_if_admitted(void *arg, const struct device *d)
 {
     const struct listing *l = arg;
-    if (admits(l->policy, l->envelope, (struct caller){d, true}) &&
+    if (admits(l->policy, l->envelope, (struct caller){.device = d, .uses_name = true}) &&
         revoked_check_device(l->status, bytes_str(d->id), NULL) != ERR_REVOKED)
         l->visit(l->arg, d->id);
     return 0;

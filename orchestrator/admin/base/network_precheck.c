@@ -16,7 +16,9 @@ static int check_node(const struct roster_node *n, struct err *err)
 {
     for (size_t i = 0; i < n->address_count; i++)
         TRY(check_address(n->addresses[i], n->name, "addresses", err));
-    return n->gossip[0] != '\0' ? check_address(n->gossip, n->name, "gossip", err) : 0;
+    if (n->gossip[0] != '\0')
+        TRY(check_address(n->gossip, n->name, "gossip", err));
+    return 0;
 }
 
 int network_precheck(const struct document *d, uint64_t now_ms, struct err *err)

@@ -21,9 +21,12 @@
 #define PHASE_PARTS_MAX (PARTS_MAX + 1u) /* with the index */
 #define ATTESTATIONS_MAX 1000u           /* the nodes of a roster */
 
-static const char *const edit_keys[CHANGE_EDIT_KINDS] = {"revoke-node", "revoke-device",   "halt-policy",
-                                                         "lift-halt",   "lift-revocation", "lift-withdrawal",
-                                                         "lift-device", "reset-clock"};
+static const char *const edit_keys[CHANGE_EDIT_KINDS] = {
+    [CHANGE_REVOKE_NODE] = "revoke-node",         [CHANGE_REVOKE_DEVICE] = "revoke-device",
+    [CHANGE_HALT_POLICY] = "halt-policy",         [CHANGE_LIFT_HALT] = "lift-halt",
+    [CHANGE_LIFT_REVOCATION] = "lift-revocation", [CHANGE_LIFT_WITHDRAWAL] = "lift-withdrawal",
+    [CHANGE_LIFT_DEVICE] = "lift-device",         [CHANGE_RESET_CLOCK] = "reset-clock",
+};
 
 const char *change_edit_key(enum change_edit_kind kind)
 {

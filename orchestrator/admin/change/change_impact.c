@@ -54,7 +54,8 @@ static void describe_closing(struct describing *k, const struct guard_version *v
     k->unlisted_count += !change_guard_allows(k->change, v->envelope);
     if (k->list != NULL)
         change_guard_list_add(k->list, v->envelope);
-    if (k->closed_count++ < GUARD_NAMED_MAX)
+    k->closed_count++;
+    if (k->closed_count <= GUARD_NAMED_MAX)
         add_line(k->words, WORDS_SECRETS, v, "%s%s: %s", v->effect == IMPACT_UNVERIFIED ? "may close" : "closes",
                  v->effect == IMPACT_OUTAGE ? " until more nodes serve" : "", v->why.text);
 }
@@ -63,17 +64,23 @@ static void describe_version(void *arg, const struct guard_version *v)
 {
     struct describing *k = arg;
     if (v->is_removed) {
-        if (v->effect != IMPACT_NONE && k->removed_count++ < GUARD_NAMED_MAX)
+        if (v->effect == IMPACT_NONE)
+            return;
+        k->removed_count++;
+        if (k->removed_count <= GUARD_NAMED_MAX)
             add_line(k->words, WORDS_SECRETS, v, "is removed, and can no longer be restored afterwards: %s",
                      v->why.text);
     } else if (v->effect != IMPACT_NONE) {
         describe_closing(k, v);
     } else if (change_guard_lists(k->change, v->envelope)) {
-        if (k->spared_count++ < GUARD_NAMED_MAX)
+        k->spared_count++;
+        if (k->spared_count <= GUARD_NAMED_MAX)
             add_line(k->words, WORDS_SECRETS, v, "would stay open now, but the change allows it to close");
-    } else if (v->loses_member && v->margin_after >= 0 && k->reduced_count++ < GUARD_NAMED_MAX) {
-        add_line(k->words, WORDS_SECRETS, v, "tolerates %d node failures instead of %d, until its owner reseals it",
-                 v->margin_after, v->margin_before);
+    } else if (v->loses_member && v->margin_after >= 0) {
+        k->reduced_count++;
+        if (k->reduced_count <= GUARD_NAMED_MAX)
+            add_line(k->words, WORDS_SECRETS, v, "tolerates %d node failures instead of %d, until its owner reseals it",
+                     v->margin_after, v->margin_before);
     }
 }
 

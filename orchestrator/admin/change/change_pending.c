@@ -64,7 +64,7 @@ bool change_pending_is_from_role(const struct document *root, const struct remot
 }
 
 /* A key that gets its role from this change may apply it too. Nodes of release 0.3 take a report from any owner. */
-static bool is_report(const struct change *c, const struct remote_item *item)
+static bool author_may_report(const struct change *c, const struct remote_item *item)
 {
     bool is_from_role = change_pending_is_from_role(c->base_root, item);
     for (size_t i = 0; i < c->phase_count; i++)
@@ -81,11 +81,13 @@ static bool read_attachments(struct pending_change *p, const struct remote_item 
     bool is_cancelled = false;
     for (; item < end && strncmp(item->topic, topic, len) == 0; item++) {
         const char *suffix = item->topic + len;
+        /* An invalid signature is skipped, so that it cannot hide the change or the signatures in other items. */
         if (strcmp(suffix, "/signatures") == 0)
             (void)!change_signatures_add(&p->signatures, item->body, NULL);
         if (strcmp(suffix, "/cancelled") == 0)
             is_cancelled = is_cancelled || change_signatures_is_cancellation(&p->signatures, item->body);
-        if (strcmp(suffix, "/result") == 0 && is_report(p->change, item) && item->stored.expires_ms >= newest_ms) {
+        if (strcmp(suffix, "/result") == 0 && author_may_report(p->change, item) &&
+            item->stored.expires_ms >= newest_ms) {
             newest_ms = item->stored.expires_ms;
             set_result(p, item->body);
         }
@@ -127,7 +129,8 @@ static int read_change(struct change_pending *list, const struct remote_item *it
     if (is_unbegun && is_cancelled)
         p.progress.state = CHANGE_CANCELLED;
     else if (is_unbegun && is_dated_ahead(p.change, live))
-        p.progress = (struct change_progress){CHANGE_OUTDATED, 0, "it was planned by a clock that was ahead"};
+        p.progress =
+            (struct change_progress){.state = CHANGE_OUTDATED, .why = "it was planned by a clock that was ahead"};
 
     p.is_from_role = root != NULL && change_pending_is_from_role(root, item);
     list->at[list->count++] = p;
@@ -143,16 +146,19 @@ static int by_age(const void *left, const void *right)
     return memcmp(a->hash, b->hash, HASH_LEN);
 }
 
-/* unshared_counts has one element for each node. */
-static bool is_within_limit(const struct remote *r, const struct remote_item *item, size_t *unshared_counts)
+/* Counts an item that only one node lists in that node's element of unshared_counts. Returns the new count, or 0 for
+ * any other item. */
+static size_t count_unshared(const struct remote *r, const struct remote_item *item, size_t *unshared_counts)
 {
     if (item->holder_count != 1)
-        return true;
+        return 0;
 
     for (size_t i = 0; i < r->count; i++)
-        if (item->holders[i])
-            return ++unshared_counts[i] <= UNSHARED_MAX;
-    return true;
+        if (item->holders[i]) {
+            unshared_counts[i]++;
+            return unshared_counts[i];
+        }
+    return 0;
 }
 
 /* The list has room for every item, so that no change can displace another. The nodes' quotas limit their number. */
@@ -165,8 +171,15 @@ static int read_changes(const struct remote *r, const struct shelf *live, const 
 
     for (size_t i = 0; rc == 0 && i < items->count; i++) {
         const struct remote_item *item = &items->at[i];
-        if (is_named_by_hash(item) && is_within_limit(r, item, unshared_counts) &&
-            read_change(ret, item, items->at + items->count, r, live) == ERR_NOMEM)
+        if (!is_named_by_hash(item))
+            continue;
+
+        const size_t unshared_count = count_unshared(r, item, unshared_counts);
+        if (unshared_count > UNSHARED_MAX)
+            continue;
+
+        /* A change that is invalid is skipped. */
+        if (read_change(ret, item, items->at + items->count, r, live) == ERR_NOMEM)
             rc = ERR_NOMEM;
     }
 
@@ -185,7 +198,8 @@ static bool was_applied(const struct change_pending *list, const struct pending_
     return change_progress_was_applied(&p->signatures, live, live);
 }
 
-/* One pass is enough, unless a wrong clock has dated a change and so put it out of order. */
+/* One pass is enough, unless a wrong clock has dated a change and so put it out of order. A restore is left out: newer
+ * documents on this machine make it outdated, and was_applied could take them for its result. */
 static void find_applied(struct change_pending *list, const struct shelf *live)
 {
     for (bool has_found = true; has_found;) {
@@ -235,7 +249,8 @@ void change_pending_done(struct change_pending *p)
 
 bool change_pending_is_open(const struct pending_change *p)
 {
-    return p->progress.state <= CHANGE_APPLYING;
+    const enum change_state state = p->progress.state;
+    return state == CHANGE_WAITING || state == CHANGE_READY || state == CHANGE_APPLYING;
 }
 
 bool change_pending_are_in_conflict(const struct pending_change *a, const struct pending_change *b)
@@ -273,7 +288,8 @@ struct summary {
 
 static void mention(struct summary *s, const char *what, const char *name)
 {
-    if (s->count++ < SUMMARY_NAMES_MAX)
+    s->count++;
+    if (s->count <= SUMMARY_NAMES_MAX)
         buf_printf(s->out, "%s%s%s%s", s->count > 1 ? ", " : "", what, name[0] != '\0' ? " " : "", name);
 }
 
@@ -306,14 +322,16 @@ static void mention_document(struct summary *s, const struct change_document *d)
 
 void change_pending_write_summary(const struct pending_change *p, struct buf *out)
 {
-    static const char *const verbs[CHANGE_EDIT_KINDS] = {"revoke node",
-                                                         "revoke workload",
-                                                         "halt policy",
-                                                         "lift the halt of",
-                                                         "lift the revocation of node",
-                                                         "lift the withdrawal of envelope",
-                                                         "lift the revocation of workload",
-                                                         "make clock reset"};
+    static const char *const verbs[CHANGE_EDIT_KINDS] = {
+        [CHANGE_REVOKE_NODE] = "revoke node",
+        [CHANGE_REVOKE_DEVICE] = "revoke workload",
+        [CHANGE_HALT_POLICY] = "halt policy",
+        [CHANGE_LIFT_HALT] = "lift the halt of",
+        [CHANGE_LIFT_REVOCATION] = "lift the revocation of node",
+        [CHANGE_LIFT_WITHDRAWAL] = "lift the withdrawal of envelope",
+        [CHANGE_LIFT_DEVICE] = "lift the revocation of workload",
+        [CHANGE_RESET_CLOCK] = "make clock reset",
+    };
 
     const struct change *c = p->change;
     struct summary s = {.out = out};
@@ -324,6 +342,7 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
         if (phase->edits == NULL)
             continue;
 
+        /* A plan also revokes each node that it removes, and mention_document has named those already. */
         for (const struct change_edit *e = phase->edits; e < phase->edits + phase->edit_count; e++)
             if (e->kind != CHANGE_REVOKE_NODE || phase->document_count == 0 || roster_find(roster, bytes_str(e->name)))
                 mention(&s, verbs[e->kind], e->name);

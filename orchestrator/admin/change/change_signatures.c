@@ -100,8 +100,11 @@ static int add_override(struct change_signatures *s, const struct change_phase *
 {
     const struct change_document *d = &s->change->documents[number];
     struct err why = {0};
-    int rc = d->next->type == DOCUMENT_ROSTER ? succession_roster(d->before, d->next, &why)
-                                              : succession_inventory(d->before, d->next, &why);
+    int rc;
+    if (d->next->type == DOCUMENT_ROSTER)
+        rc = succession_roster(d->before, d->next, &why);
+    else
+        rc = succession_inventory(d->before, d->next, &why);
     if (rc == 0 && d->next->type == DOCUMENT_INVENTORY)
         rc = succession_revoked(d->before, d->next, s->change->base_status, &why);
 
@@ -147,8 +150,12 @@ static int add_needs_of(struct change_signatures *s, const struct change_phase *
 
 int change_signatures_init(struct change_signatures *s, const struct change *c, struct err *err)
 {
-    static const enum role roles[CHANGE_EDIT_KINDS] = {ROLE_ROSTER, ROLE_INVENTORY, ROLE_POLICY, ROLE_ROOT,
-                                                       ROLE_ROOT,   ROLE_ROOT,      ROLE_ROOT,   ROLE_ROOT};
+    static const enum role roles[CHANGE_EDIT_KINDS] = {
+        [CHANGE_REVOKE_NODE] = ROLE_ROSTER,   [CHANGE_REVOKE_DEVICE] = ROLE_INVENTORY,
+        [CHANGE_HALT_POLICY] = ROLE_POLICY,   [CHANGE_LIFT_HALT] = ROLE_ROOT,
+        [CHANGE_LIFT_REVOCATION] = ROLE_ROOT, [CHANGE_LIFT_WITHDRAWAL] = ROLE_ROOT,
+        [CHANGE_LIFT_DEVICE] = ROLE_ROOT,     [CHANGE_RESET_CLOCK] = ROLE_ROOT,
+    };
     *s = (struct change_signatures){.change = c};
     s->needs = calloc(NEEDS_MAX, sizeof(*s->needs));
     s->signers = calloc(CHANGE_SIGNERS_MAX, sizeof(*s->signers));

@@ -61,12 +61,22 @@ int host_background_start(const struct host *h, enum host_program program, struc
     if (host_supervised_is_used(h))
         return host_supervised_start(h, names[program], err);
 
-    static const char *const configs[] = {"tokend.yaml", "node.yaml", "operator.yaml", ""};
+    static const char *const configs[] = {
+        [HOST_TOKEND] = "tokend.yaml",
+        [HOST_NODE] = "node.yaml",
+        [HOST_SIGNER] = "operator.yaml",
+        [HOST_WAITER] = "",
+    };
     char found[CLI_PROGRAM_MAX];
     const char *file = cli_program(program <= HOST_NODE ? names[program] : "enfilade", found);
     const struct path config = path_in(h->etc.text, configs[program]), key = path_in(h->etc.text, HOST_STATUS_KEY);
     const struct path log = log_file(h, program);
-    const struct user *const users[] = {&h->token_user, &h->node_user, USER_SELF, USER_SELF};
+    const struct user *const users[] = {
+        [HOST_TOKEND] = &h->token_user,
+        [HOST_NODE] = &h->node_user,
+        [HOST_SIGNER] = USER_SELF,
+        [HOST_WAITER] = USER_SELF,
+    };
     struct user_command commands[] = {
         [HOST_TOKEND] = {.words = {file, "run", "--config", config.text}},
         [HOST_NODE] = {.words = {file, "run", "--config", config.text}},

@@ -119,6 +119,8 @@ static int restore_file(struct loader *l, const struct folder_file *file, struct
     int rc = shelf_restore(l->shelf, buf_view(&file->note), file->path, &outcome, &d, &reason);
     if (rc == 0 || rc == ERR_STALE)
         return 0;
+
+    /* Two envelopes with the same version are only skipped, so that one owner cannot stop the command. */
     if (rc != ERR_EQUIVOCATION || file->claim.type == DOCUMENT_ENVELOPE) {
         l->skipped = reason;
         return 0;
@@ -268,6 +270,7 @@ static bool is_envelope(struct bytes text)
 
 static int load_unverified(struct loader *l, const struct loader_source *source, struct err *err)
 {
+    /* A status beside the file is optional, so the caller gets those that could be read. */
     if (source->beside != NULL)
         (void)!read_type(l->directory, DOCUMENT_STATUS, &l->files, NULL);
     l->files.omits_text = source->keeps_envelopes ? NULL : is_envelope;
@@ -410,8 +413,11 @@ bool loader_is_connected(const char *config, const char *network)
 {
     struct client_config *c = NULL;
     struct err why = {0};
-    bool is_connected = path_is_file(config) && config_load(config, &c, &why) == 0 && c->is_connected &&
-                        (network == NULL || strcmp(c->network, network) == 0);
+    if (!path_is_file(config))
+        return false;
+
+    int rc = config_load(config, &c, &why);
+    bool is_connected = rc == 0 && c->is_connected && (network == NULL || strcmp(c->network, network) == 0);
     config_free(c);
     return is_connected;
 }
@@ -516,7 +522,7 @@ static int add_newer_status(void *arg, const char *directory, struct err *err)
 
     struct document_claim *added = &s->files.at[s->files.count - 1]->claim;
     if (added->version <= s->known_version)
-        added->type = DOCUMENT_NONE;
+        added->type = DOCUMENT_NONE; /* so restore_files does not take it as a status */
     return 0;
 }
 
@@ -524,7 +530,9 @@ static int add_newer_status(void *arg, const char *directory, struct err *err)
 static void add_output_file(struct folder *files, const char *out, struct err *ret_damaged)
 {
     struct err reason = {0};
-    if (!path_is_file(out) || folder_add(files, out, &reason) == 0)
+    if (!path_is_file(out))
+        return;
+    if (folder_add(files, out, &reason) == 0)
         return;
 
     struct bytes text = files->count > 0 ? buf_view(&files->at[files->count - 1]->note) : BYTES_NONE;
@@ -566,7 +574,9 @@ int loader_list(const struct loader *l, enum document_type type, struct folder *
         *err = (struct err){0};
     }
 
-    return l->directory[0] != '\0' ? read_type(l->directory, type, ret, err) : 0;
+    if (l->directory[0] == '\0')
+        return 0;
+    return read_type(l->directory, type, ret, err);
 }
 
 struct root_search {

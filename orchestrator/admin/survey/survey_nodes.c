@@ -19,14 +19,22 @@
 
 const char *survey_nodes_state_name(enum survey_node_state state)
 {
-    static const char *const names[] = {"serving",     "unconfirmed", "unknown", "refusing",
-                                        "unreachable", "revoked",     "excluded"};
+    static const char *const names[] = {
+        [SURVEY_SERVING] = "serving",   [SURVEY_UNCONFIRMED] = "unconfirmed", [SURVEY_UNKNOWN] = "unknown",
+        [SURVEY_REFUSING] = "refusing", [SURVEY_UNREACHABLE] = "unreachable", [SURVEY_REVOKED] = "revoked",
+        [SURVEY_EXCLUDED] = "excluded",
+    };
     return names[state];
 }
 
 const char *survey_nodes_documents_name(enum survey_documents documents)
 {
-    static const char *const names[] = {"current", "unknown", "behind", "different"};
+    static const char *const names[] = {
+        [SURVEY_CURRENT] = "current",
+        [SURVEY_NOT_REPORTED] = "unknown",
+        [SURVEY_BEHIND] = "behind",
+        [SURVEY_DIFFERENT] = "different",
+    };
     return names[documents];
 }
 

@@ -49,8 +49,9 @@ static bool is_below(pid_t pid, pid_t root, unsigned generations, struct process
         do {
             if (at.parent == root)
                 return true;
-            if (at.parent <= 1 || generation++ == generations)
+            if (at.parent <= 1 || generation == generations)
                 return false;
+            generation++;
         } while (read_process(at.parent, &at));
     }
     return false;

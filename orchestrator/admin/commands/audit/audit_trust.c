@@ -48,7 +48,7 @@ static int add_policy(struct audit_trust *t, const char *path, struct err *err)
             return err_set(err, ERR_USAGE,
                            "%s: this is a second policy for %s; give only the one that applied at the time in question",
                            path, file.log[i].name);
-        t->logs[t->count++] = (struct audit_log){file.log[i], file.quorum, true};
+        t->logs[t->count++] = (struct audit_log){.log = file.log[i], .quorum = file.quorum, .demanded = true};
     }
     return 0;
 }

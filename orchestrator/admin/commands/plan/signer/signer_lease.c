@@ -55,8 +55,9 @@ static size_t ask(struct signer_lease *l, struct remote *r, uint64_t duration_ms
     return granted;
 }
 
-/* A standby only reads the Views, so that it does not take the lease of a node that has just restarted. */
-static bool is_free(struct signer_lease *l, const struct remote *r)
+/* A standby only reads the Views, so that it does not take the lease of a node that has just restarted. Returns how
+ * many nodes name no signer. */
+static size_t read_views(struct signer_lease *l, const struct remote *r)
 {
     size_t free_count = 0;
     l->other[0] = '\0';
@@ -67,7 +68,7 @@ static bool is_free(struct signer_lease *l, const struct remote *r)
         else if (view != NULL)
             note_other(l, view->view.signer);
     }
-    return free_count >= r->majority;
+    return free_count;
 }
 
 int signer_lease_poll(struct signer_lease *l, struct remote *r, struct err *err)
@@ -78,7 +79,13 @@ int signer_lease_poll(struct signer_lease *l, struct remote *r, struct err *err)
         l->is_held = false;
         return rc;
     }
-    if ((!l->is_held && !is_free(l, r)) || now_ms < l->next_request_ms)
+
+    if (!l->is_held) {
+        const size_t free_count = read_views(l, r);
+        if (free_count < r->majority)
+            return 0;
+    }
+    if (now_ms < l->next_request_ms)
         return 0;
 
     l->is_held = ask(l, r, SIGNER_LEASE_MS) >= r->majority;
