@@ -88,7 +88,7 @@ def check(column, groups):
 def main():
     options = parse_options()
     if not os.access("/dev/net/tun", os.R_OK | os.W_OK) or not netns.enter():
-        results.say("lab: this needs /dev/net/tun, and either root or user namespaces")
+        results.say("skipped: the lab needs /dev/net/tun, and either root or user namespaces")
         return 77
     columns = [column_of(results.THIS, GROUPS, options)]
     if options.earlier:

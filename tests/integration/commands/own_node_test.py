@@ -19,7 +19,8 @@ set -euo pipefail
 mount -t tmpfs tmpfs "$SCRATCH"
 for place in /etc /usr/local /var/lib; do
     mkdir -p "$SCRATCH$place/upper" "$SCRATCH$place/work"
-    mount -t overlay -o "lowerdir=$place,upperdir=$SCRATCH$place/upper,workdir=$SCRATCH$place/work" overlay "$place" || exit 77
+    mount -t overlay -o "lowerdir=$place,upperdir=$SCRATCH$place/upper,workdir=$SCRATCH$place/work" overlay "$place" ||
+        { echo "skipped: no overlay can be mounted on $place"; exit 77; }
 done
 mount -t tmpfs -o mode=0755 tmpfs /run
 mkdir -p /run/systemd/system

@@ -13,7 +13,7 @@ from evidence_cases import file, folder, run
 MEASURE = pathlib.Path("/usr/lib/systemd/systemd-measure")
 STUB, LOADER = (pathlib.Path("/usr/lib/systemd/boot/efi") / name for name in ("linuxx64.efi.stub", "systemd-bootx64.efi"))
 if not (MEASURE.exists() and STUB.exists() and shutil.which("objcopy") and shutil.which("sbsign")):
-    print("needs systemd, systemd-boot-efi, binutils and sbsigntool")
+    print("skipped: needs systemd, systemd-boot-efi, binutils and sbsigntool")
     sys.exit(77)
 RELEASE = int(re.search(rb"systemd-stub (\d+)", STUB.read_bytes())[1])
 SYSTEM = [":", "enter-initrd:leave-initrd", "enter-initrd:leave-initrd:sysinit", "enter-initrd:leave-initrd:sysinit:ready", "sysinit",

@@ -127,7 +127,7 @@ def drill(archive):
 
 if __name__ == "__main__":
     if os.geteuid() != 0 or subprocess.run(["unshare", "-mn", "true"], check=False).returncode != 0:
-        print("needs root and namespaces")
+        print("skipped: needs root and namespaces")
         sys.exit(SKIPPED)
     if len(sys.argv) == 2:
         os.execvp("unshare", ["unshare", "-mn", sys.executable, __file__, sys.argv[1], "inside"])
