@@ -22,6 +22,7 @@ function(enf_test name)
   cmake_parse_arguments(PARSE_ARGV 1 test "" "PYTHON;COMMAND;TIMEOUT" "ARGS;LABELS;ENV;PROPERTIES")
   if(test_PYTHON)
     set(test_COMMAND ${PROJECT_SOURCE_DIR}/tests/py ${CMAKE_CURRENT_SOURCE_DIR}/${test_PYTHON})
+    list(APPEND test_PROPERTIES FAIL_REGULAR_EXPRESSION "Ran 0 tests in") # unittest succeeds if -k matches no case
   elseif(TARGET ${test_COMMAND})
     set(test_COMMAND $<TARGET_FILE:${test_COMMAND}>)
   endif()

@@ -7,6 +7,7 @@ import sys
 import time
 
 import builds
+import only_case
 import world as worlds
 from attacker import ATTACKS, Attacker, Missed
 import attack_begin  # noqa: F401  (registers its attacks)
@@ -87,7 +88,7 @@ def seen_failing(attacker, function):
     return None
 
 
-def run(mutants):
+def run(mutants, attacks):
     """-> how many were not noticed"""
     world, failed = worlds.World("attack-mutants", start=False), 0
     try:
@@ -98,7 +99,7 @@ def run(mutants):
             switch(world, mutant)
             if mutant in AT_START:
                 restart(world, "n1")
-            for name, rows, _, function in [a for a in ATTACKS if a[2] == mutant]:
+            for name, rows, _, function in [a for a in attacks if a[2] == mutant]:
                 started = time.monotonic()
                 met = seen_failing(attacker, function)
                 failed += met is None
@@ -116,8 +117,10 @@ def main():
     table_is_whole()
     programs_are_clean(worlds.BIN)
     worlds.BIN = builds.folder()
-    mutants = sorted({mutant for _, _, mutant, _ in ATTACKS if mutant}, key=lambda m: (LAST.index(m) + 1 if m in LAST else 0, m))
-    failed = run([m for m in mutants if not sys.argv[1:] or m in sys.argv[1:]])
+    attacks = [a for a in ATTACKS if a[2] and (not sys.argv[1:] or a[2] in sys.argv[1:])]
+    attacks = only_case.select(attacks, lambda a: f"{a[2]} {a[0]}")
+    mutants = sorted({mutant for _, _, mutant, _ in attacks}, key=lambda m: (LAST.index(m) + 1 if m in LAST else 0, m))
+    failed = run(mutants, attacks)
     print(f"{failed} mutants were not noticed" if failed else "every mutant was noticed")
     return 1 if failed else 0
 

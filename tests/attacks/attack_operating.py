@@ -15,6 +15,7 @@ import sys
 import time
 
 import builds
+import only_case
 import resealing
 import testnet
 import wording
@@ -317,13 +318,14 @@ def outcome(t, function, programs, mutant):
 
 
 def main():
+    cases = [case for case in CASES if any(fnmatch.fnmatch(case[0].__name__, pattern) for pattern in sys.argv[1:] or ["*"])]
+    cases = only_case.select(cases, lambda case: case[0].__name__)
+
     for capability in SEES_ALL:  # what root starts from here sees no more of a process than a user does
         ctypes.CDLL(None).prctl(PR_CAPBSET_DROP, capability, 0, 0, 0)
     t, failed = Target(), 0
     try:
-        for function, row, mutants in CASES:
-            if sys.argv[1:] and not any(fnmatch.fnmatch(function.__name__, pattern) for pattern in sys.argv[1:]):
-                continue
+        for function, row, mutants in cases:
             for mutant, words in {"": None, **mutants}.items():
                 started = time.monotonic()
                 met = outcome(t, function, builds.folder() if mutant else worlds.BIN, mutant)

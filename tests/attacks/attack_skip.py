@@ -10,6 +10,7 @@
 import sys
 
 import builds
+import only_case
 import world as worlds
 from attacker import Attacker, Missed, denied, must
 from enfilade_ref import proto, shamir, walk, wrap
@@ -100,6 +101,7 @@ CASES = (("LINKS", without_links), ("LOCKS", without_locks), ("LINKS,LOCKS", wit
 
 
 def main():
+    cases = only_case.select(CASES, lambda case: f"{case[0]}: {case[1].__name__}")
     builds.folder()
     world = worlds.World("attack-skip")
     try:
@@ -108,10 +110,10 @@ def main():
         print("as released: denied")
         attacker.run_one(lambda a: [a.honest(s, n) for s in [a.session()] for n in ("n1", "n3", "n4", "n6")])
         world.localnet("stop", *VAULT)
-        for mutant, case in CASES:
+        for mutant, case in cases:
             with builds.running(world, mutant, *VAULT):
                 attacker.run_one(case)
-                print(f"{mutant}: {case.__name__.replace('_', ' ')}: as it must be")
+                print(f"{mutant}: {case.__name__}: as it must be")
         return 0
     finally:
         world.close()

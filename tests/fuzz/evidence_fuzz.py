@@ -6,6 +6,7 @@ import re
 import sys
 import tempfile
 
+import only_case
 from evidence_cases import NOW, folder, made, parts_of, run, samples
 from fake_evidence import every
 
@@ -32,6 +33,6 @@ def fuzz(program, name):
 shard, shards = map(int, os.environ.get("FUZZ_SHARD", "1/1").split("/"))
 formats = list(sys.argv[2:] or every.FORMATS)[shard - 1::shards]
 assert formats, "this shard has no format"
-failures = [fuzz(sys.argv[1], name) for name in formats]
+failures = [fuzz(sys.argv[1], name) for name in only_case.select(formats, str)]
 print(f"CPU time, user and system: {os.times().children_user:.0f}s {os.times().children_system:.0f}s")
 sys.exit(any(failures))

@@ -15,6 +15,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, load_pem_priv
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 import figures
+import only_case
 import world as worlds
 from enfilade_ref import documents, note, proto, strict, wire
 from enfilade_ref.client import Client, Denied
@@ -322,10 +323,10 @@ def chosen(patterns):
     return [a for a in ATTACKS if not patterns or any(fnmatch.fnmatch(a[0], p) for p in patterns)]
 
 
-def run(world, patterns=()):
-    """Runs the attacks of this process on one network. -> number of those that were not answered as they must be"""
+def run(world, attacks):
+    """Runs the attacks on one network. -> number of those that were not answered as they must be"""
     attacker, failed = Attacker(world), 0
-    for name, rows, _, function in chosen(patterns):
+    for name, rows, _, function in attacks:
         started = time.monotonic()
         try:
             attacker.run_one(function)
@@ -336,14 +337,15 @@ def run(world, patterns=()):
             if os.environ.get("ENFILADE_TRACE"):
                 traceback.print_exc()
         print(f"{name:40} rows {rows:14} {time.monotonic() - started:6.2f} s  {verdict}", flush=True)
-    print(f"{len(chosen(patterns)) - failed} of {len(chosen(patterns))} attacks answered as they must be")
+    print(f"{len(attacks) - failed} of {len(attacks)} attacks answered as they must be")
     return failed
 
 
 def main(name):
     """`attack_X.py [PATTERN…]`: a network, the attacks whose names match, exit 1 if one was not answered as it must be."""
+    attacks = only_case.select(chosen(sys.argv[1:]), lambda each: each[0])
     world = worlds.World(name)
     try:
-        return 1 if run(world, sys.argv[1:]) else 0
+        return 1 if run(world, attacks) else 0
     finally:
         world.close()

@@ -5,22 +5,22 @@
         def step_2_the_new_release_opens_it(self): ...
 
 The steps run in the order of their names, each with setUp and tearDown and with its own line in the output. The story ends at the first
-step that fails. `-k TEXT` runs it from its start to the last step whose name contains the text."""
+step that fails. `-k TEXT` runs it from its start to the last step whose full name, such as Upgrade.step_1_…, contains the text."""
 import sys
 
 
-def select(steps):
+def select(prefix, steps):
     """Returns the name of the story's case, and the steps that the command line asks for. The name is one that -k matches."""
     texts = [text for option, text in zip(sys.argv, sys.argv[1:]) if option == "-k"]
-    wanted = [step for step in steps if any(text in step for text in texts)]
+    wanted = [step for step in steps if any(text in prefix + step for text in texts)]
     if not wanted:
         return "test_story", steps
-    return f"test_until_{wanted[-1]}", steps[:steps.index(wanted[-1]) + 1]
+    return f"test_until_{prefix}{wanted[-1]}", steps[:steps.index(wanted[-1]) + 1]
 
 
 def story(cls):
     assert not any(name.startswith("test") for name in dir(cls)), f"{cls.__name__} is a story, so it has steps and no cases"
-    case, steps = select([name for name in dir(cls) if name.startswith("step_")])
+    case, steps = select(f"{cls.__module__}.{cls.__qualname__}.", [name for name in dir(cls) if name.startswith("step_")])
     assert steps, f"{cls.__name__} has no steps"
     run_step = cls.run
 

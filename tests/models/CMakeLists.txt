@@ -1,7 +1,7 @@
 # Models of the protocol: Spin explores them at every run; what a prover said stays with the hash of the model's text.
 add_test(NAME models.spin COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/run spin)
 add_test(NAME models.results COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/run results)
-add_test(NAME models.formulas COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/formulas_test.py)
-add_test(NAME models.enrolment COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/enrolment_test.py)
+enf_test(models.formulas PYTHON formulas_test.py)
+enf_test(models.enrolment PYTHON enrolment_test.py)
 set_tests_properties(models.enrolment models.spin models.results models.formulas PROPERTIES LABELS model TIMEOUT 900)
 set_tests_properties(models.spin PROPERTIES COST 200)

@@ -10,6 +10,7 @@ import sys
 import time
 import traceback
 
+import only_case
 from approval_fixture import CASES, Missed, guarded
 import attack_cases  # noqa: F401  (registers its cases)
 import user_cases  # noqa: F401
@@ -32,13 +33,18 @@ def verdict(fx, function, mutant):
 
 def main(arguments):
     with_mutants, patterns = "--mutants" in arguments, [word for word in arguments if not word.startswith("--")] or ["*"]
+    cases = [case for case in CASES if any(fnmatch.fnmatch(case[0].__name__, pattern) for pattern in patterns)]
+    if with_mutants:
+        cases = [(function, mutants) for function, mutants in cases if mutants or function.__name__ in LIARS]
+    cases = only_case.select(cases, lambda case: case[0].__name__)
+
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended from outside"))  # the network goes with it
     fx, failed = guarded("--key-files-only" in arguments), 0
     try:
-        for function, mutants in CASES:
+        for function, mutants in cases:
             name = function.__name__
             runs = [*[""] * (name in LIARS), *mutants] if with_mutants else [None]
-            for mutant in runs if any(fnmatch.fnmatch(name, pattern) for pattern in patterns) else []:
+            for mutant in runs:
                 started, fx.mutants = time.monotonic(), mutant
                 fx.leave_out(mutant)
                 is_good, words = verdict(fx, function, mutant)

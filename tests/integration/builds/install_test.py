@@ -90,9 +90,9 @@ class Install(unittest.TestCase):
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--inside"]:
         assert os.readlink("/proc/self/ns/mnt") != sys.argv[2], "it must not change the machine's own mounts"
-        unittest.main(argv=sys.argv[:1], verbosity=2)
+        unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
     installed.require("go")
     if os.geteuid() != 0 or subprocess.run([*NAMESPACES, "true"], check=False).returncode != 0:
         print("skipped: needs root and namespaces")
         sys.exit(77)
-    os.execvp(NAMESPACES[0], [*NAMESPACES, sys.executable, __file__, "--inside", os.readlink("/proc/self/ns/mnt")])
+    os.execvp(NAMESPACES[0], [*NAMESPACES, sys.executable, __file__, "--inside", os.readlink("/proc/self/ns/mnt"), *sys.argv[1:]])

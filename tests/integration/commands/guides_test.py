@@ -16,6 +16,7 @@ import tempfile
 import time
 
 import installed
+import only_case
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 MANUAL = TOP / "deploy/manual"
@@ -103,6 +104,7 @@ def main(names):
     else:
         pages = [page for page in sorted(MANUAL.rglob("*.md")) if any(commands(page))]
         assert len(pages) >= 10, "the pages have lost their commands"
+    pages = only_case.select(pages, lambda page: page.name)
     failed = []
     with tempfile.TemporaryDirectory(prefix="enf-prefix-") as prefix:
         make_prefix(pathlib.Path(prefix))
@@ -112,7 +114,7 @@ def main(names):
                 continue
             started = time.monotonic()
             passed, output = run(page, pathlib.Path(prefix))
-            if names or not passed:
+            if names or only_case.TEXT or not passed:
                 print(output)
             print(f"{'ok' if passed else 'FAILED'}: {page.name} in {time.monotonic() - started:.1f} s", flush=True)
             if not passed:

@@ -6,6 +6,7 @@ import random
 import re
 import sys
 
+import only_case
 from evidence_cases import NOW, folder, made, run, samples
 from fake_evidence import every
 
@@ -29,20 +30,23 @@ def is_unauthenticated(part, data, at):
 
 
 def main(program, stride, *only):
-    cases = [(place, expected["eval_time"]) for _, place, expected in samples() if expected["verdict"] != "reject"]
-    cases = cases or [(folder({**made(name), **({"intermediate.pem": None} if name == "tpm2" else {})}), NOW) for name in every.FORMATS]
-    seeded, tried, listed, wrong = random.Random(12), 0, 0, []
-    for place, at in cases:
-        for path in sorted(place.iterdir()):
-            if re.fullmatch(OTHERS, path.name) or only and path.name not in only:
-                continue
-            data, first = path.read_bytes(), seeded.randrange(int(stride))
-            done = run(at, stride, first, place, path.name, program=program)
-            assert done.returncode == 0, (path, done.stderr)
-            passed = [int(line.split()[1]) for line in done.stdout.splitlines()]
-            tried, listed = tried + len(range(first, 8 * len(data), int(stride))), listed + len(passed)
-            wrong += [f"{path}: byte {byte}" for byte in passed if not is_unauthenticated(path.name, data, byte)]
-    print(f"{len(cases)} cases, one bit in {stride}: {tried} changes, {listed} not refused, {len(wrong)} of them not listed", *wrong, sep="\n")
+    cases = [(f"{kind}/{place.name}", place, expected["eval_time"]) for kind, place, expected in samples() if expected["verdict"] != "reject"]
+    cases = cases or [(name, folder({**made(name), **({"intermediate.pem": None} if name == "tpm2" else {})}), NOW) for name in every.FORMATS]
+
+    # The first bit of each part is drawn before the selection, so that a part that runs alone gets the same changes.
+    seeded = random.Random(12)
+    parts = [(f"{name}/{path.name}", path, at, seeded.randrange(int(stride))) for name, place, at in cases for path in sorted(place.iterdir())
+             if not re.fullmatch(OTHERS, path.name) and (not only or path.name in only)]
+
+    tried, listed, wrong = 0, 0, []
+    for name, path, at, first in only_case.select(parts, lambda part: part[0]):
+        data = path.read_bytes()
+        done = run(at, stride, first, path.parent, path.name, program=program)
+        assert done.returncode == 0, (name, done.stderr)
+        passed = [int(line.split()[1]) for line in done.stdout.splitlines()]
+        tried, listed = tried + len(range(first, 8 * len(data), int(stride))), listed + len(passed)
+        wrong += [f"{name}: byte {byte}" for byte in passed if not is_unauthenticated(path.name, data, byte)]
+    print(f"One bit in {stride}: {tried} changes, {listed} not refused, {len(wrong)} of them not listed", *wrong, sep="\n")
     return 1 if wrong or not tried else 0
 
 

@@ -11,6 +11,7 @@ import subprocess
 import termios
 import time
 
+import only_case
 import wording
 import world
 from hosts import Hosts
@@ -251,13 +252,14 @@ DRILLS = (a_single_node_moves_with_its_log, an_outdated_store_is_never_used, a_s
 
 
 def run(drills):
+    drills = only_case.select_steps(drills, lambda drill: drill.__name__)
     hosts = Hosts()
     try:
         for drill in drills:
             began = time.monotonic()
             drill(hosts)
             hosts.holds()
-            print(f"{time.monotonic() - began:5.1f} s  {drill.__name__.replace('_', ' ')}", flush=True)
+            print(f"{time.monotonic() - began:5.1f} s  {drill.__name__}", flush=True)
     finally:
         hosts.w.close()
 

@@ -16,6 +16,7 @@ import tempfile
 
 import yaml
 
+import only_case
 import reference
 from enfilade_ref import note, strict, wrap
 from enfilade_ref.vectors_make import Stream
@@ -157,12 +158,14 @@ class Product:
 
 
 def main(program, count="200", first="0"):
+    seeds = only_case.select(range(int(first), int(first) + int(count)), lambda seed: f"seed {seed}:")
     with tempfile.TemporaryDirectory() as folder, subprocess.Popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as p:
         product = Product(p, pathlib.Path(folder))
-        wrong = [words for seed in range(int(first), int(first) + int(count)) if (words := product.compare(seed))]
+        wrong = [words for seed in seeds if (words := product.compare(seed))]
         print(*wrong, dict(product.seen), sep="\n")
-        wrong += [kind for kind in ("ok", "needs", "unavailable", "generated judged", "chain True", "chain False", "lineup True", "lineup False")
-                  if product.seen[kind] < 10]
+        if not only_case.TEXT:  # a few seeds do not reach every kind of answer
+            wrong += [kind for kind in ("ok", "needs", "unavailable", "generated judged", "chain True", "chain False", "lineup True", "lineup False")
+                      if product.seen[kind] < 10]
         assert any(product.compare(seed, lax=True) for seed in range(50)), "a product without the rules agrees too"
     return 1 if wrong or p.returncode else 0
 
