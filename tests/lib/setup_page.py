@@ -31,6 +31,7 @@ class Network(machines.Site):
         super().__init__()
         self.rows, self.cas, self.enrolling, self.commands, self.later, self.files = {}, [], [], [], [], 0
         self.invitation = self.change = self.opened = ""
+        self.printed = {}  # by machine and command
         for name, line in steps():
             if self.opened:
                 self.later.append((name, line))
@@ -42,14 +43,15 @@ class Network(machines.Site):
 
     def follow(self, machine, line):
         self.commands.append(line)
-        line = line.replace("INVITATION", self.invitation).replace("CHANGE", self.change)
+        step, line = line, line.replace("INVITATION", self.invitation).replace("CHANGE", self.change)
         if " enroll " in line:
             self.enroll(machine, line)
         elif " secret get " in line:
             self.finish_enrolling()
             self.opened = machine.run(line).out
         else:
-            self.notice(machine.run(line + f" --name {machine.name}" * (" connect " in line), stdin=VALUE.encode() * (" put " in line)))
+            done = machine.run(line + f" --name {machine.name}" * (" connect " in line), stdin=VALUE.encode() * (" put " in line))
+            self.printed[machine.name, step] = self.notice(done).out
 
     def notice(self, result):
         """Remembers the lines that a person would pass on."""

@@ -8,6 +8,7 @@ target_sources(enf_admin PRIVATE
   cases.c
   cases_run.c
   diff.c
+  diff_conditions.c
   diff_envelopes.c
   diff_rules.c
   lint.c

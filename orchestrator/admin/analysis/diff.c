@@ -20,14 +20,16 @@ static int as_renewed(const struct document *was, const char *path, const struct
     return document_parse(buf_view(&text), path, ret, err);
 }
 
-int diff_each(const struct document *was, const struct document *now, diff_visit visit, void *arg, struct err *err)
+int diff_each(const struct document *was, const struct document *now, bool is_brief, diff_visit visit, void *arg,
+              bool *ret_is_weaker, struct err *err)
 {
     struct document *renewed = NULL;
-    struct diagnostics r = {.first = NULL};
+    struct diagnostics r = {.first = NULL}, skipped = {.first = NULL};
     struct bytes line;
     struct buf text;
     TRY(as_renewed(was, was->name, now, &renewed, err));
-    diff_rules(renewed, now, &r);
+    diff_rules(renewed, now, &r, is_brief ? &skipped : &r);
+    *ret_is_weaker = r.warning_count + skipped.warning_count > 0;
 
     buf_init(&text, DIAGNOSTICS_OUTPUT_MAX);
     diagnostics_write(&r, &text);
@@ -41,6 +43,7 @@ int diff_each(const struct document *was, const struct document *now, diff_visit
 
     buf_done(&text);
     diagnostics_done(&r);
+    diagnostics_done(&skipped);
     document_unref(renewed);
     return rc;
 }
@@ -57,7 +60,7 @@ static int compare(struct diff *d, struct policy_context *s, const char *old_pat
     if (precheck_document(d->now, new_path, &why) != 0)
         diagnostics_warn(&d->findings, TOPIC_SIGNING, "unsound", "", "%s", why.text);
 
-    diff_rules(d->renewed, d->now, &d->findings);
+    diff_rules(d->renewed, d->now, &d->findings, &d->findings);
     diff_envelopes(s, d->was, new_file, &d->findings);
     return 0;
 }

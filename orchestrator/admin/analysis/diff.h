@@ -18,8 +18,9 @@ void diff_done(struct diff *d);
 
 /* The argument is_weaker is also true for a difference that could not be proven harmless. */
 typedef void (*diff_visit)(void *arg, bool is_weaker, struct bytes sentence);
-/* Compares the rules of two versions of a policy. Errors: ERR_NOMEM, and those of time_zones_write. */
-MUST_CHECK int diff_each(const struct document *was, const struct document *now, diff_visit visit, void *arg,
-                         struct err *err);
+/* Compares the rules of two versions of a policy. With is_brief, it skips the findings that add nothing to
+ * diff_conditions.h, but they count for *ret_is_weaker. Errors: ERR_NOMEM, and those of time_zones_write. */
+MUST_CHECK int diff_each(const struct document *was, const struct document *now, bool is_brief, diff_visit visit,
+                         void *arg, bool *ret_is_weaker, struct err *err);
 
 #endif

@@ -20,6 +20,7 @@
 
 struct pass {
     struct diagnostics *r;
+    struct diagnostics *details; /* see diff_inside.h */
     struct span when;
     bool is_forward; /* b is the new version */
 };
@@ -46,7 +47,7 @@ static void drops(const struct pass *p, const char *code, const char *what)
 static void loosens(const struct pass *p, bool does, const char *key, uint64_t a, uint64_t b)
 {
     if (does && p->is_forward)
-        diagnostics_warn(p->r, TOPIC_WEAKER, key, "", "%s goes from %" PRIu64 " to %" PRIu64, key, a, b);
+        diagnostics_warn(p->details, TOPIC_WEAKER, key, "", "%s goes from %" PRIu64 " to %" PRIu64, key, a, b);
     else if (does)
         diagnostics_note(p->r, TOPIC_STRICTER, key, "", "%s goes from %" PRIu64 " to %" PRIu64, key, b, a);
 }
@@ -67,7 +68,7 @@ static void compare_trees(const struct pass *p, const struct factor *a, const st
     if (more == ANSWER_YES) {
         description_add_situation(&who, &found, b, a);
         if (p->is_forward)
-            diagnostics_warn(p->r, TOPIC_WEAKER, "factors", "", "now admits, for example, %s", who.text);
+            diagnostics_warn(p->details, TOPIC_WEAKER, "factors", "", "now admits, for example, %s", who.text);
         else
             diagnostics_note(p->r, TOPIC_STRICTER, "factors", "", "now refuses, for example, %s", who.text);
     }
@@ -328,7 +329,8 @@ static void compare_policies(const struct pass *p, const struct document *from, 
 
     loosens(p, b->chain_lifetime_ms > a->chain_lifetime_ms, "chain_lifetime_s", a->chain_lifetime_ms / 1000,
             b->chain_lifetime_ms / 1000);
-    loosens(p, days_of(to) > days_of(from), "days-valid", days_of(from), days_of(to));
+    const struct pass dates = {p->r, p->r, p->when, p->is_forward}; /* they are not conditions */
+    loosens(&dates, days_of(to) > days_of(from), "days-valid", days_of(from), days_of(to));
 
     if (guest_check_policy(to, NULL) == 0 && guest_check_policy(from, NULL) != 0)
         allows(p, "guests", "workloads without a device CA's certificate", "");
@@ -367,9 +369,11 @@ static void compare_end_dates(const struct document *was, const struct document 
         diagnostics_note(r, TOPIC_CHANGED, "expires", "", "it now ends at %s, and its secrets then close", after);
 }
 
-void diff_rules(const struct document *was, const struct document *now, struct diagnostics *r)
+void diff_rules(const struct document *was, const struct document *now, struct diagnostics *r,
+                struct diagnostics *details)
 {
-    struct pass forward = {r, time_zones_span(now), true}, back = {r, time_zones_span(now), false};
+    const struct span when = time_zones_span(now);
+    struct pass forward = {r, details, when, true}, back = {details, details, when, false};
     if (strcmp(was->name, now->name) != 0 || strcmp(was->network, now->network) != 0)
         report_unknown(&forward, "name",
                        "it has another name or network: the old policy stays active, and quotas start at zero");

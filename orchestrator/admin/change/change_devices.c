@@ -10,7 +10,7 @@ struct comparing {
     void *arg;
 };
 
-static bool is_same(const struct device *a, const struct device *b)
+bool change_devices_have_same_keys(const struct device *a, const struct device *b)
 {
     return memcmp(a->key_hash, b->key_hash, HASH_LEN) == 0 && memcmp(a->ak_hash, b->ak_hash, HASH_LEN) == 0 &&
            memcmp(a->ek_hash, b->ek_hash, HASH_LEN) == 0 &&
@@ -23,7 +23,7 @@ static int on_next(void *arg, const struct device *next)
     struct device before;
     if (!devices_in_index(k->inventories->before, &k->before_ids, next->id, &before))
         return k->visit(k->arg, NULL, next);
-    if (is_same(&before, next))
+    if (change_devices_have_same_keys(&before, next))
         return 0;
     return k->visit(k->arg, &before, next);
 }

@@ -9,5 +9,6 @@ typedef int (*change_devices_visit)(void *arg, const struct device *before, cons
 /* d must be an inventory. Errors: ERR_NOMEM, and ERR_DOCUMENTS if the change lacks a part that differs. */
 MUST_CHECK int change_devices_each(const struct change_document *d, change_devices_visit visit, void *arg,
                                    struct err *err);
+bool change_devices_have_same_keys(const struct device *a, const struct device *b); /* and the same chip */
 
 #endif

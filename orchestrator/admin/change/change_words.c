@@ -23,6 +23,7 @@ void change_words_init(struct change_words *w)
 {
     w->outage_count = 0;
     w->is_unchecked = false;
+    w->is_brief = false;
     for (size_t i = 0; i < WORDS_SECTIONS; i++)
         buf_init(&w->lines[i], SECTION_MAX);
 }

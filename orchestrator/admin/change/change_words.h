@@ -19,6 +19,7 @@ struct change_words {
     struct buf lines[WORDS_SECTIONS]; /* printable ASCII */
     size_t outage_count;              /* secrets that would close, and logs that would lose their quorum */
     bool is_unchecked;                /* one of those findings is that the secrets could not be checked */
+    bool is_brief; /* leave out the examples, the text of policies, hashes that a fingerprint covers and old warnings */
 };
 
 void change_words_init(struct change_words *w);

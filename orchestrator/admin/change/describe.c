@@ -1,5 +1,6 @@
 /* describe: goes through the phases, and compares rosters, inventories and dates. */
 #include "orchestrator/admin/change/describe.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/macros.h"
@@ -10,6 +11,7 @@
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/describe_inside.h"
+#include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/join/roster_entry.h"
 #include "orchestrator/admin/remote/remote_secret.h"
@@ -18,6 +20,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+
+#define FINGERPRINTS_SHOWN 4u /* a workload posts another request when its measurements change */
 
 /* ---- nodes */
 
@@ -55,18 +59,24 @@ static int add_node(const char *verb, const struct document *roster, const struc
     return 0;
 }
 
-static int describe_node(const struct change_document *d, const struct roster_node *n, struct change_words *w,
-                         struct err *err)
+/* The first signers also see the founder's node, which nobody else has signed for. */
+static int describe_node(const struct change *c, const struct change_document *d, const struct roster_node *n,
+                         struct change_words *w, struct err *err)
 {
     const struct roster_node *old = roster_find(d->before, bytes_str(n->name));
-    if ((n->roles & NODE_HSM) != 0 && (old == NULL || (old->roles & NODE_HSM) == 0))
+    const bool is_first = c->base_root->root.is_founding;
+    const bool is_new_hsm = (n->roles & NODE_HSM) != 0 && (old == NULL || (old->roles & NODE_HSM) == 0);
+    if (is_new_hsm && !is_first)
         change_words_add(w, WORDS_WEAKER, "Node %s of operator %s can receive shares of secrets from now on.", n->name,
                          n->operator_);
 
     if (old == NULL)
         return add_node("Add", d->next, n, w, err);
     char fields[ROSTER_ENTRY_CHANGES_MAX];
-    if (!roster_entry_differs(old, n, fields))
+    const bool differs = roster_entry_differs(old, n, fields);
+    if (!differs && is_first)
+        return add_node("Keep", d->next, n, w, err);
+    if (!differs)
         return 0;
 
     TRY(add_node("Update", d->next, n, w, err));
@@ -112,7 +122,7 @@ static int describe_roster(const struct change *c, const struct change_document 
 
     for (size_t i = 0; i < next->count; i++) {
         const struct roster_node *n = &next->nodes[i];
-        TRY(describe_node(d, n, w, err));
+        TRY(describe_node(c, d, n, w, err));
         TRY(describe_attestation(c, roster_find(d->before, bytes_str(n->name)), n, w, err));
     }
 
@@ -126,39 +136,86 @@ static int describe_roster(const struct change *c, const struct change_document 
 
 /* ---- workloads */
 
-static void describe_hardware(const struct device *d, const char *what, struct bytes value, struct change_words *w)
-{
-    char hex[2 * sizeof(d->chip_id) + 1]; /* the longest of the values */
-    if (bytes_is_zero(value))
-        return;
-    hex_encode(value, hex);
+struct workloads {
+    const char *network;
+    struct remote *remote; /* NULL without a connection, and once the requests are listed */
+    struct remote_items requests;
+    struct change_words *words;
+};
 
-    change_words_add(w, WORDS_CHANGES, "The %s of %s is %s.", what, d->id, hex);
+/* A change does not carry the requests, and anybody can post one. So a fingerprint is shown only if its request has the
+ * name and all keys of the row. Whoever finds it equal to the one that `enroll` printed has compared all of those. */
+static void add_fingerprints(struct workloads *k, const struct device *d, struct description *to)
+{
+    if (k->remote != NULL)
+        (void)!remote_items_list(k->remote, "request/", true, &k->requests, &(struct err){0});
+    k->remote = NULL;
+
+    const struct join_topic topic = join_items_topic(d->key_hash, "keys");
+    size_t count = 0;
+    for (size_t i = 0; i < k->requests.count && count < FINGERPRINTS_SHOWN; i++) {
+        const struct remote_item *item = &k->requests.at[i];
+        CLEANUP(join_request_done) struct join_request q = {0};
+        if (strcmp(item->topic, topic.text) != 0 ||
+            join_request_parse(item->body, k->network, JOIN_WORKLOAD, &q, NULL) != 0)
+            continue;
+        if (strcmp(q.device.id, d->id) != 0 || !change_devices_have_same_keys(&q.device, d))
+            continue;
+
+        char fingerprint[JOIN_FINGERPRINT_LEN + 1];
+        join_request_fingerprint(item->body, fingerprint);
+        description_add(to, " or ", "fingerprint %s", fingerprint);
+        count++;
+    }
+
+    if (count == FINGERPRINTS_SHOWN)
+        *to = (struct description){""}; /* the right one may be missing, so the keys are shown */
+}
+
+static void add_hash(const char *what, struct bytes value, struct description *to)
+{
+    char hex[2 * sizeof((struct device){0}.chip_id) + 1]; /* the longest of the values */
+    hex_encode(value, hex);
+    if (!bytes_is_zero(value))
+        description_add(to, ", ", "%s %s", what, hex);
 }
 
 static int describe_device(void *arg, const struct device *before, const struct device *next)
 {
-    struct change_words *w = arg;
+    struct workloads *k = arg;
+    struct change_words *w = k->words;
     if (next == NULL) {
         change_words_add(w, WORDS_WEAKER, "Workload %s leaves the inventory, so its name can be used again.",
                          before->id);
         return 0;
     }
 
-    char key[2 * HASH_LEN + 1];
+    struct description keys = {""};
+    add_fingerprints(k, next, &keys);
+    if (keys.text[0] == '\0' || !w->is_brief) {
+        add_hash("key", BYTES_OF(next->key_hash), &keys);
+        add_hash("attestation key", BYTES_OF(next->ak_hash), &keys);
+        add_hash("endorsement key", BYTES_OF(next->ek_hash), &keys);
+        add_hash("chip", BYTES(next->chip_id, next->chip_id_len), &keys);
+    }
+
     const char *hardware = !bytes_is_zero(BYTES_OF(next->ak_hash)) ? "with a TPM"
                            : next->chip_id_len > 0                 ? "bound to a chip"
                                                                    : "without a TPM";
-    hex_encode(BYTES_OF(next->key_hash), key);
-    change_words_add(w, WORDS_CHANGES, "%s workload %s, %s (key %s).", before == NULL ? "Add" : "Update", next->id,
-                     hardware, key);
-    describe_hardware(next, "attestation key", BYTES_OF(next->ak_hash), w);
-    describe_hardware(next, "endorsement key", BYTES_OF(next->ek_hash), w);
-    describe_hardware(next, "chip", BYTES(next->chip_id, next->chip_id_len), w);
-
+    change_words_add(w, WORDS_CHANGES, "%s workload %s, %s (%s).", before == NULL ? "Add" : "Update", next->id,
+                     hardware, keys.text);
     if (before != NULL)
         change_words_add(w, WORDS_WEAKER, "Workload %s has new keys.", next->id);
     return 0;
+}
+
+static int describe_inventory(struct remote *r, const struct change_document *d, struct change_words *w,
+                              struct err *err)
+{
+    struct workloads k = {.network = d->next->network, .remote = r, .words = w};
+    const int rc = change_devices_each(d, describe_device, &k, err);
+    remote_items_done(&k.requests);
+    return rc;
 }
 
 /* ---- phases */
@@ -204,7 +261,7 @@ static int describe_document(const struct change *c, struct remote *r, const str
     case DOCUMENT_ROSTER:
         return describe_roster(c, d, w, err);
     case DOCUMENT_INVENTORY:
-        return change_devices_each(d, describe_device, w, err);
+        return describe_inventory(r, d, w, err);
     case DOCUMENT_POLICY:
         return describe_policy(c, d, w, err);
     case DOCUMENT_STATUS:

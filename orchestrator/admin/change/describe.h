@@ -10,7 +10,8 @@
 #include "orchestrator/admin/remote/remote.h"
 
 /* Fills all sections, except for what change_impact.h adds. `r` may be NULL. It is asked only for the signed envelopes
- * of secrets, and for parts that the change lacks. ERR_DOCUMENTS: the change lacks a part that it replaces or adds. */
+ * of secrets, for workloads' requests, and for parts that the change lacks. ERR_DOCUMENTS: the change lacks a part that
+ * it replaces or adds. */
 MUST_CHECK int describe_change(const struct change *c, struct remote *r, struct change_words *w, struct err *err);
 
 #endif

@@ -36,6 +36,7 @@ struct comparison {
     size_t envelope_count;
     bool has_more_envelopes;
     struct access_findings findings[SIDES];
+    size_t folded_count; /* warnings that the change does not affect, and that a brief description only counts */
 };
 
 /* ---- the two states */
@@ -359,12 +360,16 @@ static int find_people(struct comparison *k, enum side side, struct err *err)
     return 0;
 }
 
-static void describe_people(const struct comparison *k, struct change_words *w)
+static void describe_people(struct comparison *k, struct change_words *w)
 {
     const struct access_findings *before = &k->findings[BEFORE], *after = &k->findings[AFTER];
     for (const struct access_finding *f = after->at; f < after->at + after->count; f++) {
         const struct access_finding *old = access_findings_match(before, f);
         const bool is_new = old == NULL || old->policy_count < f->policy_count;
+        if (!is_new && w->is_brief) {
+            k->folded_count++;
+            continue;
+        }
         change_words_add(w, is_new ? WORDS_WEAKER : WORDS_WARNINGS, "%s, %s. %s.", is_new ? "From now on" : "As before",
                          access_findings_describe(f).text, f->way->fix);
     }
@@ -390,18 +395,33 @@ static void describe_people(const struct comparison *k, struct change_words *w)
 struct warnings {
     const char *policy;
     struct change_words *words;
-    size_t count;
+    struct buf old; /* a line for each warning about the current version */
+    size_t count, folded_count;
 };
+
+static void remember_warning(void *arg, const char *heading, struct bytes text)
+{
+    struct warnings *k = arg;
+    (void)heading;
+    buf_printf(&k->old, "%.*s\n", PRINTF_BYTES(text));
+}
 
 static void add_warning(void *arg, const char *heading, struct bytes text)
 {
     struct warnings *k = arg;
-    if (k->count++ < WARNINGS_SHOWN)
+    bool is_old = false;
+    struct bytes line;
+    for (struct cursor c = {buf_view(&k->old)}; cursor_line(&c, &line) == 0;)
+        is_old |= bytes_equal(line, text);
+
+    k->folded_count += is_old;
+    k->count += !is_old;
+    if (!is_old && k->count <= WARNINGS_SHOWN)
         change_words_add(k->words, WORDS_WARNINGS, "Policy %s: %s: %.*s.", k->policy, heading, PRINTF_BYTES(text));
 }
 
-static int describe_warnings(const struct access_network *n, const struct document *policy, struct change_words *w,
-                             struct err *err)
+static int each_warning(const struct access_network *n, const struct document *policy, diagnostics_visit visit,
+                        struct warnings *k, struct err *err)
 {
     const struct policy_context context = {.policy = policy,
                                            .roster = n->roster,
@@ -409,14 +429,26 @@ static int describe_warnings(const struct access_network *n, const struct docume
                                            .inventory = (struct document *)n->inventory,
                                            .status = (struct document *)n->status};
     struct diagnostics found = {.first = NULL};
-    struct warnings k = {policy->name, w, 0};
     lint_policy(&context, policy->name, &found);
-    const int rc = diagnostics_each_warning(&found, add_warning, &k, err);
-
-    if (k.count > WARNINGS_SHOWN)
-        change_words_add(w, WORDS_WARNINGS, "Policy %s has %zu more warnings, which `enfilade policy lint` shows.",
-                         policy->name, k.count - WARNINGS_SHOWN);
+    const int rc = diagnostics_each_warning(&found, visit, k, err);
     diagnostics_done(&found);
+    return rc;
+}
+
+static int describe_warnings(struct comparison *k, const struct compared_policy *p, struct change_words *w,
+                             struct err *err)
+{
+    struct warnings found = {.policy = p->version[AFTER]->name, .words = w};
+    buf_init(&found.old, DOCUMENT_MAX);
+    if (w->is_brief && p->version[BEFORE] != NULL) /* after a failure, fewer warnings are folded */
+        (void)!each_warning(&k->network[BEFORE], p->version[BEFORE], remember_warning, &found, NULL);
+    const int rc = each_warning(&k->network[AFTER], p->version[AFTER], add_warning, &found, err);
+    buf_done(&found.old);
+
+    k->folded_count += found.folded_count;
+    if (found.count > WARNINGS_SHOWN)
+        change_words_add(w, WORDS_WARNINGS, "Policy %s has %zu more warnings, which `enfilade policy lint` shows.",
+                         found.policy, found.count - WARNINGS_SHOWN);
     return rc;
 }
 
@@ -432,7 +464,11 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
 
     for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++)
         if (p->has_new_rules && p->version[AFTER] != NULL)
-            TRY(describe_warnings(&k->network[AFTER], p->version[AFTER], w, err));
+            TRY(describe_warnings(k, p, w, err));
+
+    if (k->folded_count > 0)
+        change_words_add(w, WORDS_WARNINGS, "This change does not affect %zu earlier warning%s, which --full shows.",
+                         k->folded_count, description_plural(k->folded_count));
     return 0;
 }
 

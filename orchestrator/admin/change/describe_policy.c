@@ -1,7 +1,9 @@
-/* describe_policy: reports what the next version of a policy allows, and which of its lines differ. */
+/* describe_policy: reports what the next version of a policy allows, and which of its conditions and lines differ. */
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/documents/policy_owners.h"
 #include "orchestrator/admin/analysis/diff.h"
+#include "orchestrator/admin/analysis/diff_conditions.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include <inttypes.h>
@@ -107,8 +109,6 @@ static const char *reason_to_show_all(const struct change *c, const struct chang
 {
     const struct status *status = &c->base_status->status;
     const struct policy *next = &d->next->policy;
-    if (d->before == NULL)
-        return "it is new";
 
     bool is_current = false;
     for (size_t i = 0; i < status->document_count; i++)
@@ -135,11 +135,59 @@ static void add_finding(void *arg, bool is_weaker, struct bytes sentence)
                      PRINTF_BYTES(sentence));
 }
 
+/* These conditions admit callers that no inventory lists, so describe_access cannot name them. */
+static bool is_about_callers(struct bytes line)
+{
+    static const char *const words[] = {"subject", "issuer", "claims", "spiffe://", "device_ca"};
+    for (size_t i = 0; i < COUNT_OF(words); i++)
+        if (memmem(line.p, line.len, words[i], strlen(words[i])) != NULL)
+            return true;
+    return false;
+}
+
+/* If anything is weaker, all conditions are listed as that, because one edit can change what another one means. */
+static int add_changed_conditions(const struct change_document *d, struct change_words *w, struct err *err)
+{
+    const char *name = d->next->name;
+    CLEANUP(buf_done) struct buf lines = {0};
+    TRY(diff_conditions(d->before, d->next, &lines, err));
+
+    bool is_weaker = true;
+    TRY(diff_each(d->before, d->next, w->is_brief && lines.len > 0, add_finding, &(struct findings){name, w},
+                  &is_weaker, err));
+
+    struct bytes line;
+    for (struct cursor c = {buf_view(&lines)}; cursor_line(&c, &line) == 0;) {
+        change_words_add(w, is_weaker ? WORDS_WEAKER : WORDS_CHANGES, "Policy %s: %.*s", name, PRINTF_BYTES(line));
+        if (is_about_callers(line))
+            change_words_add(w, WORDS_ACCESS, "The callers that policy %s accepts change: %.*s", name,
+                             PRINTF_BYTES(line));
+    }
+    return 0;
+}
+
+static int add_all_conditions(const struct document *policy, const char *reason, struct change_words *w,
+                              struct err *err)
+{
+    CLEANUP(buf_done) struct buf lines = {0};
+    TRY(diff_conditions(NULL, policy, &lines, err));
+
+    struct bytes line;
+    change_words_add(w, WORDS_CHANGES, "Policy %s in full, because %s:", policy->name, reason);
+    for (struct cursor c = {buf_view(&lines)}; cursor_line(&c, &line) == 0;)
+        change_words_add(w, WORDS_CHANGES, "  %.*s", PRINTF_BYTES(line));
+    return 0;
+}
+
 int describe_policy(const struct change *c, const struct change_document *d, struct change_words *w, struct err *err)
 {
-    const char *reason = reason_to_show_all(c, d);
+    const char *reason = d->before != NULL ? reason_to_show_all(c, d) : "it is new";
     if (d->before != NULL)
-        TRY(diff_each(d->before, d->next, add_finding, &(struct findings){d->next->name, w}, err));
+        TRY(add_changed_conditions(d, w, err));
+    if (reason != NULL)
+        TRY(add_all_conditions(d->next, reason, w, err));
+    if (w->is_brief)
+        return 0;
 
     if (reason == NULL && !add_differences(d, w))
         reason = "it could not be compared line by line";

@@ -1,5 +1,6 @@
 /* describe_root: compares the roles, auditors and device CAs of two roots. */
 #include "common/net/certificate.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/join/join_request.h"
@@ -16,6 +17,29 @@ static bool has_key(const struct note_key *keys, size_t count, const struct note
         if (strcmp(keys[i].name, key->name) == 0 && memcmp(keys[i].public, key->public, ED25519_PUBLIC_LEN) == 0)
             return true;
     return false;
+}
+
+/* The founder alone chose the keys of the founding root. Its successor is therefore described in full. */
+static void describe_first_roles(const struct document *next, struct change_words *w)
+{
+    const struct role_keys *root = &next->root.role[ROLE_ROOT];
+    struct access_names alike = {.count = 0};
+    for (enum role role = 0; role < ROLE_COUNT; role++) {
+        const struct role_keys *b = &next->root.role[role];
+        if (b != root && b->threshold == root->threshold && b->count == root->count &&
+            memcmp(b->keys, root->keys, b->count * sizeof(*b->keys)) == 0) {
+            access_names_add(&alike, role_name(role));
+            continue;
+        }
+
+        for (size_t i = 0; i < b->count; i++)
+            change_words_add(w, WORDS_CHANGES, "The %s role (%u of %zu) has the key of %s.", role_name(role),
+                             b->threshold, b->count, describe_key(next, &b->keys[i]).text);
+    }
+
+    if (alike.count > 0)
+        change_words_add(w, WORDS_CHANGES, "These roles have the keys and the threshold of the root role: %s.",
+                         access_names_describe(&alike).text);
 }
 
 static void describe_role(const struct document *before, const struct document *next, enum role role,
@@ -105,13 +129,17 @@ static void describe_cas(const struct root *in, const struct root *not_in, bool 
 
 void describe_root(const struct document *before, const struct document *next, struct remote *r, struct change_words *w)
 {
-    if (before->root.is_founding && !next->root.is_founding)
-        change_words_add(w, WORDS_CHANGES, "The founding root is replaced.");
     if (!before->root.is_founding && next->root.is_founding)
         change_words_add(w, WORDS_WEAKER, "The root is marked as a founding root.");
 
-    for (enum role role = 0; role < ROLE_COUNT; role++)
-        describe_role(before, next, role, w);
+    if (before->root.is_founding && !next->root.is_founding) {
+        change_words_add(w, WORDS_CHANGES, "The founding root is replaced.");
+        describe_first_roles(next, w);
+    } else {
+        for (enum role role = 0; role < ROLE_COUNT; role++)
+            describe_role(before, next, role, w);
+    }
+
     describe_auditors(before, next, w);
     describe_owners(before, next, r, w);
     describe_cas(&before->root, &next->root, false, w);

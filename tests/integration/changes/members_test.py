@@ -49,8 +49,8 @@ class Members(Case):
         self.edit_policy(lambda draft: [stage["factors"]["all"][0]["device_name"]["patterns"].append("web-2") for stage in draft["stages"]])
         self.edit_policy(lambda draft: draft.pop("repair"))  # the later cases replace nodes without it
         change = self.planned()
-        self.says(change, "changes", f"Add workload web-2, with a TPM (key {printed['key']})")
-        self.says(change, "changes", "The endorsement key of web-2 is ")
+        self.says(change, "changes", f"Add workload web-2, with a TPM (fingerprint {printed['fingerprint']}, key {printed['key']}, attestation key ")
+        self.says(change, "changes", ", endorsement key ")
         w.on("erin", "change", "show", change["id"], "--out", "carried")
         self.assertIn("cannot be challenged without a connection", w.on("erin", "change", "sign", "carried", code=2).err)
         self.assertIn(f"the TPM of web-2 {wording.TPM_CONFIRMED}", w.on("erin", "change", "sign", change["id"]).err)

@@ -426,6 +426,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_FLAG(struct invocation, plan.is_dry_run, "dry-run", "Only show the change."),
+    CHANGE_SESSION_FULL_ROW(struct invocation, session),
     OPTION_FLAG(struct invocation, checks, "check",
                 "Like --dry-run, but exit with code 3 unless the network matches FILE."),
     OPTION_FLAG(struct invocation, plan.allows_removals, "allow-removals",

@@ -160,6 +160,7 @@ static int run_show(void *arguments, struct operands operands, struct err *err)
 static const struct command_option show_options[] = {
     OPTION_TEXT(struct arguments, out, "out", "FILE",
                 "Also write the change and its signatures to FILE, for a holder without a network."),
+    CHANGE_SESSION_FULL_ROW(struct arguments, session),
     ROOT_HASH_ROW,
     CHANGE_SESSION_ROWS(struct arguments, session),
 };
@@ -167,6 +168,12 @@ static const struct command_option show_options[] = {
 static const char show_description[] =
     "The words are computed on this machine from the texts that the holders sign. Without an operand, the command "
     "shows the only pending change. A FILE needs no network.\n"
+    "\n"
+    "Each condition of a policy that differs takes one line with its place and its values in full, as in \"gate, "
+    "vault: PCR 7 is no longer checked\". The place weak/gate is the stage gate of the template weak. \"Alternative "
+    "2\" is the second factor under `any` or `at_least`, and \"condition 2\" the second under `all`. They are "
+    "counted in the old version, unless they are added. A key that is removed gets its default. If the policy may "
+    "admit more than before, all of its lines are listed as weaker. A new policy is stated whole, as in \"need = 1\".\n"
     "\n" RECORDS_HELP;
 
 const struct command command_change_show = {
@@ -216,6 +223,7 @@ static int run_sign(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option sign_options[] = {
     CHANGE_SIGNING_ROWS(struct arguments, signing),
+    CHANGE_SESSION_FULL_ROW(struct arguments, session),
     ROOT_HASH_ROW,
     CHANGE_SESSION_ROWS(struct arguments, session),
 };

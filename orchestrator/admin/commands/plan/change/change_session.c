@@ -243,6 +243,7 @@ int change_session_show(struct change_session *s, struct err *err)
 {
     const struct pending_change *p = s->chosen;
     change_words_init(&s->words);
+    s->words.is_brief = !s->is_full && !s->json;
     s->has_words = true;
     TRY(describe_change(p->change, s->loader.remote, &s->words, err));
     if (p->change->restore_since_ms != 0 && s->file != NULL) {

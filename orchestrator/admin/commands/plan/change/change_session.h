@@ -12,12 +12,16 @@
 #define CHANGE_SESSION_ROWS(type, s) \
     OPTION_TEXT(type, s.key, "key", "KEY", "Your key (default: the one in client.yaml)."), \
     OPTION_CONFIG(type, s.config), OPTION_JSON(type, s.json)
+#define CHANGE_SESSION_FULL_ROW(type, s) \
+    OPTION_FLAG(type, s.is_full, "full", \
+                "Also show examples of what a policy newly admits, the lines of its text that differ, the hashes of " \
+                "workloads' keys, and the warnings that the change does not affect. --json always has these.")
 /* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
 
 struct change_session { /* zero it, and then set the options */
     const char *config, *key, *root_hash;
-    bool json;
+    bool json, is_full;
     bool accepts_minority, accepts_unconnected;
 
     struct loader loader;          /* without a remote, its shelf also has the base of a change from a file */
