@@ -8,16 +8,23 @@
 
 #define KIB 1024ull
 #define MIB (1024 * KIB)
+#define ADDRESS_ITEMS_MAX 1024u /* a workload's request takes two */
+#define ADDRESS_BYTES_MAX (8ull * 1024 * 1024)
+#define ANONYMOUS_ITEMS_MAX (16 * ADDRESS_ITEMS_MAX)
+#define ANONYMOUS_BYTES_MAX (16 * ADDRESS_BYTES_MAX)
+#define ROLE_ITEMS_MAX 4096u /* a new workload takes a challenge, its answer and a certificate for each signer */
+#define ROLE_POOL_ITEMS_MAX (4 * ROLE_ITEMS_MAX)
 #define REQUEST_PREFIX "request/"
 #define RESULT_SUFFIX "/result"
 
 /* clang-format off */
 static const struct item_quota quotas[ITEM_POOL_COUNT] = {
-    [ITEM_POOL_ANONYMOUS] = {{128,  1 * MIB,   0},    {2048, 16 * MIB,  0},     64 * KIB, 7 * DAY_MS},
-    [ITEM_POOL_COPIES]    = {{256,  8 * MIB,   512},  {2048, 64 * MIB,  4096},  3 * MIB,  90 * DAY_MS},
-    [ITEM_POOL_OWNERS]    = {{128,  8 * MIB,   256},  {2048, 64 * MIB,  4096},  3 * MIB,  90 * DAY_MS},
-    [ITEM_POOL_ROLES]     = {{1024, 32 * MIB,  2048}, {4096, 128 * MIB, 8192},  3 * MIB,  90 * DAY_MS},
-    [ITEM_POOL_STATUS]    = {{2048, 64 * MIB,  4096}, {4096, 128 * MIB, 8192},  3 * MIB,  90 * DAY_MS},
+    [ITEM_POOL_ANONYMOUS] = {{ADDRESS_ITEMS_MAX, ADDRESS_BYTES_MAX, 0}, {ANONYMOUS_ITEMS_MAX, ANONYMOUS_BYTES_MAX, 0},
+                             64 * KIB, 7 * DAY_MS},
+    [ITEM_POOL_COPIES] = {{256,                8 * MIB,  512},  {2048,                64 * MIB,  4096}, 3 * MIB, 90 * DAY_MS},
+    [ITEM_POOL_OWNERS] = {{128,                8 * MIB,  256},  {2048,                64 * MIB,  4096}, 3 * MIB, 90 * DAY_MS},
+    [ITEM_POOL_ROLES]  = {{ROLE_ITEMS_MAX,     32 * MIB, 2048}, {ROLE_POOL_ITEMS_MAX, 128 * MIB, 8192}, 3 * MIB, 90 * DAY_MS},
+    [ITEM_POOL_STATUS] = {{2 * ROLE_ITEMS_MAX, 64 * MIB, 4096}, {ROLE_POOL_ITEMS_MAX, 128 * MIB, 8192}, 3 * MIB, 90 * DAY_MS},
 };
 /* clang-format on */
 
@@ -112,9 +119,18 @@ int item_rights_check_list(const struct caller *who, struct bytes prefix)
     return reads_everything(who) || names_request ? 0 : ERR_IDENTITY;
 }
 
-bool item_rights_shows(const struct caller *who, struct bytes prefix, struct bytes topic)
+struct bytes item_rights_request_of(struct bytes topic)
 {
     const size_t skip = strlen(REQUEST_PREFIX);
+    if (!bytes_start_with(topic, REQUEST_PREFIX))
+        return topic;
+
+    const uint8_t *slash = memchr(topic.p + skip, '/', topic.len - skip);
+    return slash != NULL ? BYTES(topic.p, (size_t)(slash - topic.p)) : topic;
+}
+
+bool item_rights_shows(const struct caller *who, struct bytes prefix, struct bytes topic)
+{
     const bool has_prefix = topic.len >= prefix.len && bytes_equal(BYTES(topic.p, prefix.len), prefix);
     if (!has_prefix || item_rights_check_list(who, prefix) != 0)
         return false;
@@ -123,7 +139,5 @@ bool item_rights_shows(const struct caller *who, struct bytes prefix, struct byt
 
     /* The prefix must contain the whole fingerprint, so that a caller without a key cannot list other people's
      * requests. */
-    const uint8_t *slash = memchr(topic.p + skip, '/', topic.len - skip);
-    size_t fingerprint_end = slash != NULL ? (size_t)(slash - topic.p) : topic.len;
-    return prefix.len >= fingerprint_end;
+    return prefix.len >= item_rights_request_of(topic).len;
 }

@@ -41,5 +41,7 @@ MUST_CHECK int item_rights_check_put(const struct caller *who, enum item_pool po
 /* A caller without a right to read sees only the topics of the one request that `prefix` names in full. */
 MUST_CHECK int item_rights_check_list(const struct caller *who, struct bytes prefix); /* ERR_IDENTITY */
 bool item_rights_shows(const struct caller *who, struct bytes prefix, struct bytes topic);
+/* Returns the "request/FINGERPRINT" with which the topic begins, or else the whole topic. */
+struct bytes item_rights_request_of(struct bytes topic);
 
 #endif

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include <inttypes.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,10 +11,13 @@
 #define KEY_LEN ED25519_PUBLIC_LEN
 #define ROW_KEY_MAX (ITEM_TOPIC_MAX + 1 + HASH_LEN)
 #define ROW_MAX (4u * 1024 * 1024)
-#define SUMMARY_MAX (4u * 1024 * 1024) /* more than the quotas allow for readers, and for the keys of all rows */
+#define SUMMARY_MAX (16u * 1024 * 1024) /* more than the quotas allow for readers, and for the keys of all rows */
 #define PAGE_ITEMS_MAX 256u
 #define PAGE_LEN_MAX (3584u * 1024) /* holds the largest item, and leaves room in the message for the encoding */
 #define ITEM_OVERHEAD 512u          /* bytes that an item takes in a message besides its body and readers */
+#define REQUEST_ITEMS_MAX 128u      /* of one address under one fingerprint, because readers try each of them */
+#define REQUEST_BYTES_MAX (1024u * 1024)
+#define ANSWERS_PER_CHALLENGE 2u /* an answer may outlive the challenge that it belongs to */
 
 /* ---- rows */
 
@@ -135,7 +139,7 @@ static bool shares_quota(const struct row *a, const struct row *b)
 
 struct tally {
     const struct row *added;
-    struct item_usage account, pool;
+    struct item_usage request, account, pool;
 };
 
 static void add_usage(struct item_usage *u, const struct row *r)
@@ -153,14 +157,42 @@ static bool tally_row(void *arg, const struct row *r)
 
     if (r->account.pool == y->added->account.pool)
         add_usage(&y->pool, r);
-    if (shares_quota(r, y->added))
-        add_usage(&y->account, r);
+    if (!shares_quota(r, y->added))
+        return true;
+
+    add_usage(&y->account, r);
+    if (bytes_equal(item_rights_request_of(r->topic), item_rights_request_of(y->added->topic)))
+        add_usage(&y->request, r);
     return true;
 }
 
-static bool exceeds(struct item_usage used, struct item_usage limit)
+static int check_usage(struct item_usage used, struct item_usage limit, int code, const char *whose, const char *remedy,
+                       struct err *err)
 {
-    return used.count > limit.count || used.len > limit.len || used.readers > limit.readers;
+    if (used.count > limit.count)
+        return err_set(err, code, "%s may have only %" PRIu64 " pending items; %s", whose, limit.count, remedy);
+    if (used.len > limit.len)
+        return err_set(err, code, "%s may have only %" PRIu64 " MiB of pending items; %s", whose, limit.len >> 20,
+                       remedy);
+    if (used.readers > limit.readers)
+        return err_set(err, code, "%s may invite only %" PRIu64 " keys; %s", whose, limit.readers, remedy);
+    return 0;
+}
+
+static int check_tally(const struct tally *y, const struct item_quota *q, struct err *err)
+{
+    static const struct item_usage per_request = {REQUEST_ITEMS_MAX, REQUEST_BYTES_MAX, 0};
+    static const char wait[] = "wait until some are done or expire";
+    static const char move[] = "send this from another address, or wait until some expire, which takes up to a week";
+    if (y->added->account.pool != ITEM_POOL_ANONYMOUS) {
+        TRY(check_usage(y->account, q->account, ERR_QUOTA, "this sender", wait, err));
+        return check_usage(y->pool, q->pool, ERR_FULL, "all senders of this kind together", wait, err);
+    }
+
+    TRY(check_usage(y->request, per_request, ERR_QUOTA, "one request from one address", move, err));
+    TRY(check_usage(y->account, q->account, ERR_QUOTA, "the requests to join from one address", move, err));
+    return check_usage(y->pool, q->pool, ERR_FULL, "all requests to join together",
+                       "wait until some expire, which takes up to a week", err);
 }
 
 static int check_quota(struct store_txn *t, const struct row *r, struct err *err)
@@ -173,10 +205,7 @@ static int check_quota(struct store_txn *t, const struct row *r, struct err *err
 
     (void)tally_row(&y, r);
     TRY(each_row(t, BYTES_NONE, tally_row, &y));
-    if (exceeds(y.account, q->account))
-        return err_set(err, ERR_QUOTA, "this sender has too many pending items; wait until some are done or expire");
-    if (exceeds(y.pool, q->pool))
-        return err_set(err, ERR_FULL, "the node has too many pending items; wait until some are done or expire");
+    TRY(check_tally(&y, q, err));
     if (r->account.pool == ITEM_POOL_STATUS)
         return 0;
     return store_check_reserve(t, err);
@@ -237,6 +266,53 @@ static int put_guest_row(struct store_txn *t, const struct caller *who, struct r
     return rc;
 }
 
+struct challenge_search {
+    struct bytes request;
+    struct item_account account; /* of the most trusted challenger; anonymous until one is found */
+    uint64_t now_ms, expires_ms;
+    size_t challenge_count, answer_count;
+};
+
+static bool has_part(const struct row *r, struct bytes request, const char *part)
+{
+    return bytes_is(BYTES(r->topic.p + request.len, r->topic.len - request.len), part);
+}
+
+static bool find_challenge(void *arg, const struct row *r)
+{
+    struct challenge_search *s = arg;
+    if (!bytes_equal(item_rights_request_of(r->topic), s->request))
+        return false;
+    if (r->account.pool < ITEM_POOL_ROLES || r->expires_ms <= s->now_ms)
+        return true;
+
+    s->answer_count += has_part(r, s->request, "/answer");
+    if (has_part(r, s->request, "/challenge")) {
+        s->challenge_count++;
+        s->expires_ms = max_u64(s->expires_ms, r->expires_ms);
+        if (precedes(&r->account, &s->account))
+            s->account = r->account;
+    }
+    return true;
+}
+
+/* A TPM's answer uses the quota of the role holder who has challenged it, so that requests cannot take its room. */
+static int put_answer_row(struct store_txn *t, const struct row *r, uint64_t now_ms, struct err *err)
+{
+    struct challenge_search s = {.request = item_rights_request_of(r->topic), .now_ms = now_ms};
+    TRY(each_row(t, r->topic, find_challenge, &s)); /* the challenges follow the answers */
+    if (s.answer_count >= ANSWERS_PER_CHALLENGE * s.challenge_count)
+        return put_row(t, r, err);
+
+    struct row charged = *r;
+    charged.account = s.account;
+    charged.expires_ms = min_u64(r->expires_ms, s.expires_ms);
+    const int rc = put_row(t, &charged, err);
+    if (rc != ERR_QUOTA && rc != ERR_FULL)
+        return rc;
+    return put_row(t, r, err);
+}
+
 /* The signer service keeps the author of the items that it copies to other nodes. */
 static struct bytes author_of(const struct caller *who, const struct msg_item *item)
 {
@@ -260,7 +336,8 @@ int item_store_put(struct store_txn *t, const struct caller *who, const struct m
                    struct err *err)
 {
     uint8_t hash[HASH_LEN], key[ROW_KEY_MAX];
-    struct row r = {.author = author_of(who, item), .body = item->body, .expires_ms = item->expires_ms};
+    struct row r = {
+        .topic = item->topic, .author = author_of(who, item), .body = item->body, .expires_ms = item->expires_ms};
     TRY(item_store_find_account(t, who, &r.account));
     int rc = item_rights_check_put(who, r.account.pool, item->topic);
     if (rc != 0)
@@ -290,6 +367,10 @@ int item_store_put(struct store_txn *t, const struct caller *who, const struct m
 
     if (item_rights_is_guest(who))
         return put_guest_row(t, who, &r, err);
+
+    const bool is_answer = r.body.len == HASH_LEN && has_part(&r, item_rights_request_of(r.topic), "/answer");
+    if (is_answer && r.account.pool == ITEM_POOL_ANONYMOUS)
+        return put_answer_row(t, &r, now_ms, err);
     return put_row(t, &r, err);
 }
 

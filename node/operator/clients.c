@@ -21,6 +21,8 @@
 #define HELD_MAX ((size_t)16u * 1024u * 1024u) /* bytes of messages in and out, for an account or an untrusted pool */
 #define KEY_CONNECTIONS_MAX 32u
 #define PEOPLE_CONNECTIONS_MAX 256u
+#define ADDRESS_CONNECTIONS_MAX 512u /* one for each workload that waits there, or each poll would cost a handshake */
+#define STRANGER_CONNECTIONS_MAX (4 * ADDRESS_CONNECTIONS_MAX)
 #define KEY_REQUESTS_PER_MINUTE 6000u
 #define STRANGER_REQUESTS_PER_MINUTE 1200u
 #define ACCOUNT_ID_LEN 16u /* an address, or the first bytes of a hash */
@@ -37,7 +39,7 @@ static const struct pool_limits {
     {LOGIN_INVITED, 64, 8, STRANGER_REQUESTS_PER_MINUTE, false, true},
     {CALLER_GUEST, 64, 8, 6000, true, false},
     {CALLER_WORKLOAD, 256, 8, 12000, false, false},
-    {CALLER_INTRODUCED, 128, 32, STRANGER_REQUESTS_PER_MINUTE, true, true},
+    {CALLER_INTRODUCED, STRANGER_CONNECTIONS_MAX, ADDRESS_CONNECTIONS_MAX, STRANGER_REQUESTS_PER_MINUTE, true, true},
 };
 #define POOL_COUNT COUNT_OF(pool_limits)
 

@@ -230,6 +230,9 @@ class Coordination(unittest.TestCase):
         source = next(self.sources)
         self.assertEqual(self.put(self.line(source=source), "request/flood", bytes(65537)), "too-long")
         self.assertEqual(self.fill(self.line(source=source), "request/flood", 65536), (16, "quota"))
+        self.assertEqual(self.fill(self.line(source=source), "request/flood", 2), (0, "quota"))
+        for number in range(7):
+            self.assertEqual(self.fill(self.line(source=source), f"request/flood-{number}", 65536), (16, "quota"))
         self.assertEqual(self.fill(self.line(source=source), "request/flood-again"), (0, "quota"))
         self.assertEqual(self.fill(self.line(), "request/small"), (128, "quota"))
         self.assertEqual(self.put(self.line("roster", source), "request/flood/answer"), "ok")
