@@ -11,6 +11,7 @@
 #include "common/base/minmax.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/remote/remote_busy.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/depot.h"
@@ -136,6 +137,9 @@ static void on_close(void *arg, const struct err *reason)
     const struct err why = *reason; /* it may be stored in the dial */
     bool was_ready = c->is_ready;
     bool tries_again = c->may_redial || c->due_ms > time_ms(c->remote) || (why.code == ERR_DEADLINE && !was_ready);
+    const bool was_unwelcome =
+        was_ready && !(logs_in(c->remote) && c->is_introduced); /* guests are limited after TLS */
+    const bool was_turned_away = why.code == ERR_CLOSED && (was_unwelcome || dial_was_turned_away(c->dial));
 
     c->remote->private->is_waiting = false;
     c->may_redial = false;
@@ -143,6 +147,14 @@ static void on_close(void *arg, const struct err *reason)
 
     if (tries_again)
         return;
+    if (was_turned_away && c->question != NULL) {
+        c->due_ms = time_ms(c->remote);
+        fail(c, logs_in(c->remote) ? ERR_CLOSED : ERR_BUSY,
+             "it closed the connection, as it does if an address exceeds `limits.connections_per_address` or "
+             "`limits.begins_per_minute`; try again in a minute");
+        return;
+    }
+
     if (why.code == ERR_TLS && was_ready)
         fail(c, ERR_VERSION, "it accepts no logins, because its network is below level 3: " RAISE_LEVEL);
     else
@@ -497,6 +509,18 @@ size_t remote_round_run(struct remote *r, const struct remote_round *round)
 }
 
 /* ---- nodes */
+
+bool remote_was_busy(const struct remote *r, uint64_t span_ms)
+{
+    size_t busy_count = 0, free_count = 0;
+    for (size_t i = 0; i < r->count; i++) {
+        const struct remote_node *n = r->nodes[i];
+        const bool was_busy = n->connection->due_ms != 0 && n->connection->due_ms + span_ms >= time_ms(r);
+        busy_count += was_busy;
+        free_count += n->is_voter && !was_busy && n->err.code == 0;
+    }
+    return busy_count > 0 && free_count < r->majority;
+}
 
 void remote_use_key(struct remote *r, const struct user_key *key)
 {

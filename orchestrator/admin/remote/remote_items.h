@@ -7,7 +7,7 @@
 
 #include "orchestrator/admin/remote/remote.h"
 
-#define REMOTE_ITEMS_PER_NODE_MAX 16384u /* one listing reads no more from a node */
+#define REMOTE_ITEMS_PER_NODE_MAX 65536u /* one listing reads no more from a node */
 #define REMOTE_ITEMS_BYTES_PER_NODE_MAX (64u * 1024u * 1024u)
 
 struct remote_item {

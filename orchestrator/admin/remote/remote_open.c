@@ -1,5 +1,6 @@
 /* remote_open: opens a remote from a configuration or an invitation, and closes it. */
 #include "common/net/identity.h"
+#include "orchestrator/admin/remote/remote_busy.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_early.h"
@@ -45,7 +46,11 @@ static int introduce(struct remote *r, struct err *err)
 
     if (mismatch.code != 0)
         return err_set(err, mismatch.code, "%s", mismatch.text);
-    return remote_explain(r, "no node accepts the invitation", err);
+
+    const int rc = remote_explain(r, "no node accepts the invitation", err);
+    if (rc == ERR_UNAVAILABLE && remote_was_busy(r, REMOTE_ANSWER_MS)) /* although other addresses are down */
+        return err_wrap(err, ERR_BUSY, "a node is busy");
+    return rc;
 }
 
 static int open_invitation(struct remote *r, struct invitation invitation, struct err *err)
