@@ -118,9 +118,13 @@ static int copy_policies(struct planning *p, const struct root_owner *owner, str
 
 /* ---- any other owner gets a policy for their workloads, as they were measured when they enrolled */
 
-struct groups {                                  /* of one owner's workloads, by their measurements */
-    size_t workloads[NAMES_MAX], workload_count; /* indices in the file */
-    struct bytes evidence[GROUPS_MAX];
+struct group { /* workloads with the same measurements */
+    struct bytes evidence;
+    size_t workloads[NAMES_MAX], count; /* indices in the file */
+};
+
+struct groups { /* of one owner's workloads */
+    struct group at[GROUPS_MAX];
     size_t count;
 };
 
@@ -146,16 +150,16 @@ static int find_groups(const struct planning *p, const struct file_owner *owner,
                            "fingerprint. Run `enfilade enroll` there again, and copy the line that it prints",
                            p->file->workloads[i].name);
 
-        while (k < ret->count && !bytes_equal(ret->evidence[k], evidence))
+        while (k < ret->count && (ret->at[k].count == NAMES_MAX || !bytes_equal(ret->at[k].evidence, evidence)))
             k++;
-        if (k == GROUPS_MAX || ret->workload_count == NAMES_MAX)
-            return err_set(
-                why, ERR_CONFIG,
-                "a first policy lists at most %u workloads with %u sets of measurements. Give `for` to fewer of them",
-                NAMES_MAX, GROUPS_MAX);
+        if (k == GROUPS_MAX)
+            return err_set(why, ERR_CONFIG,
+                           "a first policy lists at most %u groups, each of %u workloads with the same measurements. "
+                           "Give `for` to fewer of them",
+                           GROUPS_MAX, NAMES_MAX);
 
-        ret->workloads[ret->workload_count++] = i;
-        ret->evidence[k] = evidence;
+        ret->at[k].workloads[ret->at[k].count++] = i;
+        ret->at[k].evidence = evidence;
         if (k == ret->count)
             ret->count++;
     }
@@ -170,21 +174,16 @@ static int find_groups(const struct planning *p, const struct file_owner *owner,
                    owner->prefix != NULL && owner->prefix[0] != '\0' ? owner->prefix : owner->holder);
 }
 
-static void write_group(const struct planning *p, const struct groups *g, struct bytes evidence, int indent,
-                        struct buf *out)
+static void write_group(const struct planning *p, const struct group *g, int indent, struct buf *out)
 {
-    const char *between = "";
     struct bytes line;
     buf_printf(out, "all:\n%*s- device_name: {patterns: [", indent, "");
-    for (const size_t *w = g->workloads; w < g->workloads + g->workload_count; w++)
-        if (bytes_equal(buf_view(&p->requests[*w].evidence), evidence)) {
-            buf_printf(out, "%s%s", between, p->file->workloads[*w].name);
-            between = ", ";
-        }
+    for (size_t i = 0; i < g->count; i++)
+        buf_printf(out, "%s%s", i > 0 ? ", " : "", p->file->workloads[g->workloads[i]].name);
     buf_str(out, "]}\n");
 
     char mark = '-';
-    for (struct cursor c = {evidence}; cursor_line(&c, &line) == 0;) {
+    for (struct cursor c = {g->evidence}; cursor_line(&c, &line) == 0;) {
         if (line.len == 0 || line.p[0] == '#')
             continue;
         buf_printf(out, "%*s%c %.*s\n", indent, "", mark, PRINTF_BYTES(line));
@@ -197,7 +196,7 @@ static void write_factors(const struct planning *p, const struct groups *g, stru
     buf_printf(out, "    factors:\n      %s", g->count > 1 ? "any:\n" : "");
     for (size_t i = 0; i < g->count; i++) {
         buf_str(out, g->count > 1 ? "        - " : "");
-        write_group(p, g, g->evidence[i], g->count > 1 ? 12 : 8, out);
+        write_group(p, &g->at[i], g->count > 1 ? 12 : 8, out);
     }
 }
 
