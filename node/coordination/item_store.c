@@ -169,11 +169,9 @@ static bool tally_row(void *arg, const struct row *r)
 static int check_usage(struct item_usage used, struct item_usage limit, int code, const char *whose, const char *remedy,
                        struct err *err)
 {
-    if (used.count > limit.count)
-        return err_set(err, code, "%s may have only %" PRIu64 " pending items; %s", whose, limit.count, remedy);
-    if (used.len > limit.len)
-        return err_set(err, code, "%s may have only %" PRIu64 " MiB of pending items; %s", whose, limit.len >> 20,
-                       remedy);
+    if (used.count > limit.count || used.len > limit.len)
+        return err_set(err, code, "%s may have only %" PRIu64 " pending items, of %" PRIu64 " MiB in all; %s", whose,
+                       limit.count, limit.len >> 20, remedy);
     if (used.readers > limit.readers)
         return err_set(err, code, "%s may invite only %" PRIu64 " keys; %s", whose, limit.readers, remedy);
     return 0;
@@ -184,15 +182,13 @@ static int check_tally(const struct tally *y, const struct item_quota *q, struct
     static const struct item_usage per_request = {REQUEST_ITEMS_MAX, REQUEST_BYTES_MAX, 0};
     static const char wait[] = "wait until some are done or expire";
     static const char move[] = "send this from another address, or wait until some expire, which takes up to a week";
-    if (y->added->account.pool != ITEM_POOL_ANONYMOUS) {
+    if (y->added->account.pool == ITEM_POOL_ANONYMOUS) {
+        TRY(check_usage(y->request, per_request, ERR_QUOTA, "one request from one address", move, err));
+        TRY(check_usage(y->account, q->account, ERR_QUOTA, "the requests to join from one address", move, err));
+    } else {
         TRY(check_usage(y->account, q->account, ERR_QUOTA, "this sender", wait, err));
-        return check_usage(y->pool, q->pool, ERR_FULL, "all senders of this kind together", wait, err);
     }
-
-    TRY(check_usage(y->request, per_request, ERR_QUOTA, "one request from one address", move, err));
-    TRY(check_usage(y->account, q->account, ERR_QUOTA, "the requests to join from one address", move, err));
-    return check_usage(y->pool, q->pool, ERR_FULL, "all requests to join together",
-                       "wait until some expire, which takes up to a week", err);
+    return check_usage(y->pool, q->pool, ERR_FULL, "all senders of this kind together", wait, err);
 }
 
 static int check_quota(struct store_txn *t, const struct row *r, struct err *err)

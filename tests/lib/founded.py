@@ -202,13 +202,13 @@ class Founded(world.World):
         self.connect(OWNER)
         self.described["owners"].append({"holder": OWNER, "prefix": PREFIX})
 
-    def tcti(self, host):
+    def tcti(self, host, boot=BOOT):
         """Starts the host's software TPM, unless it is running."""
         directory = self.home(host) / "tpm"
         if host not in self.tctis:
             self.cleanups.callback(self.tool, "deploy/examples/tpm", "stop", directory)
             self.tctis[host] = self.tool("deploy/examples/tpm", "start", directory).strip()
-            for index, digest in BOOT.items():
+            for index, digest in boot.items():
                 self.tool("deploy/examples/tpm", "measure", directory, index, digest)
         return self.tctis[host]
 

@@ -17,8 +17,9 @@
 #include <unistd.h>
 
 #define ANSWER_WAIT_MS 30000u
+#define CROWD_WAIT_MS (JOIN_ITEMS_POLL_MS_MAX + ANSWER_WAIT_MS)
+#define CROWD_MIN 16u /* so many workloads behind one address find the nodes busy, and poll less often */
 #define BATCH_MAX 64u
-#define POLL_US 300000u
 #define UNCERTIFIED_MS (90 * DAY_MS) /* the longest lifetime of an item */
 #define CERTIFICATE_MS (10 * ENROLL_CERTIFICATE_MS)
 
@@ -78,11 +79,6 @@ static int find_keys(struct remote *r, struct search *s, struct err *err)
 
 /* ---- the TPM */
 
-static bool is_expected(void *expected, struct bytes body)
-{
-    return bytes_equal(body, BYTES(expected, HASH_LEN));
-}
-
 static int post_challenge(struct remote *r, struct search *s, uint8_t ret_expected[HASH_LEN], struct err *err)
 {
     const struct device *d = s->wanted;
@@ -108,11 +104,8 @@ static int challenge(struct remote *r, struct join_proof *p, const struct join_d
     enroll_file_done(&s.challenge);
     join_workload_done(&w);
 
-    /* After a challenge was posted, this is the reason until an answer arrives. */
-    if (rc == 0)
-        (void)err_set(&p->why, ERR_DEADLINE,
-                      "the TPM of %s gave no correct answer within %u s: check that `enfilade enroll` is running there",
-                      p->device.id, ANSWER_WAIT_MS / 1000);
+    if (rc == 0) /* until an answer arrives */
+        p->why = (struct err){.code = ERR_DEADLINE};
     const bool is_absent = rc == ERR_NOT_FOUND && s.refusal.code == 0;
     if (rc != 0 && !is_absent)
         return err_set(err, rc, "%s", p->why.text);
@@ -124,42 +117,91 @@ static bool is_awaited(const struct join_proof *p)
     return !p->is_proven && p->why.code == ERR_DEADLINE;
 }
 
-static void await_answers(struct remote *r, struct join_proof *proofs, size_t count)
+/* The hash in the listing is enough, because only somebody who knows the answer can compute it. The topic does not
+ * matter, because the answer is derived from the device's name and key. */
+static bool has_answer(const struct remote_items *requests, const struct join_proof *p)
 {
-    uint64_t end_ms = clock_system_monotonic_ms() + ANSWER_WAIT_MS;
-    for (bool is_waiting = true; is_waiting && clock_system_monotonic_ms() < end_ms;) {
-        is_waiting = false;
-        for (struct join_proof *p = proofs; p < proofs + count; p++) {
-            const struct join_topic topic = join_items_topic(p->device.key_hash, "answer");
-            if (is_awaited(p) && join_items_find(r, topic, is_expected, p->expected, &(struct err){0}) == 0) {
-                (void)fprintf(stderr, "enfilade: the TPM of %s holds its attestation key\n", p->device.id);
-                p->is_proven = true;
-                end_ms = clock_system_monotonic_ms() + ANSWER_WAIT_MS;
-            }
-            is_waiting |= is_awaited(p);
-        }
-
-        if (is_waiting)
-            (void)usleep(POLL_US);
-    }
+    uint8_t hash[HASH_LEN];
+    sha256(BYTES_OF(p->expected), hash);
+    for (size_t i = 0; i < requests->count; i++)
+        if (memcmp(requests->at[i].hash, hash, HASH_LEN) == 0)
+            return true;
+    return false;
 }
 
-/* A challenge expires after some minutes, so a large fleet is challenged in batches. */
+struct answers {
+    size_t new_count, awaited_count;
+    size_t request_count; /* of all workloads that have posted their keys, and so may be polling */
+    struct err failure;   /* of the listing */
+};
+
+static struct answers read_answers(struct remote *r, struct join_proof *proofs, size_t count)
+{
+    struct answers a = {.new_count = 0};
+    CLEANUP(remote_items_done) struct remote_items requests;
+    (void)!remote_items_list(r, "request/", false, &requests, &a.failure);
+    for (size_t i = 0; i < requests.count; i++)
+        a.request_count += strstr(requests.at[i].topic, "/keys") != NULL;
+
+    for (struct join_proof *p = proofs; p < proofs + count; p++) {
+        if (is_awaited(p) && has_answer(&requests, p)) {
+            (void)fprintf(stderr, "enfilade: the TPM of %s holds its attestation key\n", p->device.id);
+            p->is_proven = true;
+            a.new_count++;
+        }
+        a.awaited_count += is_awaited(p);
+    }
+    return a;
+}
+
+static int await_answers(struct remote *r, struct join_proof *proofs, size_t count, struct err *err)
+{
+    uint64_t news_ms = clock_system_monotonic_ms();
+    unsigned wait_ms = ANSWER_WAIT_MS;
+    for (;;) {
+        const struct answers a = read_answers(r, proofs, count);
+        const uint64_t now = clock_system_monotonic_ms();
+        if (a.awaited_count == 0)
+            return 0;
+
+        if (a.new_count > 0)
+            news_ms = now;
+        if (a.request_count >= CROWD_MIN)
+            wait_ms = CROWD_WAIT_MS;
+
+        const bool is_over = now - news_ms >= wait_ms;
+        if (is_over && a.failure.code != 0)
+            return err_set(err, a.failure.code, "the TPMs' answers cannot be read: %s", a.failure.text);
+        if (is_over)
+            break;
+        (void)usleep(wait_ms * 10); /* a hundredth of the wait */
+    }
+
+    for (struct join_proof *p = proofs; p < proofs + count; p++)
+        if (is_awaited(p))
+            (void)err_set(&p->why, ERR_DEADLINE,
+                          "the TPM of %s gave no correct answer within %u s: check that `enfilade enroll` is running "
+                          "there, and whether it reports that its TPM or the nodes have refused",
+                          p->device.id, wait_ms / 1000);
+    return 0;
+}
+
 int join_device_prove(struct remote *r, struct join_proof *proofs, size_t count, const struct join_device_options *o,
                       struct err *err)
 {
-    for (size_t i = 0, first = 0; i < count; i++) {
+    size_t challenge_count = 0;
+    for (size_t i = 0; i < count; i++) {
         struct join_proof *p = &proofs[i];
         p->is_proven = bytes_is_zero(BYTES_OF(p->device.ak_hash)) && bytes_is_zero(BYTES_OF(p->device.ek_hash));
-        if (!p->is_proven)
-            TRY(challenge(r, p, o, err));
+        if (p->is_proven)
+            continue;
 
-        if (i + 1 == count || i + 1 == first + BATCH_MAX) {
-            await_answers(r, proofs + first, i + 1 - first);
-            first = i + 1;
-        }
+        TRY(challenge(r, p, o, err));
+        challenge_count++;
+        if (challenge_count % BATCH_MAX == 0) /* the first answers may expire before the last challenge is made */
+            (void)read_answers(r, proofs, i + 1);
     }
-    return 0;
+    return challenge_count > 0 ? await_answers(r, proofs, count, err) : 0;
 }
 
 /* ---- the certificate */

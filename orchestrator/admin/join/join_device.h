@@ -35,10 +35,11 @@ struct join_proof {
 };
 
 /* Call this before signing, with the devices that the next inventory adds or whose TPM it changes. It challenges all
- * their TPMs, and waits until all have answered or none has for 30 s. A device without a TPM counts as proven.
+ * their TPMs, and waits until all have answered or none has for 30 s. If many workloads have posted requests,
+ * that is 150 s. A device without a TPM counts as proven.
  *
  * A device that is absent is no error. Its `why` is ERR_NOT_FOUND if it has posted no keys, and ERR_DEADLINE if it gave
- * no correct answer. ERR_EVIDENCE: the keys of a device are refused. */
+ * no correct answer. ERR_EVIDENCE: the keys of a device are refused. Other errors are those of remote_items.h. */
 MUST_CHECK int join_device_prove(struct remote *r, struct join_proof *proofs, size_t count,
                                  const struct join_device_options *o, struct err *err);
 

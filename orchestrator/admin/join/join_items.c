@@ -32,13 +32,19 @@ int join_items_put_request(struct remote *r, struct bytes body, struct err *err)
     return 0;
 }
 
+bool join_items_search(const struct remote_items *items, struct join_topic topic, join_items_accept accept, void *arg)
+{
+    for (size_t i = 0; i < items->count; i++)
+        if (strcmp(items->at[i].topic, topic.text) == 0 && accept(arg, items->at[i].body))
+            return true;
+    return false;
+}
+
 int join_items_find(struct remote *r, struct join_topic topic, join_items_accept accept, void *arg, struct err *err)
 {
     struct remote_items items = {0};
-    bool is_found = false;
     int rc = remote_items_list(r, topic.text, true, &items, err);
-    for (size_t i = 0; !is_found && i < items.count; i++)
-        is_found = strcmp(items.at[i].topic, topic.text) == 0 && accept(arg, items.at[i].body);
+    const bool is_found = join_items_search(&items, topic, accept, arg);
     remote_items_done(&items);
     if (is_found)
         return 0;

@@ -15,6 +15,7 @@
 
 #define JOIN_ITEMS_LONG_MS (UINT64_C(6) * 24 * 3600 * 1000) /* requests and certificates */
 #define JOIN_ITEMS_SHORT_MS (UINT64_C(5) * 60 * 1000)       /* challenges and answers */
+#define JOIN_ITEMS_POLL_MS_MAX 120000u /* the longest pause of an `enroll` that finds the nodes busy */
 
 struct join_topic {
     char text[80];
@@ -33,5 +34,7 @@ MUST_CHECK int join_items_put_request(struct remote *r, struct bytes body, struc
 typedef bool (*join_items_accept)(void *arg, struct bytes body);
 MUST_CHECK int join_items_find(struct remote *r, struct join_topic topic, join_items_accept accept, void *arg,
                                struct err *err);
+/* The same for items that are listed already. Returns whether one was accepted. */
+bool join_items_search(const struct remote_items *items, struct join_topic topic, join_items_accept accept, void *arg);
 
 #endif

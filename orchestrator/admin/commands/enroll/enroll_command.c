@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/minmax.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/commands/enroll/enrollee.h"
@@ -9,21 +10,28 @@
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/join_link.h"
 #include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/admin/remote/remote_busy.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/documents/restored_copy.h"
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define CHALLENGES_MAX 256u /* that are remembered */
 #define OUTPUT_MAX 16384u
+#define BACKOFF_MIN_MS 8000u
+#define BACKOFF_MAX_MS (JOIN_ITEMS_POLL_MS_MAX * 3 / 4) /* a pause is up to a third longer */
+#define POST_MS 600000u                                 /* how long busy nodes are asked to take the request */
 
 struct enrolment {
     struct enrollee_options options;
     const char *invitation, *wait;
     bool json;
 
-    uint64_t wait_ms;
+    uint64_t wait_ms, started_ms;
+    uint64_t polled_ms;  /* when the last poll began, counted from started_ms */
+    uint64_t backoff_ms; /* the mean pause between two polls, unless it is below BACKOFF_MIN_MS */
     struct enrollee me;
     struct join_link link;
     bool has_posted;
@@ -71,6 +79,39 @@ static int print_rows(const struct enrolment *e, const char *const rows[][2], si
     if (cli_print(&out) == EXIT_DONE && fflush(stdout) == 0)
         return 0;
     return err_set(err, ERR_IO, "the result could not be printed");
+}
+
+/* ---- pauses */
+
+static uint64_t elapsed_ms(const struct enrolment *e)
+{
+    return clock_system_monotonic_ms() - e->started_ms;
+}
+
+static bool may_retry_post(const struct enrolment *e)
+{
+    return elapsed_ms(e) < (e->wait_ms > 0 ? min_u64(e->wait_ms, POST_MS) : POST_MS);
+}
+
+/* All machines behind one address share its rates at a node. Each doubles its pause while the nodes are busy, and
+ * shortens it slowly afterwards. The pauses vary with the key, so that the machines do not return together. */
+static void pause_polling(struct enrolment *e, bool is_busy)
+{
+    const uint64_t most_ms = e->has_posted ? BACKOFF_MAX_MS : BACKOFF_MAX_MS / 3; /* so that requests come first */
+    if (is_busy)
+        e->backoff_ms = min_u64(max_u64(2 * e->backoff_ms, BACKOFF_MIN_MS), most_ms);
+    else
+        e->backoff_ms -= e->backoff_ms / 16;
+    if (e->backoff_ms < BACKOFF_MIN_MS) {
+        join_link_pause(&e->link);
+        return;
+    }
+
+    const unsigned chance = e->me.row.key_hash[e->polled_ms % HASH_LEN];
+    uint64_t pause_ms = e->backoff_ms * 2 / 3 * (UINT8_MAX + chance) / UINT8_MAX;
+    if (e->wait_ms > 0)
+        pause_ms = min_u64(pause_ms, e->wait_ms - min_u64(elapsed_ms(e), e->wait_ms));
+    (void)usleep((useconds_t)(pause_ms * 1000));
 }
 
 /* ---- the network */
@@ -174,10 +215,12 @@ static bool handle_challenge(void *arg, struct bytes credential)
     int rc = answer(e, credential, &why);
     if (rc == 0 || rc == ERR_EVIDENCE || rc == ERR_FORMAT)
         memcpy(e->challenges[e->challenge_count++ % CHALLENGES_MAX], hash, HASH_LEN);
+    if (rc == ERR_BUSY) /* a signer is waiting */
+        e->backoff_ms = 0;
     if (rc != 0)
         (void)err_wrap(&why, rc, "a challenge was not answered");
 
-    if (!e->json)
+    if (!e->json || rc != 0) /* a signer who gets no answer is told to look here */
         (void)fprintf(stderr, "enfilade: %s\n", rc == 0 ? "answered a challenge to the TPM" : why.text);
     return false;
 }
@@ -205,13 +248,13 @@ static bool take_certificate(void *arg, struct bytes der)
 }
 
 /* If the workload is not enrolled, `why` says what is missing. An error ends the command. */
-static int check_enrolled(struct enrolment *e, bool *ret, struct err *why, struct err *err)
+static int check_enrolled(struct enrolment *e, const struct remote_items *news, bool *ret, struct err *why,
+                          struct err *err)
 {
     struct certificate_search s = {e, err, 0};
     const struct join_topic topic = join_items_topic(e->me.row.key_hash, "certificate");
     *ret = false;
-    if (!enrollee_has_certificate(&e->me, newest_root(e)) &&
-        join_items_find(e->link.remote, topic, take_certificate, &s, why) != 0) {
+    if (!enrollee_has_certificate(&e->me, newest_root(e)) && !join_items_search(news, topic, take_certificate, &s)) {
         (void)err_set(why, ERR_DEVICE, "it has no certificate from a device CA of the network yet");
         return 0;
     }
@@ -225,32 +268,63 @@ static int check_enrolled(struct enrolment *e, bool *ret, struct err *why, struc
     return 0;
 }
 
+static bool was_busy(const struct enrolment *e)
+{
+    return remote_was_busy(e->link.remote, elapsed_ms(e) - e->polled_ms);
+}
+
+/* A first post that fails because the nodes are busy is repeated by the next poll. So is any later one. */
+static int post_if_due(struct enrolment *e, struct err *err)
+{
+    struct err why = {0};
+    if (e->has_posted && !join_link_is_post_due(&e->link))
+        return 0;
+
+    const int rc = post_request(e, &why);
+    const bool may_pass = (rc == ERR_BUSY || rc == ERR_UNAVAILABLE) && was_busy(e) && may_retry_post(e);
+    if (e->has_posted || may_pass)
+        return 0;
+    return err_set(err, rc, "%s", why.text);
+}
+
+static int poll_nodes(struct enrolment *e, bool *ret_is_enrolled, struct err *why, struct err *err)
+{
+    const bool is_current = join_link_refresh(&e->link, why) == 0;
+    const bool may_skip = e->has_posted || may_retry_post(e);
+    if (!is_current && may_skip && was_busy(e))
+        return 0; /* more requests would only keep the nodes from answering the other machines at this address */
+
+    /* One request lists both the challenges and the certificates. */
+    CLEANUP(remote_items_done) struct remote_items news;
+    const struct join_topic prefix = join_items_topic(e->me.row.key_hash, "c");
+    (void)!remote_items_list(e->link.remote, prefix.text, true, &news, &(struct err){0});
+
+    if (is_current) /* a minority could hide a newer root */
+        TRY(check_enrolled(e, &news, ret_is_enrolled, why, err));
+    if (*ret_is_enrolled)
+        return 0;
+
+    TRY(post_if_due(e, err));
+    if (e->options.tpm.tcti != NULL && e->wait_ms > 0)
+        (void)join_items_search(&news, join_items_topic(e->me.row.key_hash, "challenge"), handle_challenge, e);
+    return 0;
+}
+
 static int await_enrolment(struct enrolment *e, bool *ret_is_enrolled, struct err *err)
 {
     for (;;) {
-        struct err why = {0}, ignored = {0};
-        if (join_link_refresh(&e->link, &why) == 0) /* a minority could hide a newer root */
-            TRY(check_enrolled(e, ret_is_enrolled, &why, err));
-        if (*ret_is_enrolled)
+        struct err why = {0};
+        e->polled_ms = elapsed_ms(e);
+        TRY(poll_nodes(e, ret_is_enrolled, &why, err));
+        if (*ret_is_enrolled || (e->wait_ms == 0 && e->has_posted))
             return 0;
-
-        if (!e->has_posted)
-            TRY(post_request(e, err));
-        else if (join_link_is_post_due(&e->link))
-            (void)post_request(e, &ignored);
-        if (e->wait_ms == 0)
-            return 0;
-
-        if (e->options.tpm.tcti != NULL)
-            (void)!join_items_find(e->link.remote, join_items_topic(e->me.row.key_hash, "challenge"), handle_challenge,
-                                   e, &ignored);
-        if (clock_system_monotonic_ms() - e->link.opened_ms >= e->wait_ms)
+        if (e->wait_ms > 0 && elapsed_ms(e) >= e->wait_ms)
             return err_set(err, ERR_DEADLINE, "%s is not enrolled: %s. Run this command again to continue",
                            e->me.row.id, why.text);
 
         (void)err_wrap(&why, why.code, "waiting for %s to be enrolled", e->me.row.id);
         report(e, why.text);
-        join_link_pause(&e->link);
+        pause_polling(e, was_busy(e));
     }
 }
 
@@ -324,7 +398,13 @@ static bool may_leave_restore(const struct enrolment *e)
 
 static int open_link(struct enrolment *e, struct invitation invitation, struct err *err)
 {
-    const int rc = join_link_open(&invitation, &e->link, err);
+    int rc = join_link_open(&invitation, &e->link, err);
+    while (rc == ERR_BUSY && may_retry_post(e)) {
+        report(e, err->text);
+        *err = (struct err){0};
+        pause_polling(e, true);
+        rc = join_link_open(&invitation, &e->link, err);
+    }
     if (rc == 0 || e->me.config == NULL)
         return rc;
 
@@ -364,6 +444,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct enrolment *e = arguments;
     e->invitation = operands.at[0];
+    e->started_ms = clock_system_monotonic_ms();
     e->wait_ms = e->wait == NULL ? UINT64_MAX : 0;
     if (e->wait != NULL && strcmp(e->wait, "0") != 0)
         TRY(cli_span(e->wait, "wait", &e->wait_ms, err));
@@ -414,7 +495,8 @@ const struct command command_enroll = {
     .description =
         "The command posts the machine's keys and boot measurements, and prints a line for the network file. It then "
         "waits, answers the challenge to its TPM, fetches its certificate and writes client.yaml. If you interrupt it, "
-        "run it again with the same options.\n"
+        "run it again with the same options. While the nodes are busy, it tries for ten minutes to post its request, "
+        "and polls less often, down to once in two minutes.\n"
         "\n"
         "The first run needs the INVITATION that `enfilade invite` prints, and --name. On an enrolled machine the "
         "command updates the root, the owners and the servers in client.yaml, and needs no arguments. For a new "
