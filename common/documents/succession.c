@@ -22,6 +22,7 @@
 #include <string.h>
 
 #define ONLY_ROOT "only with the signatures of the root role's threshold"
+#define LEVEL_FLOOR 5u /* from here on, the status key cannot turn off logins or the rules of majorities */
 
 /* ---- status */
 
@@ -147,6 +148,9 @@ static int check_lists(const struct document *last, const struct document *next,
 int succession_status(const struct document *last, const struct document *next, const struct root *then,
                       const struct root *now, struct err *err)
 {
+    if (last->status.level >= LEVEL_FLOOR && next->status.level < last->status.level)
+        return err_set(err, ERR_THRESHOLD, "lowers the level: " ONLY_ROOT);
+
     for (size_t i = 0; i < last->status.document_count; i++)
         if (succession_binds(then, now, last->status.documents[i].type))
             TRY(check_entry(next, &last->status.documents[i], err));

@@ -42,8 +42,8 @@ struct sync {
     struct feed_server *server;
     bool is_listening, is_stopped;
 
-    struct peer **peers; /* the roster's other unrevoked nodes, starting after this one */
-    size_t peer_count;
+    struct peer **peers;             /* the roster's other unrevoked nodes, starting after this one */
+    size_t peer_count, roster_count; /* the latter is 0 unless this node is in the roster */
     bool is_member;                  /* this node is in the roster, and not revoked */
     uint8_t peers_from[2][HASH_LEN]; /* the hashes of the roster and the status */
 
@@ -115,6 +115,7 @@ static int list_peers(struct sync *s, const struct document *roster, const struc
     size_t count = 0;
     int rc = peers != NULL ? 0 : ERR_NOMEM;
     s->is_member = me != NULL && !is_revoked(status, me->name);
+    s->roster_count = me != NULL ? r->count : 0;
 
     if (me != NULL) {
         for (size_t i = 1; i < r->count && rc == 0; i++) {
@@ -173,12 +174,17 @@ static bool is_below_level(const struct sync *s)
 }
 
 /* Whatever was published is on a majority of the nodes. An intact store still has everything that this node has
- * acknowledged, so the node counts itself. Otherwise it needs a majority of the others. */
+ * acknowledged, so the node counts itself. It counts the revoked nodes too, or the status key could keep it from voting
+ * after a restart. Any other store needs a majority of the other unrevoked nodes. */
 static size_t needed_count(const struct sync *s)
 {
     if (s->peer_count == 0)
         return 0;
-    return s->origin == SYNC_STORE_INTACT ? (s->peer_count + 1) / 2 : s->peer_count / 2 + 1;
+    if (s->origin != SYNC_STORE_INTACT)
+        return s->peer_count / 2 + 1;
+
+    const size_t spare_count = (s->roster_count - 1) / 2;
+    return s->is_member && s->peer_count > spare_count ? s->peer_count - spare_count : 0;
 }
 
 static size_t caught_up_count(const struct sync *s)
@@ -214,7 +220,8 @@ static void begin_listening(struct sync *s)
 /* A store that was rolled back with its whole disk looks intact, so the node then tries all the others first. */
 static bool has_enough(const struct sync *s)
 {
-    if (!s->is_member || s->is_restoring || !is_online(s))
+    const bool may_vote = s->is_member || (s->roster_count > 0 && s->origin == SYNC_STORE_INTACT);
+    if (!may_vote || s->is_restoring || !is_online(s))
         return false;
     return caught_up_count(s) >= needed_count(s) && (s->origin != SYNC_STORE_INTACT || s->has_started);
 }

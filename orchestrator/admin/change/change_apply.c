@@ -1,10 +1,12 @@
 /* change_apply: checks that a phase may be published now, and turns it into a status_request. */
 #include "orchestrator/admin/change/change_apply.h"
+#include "common/documents/succession.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
+#include "orchestrator/admin/remote/remote_voters.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,6 +18,7 @@ struct applying {
     struct remote *remote;
     const struct change_signatures *signatures;
     size_t phase;
+    unsigned skips;
     bool has_claim;
 };
 
@@ -62,7 +65,7 @@ static int check_previous_phase(const struct remote *r, const struct change *c, 
     for (size_t i = 0; i < r->count; i++) {
         const struct remote_node *node = r->nodes[i];
         bool is_running = node->view != NULL && node->view->view.is_catching_up == 0;
-        if (node->is_voter && !is_running && roster_find(first, bytes_str(node->name)) == NULL)
+        if (!remote_voters_is_revoked(r, node) && !is_running && roster_find(first, bytes_str(node->name)) == NULL)
             return err_set(err, ERR_BUSY, "waiting for the new node %s to start", node->name);
     }
 
@@ -123,8 +126,8 @@ static int before_signing(void *arg, uint64_t version, struct err *err)
     struct applying *a = arg;
     if (version > STATUS_VERSION_MAX) /* a new key would inherit the exhausted numbers */
         return err_set(err, ERR_FULL,
-                       "a status key has used up the version numbers; replace all status keys with a root that is "
-                       "published by `enfilade document sign --allow-outage`");
+                       "a status key has used up the version numbers; plan a change that replaces all status keys "
+                       "with --out FILE, and run `enfilade change apply FILE`");
 
     TRY(change_claim_take(a->remote, a->signatures, a->phase, version, err));
     a->has_claim = true;
@@ -139,6 +142,16 @@ static bool is_in_phase(const void *arg, const struct status_entry *e)
         if (status_entry_names(e, phase->documents[i].next))
             return true;
     return false;
+}
+
+/* The old keys could delete the pending change or use up the status's numbers. The new root ends their rights. */
+static int publish_root_first(const struct applying *a, const struct bytes *notes, size_t count, struct err *err)
+{
+    const struct change *c = a->signatures->change;
+    const bool keeps_a_key = succession_binds(&c->base_root->root, &c->phases[a->phase].root->root, DOCUMENT_STATUS);
+    if ((a->skips & CHANGE_SKIP_OLD_KEYS) == 0 || a->phase > 0 || keeps_a_key)
+        return 0;
+    return remote_publish(a->remote, &(struct remote_batch){.notes = notes, .count = count}, NULL, err);
 }
 
 /* `signed_notes` has a place for each document, and `notes` for each document and part. */
@@ -166,6 +179,7 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
     }
     for (size_t i = 0; i < phase->part_count; i++)
         notes[count++] = phase->parts[i];
+    TRY(publish_root_first(a, notes, count, err));
 
     const struct status_request request = {.changes = &changes,
                                            .span_ms = span_ms,
@@ -189,7 +203,7 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
                  struct err *err)
 {
     struct change_progress progress = change_progress_of(s, r->shelf);
-    struct applying a = {.remote = r, .signatures = s, .phase = progress.phases_done};
+    struct applying a = {.remote = r, .signatures = s, .phase = progress.phases_done, .skips = skips};
     TRY(check_state(&progress, err));
     if (!change_apply_has_key(r, s->change, a.phase))
         return err_set(err, ERR_USAGE,
@@ -200,7 +214,7 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
         TRY(check_previous_phase(r, s->change, err));
     if ((skips & CHANGE_SKIP_REPAIR) == 0)
         TRY(change_repair_check_phase(r, s->change, a.phase, err));
-    if (skips == 0)
+    if ((skips & (CHANGE_SKIP_REPAIR | CHANGE_SKIP_GUARD)) == 0)
         TRY(change_guard_check_phase(r, s->change, a.phase, err));
 
     const struct change_phase *phase = &s->change->phases[a.phase];

@@ -11,8 +11,9 @@
 bool change_apply_has_key(const struct remote *r, const struct change *c, size_t phase);
 
 enum change_skip {
-    CHANGE_SKIP_REPAIR = 1, /* waits neither for a repair nor for the guard */
-    CHANGE_SKIP_GUARD = 2,  /* skips the guard; also used for a claimed phase, which must be finished anyway */
+    CHANGE_SKIP_REPAIR = 1,   /* waits neither for a repair nor for the guard */
+    CHANGE_SKIP_GUARD = 2,    /* skips the guard; also used for a claimed phase, which must be finished anyway */
+    CHANGE_SKIP_OLD_KEYS = 4, /* publishes a first phase that replaces all status keys before it is claimed */
 };
 
 /* Applies the next phase of a change. Call remote_sync before it. A status_span_ms of 0 selects the default.

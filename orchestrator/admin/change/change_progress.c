@@ -63,7 +63,10 @@ static bool is_named(const struct document *status, const struct document *d)
 
 static bool is_done(const struct change_phase *phase, const struct shelf *live)
 {
-    const struct document *status = shelf_last_status(live);
+    const struct document *status = shelf_find(live, DOCUMENT_STATUS, BYTES_NONE);
+    if (status == NULL) /* a replaced key's status may name anything */
+        return false;
+
     for (size_t i = 0; i < phase->document_count; i++) {
         const struct document *d = phase->documents[i].next, *held = find_live(live, d);
         if (d->type == DOCUMENT_STATUS ? status->version <= d->version

@@ -8,6 +8,7 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/loader/host_node.h"
+#include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/documents/depot.h"
 #include "orchestrator/documents/rosters.h"
@@ -339,6 +340,9 @@ static int sync_remote(struct loader *l, struct err *err)
         int rc = remote_open(&remote, &l->remote, &why);
         if (rc != 0)
             return err_set(err, rc, "%s", why.text);
+
+        const bool may_sign_documents = source->mode == LOADER_WITH_EXPIRED || source->suggests_offline;
+        remote_voters_include_revoked(l->remote, may_sign_documents);
     }
 
     int rc = remote_sync(l->remote, &why);

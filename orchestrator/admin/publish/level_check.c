@@ -5,6 +5,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/remote/node_probe.h"
+#include "orchestrator/admin/remote/remote_voters.h"
 #include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,7 +35,7 @@ static int evaluate(const struct roster *r, const struct node_probe *all, const 
     buf_init(&silent, ERR_TEXT_MAX / 2);
 
     for (size_t i = 0; i < r->count; i++) {
-        if (all[i].node == NULL || all[i].level >= level)
+        if (all[i].node == NULL || all[i].level >= level || all[i].level == LEVEL_NEWEST)
             continue;
         if (all[i].level == 0 && is_excused(last, r->nodes[i].name, true, true)) {
             fprintf(stderr,
@@ -58,6 +59,18 @@ static int evaluate(const struct roster *r, const struct node_probe *all, const 
     return rc;
 }
 
+/* At the new level, revoked nodes that are gone would leave no majority that could remove them. */
+static int check_revoked(const struct roster *r, const struct document *last, struct err *err)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < r->count; i++)
+        count += is_excused(last, r->nodes[i].name, false, true);
+
+    if (2 * count < r->count)
+        return 0;
+    return err_set(err, ERR_USAGE, "--level: half of the nodes or more are revoked; remove them from the roster first");
+}
+
 int level_check_nodes(const struct client_config *config, const struct shelf *s, const struct renew_changes *changes,
                       struct err *err)
 {
@@ -77,6 +90,10 @@ int level_check_nodes(const struct client_config *config, const struct shelf *s,
         return err_set(err, ERR_DOCUMENTS, "--level: the roster is missing");
 
     const struct roster *r = &roster->roster;
+    const bool fixes_majority = shelf_level(s) < LEVEL_FIXED_MAJORITY && level >= LEVEL_FIXED_MAJORITY;
+    if (fixes_majority && config != NULL && config->is_connected)
+        TRY(check_revoked(r, last, err));
+
     struct node_probe *all = calloc(r->count, sizeof(*all));
     if (all == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");

@@ -71,7 +71,7 @@ static int named_otherwise(const struct document *last, const struct status_entr
 }
 
 /* Keeps each entry of `last` whose document the shelf lacks, or has only in an older version. */
-static int keep_named(struct filling *f, const struct document *last, const struct document *next, bool is_merged,
+static int keep_named(struct filling *f, const struct document *last, const struct document *next, bool prefers_own,
                       struct err *err)
 {
     for (size_t i = 0; i < last->status.document_count; i++) {
@@ -86,7 +86,7 @@ static int keep_named(struct filling *f, const struct document *last, const stru
                 add_entry(f, e);
         } else if (mine->version < e->version) {
             *mine = *e;
-        } else if (!is_merged && mine->version == e->version && memcmp(mine->hash, e->hash, HASH_LEN) != 0) {
+        } else if (!prefers_own && mine->version == e->version && memcmp(mine->hash, e->hash, HASH_LEN) != 0) {
             return named_otherwise(last, e, mine, err);
         }
     }
@@ -682,8 +682,12 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
     apply(&d->status, c);
     d->status.level = higher(c->level, shelf_level(l->shelf));
     d->status.clock_resets = clock_resets_after(l->shelf, last);
-    if (last != NULL)
-        TRY(keep_named(&f, last, d, false, err));
+
+    /* When the root role lifts all revocations, it also drops the documents that only a stolen key has made up. */
+    const bool keeps_named = !c->lift_revocations || l->remote == NULL;
+    const bool has_new_key = l->remote != NULL && shelf_find(l->shelf, DOCUMENT_STATUS, BYTES_NONE) == NULL;
+    if (last != NULL && keeps_named)
+        TRY(keep_named(&f, last, d, has_new_key, err));
 
     /* Take over what diverged statuses revoke or halt, and only then lift, so that merging cannot undo a lift. */
     for (size_t i = 0; i < c->merged_count; i++)
@@ -692,6 +696,8 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
         lift(&d->status, &c->lifted[i]);
     for (size_t i = 0; i < c->lifted_node_count; i++)
         lift_node(&d->status, c->lifted_nodes[i]);
+    if (c->lift_revocations && c->level == LEVEL_NEWEST) /* a stolen key may have named a level that does not exist */
+        d->status.level = LEVEL_NEWEST;
 
     if (last != NULL) {
         if (cannot_wait(c))
@@ -703,7 +709,7 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
 
     /* What some node already uses cannot be held back. */
     for (size_t i = 0; i < c->merged_count; i++)
-        if (is_other(c->merged[i], last))
+        if (keeps_named && is_other(c->merged[i], last))
             TRY(keep_named(&f, c->merged[i], d, true, err));
 
     TRY(check_levels(l->shelf, c->first, &d->status, err));

@@ -27,4 +27,5 @@ target_sources(enf_admin PRIVATE
   remote_secret.c
   remote_state.c
   remote_sync.c
+  remote_voters.c
 )

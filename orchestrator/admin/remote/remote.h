@@ -35,7 +35,7 @@ struct remote_source {
 struct remote_node {
     name_text name;
     unsigned roles;         /* enum node_role */
-    bool is_voter;          /* it is not revoked; only voters are asked by remote_ask_all */
+    bool is_voter;          /* see remote_voters.h; only voters are asked by remote_ask_all */
     unsigned level;         /* of its software; 0 until it was reached */
     uint64_t rights;        /* enum login_right, as it reported at the login */
     struct message *view;   /* its View at the last remote_sync, or NULL */

@@ -12,6 +12,7 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_roots.h"
+#include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/documents/depot.h"
 #include <dirent.h>
 #include <inttypes.h>
@@ -245,18 +246,6 @@ static int adopt_roster(struct remote *r, struct document *roster, struct err *e
     return 0;
 }
 
-static void count_voters(struct remote *r)
-{
-    const struct document *status = shelf_last_status(r->shelf);
-    r->voter_count = 0;
-    for (size_t i = 0; i < r->count; i++) {
-        struct remote_node *n = r->nodes[i];
-        n->is_voter = status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(n->name));
-        r->voter_count += n->is_voter;
-    }
-    r->majority = r->voter_count / 2 + 1;
-}
-
 static void add_to_digest(void *digest, struct document *d)
 {
     uint8_t both[2 * HASH_LEN];
@@ -289,7 +278,7 @@ static int adopt(struct remote *r, struct remote_state *state, struct err *err)
 
     memcpy(r->private->state_digest, digest, HASH_LEN);
     r->change_count++;
-    count_voters(r);
+    remote_voters_count(r);
     return 0;
 }
 

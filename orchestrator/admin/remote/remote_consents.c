@@ -4,13 +4,19 @@
 #include "common/base/minmax.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/repair.h"
+#include "orchestrator/admin/remote/remote_voters.h"
 #include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_asked(const struct remote_node *n)
+static bool may_consent(const struct remote *r, const struct remote_node *n)
 {
-    return (n->roles & NODE_HSM) != 0 && n->is_voter && n->view != NULL && n->level >= LEVEL_SUCCESSORS;
+    return (n->roles & NODE_HSM) != 0 && !remote_voters_is_revoked(r, n);
+}
+
+static bool is_asked(const struct remote *r, const struct remote_node *n)
+{
+    return may_consent(r, n) && n->view != NULL && n->level >= LEVEL_SUCCESSORS;
 }
 
 static void take_answer(const struct remote_node *n, struct remote_consents *consents)
@@ -32,7 +38,7 @@ static void note_unknown(const struct remote_node *n, struct remote_consents *co
 {
     const bool is_old = n->level != 0 && n->level < LEVEL_SUCCESSORS;
     const char *why = n->err.code != 0 ? n->err.text : "it does not answer";
-    if ((n->roles & NODE_HSM) != 0 && n->is_voter && consents->unknown.code == 0)
+    if (consents->unknown.code == 0)
         (void)err_set(&consents->unknown, ERR_UNAVAILABLE, "%s has not listed its operator's consents: %.600s", n->name,
                       is_old ? "it runs an older release" : why);
 }
@@ -55,7 +61,7 @@ int remote_consents_list(struct remote *r, struct remote_consents *ret, struct e
         return err_set(err, ERR_NOMEM, "out of memory");
 
     for (size_t i = 0; i < r->count; i++)
-        questions[i] = is_asked(r->nodes[i]) ? &question : NULL;
+        questions[i] = is_asked(r, r->nodes[i]) ? &question : NULL;
     (void)remote_ask_each(r, questions, MESSAGE_REPAIR_ANSWER, REMOTE_WAIT_ALL);
 
     for (size_t i = 0; i < r->count; i++)
@@ -70,7 +76,7 @@ int remote_consents_list(struct remote *r, struct remote_consents *ret, struct e
     for (size_t i = 0; i < r->count; i++)
         if (questions[i] != NULL && r->nodes[i]->answer != NULL)
             take_answer(r->nodes[i], ret);
-        else
+        else if (may_consent(r, r->nodes[i]))
             note_unknown(r->nodes[i], ret);
     free((void *)questions);
 

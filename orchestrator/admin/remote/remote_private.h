@@ -26,7 +26,8 @@ struct remote_request { /* one that is on the wire */
 struct remote_private {
     uv_loop_t *loop;
     bool is_quiet;
-    bool tolerates_clock; /* see remote_clock_tolerate */
+    bool tolerates_clock;  /* see remote_clock_tolerate */
+    bool includes_revoked; /* see remote_voters.h */
 
     void *tls_key; /* EVP_PKEY *, for this process only */
     struct buf tls_leaf;

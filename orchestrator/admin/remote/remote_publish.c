@@ -9,6 +9,7 @@
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_connection.h"
+#include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/documents/depot.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,10 +27,11 @@ struct publishing {
     const struct remote_batch *batch;
     struct buf documents, parts, envelopes; /* arrays of struct msg_note; `documents` has the indexes too */
     struct arena texts;
-    struct document *status;      /* the batch's, unverified; NULL if it has none or revokes every node */
-    struct parts *lists[2];       /* by enum part_list: the complete parts of the batch's inventory and status */
-    struct parts *baseline_parts; /* of the status before the last one in the batch */
-    struct err *failures;         /* for each node */
+    struct document *status;        /* the batch's, unverified; or NULL */
+    const struct document *revoker; /* that status, if the nodes that it revokes are not awaited; or NULL */
+    struct parts *lists[2];         /* by enum part_list: the complete parts of the batch's inventory and status */
+    struct parts *baseline_parts;   /* of the status before the last one in the batch */
+    struct err *failures;           /* for each node */
     const struct message **questions;
 };
 
@@ -112,7 +114,7 @@ static int collect_parts(struct publishing *p, struct bytes note, enum document_
 
 static bool is_counted(const struct publishing *p, const struct remote_node *n)
 {
-    return n->is_voter && (p->status == NULL || !status_revokes(p->status, REVOKED_NODE, bytes_str(n->name)));
+    return n->is_voter && (p->revoker == NULL || !status_revokes(p->revoker, REVOKED_NODE, bytes_str(n->name)));
 }
 
 static size_t count_voters(const struct publishing *p)
@@ -150,10 +152,12 @@ static int collect(struct publishing *p, struct err *err)
         if (!parts_is_text(p->batch->notes[i]))
             TRY(collect_note(p, p->batch->notes[i], err));
 
-    if (count_voters(p) == 0) {
-        document_unref(p->status);
-        p->status = NULL;
-    }
+    if (p->envelopes.len > 0)
+        remote_voters_include_revoked(p->remote, false);
+    if (p->batch->wait == REMOTE_WAIT_ALL || !remote_voters_are_fixed(p->remote))
+        p->revoker = p->status;
+    if (count_voters(p) == 0)
+        p->revoker = NULL;
 
     buf_put(&p->parts, buf_view(&p->envelopes));
     if (!buf_ok(&p->documents) || !buf_ok(&p->parts) || !buf_ok(&p->envelopes))
@@ -162,6 +166,11 @@ static int collect(struct publishing *p, struct err *err)
 }
 
 /* ---- sending */
+
+static size_t majority_of(const struct publishing *p)
+{
+    return remote_voters_are_fixed(p->remote) ? p->remote->majority : count_voters(p) / 2 + 1;
+}
 
 /* A node keeps an expired baseline although it refuses it as a status. What counts is whether it takes the next one. */
 static bool is_baseline(const struct publishing *p, struct bytes note)
@@ -191,11 +200,13 @@ static void send_message(struct publishing *p, const struct message *m, size_t s
     const size_t voter_count = count_voters(p);
     const bool waits_for_all = p->batch->wait == REMOTE_WAIT_ALL || !is_last;
     const size_t extra_ms = size / BYTES_PER_MS + m->publish.notes.count * NOTE_MS;
+    const bool needs_revoked = voter_count < majority_of(p);
     const struct remote_round round = {.questions = p->questions,
                                        .expected = MESSAGE_PUBLISHED,
-                                       .need = waits_for_all ? voter_count : voter_count / 2 + 1,
+                                       .need = waits_for_all ? voter_count : majority_of(p),
                                        .waits_for_all = waits_for_all,
-                                       .revoker = p->status,
+                                       .revoker = p->revoker,
+                                       .grace_ms = needs_revoked ? REMOTE_ANSWER_MS : 0,
                                        .limit_ms = REMOTE_ANSWER_MS + (unsigned)extra_ms};
 
     for (size_t i = 0; i < r->count; i++)
@@ -251,14 +262,17 @@ static int send_all(struct publishing *p, struct err *err)
 static struct remote_outcome count_outcome(struct publishing *p)
 {
     struct remote_outcome o = {.voter_count = count_voters(p)};
+    size_t vote_count = 0;
     for (size_t i = 0; i < p->remote->count; i++) {
         struct remote_node *n = p->remote->nodes[i];
+        vote_count += n->is_voter && n->err.code == 0;
         if (is_counted(p, n))
             o.stored_count += n->err.code == 0;
-        else
+        else if (o.voter_count >= majority_of(p))
             n->err = (struct err){0};
     }
-    o.has_majority = o.stored_count > o.voter_count / 2;
+
+    o.has_majority = (remote_voters_are_fixed(p->remote) ? vote_count : o.stored_count) >= majority_of(p);
     return o;
 }
 

@@ -46,7 +46,7 @@ struct remote_batch {
 };
 
 struct remote_outcome {
-    size_t stored_count, voter_count; /* a node that the batch itself revokes is not counted */
+    size_t stored_count, voter_count; /* REMOTE_WAIT_ALL leaves out the nodes that the batch revokes */
     bool has_majority;
 };
 

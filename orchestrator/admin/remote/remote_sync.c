@@ -6,6 +6,7 @@
 #include "orchestrator/admin/remote/remote_config.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_fetch.h"
+#include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/base/loop.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -113,8 +114,19 @@ static struct census assess(struct remote *r)
     return census;
 }
 
+static bool are_too_many_revoked(const struct remote *r)
+{
+    return remote_voters_are_fixed(r) && r->voter_count < r->majority;
+}
+
 static int explain(const struct remote *r, size_t confirming, struct err *err)
 {
+    if (are_too_many_revoked(r))
+        return err_set(err, ERR_UNAVAILABLE,
+                       "%zu of the %zu nodes are revoked, so no majority is left. The administrators must remove "
+                       "them, or run `enfilade plan --lift-revocation NODE`",
+                       r->count - r->voter_count, r->count);
+
     char what[128];
     (void)snprintf(what, sizeof(what), "%zu of %zu nodes confirm the network's current state, and %zu are needed",
                    confirming, r->voter_count, r->majority);
@@ -250,7 +262,7 @@ static int sync_without_login(struct remote *r, struct err *err)
     return confirming >= r->majority ? 0 : explain(r, confirming, err);
 }
 
-int remote_sync(struct remote *r, struct err *err)
+static int sync_voters(struct remote *r, struct err *err)
 {
     struct census census = {.confirming = 0};
     bool waits_for_all = false;
@@ -276,4 +288,16 @@ int remote_sync(struct remote *r, struct err *err)
         loop_pause(r->private->loop, SETTLE_MS);
     }
     return explain(r, census.confirming, err);
+}
+
+int remote_sync(struct remote *r, struct err *err)
+{
+    /* Perhaps only the revoked nodes can tell this machine that their revocations were lifted. */
+    if (are_too_many_revoked(r)) {
+        remote_voters_include_revoked(r, true);
+        (void)!sync_voters(r, NULL);
+        remote_voters_include_revoked(r, false);
+    }
+
+    return sync_voters(r, err);
 }

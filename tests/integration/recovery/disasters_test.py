@@ -2,11 +2,14 @@
 # disasters_test: the network of setup.md gets through each disaster by the commands of the manual.
 """Each drill builds its own network, so run one at a time. The test does only what the page's prose says: it edits files and carries them."""
 import json
+import pathlib
 import re
+import tempfile
 import unittest
 
 import machines
 import setup_page
+import testnet
 import wording
 from setup_page import VALUE, Opening
 from world import TOP, until
@@ -135,6 +138,110 @@ class Disasters(unittest.TestCase):
         # Now only n1 can show the log of n3, and the two other mirrors would be a quorum.
         self.net.partition("n2")
         self.assertIn("could start without them", self.net.do("alice", "plan --lift-revocation n3 --dry-run", code=2, seconds=90).err)
+
+    def report(self):
+        """Carol's `network status`: the verdict, whether she has a majority, and each node's state."""
+        report = json.loads(self.net.do("carol", "network status --json", code=None, seconds=90).out)
+        return report["state"], report["has_majority"], {node["node"]: node["state"] for node in report["nodes"]}
+
+    def assert_outage(self, *revoked):
+        state, has_majority, nodes = self.report()
+        self.assertEqual((state, has_majority), ("outage", not revoked))
+        self.assertEqual([name for name in nodes if nodes[name] == "revoked"], list(revoked))
+        self.assertEqual(self.net.opens().out, "")
+
+    def assert_recovered(self, lost=()):
+        self.assert_opens()
+        verdict = "degraded" if lost else "warning"  # there are no backups
+        expected = {name: "unreachable" if name in lost else "serving" for name in setup_page.ADDRESSES}
+        until(lambda: self.report() == (verdict, True, expected), 20, "the status shows the recovery")
+        self.net.do("frank", "secret put shop/new", stdin=b"new", seconds=90)
+        self.assertEqual(self.net.opens(name="shop/new").out, "new")
+
+    def hand_over(self, block, file):
+        """Follows a block in which Bob writes a file, Carol signs it, and Bob may use it again."""
+        for step in re.findall(r"(?m)^# on .*\n.*\n", block):
+            if "carol" in step:
+                self.carry("bob", file, "carol")
+            self.follow(step)
+            if "carol" in step:
+                self.carry("carol", file, "bob")
+
+    def replace_status_key(self):
+        self.net.do("bob", "plan --export network.yaml", seconds=90)
+        text = self.net["bob"].run("cat network.yaml").out
+        old = re.search(r"(?m)^.*name: c1, key: (\S+)\}\n", text)
+        text = text.replace(old[0], "").replace("removed: []", f"removed: [key/{old[1]}]").replace("holders: [c1]", "holders: [bob]")
+        self.net["bob"].run("cat >network.yaml", stdin=re.sub(r"(?m)^policies:.*\n", "", text).encode())
+        self.hand_over(blocks_of("A stolen status key")[0], "status.change")
+
+    def start_signer(self):
+        self.net["bob"].run("setsid enfilade signer >signer.log 2>&1 </dev/null &")
+
+    def lift(self, options):
+        self.net.do("bob", f"plan {options} --sign", seconds=90)
+        self.net.sign("carol")
+
+    def test_stolen_status_key(self):
+        """Alice revokes the other people's nodes, and switches off her own."""
+        self.net.do("c1", "document status --withdraw-older --halt-network --revoke-device web-1")
+        self.net.do("c1", "revoke n2 n3 n4")
+        self.assertEqual(self.net.opens().out, "")  # the workload and Frank now have her status
+        self.assertEqual(self.net.do("frank", "secret rm shop/db --yes --json", code=4).error, "unavailable", "her two nodes are no majority")
+        for name in ("c1", "n1", "n2"):
+            self.net[name].power_off()
+        self.net["n2"].boot()
+        self.net.do("n2", "node start", code=None, seconds=90)
+        self.assert_outage("n2", "n3", "n4")
+
+        self.replace_status_key()
+        self.start_signer()
+        self.assert_outage("n2", "n3", "n4")
+        self.lift("--lift-revocation n2 --lift-revocation n3 --lift-revocation n4 --lift-revocation web-1")
+        self.assert_outage()
+        self.lift("--lift-halt network")
+        self.assert_recovered(lost=("c1", "n1"))
+
+        self.assertEqual(self.net.opens(name="shop/db --version 1").out, "")
+        self.lift("--lift-withdrawal shop/db")
+        until(lambda: self.net.opens(name="shop/db --version 1").out == VALUE, 20, "the withdrawn version opens")
+
+        self.net["c1"].boot()
+        self.assertNotEqual(self.net.do("c1", "halt network", code=None, seconds=90).code, 0, "her key is useless")
+        self.assert_opens()
+
+    def publish_edited_status(self, edits, code):
+        self.net.do("c1", "document status --out last.note")
+        text = self.net["c1"].run("cat last.note").out.partition("\n\n")[0] + "\n"
+        for pattern, replacement in edits:
+            text, count = re.subn(pattern, replacement, text, count=1)
+            self.assertEqual(count, 1, pattern)
+
+        with tempfile.NamedTemporaryFile("w") as key:
+            key.write(self.net["c1"].run("cat /etc/enfilade/keys/status.pem").out)
+            key.flush()
+            note = testnet.signer(pathlib.Path(key.name), "example.net/c1")(text)
+        self.net["c1"].run("cat >edited.note", stdin=note.encode())
+        return self.net.do("c1", "network publish edited.note --allow-outage", code=code, seconds=90)
+
+    def test_forged_status(self):
+        """She writes a status that no command would write, and her hosts keep running."""
+        last_version = (r"\nversion: \d+", f"\nversion: {2 ** 63 - 1}")
+        self.assertIn("lowers the level", self.publish_edited_status([last_version, (r"level: \d+", "level: 2")], code=None).err)
+        nodes = "".join(f"  - {{kind: node, id: {name}}}\n" for name in setup_page.ADDRESSES)
+        self.publish_edited_status([last_version, (r"level: \d+", "level: 9999"), (r"(type: root\s+version:) \d+", r"\1 999"),
+                                    (r"(type: roster\s+version: \d+\s+hash:) \w+", rf"\1 {'cd' * 32}"),
+                                    ("name: frank", "name: none"), (r"halts: \[\]", "halts: [{policy: frank}]"),
+                                    (r"revocations: \[\]\n", f"# revoked-approver: {'ab' * 32}\nrevocations:\n{nodes}")], code=0)
+        self.assert_outage(*setup_page.ADDRESSES)
+
+        self.replace_status_key()
+        self.assert_outage(*setup_page.ADDRESSES)
+        everything = blocks_of("Replace the status key", "air-gapped")[0]
+        self.hand_over(everything.replace("--out", "--level 5 --out"), "status.note")
+        self.start_signer()
+        self.assert_recovered()
+        self.assertNotRegex(self.net["bob"].run("cat .config/enfilade/cache/status.note").out, "revoked-approver|level: 9999|name: none")
 
     def test_all_nodes_lost(self):
         large = self.net["frank"].run("head -c 700000 /dev/urandom >large; enfilade secret put shop/large <large >&2; sha256sum <large").out

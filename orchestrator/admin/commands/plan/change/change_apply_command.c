@@ -5,6 +5,7 @@
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/commands/plan/change/change_session.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
@@ -54,6 +55,11 @@ static int find_change(struct remote *r, const struct change_pending *pending, c
 
     *ret = p;
     *ret_is_claimed = p == claimed;
+    return 0;
+}
+
+static int check_signatures(const struct pending_change *p, struct err *err)
+{
     if (change_signatures_are_complete(&p->signatures))
         return 0;
 
@@ -114,21 +120,27 @@ static int apply_and_wait(struct remote *r, const struct applying *a, uint64_t w
 }
 
 struct arguments {
-    struct remote_source source;
+    struct change_session session;
     const char *wait;
     bool skips_repair, allows_outage, json;
 };
 
-static int apply(struct remote *r, const char *id, uint64_t wait_ms, const struct arguments *given, struct err *err)
+static int apply(struct change_session *s, const char *operand, uint64_t wait_ms, const struct arguments *given,
+                 struct err *err)
 {
-    TRY(remote_sync(r, err));
-    CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
-    TRY(change_pending_read(r, r->shelf, &pending, err));
-
     struct applying a = {.skips = (given->skips_repair ? CHANGE_SKIP_REPAIR : 0u) |
                                   (given->allows_outage ? CHANGE_SKIP_GUARD : 0u)};
-    TRY(find_change(r, &pending, id, &a.chosen, &a.is_claimed, err));
-    TRY(apply_and_wait(r, &a, wait_ms, err));
+    if (operand != NULL && !change_session_is_id(operand) && access(operand, F_OK) == 0) {
+        TRY(change_session_open_file(s, operand, false, err));
+        a.chosen = s->chosen;
+        a.skips |= CHANGE_SKIP_OLD_KEYS;
+    } else {
+        TRY(change_session_open(s, false, err));
+        TRY(find_change(s->loader.remote, &s->pending, operand, &a.chosen, &a.is_claimed, err));
+    }
+
+    TRY(check_signatures(a.chosen, err));
+    TRY(apply_and_wait(s->loader.remote, &a, wait_ms, err));
 
     printf(given->json ? "{\"id\":\"%s\",\"state\":\"applied\"}\n" : "change %s is applied\n", a.chosen->change->id);
     return 0;
@@ -137,17 +149,11 @@ static int apply(struct remote *r, const char *id, uint64_t wait_ms, const struc
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct arguments *a = arguments;
-    struct remote *r = NULL;
     uint64_t wait_ms = WAIT_MS;
     if (a->wait != NULL)
         TRY(cli_span(a->wait, "wait", &wait_ms, err));
 
-    a->source.config = cli_config(a->source.config);
-    int rc = remote_open(&a->source, &r, err);
-    if (rc == 0)
-        rc = apply(r, operands.at[0], wait_ms, a, err);
-    remote_close(r);
-    return rc;
+    return change_session_finish(&a->session, apply(&a->session, operands.at[0], wait_ms, a, err));
 }
 
 static const struct command_option options[] = {
@@ -157,18 +163,20 @@ static const struct command_option options[] = {
                 "Remove a replaced node even though its shares have not moved. Secrets may close."),
     OPTION_FLAG(struct arguments, allows_outage, GUARD_OPTION,
                 "Go on even though versions would close that the change does not list."),
-    OPTION_TEXT(struct arguments, source.key, "key", "KEY", "A status key (default: the key in client.yaml)."),
-    OPTION_CONFIG(struct arguments, source.config),
+    OPTION_TEXT(struct arguments, session.key, "key", "KEY", "A status key (default: the key in client.yaml)."),
+    OPTION_CONFIG(struct arguments, session.config),
     OPTION_JSON(struct arguments, json),
 };
 
 static const char description[] =
     "The change is published together with the next status. The signer service normally does this. Without an ID, the "
     "command applies the change that the service would apply next. It is safe to run it while the service is active, "
-    "and to run it again after an interruption.";
+    "and to run it again after an interruption.\n\n"
+    "A FILE is from `enfilade plan --out`. If that change replaces all status keys, its root is published first, so "
+    "that a thief of the old keys cannot obstruct it. Nothing opens until the new status follows.";
 
 const struct command command_change_apply = {
-    .operands = "[ID]",
+    .operands = "[ID|FILE]",
     .operands_max = 1,
     COMMAND_OPTIONS(struct arguments, options),
     .description = description,

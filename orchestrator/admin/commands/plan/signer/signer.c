@@ -9,6 +9,7 @@
 #include "orchestrator/admin/commands/plan/signer/signer_withdrawals.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/status_publish.h"
+#include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/warnings.h"
 #include <inttypes.h>
@@ -303,6 +304,7 @@ static int start(struct signer *s, const struct remote_source *source, const cha
 
     TRY(signer_lease_init(&s->lease, err));
     TRY(remote_open(source, &s->remote, err));
+    remote_voters_include_revoked(s->remote, true);
     if (s->remote->key == NULL)
         return err_set(err, ERR_USAGE, "the signer needs a status key: give --key, or set `key` in %s", source->config);
 

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/seal/seal_connected.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/admin/remote/remote_secret.h"
+#include "orchestrator/admin/remote/remote_voters.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +10,8 @@
 int seal_connected_reserve(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN], struct seal_target *target,
                            struct err *err)
 {
+    remote_voters_include_revoked(r, false);
+
     struct remote_secret secret;
     int rc = remote_secret_get_latest(r, owner, target->id, &secret, NULL, err);
     const uint64_t held = secret.current != NULL ? secret.current->version : 0, least = secret.highest + 1;
