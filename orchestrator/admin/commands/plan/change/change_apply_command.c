@@ -135,7 +135,11 @@ static int apply(struct change_session *s, const char *operand, uint64_t wait_ms
         a.chosen = s->chosen;
         a.skips |= CHANGE_SKIP_OLD_KEYS;
     } else {
+        s->accepts_unconnected = true;
         TRY(change_session_open(s, false, err));
+        if (s->loader.remote == NULL)
+            return err_set(err, ERR_CONFIG, "%s is not connected to a network: run `enfilade connect INVITATION`",
+                           s->config);
         TRY(find_change(s->loader.remote, &s->pending, operand, &a.chosen, &a.is_claimed, err));
     }
 
