@@ -2,8 +2,11 @@
 # attack_mutants: every defence that tests/attacks/ATTACKS.md names is left out once, and its attacks must then succeed.
 """One network run by the mutants' build, in which one defence after the other is left out while it runs. An attack that is still
 answered as it must be, although its defence is gone, proves nothing: that fails here. Also: no released program knows of mutants."""
+import pathlib
 import re
+import subprocess
 import sys
+import tempfile
 import time
 
 import builds
@@ -39,11 +42,18 @@ def in_table():
     return {name for row in rows for name in re.findall(r"\b[A-Z][A-Z0-9_]{3,}\b", row.split(" | ")[-1])}
 
 
+def without_debug_information(program):
+    """It has the names of all constants, and some of those contain the name of a mutant."""
+    with tempfile.NamedTemporaryFile() as copy:
+        subprocess.run(["objcopy", "--strip-debug", program, copy.name], check=True)
+        return pathlib.Path(copy.name).read_bytes()
+
+
 def programs_are_clean(released):
     """The names of mutants stand in the mutant build, and in no program that is released."""
     marks = {name.encode() for name in in_sources() - WORDS} | {b"ENFILADE_MUTANT"}
     for program in PROGRAMS:
-        found = known(marks, (released / program).read_bytes())
+        found = known(marks, without_debug_information(released / program))
         if found:
             raise AssertionError(f"{released / program} knows of {found}")
     missing = marks - set(known(marks, b"".join((builds.folder() / program).read_bytes() for program in PROGRAMS)))
