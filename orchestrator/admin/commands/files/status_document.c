@@ -352,7 +352,10 @@ static const struct command_option options[] = {
                 "Stop the earlier versions of each envelope here from opening; none is deleted. The command lists "
                 "them, and warns if there are none."),
     OPTION_FLAG(struct given, changes.lift_halts, "lift-halts", "Remove all halts."),
-    OPTION_FLAG(struct given, changes.lift_revocations, "lift-revocations", "Remove all revocations."),
+    OPTION_FLAG(struct given, changes.lift_revocations, "lift-revocations",
+                "Remove all revocations. In a connected network, also drop the entries for documents that the nodes do "
+                "not have, and with --level 5 correct a level that does not exist. Only a thief of the status key "
+                "would sign either."),
     OPTION_LIST(struct given, lifted, "lift-withdrawal", "NAME",
                 "Remove the withdrawal of a secret, of an envelope's id, or with '*' of all."),
     OPTION_FLAG(
