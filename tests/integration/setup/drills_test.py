@@ -144,6 +144,7 @@ class Drills(unittest.TestCase):
             self.check_replacement()
 
     def test_lost_signer(self):
+        until(lambda: json.loads(self.net.do("alice", "network status --json", code=None).out).get("signer"), 5, "the new nodes know the signer")
         warning = self.net.do("alice", "network status --envelopes --without c1").err
         self.assertRegex(warning, r"c1 runs the only status signer.* all secrets close when the status expires at \d{4}-")
         self.assertNotIn("signer", self.net.do("alice", "network status --envelopes --without n1").err)
