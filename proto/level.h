@@ -44,7 +44,7 @@
  *       EntryDetails.signer, SecretsGet.set_aside, Health.set_aside, HealthGet.users_of, Health.users,
  * PayloadPut.owner; a status's line `# clock-resets`, a change's `reset-clock`, entries of the type CLOCK, a PRUNE
  * entry's count; HealthGet.only_issuers, Health.issuers; SaltsGet.with_details = 2; a change that signs the baseline
- * again; a policy's `cpu`, `tcb_grace_days` and `checks`, Intel's early collateral
+ * again; a policy's `cpu`, `tcb_grace_days`, `checks` and `own_secrets`, Intel's early collateral
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -99,6 +99,7 @@
 #define LEVEL_TEAMS 5u          /* a prefix may have several keys */
 #define LEVEL_ENROLLED_KEYS 5u  /* the root may admit enrolled keys without a device CA */
 #define LEVEL_KEPT_BASELINE 5u  /* a change that removes a signer of the baseline has it signed again */
+#define LEVEL_OWN_SECRETS 5u    /* policies may tie a secret's name to the caller */
 #define LEVEL_TCB 5u            /* policies may have the rules that follow the vendors' firmware updates */
 
 #endif

@@ -33,6 +33,9 @@ struct appraise_facts {
     bool compares_any_chip;          /* also compare a chip id for which chip_is_possible is false */
     const struct vouchers *vouchers; /* may be NULL */
 
+    const char *const *secret_names; /* from the verified envelopes of the walk; "" for one without a name */
+    size_t secret_count;
+
     uint8_t address[16]; /* IPv4 as ::ffff:a.b.c.d */
     uint64_t now_ms;
 

@@ -21,8 +21,10 @@ struct hypothetical { /* a zeroed struct is a guest without evidence, at the add
     const struct approver *approvers[HYPOTHETICAL_APPROVERS_MAX]; /* borrowed; the people who approved */
     size_t approver_count;
     struct vouchers vouchers;
+    char secret_name[256]; /* of the secret that it asks for, or "" */
 
     name_text names[HYPOTHETICAL_APPROVERS_MAX]; /* storage for hypothetical_facts */
+    const char *secret_names[1];                 /* likewise */
 };
 
 /* Adds evidence that barely meets `want` and, if possible, meets none of `others` (see reference_example). Returns
