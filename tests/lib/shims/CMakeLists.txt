@@ -1,7 +1,7 @@
 # Libraries that tests load into the real programs, with LD_PRELOAD or as a PKCS#11 module.
 
 # These exist in every build. They have no sanitizer, because they are also loaded into programs that were built without one.
-foreach(name fake_kernel_calls fake_vsock shift)
+foreach(name count_bytes fake_kernel_calls fake_vsock shift)
   add_library(${name} MODULE ${name}.c)
   target_compile_options(${name} PRIVATE -fno-sanitize=all)
   target_link_options(${name} PRIVATE -fno-sanitize=all)
