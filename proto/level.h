@@ -40,6 +40,7 @@
  *       the line `alg` of issuer keys;
  *       a chain's `other_envelopes`, Answer.other_shares, Deny.secret, TokenRelease.others, the want `secret`
  *   5   release 0.5: PeerStateGet, PeerState, AuditPeer.no_cosign, Health.no_cosign, .closures and .refusals;
+ *       SecretsGet.layouts and .policy; a change whose base leaves out policies;
  *       a root's lines `# admit-enrolled-keys` and `# team`, the document `removal`, the line `# signed-by`;
  *       EntryDetails.signer, SecretsGet.set_aside, Health.set_aside, HealthGet.users_of, Health.users,
  * PayloadPut.owner; a status's line `# clock-resets`, a change's `reset-clock`, entries of the type CLOCK, a PRUNE
@@ -91,6 +92,7 @@
 #define LEVEL_BATCH 4u         /* a chain may list several envelopes */
 #define LEVEL_LIFT_DEVICE 4u   /* a change may lift the revocation of one workload */
 
+#define LEVEL_LAYOUTS 5u /* of a connection: a node lists one envelope of each layout */
 #define LEVEL_VERDICT 5u /* of a connection: a node says why it would not cosign, and whom it refuses */
 
 #define LEVEL_CLOCK_RESET 5u    /* the root role may lower the floor of the nodes' time */
@@ -100,6 +102,7 @@
 #define LEVEL_ENROLLED_KEYS 5u  /* the root may admit enrolled keys without a device CA */
 #define LEVEL_KEPT_BASELINE 5u  /* a change that removes a signer of the baseline has it signed again */
 #define LEVEL_OWN_SECRETS 5u    /* policies may tie a secret's name to the caller */
+#define LEVEL_SHORT_BASE 5u     /* a change may leave out the policies that it does not replace */
 #define LEVEL_TCB 5u            /* policies may have the rules that follow the vendors' firmware updates */
 
 #endif

@@ -299,7 +299,9 @@ DEFINE(secrets_get, B(secrets_get, owner, KEY_MAX), B(secrets_get, id, ID_MAX), 
        SINCE(LEVEL_CHEAP_LISTS, secrets_get, prefix, STRING, 128, NULL),
        SINCE(LEVEL_CHEAP_LISTS, secrets_get, in_chunks, U64, 0, NULL),
        SINCE(LEVEL_CHEAP_LISTS, secrets_get, known, BYTES, SECRETS_CHUNKS_MAX * SECRETS_DIGEST_LEN, NULL),
-       SINCE(LEVEL_TEAMS, secrets_get, set_aside, U64, 0, NULL))
+       SINCE(LEVEL_TEAMS, secrets_get, set_aside, U64, 0, NULL),
+       SINCE(LEVEL_LAYOUTS, secrets_get, layouts, U64, 0, NULL),
+       SINCE(LEVEL_LAYOUTS, secrets_get, policy, STRING, WORD_MAX, NULL))
 DEFINE(secret_version, B(secret_version, owner, KEY_MAX), B(secret_version, id, ID_MAX), U(secret_version, generation),
        B(secret_version, hash, HASH_MAX), B(secret_version, repairs, HASH_MAX),
        SINCE(LEVEL_OWNER_RECORDS, secret_version, origin, U64, 0, NULL),
