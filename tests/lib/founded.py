@@ -39,17 +39,18 @@ def extended(digest):
 
 
 class Founded(world.World):
-    """fake_clock: all programs run on a clock that `jump` moves. The test needs ${SHIFT} in its environment."""
+    """fake_clock: all programs run on a clock that starts behind_s in the past, and that `jump` moves. The test needs ${SHIFT} in its environment."""
     first_signers = FIRST_SIGNERS
 
-    def __init__(self, name, nodes=4, *, tpm=True, fake_clock=False, complete=True):
+    def __init__(self, name, nodes=4, *, tpm=True, fake_clock=False, behind_s=0, complete=True):
         self.prepare(name)
         self.creator = os.getpid()
         atexit.register(self.close)
         self.domain, self.hosts, self.waiting, self.tctis, self.ahead_s = DOMAIN, {}, {}, {}, 0
         self.planned = None  # the id of the last change
         self.clock = self.dir / "clock"
-        self.clock.write_bytes(b"0 0".ljust(32))
+        self.behind_s = behind_s
+        self.clock.write_bytes(f"{-behind_s} 0".encode().ljust(32))
         if fake_clock:
             self.env |= {"LD_PRELOAD": os.environ.get("ENFILADE_SHIFT", str(world.SHIMS / "libshift.so")), "ENFILADE_SHIFT_FILE": str(self.clock)}
         self.described = {"enfilade": "network-file/v1", "network": DOMAIN, "holders": [], "roles": {"status": {"holders": ["c1"]}},
@@ -76,7 +77,7 @@ class Founded(world.World):
     def jump(self, seconds):
         self.ahead_s += seconds
         with open(self.clock, "r+b") as opened:
-            opened.write(f"0 {self.ahead_s}".encode().ljust(32))
+            opened.write(f"{-self.behind_s} {self.ahead_s}".encode().ljust(32))
 
     # ---- people and hosts
 

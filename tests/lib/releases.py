@@ -3,6 +3,7 @@
 import fcntl
 import hashlib
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -21,16 +22,23 @@ def loads(programs: pathlib.Path) -> bool:
     return all("not found" not in subprocess.check_output(["ldd", program], text=True) for program in programs.iterdir())
 
 
-def programs(release: str) -> pathlib.Path:
-    """Takes the number of a release, or any commit. Tests that run at the same time wait for one build."""
+def build_type_of(programs: pathlib.Path) -> str:
+    """Returns the CMake build type of the programs in a build directory."""
+    settings = (programs.resolve().parent / "CMakeCache.txt").read_text()
+    return "".join(re.findall(r"(?m)^CMAKE_BUILD_TYPE:\w+=(.*)", settings)) or "Release"
+
+
+def programs(release: str, build_type: str = "None") -> pathlib.Path:
+    """Takes the number of a release, or any commit. Tests that run at the same time wait for one build. The default is unoptimised."""
     commit = COMMITS.get(release, release)
-    recipe = hashlib.sha256(BUILD.encode() + subprocess.check_output(["cc", "--version"])).hexdigest()[:16]
+    script = BUILD.replace("BUILD_TYPE=None", f"BUILD_TYPE={build_type}")
+    recipe = hashlib.sha256(script.encode() + subprocess.check_output(["cc", "--version"])).hexdigest()[:16]
     folder = cache.directory("releases") / f"{commit}-{recipe}"
     with open(folder.with_suffix(".lock"), "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not ((folder / "complete").exists() and loads(folder / "build/bin")):
             shutil.rmtree(folder, ignore_errors=True)
             folder.mkdir()
-            subprocess.run(["bash", "-c", BUILD, "bash", cache.TOP, commit], cwd=folder, check=True)
+            subprocess.run(["bash", "-c", script, "bash", cache.TOP, commit], cwd=folder, check=True)
             (folder / "complete").touch()
     return folder / "build/bin"
