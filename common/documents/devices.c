@@ -2,9 +2,12 @@
 #include "common/documents/devices.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "common/base/minmax.h"
+#include "common/documents/revoked.h"
 #include <string.h>
 
 #define FOUND 1 /* stops a search */
+#define DROPPED_SUFFIX_LEN 5u
 
 /* ---- rows */
 
@@ -38,6 +41,31 @@ void device_unpack(const struct part_row *row, struct device *ret)
     (void)copy_value(row, DEVICE_AK, ret->ak_hash);
     (void)copy_value(row, DEVICE_EK, ret->ek_hash);
     ret->chip_id_len = copy_value(row, DEVICE_CHIP, ret->chip_id);
+}
+
+/* No two rows may have the same chip, and a name may be dropped twice. So a NUL and some bytes of the key follow it. */
+void device_drop(struct device *d)
+{
+    const size_t name_len = strlen(d->id), prefix_len = strlen(REVOKED_DROPPED_PREFIX);
+    uint8_t name[NAME_MAX_LEN + DROPPED_SUFFIX_LEN];
+    memcpy(name, d->id, name_len + 1);
+    memcpy(name + name_len + 1, d->key_hash, DROPPED_SUFFIX_LEN - 1);
+
+    struct device dropped = {.id = REVOKED_DROPPED_PREFIX};
+    hex_encode(BYTES(d->key_hash, (NAME_MAX_LEN - prefix_len) / 2), dropped.id + prefix_len);
+    memcpy(dropped.key_hash, d->key_hash, HASH_LEN);
+    dropped.chip_id_len = min_size(name_len + DROPPED_SUFFIX_LEN, sizeof(dropped.chip_id));
+    memcpy(dropped.chip_id, name, dropped.chip_id_len);
+    *d = dropped;
+}
+
+void device_recall_name(struct device *d)
+{
+    const size_t len = strnlen((const char *)d->chip_id, d->chip_id_len);
+    if (!revoked_is_dropped_id(bytes_str(d->id)) || !name_ok(BYTES(d->chip_id, len)))
+        return;
+    memcpy(d->id, d->chip_id, len);
+    d->id[len] = '\0';
 }
 
 /* ---- finding */
@@ -147,9 +175,15 @@ int devices_each_changed(const struct document *inventory, const struct document
     return parts_each(inventory->parts, other != NULL ? other->parts : NULL, visit_row, &s, err);
 }
 
+static int visit_unless_dropped(void *arg, const struct device *d)
+{
+    const struct visitor *s = arg;
+    return revoked_is_dropped_id(bytes_str(d->id)) ? 0 : s->visit(s->arg, d);
+}
+
 int devices_each(const struct document *inventory, devices_visit visit, void *arg, struct err *err)
 {
-    return devices_each_changed(inventory, NULL, visit, arg, err);
+    return devices_each_changed(inventory, NULL, visit_unless_dropped, &(struct visitor){visit, arg}, err);
 }
 
 /* ---- uniqueness */

@@ -16,8 +16,16 @@ struct builder {
     struct sharded_row *at;
     size_t count;
     unsigned of;
-    struct buf *texts; /* [of] */
+    struct buf *texts;        /* [of] */
+    bool is_edit;             /* `of` is given */
+    const struct parts *base; /* of an edit that keeps the number of parts; or NULL */
+    bool is_touched[PARTS_MAX];
 };
+
+static bool is_kept(const struct builder *c, unsigned number)
+{
+    return c->base != NULL && !c->is_touched[number];
+}
 
 /* Returns the number of rows. ret may be NULL. */
 static size_t list_rows(enum part_list list, struct bytes rows, struct sharded_row *ret)
@@ -61,12 +69,15 @@ static bool has_overfull_part(const struct builder *c)
 
 /* The number of parts is a power of two, so all parts change only when the list has doubled, or when ids that were
  * chosen to collide have filled one of them. */
-static void assign_parts(struct builder *c)
+static void choose_part_count(struct builder *c)
 {
     c->of = 1;
     while (c->of < PARTS_MAX && (c->count > (size_t)c->of * PART_ROWS_MEAN || has_overfull_part(c)))
         c->of *= 2;
+}
 
+static void assign_parts(struct builder *c)
+{
     for (size_t i = 0; i < c->count; i++)
         c->at[i].number = part_number(c->at[i].shard_key, c->of);
     if (c->list != PART_DEVICES) /* devices are already sorted by shard key */
@@ -87,7 +98,7 @@ static bool write_texts(struct builder *c, struct buf *index)
             return false;
 
         sha256(buf_view(&c->texts[i]), hash);
-        buf_hex(index, BYTES_OF(hash));
+        buf_hex(index, BYTES(is_kept(c, i) ? c->base->hashes[i] : hash, HASH_LEN));
         buf_str(index, "\n");
     }
     return buf_ok(index);
@@ -108,7 +119,8 @@ static int write_and_parse(struct builder *c, struct parts **ret, struct err *er
 
     TRY(parts_add(*ret, buf_view(&index), "the new index", err));
     for (unsigned i = 0; i < c->of; i++) {
-        TRY(parts_add(*ret, buf_view(&c->texts[i]), "a new part", err));
+        if (!is_kept(c, i))
+            TRY(parts_add(*ret, buf_view(&c->texts[i]), "a new part", err));
         buf_done(&c->texts[i]);
     }
     return 0;
@@ -116,13 +128,18 @@ static int write_and_parse(struct builder *c, struct parts **ret, struct err *er
 
 static int build(struct builder *c, struct bytes rows, struct parts **ret, struct err *err)
 {
-    c->at = calloc(c->count, sizeof(*c->at));
+    c->at = calloc(c->count + 1, sizeof(*c->at));
     c->texts = calloc(PARTS_MAX, sizeof(*c->texts));
     if (c->at == NULL || c->texts == NULL)
         return err_nomem(err);
 
-    (void)list_rows(c->list, rows, c->at);
+    const size_t given_count = list_rows(c->list, rows, c->at);
     drop_duplicates(c);
+    if (c->is_edit && c->count != given_count)
+        return err_set(err, ERR_FORMAT, "a new row has the key of another workload");
+
+    if (!c->is_edit)
+        choose_part_count(c);
     assign_parts(c);
     if (c->count > PARTS_ROWS_MAX)
         return err_set(err, ERR_FULL, "more than %u %s` removes obsolete entries", PARTS_ROWS_MAX,
@@ -140,7 +157,7 @@ static int build(struct builder *c, struct bytes rows, struct parts **ret, struc
 
 static void builder_done(struct builder *c)
 {
-    for (unsigned i = 0; i < c->of; i++)
+    for (unsigned i = 0; c->texts != NULL && i < c->of; i++)
         buf_done(&c->texts[i]);
     free(c->at);
     free(c->texts);
@@ -156,4 +173,59 @@ int parts_build(enum part_list list, struct bytes rows, struct parts **ret, stru
     int rc = build(&c, rows, ret, err);
     builder_done(&c);
     return rc;
+}
+
+/* ---- editing an inventory */
+
+static void touch(struct builder *c, const struct part *rows)
+{
+    for (size_t i = 0; i < rows->count; i++)
+        c->is_touched[part_number(part_row_shard_key(PART_DEVICES, part_row(rows, i)), c->of)] = true;
+}
+
+/* Returns the number of rows that were left out because `removed`, which may be NULL, has exactly the same. */
+static size_t copy_rows(const struct part *from, const struct part *removed, struct buf *out)
+{
+    size_t removed_count = 0;
+    for (size_t i = 0; i < from->count; i++) {
+        const struct bytes row = part_row_bytes(PART_DEVICES, part_row(from, i));
+        const struct bytes key[PART_COLUMNS_MAX] = {part_row_value(part_row(from, i), DEVICE_KEY)};
+        const struct part_row *match = removed != NULL ? part_find(removed, key) : NULL;
+        if (match != NULL && bytes_equal(part_row_bytes(PART_DEVICES, match), row))
+            removed_count++;
+        else
+            buf_put(out, row);
+    }
+    return removed_count;
+}
+
+int parts_edit(struct parts *base, const struct part *removed, const struct part *added, unsigned of,
+               struct parts **ret, struct err *err)
+{
+    if (base != NULL)
+        TRY(parts_load_index(base, err));
+    const unsigned base_count = base != NULL ? base->count : 0;
+
+    CLEANUP(builder_done) struct builder c = {.list = PART_DEVICES, .of = of, .is_edit = true};
+    c.base = base_count == of ? base : NULL;
+    touch(&c, removed);
+    touch(&c, added);
+
+    CLEANUP(buf_done) struct buf rows;
+    buf_init(&rows, PARTS_PACKED_MAX);
+    size_t removed_count = 0;
+    for (unsigned i = 0; i < base_count; i++) {
+        if (is_kept(&c, i))
+            continue;
+        TRY(parts_load(base, i, err));
+        removed_count += copy_rows(base->at[i], removed, &rows);
+    }
+    if (removed_count != removed->count)
+        return err_set(err, ERR_FORMAT, "an old row is not in the inventory");
+
+    (void)copy_rows(added, NULL, &rows);
+    if (!buf_ok(&rows))
+        return err_nomem(err);
+    c.count = list_rows(PART_DEVICES, buf_view(&rows), NULL);
+    return build(&c, buf_view(&rows), ret, err);
 }

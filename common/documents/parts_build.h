@@ -15,4 +15,10 @@
  * ERR_FULL, ERR_NOMEM, and those of part_parse. */
 MUST_CHECK int parts_build(enum part_list list, struct bytes rows, struct parts **ret, struct err *err);
 
+/* Builds the `of` parts of an inventory that has the rows of `base` without `removed` and with `added`. `base` may be
+ * NULL. If it has `of` parts too, only those that change are loaded, and *ret has only those. Errors: ERR_FORMAT if
+ * `base` lacks a removed row or keeps an added key, ERR_DOCUMENTS, and those of parts_build. */
+MUST_CHECK int parts_edit(struct parts *base, const struct part *removed, const struct part *added, unsigned of,
+                          struct parts **ret, struct err *err);
+
 #endif

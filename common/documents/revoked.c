@@ -2,6 +2,7 @@
 #include "common/documents/revoked.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/documents/secret_name.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -86,6 +87,11 @@ bool revoked_is_listed(const struct status *s, enum revoked_kind kind, struct by
     return false;
 }
 
+bool revoked_is_dropped_id(struct bytes id)
+{
+    return id.len == NAME_MAX_LEN && bytes_start_with(id, REVOKED_DROPPED_PREFIX);
+}
+
 int revoked_check_device(const struct document *status, struct bytes id, struct err *err)
 {
     if (status == NULL)
@@ -94,7 +100,7 @@ int revoked_check_device(const struct document *status, struct bytes id, struct 
     struct bytes values[PART_COLUMNS_MAX] = {{0}};
     const struct part_row *row = NULL;
     name_device(id, values);
-    if (!revoked_is_listed(&status->status, REVOKED_DEVICE, id)) {
+    if (!revoked_is_dropped_id(id) && !revoked_is_listed(&status->status, REVOKED_DEVICE, id)) {
         TRY(find_row(status, values, &row, err));
         if (row == NULL)
             return 0;

@@ -16,6 +16,10 @@
 #define STATUS_ROUTINE_MAX 2048
 #define HALTS_MAX 1024
 
+/* Every status revokes the ids that have this prefix and the greatest length (device_drop in devices.h). */
+#define REVOKED_DROPPED_PREFIX "dropped."
+bool revoked_is_dropped_id(struct bytes id);
+
 /* Errors: ERR_REVOKED, ERR_DOCUMENTS. status_revokes (types.h) treats both as revoked. */
 MUST_CHECK int revoked_check_device(const struct document *status, struct bytes id, struct err *err);
 /* Finds the oldest generation of this envelope that may be opened, or 0 if all may. Errors: ERR_DOCUMENTS. */
