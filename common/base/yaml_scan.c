@@ -14,6 +14,7 @@
 
 #define PATH_MAX_LEN 256
 #define INPUT_PIECE 256
+#define TYPED_NODES_MAX 2000000u /* a network file lists every workload */
 
 struct level {
     bool mapping, key_next;
@@ -228,8 +229,8 @@ static int scan_event(struct scan *s, const yaml_event_t *e, bool *ret_value, st
     }
 
     s->nodes++;
-    if (s->nodes > YAML_NODES_MAX)
-        return err_set(err, ERR_TOO_LONG, "line %zu: more than %d values", line, YAML_NODES_MAX);
+    if (s->nodes > (s->typed ? TYPED_NODES_MAX : YAML_NODES_MAX))
+        return err_set(err, ERR_TOO_LONG, "line %zu: more than %zu values", line, s->nodes - 1);
     if (s->depth == 0 && e->type != YAML_MAPPING_START_EVENT)
         return err_set(err, ERR_FORMAT, "line %zu: the text must be a list of \"key: value\" lines", line);
 

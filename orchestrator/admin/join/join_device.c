@@ -277,16 +277,9 @@ void join_device_mark_uncertified(struct remote *r, const struct device *d)
                           &(struct err){0});
 }
 
-static int compare_topic(const void *topic, const void *item)
-{
-    return strcmp(topic, ((const struct remote_item *)item)->topic);
-}
-
 static bool has_item(const struct remote_items *requests, const struct device *d, const char *part)
 {
-    const struct join_topic topic = join_items_topic(d->key_hash, part);
-    return requests->count > 0 &&
-           bsearch(topic.text, requests->at, requests->count, sizeof(*requests->at), compare_topic) != NULL;
+    return requests->count > 0 && join_items_first(requests, join_items_topic(d->key_hash, part)) != NULL;
 }
 
 /* The mark outlives the certificate's item, so it counts only beside the keys, which a workload posts while it waits.

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "orchestrator/admin/join/join_request.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 struct join_topic join_items_topic(const uint8_t hash[HASH_LEN], const char *part)
@@ -32,10 +33,27 @@ int join_items_put_request(struct remote *r, struct bytes body, struct err *err)
     return 0;
 }
 
+static int compare_topic(const void *topic, const void *item)
+{
+    return strcmp(topic, ((const struct remote_item *)item)->topic);
+}
+
+const struct remote_item *join_items_first(const struct remote_items *items, struct join_topic topic)
+{
+    if (items->count == 0)
+        return NULL;
+
+    const struct remote_item *item = bsearch(topic.text, items->at, items->count, sizeof(*item), compare_topic);
+    while (item != NULL && item > items->at && str_equal(item[-1].topic, topic.text))
+        item--;
+    return item;
+}
+
 bool join_items_search(const struct remote_items *items, struct join_topic topic, join_items_accept accept, void *arg)
 {
-    for (size_t i = 0; i < items->count; i++)
-        if (str_equal(items->at[i].topic, topic.text) && accept(arg, items->at[i].body))
+    const struct remote_item *item = join_items_first(items, topic);
+    for (; item != NULL && item < items->at + items->count && str_equal(item->topic, topic.text); item++)
+        if (accept(arg, item->body))
             return true;
     return false;
 }

@@ -34,7 +34,9 @@ MUST_CHECK int join_items_put_request(struct remote *r, struct bytes body, struc
 typedef bool (*join_items_accept)(void *arg, struct bytes body);
 MUST_CHECK int join_items_find(struct remote *r, struct join_topic topic, join_items_accept accept, void *arg,
                                struct err *err);
-/* The same for items that are listed already. Returns whether one was accepted. */
+/* Returns the first listed item of this topic, or NULL. The others follow it. */
+const struct remote_item *join_items_first(const struct remote_items *items, struct join_topic topic);
+/* The same as join_items_find, for items that are listed already. Returns whether one was accepted. */
 bool join_items_search(const struct remote_items *items, struct join_topic topic, join_items_accept accept, void *arg);
 
 #endif

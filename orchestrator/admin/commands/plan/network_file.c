@@ -7,9 +7,11 @@
 #include "orchestrator/admin/join/join_request.h"
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define FIELD_MAX 64
+#define NODES_MAX 1000
 #define HOLDERS_MAX (ROOT_OWNERS_MAX + ROOT_TEAM_LINES_MAX + ROOT_AUDITORS_MAX + 16u * ROLE_COUNT)
 
 #define TEXT(key, type, flags) CYAML_FIELD_STRING_PTR(#key, CYAML_FLAG_POINTER | (flags), struct type, key, 0, 1024)
@@ -58,8 +60,8 @@ static const cyaml_schema_field_t fields[] = {
     LIST(owners, network_file, owner_item, ROOT_OWNERS_MAX),
     LIST(device_cas, network_file, ca_item, 16),
     OPTIONAL(admit_enrolled_keys, network_file),
-    LIST(nodes, network_file, node_item, 1000),
-    LIST(workloads, network_file, member_item, NETWORK_FILE_WORKLOADS_MAX),
+    LIST(nodes, network_file, node_item, NODES_MAX),
+    LIST(workloads, network_file, member_item, CYAML_UNLIMITED),
     LIST(removed, network_file, name_item, NETWORK_FILE_REMOVED_MAX),
     OPTIONAL(policies, network_file),
     OPTIONAL(retention_days, network_file),
@@ -109,13 +111,39 @@ static bool names_any_owner(const struct network_file *f, const char *word)
     return false;
 }
 
-bool network_file_is_for(const struct network_file *f, const struct file_member *workload, const struct file_owner *o)
+bool network_file_is_for_prefix(const struct file_member *workload, const struct file_owner *o)
 {
     for (size_t i = 0; i < workload->owners_count; i++)
-        for (size_t k = 0; k < f->owners_count; k++)
-            if (network_file_is_same_owner(&f->owners[k], o) && names_owner(&f->owners[k], workload->owners[i]))
-                return true;
+        if (names_owner(o, workload->owners[i]))
+            return true;
     return false;
+}
+
+bool network_file_is_for(const struct network_file *f, const struct file_member *workload, const struct file_owner *o)
+{
+    for (size_t i = 0; i < f->owners_count; i++)
+        if (network_file_is_same_owner(&f->owners[i], o) && network_file_is_for_prefix(workload, &f->owners[i]))
+            return true;
+    return false;
+}
+
+size_t network_file_seek_workload(const struct network_file *f, const char *name)
+{
+    size_t from = 0, to = f->workloads_count;
+    while (from < to) {
+        const size_t middle = from + (to - from) / 2;
+        if (strcmp(f->sorted_workloads[middle]->name, name) < 0)
+            from = middle + 1;
+        else
+            to = middle;
+    }
+    return from;
+}
+
+bool network_file_has_workload(const struct network_file *f, const char *name)
+{
+    const size_t at = network_file_seek_workload(f, name);
+    return at < f->workloads_count && str_equal(f->sorted_workloads[at]->name, name);
 }
 
 const char *network_file_removal_word(enum removal_kind kind)
@@ -305,18 +333,31 @@ static int check_fingerprint(char *fingerprint, const char *field, struct err *e
     return 0;
 }
 
-static int check_members(struct file_member *members, size_t count, const char *list, struct err *err)
+/* Equal names keep the order of the file. */
+static int compare_members(const void *x, const void *y)
+{
+    const struct file_member *const *a = x, *const *b = y;
+    const int order = strcmp((*a)->name, (*b)->name);
+    return order != 0 ? order : (*a > *b) - (*a < *b);
+}
+
+static int check_members(struct file_member *members, size_t count, const char *list,
+                         const struct file_member **ret_sorted, struct err *err)
 {
     char field[FIELD_MAX];
     for (size_t i = 0; i < count; i++) {
         TRY(text_name(members[i].name, field_of(list, i, ".name", field), err));
-        for (size_t k = 0; k < i; k++)
-            if (str_equal(members[k].name, members[i].name))
-                return err_set(err, ERR_CONFIG, "%s: %s is listed twice", field, members[i].name);
         TRY(check_fingerprint(members[i].fingerprint, field_of(list, i, ".fingerprint", field), err));
         for (size_t k = 0; k < members[i].succeeds_count; k++)
             TRY(text_name(members[i].succeeds[k], field_of(list, i, ".succeeds", field), err));
+        ret_sorted[i] = &members[i];
     }
+
+    qsort(ret_sorted, count, sizeof(*ret_sorted), compare_members);
+    for (size_t i = 1; i < count; i++)
+        if (str_equal(ret_sorted[i - 1]->name, ret_sorted[i]->name))
+            return err_set(err, ERR_CONFIG, "%s[%td].name: %s is listed twice", list, ret_sorted[i] - members,
+                           ret_sorted[i]->name);
     return 0;
 }
 
@@ -328,6 +369,24 @@ static int check_workload_owners(const struct network_file *f, size_t i, struct 
         if (!names_any_owner(f, workload->owners[k]))
             return err_set(err, ERR_CONFIG, "%s: each item must be a prefix or a holder from `owners`, such as shop/",
                            field_of("workloads", i, ".for", field));
+    return 0;
+}
+
+static int check_workloads(struct network_file *f, struct err *err)
+{
+    if (f->workloads_count > NETWORK_FILE_WORKLOADS_MAX)
+        return err_set(err, ERR_CONFIG,
+                       "workloads: a file lists at most %u. Move those that you no longer need to `removed`, or found "
+                       "a second network",
+                       NETWORK_FILE_WORKLOADS_MAX);
+
+    f->sorted_workloads = calloc(f->workloads_count + 1u, sizeof(*f->sorted_workloads));
+    if (f->sorted_workloads == NULL)
+        return err_nomem(err);
+
+    TRY(check_members(f->workloads, f->workloads_count, "workloads", f->sorted_workloads, err));
+    for (size_t i = 0; i < f->workloads_count; i++)
+        TRY(check_workload_owners(f, i, err));
     return 0;
 }
 
@@ -378,13 +437,12 @@ static int check(struct network_file *f, struct err *err)
 
     if (f->nodes_count == 0)
         return err_set(err, ERR_CONFIG, "nodes: list at least one node");
-    TRY(check_members(f->nodes, f->nodes_count, "nodes", err));
+    const struct file_member *sorted_nodes[NODES_MAX];
+    TRY(check_members(f->nodes, f->nodes_count, "nodes", sorted_nodes, err));
     for (enum role role = 0; role < ROLE_COUNT; role++)
         TRY(check_role(f, role, err));
 
-    TRY(check_members(f->workloads, f->workloads_count, "workloads", err));
-    for (size_t i = 0; i < f->workloads_count; i++)
-        TRY(check_workload_owners(f, i, err));
+    TRY(check_workloads(f, err));
     TRY(check_removed(f, err));
 
     if (f->policies != NULL && f->policies[0] == '\0')
@@ -421,5 +479,6 @@ int network_file_parse(struct bytes text, const char *source, struct network_fil
 void network_file_free(struct network_file *f)
 {
     if (f != NULL)
-        yaml_release(&schema, f);
+        free(f->sorted_workloads);
+    yaml_release(&schema, f);
 }

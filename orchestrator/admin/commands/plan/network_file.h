@@ -7,8 +7,8 @@
 #include "orchestrator/admin/base/path.h"
 
 #define NETWORK_FILE_TYPE "network-file/v1"
-#define NETWORK_FILE_MAX (1024u * 1024u)
-#define NETWORK_FILE_WORKLOADS_MAX 4096u
+#define NETWORK_FILE_MAX (16u * 1024u * 1024u)
+#define NETWORK_FILE_WORKLOADS_MAX 50000u
 #define NETWORK_FILE_REMOVED_MAX 4096u
 #define NETWORK_FILE_ROLE_MAX 16u /* the holders of one role */
 #define ADMINISTRATORS_MIN 3u     /* so that a lost key can be replaced */
@@ -78,6 +78,7 @@ struct network_file { /* all names are valid and distinct, and every holder that
     char **removed; /* network_file_removal accepts each of them */
     unsigned removed_count;
 
+    const struct file_member **sorted_workloads; /* by name */
     uint64_t parsed_retention_days;
     bool has_workloads;  /* without the key, the file does not manage the inventory */
     bool lists_removals; /* it has `removed` or `administrators`, so it was not written for release 0.3 */
@@ -87,6 +88,11 @@ struct network_file { /* all names are valid and distinct, and every holder that
 MUST_CHECK int network_file_parse(struct bytes text, const char *source, struct network_file **ret, struct err *err);
 void network_file_free(struct network_file *f);                                            /* NULL is fine */
 const struct note_key *network_file_key(const struct network_file *f, const char *holder); /* NULL if unknown */
+/* Returns the position of the first name in sorted_workloads that is not before this one, or their count. */
+size_t network_file_seek_workload(const struct network_file *f, const char *name);
+bool network_file_has_workload(const struct network_file *f, const char *name);
+/* Does the workload's `for` name this prefix or one of its holders? */
+bool network_file_is_for_prefix(const struct file_member *workload, const struct file_owner *o);
 /* These take all prefixes with the same first key as one owner. */
 bool network_file_is_same_owner(const struct file_owner *a, const struct file_owner *b);
 bool network_file_has_several_owners(const struct network_file *f);

@@ -4,11 +4,12 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/join/join_device.h"
+#include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/join_workload.h"
 #include "orchestrator/admin/publish/next_inventory.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/base/words.h"
-#include <string.h>
+#include <stdio.h>
 
 #define REVOCATIONS_MAX 1024u
 
@@ -31,10 +32,9 @@ static bool is_posted(const struct building *b, const char *fingerprint)
     if (fingerprint == NULL)
         return false;
 
-    for (size_t i = 0; i < b->requests.count; i++)
-        if (str_equal(b->requests.at[i].topic + strlen("request/"), fingerprint))
-            return true;
-    return false;
+    struct join_topic topic;
+    (void)snprintf(topic.text, sizeof(topic.text), "request/%s", fingerprint);
+    return join_items_first(&b->requests, topic) != NULL;
 }
 
 static bool has_same_keys(const struct device *a, const struct device *b)
@@ -105,16 +105,13 @@ static int revoke_if_unlisted(void *arg, const struct device *d)
 {
     struct building *b = arg;
     struct planning *p = b->plan;
-    if (is_revoked(p, d->id))
+    if (network_file_has_workload(p->file, d->id) || is_revoked(p, d->id))
         return 0;
-    for (size_t i = 0; i < p->file->workloads_count; i++)
-        if (str_equal(p->file->workloads[i].name, d->id))
-            return 0;
 
     if (p->revocation_count == REVOCATIONS_MAX)
         return err_set(b->err, ERR_CONFIG,
-                       "%s lacks more than %u enrolled workloads, which would all be revoked; remove the key "
-                       "`workloads` to leave the inventory to `enfilade device`",
+                       "%s lacks more than %u enrolled workloads, which would all be revoked. To keep them, copy "
+                       "`workloads` from `enfilade plan --export`. To revoke them, make several changes",
                        p->options->path, REVOCATIONS_MAX);
 
     struct change_edit *e = &p->revocations[p->revocation_count++];

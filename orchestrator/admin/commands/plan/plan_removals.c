@@ -69,7 +69,7 @@ static bool is_kept(const struct planning *p, const struct file_removal *r)
     case REMOVAL_WORKLOAD:
         if (!f->has_workloads)
             return !status_revokes(p->status, REVOKED_DEVICE, bytes_str(r->name));
-        return has_member(f->workloads, f->workloads_count, r->name);
+        return network_file_has_workload(f, r->name);
     case REMOVAL_NODE:
         return has_member(f->nodes, f->nodes_count, r->name);
     case REMOVAL_POLICY:

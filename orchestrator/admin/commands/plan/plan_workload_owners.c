@@ -3,6 +3,8 @@
 #include "orchestrator/admin/commands/plan/plan_workload_owners.h"
 #include "common/base/file.h"
 #include "common/documents/policy_owners.h"
+#include "common/factors/device.h"
+#include "common/factors/leaves.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/cli/description.h"
 #include <stdio.h>
@@ -113,6 +115,55 @@ static bool uses_key(const struct network_file *f)
     return false;
 }
 
+enum { IS_FOR_OWNER = 1, MAY_BE_ADMITTED = 2 }; /* marks, in one byte for each workload of the file */
+
+static void mark_names(const struct network_file *f, const char *head, uint8_t *marks)
+{
+    const size_t len = strlen(head);
+    for (size_t i = network_file_seek_workload(f, head); i < f->workloads_count; i++) {
+        if (strncmp(f->sorted_workloads[i]->name, head, len) != 0)
+            return;
+        marks[f->sorted_workloads[i] - f->workloads] |= MAY_BE_ADMITTED;
+    }
+}
+
+static void mark_leaf(const struct network_file *f, const struct factor *leaf, uint8_t *marks)
+{
+    if (leaf->type == &device_name_factor) {
+        const struct device_name_terms *t = leaf->terms;
+        for (size_t i = 0; i < t->count; i++)
+            mark_names(f, t->patterns[i].head, marks);
+    } else if (leaf->type->admits_id != NULL) {
+        mark_names(f, "", marks);
+    }
+}
+
+/* Evaluating every policy for every workload would take seconds. A policy that needs a name can admit only the
+ * workloads whose names begin like one of its patterns. */
+static void mark_candidates(const struct network_file *f, const struct document *policy, uint8_t *marks)
+{
+    if (policy_devices_admission(policy, "") == DEVICE_ADMITTED)
+        mark_names(f, "", marks);
+
+    for (size_t stage = 0; stage < policy->policy.stage_count; stage++) {
+        const struct factor *leaves[FACTOR_LEAVES_MAX];
+        const size_t count = factors_leaves(&policy->policy.stages[stage].factors, leaves);
+        for (size_t i = 0; i < count; i++)
+            mark_leaf(f, leaves[i], marks);
+    }
+}
+
+static void mark_owned(const struct network_file *f, const struct file_owner *owner, uint8_t *marks)
+{
+    for (const struct file_owner *o = f->owners; o < f->owners + f->owners_count; o++) {
+        if (!network_file_is_same_owner(o, owner))
+            continue;
+        for (size_t i = 0; i < f->workloads_count; i++)
+            if (network_file_is_for_prefix(&f->workloads[i], o))
+                marks[i] |= IS_FOR_OWNER;
+    }
+}
+
 static void check_owner(const struct planning *p, const struct file_owner *owner)
 {
     const struct network_file *f = p->file;
@@ -120,12 +171,17 @@ static void check_owner(const struct planning *p, const struct file_owner *owner
     struct checking c = {.plan = p, .holder = owner->members[0]};
     c.count = list_policies(p, owner->team, c.policies);
 
+    uint8_t marks[NETWORK_FILE_WORKLOADS_MAX] = {0};
+    mark_owned(f, owner, marks);
+    for (size_t i = 0; i < c.count; i++)
+        mark_candidates(f, c.policies[i].policy, marks);
+
     for (size_t i = 0; i < f->workloads_count; i++) {
         const struct file_member *w = &f->workloads[i];
-        const bool has_just_enrolled = p->requests != NULL && p->requests[i].body.len > 0;
-        if (network_file_is_for(f, w, owner) || (is_only_owner && has_just_enrolled && c.count > 0))
+        const bool has_just_enrolled = is_only_owner && p->requests != NULL && p->requests[i].body.len > 0;
+        if ((marks[i] & IS_FOR_OWNER) != 0 || (has_just_enrolled && c.count > 0))
             check_admitted(&c, w);
-        else if (!is_only_owner && has_key)
+        else if (!is_only_owner && has_key && (marks[i] & MAY_BE_ADMITTED) != 0)
             check_refused(&c, w);
     }
 }
