@@ -93,6 +93,7 @@
 #define LEVEL_LIFT_DEVICE 4u   /* a change may lift the revocation of one workload */
 
 #define LEVEL_LAYOUTS 5u /* of a connection: a node lists one envelope of each layout */
+#define LEVEL_WORKERS 5u /* of tokend: it tells its node how many workers it has */
 #define LEVEL_VERDICT 5u /* of a connection: a node says why it would not cosign, and whom it refuses */
 
 #define LEVEL_CLOCK_RESET 5u    /* the root role may lower the floor of the nodes' time */

@@ -163,12 +163,14 @@ DEFINE(token_signature, U(token_signature, id), B(token_signature, signature, SI
 DEFINE(token_leaf, U(token_leaf, id), B(token_leaf, spki, KEY_MAX), U(token_leaf, not_before_ms), U(token_leaf, not_after_ms),
        S(token_leaf, address, DETAIL_MAX))
 DEFINE(token_certificate, U(token_certificate, id), B(token_certificate, certificate, CERTIFICATE_MAX))
-DEFINE(token_public_get, U(token_public_get, id), SINCE(LEVEL_BOUND, token_public_get, with_unprotected, U64, 0, NULL))
+DEFINE(token_public_get, U(token_public_get, id), SINCE(LEVEL_BOUND, token_public_get, with_unprotected, U64, 0, NULL),
+       SINCE(LEVEL_WORKERS, token_public_get, only_workers, U64, 0, NULL))
 DEFINE(token_public, U(token_public, id), B(token_public, identity, CERTIFICATE_MAX), B(token_public, kem, KEY_MAX),
        B(token_public, seal, KEY_MAX), B(token_public, peer, KEY_MAX), B(token_public, log, KEY_MAX),
        B(token_public, mirror, KEY_MAX), U(token_public, profile), SINCE(2, token_public, tag_profile, U64, 0, NULL),
        SINCE(LEVEL_BOUND, token_public, unprotected, BYTES, 256 * HASH_MAX, NULL),
-       SINCE(LEVEL_ROTATION, token_public, next_keys, BYTES, 3 * POINT_MAX, NULL))
+       SINCE(LEVEL_ROTATION, token_public, next_keys, BYTES, 3 * POINT_MAX, NULL),
+       SINCE(LEVEL_WORKERS, token_public, workers, U64, 0, NULL))
 DEFINE(token_failure, U(token_failure, id), U(token_failure, code), T(token_failure, text))
 DEFINE(token_died, U(token_died, id))
 DEFINE(token_cosign, U(token_cosign, id), S(token_cosign, origin, DETAIL_MAX), U(token_cosign, size),
