@@ -23,4 +23,9 @@ struct envelope_layout {
 void envelope_layout_write(const struct envelope *e, struct buf *out);
 MUST_CHECK int envelope_layout_read(struct bytes text, struct envelope_layout *ret); /* ERR_FORMAT */
 
+/* Hashes the layout together with everything else on which the effect of a change can depend. It leaves out the
+ * envelope's id, version, dates and shares, and the last segment of its name. If common/admission starts to read
+ * another field, add it here and raise INDEXES in envelope_store.c. ERR_NOMEM. */
+MUST_CHECK int envelope_layout_digest(const struct document *envelope, uint8_t ret[HASH_LEN]);
+
 #endif

@@ -5,12 +5,14 @@
 #include "common/documents/secret_name.h"
 #include "node/documents/envelope_layout.h"
 #include "node/documents/late_arrivals.h"
+#include "node/documents/layout_index.h"
 #include "node/documents/secret_index.h"
 #include <string.h>
 
 #define NOTE_PREFIX "envelope/"
 #define RECORD_PREFIX "card/"
 #define INDEXED_KEY "indexed"
+#define INDEXES 2u /* the last byte of that mark: 1 with names, as in release 0.4, and 2 with layouts too */
 
 struct key {
     uint8_t at[128];
@@ -283,12 +285,12 @@ int envelope_store_owned(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC
 /* ---- writing */
 
 /* Release 0.2 changes the total size without changing this mark. Release 0.3 writes it without its last byte. */
-static bool is_feed_complete(struct store_txn *t)
+bool envelope_store_is_indexed(struct store_txn *t)
 {
     struct cursor mark = {BYTES_NONE};
     uint64_t all = 0, indexed = 0;
     if (store_get(t, STORE_FEED, bytes_str(INDEXED_KEY), &mark.left) == 0 &&
-        (cursor_u64be(&mark, &indexed) != 0 || mark.left.len == 0))
+        (cursor_u64be(&mark, &indexed) != 0 || mark.left.len == 0 || mark.left.p[0] != INDEXES))
         return false;
 
     return envelope_store_bytes(t, NULL, &all) == 0 && all == indexed;
@@ -297,7 +299,7 @@ static bool is_feed_complete(struct store_txn *t)
 static int mark_feed_complete(struct store_txn *t, struct err *err)
 {
     uint64_t all = 0;
-    uint8_t value[9] = {[8] = 1};
+    uint8_t value[9] = {[8] = INDEXES};
     TRY(envelope_store_bytes(t, NULL, &all));
     u64be_put(all, value);
     return store_put(t, STORE_FEED, bytes_str(INDEXED_KEY), BYTES_OF(value), false, err);
@@ -315,7 +317,7 @@ static int change_number(struct store_txn *t, struct key k, size_t more, size_t 
 int envelope_store_count(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], size_t more, size_t less,
                          struct err *err)
 {
-    bool was_complete = is_feed_complete(t);
+    bool was_complete = envelope_store_is_indexed(t);
     TRY(change_number(t, bytes_key(owner), more, less, err));
     TRY(change_number(t, bytes_key(NULL), more, less, err));
     TRY(change_number(t, key_of("count/", BYTES(owner, ED25519_PUBLIC_LEN)), more > 0, less > 0, err));
@@ -393,6 +395,7 @@ static int put_record(struct store_txn *t, const struct document *d, struct err 
 
     TRY(put(t, record_key(&c), buf_view(&value), err));
     TRY(put(t, key_of("outline/", BYTES_OF(c.layout)), buf_view(&layout), err));
+    TRY(layout_index_put(t, d, err));
     return list_record(t, &c, err);
 }
 
@@ -415,6 +418,7 @@ static int delete_record(struct store_txn *t, const struct envelope_record *c, s
     struct feed_row row = row_of(c);
     char name[SECRET_NAME_MAX + 1];
     TRY(feed_store_delete(t, c->hash));
+    TRY(layout_index_delete(t, c->hash));
     TRY(late_arrivals_forget(t, c->hash));
     TRY(secret_index_delete(t, &row, c->issued_ms));
 
@@ -432,10 +436,8 @@ static int delete_record(struct store_txn *t, const struct envelope_record *c, s
 /* Does not verify the signature, because this node stored the envelope itself. */
 static int parse(struct bytes note, struct document **ret)
 {
-    struct bytes text;
     struct document *d = NULL;
-    TRY(note_text(note, &text, NULL));
-    TRY(document_parse(text, "store", &d, NULL));
+    TRY(document_parse_note(note, "store", &d, NULL));
     if (d->type != DOCUMENT_ENVELOPE) {
         document_unref(d);
         return ERR_FORMAT;
@@ -546,13 +548,29 @@ int envelope_store_migrate(struct store *s, struct err *err)
     return finish(t, rc, "indexed", err);
 }
 
-/* ---- a store that release 0.2 or 0.3 has written to */
+/* ---- a store that release 0.2, 0.3 or 0.4 has written to */
 
 static bool take_one(void *ret, const struct envelope_record *c, enum envelope_rank rank)
 {
     (void)rank;
     *(struct envelope_record *)ret = *c;
     return false;
+}
+
+/* A damaged envelope gets no layout, and is reported when the node loads it. */
+static int list_layout(struct store_txn *t, const struct envelope_record *c, struct err *err)
+{
+    struct bytes note;
+    struct document *d = NULL;
+    int rc = envelope_store_note(t, c->hash, &note);
+    if (rc == 0)
+        rc = parse(note, &d);
+    if (rc != 0)
+        return rc == ERR_NOMEM ? rc : 0;
+
+    rc = layout_index_put(t, d, err);
+    document_unref(d);
+    return rc;
 }
 
 static int list_all(struct store_txn *t, struct err *err)
@@ -564,6 +582,7 @@ static int list_all(struct store_txn *t, struct err *err)
         if (cursor.is_at_end)
             return mark_feed_complete(t, err);
         TRY(list_record(t, &c, err));
+        TRY(list_layout(t, &c, err));
     }
 }
 
@@ -572,7 +591,7 @@ int envelope_store_complete_feed(struct store *s, struct err *err)
     struct store_txn *t = NULL;
 
     TRY(store_begin(s, false, &t, err));
-    bool is_complete = is_feed_complete(t);
+    bool is_complete = envelope_store_is_indexed(t);
     store_abort(t);
     if (is_complete)
         return 0;

@@ -12,10 +12,10 @@
  *
  *   table STORE_FEED
  *   "indexed"                                        the value of "bytes/" when this release last wrote it,
- *                                                    and one more byte if the names are indexed too
+ *                                                    and a byte that says which indexes that release keeps
  *
  * The numbers in a record's key are u64be and inverted, so that an owner's newest envelope sorts first. Each envelope
- * also has a row in feed_store.h and in secret_index.h. */
+ * also has a row in feed_store.h, secret_index.h and layout_index.h. */
 #ifndef ENFILADE_NODE_DOCUMENTS_ENVELOPE_STORE_H
 #define ENFILADE_NODE_DOCUMENTS_ENVELOPE_STORE_H
 
@@ -50,9 +50,10 @@ MUST_CHECK int envelope_store_delete_records(struct store *s, const struct envel
                                              struct err *err);
 /* Builds the indexes for a store of release 0.1, which has only the envelopes. It does nothing if they exist. */
 MUST_CHECK int envelope_store_migrate(struct store *s, struct err *err);
-/* Adds the envelopes that an older release stored to the feed and to secret_index.h. It does nothing, and reads no
+/* Adds the envelopes that an older release stored to the feed and to the indexes. It does nothing, and reads no
  * record, if only this release has written envelopes since the last call. */
 MUST_CHECK int envelope_store_complete_feed(struct store *s, struct err *err);
+bool envelope_store_is_indexed(struct store_txn *t); /* false until that has succeeded */
 
 /* These lookups return ERR_NOT_FOUND or ERR_STORAGE. */
 MUST_CHECK int envelope_store_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret);

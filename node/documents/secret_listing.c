@@ -207,18 +207,44 @@ static void end_chunk(struct secret_page *page, const struct seek *last)
                                                               .last = position_of(last)};
 }
 
+static int list_layouts(struct store_txn *t, const struct msg_secrets_get *request, struct secret_page *page)
+{
+    struct layout_position *at = &page->last_layout;
+    const bool has_other_filter = request->owner.len + request->id.len + request->prefix.len > 0;
+    const bool is_after_valid = request->after.len == 0 || request->after.len == sizeof(*at);
+    if (has_other_filter || request->in_chunks != 0 || !is_after_valid)
+        return ERR_FORMAT;
+    if (!envelope_store_is_indexed(t))
+        return ERR_STORAGE;
+
+    memset(at, 0, sizeof(*at));
+    if (request->after.len > 0)
+        memcpy(at, request->after.p, sizeof(*at));
+
+    for (size_t i = 0; i < SECRET_LISTING_PAGE; i++) {
+        const int rc = layout_index_next(t, request->policy, at, &page->rows[i]);
+        if (rc != 0)
+            return rc == ERR_NOT_FOUND ? 0 : rc;
+        page->versions[page->message.secrets.versions.count++] = secret_listing_entry(&page->rows[i]);
+    }
+    page->message.secrets.next = BYTES(at, sizeof(*at));
+    return 0;
+}
+
 int secret_listing_read(struct store_txn *t, const struct msg_secrets_get *request, const struct document *status,
                         bool (*is_stored)(struct store_txn *t, const uint8_t hash[HASH_LEN]), struct secret_page *ret)
 {
+    ret->message = (struct message){.type = MESSAGE_SECRETS,
+                                    .secrets = {.versions = {.at = ret->versions}, .records = {.at = ret->records}}};
+    ret->chunk_count = 0;
+    if (request->layouts != 0)
+        return list_layouts(t, request, ret);
+
     struct seek s;
     TRY(read_request(request, &s));
 
     struct seek last = s;
     size_t count = 0;
-    ret->message = (struct message){.type = MESSAGE_SECRETS,
-                                    .secrets = {.versions = {.at = ret->versions}, .records = {.at = ret->records}}};
-    ret->chunk_count = 0;
-
     for (; count < SECRET_LISTING_PAGE; count++, last = s) {
         TRY(next_row(t, &s));
         if (s.is_at_end)

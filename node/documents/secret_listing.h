@@ -1,8 +1,9 @@
-/* secret_listing: answers SecretsGet from secret_index.h. It runs on any thread, in the caller's transaction. */
+/* secret_listing: answers SecretsGet from the indexes. It runs on any thread, in the caller's transaction. */
 #ifndef ENFILADE_NODE_DOCUMENTS_SECRET_LISTING_H
 #define ENFILADE_NODE_DOCUMENTS_SECRET_LISTING_H
 
 #include "node/documents/feed_store.h"
+#include "node/documents/layout_index.h"
 #include "node/documents/removals.h"
 #include "node/documents/secret_index.h"
 #include "proto/message.h"
@@ -27,6 +28,7 @@ struct secret_page { /* `message` points into the other members */
     struct removal_windows windows;                 /* the caller sets this, for SecretVersion.delete_ms */
     struct secret_chunk chunks[SECRETS_CHUNKS_MAX]; /* for secret_chunks.h */
     size_t chunk_count;
+    struct layout_position last_layout;
 };
 
 /* Fills ret->message with the answer, sorted by owner and id, or with a prefix by name. Unless all versions are wanted,

@@ -84,6 +84,18 @@ static void describe_version(void *arg, const struct guard_version *v)
     }
 }
 
+/* Secrets that stay open are named or counted if they lose a member, get repaired, or may close. */
+static bool wants_versions(void *arg, const struct guard_version *sample)
+{
+    const struct describing *k = arg;
+    const struct envelope *e = &sample->envelope->envelope;
+    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
+        for (size_t i = 0; i < s->count; i++)
+            if (change_repair_successor(k->change, s->members[i].node) != NULL)
+                return true;
+    return sample->loses_member || change_guard_list_count(k->change) > 0;
+}
+
 /* ---- the whole change */
 
 static void count_others(struct change_words *w, enum words_section section, size_t count, const char *what)
@@ -198,6 +210,7 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
                                      .counts_stops = true,
                                      .predict_repair = predict_repair,
                                      .repair_phase = repair_phase > phases_done ? repair_phase - phases_done : 0,
+                                     .wants_versions = wants_versions,
                                      .on_version = describe_version,
                                      .arg = &k};
     struct guard_report report;

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/guard/guard_versions.h"
 #include "orchestrator/admin/loader/active_versions.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/documents/depot.h"
 #include <assert.h>
 #include <inttypes.h>
@@ -16,6 +17,7 @@
 #include <string.h>
 
 #define ENTRIES_MAX (SHELF_POLICIES_MAX + 3)
+#define OWNERS_MAX 16u /* whose versions are listed separately; for more, one list of all is cheaper */
 
 struct compared_policy {                                   /* one that both the first and the last status name */
     const char *name;                                      /* NULL for the other entries of the last status */
@@ -34,6 +36,8 @@ struct checking {
     struct impact_state during[GUARD_PHASES_MAX + 1], settled[GUARD_PHASES_MAX + 1];
     struct impact_node *nodes[GUARD_PHASES_MAX + 1][2];
     struct compared_policy policies[ENTRIES_MAX];
+    uint8_t owners[OWNERS_MAX][ED25519_PUBLIC_LEN]; /* of the layouts whose versions must be read */
+    size_t owner_count;
 };
 
 /* ---- the states */
@@ -84,6 +88,19 @@ static bool stops_more(const struct checking *k)
 }
 
 /* ---- policies */
+
+static bool halts_policy(const struct document *status, const char *name)
+{
+    for (size_t i = 0; i < status->status.halt_count; i++)
+        if (str_equal(status->status.halts[i].policy, name))
+            return true;
+    return false;
+}
+
+static bool is_newly_halted(const struct checking *k, size_t phases, const char *name)
+{
+    return halts_policy(k->during[phases].status, name) && !halts_policy(k->during[0].status, name);
+}
 
 static void find_versions(const struct checking *k, struct compared_policy *p)
 {
@@ -220,14 +237,6 @@ static int verify_envelope(void *arg, const struct indexed_envelope *e, struct e
     return err_set(err, ERR_SIGNATURE, "%s: no owner of its policy has signed it", e->path);
 }
 
-static bool halts_policy(const struct document *status, const char *name)
-{
-    for (size_t i = 0; i < status->status.halt_count; i++)
-        if (str_equal(status->status.halts[i].policy, name))
-            return true;
-    return false;
-}
-
 /* Unlike an expiry, an end date is no accident, so halting that policy takes nothing from its owners. */
 static bool has_ended(struct checking *k, const struct envelope *e)
 {
@@ -255,8 +264,7 @@ static enum impact_effect worst_effect(struct checking *k, const struct compared
 
         enum impact_effect effect = impact_on_secret(&k->settled[is_repaired ? q->repair_phase : 0], &k->during[phases],
                                                      policies, is_repaired ? repaired : envelope, &why);
-        if (halts_policy(k->during[phases].status, name) && !halts_policy(k->during[0].status, name) &&
-            !has_ended(k, &envelope->envelope)) {
+        if (is_newly_halted(k, phases, name) && !has_ended(k, &envelope->envelope)) {
             effect = IMPACT_CLOSED;
             (void)err_set(&why, ERR_HALTED, "its policy %s is halted", name);
         }
@@ -282,22 +290,41 @@ static void report_version(struct checking *k, const struct guard_version *v)
                      v->why.text);
 }
 
+static bool has_expired(const struct document *d)
+{
+    return secret_kind_expiry_ms(&d->envelope, d->expires_ms) <= now_ms();
+}
+
+static void note_owner(const struct checking *k, struct compared_policy *p, const struct envelope *e)
+{
+    if (p == NULL || !p->is_new)
+        return;
+
+    const struct document *policy = p->versions[k->last];
+    const struct note_key *owner = policy_owners_find(policy, e->owner);
+    if (owner != NULL)
+        p->has_envelope[owner - policy->policy.owners] = true;
+}
+
+static void find_margins(const struct checking *k, const struct document *repaired, struct guard_version *v)
+{
+    const struct impact_state *end = &k->settled[k->last];
+    v->margin_before =
+        impact_margin(&(struct impact_state){k->settled[0].roster, k->settled[0].status, NULL}, v->envelope);
+    v->loses_member =
+        impact_margin(&(struct impact_state){end->roster, end->status, NULL}, repaired) < v->margin_before;
+    v->margin_after = impact_margin(end, repaired);
+}
+
 /* An expired envelope can be renewed, so it must not lose its members. It does not hold back a policy. */
 static int judge(struct checking *k, struct guard_version *v, struct err *err)
 {
     const struct guard_question *q = k->question;
     const struct document *d = v->envelope, *repaired = d;
-    const bool has_expired = secret_kind_expiry_ms(&d->envelope, d->expires_ms) <= now_ms();
-    struct compared_policy *p = has_expired ? NULL : find_policy(k, &d->envelope);
+    struct compared_policy *p = has_expired(d) ? NULL : find_policy(k, &d->envelope);
     const bool has_new_policy = p != NULL && p->is_new;
 
-    if (has_new_policy) {
-        const struct document *policy = p->versions[k->last];
-        const struct note_key *owner = policy_owners_find(policy, d->envelope.owner);
-        if (owner != NULL)
-            p->has_envelope[owner - policy->policy.owners] = true;
-    }
-
+    note_owner(k, p, &d->envelope);
     if (!has_new_policy && !k->has_new_nodes && !stops_more(k))
         return 0;
 
@@ -317,11 +344,7 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
         k->report->blames[p - k->policies] = true;
 
     if (q->on_version != NULL) {
-        const struct impact_state *end = &k->settled[k->last];
-        v->margin_before = impact_margin(&(struct impact_state){k->settled[0].roster, k->settled[0].status, NULL}, d);
-        v->loses_member =
-            impact_margin(&(struct impact_state){end->roster, end->status, NULL}, repaired) < v->margin_before;
-        v->margin_after = impact_margin(end, repaired);
+        find_margins(k, repaired, v);
         q->on_version(q->arg, v);
     }
     return 0;
@@ -336,13 +359,20 @@ static bool has_share_under(const struct envelope *e, const uint8_t seal[EC_POIN
     return false;
 }
 
+static int find_effective(const struct checking *k, const struct document *envelope, struct document **ret,
+                          struct err *err)
+{
+    const struct impact_state *now = &k->during[k->during[0].roster != NULL ? 0 : k->last];
+    if (repair_apply(envelope, now->roster, now->status, ret) != 0)
+        return err_nomem(err);
+    return 0;
+}
+
 static int check_version(void *arg, const struct document *envelope, bool is_removed, struct err *err)
 {
     struct checking *k = arg;
-    const struct impact_state *now = &k->during[k->during[0].roster != NULL ? 0 : k->last];
     struct document *effective = NULL;
-    if (repair_apply(envelope, now->roster, now->status, &effective) != 0)
-        return err_nomem(err);
+    TRY(find_effective(k, envelope, &effective, err));
 
     struct guard_version v = {
         .envelope = effective, .owner = find_owner(k, &effective->envelope), .is_removed = is_removed};
@@ -354,7 +384,83 @@ static int check_version(void *arg, const struct document *envelope, bool is_rem
     return rc;
 }
 
+/* ---- one envelope of each layout. After any error, every version is read. */
+
+static bool concerns_all_policies(const struct checking *k)
+{
+    return k->has_new_nodes ||
+           k->during[k->last].status->status.revocation_count > k->during[0].status->status.revocation_count;
+}
+
+static int add_owner(struct checking *k, const uint8_t owner[ED25519_PUBLIC_LEN])
+{
+    for (size_t i = 0; i < k->owner_count; i++)
+        if (memcmp(k->owners[i], owner, ED25519_PUBLIC_LEN) == 0)
+            return 0;
+    if (k->owner_count == OWNERS_MAX)
+        return ERR_FULL;
+
+    memcpy(k->owners[k->owner_count++], owner, ED25519_PUBLIC_LEN);
+    return 0;
+}
+
+/* The other versions may be readable if this one is removed, and may have other dates. So it counts as readable, and
+ * is judged both with its policy and, like an expired one, without. */
+static int judge_layout(struct checking *k, const struct document *d)
+{
+    const struct guard_question *q = k->question;
+    struct compared_policy *p = find_policy(k, &d->envelope);
+    struct guard_version v = {.envelope = d};
+    if (worst_effect(k, p, d, d, &v.why) != IMPACT_NONE || worst_effect(k, NULL, d, d, &v.why) != IMPACT_NONE)
+        return concerns_all_policies(k) ? ERR_UNAVAILABLE : add_owner(k, d->envelope.owner);
+
+    find_margins(k, d, &v);
+    const bool is_wanted = q->wants_versions != NULL && q->wants_versions(q->arg, &v);
+    const bool may_be_absent = p != NULL && p->is_new && has_expired(d); /* for check_absent_owners */
+    if (is_wanted || may_be_absent)
+        return add_owner(k, d->envelope.owner);
+
+    note_owner(k, p, &d->envelope);
+    return 0;
+}
+
+static int check_layout(void *arg, struct document *sample, struct err *err)
+{
+    struct document *effective = NULL;
+    TRY(find_effective(arg, sample, &effective, err));
+    const int rc = judge_layout(arg, effective);
+    document_unref(effective);
+    return rc;
+}
+
+static int check_layouts(struct checking *k)
+{
+    struct remote *r = k->question->documents->remote;
+    struct err why = {0};
+    if (r == NULL || k->question->seal != NULL) /* a destroyed key does not come back */
+        return ERR_USAGE;
+
+    const char *names[ENTRIES_MAX];
+    size_t count = 0;
+    for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
+        if (p->name != NULL && (p->is_new || is_newly_halted(k, k->last, p->name)))
+            names[count++] = p->name;
+    return remote_envelopes_each_layout(r, names, concerns_all_policies(k) ? 0 : count, check_layout, k, &why);
+}
+
 /* ---- the whole check */
+
+static int read_versions(struct checking *k, struct guard_versions versions, struct err *err)
+{
+    if (check_layouts(k) != 0)
+        return guard_versions_each(&versions, err);
+
+    for (size_t i = 0; i < k->owner_count; i++) {
+        versions.owner = k->owners[i];
+        TRY(guard_versions_each(&versions, err));
+    }
+    return 0;
+}
 
 static int check_versions(struct checking *k, struct err *err)
 {
@@ -368,7 +474,7 @@ static int check_versions(struct checking *k, struct err *err)
     struct err why = {0};
 
     k->report->is_offline = q->documents->remote == NULL;
-    why.code = guard_versions_each(&versions, &why);
+    why.code = read_versions(k, versions, &why);
     if (why.code == ERR_NOMEM)
         return err_nomem(err);
     if (why.code != 0)

@@ -46,7 +46,9 @@ struct guard_question {             /* all borrowed; unused members are zero */
     int (*predict_repair)(void *arg, const struct guard_version *v, const struct chain_world *w,
                           const struct document **ret, struct err *err);
     size_t repair_phase;
-    /* Gets every version that was checked, whether it closes or not. */
+    /* Gets one envelope of a layout that stays open. Returns true if the other callbacks need all its versions. */
+    bool (*wants_versions)(void *arg, const struct guard_version *sample);
+    /* Gets at least the versions that close, those that were wanted, and with `seal` all that are checked. */
     void (*on_version)(void *arg, const struct guard_version *v);
     void *arg;
 };

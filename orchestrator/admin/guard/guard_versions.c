@@ -136,7 +136,7 @@ int guard_versions_each(const struct guard_versions *v, struct err *err)
     if (r == NULL)
         return each_file(*v, err);
 
-    int rc = remote_envelopes_list_all(r, NULL, NULL, &list, NULL, err);
+    int rc = remote_envelopes_list_all(r, v->owner, NULL, &list, NULL, err);
     for (size_t i = 0; i < r->count; i++) {
         has_older_node = has_older_node || (r->nodes[i]->level > 0 && r->nodes[i]->level < LEVEL_OWNER_RECORDS);
         may_read = may_read || (r->nodes[i]->rights & LOGIN_READ) != 0;
@@ -148,7 +148,7 @@ int guard_versions_each(const struct guard_versions *v, struct err *err)
         rc = each_listed(v, &list, err);
     remote_envelopes_done(&list);
 
-    if (rc == 0 && !v->is_quiet)
+    if (rc == 0 && !v->is_quiet && v->owner == NULL)
         (void)!remote_envelopes_sync(r, NULL); /* for later commands with --offline */
     if (rc != 0 && !may_read)
         return err_set(err, rc, "your key cannot list them before it is part of the network");

@@ -7,6 +7,7 @@
 struct guard_versions {
     const struct loader *documents;
     const struct document *status; /* for its withdrawals */
+    const uint8_t *owner;          /* with a remote, only this owner's versions are visited; NULL: all */
     bool is_quiet;
     envelope_index_visit verify; /* checks a file's signature; what the nodes send is verified already */
     /* Gets the latest renewal of each generation, and may ask the nodes. A removed key of the bridge counts as

@@ -1,6 +1,7 @@
 /* remote_batches: spreads the fetching of envelopes over the nodes that hold them. */
 #include "orchestrator/admin/remote/remote_batches.h"
 #include "common/documents/owner_record.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/repair.h"
 #include "common/documents/shelf_team.h"
 #include "orchestrator/admin/remote/remote_connection.h"
@@ -97,6 +98,23 @@ struct document *remote_batches_recognize(const struct remote *r, struct bytes n
         return d;
     document_unref(d);
     return NULL;
+}
+
+/* Nothing verifies an envelope whose policy is gone or no longer lists its owner, nor any other of its layout. */
+static bool has_no_owner(const struct remote *r, struct bytes text)
+{
+    struct document *d = NULL;
+    if (document_parse(text, "the network", &d, NULL) != 0)
+        return false;
+
+    bool has_none = false;
+    if (d->type == DOCUMENT_ENVELOPE) {
+        const struct bytes name = bytes_str(d->envelope.policy_name);
+        has_none = policy_owners_find(shelf_find(r->shelf, DOCUMENT_POLICY, name), d->envelope.owner) == NULL &&
+                   policy_owners_find(shelf_policy_in_force(r->shelf, name), d->envelope.owner) == NULL;
+    }
+    document_unref(d);
+    return has_none;
 }
 
 /* ---- fetching */
@@ -199,7 +217,13 @@ static int take_note(struct fetching *f, const struct source *s, struct bytes no
         const struct remote_envelope *wanted = &f->wanted[i];
         if (f->progress[i].is_done || (!wanted->is_record && !hash_equal(hash, wanted->hash)))
             continue;
-        struct document *d = (wanted->is_record ? verify_record : verify)(f->remote, note, wanted);
+
+        const bool is_exact = wanted->is_record || wanted->is_sample;
+        struct document *d = (is_exact ? remote_batches_recognize : verify)(f->remote, note, wanted);
+        if (d == NULL && wanted->is_sample && has_no_owner(f->remote, text)) {
+            f->progress[i].is_done = true;
+            f->done_count++;
+        }
         TRY(deliver(f, i, d, err));
     }
     return 0;
@@ -276,7 +300,7 @@ static int fetch_round(struct fetching *f, bool is_patient, size_t *ret_asked, s
 static bool lacks_any(const struct fetching *f)
 {
     for (size_t i = 0; i < f->count; i++)
-        if (!is_settled(f, i) && f->wanted[i].holder_count > 1)
+        if (f->wanted[i].is_sample ? !f->progress[i].is_done : !is_settled(f, i) && f->wanted[i].holder_count > 1)
             return true;
     return false;
 }

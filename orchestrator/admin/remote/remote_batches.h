@@ -15,6 +15,7 @@ struct remote_envelope { /* only a claim, until it was fetched */
     size_t holder_count;       /* the nodes that listed it */
     bool is_set_aside;         /* from remote_envelopes_list_set_aside; otherwise such a document is not fetched */
     bool is_record;            /* only in that list */
+    bool is_sample;            /* it stands for a layout, so it must arrive, and with the listed repair records */
     uint64_t holders;          /* private to this directory */
 };
 

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_chunks.h"
 #include "orchestrator/admin/remote/remote_pages.h"
+#include "proto/level.h"
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -19,6 +20,7 @@
 #include <unistd.h>
 
 #define FILE_SUFFIX ".note"
+#define SEPARATE_POLICIES_MAX 8u /* each costs two round trips */
 
 /* ---- reading */
 
@@ -44,6 +46,7 @@ static int take_entry(struct listing *l, size_t node, const struct msg_secret_ve
                                 .delete_ms = v->delete_ms,
                                 .holder_count = node,
                                 .is_set_aside = l->request->set_aside != 0,
+                                .is_sample = l->request->layouts != 0,
                                 .is_record = is_record};
 
     l->counts[node]++;
@@ -173,7 +176,7 @@ static int read_lists(struct remote *r, const struct msg_secrets_get *request, s
         return err_nomem(err);
 
     buf_init(&l.entries, (size_t)8 * REMOTE_ENVELOPES_PER_NODE_MAX * sizeof(struct remote_envelope));
-    const bool is_chunked = request->id.len == 0 && request->set_aside == 0;
+    const bool is_chunked = request->id.len == 0 && request->set_aside == 0 && request->layouts == 0;
     int rc = is_chunked ? remote_chunks_new(r, request, &l.chunks, err) : 0;
     if (rc == 0)
         rc = remote_pages_read(r, &pages, ret_complete, err);
@@ -371,6 +374,64 @@ void remote_envelopes_done(struct remote_envelopes *list)
     free(list->records);
     free(list->at);
     *list = (struct remote_envelopes){.count = 0};
+}
+
+/* ---- layouts */
+
+/* An older node does not get the field, and lists the current versions instead. */
+static int check_levels(const struct remote *r, struct err *err)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->is_voter && r->nodes[i]->level > 0 && r->nodes[i]->level < LEVEL_LAYOUTS)
+            return err_set(err, ERR_VERSION, "%s cannot list layouts", r->nodes[i]->name);
+    return 0;
+}
+
+static int check_agreement(const struct remote *r, const struct remote_envelopes *list, const bool *is_complete,
+                           struct err *err)
+{
+    size_t count = 0;
+    uint64_t nodes = 0;
+    for (size_t i = 0; i < r->count; i++) {
+        count += is_complete[i];
+        nodes |= is_complete[i] ? remote_batches_bit(i) : 0;
+    }
+
+    for (size_t i = 0; i < list->count; i++)
+        if (list->at[i].is_record || list->at[i].holder_count < count || (nodes & ~list->at[i].holders) != 0)
+            return err_set(err, ERR_STALE, "the nodes list different layouts");
+    return check_levels(r, err); /* of the nodes that were reached only now */
+}
+
+static int each_layout(struct remote *r, const char *policy, remote_envelope_visit visit, void *arg, struct err *err)
+{
+    TRY(check_levels(r, err));
+    bool *is_complete = calloc(r->count + 1, sizeof(bool));
+    if (is_complete == NULL)
+        return err_nomem(err);
+
+    const struct msg_secrets_get request = {.layouts = 1, .policy = bytes_str(policy)};
+    struct remote_envelopes list;
+    int rc = read_lists(r, &request, &list, is_complete, err);
+    if (rc == 0)
+        rc = check_agreement(r, &list, is_complete, err);
+    if (rc == 0)
+        rc = remote_batches_fetch(r, list.at, list.count, visit, arg, err);
+
+    remote_envelopes_done(&list);
+    free(is_complete);
+    return rc;
+}
+
+int remote_envelopes_each_layout(struct remote *r, const char *const *policies, size_t count,
+                                 remote_envelope_visit visit, void *arg, struct err *err)
+{
+    if (count == 0 || count > SEPARATE_POLICIES_MAX)
+        return each_layout(r, "", visit, arg, err);
+
+    for (size_t i = 0; i < count; i++)
+        TRY(each_layout(r, policies[i], visit, arg, err));
+    return 0;
 }
 
 /* ---- the cache. Each file is named by its hash, combined with the digest of its repair records. */

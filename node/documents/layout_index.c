@@ -1,0 +1,87 @@
+/* layout_index: seeks once for each layout, so its cost does not depend on the number of envelopes. */
+#include "node/documents/layout_index.h"
+#include "common/base/macros.h"
+#include "node/documents/envelope_layout.h"
+#include <string.h>
+
+#define LAYOUT_PREFIX "layout/"
+#define HASH_PREFIX "layout-of/"
+
+struct layout_key { /* Both keys have only byte arrays, so they are their own encoding. */
+    uint8_t prefix[sizeof(LAYOUT_PREFIX) - 1];
+    struct layout_position position;
+    uint8_t hash[HASH_LEN];
+};
+
+struct hash_key {
+    uint8_t prefix[sizeof(HASH_PREFIX) - 1], hash[HASH_LEN];
+};
+
+static void make_keys(const uint8_t hash[HASH_LEN], struct layout_key *ret, struct hash_key *ret_by_hash)
+{
+    memcpy(ret->prefix, LAYOUT_PREFIX, sizeof(ret->prefix));
+    memcpy(ret->hash, hash, HASH_LEN);
+    memcpy(ret_by_hash->prefix, HASH_PREFIX, sizeof(ret_by_hash->prefix));
+    memcpy(ret_by_hash->hash, hash, HASH_LEN);
+}
+
+static void set_policy(struct layout_position *p, struct bytes name)
+{
+    uint8_t hash[HASH_LEN];
+    sha256(name, hash);
+    memcpy(p->policy, hash, sizeof(p->policy));
+}
+
+int layout_index_delete(struct store_txn *t, const uint8_t hash[HASH_LEN])
+{
+    struct layout_key key;
+    struct hash_key by_hash;
+    make_keys(hash, &key, &by_hash);
+
+    struct bytes position;
+    const int rc = store_get(t, STORE_FEED, BYTES_OF_VALUE(by_hash), &position);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    if (position.len != sizeof(key.position))
+        return ERR_STORAGE;
+
+    memcpy(&key.position, position.p, position.len);
+    TRY(store_delete(t, STORE_FEED, BYTES_OF_VALUE(key)));
+    return store_delete(t, STORE_FEED, BYTES_OF_VALUE(by_hash));
+}
+
+int layout_index_put(struct store_txn *t, const struct document *envelope, struct err *err)
+{
+    struct layout_key key;
+    struct hash_key by_hash;
+    make_keys(envelope->hash, &key, &by_hash);
+    set_policy(&key.position, bytes_str(envelope->envelope.policy_name));
+    TRY(envelope_layout_digest(envelope, key.position.layout));
+
+    TRY(layout_index_delete(t, envelope->hash));
+    TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(key), bytes_str(""), false, err));
+    return store_put(t, STORE_FEED, BYTES_OF_VALUE(by_hash), BYTES_OF_VALUE(key.position), false, err);
+}
+
+int layout_index_next(struct store_txn *t, struct bytes policy, struct layout_position *at, struct feed_row *ret)
+{
+    struct layout_key key = {.position = *at};
+    size_t common_len = sizeof(key.prefix);
+    memcpy(key.prefix, LAYOUT_PREFIX, sizeof(key.prefix));
+    memset(key.hash, 0xff, HASH_LEN);
+    if (policy.len > 0) {
+        set_policy(&key.position, policy);
+        common_len += sizeof(at->policy);
+    }
+
+    /* An older release deletes envelopes without their rows in this index. */
+    int rc = ERR_NOT_FOUND;
+    while (rc == ERR_NOT_FOUND) {
+        uint8_t no_value = 0;
+        TRY(feed_store_next_key(t, &key, sizeof(key), common_len, &no_value, 0));
+        rc = feed_store_find(t, key.hash, ret);
+    }
+
+    *at = key.position;
+    return rc;
+}
