@@ -99,7 +99,7 @@ static bool matches(const char *pattern, const char *text)
            str_equal(text + len - tail_len, star + 1);
 }
 
-static bool accepts(const struct token_rule *rule, const char *text)
+bool token_rule_accepts(const struct token_rule *rule, const char *text)
 {
     for (size_t i = 0; i < rule->patterns.count; i++)
         if (matches(rule->patterns.at[i], text))
@@ -129,7 +129,7 @@ static bool has_match(const struct token_rule *rule, const json_t *at, size_t de
 
     if (text != NULL && seen[0] == '\0')
         (void)snprintf(seen, EXPLANATION_TEXT_MAX, "%s", text);
-    return text != NULL && accepts(rule, text);
+    return text != NULL && token_rule_accepts(rule, text);
 }
 
 static void explain(const struct token_rule *rule, const char *seen, struct explanation *ret)
@@ -181,7 +181,7 @@ const struct token_rule *token_rules_find(const struct token_rules *rules, const
 static bool rule_implies(const struct token_rule *a, const struct token_rule *b)
 {
     for (size_t i = 0; i < a->patterns.count; i++)
-        if (!accepts(b, a->patterns.at[i]))
+        if (!token_rule_accepts(b, a->patterns.at[i]))
             return false;
     return has_path(a, b->path.at, b->path.count);
 }
@@ -198,10 +198,15 @@ bool token_rules_imply(const struct token_rules *a, const struct token_rules *b)
     return true;
 }
 
+bool token_rules_share_subject(const struct reference *a, const struct reference *b)
+{
+    return has_path(&a->token->at[0], b->token->at[0].path.at, b->token->at[0].path.count);
+}
+
 static bool is_refused(const struct token_rules *rules, const struct token_rule *like, const char *text)
 {
     for (size_t i = 0; i < rules->count; i++)
-        if (has_path(&rules->at[i], like->path.at, like->path.count) && !accepts(&rules->at[i], text))
+        if (has_path(&rules->at[i], like->path.at, like->path.count) && !token_rule_accepts(&rules->at[i], text))
             return true;
     return false;
 }

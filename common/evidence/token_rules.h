@@ -35,6 +35,10 @@ MUST_CHECK int token_rules_read(struct reader *r, struct raw_token_list subject,
 bool token_rules_hold(const struct token_rules *rules, const struct claims *c, struct explanation *ret);
 /* Returns true only if every token that meets `a` also meets `b`. */
 bool token_rules_imply(const struct token_rules *a, const struct token_rules *b);
+/* Returns whether both take the subject from the same claim. */
+bool token_rules_share_subject(const struct reference *a, const struct reference *b);
+/* If `text` is a pattern, this tells whether the rule accepts everything that it matches. */
+bool token_rule_accepts(const struct token_rule *rule, const char *text);
 /* Adds claims that meet the rules of `want` and, if possible, those of none of `others`. Returns ERR_NOMEM, also
  * if one path is the beginning of another. */
 MUST_CHECK int token_rules_example(const struct reference *want, const struct reference *const *others,

@@ -28,11 +28,14 @@ struct appraise_facts hypothetical_facts(struct hypothetical *s, const struct fa
                                    .device_ca = s->has_ca ? s->ca : NULL,
                                    .spiffe_id = s->has_ca && s->spiffe_id[0] != '\0' ? s->spiffe_id : NULL,
                                    .vouchers = &s->vouchers,
+                                   .secret_names = s->secret_names,
+                                   .secret_count = 1,
                                    .now_ms = s->at_ms,
                                    .evidence = s->evidence,
                                    .evidence_count = s->evidence_count,
                                    .approvers = (const name_text *)s->names};
 
+    s->secret_names[0] = s->secret_name;
     s->device.ak_hash[0] = ENROLLED_KEY;
     memcpy(facts.address, s->address, sizeof(facts.address));
 

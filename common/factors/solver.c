@@ -5,7 +5,9 @@
 #include "common/factors/solver.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "common/factors/own_secrets.h"
 #include "common/factors/solver_space.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,6 +75,18 @@ static int add_evidence(const struct solver *s, uint64_t met)
     return 0;
 }
 
+/* The example of a token has the star of its pattern in place of a name. */
+static void choose_secret(const struct solver *s, uint64_t met)
+{
+    struct hypothetical *to = s->found;
+    for (size_t i = 0; i < s->a.leaf_count[0]; i++) {
+        const struct own_secrets_terms *t = own_secrets_of(s->a.leaf[0][i]);
+        if (t != NULL && (met >> i & 1) != 0)
+            (void)snprintf(to->secret_name, sizeof(to->secret_name), "%s%s/*", t->prefix,
+                           t->token != NULL ? "*" : to->device.id);
+    }
+}
+
 /* Builds the workload that the choices describe, and lets the factors themselves evaluate it. */
 static bool confirm_example(struct solver *s, uint64_t met)
 {
@@ -80,6 +94,7 @@ static bool confirm_example(struct solver *s, uint64_t met)
     *s->found = (struct hypothetical){.has_ca = true};
     for (size_t i = 0; i < s->a.count; i++)
         apply_choice(s, s->a.at[i].kind, s->chosen[i]);
+    choose_secret(s, met);
 
     bool is_example = add_evidence(s, met) == 0 && is_tree_met(s, 0) && !is_tree_met(s, 1);
     s->steps_left -= CONFIRM_STEPS;

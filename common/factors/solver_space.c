@@ -3,10 +3,12 @@
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/evidence/reference_compare.h"
+#include "common/evidence/token_rules.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "common/factors/network.h"
+#include "common/factors/own_secrets.h"
 #include "common/factors/quota.h"
 #include "common/factors/time.h"
 #include <stdio.h>
@@ -445,16 +447,27 @@ static void add_pins(struct solver_space *a)
     }
 }
 
-/* ---- evidence, with an excluded tree: each piece may be presented or withheld */
+/* ---- with an excluded tree: each piece of evidence may be presented or withheld, and the secret may be anybody's */
+
+static bool implies(const struct factor *leaf, const struct factor *other)
+{
+    if (evidence_of(leaf) != NULL)
+        return evidence_of(other) != NULL && reference_implies(leaf->terms, other->terms);
+
+    const struct own_secrets_terms *a = own_secrets_of(leaf), *b = own_secrets_of(other);
+    if (b == NULL || !str_equal(a->prefix, b->prefix) || !str_equal(a->subject, b->subject))
+        return false;
+    return a->token == NULL || (reference_implies(a->token, b->token) && token_rules_share_subject(a->token, b->token));
+}
 
 static void add_pieces(struct solver_space *a)
 {
     for (size_t i = 0; i < a->leaf_count[0]; i++) {
         struct choice shown = {.holds = 0};
-        if (evidence_of(a->leaf[0][i]) == NULL)
+        if (evidence_of(a->leaf[0][i]) == NULL && own_secrets_of(a->leaf[0][i]) == NULL)
             continue;
         for (size_t j = 0; j < a->leaf_count[1]; j++)
-            if (evidence_of(a->leaf[1][j]) != NULL && reference_implies(a->leaf[0][i]->terms, a->leaf[1][j]->terms))
+            if (implies(a->leaf[0][i], a->leaf[1][j]))
                 shown.holds |= BIT(j);
 
         begin_dimension(a, DIMENSION_OTHER);

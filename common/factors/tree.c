@@ -2,6 +2,7 @@
 #include "common/factors/tree.h"
 #include "common/base/macros.h"
 #include "common/factors/evidence.h"
+#include "common/factors/own_secrets.h"
 #include "common/factors/quota.h"
 #include <pthread.h>
 #include <stdio.h>
@@ -146,5 +147,6 @@ int factors_read(struct reader *r, const struct raw_factor *raw, struct factor *
         return read_fail(r, ERR_FORMAT, NULL, "%zu factors, a stage has at most %d", leaves, FACTOR_LEAVES_MAX);
 
     TRY(evidence_check_placement(r, ret));
+    TRY(own_secrets_find_tokens(r, ret));
     return quota_check_placement(r, ret);
 }

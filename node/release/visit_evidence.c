@@ -1,6 +1,7 @@
 /* visit_evidence: verifies that an Attest's evidence is bound to this visit and satisfies the stage's factors. */
 #include "common/admission/measurement_pin.h"
 #include "common/admission/refused_values.h"
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/collateral/collateral_builds.h"
 #include "common/documents/voucher.h"
@@ -134,12 +135,18 @@ static int evaluate_factors(struct visit *v, const struct appraise_evidence *evi
     struct vouchers vouchers;
     vouchers_verify(&check, v->attest->vouchers, &vouchers);
 
+    const char *names[CHAIN_ENVELOPES_MAX];
+    for (size_t i = 0; i < v->secret_count; i++)
+        names[i] = v->envelopes[i]->envelope.secret_name;
+
     struct appraise_facts f = {.device = v->device,
                                .device_key = v->peer.key_hash,
                                .device_ca = v->peer.is_guest || v->peer.is_only_listed ? NULL : v->peer.issuer_hash,
                                .spiffe_id = spiffe_id_of(v->peer.uri),
                                .compares_any_chip = v->status->status.level >= LEVEL_DEVICES,
                                .vouchers = &vouchers,
+                               .secret_names = names,
+                               .secret_count = v->secret_count,
                                .now_ms = v->now_ms,
                                .evidence = evidence,
                                .builds = &builds,
@@ -161,7 +168,8 @@ static int evaluate_factors(struct visit *v, const struct appraise_evidence *evi
     if (v->verdict->code != 0) {
         f.tree = &v->stage->factors;
         refused_values_add(v->policy->name, &f, v->verdict);
-        return err_set(&v->err, v->verdict->code, "stage %s: %s", v->stage->name, refusal_text(v->verdict, &f));
+        return err_set(&v->err, v->verdict->code, "stage %s: %s%s%.*s", v->stage->name, refusal_text(v->verdict, &f),
+                       v->subjects.len > 0 ? "; the caller is " : "", PRINTF_BYTES(buf_view(&v->subjects)));
     }
 
     TRY(keep_builds(v, f));

@@ -5,6 +5,7 @@
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "common/factors/network.h"
+#include "common/factors/own_secrets.h"
 #include "common/factors/quota.h"
 #include "common/factors/time.h"
 #include <stdarg.h>
@@ -116,6 +117,8 @@ void description_add_situation(struct description *p, struct hypothetical *s, co
 
     add_vouchers(p, &s->vouchers, tree, other);
     add_evidence(p, s, other);
+    if (own_secrets_in(other) != NULL)
+        description_add(p, ", ", "for %s", s->secret_name[0] != '\0' ? s->secret_name : "another caller's secret");
 
     if (s->approver_count == 0 && approvals_in(other) != NULL)
         description_add(p, ", ", "without approval");

@@ -368,6 +368,8 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
 
     if (denied && copy.code == ERR_DEVICE)
         walk_errors_explain_device(w, &copy);
+    if (denied && copy.code == ERR_POLICY)
+        walk_errors_explain_policy(w, &copy);
     if (denied)
         note_refused_secret(w, client_denied_secret(a->client), &copy);
     if (denied && copy.code == ERR_LINK)

@@ -1,6 +1,7 @@
 /* walk_errors: writes the error messages of a failed walk. */
 #include "common/base/macros.h"
 #include "common/factors/leaves.h"
+#include "common/factors/own_secrets.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <stdio.h>
 #include <string.h>
@@ -61,6 +62,14 @@ void walk_errors_explain_device(const struct walk *w, struct err *why)
     else
         (void)err_set(why, ERR_DEVICE, "refused: %s, or policy %s does not admit its certificate",
                       err_advice_text(ERR_DEVICE), policy);
+}
+
+void walk_errors_explain_policy(const struct walk *w, struct err *why)
+{
+    const struct own_secrets_terms *t = own_secrets_in(&rules_of(w)->factors);
+    if (t != NULL)
+        (void)err_set(why, ERR_POLICY, "refused: %s. Under policy %s, a caller opens what is below %sITS-NAME/",
+                      err_advice_text(ERR_POLICY), w->in.policy->name, t->prefix);
 }
 
 void walk_errors_add_suspects(const struct walk *w, const struct route_set *suspects, enum route_matter matter,

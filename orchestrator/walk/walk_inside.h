@@ -87,6 +87,7 @@ int walk_errors_stage(struct walk *w, int code);
 int walk_errors_deadline(struct walk *w);
 /* Replaces a refusal for ERR_DEVICE by its cause, as far as the workload can tell that. */
 void walk_errors_explain_device(const struct walk *w, struct err *why);
+void walk_errors_explain_policy(const struct walk *w, struct err *why); /* the same for ERR_POLICY */
 void walk_errors_add_suspects(const struct walk *w, const struct route_set *suspects, enum route_matter matter,
                               struct err *why); /* appends */
 

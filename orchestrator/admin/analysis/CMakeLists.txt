@@ -3,6 +3,7 @@ target_sources(enf_admin PRIVATE
   access_findings.c
   access_people.c
   access_ways.c
+  access_subjects.c
   access_workloads.c
   build_findings.c
   cases.c

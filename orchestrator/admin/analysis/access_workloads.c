@@ -4,17 +4,29 @@
 #include "common/documents/revoked.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "common/factors/own_secrets.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/base/words.h"
 
 struct caller {
     const struct device *device; /* or NULL */
     bool uses_name;
+    const char *secret_name; /* NULL for any secret */
 };
+
+static bool may_own(const struct own_secrets_terms *t, const struct caller *c)
+{
+    const struct own_secrets_caller only = own_secrets_caller(t, c->secret_name);
+    if (t->token != NULL)
+        return only.text[0] != '\0';
+    return c->device != NULL && c->uses_name && str_equal(only.text, c->device->id);
+}
 
 static bool may_meet(const struct factor *leaf, const void *arg)
 {
     const struct caller *c = arg;
+    if (own_secrets_of(leaf) != NULL && c->secret_name != NULL)
+        return may_own(leaf->terms, c);
     if (factors_strength(leaf).needs != NEEDS_ENROLMENT)
         return true;
     if (c->device == NULL)
@@ -29,6 +41,7 @@ static bool may_meet(const struct factor *leaf, const void *arg)
 
 static bool admits(const struct policy *p, const struct envelope *envelope, struct caller caller)
 {
+    caller.secret_name = envelope != NULL ? envelope->secret_name : NULL;
     for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++)
         if ((envelope == NULL || envelope_sharing(envelope, t->name) != NULL) &&
             lint_template_is_passable(t, may_meet, &caller))

@@ -2,9 +2,11 @@
 #include "orchestrator/admin/analysis/cases.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/documents/secret_name.h"
 #include "common/evidence/reference.h"
 #include "common/factors/leaves.h"
 #include "common/factors/network.h"
+#include "common/factors/own_secrets.h"
 #include "common/factors/time.h"
 #include "common/factors/tree.h"
 #include "orchestrator/admin/base/time_zones.h"
@@ -21,7 +23,7 @@ struct raw_piece {
     struct raw_reference evidence;
 };
 struct raw_case { /* `usual` has the facts only */
-    char *device, *ca, *spiffe_id, *address, *time;
+    char *device, *ca, *spiffe_id, *address, *time, *secret;
     struct raw_piece *shows;
     char **approvers, **vouched_by;
     unsigned shows_count, approvers_count, vouched_by_count;
@@ -54,6 +56,7 @@ static const cyaml_schema_field_t case_fields[] = {
     CYAML_FIELD_STRING_PTR("spiffe_id", OPTIONAL, struct raw_case, spiffe_id, 0, SPIFFE_ID_MAX),
     FIELD_TEXT_OPTIONAL("address", struct raw_case, address),
     FIELD_TEXT_OPTIONAL("time", struct raw_case, time),
+    FIELD_TEXT_OPTIONAL("secret", struct raw_case, secret),
     CYAML_FIELD_SEQUENCE("shows", OPTIONAL, struct raw_case, shows, &piece_value, 0, EVIDENCE_SET_MAX),
     FIELD_TEXTS("approvers", CYAML_FLAG_OPTIONAL, struct raw_case, approvers, 0, APPROVALS_COUNT_MAX),
     FIELD_TEXTS("vouched_by", CYAML_FLAG_OPTIONAL, struct raw_case, vouched_by, 0, VOUCHERS_MAX),
@@ -118,6 +121,11 @@ static bool is_zoned(const struct factor *leaf)
 static bool is_network(const struct factor *leaf)
 {
     return leaf->type == &network_factor;
+}
+
+static bool is_own_secrets(const struct factor *leaf)
+{
+    return own_secrets_of(leaf) != NULL;
 }
 
 static int missing(struct reading *g, const char *key)
@@ -189,6 +197,17 @@ static int read_case_address(struct reading *g, struct hypothetical *to)
         return find_leaf(&g->policy->policy, is_network) != NULL ? missing(g, "address") : 0;
     if (!network_address_parse(text, to->address))
         return read_fail(&g->r, ERR_FORMAT, "address", "must be one address, like 10.1.2.3 or \"fd00::1\"");
+    return 0;
+}
+
+static int read_case_secret(struct reading *g, struct hypothetical *to)
+{
+    const char *name = source_of(g, g->own->secret != NULL)->secret;
+    if (name == NULL)
+        return find_leaf(&g->policy->policy, is_own_secrets) != NULL ? missing(g, "secret") : 0;
+    if (!secret_name_is_valid(name))
+        return read_fail(&g->r, ERR_FORMAT, "secret", SECRET_NAME_RULE);
+    memcpy(to->secret_name, name, strlen(name) + 1);
     return 0;
 }
 
@@ -298,7 +317,7 @@ static int read_templates(struct reading *g, struct test_case *c)
 
 static int read_expected(struct reading *g, struct test_case *c)
 {
-    static const int reasons[] = {ERR_DEVICE, ERR_NETWORK, ERR_TIME, ERR_EVIDENCE, ERR_APPROVALS};
+    static const int reasons[] = {ERR_DEVICE, ERR_NETWORK, ERR_TIME, ERR_EVIDENCE, ERR_APPROVALS, ERR_POLICY};
     const struct raw_case *own = source_of(g, true);
     const struct policy *p = &g->policy->policy;
     bool has_stage = own->stage == NULL;
@@ -319,7 +338,8 @@ static int read_expected(struct reading *g, struct test_case *c)
             if (str_equal(own->reason, err_name(reasons[i])))
                 c->reason = reasons[i];
         if (c->reason == 0)
-            return read_fail(&g->r, ERR_FORMAT, "reason", "must be one of device, network, time, evidence, approvals");
+            return read_fail(&g->r, ERR_FORMAT, "reason",
+                             "must be one of device, network, time, evidence, approvals, policy");
     }
     return read_templates(g, c);
 }
@@ -330,6 +350,7 @@ static int read_case(struct reading *g, struct test_case *c)
     TRY(read_case_device(g, &c->workload));
     TRY(read_case_address(g, &c->workload));
     TRY(read_case_time(g, &c->workload));
+    TRY(read_case_secret(g, &c->workload));
     TRY(read_pieces(g, &c->workload));
     TRY(read_vouchers(g, &c->workload));
     return read_approvers(g, &c->workload);

@@ -4,6 +4,7 @@
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/analysis/access_findings.h"
+#include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/lint.h"
 #include "orchestrator/admin/analysis/policy_body.h"
@@ -200,13 +201,29 @@ static struct description secrets_of(const struct document *root, const struct d
         if (!has_prefix)
             description_add(&text, ", ", "the secrets of %s", change_key_name(root->network, owner));
     }
-    description_add(&text, " ", "(policy %s)", policy->name);
+
+    const bool is_divided = access_subjects_check_name(&policy->policy, "", NULL) != 0;
+    description_add(&text, " ", "(policy %s%s)", policy->name, is_divided ? ", only below its own name" : "");
     return text;
 }
 
 static bool admits_unenrolled(const struct document *policy)
 {
     return policy != NULL && access_workloads_admission(&policy->policy, NULL, NULL) != ACCESS_REFUSED;
+}
+
+struct subject_comparison {
+    const struct document *other; /* the other version of the policy, or NULL */
+    const char *when, *secrets;
+    struct change_words *words;
+};
+
+static void describe_subject(void *arg, const char *subject)
+{
+    const struct subject_comparison *c = arg;
+    if (c->other == NULL || !access_subjects_include(&c->other->policy, subject))
+        change_words_add(c->words, WORDS_ACCESS, "%s can %s open %s.", access_subjects_describe(subject).text, c->when,
+                         c->secrets);
 }
 
 static void describe_gains(const struct comparison *k, const struct compared_policy *p, struct change_words *w)
@@ -219,7 +236,9 @@ static void describe_gains(const struct comparison *k, const struct compared_pol
     if (p->unnamed.count > 0)
         change_words_add(w, WORDS_ACCESS, "%s can now open %s, by meeting its factors.",
                          access_names_describe(&p->unnamed).text, secrets.text);
-    if (is_opened)
+    access_subjects_each(&p->version[AFTER]->policy, NULL, describe_subject,
+                         &(struct subject_comparison){p->version[BEFORE], "now", secrets.text, w});
+    if (is_opened && !access_subjects_are_required(&p->version[AFTER]->policy))
         change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can now open %s, by meeting its factors.",
                          secrets.text);
     if (p->named.count + p->unnamed.count > 0 || is_opened)
@@ -232,6 +251,8 @@ static void describe_losses(const struct comparison *k, const struct compared_po
     if (p->lost.count > 0)
         change_words_add(w, WORDS_ACCESS, "%s can no longer open %s.", access_names_describe(&p->lost).text,
                          secrets.text);
+    access_subjects_each(&p->version[BEFORE]->policy, NULL, describe_subject,
+                         &(struct subject_comparison){p->version[AFTER], "no longer", secrets.text, w});
     if (admits_unenrolled(p->version[BEFORE]) && !admits_unenrolled(p->version[AFTER]))
         change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can no longer open %s.", secrets.text);
 }

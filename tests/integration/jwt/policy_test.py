@@ -26,6 +26,10 @@ def names(*patterns):
     return {"device_name": {"patterns": patterns}}
 
 
+def own(subject="repo:shop/web:*", prefix="shop/"):
+    return {"own_secrets": {"prefix": prefix, "subject": subject}}
+
+
 def policy(factors, version=1):
     issued, expires = (time.strftime("%FT%TZ", time.gmtime(time.time() + days * 86400)) for days in (0, 30))
     stages = "".join(f"  - {{name: {name}, need: 1, audit: local, factors: {json.dumps(factors)}}}\n" for name in ("gate", "final"))
@@ -57,6 +61,30 @@ class Policies(unittest.TestCase):
             done = run("policy", "lint", policy(factors))
             self.assertNotEqual(done.returncode, 0, factors)
             self.assertRegex(done.stdout + done.stderr, expected)
+
+    def test_own_secrets_needs_a_prefix_one_star_and_one_token(self):
+        for factors, expected in ((own(), "exactly one evidence"), ({"any": [token(), own()]}, "exactly one evidence"),
+                                  ({"all": [token(), token("repo:other"), own()]}, "exactly one evidence"),
+                                  *(({"all": [token(), own(bad)]}, "own_secrets.subject") for bad in ("web", "a*b*", "a" * 124 + "*")),
+                                  *(({"all": [token(), own(prefix=bad)]}, "own_secrets.prefix") for bad in ("shop", "/", "Shop/", "a//", "a/" * 63))):
+            done = run("policy", "lint", policy(factors))
+            self.assertNotEqual(done.returncode, 0, factors)
+            self.assertIn(expected, done.stdout + done.stderr)
+
+    def test_diff_knows_when_own_secrets_admits_more(self):
+        def diff(*factors):
+            said = remarks("diff", policy({"all": [token(), own()]}), policy({"all": list(factors)}, 2))
+            return {remark["topic"]: remark["text"] for remark in said if remark["code"] == "factors"}
+        self.assertEqual(set(diff(token(), own(), {"network": {"cidrs": ["10.0.0.0/8"]}})), {"stricter"})
+        for factors, example in (([token()], "another caller's secret"), ([token(), own(prefix="pay/")], "for pay/*/*")):
+            self.assertIn(example, diff(*factors)["weaker"])
+
+    def test_a_case_names_its_secret(self):
+        cases = [{"name": "own", "secret": "shop/main/db", "expect": "released"},
+                 {"name": "foreign", "secret": "shop/test/db", "expect": "refused", "reason": "policy"}]
+        given = {"enfilade": "cases/v1", "usual": {"shows": [token("repo:shop/web:main")]}, "cases": cases}
+        done = run("policy", "test", policy({"all": [token(), own()]}), file(json.dumps(given)))
+        self.assertEqual((done.returncode, done.stdout.count("ok  ")), (0, 2), done.stdout + done.stderr)
 
     def test_lint_says_what_a_token_does_not_prove_and_who_can_forge_one(self):
         said = lint(token())

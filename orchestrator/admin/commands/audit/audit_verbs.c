@@ -244,8 +244,8 @@ static int print_explain(const struct audit_given *g, const char *node, const st
     printf("%s denied at %s, entry %" PRIu64 ": %s\n  ", node, time, x->entry_index,
            err_name(err_from_wire((unsigned)x->code)));
     print_message(x->text);
-    printf("\n  workload %.*s, from %.*s, stage %" PRIu64 " slot %" PRIu64 "\n", AUDIT_STR(x->device),
-           AUDIT_STR(x->address), x->stage, x->slot);
+    printf("\n  workload %s%.*s, from %.*s, stage %" PRIu64 " slot %" PRIu64 "\n",
+           x->device.len == 0 ? "not enrolled" : "", AUDIT_STR(x->device), AUDIT_STR(x->address), x->stage, x->slot);
 
     for (size_t i = 0; i < x->factors.count; i++) {
         const struct msg_factor_result *f = &x->factors.at[i];

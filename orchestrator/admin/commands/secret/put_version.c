@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/put_version.h"
 #include "common/base/cleanup.h"
 #include "common/documents/secret_name.h"
+#include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/remote/remote_early.h"
@@ -60,6 +61,7 @@ int put_version_check_condition(struct put *p, struct err *err)
 int put_version_check_value(struct put *p, struct err *err)
 {
     const struct bytes head = BYTES(secret_borrow(p->value.head).p, p->value.len);
+    TRY(access_subjects_check_name(&p->plan.policy->policy, p->name, err));
     TRY(named_check_outage(p->remote, &p->plan.secret, p->plan.held.current, p->allows_outage, err));
     return bridge_keys_check_put(p->remote, p->name, &p->plan.held, head, &p->bridge_key, err);
 }

@@ -4,6 +4,7 @@
 #include "common/documents/payload_holders.h"
 #include "common/factors/evidence.h"
 #include "orchestrator/admin/analysis/access_findings.h"
+#include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/secret_tolerance.h"
 #include "orchestrator/admin/commands/secret/closed.h"
@@ -88,6 +89,11 @@ static void write_builds(const struct showing *s, struct buf *out)
     }
 }
 
+static void write_subject(void *out, const char *subject)
+{
+    buf_printf(out, "  %s\n", access_subjects_describe(subject).text);
+}
+
 static void write_workloads(const struct showing *s, struct buf *out)
 {
     struct access_names names = {.count = 0};
@@ -97,7 +103,9 @@ static void write_workloads(const struct showing *s, struct buf *out)
     buf_printf(out, "\nWorkloads that can open it, if they meet the factors of policy %s\n", s->access.policy->name);
     buf_printf(out, "  %s\n", names.count > 0 ? access_names_describe(&names).text : "No enrolled workload");
     buf_str(out, is_complete ? "" : "  This machine lacks a part of the inventory, so workloads may be missing.\n");
-    buf_str(out, admits_unenrolled(s) ? "  Callers that are not enrolled\n" : "");
+    if (admits_unenrolled(s) && !access_subjects_are_required(s->access.policy))
+        buf_str(out, "  Callers that are not enrolled\n");
+    access_subjects_each(s->access.policy, s->envelope->envelope.secret_name, write_subject, out);
     write_builds(s, out);
 }
 
@@ -172,6 +180,11 @@ static void write_workload_json(void *arg, const char *name)
         json_text(list->json, NULL, name);
 }
 
+static void write_subject_json(void *j, const char *subject)
+{
+    json_text(j, NULL, subject);
+}
+
 static void write_workloads_json(const struct showing *s, struct json *j)
 {
     struct workload_list list = {j, 0};
@@ -182,6 +195,10 @@ static void write_workloads_json(const struct showing *s, struct json *j)
     json_number(j, "workload_count", list.count);
     json_flag(j, "workloads_complete", is_complete && list.count <= WORKLOADS_LISTED);
     json_flag(j, "admits_unenrolled", admits_unenrolled(s));
+
+    json_open(j, "subjects", '[');
+    access_subjects_each(s->access.policy, s->envelope->envelope.secret_name, write_subject_json, j);
+    json_close(j, ']');
 
     json_open(j, "builds", '[');
     for (size_t i = 0; i < s->build_count; i++) {

@@ -157,7 +157,8 @@ APPROVALS = mapping({"count": COUNT, "of": name, "text": strict.words(200), "wit
 VOUCHED = mapping({"count": COUNT, "by": sequence(vkey, 1, 16, unique=lambda key: key.public)}, check=vouched_check)
 LEAVES = {"evidence": reference_values.evidence, "device": one_of("enrolled"), "network": NETWORK, "time": TIME, "quota": QUOTA,
           "approvals": APPROVALS, "device_name": mapping({"patterns": device_patterns}),
-          "device_ca": mapping({"sha256": sequence(HASH, 1, 16)}), "vouched": VOUCHED}
+          "device_ca": mapping({"sha256": sequence(HASH, 1, 16)}), "vouched": VOUCHED,
+          "own_secrets": mapping({"prefix": matching(r"([a-z0-9][a-z0-9._-]*/)+")}, {"subject": matching(r"[^*]*\*[^*]*")})}
 
 
 def factor_at(depth):

@@ -1,0 +1,191 @@
+/* own_secrets: derives the expected caller from the secret's name, and compares the real caller with it.
+ *
+ * The caller's identity is never parsed or normalised. One that is not a valid segment of a name therefore matches no
+ * secret. */
+#include "common/factors/own_secrets.h"
+#include "common/evidence/token_rules.h"
+#include "common/factors/evidence.h"
+#include "proto/level.h"
+#include <string.h>
+
+/* ---- reading */
+
+struct raw_terms {
+    char *prefix, *subject;
+};
+static const cyaml_schema_field_t terms_fields[] = {
+    FIELD_TEXT("prefix", struct raw_terms, prefix),
+    FIELD_TEXT_OPTIONAL("subject", struct raw_terms, subject),
+    CYAML_FIELD_END,
+};
+
+static bool is_prefix(const char *text)
+{
+    do {
+        const size_t len = strcspn(text, "/");
+        if (text[len] != '/' || !name_ok(BYTES(text, len)))
+            return false;
+        text += len + 1;
+    } while (*text != '\0');
+    return true;
+}
+
+static int read_terms(struct reader *r, const void *raw, void *ret_terms)
+{
+    const struct raw_terms *given = raw;
+    struct own_secrets_terms *t = ret_terms;
+    if (strlen(given->prefix) > OWN_SECRETS_TEXT_MAX || !is_prefix(given->prefix))
+        return read_fail(r, ERR_FORMAT, "own_secrets.prefix", "must be the start of secrets' names, like shop/");
+    memcpy(t->prefix, given->prefix, strlen(given->prefix));
+    if (given->subject == NULL)
+        return 0;
+
+    const char *star = strchr(given->subject, '*');
+    if (strlen(given->subject) > OWN_SECRETS_TEXT_MAX || star == NULL || star != strrchr(given->subject, '*'))
+        return read_fail(r, ERR_FORMAT, "own_secrets.subject",
+                         "must have up to %u characters, with one * for the caller's name", OWN_SECRETS_TEXT_MAX);
+    memcpy(t->subject, given->subject, strlen(given->subject));
+    return 0;
+}
+
+/* Returns the terms of the only token among the children of an `all`, or NULL. */
+static const struct reference *only_token(const struct factor *group)
+{
+    const struct reference *token = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < group->child_count; i++) {
+        const struct reference *want = group->children[i].terms;
+        if (evidence_of(&group->children[i]) != NULL && want->token != NULL) {
+            token = want;
+            count++;
+        }
+    }
+    return group->kind == FACTOR_ALL && count == 1 ? token : NULL;
+}
+
+static int find_tokens(struct reader *r, const struct factor *f, const struct reference *token)
+{
+    for (size_t i = 0; i < f->child_count; i++)
+        TRY(find_tokens(r, &f->children[i], only_token(f)));
+
+    struct own_secrets_terms *t = (void *)(uintptr_t)own_secrets_of(f); /* the reader still owns the terms */
+    if (t == NULL || t->subject[0] == '\0')
+        return 0;
+    if (token == NULL)
+        return read_fail(r, ERR_FORMAT, NULL,
+                         "own_secrets with a subject must be in an `all` beside exactly one evidence of format jwt");
+    t->token = token;
+    return 0;
+}
+
+int own_secrets_find_tokens(struct reader *r, const struct factor *tree)
+{
+    return find_tokens(r, tree, NULL);
+}
+
+/* ---- evaluating */
+
+struct own_secrets_caller own_secrets_caller(const struct own_secrets_terms *t, const char *secret_name)
+{
+    struct own_secrets_caller caller = {""};
+    if (strncmp(secret_name, t->prefix, strlen(t->prefix)) != 0)
+        return caller;
+
+    const char *segment = secret_name + strlen(t->prefix);
+    const size_t len = strcspn(segment, "/");
+    if (segment[len] != '/' || len > NAME_MAX_LEN)
+        return caller;
+
+    const char *pattern = t->token != NULL ? t->subject : "*";
+    const size_t head_len = strcspn(pattern, "*"), tail_len = strlen(pattern + head_len + 1);
+    memcpy(caller.text, pattern, head_len);
+    memcpy(caller.text + head_len, segment, len);
+    memcpy(caller.text + head_len + len, pattern + head_len + 1, tail_len);
+    return caller;
+}
+
+/* One token must both meet the factor and have the subject. Otherwise a caller could take the subject from another
+ * issuer that the stage trusts. */
+static bool has_token(const struct reference *token, const char *subject, const struct appraise_facts *facts)
+{
+    struct token_rule rule = {.path = token->token->at[0].path, .patterns = {&subject, 1}};
+    for (size_t i = 0; i < facts->evidence_count; i++) {
+        struct explanation ignored = {"", ""};
+        struct appraise_facts one = *facts;
+        one.evidence = &facts->evidence[i];
+        one.evidence_count = 1;
+        if (evidence_factor.evaluate(token, &one, &ignored) == 0 &&
+            token_rules_hold(&(struct token_rules){&rule, 1}, &one.evidence->claims, &ignored))
+            return true;
+    }
+    return false;
+}
+
+static bool is_caller(const struct own_secrets_terms *t, const char *expected, const struct appraise_facts *facts)
+{
+    if (expected[0] == '\0')
+        return false;
+    if (t->token != NULL)
+        return has_token(t->token, expected, facts);
+    return facts->device != NULL && str_equal(facts->device->id, expected);
+}
+
+/* After ERR_POLICY, a workload opens the secrets of a shared walk one by one. */
+static int evaluate(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+{
+    const struct own_secrets_terms *t = terms;
+    explanation_expected(ret, "a secret below %s*/ for %s", t->prefix,
+                         t->token != NULL ? t->subject : "the workload *");
+    if (facts->secret_count == 0)
+        return ERR_POLICY;
+
+    for (size_t i = 0; i < facts->secret_count; i++) {
+        const char *name = facts->secret_names[i];
+        if (!is_caller(t, own_secrets_caller(t, name).text, facts)) {
+            explanation_actual(ret, "%s, which is not this caller's",
+                               name[0] != '\0' ? name : "a secret without a name");
+            return ERR_POLICY;
+        }
+    }
+
+    explanation_actual(ret, "%s", facts->secret_names[0]);
+    return 0;
+}
+
+static unsigned level_of(const void *terms)
+{
+    (void)terms;
+    return LEVEL_OWN_SECRETS;
+}
+
+/* The effort for a token is counted with its own factor. */
+static struct factor_strength strength_of(const void *terms)
+{
+    const struct own_secrets_terms *t = terms;
+    if (t->token != NULL)
+        return (struct factor_strength){NEEDS_NOTHING, .effort = 0};
+    return (struct factor_strength){NEEDS_ENROLMENT, .effort = 5};
+}
+
+const struct factor_type own_secrets_factor = {
+    .name = "own_secrets",
+    .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_terms, terms_fields)},
+    .read = read_terms,
+    .terms_len = sizeof(struct own_secrets_terms),
+    .evaluate = evaluate,
+    .level = level_of,
+    .strength = strength_of,
+};
+
+const struct own_secrets_terms *own_secrets_of(const struct factor *f)
+{
+    return f->type == &own_secrets_factor ? f->terms : NULL;
+}
+
+const struct own_secrets_terms *own_secrets_in(const struct factor *tree)
+{
+    const struct own_secrets_terms *t = own_secrets_of(tree);
+    for (size_t i = 0; i < tree->child_count && t == NULL; i++)
+        t = own_secrets_in(&tree->children[i]);
+    return t;
+}

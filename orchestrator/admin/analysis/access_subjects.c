@@ -1,0 +1,128 @@
+/* access_subjects: reads the patterns of a policy's token factors. */
+#include "orchestrator/admin/analysis/access_subjects.h"
+#include "common/evidence/token_rules.h"
+#include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
+#include "common/factors/own_secrets.h"
+#include "orchestrator/admin/analysis/lint_inside.h"
+#include <jansson.h>
+#include <string.h>
+
+#define SERVICE_ACCOUNT "system:serviceaccount:"
+
+/* Returns NULL unless the factor asks for a token. */
+static const struct token_rule *subject_rule(const struct factor *f)
+{
+    const struct reference *want = f->terms;
+    return evidence_of(f) != NULL && want->token != NULL ? &want->token->at[0] : NULL;
+}
+
+struct listing {
+    const char *secret_name;
+    access_workloads_visit visit;
+    void *arg;
+    json_t *seen; /* a set; without memory for it, a subject is merely repeated */
+};
+
+static void visit_once(const struct listing *l, const char *subject)
+{
+    if (json_object_get(l->seen, subject) == NULL)
+        l->visit(l->arg, subject);
+    (void)json_object_set_new(l->seen, subject, json_true());
+}
+
+/* `own` is the factor that restricts the token f, or NULL. */
+static void list_subjects(const struct listing *l, const struct factor *f, const struct own_secrets_terms *own)
+{
+    const struct token_rule *rule = subject_rule(f);
+    if (rule != NULL && own != NULL) {
+        const struct own_secrets_caller only = own_secrets_caller(own, l->secret_name);
+        if (token_rule_accepts(rule, only.text))
+            visit_once(l, only.text);
+    } else if (rule != NULL) {
+        for (size_t i = 0; i < rule->patterns.count; i++)
+            visit_once(l, rule->patterns.at[i]);
+    }
+
+    const struct own_secrets_terms *among_children = NULL;
+    for (size_t i = 0; i < f->child_count; i++) {
+        const struct own_secrets_terms *t = own_secrets_of(&f->children[i]);
+        if (l->secret_name != NULL && t != NULL && t->token != NULL)
+            among_children = t;
+    }
+    for (size_t i = 0; i < f->child_count; i++)
+        list_subjects(l, &f->children[i], among_children);
+}
+
+void access_subjects_each(const struct policy *p, const char *secret_name, access_workloads_visit visit, void *arg)
+{
+    const struct listing l = {secret_name, visit, arg, json_object()};
+    for (size_t i = 0; i < p->stage_count; i++)
+        list_subjects(&l, &p->stages[i].factors, NULL);
+    json_decref(l.seen);
+}
+
+bool access_subjects_include(const struct policy *p, const char *subject)
+{
+    for (size_t s = 0; s < p->stage_count; s++) {
+        const struct factor *leaves[FACTOR_LEAVES_MAX];
+        const size_t count = factors_leaves(&p->stages[s].factors, leaves);
+        for (size_t i = 0; i < count; i++)
+            if (subject_rule(leaves[i]) != NULL && token_rule_accepts(subject_rule(leaves[i]), subject))
+                return true;
+    }
+    return false;
+}
+
+static bool is_passable(const struct policy *p, bool (*may_meet)(const struct factor *, const void *), const void *arg)
+{
+    for (size_t i = 0; i < p->template_count; i++)
+        if (lint_template_is_passable(&p->templates[i], may_meet, arg))
+            return true;
+    return false;
+}
+
+static bool needs_no_token(const struct factor *leaf, const void *arg)
+{
+    (void)arg;
+    return subject_rule(leaf) == NULL;
+}
+
+bool access_subjects_are_required(const struct policy *p)
+{
+    return !is_passable(p, needs_no_token, NULL);
+}
+
+struct description access_subjects_describe(const char *subject)
+{
+    struct description text = {""};
+    const bool is_account = strncmp(subject, SERVICE_ACCOUNT, strlen(SERVICE_ACCOUNT)) == 0;
+    const char *namespace = is_account ? subject + strlen(SERVICE_ACCOUNT) : "";
+    const int len = (int)strcspn(namespace, ":");
+
+    if (namespace[len] == '\0')
+        description_add(&text, "", "A caller with a token for %s", subject);
+    else if (str_equal(namespace + len, ":*"))
+        description_add(&text, "", "Each service account of the namespace %.*s", len, namespace);
+    else
+        description_add(&text, "", "The service account %s of the namespace %.*s", namespace + len + 1, len, namespace);
+    return text;
+}
+
+static bool has_caller(const struct factor *leaf, const void *secret_name)
+{
+    return own_secrets_of(leaf) == NULL || own_secrets_caller(leaf->terms, secret_name).text[0] != '\0';
+}
+
+int access_subjects_check_name(const struct policy *p, const char *secret_name, struct err *err)
+{
+    for (size_t i = 0; i < p->stage_count; i++) {
+        const struct own_secrets_terms *t = own_secrets_in(&p->stages[i].factors);
+        if (t != NULL && !is_passable(p, has_caller, secret_name))
+            return err_set(
+                err, ERR_POLICY,
+                "no caller could open '%s' under policy %s: name it like %sCALLER/db, or give another --policy",
+                secret_name, p->name, t->prefix);
+    }
+    return 0;
+}
