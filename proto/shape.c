@@ -291,8 +291,10 @@ DEFINE(login, B(login, key, KEY_MAX), U(login, expires_ms), B(login, signature, 
        B(login, leaf, CERTIFICATE_MAX))
 DEFINE(logged_in, U(logged_in, rights))
 DEFINE(login_get, B(login_get, key_hash, HASH_MAX))
-static const struct shape shape_view_get = {&enfilade__view_get__descriptor, sizeof(struct msg_view_get), NULL, 0};
-DEFINE(view, L(view, documents, document_version, 512), U(view, is_catching_up), U(view, time_ms),
+DEFINE(view_get, SINCE(LEVEL_MANY_POLICIES, view_get, is_selective, U64, 0, NULL),
+       SINCE(LEVEL_MANY_POLICIES, view_get, policies, LIST, 64, &shape_health_line),
+       SINCE(LEVEL_MANY_POLICIES, view_get, containing, STRING, DETAIL_MAX, NULL))
+DEFINE(view, L(view, documents, document_version, 2052), U(view, is_catching_up), U(view, time_ms),
        B(view, items_digest, HASH_MAX), S(view, signer, WORD_MAX))
 DEFINE(publish, L(publish, notes, note, 2048))
 DEFINE(published, L(published, outcomes, posted, 2048))
@@ -327,7 +329,7 @@ DEFINE(items, L(items, items, item, 256), B(items, next, CURSOR_MAX))
 DEFINE(item_delete, S(item_delete, topic, TOPIC_MAX), B(item_delete, hash, HASH_MAX))
 DEFINE(feed_get, B(feed_get, cursor, CURSOR_MAX), U(feed_get, wait_ms),
        SINCE(LEVEL_OWNER_RECORDS, feed_get, reservations_after, BYTES, CURSOR_MAX, NULL))
-DEFINE(feed, L(feed, current, document_version, 512), L(feed, envelopes, secret_version, 1024),
+DEFINE(feed, L(feed, current, document_version, 2048), L(feed, envelopes, secret_version, 1024),
        B(feed, cursor, CURSOR_MAX), U(feed, has_more),
        SINCE(LEVEL_OWNER_RECORDS, feed, records, LIST, 1024, &shape_secret_version),
        SINCE(LEVEL_OWNER_RECORDS, feed, reservations, LIST, 1024, &shape_secret_version))

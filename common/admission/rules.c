@@ -12,16 +12,13 @@
 /* Only the version that the status names counts, so nobody can go back to an older policy with weaker rules. */
 int rules_policy_in_force(const struct document *status, const struct document *policy, struct err *err)
 {
-    for (size_t i = 0; i < status->status.document_count; i++) {
-        const struct status_entry *e = &status->status.documents[i];
-        if (e->type != DOCUMENT_POLICY || !str_equal(e->name, policy->name))
-            continue;
-        if (status_entry_names(e, policy) || mutant("CURRENT"))
-            return 0;
-        return err_set(err, ERR_STALE, "policy %s: the status names version %llu, not this one of version %llu",
-                       policy->name, (unsigned long long)e->version, (unsigned long long)policy->version);
-    }
-    return err_set(err, ERR_POLICY, "policy %s: the status does not name it, so it is not active", policy->name);
+    const struct status_entry *e = status_find_entry(&status->status, DOCUMENT_POLICY, bytes_str(policy->name));
+    if (e == NULL)
+        return err_set(err, ERR_POLICY, "policy %s: the status does not name it, so it is not active", policy->name);
+    if (status_entry_names(e, policy) || mutant("CURRENT"))
+        return 0;
+    return err_set(err, ERR_STALE, "policy %s: the status names version %llu, not this one of version %llu",
+                   policy->name, (unsigned long long)e->version, (unsigned long long)policy->version);
 }
 
 int rules_not_halted(const struct document *status, const char *policy, struct err *err)

@@ -44,7 +44,7 @@ static int visit_file(const char *folder, const char *name, folder_visit visit, 
     return visit(arg, path, buf_view(&text), rc != 0 ? &why : NULL);
 }
 
-int folder_each(const char *path, folder_visit visit, void *arg, struct err *err)
+static int each_file(const char *path, const struct folder *filter, folder_visit visit, void *arg, struct err *err)
 {
     DIR *dir = opendir(path);
     if (dir == NULL && errno == ENOENT)
@@ -53,11 +53,18 @@ int folder_each(const char *path, folder_visit visit, void *arg, struct err *err
         return file_fault(path, errno, "read", err);
 
     int rc = 0;
-    for (struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;)
-        if (folder_is_document_name(e->d_name))
+    for (struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
+        const bool is_omitted = filter->omits_name != NULL && filter->omits_name(filter->arg, e->d_name);
+        if (!is_omitted && folder_is_document_name(e->d_name))
             rc = visit_file(path, e->d_name, visit, arg);
+    }
     (void)closedir(dir);
     return rc;
+}
+
+int folder_each(const char *path, folder_visit visit, void *arg, struct err *err)
+{
+    return each_file(path, &(struct folder){.count = 0}, visit, arg, err);
 }
 
 /* ---- a list of them */
@@ -160,7 +167,7 @@ static int keep(void *arg, const char *path, struct bytes text, const struct err
 int folder_read(const char *path, struct folder *ret, struct err *err)
 {
     struct reading r = {.folder = ret, .err = err};
-    int rc = folder_each(path, keep, &r, err);
+    int rc = each_file(path, ret, keep, &r, err);
     folder_sort(ret);
     return rc;
 }

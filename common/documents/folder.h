@@ -33,6 +33,7 @@ struct folder {
     size_t count;
     bool (*omits_text)(struct bytes text); /* returns true to skip a file before it is parsed */
     bool (*omits_file)(void *arg, const char *path, struct bytes text); /* the same, with path and arg */
+    bool (*omits_name)(void *arg, const char *file_name);               /* the same, before the file is read */
     void *arg;
     folder_skip skips_envelope; /* if set, a malformed envelope is reported here and is not an error */
 };

@@ -11,6 +11,7 @@
 
 #define ID_TEXT_LEN (2 * ENVELOPE_ID_LEN)
 #define HASH_ID_PREFIX "revoked."
+#define POLICY_ID_PREFIX HASH_ID_PREFIX "removed."
 
 /* ---- rows */
 
@@ -108,22 +109,53 @@ int revoked_check_device(const struct document *status, struct bytes id, struct 
     return err_set(err, ERR_REVOKED, "workload %.*s is revoked", PRINTF_BYTES(id));
 }
 
+static void make_id(const char *prefix, struct bytes input, name_text ret)
+{
+    uint8_t digest[HASH_LEN];
+    sha256(input, digest);
+
+    const size_t prefix_len = strlen(prefix);
+    memcpy(ret, prefix, prefix_len + 1);
+    hex_encode(BYTES(digest, (NAME_MAX_LEN - prefix_len) / 2), ret + prefix_len);
+}
+
 void revoked_hash_id(enum revoked_kind kind, const uint8_t hash[HASH_LEN], name_text ret)
 {
-    const size_t prefix_len = strlen(HASH_ID_PREFIX);
-    uint8_t digest[HASH_LEN];
     char text[32 + HASH_LEN];
     const size_t len = (size_t)snprintf(text, sizeof(text) - HASH_LEN, "%s ", revoked_kind_name(kind));
     memcpy(text + len, hash, HASH_LEN);
-    sha256(BYTES(text, len + HASH_LEN), digest);
-
-    memcpy(ret, HASH_ID_PREFIX, prefix_len + 1);
-    hex_encode(BYTES(digest, (NAME_MAX_LEN - prefix_len) / 2), ret + prefix_len);
+    make_id(HASH_ID_PREFIX, BYTES(text, len + HASH_LEN), ret);
 }
 
 bool revoked_is_hash_id(const char *id)
 {
     return strlen(id) == NAME_MAX_LEN && strncmp(id, HASH_ID_PREFIX, strlen(HASH_ID_PREFIX)) == 0;
+}
+
+void revoked_policy_id(struct bytes policy, name_text ret)
+{
+    make_id(POLICY_ID_PREFIX, policy, ret);
+}
+
+bool revoked_is_policy_id(const char *id)
+{
+    return revoked_is_hash_id(id) && bytes_start_with(bytes_str(id), POLICY_ID_PREFIX);
+}
+
+int revoked_check_policy(const struct document *status, struct bytes policy)
+{
+    if (status == NULL || status->status.level < LEVEL_MANY_POLICIES || policy.len == 0)
+        return 0;
+
+    name_text id;
+    revoked_policy_id(policy, id);
+    return revoked_check_device(status, bytes_str(id), NULL);
+}
+
+bool revoked_is_removed_policy(const struct document *status, struct bytes policy)
+{
+    return status != NULL && status_find_entry(&status->status, DOCUMENT_POLICY, policy) == NULL &&
+           revoked_check_policy(status, policy) == ERR_REVOKED;
 }
 
 bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash)

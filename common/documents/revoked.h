@@ -15,6 +15,7 @@
 /* Beyond this many revocations, the rest of the text is reserved for those that cannot go into a part. */
 #define STATUS_ROUTINE_MAX 2048
 #define HALTS_MAX 1024
+#define STATUS_POLICIES_EARLIER_MAX 509 /* releases before 0.5 cannot read a status that names more */
 
 /* Every status revokes the ids that have this prefix and the greatest length (device_drop in devices.h). */
 #define REVOKED_DROPPED_PREFIX "dropped."
@@ -37,6 +38,15 @@ bool revoked_is_listed(const struct status *s, enum revoked_kind kind, struct by
 void revoked_hash_id(enum revoked_kind kind, const uint8_t hash[HASH_LEN], name_text ret);
 bool revoked_is_hash_id(const char *id);
 uint16_t revoked_envelope_shard_key(const uint8_t id[ENVELOPE_ID_LEN]); /* part_shard_key */
+
+/* From level 5 on, the halt of a policy may be stored in the same way. Its id is "revoked.removed." and the first 48
+ * hex digits of the SHA-256 of the policy's name. */
+void revoked_policy_id(struct bytes policy, name_text ret);
+bool revoked_is_policy_id(const char *id);
+MUST_CHECK int revoked_check_policy(const struct document *status,
+                                    struct bytes policy); /* ERR_REVOKED, ERR_DOCUMENTS */
+/* Returns whether the status has such a row and no longer names the policy. */
+bool revoked_is_removed_policy(const struct document *status, struct bytes policy);
 
 /* Either callback may be NULL. A result other than 0 stops the iteration and is returned. */
 struct revoked_visits {

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define HASH_KEY_LEN 4u
+
 /* ---- rows */
 
 static bool row_new(struct row *r, size_t max)
@@ -22,11 +24,58 @@ static void row_free(struct row *r)
     free(r->at);
 }
 
+static size_t bucket_of(struct bytes key)
+{
+    size_t bucket = 0;
+    for (size_t i = 0; i < key.len; i++)
+        bucket = (bucket * 37 + key.p[i]) % ROW_BUCKETS;
+    return bucket;
+}
+
+static void index_add(struct row_index *index, struct bytes key, size_t position)
+{
+    uint16_t *first = &index->first[bucket_of(key)];
+    index->next[position] = *first;
+    *first = (uint16_t)position;
+}
+
+/* These two give the positions that may have the key. Without an index, those are all. */
+static size_t first_position(const struct row *r, const struct row_index *index, struct bytes key)
+{
+    return index != NULL ? index->first[bucket_of(key)] : r->count > 0;
+}
+
+static size_t next_position(const struct row *r, const struct row_index *index, size_t position)
+{
+    if (index != NULL)
+        return index->next[position];
+    return position < r->count ? position + 1 : 0;
+}
+
+void shelf_row_append(struct row *r, struct document *d)
+{
+    r->at[r->count++] = d;
+    if (r->by_name == NULL)
+        return;
+
+    index_add(r->by_name, bytes_str(d->name), r->count);
+    index_add(r->by_hash, BYTES(d->hash, HASH_KEY_LEN), r->count);
+}
+
 void shelf_row_remove(struct row *r, size_t i)
 {
     document_unref(r->at[i]);
     memmove(&r->at[i], &r->at[i + 1], (r->count - i - 1) * sizeof(*r->at));
     r->count--;
+    if (r->by_name == NULL)
+        return;
+
+    /* The positions have changed. */
+    const size_t count = r->count;
+    memset(r->by_name->first, 0, sizeof(r->by_name->first));
+    memset(r->by_hash->first, 0, sizeof(r->by_hash->first));
+    for (r->count = 0; r->count < count;)
+        shelf_row_append(r, r->at[r->count]);
 }
 
 struct row *shelf_row(const struct shelf *s, enum document_type type)
@@ -62,12 +111,14 @@ int shelf_new(const char *network, const uint8_t root_hash[HASH_LEN], struct she
     s->pinned = root_hash != NULL;
     if (s->pinned)
         memcpy(s->root_hash, root_hash, HASH_LEN);
-    if (!row_new(&s->roots, SHELF_ROOTS_MAX) || !row_new(&s->policies, SHELF_POLICIES_MAX) ||
+    if (!row_new(&s->roots, SHELF_ROOTS_MAX) || !row_new(&s->policies, (size_t)SHELF_VERSIONS_MAX) ||
         !row_new(&s->envelopes, SHELF_ENVELOPES_MAX) || !row_new(&s->chains, SHELF_CHAINS_MAX) ||
         !row_new(&s->records, SHELF_RECORDS_MAX) || !row_new(&s->removals, ROOT_TEAM_LINES_MAX)) {
         shelf_free(s);
         return ERR_NOMEM;
     }
+    s->policies.by_name = &s->policies_by_name;
+    s->policies.by_hash = &s->policies_by_hash;
     *ret = s;
     return 0;
 }
@@ -118,10 +169,13 @@ struct document *shelf_find(const struct shelf *s, enum document_type type, stru
     if (type == DOCUMENT_ROOT)
         return shelf_root(s);
     const struct row *r = shelf_row(s, type);
+    if (r == NULL)
+        return NULL;
+
     struct document *best = NULL;
-    for (size_t i = 0; r != NULL && i < r->count; i++)
-        if (bytes_is(name, r->at[i]->name) && is_newer(r->at[i], best))
-            best = r->at[i];
+    for (size_t i = first_position(r, r->by_name, name); i != 0; i = next_position(r, r->by_name, i))
+        if (bytes_is(name, r->at[i - 1]->name) && is_newer(r->at[i - 1], best))
+            best = r->at[i - 1];
     return best;
 }
 
@@ -148,23 +202,22 @@ struct document *shelf_find_hash(const struct shelf *s, enum document_type type,
         return d != NULL && memcmp(d->hash, hash, HASH_LEN) == 0 ? d : NULL;
     }
     const struct row *r = shelf_row(s, type);
-    for (size_t i = 0; r != NULL && i < r->count; i++)
-        if (memcmp(r->at[i]->hash, hash, HASH_LEN) == 0)
-            return r->at[i];
+    if (r == NULL)
+        return NULL;
+
+    const struct bytes key = BYTES(hash, HASH_KEY_LEN);
+    for (size_t i = first_position(r, r->by_hash, key); i != 0; i = next_position(r, r->by_hash, i))
+        if (memcmp(r->at[i - 1]->hash, hash, HASH_LEN) == 0)
+            return r->at[i - 1];
     return NULL;
 }
 
 struct document *shelf_policy_in_force(const struct shelf *s, struct bytes name)
 {
     const struct document *status = s->in_force[IN_FORCE_STATUS];
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
-        const struct status_entry *e = &status->status.documents[i];
-        if (e->type != DOCUMENT_POLICY || !bytes_is(name, e->name))
-            continue;
-        struct document *d = shelf_find_hash(s, DOCUMENT_POLICY, e->hash);
-        return d != NULL && status_entry_names(e, d) ? d : NULL;
-    }
-    return NULL;
+    const struct status_entry *e = status != NULL ? status_find_entry(&status->status, DOCUMENT_POLICY, name) : NULL;
+    struct document *d = e != NULL ? shelf_find_hash(s, DOCUMENT_POLICY, e->hash) : NULL;
+    return d != NULL && status_entry_names(e, d) ? d : NULL;
 }
 
 struct document *shelf_find_envelope(const struct shelf *s, const uint8_t owner[ED25519_PUBLIC_LEN],
@@ -243,10 +296,8 @@ const struct document *shelf_root_before(const struct shelf *s, uint64_t version
 
 const struct root *shelf_root_of(const struct shelf *s, const struct document *status)
 {
-    uint64_t version = 0;
-    for (size_t i = 0; i < status->status.document_count; i++)
-        if (status->status.documents[i].type == DOCUMENT_ROOT)
-            version = status->status.documents[i].version;
+    const struct status_entry *e = status_find_entry(&status->status, DOCUMENT_ROOT, BYTES_NONE);
+    const uint64_t version = e != NULL ? e->version : 0;
     return &shelf_root_before(s, version + 1)->root;
 }
 

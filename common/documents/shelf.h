@@ -13,7 +13,8 @@
 
 #define SHELF_ROOTS_MAX 2048    /* of those that it keeps; see shelf_roots.h */
 #define SHELF_ROOTS_UNPAGED 64u /* releases before 0.4 hold no more roots than this, and do not ask for pages */
-#define SHELF_POLICIES_MAX 256
+#define SHELF_POLICIES_MAX 1024
+#define SHELF_POLICIES_EARLIER_MAX 256 /* below LEVEL_MANY_POLICIES */
 #define SHELF_RECORDS_MAX 1024
 #define SHELF_ENVELOPES_MAX 1024
 #define SHELF_CHAINS_MAX 256

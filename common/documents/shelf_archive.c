@@ -1,25 +1,11 @@
 /* shelf_archive: chooses which documents a full shelf evicts, and loads them from the archive again. */
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_inside.h"
-#include <stdlib.h>
 #include <string.h>
 
-static int grow_policies(struct shelf *s)
+void shelf_set_archive(struct shelf *s, const struct shelf_archive *a)
 {
-    struct document **at = realloc(s->policies.at, (size_t)SHELF_VERSIONS_MAX * sizeof(*at));
-    if (at == NULL)
-        return ERR_NOMEM;
-
-    s->policies.at = at;
-    s->policies.max = SHELF_VERSIONS_MAX;
-    return 0;
-}
-
-int shelf_set_archive(struct shelf *s, const struct shelf_archive *a)
-{
-    TRY(grow_policies(s));
     s->archive = *a;
-    return 0;
 }
 
 bool shelf_is_partial(const struct shelf *s, enum document_type type)
@@ -47,6 +33,10 @@ static void touch(struct row *r, struct document *d)
 void shelf_load_archived(const struct shelf *s, enum document_type type, struct bytes name, const uint8_t *hash)
 {
     if (!shelf_is_partial(s, type))
+        return;
+
+    /* The newest version of any other policy is never evicted. */
+    if (type == DOCUMENT_POLICY && hash == NULL && !revoked_is_removed_policy(shelf_last_status(s), name))
         return;
 
     struct document *held = hash != NULL ? shelf_find_hash(s, type, hash) : NULL;
@@ -86,7 +76,10 @@ static bool can_evict_envelope(const struct shelf *s, const struct document *d, 
 
 static bool can_evict_policy(const struct shelf *s, const struct document *d)
 {
-    return d != shelf_find(s, DOCUMENT_POLICY, bytes_str(d->name)) && d != shelf_policy_in_force(s, bytes_str(d->name));
+    const struct bytes name = bytes_str(d->name);
+    if (d == shelf_policy_in_force(s, name))
+        return false;
+    return d != shelf_find(s, DOCUMENT_POLICY, name) || revoked_is_removed_policy(shelf_last_status(s), name);
 }
 
 /* These open nothing, so they can be evicted although the archive does not hold them. */
@@ -96,18 +89,6 @@ static bool is_obsolete_envelope(const struct shelf *s, const struct document *d
     const struct document *newest = shelf_find_envelope(s, d->envelope.owner, d->envelope.id);
     return (newest != d && newest->version == d->version) ||
            revoked_is_withdrawn(status, d->envelope.owner, d->envelope.id, d->version);
-}
-
-/* Returns whether the row is full of versions and not of distinct policies. After all policies are renewed, there are
- * two versions of each until the next status. */
-static bool is_below_name_limit(const struct shelf *s, const struct document *incoming)
-{
-    size_t others = 0;
-    for (size_t i = 0; i < s->policies.count; i++) {
-        const struct document *d = s->policies.at[i];
-        others += !str_equal(d->name, incoming->name) && d == shelf_find(s, DOCUMENT_POLICY, bytes_str(d->name));
-    }
-    return others < SHELF_POLICIES_MAX;
 }
 
 static bool can_evict(const struct shelf *s, const struct document *d, const struct document *incoming)
@@ -120,10 +101,6 @@ static bool can_evict(const struct shelf *s, const struct document *d, const str
 void shelf_evict_for(struct shelf *s, const struct document *incoming)
 {
     struct row *r = shelf_row(s, incoming->type);
-    bool can_grow = r == &s->policies && r->max < SHELF_VERSIONS_MAX;
-    if (can_grow && r->count == r->max && is_below_name_limit(s, incoming))
-        (void)grow_policies(s); /* if this fails, the row stays full */
-
     bool is_archived_type = incoming->type == DOCUMENT_ENVELOPE || incoming->type == DOCUMENT_POLICY;
     if (s->archive.holds == NULL || r->count < r->max || !is_archived_type)
         return;

@@ -1,4 +1,4 @@
-/* shelf_archive: lets a shelf act as a cache for an archive of envelopes and older policies.
+/* shelf_archive: lets a shelf act as a cache for an archive of envelopes and of older or removed policies.
  *
  * When such a shelf is full, it evicts the least recently used documents that the archive holds. From then on it is
  * partial, and callers must call shelf_load_archived before they look up an envelope or an older policy. If the shelf
@@ -17,7 +17,7 @@ struct shelf_secret;
 struct shelf_archive {
     bool (*holds)(void *arg, const struct document *d); /* true if exactly these bytes are stored durably */
     /* Restores the document with this hash. If hash is NULL, it restores the envelope or record with this name for
-     * every owner. */
+     * every owner, or the newest version of a removed policy. */
     void (*recall)(void *arg, enum document_type type, struct bytes name, const uint8_t *hash);
     /* Called before a verified envelope is added. It restores the envelope's newest generation and any that it could
      * conflict with. An error refuses the envelope. */
@@ -37,7 +37,7 @@ struct shelf_archive {
     int (*each_past_roster)(void *arg, bool (*visit)(void *arg, struct bytes note), void *visit_arg);
 };
 
-MUST_CHECK int shelf_set_archive(struct shelf *s, const struct shelf_archive *a); /* call it once; ERR_NOMEM */
+void shelf_set_archive(struct shelf *s, const struct shelf_archive *a); /* call it once */
 bool shelf_is_partial(const struct shelf *s, enum document_type type);
 void shelf_set_partial(struct shelf *s, enum document_type type); /* declares that the archive has more */
 /* Loads a document from the archive, if it is there, so that the shelf_find functions find it. It looks up by name if

@@ -6,10 +6,17 @@
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
 
+#define ROW_BUCKETS 1024u
+
+struct row_index { /* a hash table of positions in a row; they count from 1, and 0 ends a list */
+    uint16_t first[ROW_BUCKETS], next[SHELF_VERSIONS_MAX + 1];
+};
+
 struct row { /* documents of a type of which several are held at once */
     struct document **at;
     size_t count, max;
-    bool is_partial; /* the archive has more */
+    bool is_partial;                     /* the archive has more */
+    struct row_index *by_name, *by_hash; /* only for policies */
 };
 
 enum { IN_FORCE_ROSTER, IN_FORCE_INVENTORY, IN_FORCE_STATUS, IN_FORCE_COUNT };
@@ -19,6 +26,7 @@ struct shelf {
     bool pinned, forgoes_inventory, postpones_inventory, skips_certificates, follows_clock_resets;
     uint8_t root_hash[HASH_LEN];
     struct row roots, policies, removals, envelopes, chains, records; /* the last root is the current one */
+    struct row_index policies_by_name, policies_by_hash;
     struct document *in_force[IN_FORCE_COUNT];
     struct document *last[IN_FORCE_COUNT];     /* the newest ever accepted; its revocations outlive a change of keys */
     struct document *baseline[IN_FORCE_COUNT]; /* the newest that the root role also signed; see shelf_baseline */
@@ -36,6 +44,7 @@ struct shelf {
 
 int shelf_slot(enum document_type type); /* IN_FORCE_*, or -1 */
 struct row *shelf_row(const struct shelf *s, enum document_type type);
+void shelf_row_append(struct row *r, struct document *d); /* takes the reference; the row must have room */
 void shelf_row_remove(struct row *r, size_t i);
 /* If the row for the incoming document is full, evicts a document that the archive holds, if possible. */
 void shelf_evict_for(struct shelf *s, const struct document *incoming);

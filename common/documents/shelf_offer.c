@@ -94,10 +94,9 @@ static int check_time(const struct offer *o, const struct document *d)
 static bool status_names(const struct shelf *s, const struct document *policy)
 {
     const struct document *status = s->in_force[IN_FORCE_STATUS];
-    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
-        if (status_entry_names(&status->status.documents[i], policy))
-            return true;
-    return false;
+    const struct status_entry *e =
+        status != NULL ? status_find_entry(&status->status, DOCUMENT_POLICY, bytes_str(policy->name)) : NULL;
+    return e != NULL && status_entry_names(e, policy);
 }
 
 static bool envelope_names(const struct shelf *s, const struct document *policy)
@@ -130,6 +129,8 @@ static bool is_disposable(const struct offer *o, const struct document *d)
 {
     if (!o->restore && d->expires_ms <= o->now_ms)
         return true;
+    if (d->type == DOCUMENT_POLICY && revoked_is_removed_policy(shelf_last_status(o->s), bytes_str(d->name)))
+        return !shelf_has_store(o->s); /* a node evicts it once it is stored */
     if (d->type == DOCUMENT_POLICY)
         return d != shelf_find(o->s, DOCUMENT_POLICY, bytes_str(d->name)) && !is_policy_in_use(o->s, d);
     return d->type == DOCUMENT_ENVELOPE && (is_withdrawn(o->s, d) || is_renewed(o->s, d));
@@ -153,7 +154,7 @@ static int row_add(struct offer *o, struct row *r, struct document *d)
                        document_type_name(d->type), d->name, (unsigned long long)d->version, r->max,
                        document_type_name(d->type));
 
-    r->at[r->count++] = d;
+    shelf_row_append(r, d);
     o->taken = d;
     return 0;
 }
@@ -669,6 +670,8 @@ static bool holds(const struct row *r, const struct document *d)
 /* Any held policy of that name may vouch for the owner. Whether that policy opens the envelope is for chain_check. */
 static int open_envelope(const struct offer *o, struct document **ret)
 {
+    shelf_load_archived(o->s, DOCUMENT_POLICY, bytes_str(o->claim.policy), NULL);
+
     const struct row *policies = &o->s->policies;
     const bool is_opened_by_held = o->opened != NULL && holds(policies, o->by.policy);
     struct err why = {0}; /* what one policy says is no error if another one vouches */
@@ -957,6 +960,7 @@ bool shelf_judges(const struct shelf *s, const struct document_claim *claim, con
     if (claim->type != DOCUMENT_ENVELOPE)
         return true;
 
+    shelf_load_archived(s, DOCUMENT_POLICY, bytes_str(claim->policy), NULL);
     for (size_t i = s->policies.count; i-- > 0;)
         if (str_equal(s->policies.at[i]->name, claim->policy) && ret->policy_count < SHELF_POLICY_JUDGES_MAX)
             ret->policy[ret->policy_count++] = document_ref(s->policies.at[i]);

@@ -1,6 +1,7 @@
 /* status: the schema of the document that says what is in force now. */
 #include "common/documents/revoked.h"
 #include "common/documents/schema.h"
+#include "common/documents/shelf.h"
 #include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 #define REVOKED_LINE "# revoked-"
 #define LEVEL_MAX 9999
 #define RESETS_MAX 9999
-#define ENTRIES_MAX 512
+#define ENTRIES_MAX (SHELF_POLICIES_MAX + 3)
 #define REVOCATIONS_MAX STATUS_LISTED_MAX
 #define WITHDRAWN_MAX STATUS_LISTED_MAX
 
@@ -96,6 +97,46 @@ static const cyaml_schema_field_t status_fields[] = {
 static const cyaml_schema_value_t status_value = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_status, status_fields)};
 
+/* ---- the order of the entries */
+
+static int compare_entry(const struct status_entry *e, enum document_type type, struct bytes name)
+{
+    if (e->type != type)
+        return e->type < type ? -1 : 1;
+    return bytes_compare(bytes_str(e->name), name);
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+    const struct status_entry *other = b;
+    return compare_entry(a, other->type, bytes_str(other->name));
+}
+
+void status_sort(struct status *s)
+{
+    qsort(s->documents, s->document_count, sizeof(*s->documents), compare_entries);
+}
+
+struct status_entry *status_find_entry(const struct status *s, enum document_type type, struct bytes name)
+{
+    for (size_t low = 0, high = s->document_count; low < high;) {
+        const size_t middle = (low + high) / 2;
+        const int order = compare_entry(&s->documents[middle], type, name);
+        if (order == 0)
+            return &s->documents[middle];
+        if (order < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+
+    /* The format allows any order. */
+    for (size_t i = 0; i < s->document_count; i++)
+        if (s->documents[i].type == type && bytes_is(name, s->documents[i].name))
+            return &s->documents[i];
+    return NULL;
+}
+
 /* ---- reading; every list is a set */
 
 static int read_entry(struct reader *r, const struct raw_entry *raw, struct status_entry *e)
@@ -122,7 +163,13 @@ static int check_entries(struct reader *r, const struct status *s)
             return read_fail(r, ERR_FORMAT, NULL, "holds %zu entries of type %s, must be one", count,
                              document_type_name(once[t]));
     }
-    for (size_t i = 0; i < s->document_count; i++)
+    if (s->document_count > STATUS_POLICIES_EARLIER_MAX + 3 && s->level < LEVEL_MANY_POLICIES)
+        return read_fail(r, ERR_FORMAT, NULL, "so many policies need level %u", LEVEL_MANY_POLICIES);
+
+    size_t ascending = 1; /* these differ from each other */
+    while (ascending < s->document_count && compare_entries(&s->documents[ascending - 1], &s->documents[ascending]) < 0)
+        ascending++;
+    for (size_t i = ascending; i < s->document_count; i++)
         for (size_t j = 0; j < i; j++)
             if (s->documents[i].type == DOCUMENT_POLICY && s->documents[j].type == DOCUMENT_POLICY &&
                 strcmp(s->documents[i].name, s->documents[j].name) == 0) {
@@ -394,5 +441,5 @@ bool status_halts(const struct document *status, struct bytes node, struct bytes
             (h->policy[0] != '\0' && bytes_is(policy, h->policy)))
             return true;
     }
-    return false;
+    return revoked_check_policy(status, policy) == ERR_REVOKED; /* a workload may lack the part, but no node does */
 }

@@ -36,6 +36,12 @@ static bool has_revocation(const struct status *s, const struct revocation *v)
     return false;
 }
 
+/* The halt of a removed policy is in a part, which only nodes are sure to have. */
+static bool may_have_row(const struct document *status, const char *policy)
+{
+    return revoked_check_policy(status, bytes_str(policy)) != 0;
+}
+
 static bool has_halt(const struct status *s, const struct halt *h)
 {
     for (size_t i = 0; i < s->halt_count; i++) {
@@ -59,19 +65,11 @@ bool succession_binds(const struct root *then, const struct root *now, enum docu
     return type == DOCUMENT_ROOT || stayed >= b->threshold;
 }
 
-static const struct status_entry *find_entry(const struct status *s, const struct status_entry *e)
-{
-    for (size_t i = 0; i < s->document_count; i++)
-        if (s->documents[i].type == e->type && strcmp(s->documents[i].name, e->name) == 0)
-            return &s->documents[i];
-    return NULL;
-}
-
 static int check_entry(const struct document *next, const struct status_entry *e, struct err *err)
 {
-    const struct status_entry *n = find_entry(&next->status, e);
+    const struct status_entry *n = status_find_entry(&next->status, e->type, bytes_str(e->name));
     bool policy = e->type == DOCUMENT_POLICY;
-    if (n == NULL && !status_halts(next, BYTES_NONE, bytes_str(e->name)))
+    if (n == NULL && !may_have_row(next, e->name) && !status_halts(next, BYTES_NONE, bytes_str(e->name)))
         return err_set(err, ERR_THRESHOLD, "does not name policy %s any more and does not halt it: " ONLY_ROOT,
                        e->name);
     if (n != NULL && n->version < e->version)
@@ -130,7 +128,7 @@ static int check_lists(const struct document *last, const struct document *next,
                        v->kind >= REVOKED_CHAIN ? hash : v->id);
     }
     for (size_t i = 0; i < a->halt_count; i++)
-        if (!has_halt(b, &a->halts[i]) && !mutant("STICKY_HALTS")) {
+        if (!has_halt(b, &a->halts[i]) && !may_have_row(next, a->halts[i].policy) && !mutant("STICKY_HALTS")) {
             const struct halt *h = &a->halts[i];
             return err_set(err, ERR_THRESHOLD, "drops the halt of %s %s: " ONLY_ROOT,
                            h->network           ? "the"

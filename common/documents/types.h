@@ -294,6 +294,9 @@ const struct device *inventory_find_key(const struct document *inventory, const 
 /* Returns whether the entry names this document by type, name, version and hash. The hash alone is not enough, because
  * it could be that of an older version. */
 bool status_entry_names(const struct status_entry *e, const struct document *d);
+/* Returns NULL if there is no such entry. Only a policy has a name. The search is fastest after status_sort. */
+struct status_entry *status_find_entry(const struct status *s, enum document_type type, struct bytes name);
+void status_sort(struct status *s);
 
 const char *revoked_kind_name(enum revoked_kind kind); /* such as "node" */
 bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash);

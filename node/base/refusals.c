@@ -25,7 +25,8 @@ struct last_grant {
     uint8_t key_hash[HASH_LEN], issuer[ISSUER_LEN]; /* zero under a tag with a policy */
 
     /* Zero unless the tag has a policy. `user` is the key's hash of an enrolled workload. */
-    uint8_t policy_hash[POLICY_HASH_LEN], user[HASH_LEN], level;
+    uint8_t policy_hash[POLICY_HASH_LEN], user[HASH_LEN];
+    uint8_t level; /* also under the tag of an enrolled workload's key */
 };
 
 enum refusal_kind {
@@ -224,6 +225,7 @@ void refusals_note_grant(const struct node *n, const struct refusal_party *p)
 
     struct last_grant *g = note_tag(n, p->identity, "", 0);
     n->refusals->is_unsaved |= memcmp(g->issuer, p->issuer_hash, ISSUER_LEN) != 0;
+    g->level = p->is_enrolled ? (uint8_t)p->level : 0;
     memcpy(g->key_hash, p->key_hash, HASH_LEN);
     memcpy(g->issuer, p->issuer_hash, ISSUER_LEN);
 }
@@ -462,11 +464,13 @@ void refusals_write_users(const struct node *n, struct bytes policy, struct buf 
 
     uint8_t hash[HASH_LEN];
     sha256(policy, hash);
+    const bool lists_all = bytes_is(policy, "*");
     const struct refusals *r = n->refusals;
     for (const struct last_grant *g = r->grants; g < r->grants + r->grant_count && ret_rows->len < USERS_MAX; g++) {
-        if (memcmp(g->policy_hash, hash, POLICY_HASH_LEN) != 0)
+        const bool is_first_row = g->level != 0 && bytes_is_zero(BYTES_OF(g->user)); /* one for an enrolled workload */
+        if (lists_all ? !is_first_row : memcmp(g->policy_hash, hash, POLICY_HASH_LEN) != 0)
             continue;
-        buf_put(ret_rows, BYTES_OF(g->user));
+        buf_put(ret_rows, BYTES(lists_all ? g->key_hash : g->user, HASH_LEN));
         buf_u64be(ret_rows, g->time_ms);
         buf_put(ret_rows, BYTES(&g->level, 1));
     }

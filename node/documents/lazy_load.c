@@ -1,6 +1,8 @@
 /* lazy_load: implements the shelf's callbacks for the store. */
 #include "node/documents/lazy_load.h"
+#include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_archive.h"
 #include "node/documents/envelope_store.h"
@@ -8,13 +10,14 @@
 #include "node/documents/roster_history.h"
 #include "node/documents/stored_notes.h"
 #include "node/documents/team_admission.h"
+#include <stdio.h>
 #include <string.h>
 
 /* ---- policies */
 
-static const char prefix[] = STORED_POLICY_PREFIX;
-
 struct newest_scan {
+    const char *prefix;
+    const struct document *status; /* the policies that it has removed are left out; may be NULL */
     struct notes *notes;
     struct document_claim claim; /* the highest version so far of the policy that is being read */
     struct bytes note;
@@ -23,7 +26,7 @@ struct newest_scan {
 
 static void keep_newest(struct newest_scan *n)
 {
-    if (n->rc == 0 && n->note.len > 0)
+    if (n->rc == 0 && n->note.len > 0 && !revoked_is_removed_policy(n->status, bytes_str(n->claim.name)))
         n->rc = notes_add(n->notes, n->note, "store");
     n->note = BYTES_NONE;
 }
@@ -32,7 +35,7 @@ static bool on_version(void *arg, struct bytes key, struct bytes value)
 {
     struct newest_scan *n = arg;
     struct document_claim claim;
-    if (!bytes_start_with(key, prefix))
+    if (!bytes_start_with(key, n->prefix))
         return false;
     if (document_peek(value, &claim, NULL) != 0) {
         n->rc = notes_add(n->notes, value, "store");
@@ -48,12 +51,31 @@ static bool on_version(void *arg, struct bytes key, struct bytes value)
     return n->rc == 0;
 }
 
-int lazy_load_newest_policies(struct store_txn *t, struct notes *ret)
+static int find_newest(struct store_txn *t, struct newest_scan n)
 {
-    struct newest_scan n = {.notes = ret};
-    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(prefix), on_version, &n));
+    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(n.prefix), on_version, &n));
     keep_newest(&n);
     return n.rc;
+}
+
+int lazy_load_newest_policies(struct store_txn *t, const struct document *status, struct notes *ret)
+{
+    return find_newest(t, (struct newest_scan){.prefix = STORED_POLICY_PREFIX, .status = status, .notes = ret});
+}
+
+static void load_removed_policy(const struct node *n, struct store_txn *t, struct bytes name)
+{
+    char prefix[sizeof(STORED_POLICY_PREFIX) + sizeof(name_text)];
+    (void)snprintf(prefix, sizeof(prefix), STORED_POLICY_PREFIX "%.*s/", PRINTF_BYTES(name));
+
+    struct notes found = {.count = 0};
+    if (find_newest(t, (struct newest_scan){.prefix = prefix, .notes = &found}) == 0 && found.count > 0) {
+        const struct bytes note = found.at[found.count - 1].text;
+        const struct document *held = shelf_find(n->shelf, DOCUMENT_POLICY, name);
+        if (held == NULL || !bytes_equal(held->note, note))
+            (void)!shelf_restore_archived(n->shelf, note, NULL);
+    }
+    notes_done(&found);
 }
 
 static bool is_stored(void *arg, const struct document *d)
@@ -197,8 +219,10 @@ static void load_missing(void *arg, enum document_type type, struct bytes name, 
         load_by_name(n, t, name);
     else if (type == DOCUMENT_RECORD)
         load_records(n, t, name);
-    else if (hash != NULL) /* the newest version of a policy is never evicted */
+    else if (hash != NULL)
         (void)load(n, t, type, hash);
+    else if (type == DOCUMENT_POLICY)
+        load_removed_policy(n, t, name);
     store_abort(t);
 }
 
@@ -285,7 +309,7 @@ static int read_secret(void *arg, const uint8_t owner[ED25519_PUBLIC_LEN], const
     return rc;
 }
 
-int lazy_load_attach(struct node *n)
+void lazy_load_attach(struct node *n)
 {
     const struct shelf_archive archive = {.holds = is_stored,
                                           .recall = load_missing,
@@ -296,5 +320,5 @@ int lazy_load_attach(struct node *n)
                                           .read_secret = read_secret,
                                           .each_past_roster = roster_history_read};
     shelf_set_partial(n->shelf, DOCUMENT_RECORD); /* none is read at the start */
-    return shelf_set_archive(n->shelf, &archive);
+    shelf_set_archive(n->shelf, &archive);
 }

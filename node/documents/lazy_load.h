@@ -12,9 +12,10 @@
 
 #define LAZY_LOAD_OWNERS_MAX 16u /* owners of one id that are loaded for one answer */
 
-MUST_CHECK int lazy_load_attach(struct node *n); /* Call this while the node's shelf is still new. ERR_NOMEM. */
+void lazy_load_attach(struct node *n); /* Call this while the node's shelf is still new. */
 /* For a start at which the store has more policy versions than fit on the shelf. Adds the newest version of each
- * policy to *ret, and also any damaged record. Returns ERR_STORAGE or an error of notes_add. */
-MUST_CHECK int lazy_load_newest_policies(struct store_txn *t, struct notes *ret);
+ * policy that the status has not removed to *ret, and also any damaged record. Returns ERR_STORAGE or an error of
+ * notes_add. */
+MUST_CHECK int lazy_load_newest_policies(struct store_txn *t, const struct document *status, struct notes *ret);
 
 #endif

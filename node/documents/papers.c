@@ -566,7 +566,7 @@ static int read_stored(struct papers *p, enum document_type type, struct notes *
     if (s.rc == ERR_FULL && type == DOCUMENT_POLICY) {
         notes_done(notes);
         shelf_set_partial(p->node->shelf, type);
-        s.rc = lazy_load_newest_policies(t, notes);
+        s.rc = lazy_load_newest_policies(t, shelf_last_status(p->node->shelf), notes);
     }
     store_abort(t);
 
@@ -722,17 +722,16 @@ static int load_stored_type(struct papers *p, enum document_type type, struct er
     return delete_dead(p->node, &notes, err);
 }
 
-/* In this order, each type finds the documents that verify it on the shelf. */
+/* In this order, each type finds the documents that verify it on the shelf, and the status says which policies to load.
+ */
 static int load_stored(struct papers *p, struct err *err)
 {
-    static const enum document_type order[] = {DOCUMENT_REMOVAL, DOCUMENT_ROSTER,   DOCUMENT_INVENTORY, DOCUMENT_POLICY,
-                                               DOCUMENT_STATUS,  DOCUMENT_ENVELOPE, DOCUMENT_CHAIN};
+    static const enum document_type order[] = {DOCUMENT_REMOVAL, DOCUMENT_ROSTER,   DOCUMENT_INVENTORY, DOCUMENT_STATUS,
+                                               DOCUMENT_POLICY,  DOCUMENT_ENVELOPE, DOCUMENT_CHAIN};
     _Static_assert(sizeof(order) / sizeof(order[0]) == DOCUMENT_TYPE_COUNT - 4,
                    "a node loads all types here but none, approval, root and record");
 
-    if (lazy_load_attach(p->node) != 0)
-        return err_nomem(err);
-
+    lazy_load_attach(p->node);
     TRY(load_stored_roots(p, err));
     TRY(envelope_store_migrate(p->node->store, err));
     for (size_t i = 0; i < COUNT_OF(order); i++)

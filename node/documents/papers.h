@@ -14,7 +14,7 @@ struct intake;
 struct note_item;
 struct updater_parts;
 
-#define PAPERS_UNWRITTEN_MAX 2048u /* more than a shelf holds */
+#define PAPERS_UNWRITTEN_MAX 4096u /* more than a shelf holds */
 struct papers {
     struct node *node;
     struct document *unwritten[PAPERS_UNWRITTEN_MAX]; /* accepted, but their write has not begun */

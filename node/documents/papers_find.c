@@ -293,7 +293,8 @@ static void recall_all(const struct reply *r)
         const struct msg_document_want *w = &r->wants[i];
         enum document_type type = document_type_from(w->type);
         const uint8_t *hash = w->hash.len == HASH_LEN ? w->hash.p : NULL;
-        bool needs_shelf = hash == NULL ? document_type_info(type)->is_of_secret : depends_on_content(r, type);
+        const bool is_archived_by_name = document_type_info(type)->is_of_secret || type == DOCUMENT_POLICY;
+        bool needs_shelf = hash == NULL ? is_archived_by_name : depends_on_content(r, type);
         if (!shelf_is_partial(s, type) || !needs_shelf)
             continue;
 

@@ -19,6 +19,7 @@
 #include "node/operator/publish.h"
 #include "node/operator/records_query.h"
 #include "node/operator/status_query.h"
+#include "node/operator/view.h"
 #include "node/payloads/payloads.h"
 #include "node/repair/repair_request.h"
 #include "node/replication/mesh.h"
@@ -28,7 +29,6 @@
 
 #define ENTRIES_MAX 1024u
 #define ENDINGS_MAX 2048u
-#define VIEW_MAX 512u
 #define DOCUMENTS_LEN_MAX ((size_t)3 << 20)
 
 struct call {
@@ -86,47 +86,9 @@ static int on_login_get(const struct call *c)
 
 /* ---- documents */
 
-static void add_to_view(struct msg_view *view, const struct document *d)
-{
-    if (d != NULL && view->documents.count < VIEW_MAX)
-        view->documents.at[view->documents.count++] = (struct msg_document_version){
-            bytes_str(document_type_name(d->type)), bytes_str(d->name), d->version, BYTES_OF(d->hash)};
-}
-
-struct policy_listing {
-    const struct shelf *shelf;
-    struct msg_view *view;
-};
-
-static void add_policy(void *arg, struct document *d)
-{
-    const struct policy_listing *l = arg;
-    if (d->type == DOCUMENT_POLICY && (shelf_find(l->shelf, d->type, bytes_str(d->name)) == d ||
-                                       shelf_policy_in_force(l->shelf, bytes_str(d->name)) == d))
-        add_to_view(l->view, d);
-}
-
-/* Lists the newest version of each policy, and also the one that the status names. */
 static int on_view(const struct call *c)
 {
-    const struct shelf *shelf = c->node->shelf;
-    struct msg_document_version documents[VIEW_MAX];
-    uint8_t digest[HASH_LEN];
-    coordination_items_digest(c->node, digest);
-
-    struct message m = {.type = MESSAGE_VIEW,
-                        .view = {.documents.at = documents,
-                                 .is_catching_up = c->node->is_catching_up,
-                                 .time_ms = node_believed_ms(c->node),
-                                 .items_digest = BYTES_OF(digest),
-                                 .signer = bytes_str(coordination_signer(c->node))}};
-
-    add_to_view(&m.view, shelf_root(shelf));
-    add_to_view(&m.view, shelf_roster(shelf));
-    add_to_view(&m.view, shelf_inventory(shelf));
-    add_to_view(&m.view, shelf_last_status(shelf)); /* even if its key was replaced: the next one builds on it */
-    shelf_each(shelf, add_policy, &(struct policy_listing){shelf, &m.view});
-    return answer(c, &m);
+    return view_answer(c->node, c->who, &c->m->view_get, c->reply, c->arg);
 }
 
 /* An invitation is enough for this, because the answer to Introduce may lack the middle of a long chain. */

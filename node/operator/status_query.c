@@ -17,7 +17,7 @@ struct query {
     struct err disk; /* code 0: the store accepts writes */
     struct msg_document_version versions[VERSIONS_MAX];
     size_t version_count;
-    bool lists_secrets;
+    bool lists_secrets, lists_policies;
     uint64_t most_secrets;
     caller_reply reply;
     void *arg;
@@ -27,7 +27,10 @@ static void add_version(void *arg, struct document *d)
 {
     struct query *q = arg;
     const bool is_of_secret = document_type_info(d->type)->is_of_secret;
-    if (q->version_count < VERSIONS_MAX && (q->lists_secrets || !is_of_secret))
+    if ((is_of_secret && !q->lists_secrets) || (d->type == DOCUMENT_POLICY && !q->lists_policies))
+        return;
+
+    if (q->version_count < VERSIONS_MAX - 1 || d->type == DOCUMENT_STATUS) /* the last place is kept for it */
         q->versions[q->version_count++] = (struct msg_document_version){
             bytes_str(document_type_name(d->type)), bytes_str(d->name), d->version, BYTES_OF(d->hash)};
 }
@@ -123,6 +126,7 @@ int status_query_start(const struct visits *visits, const struct sweep *sweep, c
     q->job = (struct worker_job){.run = try_write, .done = on_tried};
     q->visits = visits;
     q->lists_secrets = request->without_secrets == 0;
+    q->lists_policies = request->without_secrets < 2;
     q->reply = reply;
     q->arg = arg;
 

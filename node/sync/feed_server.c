@@ -14,7 +14,7 @@
 #define ENTRIES_PER_TICK 16384u /* a few milliseconds on the loop; further requests wait for the next tick */
 #define ENTRIES_PER_ANSWER 32u  /* what an empty answer counts as */
 
-_Static_assert(DOCUMENTS_MAX <= 512, "the limit of Feed.current");
+_Static_assert(DOCUMENTS_MAX <= 2048, "the limit of Feed.current");
 
 struct feed_cursor {
     struct feed_position position;
@@ -120,8 +120,12 @@ static void list_current(struct feed_server *f)
     add_lists(f);
     add_with_baseline(f, DOCUMENT_ROSTER);
     add_with_baseline(f, DOCUMENT_INVENTORY);
+
+    size_t end = CURRENT_MAX - 2;
+    if (shelf_level(shelf) < LEVEL_MANY_POLICIES)
+        end -= SHELF_POLICIES_MAX - SHELF_POLICIES_EARLIER_MAX;
     if (status != NULL)
-        for (size_t i = 0; i < status->status.document_count && f->document_count < CURRENT_MAX - 2; i++)
+        for (size_t i = 0; i < status->status.document_count && f->document_count < end; i++)
             if (status->status.documents[i].type == DOCUMENT_POLICY)
                 add_current(f, shelf_find_hash(shelf, DOCUMENT_POLICY, status->status.documents[i].hash), "");
     add_with_baseline(f, DOCUMENT_STATUS);

@@ -496,8 +496,8 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
         rc = dial_pool_new(config->proxy, &d->pool);
     }
     if (rc == 0 && postpones && config->owner_count > 0)
-        rc = shelf_set_archive(
-            d->shelf, &(struct shelf_archive){.holds = is_fetched_on_demand, .recall = recall_nothing, .arg = d});
+        shelf_set_archive(d->shelf,
+                          &(struct shelf_archive){.holds = is_fetched_on_demand, .recall = recall_nothing, .arg = d});
     if (rc != 0)
         err_plain(err, rc);
     else {

@@ -58,7 +58,7 @@ static struct shelf *new_shelf(bool is_node)
     struct shelf *s = NULL;
     assert_int_equal(shelf_new(NETWORK_NAME, net.root->hash, &s), 0);
     const struct shelf_archive archive = {.holds = holds_nothing, .admit = is_node ? admit_all : NULL};
-    assert_int_equal(shelf_set_archive(s, &archive), 0);
+    shelf_set_archive(s, &archive);
     assert_int_equal(offer_to(s, net.root->note), 1);
     assert_int_equal(offer_to(s, c.policy->note), 1);
     return s;

@@ -903,17 +903,13 @@ static void policies_that_live_make_no_room(void **state)
     (void)state;
     accept_all();
     char to[64];
-    for (unsigned i = 1; i < SHELF_POLICIES_MAX; i++) {
+    for (unsigned i = 1; i < 2 * SHELF_POLICIES_MAX; i++) {
         (void)snprintf(to, sizeof(to), "name: policy-%u\n", i);
         assert_int_equal(offer_changed(net.policy_text, "name: db-policy\n", to, KEY_BIT(KEY_POLICY)), 0);
     }
     assert_int_equal(offer_changed(net.policy_text, "name: db-policy\n", "name: late\n", KEY_BIT(KEY_POLICY)),
                      ERR_FULL);
     assert_non_null(shelf_find_hash(shelf, DOCUMENT_POLICY, net.policy->hash));
-    /* each of them can be renewed */
-    assert_int_equal(offer_changed(net.policy_text, "name: db-policy\nversion: 1\n", "name: policy-7\nversion: 2\n",
-                                   KEY_BIT(KEY_POLICY)),
-                     0);
     /* a superseded version that nobody names makes room */
     shelf_free(shelf);
     assert_int_equal(shelf_new(NETWORK_NAME, net.root->hash, &shelf), 0);

@@ -75,7 +75,7 @@ static bool holds_nothing(void *arg, const struct document *d)
 
 static void make_shelf_a_nodes(void)
 {
-    assert_int_equal(shelf_set_archive(shelf, &(struct shelf_archive){.holds = holds_nothing, .admit = admit_all}), 0);
+    shelf_set_archive(shelf, &(struct shelf_archive){.holds = holds_nothing, .admit = admit_all});
 }
 
 static int begin(void **state)

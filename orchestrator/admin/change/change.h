@@ -33,8 +33,8 @@
 /* Hex digits of the text's SHA-256. With fewer, an author could find two texts for one id. */
 #define CHANGE_ID_LEN 32u
 #define CHANGE_PHASES_MAX 32u
-#define CHANGE_DOCUMENTS_MAX 512u /* in all phases together */
-#define CHANGE_EDITS_MAX 64u      /* in one phase */
+#define CHANGE_DOCUMENTS_MAX 2048u /* in all phases together */
+#define CHANGE_EDITS_MAX 64u       /* in one phase */
 
 #define CHANGE_LIFT_GAP 1000000u /* added to the version of a status that lifts halts, so no renewal overtakes it */
 

@@ -11,10 +11,7 @@
 
 struct status_entry *active_versions_entry(const struct status *s, enum document_type type, const char *name)
 {
-    for (size_t i = 0; i < s->document_count; i++)
-        if (s->documents[i].type == type && str_equal(s->documents[i].name, name))
-            return &s->documents[i];
-    return NULL;
+    return status_find_entry(s, type, bytes_str(name));
 }
 
 static bool copy_path(const char *documents, const uint8_t hash[HASH_LEN], char ret[PATH_MAX])

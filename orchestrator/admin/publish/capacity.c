@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define REUSE_POLICY "give a new policy the name of a halted one, and then run `enfilade plan --lift-halt policy/NAME`"
 #define LIFT_NODES "run `enfilade plan --lift-revocation NAME --lose-log` for nodes that left long ago"
 
 bool capacity_is_low(uint64_t count, uint64_t limit)
@@ -14,12 +13,21 @@ bool capacity_is_low(uint64_t count, uint64_t limit)
     return count >= limit / 4 * 3;
 }
 
-static size_t count_policies(const struct status *s)
+size_t capacity_policies_max(unsigned level)
 {
-    size_t count = 0;
-    for (size_t i = 0; i < s->document_count; i++)
-        count += s->documents[i].type == DOCUMENT_POLICY;
-    return count;
+    return level < LEVEL_MANY_POLICIES ? SHELF_POLICIES_EARLIER_MAX : SHELF_POLICIES_MAX;
+}
+
+size_t capacity_count_policies(const struct status *s)
+{
+    return s->document_count - 3; /* the root, the roster and the inventory */
+}
+
+static const char *remedy_for_policies(const struct status *s)
+{
+    if (s->level < LEVEL_MANY_POLICIES)
+        return "upgrade every node and signer service, and run `enfilade document status --level 5`";
+    return "remove unused policies with `enfilade plan`, which frees their places for the next change";
 }
 
 /* Rows are spread evenly, so one part gives an estimate without loading them all. */
@@ -58,7 +66,8 @@ void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
          "run `enfilade device compact`, which removes the revoked ones"},
         {"halts", status->status.halt_count, HALTS_MAX,
          "run `enfilade plan --lift-halt node/NAME` for nodes that have left the roster"},
-        {"policies, including halted ones", count_policies(&status->status), SHELF_POLICIES_MAX, REUSE_POLICY},
+        {"policies", capacity_count_policies(&status->status), capacity_policies_max(status->status.level),
+         remedy_for_policies(&status->status)},
     };
 
     for (size_t i = 0; i < COUNT_OF(counts); i++) {
@@ -88,10 +97,13 @@ void capacity_warn_of_root(const struct document *next, capacity_warn warn, void
 
 int capacity_check_policies(const struct shelf *s, size_t new_count, struct err *err)
 {
-    if (new_count == 0 || count_policies(&shelf_last_status(s)->status) + new_count <= SHELF_POLICIES_MAX)
+    const struct status *status = &shelf_last_status(s)->status;
+    const size_t count = capacity_count_policies(status), max = capacity_policies_max(status->level);
+    if (new_count == 0 || count + new_count <= max)
         return 0;
-    return err_set(err, ERR_FULL, "a network has at most %d policies, including halted ones: " REUSE_POLICY,
-                   SHELF_POLICIES_MAX);
+    return err_set(err, ERR_FULL,
+                   "the status names %zu of at most %zu policies, and has no room for %zu more: add fewer now, and %s",
+                   count, max, new_count, remedy_for_policies(status));
 }
 
 int capacity_check_roster(const struct shelf *s, const struct document *next, struct err *err)

@@ -14,6 +14,8 @@ void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
  * that they can follow, or the first that they cannot. */
 void capacity_warn_of_root(const struct document *next, capacity_warn warn, void *arg);
 
+size_t capacity_policies_max(unsigned level); /* that a status may name */
+size_t capacity_count_policies(const struct status *s);
 /* Returns ERR_FULL if the status has no room for new_count more policies. */
 MUST_CHECK int capacity_check_policies(const struct shelf *s, size_t new_count, struct err *err);
 /* ERR_FULL if this next roster adds a node, and the status would then lack the room to revoke every node. */

@@ -9,6 +9,7 @@
 #include "common/walk/derive.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/admin/publish/capacity.h"
 #include "orchestrator/admin/publish/hold_back.h"
 #include "orchestrator/admin/publish/issued_archive.h"
 #include "orchestrator/admin/publish/next_revocations.h"
@@ -21,13 +22,58 @@
 struct filling {
     const struct loader *documents;
     const struct shelf *shelf;
+    const struct renew_changes *changes;
     struct status *status;
+    size_t entries_max;
     bool full;
 };
 
+/* ---- removed policies */
+
+/* Thousands of policies may come back, so only the complete cure for a stolen status key lifts all removals. */
+static bool lifts_removal(const struct renew_changes *c, const char *id)
+{
+    for (size_t i = 0; i < c->lifted_count; i++) {
+        name_text lifted;
+        revoked_policy_id(bytes_str(c->lifted[i].policy), lifted);
+        if (str_equal(lifted, id))
+            return true;
+    }
+    return c->lift_halts && c->lift_revocations;
+}
+
+static bool is_removed(const struct filling *f, const char *policy)
+{
+    const struct renew_changes *c = f->changes;
+    for (size_t i = 0; i < c->removed_policy_count; i++)
+        if (str_equal(c->removed_policies[i], policy))
+            return true;
+    if (c->first || !revoked_is_removed_policy(shelf_last_status(f->shelf), bytes_str(policy)))
+        return false;
+
+    name_text id;
+    revoked_policy_id(bytes_str(policy), id);
+    return !lifts_removal(c, id);
+}
+
+static void drop_halts_of_removed(const struct filling *f)
+{
+    struct status *s = f->status;
+    size_t kept = 0;
+    for (size_t i = 0; i < s->halt_count; i++)
+        if (!is_removed(f, s->halts[i].policy))
+            s->halts[kept++] = s->halts[i];
+    s->halt_count = kept;
+}
+
+/* ---- entries, revocations and halts */
+
 static void add_entry(struct filling *f, const struct status_entry *e)
 {
-    if (f->status->document_count == SHELF_POLICIES_MAX + 3)
+    if (is_removed(f, e->name))
+        return;
+
+    if (f->status->document_count == f->entries_max)
         f->full = true;
     else
         f->status->documents[f->status->document_count++] = *e;
@@ -74,9 +120,11 @@ static int named_otherwise(const struct document *last, const struct status_entr
 static int keep_named(struct filling *f, const struct document *last, const struct document *next, bool prefers_own,
                       struct err *err)
 {
+    status_sort(f->status);
+    const struct status own = *f->status; /* without what this loop adds */
     for (size_t i = 0; i < last->status.document_count; i++) {
         const struct status_entry *e = &last->status.documents[i];
-        struct status_entry *mine = find_entry(f->status, e);
+        struct status_entry *mine = find_entry(&own, e);
         if (!shelf_binds(f->shelf, e->type))
             continue;
 
@@ -90,6 +138,8 @@ static int keep_named(struct filling *f, const struct document *last, const stru
             return named_otherwise(last, e, mine, err);
         }
     }
+
+    status_sort(f->status);
     return 0;
 }
 
@@ -344,6 +394,9 @@ static bool is_enrolled(const struct revoking *r, const char *id)
 
 static bool lifts_device(const struct renew_changes *c, const char *id)
 {
+    if (revoked_is_policy_id(id))
+        return lifts_removal(c, id);
+
     for (size_t i = 0; i < c->lifted_device_count; i++)
         if (str_equal(c->lifted_devices[i], id))
             return true;
@@ -471,10 +524,28 @@ static void take_out_hashes(struct revoking *r, const struct document *last, str
     s->revocation_count = kept;
 }
 
+static bool lifts_any_removal(const struct renew_changes *c, const struct document *last)
+{
+    for (size_t i = 0; i < c->lifted_count; i++)
+        if (revoked_check_policy(last, bytes_str(c->lifted[i].policy)) != 0)
+            return true;
+    return false;
+}
+
+static void add_removed_policies(struct revoking *r)
+{
+    for (size_t i = 0; i < r->changes->removed_policy_count; i++) {
+        name_text id;
+        revoked_policy_id(bytes_str(r->changes->removed_policies[i]), id);
+        buf_put(&r->hash_ids, BYTES_OF(id));
+    }
+}
+
 static int revoke_all(struct revoking *r, const struct document *last, struct document *d, struct err *err)
 {
     const struct renew_changes *c = r->changes;
-    const bool drops_devices = c->compacts || c->lift_revocations || c->lifted_device_count > 0;
+    const bool drops_devices =
+        c->compacts || c->lift_revocations || c->lifted_device_count > 0 || lifts_any_removal(c, last);
     const struct revoked_drops drops = {drops_devices ? drops_device : NULL, drops_withdrawal, r, .moves = c->compacts};
     struct bytes rows = c->revoke_rows;
     struct device one;
@@ -485,6 +556,7 @@ static int revoke_all(struct revoking *r, const struct document *last, struct do
         TRY(devices_index(r->inventory, NULL, &r->ids, err));
 
     take_out_hashes(r, last, &d->status);
+    add_removed_policies(r);
     if (!buf_ok(&r->hash_ids))
         return err_nomem(err);
 
@@ -573,7 +645,7 @@ bool renew_stops_something(const struct renew_changes *c)
 {
     return c->halt_network || c->withdraw_older || c->revoke_rows.len > 0 || c->withdrawal_count > 0 ||
            c->revoke_node_count + c->revoke_device_count + c->revoke_hash_count > 0 ||
-           c->halt_node_count + c->halt_policy_count > 0;
+           c->halt_node_count + c->halt_policy_count + c->removed_policy_count > 0;
 }
 
 static bool cannot_wait(const struct renew_changes *c)
@@ -627,7 +699,7 @@ static void add_documents(struct filling *f, const struct document *last, const 
         bool is_new = find_entry(&last->status, &e) == NULL;
         if (is_new)
             count++;
-        if (!is_new || count <= SHELF_POLICIES_MAX + 3)
+        if (!is_new || count <= f->entries_max)
             f->status->documents[kept++] = e;
         else
             (void)fprintf(stderr, "enfilade: held back: policy %s, because the network has too many\n", e.name);
@@ -673,14 +745,15 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
 {
     static const struct status none;
     const struct status *before = last != NULL ? &last->status : &none;
-    struct filling f = {.documents = l, .shelf = l->shelf, .status = &d->status};
+    struct filling f = {.documents = l, .shelf = l->shelf, .changes = c, .status = &d->status};
     if (make_room(&d->status, last != NULL ? before : NULL, c) != 0)
         return err_nomem(err);
 
+    d->status.level = higher(c->level, shelf_level(l->shelf));
+    f.entries_max = capacity_policies_max(d->status.level) + 3;
     add_documents(&f, last, c);
     TRY(check_names(&f, before, c, err));
     apply(&d->status, c);
-    d->status.level = higher(c->level, shelf_level(l->shelf));
     d->status.clock_resets = clock_resets_after(l->shelf, last);
 
     /* When the root role lifts all revocations, it also drops the documents that only a stolen key has made up. */
@@ -712,6 +785,7 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
         if (keeps_named && is_other(c->merged[i], last))
             TRY(keep_named(&f, c->merged[i], d, true, err));
 
+    drop_halts_of_removed(&f);
     TRY(check_levels(l->shelf, c->first, &d->status, err));
     TRY(add_revoked(&f, c, last, d, err));
     return check_room(&d->status, before, f.full, err);

@@ -5,6 +5,7 @@
 #include "orchestrator/admin/publish/status_publish.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/signing.h"
@@ -92,7 +93,7 @@ static bool is_lacking_somewhere(const struct remote *r, const struct document *
 
 struct repair {
     const struct remote *remote;
-    struct bytes notes[SHELF_POLICIES_MAX + 4];
+    struct bytes notes[SHELF_VERSIONS_MAX + 4];
     size_t count;
 };
 

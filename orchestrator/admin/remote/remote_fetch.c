@@ -16,8 +16,8 @@
 #include <string.h>
 
 #define SOURCES_MAX 3u /* nodes that are asked for one document in one round */
-#define ROUNDS_MAX 12u /* enough for the longest View */
-#define DELIVERED_MAX ((size_t)2048 * HASH_LEN)
+#define ROUNDS_MAX 40u /* enough for the longest View */
+#define DELIVERED_MAX ((size_t)4096 * HASH_LEN)
 #define ANSWER_NOTES_MAX (FETCH_WANTS_MAX + ROOT_PAGE_ROOTS)
 #define PROGRESS_MS 2000u
 

@@ -61,6 +61,16 @@ int remote_old_workloads(struct remote *r, const char *policy, struct descriptio
     return 0;
 }
 
+static int refuse(const struct err *why, bool allows_outage, struct err *err)
+{
+    if (!allows_outage)
+        return err_set(err, ERR_POLICY, "%s. Upgrade them and let each open a secret, or add --allow-outage",
+                       why->text);
+
+    (void)fprintf(stderr, "enfilade: warning: %s\n", why->text);
+    return 0;
+}
+
 int remote_old_workloads_check(struct remote *r, const char *policy, bool allows_outage, struct err *err)
 {
     struct description names;
@@ -72,9 +82,19 @@ int remote_old_workloads_check(struct remote *r, const char *policy, bool allows
     (void)err_set(&why, ERR_POLICY,
                   "workloads before release 0.5 use policy %s, and cannot open what your key signs: %.400s", policy,
                   names.text);
-    if (!allows_outage)
-        return err_set(err, ERR_POLICY, "%s. Upgrade them and let each open a secret, or add --allow-outage", why.text);
+    return refuse(&why, allows_outage, err);
+}
 
-    (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
-    return 0;
+int remote_old_workloads_check_all(struct remote *r, const char *what, bool allows_outage, struct err *err)
+{
+    struct description names = {"only the nodes know whether there are any"};
+    if (r != NULL)
+        TRY(remote_old_workloads(r, "*", &names, err));
+    if (names.text[0] == '\0')
+        return 0;
+
+    struct err why = {0};
+    (void)err_set(&why, ERR_POLICY, "workloads before release 0.5 cannot use %s, and would open nothing: %.400s", what,
+                  names.text);
+    return refuse(&why, allows_outage, err);
 }

@@ -13,5 +13,9 @@
 MUST_CHECK int remote_old_workloads(struct remote *r, const char *policy, struct description *ret, struct err *err);
 /* Call this before a member first signs. It returns ERR_POLICY with the names, or only warns if allows_outage. */
 MUST_CHECK int remote_old_workloads_check(struct remote *r, const char *policy, bool allows_outage, struct err *err);
+/* The same before the network gets something that no earlier release can read, whatever policy a workload uses.
+ * `what` is, for example, "a status with so many policies". If r is NULL, the workloads are unknown, and count as old.
+ */
+MUST_CHECK int remote_old_workloads_check_all(struct remote *r, const char *what, bool allows_outage, struct err *err);
 
 #endif

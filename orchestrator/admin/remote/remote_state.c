@@ -20,6 +20,7 @@
 #include "common/base/macros.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/restore_floor.h"
+#include "common/documents/revoked.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/base/path.h"
@@ -327,10 +328,12 @@ static void collect_statuses(const struct building *b)
 
 static bool is_named(const struct remote_state *s, const struct remote_candidate *c)
 {
-    for (size_t i = 0; i < s->status_count; i++)
-        for (size_t k = 0; k < s->statuses[i]->status.document_count; k++)
-            if (hash_equal(s->statuses[i]->status.documents[k].hash, c->hash))
-                return true;
+    for (size_t i = 0; i < s->status_count; i++) {
+        const struct status_entry *e =
+            status_find_entry(&s->statuses[i]->status, c->claim.type, bytes_str(c->claim.name));
+        if (e != NULL && hash_equal(e->hash, c->hash))
+            return true;
+    }
     return false;
 }
 
@@ -350,6 +353,9 @@ static bool is_needed(const struct building *b, const struct remote_candidate *c
     const bool is_in_network = c->is_new || c->holder_count > 0 || is_named(b->state, c);
     if (is_in_network)
         return true;
+
+    if (revoked_is_removed_policy(shelf_last_status(b->state->shelf), bytes_str(c->claim.name)))
+        return false;
 
     /* A restore from backups has left it out ("Restoring a network" in PROTOCOL.md). If it stayed, every change would
      * seem outdated on this machine. */

@@ -6,7 +6,7 @@
 #include "common/documents/parts.h"
 #include "orchestrator/admin/remote/remote.h"
 
-#define REMOTE_CANDIDATES_MAX 16384u
+#define REMOTE_CANDIDATES_MAX 65536u
 
 struct remote_candidate { /* unverified */
     struct bytes note;
