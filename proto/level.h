@@ -41,6 +41,7 @@
  *       a chain's `other_envelopes`, Answer.other_shares, Deny.secret, TokenRelease.others, the want `secret`
  *   5   release 0.5: PeerStateGet, PeerState, AuditPeer.no_cosign, Health.no_cosign, .closures and .refusals;
  *       SecretsGet.layouts and .policy; a change whose base leaves out policies;
+ *       ItemsGet.without_finished, SubtreesGet, Subtrees;
  *       a root's lines `# admit-enrolled-keys` and `# team`, the document `removal`, the line `# signed-by`;
  *       the fields of ViewGet; a status's device ids that begin with `revoked.removed.`, a change's `remove-policy`;
  *       EntryDetails.signer, SecretsGet.set_aside, Health.set_aside, HealthGet.users_of, Health.users,
@@ -106,6 +107,7 @@
 #define LEVEL_OWN_SECRETS 5u    /* policies may tie a secret's name to the caller */
 #define LEVEL_SHORT_BASE 5u     /* a change may leave out the policies that it does not replace */
 #define LEVEL_MANY_POLICIES 5u  /* more than 256 policies, and removed ones leave the status */
+#define LEVEL_SKIP_OLD 5u       /* readers can skip finished changes and old log entries */
 #define LEVEL_TCB 5u            /* policies may have the rules that follow the vendors' firmware updates */
 
 #endif

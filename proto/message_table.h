@@ -85,13 +85,15 @@ enum repair_action {
     X(FORKS, 0x2a, forks, 4 * 1024 * 1024)                                                                             \
     X(ENDINGS_GET, 0x2b, endings_get, 16)                                                                              \
     X(ENDINGS, 0x2c, endings, 512 * 1024)                                                                              \
-    X(HEALTH_GET, 0x2d, health_get, 16)                                                                                \
+    X(HEALTH_GET, 0x2d, health_get, 256)                                                                               \
     X(HEALTH, 0x2e, health, 1024 * 1024)                                                                               \
     X(COLLATERAL_TAKEN, 0x2f, collateral_taken, 128 * 1024)                                                            \
     X(MARGINS_GET, 0x30, margins_get, 16 * 1024)                                                                       \
     X(MARGINS, 0x31, margins, 2 * 1024 * 1024)                                                                         \
     X(HISTORY_GET, 0x32, history_get, 64)                                                                              \
     X(HISTORY, 0x33, history, 4 * 1024 * 1024)                                                                         \
+    X(SUBTREES_GET, 0x34, subtrees_get, 256)                                                                           \
+    X(SUBTREES, 0x35, subtrees, 32 * 1024)                                                                             \
     X(EXPOSURES_GET, 0x36, exposures_get, 16)                                                                          \
     X(EXPOSURES, 0x37, exposures, 2 * 1024 * 1024)                                                                     \
     X(HEADS_GET, 0x3a, heads_get, 16)                                                                                  \
@@ -132,7 +134,7 @@ enum repair_action {
     X(LOGIN, 0x61, login, 8 * 1024)                                                                                    \
     X(LOGGED_IN, 0x62, logged_in, 64)                                                                                  \
     X(LOGIN_GET, 0x63, login_get, 64)                                                                                  \
-    X(VIEW_GET, 0x64, view_get, 16)                                                                                    \
+    X(VIEW_GET, 0x64, view_get, 8 * 1024)                                                                              \
     X(VIEW, 0x65, view, 256 * 1024)                                                                                    \
     X(PUBLISH, 0x66, publish, 4 * 1024 * 1024)                                                                         \
     X(PUBLISHED, 0x67, published, 2 * 1024 * 1024)                                                                     \

@@ -223,6 +223,8 @@ DEFINE(audit, U(audit, size), U(audit, signed_size), U(audit, confirmed_size), U
        S(audit, state, WORD_MAX), L(audit, peers, audit_peer, 1000), U(audit, minimum),
        L(audit, figures, counter, 256), L(audit, confirm_ms, audit_time, 256), L(audit, hold_ms, audit_time, 256))
 DEFINE(log_get, S(log_get, author, WORD_MAX), U(log_get, from), U(log_get, count))
+DEFINE(subtrees_get, S(subtrees_get, author, WORD_MAX), U(subtrees_get, from), U(subtrees_get, to))
+DEFINE(subtrees, B(subtrees, hashes, 4096), B(subtrees, confirmed, CHECKPOINT_MAX), U(subtrees, reset_index))
 static const struct shape shape_forks_get = {&enfilade__forks_get__descriptor, sizeof(struct msg_forks_get), NULL, 0};
 DEFINE(fork_bytes, B(fork_bytes, fork, 24 * 1024))
 DEFINE(forks, L(forks, forks, fork_bytes, 128))
@@ -324,7 +326,8 @@ DEFINE(leased, U(leased, code), S(leased, name, WORD_MAX), U(leased, left_ms))
 DEFINE(item, S(item, topic, TOPIC_MAX), B(item, body, ITEM_MAX), L(item, readers, hash, 256), U(item, expires_ms),
        B(item, author, KEY_MAX), B(item, hash, HASH_MAX))
 DEFINE(item_put, M(item_put, item, item))
-DEFINE(items_get, S(items_get, prefix, TOPIC_MAX), B(items_get, after, CURSOR_MAX), U(items_get, with_bodies))
+DEFINE(items_get, S(items_get, prefix, TOPIC_MAX), B(items_get, after, CURSOR_MAX), U(items_get, with_bodies),
+       SINCE(LEVEL_SKIP_OLD, items_get, without_finished, U64, 0, NULL))
 DEFINE(items, L(items, items, item, 256), B(items, next, CURSOR_MAX))
 DEFINE(item_delete, S(item_delete, topic, TOPIC_MAX), B(item_delete, hash, HASH_MAX))
 DEFINE(feed_get, B(feed_get, cursor, CURSOR_MAX), U(feed_get, wait_ms),

@@ -3,8 +3,9 @@
  * A signer reserves a status version at a majority of three nodes, and reads the claims of a majority. It continues with
  * the change of the highest claim, or with its own if there is none. It stores its claim at a majority, asks a majority for
  * the same reservation again, and publishes. A signer may stop at any moment, and starts again with a higher number.
- * The signers never see the published documents, as if they always worked on an old copy. Left out: changes of the
- * roster, cancellations, and nodes that lie or lose their disk.
+ * The nodes may hide the claims of a published change, which is then finished. So a signer syncs after it has read the
+ * claims, and stops if it finds a finished change. Otherwise the signers never see the published documents, as if they
+ * always worked on an old copy. Left out: changes of the roster, cancellations, and nodes that lie or lose their disk.
  *
  *   one       the two changes are never both published
  *   reached   must break: a change is published twice, which is how an interrupted apply is finished
@@ -17,7 +18,7 @@
 byte reserved[NODES];
 byte claim[NODES]; /* only the highest one matters: version * 2 + change */
 byte last_version, published;
-bool twice;
+bool twice, finished;
 
 inline pick()
 {
@@ -53,6 +54,7 @@ end_again:
     reserve();
     do
     :: atomic { !MAJORITY(asked) -> pick(); highest = (claim[n] > highest -> claim[n] : highest); n = 0 }
+    :: atomic { !MAJORITY(asked) && published != 0 -> finished = true; pick(); n = 0 }
     :: atomic {
         MAJORITY(asked) -> asked = 0;
 #ifdef MUT_NO_CLAIMS
@@ -62,6 +64,12 @@ end_again:
         break
     }
     od;
+#ifndef MUT_NO_SYNC
+    if
+    :: finished -> goto stop
+    :: else
+    fi;
+#endif
     do
     :: atomic {
         !MAJORITY(asked) -> pick();
