@@ -5,6 +5,7 @@
 #include "common/base/minmax.h"
 #include <inttypes.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +18,7 @@
 #define ITEM_OVERHEAD 512u          /* bytes that an item takes in a message besides its body and readers */
 #define REQUEST_ITEMS_MAX 128u      /* of one address under one fingerprint, because readers try each of them */
 #define REQUEST_BYTES_MAX (1024u * 1024)
+#define CHANGE_TOPIC_LEN 39      /* "change/" and the id */
 #define ANSWERS_PER_CHALLENGE 2u /* an answer may outlive the challenge that it belongs to */
 
 /* ---- rows */
@@ -421,6 +423,7 @@ int item_store_delete_expired(struct store_txn *t, uint64_t now_ms)
 /* ---- listing */
 
 struct page {
+    struct store_txn *txn;
     const struct caller *who;
     const struct msg_items_get *request;
     uint64_t now_ms;
@@ -430,6 +433,22 @@ struct page {
     struct bytes last_key, next;
 };
 
+/* Only a status key can mark a change as finished. Its guests share its pool, so the author is compared too. */
+static bool is_finished(struct store_txn *t, struct bytes topic)
+{
+    char mark[ITEM_TOPIC_MAX + 1];
+    if (topic.len < CHANGE_TOPIC_LEN)
+        return false;
+    (void)snprintf(mark, sizeof(mark), "%.*s/finished", CHANGE_TOPIC_LEN, (const char *)topic.p);
+
+    uint8_t hash[HASH_LEN], key[ROW_KEY_MAX];
+    struct row r;
+    sha256(BYTES_NONE, hash);
+    if (find_row(t, row_key(bytes_str(mark), hash, key), &r) != 0)
+        return false;
+    return r.account.pool == ITEM_POOL_STATUS && bytes_equal(r.author, BYTES_OF(r.account.id));
+}
+
 static bool add_to_page(void *arg, const struct row *r)
 {
     struct page *p = arg;
@@ -438,6 +457,8 @@ static bool add_to_page(void *arg, const struct row *r)
         return false;
     if (bytes_equal(r->key, p->request->after) || r->expires_ms <= p->now_ms ||
         !item_rights_shows(p->who, prefix, r->topic))
+        return true;
+    if (p->request->without_finished != 0 && is_finished(p->txn, r->topic))
         return true;
 
     struct bytes body = p->request->with_bodies != 0 ? r->body : BYTES_NONE;
@@ -479,6 +500,7 @@ int item_store_list(struct store_txn *t, const struct caller *who, const struct 
     if (p == NULL)
         return ERR_NOMEM;
 
+    p->txn = t;
     p->who = who;
     p->request = m;
     p->now_ms = now_ms;

@@ -212,6 +212,15 @@ class Coordination(unittest.TestCase):
         self.assertEqual([self.delete(author, "request/mine"), self.delete(status, "request/theirs")], ["ok", "ok"])
         self.assertEqual(self.topics(other, "request/mine") + self.topics(other, "request/theirs"), [])
 
+    def test_only_a_status_key_marks_a_change_as_finished(self):
+        guest, status, topic = key(), self.line("status"), "change/" + "f" * 32
+        self.assertEqual(self.put(status, topic, readers=[guest]), "ok")
+        for who, count in (("owner-dba", 2), ("roster", 2), (guest, 2), ("status", 0)):
+            self.assertEqual(self.put(self.line(who), f"{topic}/finished", b""), "ok")
+            self.assertEqual(len(status.get("ItemsGet", {"prefix": topic, "without_finished": 1}, "Items")["items"]), count, who)
+            self.assertEqual(self.delete(status, f"{topic}/finished", b""), "ok")
+        self.assertEqual(self.delete(status, topic), "ok")
+
     def test_an_invitation_ends_with_its_item_and_cannot_be_passed_on(self):
         guest, friend, host = key(), key(), self.line("roster")
         self.assertEqual(self.put(host, "change/invites", readers=[guest]), "ok")

@@ -106,6 +106,12 @@ int change_claim_take(struct remote *r, const struct change_signatures *s, size_
     change_pending_done(&pending);
     TRY(rc);
 
+    /* The list lacks a change that was finished since the last sync, so look for its documents. */
+    const uint64_t change_count = r->change_count;
+    TRY(remote_sync(r, err));
+    if (r->change_count != change_count)
+        return err_set(err, ERR_STALE, "another signer was faster");
+
     /* Posting it with a status key keeps its author from deleting a change that others may have to finish. */
     if (phase == 0)
         TRY(change_pending_post(r, s, err));

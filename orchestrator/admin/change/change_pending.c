@@ -75,8 +75,8 @@ static bool author_may_report(const struct change *c, const struct remote_item *
 /* The items of a change follow it, because the list is sorted by topic. Returns true if it is cancelled. */
 static bool read_attachments(struct pending_change *p, const struct remote_item *item, const struct remote_item *end)
 {
-    const char *topic = item->topic;
-    const size_t len = strlen(topic);
+    char topic[TOPIC_SIZE];
+    const size_t len = strlen(topic_of(p->change, "", topic));
     uint64_t newest_ms = 0;
     bool is_cancelled = false;
     for (; item < end && strncmp(item->topic, topic, len) == 0; item++) {
@@ -102,6 +102,11 @@ static bool is_dated_ahead(const struct change *c, const struct shelf *live)
            c->created_ms > shelf_last_status(live)->expires_ms && !change_lifts_halts(c);
 }
 
+static bool is_unbegun(const struct pending_change *p)
+{
+    return p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY;
+}
+
 static int read_change(struct change_pending *list, const struct remote_item *item, const struct remote_item *end,
                        const struct remote *r, const struct shelf *live)
 {
@@ -125,10 +130,9 @@ static int read_change(struct change_pending *list, const struct remote_item *it
 
     bool is_cancelled = read_attachments(&p, item, end);
     p.progress = change_progress_of(&p.signatures, live);
-    const bool is_unbegun = p.progress.state == CHANGE_WAITING || p.progress.state == CHANGE_READY;
-    if (is_unbegun && is_cancelled)
+    if (is_unbegun(&p) && is_cancelled)
         p.progress.state = CHANGE_CANCELLED;
-    else if (is_unbegun && is_dated_ahead(p.change, live))
+    else if (is_unbegun(&p) && is_dated_ahead(p.change, live))
         p.progress =
             (struct change_progress){.state = CHANGE_OUTDATED, .why = "it was planned by a clock that was ahead"};
 
@@ -215,11 +219,17 @@ static void find_applied(struct change_pending *list, const struct shelf *live)
     }
 }
 
-int change_pending_read(struct remote *r, const struct shelf *live, struct change_pending *ret, struct err *err)
+static struct msg_items_get list_request(bool without_finished)
+{
+    return (struct msg_items_get){.prefix = bytes_str(PREFIX), .with_bodies = 1, .without_finished = without_finished};
+}
+
+static int read_list(struct remote *r, const struct shelf *live, bool without_finished, struct change_pending *ret,
+                     struct err *err)
 {
     struct remote_items items = {.count = 0};
     *ret = (struct change_pending){.count = 0};
-    int rc = remote_items_list(r, PREFIX, true, &items, err);
+    int rc = remote_items_get(r, list_request(without_finished), &items, err);
     if (rc == 0 && read_changes(r, live, &items, ret) != 0)
         rc = err_nomem(err);
     remote_items_done(&items);
@@ -230,10 +240,35 @@ int change_pending_read(struct remote *r, const struct shelf *live, struct chang
     return rc;
 }
 
+int change_pending_read(struct remote *r, const struct shelf *live, struct change_pending *ret, struct err *err)
+{
+    return read_list(r, live, true, ret, err);
+}
+
+int change_pending_read_all(struct remote *r, const struct shelf *live, struct change_pending *list, struct err *err)
+{
+    change_pending_done(list);
+    return read_list(r, live, false, list, err);
+}
+
+void change_pending_refresh(struct remote *r, struct pending_change *p)
+{
+    char prefix[TOPIC_SIZE];
+    CLEANUP(remote_items_done) struct remote_items items;
+    bool is_cancelled = false;
+    if (remote_items_list(r, topic_of(p->change, "/", prefix), true, &items, &(struct err){0}) == 0) {
+        p->result[0] = '\0';
+        is_cancelled = read_attachments(p, items.at, items.at + items.count);
+    }
+
+    p->progress = change_progress_of(&p->signatures, r->shelf);
+    if (is_unbegun(p) && is_cancelled)
+        p->progress.state = CHANGE_CANCELLED;
+}
+
 void change_pending_ask_early(struct remote *r)
 {
-    const struct message list = {.type = MESSAGE_ITEMS_GET,
-                                 .items_get = {.prefix = bytes_str(PREFIX), .with_bodies = 1}};
+    const struct message list = {.type = MESSAGE_ITEMS_GET, .items_get = list_request(true)};
     remote_early_ask(r, &list, MESSAGE_ITEMS, r->count);
 }
 
@@ -246,6 +281,14 @@ void change_pending_done(struct change_pending *p)
 }
 
 /* ---- choosing */
+
+struct pending_change *change_pending_find(const struct change_pending *p, const char *id)
+{
+    for (size_t i = 0; i < p->count; i++)
+        if (str_equal(p->at[i].change->id, id))
+            return &p->at[i];
+    return NULL;
+}
 
 bool change_pending_is_open(const struct pending_change *p)
 {
@@ -419,4 +462,27 @@ int change_pending_report(struct remote *r, const struct change_signatures *s, c
 {
     const struct msg_item item = {.body = bytes_str(failure), .expires_ms = clock_system_now_ms() + RESULT_LIFETIME_MS};
     return put(r, s->change, "/result", item, err);
+}
+
+/* A cancelled change may still have a claim. One that starts from a newer status than `live` only seems outdated. */
+static bool is_finished(const struct pending_change *p, const struct shelf *live)
+{
+    const enum change_state state = change_progress_of(&p->signatures, live).state;
+    if (state == CHANGE_OUTDATED)
+        return p->change->base_status->version < shelf_status(live)->version;
+    return state == CHANGE_APPLIED;
+}
+
+void change_pending_mark_finished(struct remote *r, const struct change_pending *list)
+{
+    if (shelf_status(r->shelf) == NULL || r->status_count > 1 || shelf_level(r->shelf) < LEVEL_SKIP_OLD)
+        return;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct pending_change *p = &list->at[i];
+        if (!is_finished(p, r->shelf))
+            continue;
+        if (put(r, p->change, CHANGE_FINISHED_TOPIC, (struct msg_item){.body = BYTES_NONE}, &(struct err){0}) != 0)
+            return;
+    }
 }

@@ -4,6 +4,7 @@
  *   change/ID/signatures   one record of change_signatures.h in each item
  *   change/ID/cancelled    a cancellation, signed by a role holder or by one of the change's signers
  *   change/ID/result       one line of text from a role holder who could not apply it; it is shown but not trusted
+ *   change/ID/finished     empty; a status key has found the change applied or outdated
  *
  * Everything is verified on reading, and items that fail are skipped. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_PENDING_H
@@ -12,6 +13,7 @@
 #include "orchestrator/admin/change/change_progress.h"
 
 #define CHANGE_SUPERSEDED_MAX 8u
+#define CHANGE_FINISHED_TOPIC "/finished"
 
 struct remote;
 struct remote_item;
@@ -32,10 +34,16 @@ struct change_pending {        /* a zeroed one is empty */
     size_t superseded_count;
 };
 
-/* Reads all changes and compares them with `live`, which the caller has just synchronised. Call change_pending_done
- * also after a failure. Errors: ERR_NOMEM, and those of the remote library. */
+/* Reads the changes that are not marked as finished, and compares them with `live`, which the caller has just
+ * synchronised. Call change_pending_done also after a failure. Errors: ERR_NOMEM, and those of the remote library. */
 MUST_CHECK int change_pending_read(struct remote *r, const struct shelf *live, struct change_pending *ret,
                                    struct err *err);
+/* Replaces the list by one that has the finished changes too. */
+MUST_CHECK int change_pending_read_all(struct remote *r, const struct shelf *live, struct change_pending *list,
+                                       struct err *err);
+/* Adds the signatures, the cancellation and the report that the nodes have now, and compares p with r->shelf. */
+void change_pending_refresh(struct remote *r, struct pending_change *p);
+struct pending_change *change_pending_find(const struct change_pending *p, const char *id); /* or NULL */
 /* Sends the request of change_pending_read ahead (remote_early.h). */
 void change_pending_ask_early(struct remote *r);
 void change_pending_done(struct change_pending *p);
@@ -64,5 +72,8 @@ MUST_CHECK int change_pending_cancel(struct remote *r, const struct change_signa
 /* Tells those who wait for the change why it could not be applied. */
 MUST_CHECK int change_pending_report(struct remote *r, const struct change_signatures *s, const char *failure,
                                      struct err *err);
+/* Marks the changes that can never be applied again. It needs a status key, and a majority must have stored the current
+ * documents. A failure only means that readers go on downloading those changes. */
+void change_pending_mark_finished(struct remote *r, const struct change_pending *list);
 
 #endif

@@ -167,12 +167,17 @@ static int merge(struct copy *copies, size_t count, size_t node_count, struct re
 
 int remote_items_list(struct remote *r, const char *prefix, bool with_bodies, struct remote_items *ret, struct err *err)
 {
+    const struct msg_items_get request = {.prefix = bytes_str(prefix), .with_bodies = with_bodies};
+    return remote_items_get(r, request, ret, err);
+}
+
+int remote_items_get(struct remote *r, struct msg_items_get request, struct remote_items *ret, struct err *err)
+{
     struct listing l = {.memory = &ret->memory};
-    const struct remote_pages pages = {
-        .question = {.type = MESSAGE_ITEMS_GET, .items_get = {.prefix = bytes_str(prefix), .with_bodies = with_bodies}},
-        .what = "no majority of the nodes sent its pending items",
-        .take = take_page,
-        .arg = &l};
+    const struct remote_pages pages = {.question = {.type = MESSAGE_ITEMS_GET, .items_get = request},
+                                       .what = "no majority of the nodes sent its pending items",
+                                       .take = take_page,
+                                       .arg = &l};
 
     *ret = (struct remote_items){.count = 0};
     bool *has_answered = arena_alloc(&ret->memory, r->count, sizeof(*has_answered));

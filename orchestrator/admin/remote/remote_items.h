@@ -29,12 +29,15 @@ struct remote_items {
 };
 
 /* The caller sets topic, body and expires_ms, and optionally readers. It fails unless a majority stores the item. The
- * errors of all three functions are remote_explain's. */
+ * errors of all these functions are remote_explain's. */
 MUST_CHECK int remote_items_put(struct remote *r, const struct msg_item *item, struct err *err);
 /* Lists the items whose topic starts with `prefix`. It fails unless a majority answers, but *ret then still has what
  * the others sent. Call remote_items_done in any case. */
 MUST_CHECK int remote_items_list(struct remote *r, const char *prefix, bool with_bodies, struct remote_items *ret,
                                  struct err *err);
+/* The same for any request. */
+MUST_CHECK int remote_items_get(struct remote *r, struct msg_items_get request, struct remote_items *ret,
+                                struct err *err);
 void remote_items_done(struct remote_items *items);
 /* It fails unless the item is gone from a majority. An item that does not exist is no error. */
 MUST_CHECK int remote_items_delete(struct remote *r, const char *topic, const uint8_t hash[HASH_LEN], struct err *err);

@@ -293,7 +293,7 @@ static int plan(struct invocation *o, struct err *err)
     struct pending_change *same = find_same(&s->pending, c);
     if (same != NULL)
         s->chosen = same;
-    else if (change_session_choose(s, c->id, NULL) == 0)
+    else if (change_pending_find(&s->pending, c->id) != NULL)
         return err_set(err, ERR_BUSY, "this very change was cancelled a moment ago; run the command again");
 
     TRY(change_session_show(s, err));

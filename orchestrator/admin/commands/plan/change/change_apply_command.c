@@ -27,15 +27,6 @@ static const struct pending_change *find_next(const struct change_pending *pendi
     return next;
 }
 
-static const struct pending_change *find_by_id(const struct change_pending *pending, const char *id)
-{
-    const struct pending_change *p = NULL;
-    for (size_t i = 0; i < pending->count; i++)
-        if (str_equal(pending->at[i].change->id, id))
-            p = &pending->at[i];
-    return p;
-}
-
 static int find_change(struct remote *r, const struct change_pending *pending, const char *id,
                        const struct pending_change **ret, bool *ret_is_claimed, struct err *err)
 {
@@ -45,7 +36,7 @@ static int find_change(struct remote *r, const struct change_pending *pending, c
     if (id == NULL)
         p = claimed != NULL ? claimed : find_next(pending);
     else
-        p = find_by_id(pending, id);
+        p = change_pending_find(pending, id);
 
     if (p == NULL)
         return err_set(err, ERR_NOT_FOUND, "%s; see `enfilade change list`",
@@ -140,11 +131,17 @@ static int apply(struct change_session *s, const char *operand, uint64_t wait_ms
         if (s->loader.remote == NULL)
             return err_set(err, ERR_CONFIG, "%s is not connected to a network: run `enfilade connect INVITATION`",
                            s->config);
+        if (operand != NULL && change_pending_find(&s->pending, operand) == NULL)
+            TRY(change_pending_read_all(s->loader.remote, s->loader.shelf, &s->pending, err));
         TRY(find_change(s->loader.remote, &s->pending, operand, &a.chosen, &a.is_claimed, err));
     }
 
     TRY(check_signatures(a.chosen, err));
     TRY(apply_and_wait(s->loader.remote, &a, wait_ms, err));
+
+    CLEANUP(change_pending_done) struct change_pending now = {.count = 0};
+    if (change_pending_read(s->loader.remote, s->loader.remote->shelf, &now, &(struct err){0}) == 0)
+        change_pending_mark_finished(s->loader.remote, &now);
 
     printf(given->json ? "{\"id\":\"%s\",\"state\":\"applied\"}\n" : "change %s is applied\n", a.chosen->change->id);
     return 0;

@@ -73,6 +73,8 @@ static int run_list(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     a->session.accepts_minority = true;
     int result = change_session_open(&a->session, false, err);
+    if (result == 0 && a->lists_all)
+        result = change_pending_read_all(a->session.loader.remote, a->session.loader.shelf, &a->session.pending, err);
     if (result == 0)
         result = print_list(&a->session, a->lists_all);
     return change_session_finish(&a->session, result);
@@ -264,7 +266,10 @@ static int send_file(struct change_session *s, const struct change_signing *o, c
     TRY(change_signing_check_options(o, err));
     TRY(change_session_open_file(s, path, false, err));
     const struct change_signatures *carried = &s->own.signatures;
-    const bool is_pending = change_session_choose(s, s->own.change->id, NULL) == 0;
+    const int rc = change_session_choose(s, s->own.change->id, err);
+    if (rc != ERR_NOT_FOUND)
+        TRY(rc);
+    const bool is_pending = rc == 0;
     TRY(change_signing_check_state(s, err));
 
     for (const struct change_signer *g = carried->signers; g < carried->signers + carried->signer_count; g++)

@@ -58,11 +58,17 @@ bool change_session_is_id(const char *word)
 
 int change_session_choose(struct change_session *s, const char *id, struct err *err)
 {
-    for (size_t i = 0; i < s->pending.count; i++)
-        if (str_equal(s->pending.at[i].change->id, id)) {
-            s->chosen = &s->pending.at[i];
-            return 0;
-        }
+    /* Only a later change, which may be finished, shows whether one that seems outdated was applied. */
+    struct pending_change *p = change_pending_find(&s->pending, id);
+    if (p == NULL || p->progress.state == CHANGE_OUTDATED) {
+        TRY(change_pending_read_all(s->loader.remote, s->loader.remote->shelf, &s->pending, err));
+        p = change_pending_find(&s->pending, id);
+    }
+
+    if (p != NULL) {
+        s->chosen = p;
+        return 0;
+    }
     return err_set(err, ERR_NOT_FOUND, "the nodes have no change %.80s; see `enfilade change list`", id);
 }
 

@@ -41,7 +41,7 @@ MUST_CHECK int change_session_open(struct change_session *s, bool is_offline, st
 MUST_CHECK int change_session_key(struct change_session *s, const struct ed25519_signer **ret, struct err *err);
 
 bool change_session_is_id(const char *word);
-/* Chooses a pending change. ERR_NOT_FOUND. */
+/* Chooses a change that the nodes hold, also a finished one. It may replace `pending`. ERR_NOT_FOUND. */
 MUST_CHECK int change_session_choose(struct change_session *s, const char *id, struct err *err);
 /* Chooses a change that the caller has made, and takes ownership of it, also after a failure. */
 MUST_CHECK int change_session_adopt(struct change_session *s, struct change *c, struct err *err);

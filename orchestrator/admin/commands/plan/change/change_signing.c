@@ -291,36 +291,6 @@ void change_signing_say_missing(const struct change_session *s)
     buf_done(&missing);
 }
 
-/* Adds to `own` the signatures and the result that the nodes have. Returns whether the change was cancelled. */
-static bool merge_posted(const struct change_pending *now, struct pending_change *own)
-{
-    bool is_cancelled = false;
-    for (const struct pending_change *p = now->at; p < now->at + now->count; p++) {
-        if (!hash_equal(p->change->hash, own->change->hash))
-            continue;
-        for (size_t i = 0; i < p->signatures.signer_count; i++)
-            (void)!change_signatures_add(&own->signatures, buf_view(&p->signatures.signers[i].record), NULL);
-        words_copy(own->result, sizeof(own->result), p->result);
-        is_cancelled = p->progress.state == CHANGE_CANCELLED;
-    }
-    return is_cancelled;
-}
-
-/* Others may have signed or cancelled meanwhile, and the signer service may have reported something. */
-static void read_again(struct remote *r, struct pending_change *own)
-{
-    struct change_pending now = {.count = 0};
-    bool is_cancelled = false;
-    int rc = change_pending_read(r, r->shelf, &now, &(struct err){.code = 0});
-    if (rc == 0 && now.at != NULL)
-        is_cancelled = merge_posted(&now, own);
-    change_pending_done(&now);
-
-    own->progress = change_progress_of(&own->signatures, r->shelf);
-    if (is_cancelled)
-        own->progress.state = CHANGE_CANCELLED;
-}
-
 static bool has_signer_service(const struct remote *r)
 {
     for (size_t i = 0; i < r->count; i++)
@@ -339,7 +309,7 @@ static bool waits_for_repair(const struct remote *r, const struct pending_change
 static bool is_settled(struct remote *r, struct pending_change *p, struct err *ret_why)
 {
     int rc = remote_sync(r, ret_why);
-    read_again(r, p);
+    change_pending_refresh(r, p);
     if (rc == 0 && (!change_pending_is_open(p) || waits_for_repair(r, p)))
         return true;
 
@@ -382,7 +352,7 @@ int change_signing_await(struct change_session *s, const struct change_signing *
     uint64_t wait_ms = 0;
     TRY(wait_ms_of(o, &wait_ms, err));
 
-    read_again(s->loader.remote, p);
+    change_pending_refresh(s->loader.remote, p);
     change_signing_say_missing(s);
     if (!change_signatures_are_complete(&p->signatures))
         return 0;

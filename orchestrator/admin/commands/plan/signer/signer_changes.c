@@ -186,6 +186,8 @@ static int propose_renewal(struct remote *r, const struct change_pending *pendin
 
 static int maintain(struct signer_changes *c, struct remote *r, const struct change_pending *pending, struct err *err)
 {
+    if (change_apply_is_stored(r))
+        change_pending_mark_finished(r, pending);
     TRY(propose_renewal(r, pending, err));
     TRY(signer_items_delete_superseded(r, pending, err));
 

@@ -119,23 +119,47 @@ static bool is_marked(const struct signer_cleanup *c, const char *id)
     return false;
 }
 
+static int newest_first(const void *left, const void *right)
+{
+    const struct remote_item *a = left, *b = right;
+    return (a->stored.expires_ms < b->stored.expires_ms) - (a->stored.expires_ms > b->stored.expires_ms);
+}
+
+/* Returns true for one item of each closed change: the change itself if `pending` has it, and otherwise its mark. */
+static bool is_closed_change(const struct remote *r, const struct change_pending *pending,
+                             const struct remote_item *item, char ret_id[CHANGE_ID_LEN + 1])
+{
+    const char *name = item->topic + strlen("change/");
+    (void)snprintf(ret_id, CHANGE_ID_LEN + 1, "%s", name);
+    const char *suffix = name + strlen(ret_id);
+
+    const struct pending_change *p = change_pending_find(pending, ret_id);
+    if (p != NULL)
+        return suffix[0] == '\0' && hash_equal(item->hash, p->change->hash) && !change_pending_is_open(p);
+    return str_equal(suffix, CHANGE_FINISHED_TOPIC) && item->holder_count >= r->majority;
+}
+
 int signer_items_clean_up(struct signer_cleanup *c, struct remote *r, const struct change_pending *pending,
                           struct err *err)
 {
+    CLEANUP(remote_items_done) struct remote_items items;
+    TRY(remote_items_list(r, "change/", false, &items, err));
+    qsort(items.at, items.count, sizeof(*items.at), newest_first);
+
     struct signer_cleanup next = {.marked_count = 0};
     size_t closed_count = 0;
-    for (size_t i = pending->count; i-- > 0;) {
-        const struct change *change = pending->at[i].change;
-        if (change_pending_is_open(&pending->at[i]))
+    for (size_t i = 0; i < items.count; i++) {
+        char id[CHANGE_ID_LEN + 1];
+        if (!is_closed_change(r, pending, &items.at[i], id))
             continue;
         closed_count++;
         if (closed_count <= SIGNER_CLOSED_CHANGES_KEPT)
             continue;
 
-        if (is_marked(c, change->id))
-            TRY(delete_change(r, change->id, err));
+        if (is_marked(c, id))
+            TRY(delete_change(r, id, err));
         else if (next.marked_count < SIGNER_DELETED_CHANGES_MAX)
-            memcpy(next.marked[next.marked_count++], change->id, sizeof(change->id));
+            memcpy(next.marked[next.marked_count++], id, sizeof(id));
     }
 
     *c = next;
