@@ -251,6 +251,11 @@ static int on_entries(const struct call *c)
     return read_log(c, BYTES_NONE, c->m->entries_get.from, c->m->entries_get.count);
 }
 
+static int on_subtrees(const struct call *c)
+{
+    return c->mesh != NULL ? mesh_subtrees(c->mesh, &c->m->subtrees_get, c->reply, c->arg) : ERR_NOT_FOUND;
+}
+
 static int on_log_get(const struct call *c)
 {
     return read_log(c, c->m->log_get.author, c->m->log_get.from, c->m->log_get.count);
@@ -379,6 +384,7 @@ static const struct row {
     {MESSAGE_ENDINGS_GET, LOGIN_READ, on_endings, NULL},
     {MESSAGE_ENTRIES_GET, LOGIN_READ, on_entries, NULL},
     {MESSAGE_LOG_GET, LOGIN_READ, on_log_get, NULL},
+    {MESSAGE_SUBTREES_GET, LOGIN_READ, on_subtrees, NULL},
     {MESSAGE_HEADS_GET, LOGIN_READ, on_heads, NULL},
     {MESSAGE_AUDIT_GET, LOGIN_READ, on_audit, NULL},
     {MESSAGE_FORKS_GET, LOGIN_READ, on_forks, NULL},

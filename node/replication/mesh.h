@@ -89,6 +89,9 @@ void mesh_words(const struct mesh *m, char ret[ERR_TEXT_MAX]);
  * (no such author; at once or in done), ERR_BUSY, ERR_NOMEM. */
 MUST_CHECK int mesh_read(struct mesh *m, struct bytes author, uint64_t from, uint64_t count,
                          void (*done)(void *arg, const struct message *entries, const struct err *err), void *arg);
+/* Answers with a Subtrees, also for this node's own log. Errors as for mesh_read. */
+MUST_CHECK int mesh_subtrees(struct mesh *m, const struct msg_subtrees_get *request,
+                             void (*done)(void *arg, const struct message *subtrees, const struct err *err), void *arg);
 /* The forks that are kept, as a message FORKS: at most 128 of them, and 3 MB; by their hashes. */
 MUST_CHECK int mesh_forks(struct mesh *m, void (*done)(void *arg, const struct message *forks, const struct err *err),
                           void *arg);

@@ -1,4 +1,6 @@
 /* read: logs and forks as this node holds them, for its operator: read, not judged. */
+#include "common/base/cleanup.h"
+#include "common/ledger/subtrees.h"
 #include "node/ledger/held.h"
 #include "node/ledger/mirror.h"
 #include "node/replication/inside.h"
@@ -12,7 +14,7 @@ struct reading {
     struct worker_job worker;
     struct mesh *mesh;
     char author[NAME_MAX_LEN + 1];
-    uint64_t from, count;
+    uint64_t from, count, reset_index;
     struct buf data, note;
     struct segment_out low; /* only its range is used */
     size_t range_count;
@@ -134,6 +136,71 @@ int mesh_read(struct mesh *m, struct bytes author, uint64_t from, uint64_t count
     *r = (struct reading){.from = from, .count = count, .done = done, .arg = arg};
     memcpy(r->author, author.p, author.len);
     return start(m, count, LOG_READ_MAX, entries_run, entries_done, r);
+}
+
+/* ---- the hashes of entries that a reader skips */
+
+static int read_subtrees(struct reading *r, struct store_txn *t)
+{
+    struct held_log log = {.txn = t, .author = bytes_str(r->author)};
+    CLEANUP(record_done) struct mirror_record record;
+    TRY(record_get(t, log.author, &record, &r->err));
+    buf_put(&r->note, record.confirmed.note);
+    r->reset_index = record.order.reset_index;
+
+    const uint64_t to = r->from + r->count;
+    if (r->count > 0 && (r->from < record.low.size || to > record.confirmed.head.size))
+        return err_set(&r->err, ERR_NOT_FOUND, "those entries are pruned or not confirmed");
+
+    for (uint64_t at = r->from; at < to;) {
+        const unsigned level = subtrees_first_level(at, to);
+        uint8_t hash[HASH_LEN];
+        TRY(held_node(&log, level, at >> level, hash));
+        buf_put(&r->data, BYTES_OF(hash));
+        at += UINT64_C(1) << level;
+    }
+    return buf_ok(&r->data) && buf_ok(&r->note) ? 0 : ERR_NOMEM;
+}
+
+static void subtrees_run(struct worker_job *worker)
+{
+    struct reading *r = (struct reading *)worker;
+    struct store_txn *t = NULL;
+    int rc = store_begin(r->mesh->node->store, false, &t, &r->err);
+    if (rc == 0)
+        rc = read_subtrees(r, t);
+    store_abort(t);
+    if (rc != 0 && r->err.code == 0)
+        (void)err_plain(&r->err, rc);
+}
+
+static void subtrees_done(struct worker_job *worker, bool cancelled)
+{
+    struct reading *r = (struct reading *)worker;
+    struct mesh *m = r->mesh;
+    if (cancelled)
+        (void)err_set(&r->err, ERR_CLOSED, "the node is stopping");
+
+    const struct message answer = {.type = MESSAGE_SUBTREES,
+                                   .subtrees = {buf_view(&r->data), buf_view(&r->note), r->reset_index}};
+    r->done(r->arg, r->err.code == 0 ? &answer : NULL, r->err.code == 0 ? NULL : &r->err);
+    reading_free(r);
+    mesh_leave(m);
+}
+
+int mesh_subtrees(struct mesh *m, const struct msg_subtrees_get *request,
+                  void (*done)(void *arg, const struct message *subtrees, const struct err *err), void *arg)
+{
+    if (!name_ok(request->author) || request->from > request->to)
+        return ERR_NOT_FOUND;
+    struct reading *r = calloc(1, sizeof(*r));
+    if (r == NULL)
+        return ERR_NOMEM;
+
+    *r = (struct reading){.from = request->from, .count = request->to - request->from, .done = done, .arg = arg};
+    if (!bytes_is(request->author, m->node->config->name))
+        memcpy(r->author, request->author.p, request->author.len);
+    return start(m, 0, (size_t)SUBTREES_MAX * HASH_LEN, subtrees_run, subtrees_done, r);
 }
 
 /* ---- forks */

@@ -2,6 +2,7 @@
 #include "common/ledger/entry.h"
 #include "common/ledger/receipt.h"
 #include "common/ledger/submission.h"
+#include "common/ledger/subtrees.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -53,6 +54,19 @@ static void submission(struct bytes input)
     buf_done(&again);
 }
 
+static void subtrees(struct bytes input)
+{
+    struct cursor in = {input};
+    struct merkle_range range = {.size = 0};
+    uint64_t to = 0;
+    if (cursor_u64be(&in, &range.size) != 0 || cursor_u64be(&in, &to) != 0)
+        return;
+
+    range.count = (unsigned)__builtin_popcountll(range.size);
+    if (subtrees_append(&range, to, in.left) && range.count != (unsigned)__builtin_popcountll(to))
+        abort();
+}
+
 static void any_receipt(struct bytes input)
 {
     struct receipt r;
@@ -76,5 +90,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     entry(input);
     submission(input);
     any_receipt(input);
+    subtrees(input);
     return 0;
 }

@@ -22,6 +22,7 @@ target_sources(enfilade-admin PRIVATE
   key_input.c
   leaves.c
   ledger_export.c
+  log_period.c
   node_access.c
   progress.c
   temp_file.c

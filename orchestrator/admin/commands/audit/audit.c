@@ -1,7 +1,9 @@
 /* audit: runs an audit command, and reads a node's copy of a log. */
 #include "orchestrator/admin/commands/audit/audit.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/minmax.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
 #include "orchestrator/admin/base/admin.h"
@@ -13,6 +15,8 @@
 
 #define JSON_MAX (64u * 1024u * 1024u)
 #define READ_COUNT 1000u
+
+DEFINE_CLEANUP_POINTER(struct message, message_free)
 
 const char audit_notes[] = "The root in client.yaml verifies the rosters. If client.yaml is connected, all nodes are "
                            "asked. Otherwise the command uses the control sockets that it lists under `nodes`.";
@@ -79,20 +83,11 @@ const struct document *audit_roster(const struct loader *shelf, struct err *err)
     return roster;
 }
 
-static int read_page(const struct client_node *holder, const char *author, uint64_t from, struct message **ret,
-                     struct err *err)
+static int read_page(const struct client_node *holder, const char *author, uint64_t from, uint64_t count,
+                     struct message **ret, struct err *err)
 {
-    struct message question = {.type = MESSAGE_LOG_GET,
-                               .log_get = {.author = bytes_str(author), .from = from, .count = READ_COUNT}};
-    if (!node_access_exists(holder))
-        return err_set(err, ERR_CONFIG, "no control socket of '%s' is configured", holder->node);
-
-    TRY(node_access_ask(holder, &question, MESSAGE_ENTRIES, ret, err));
-    if ((*ret)->entries.entries.count == 0 || (*ret)->entries.from == from || from == 0)
-        return 0;
-
-    message_free(*ret);
-    return err_set(err, ERR_INTEGRITY, "%s did not return entry %" PRIu64 " of %s", holder->node, from, author);
+    const struct message question = {.type = MESSAGE_LOG_GET, .log_get = {bytes_str(author), from, count}};
+    return node_access_ask(holder, &question, MESSAGE_ENTRIES, ret, err);
 }
 
 /* Returns the range of the entries that were pruned. `e` is the answer to a request for entry 0. */
@@ -131,31 +126,39 @@ static int take_first(const struct client_node *holder, const char *author, cons
     return 0;
 }
 
+int audit_read_head(const struct client_node *holder, const char *author, struct audit_copy *io, struct err *err)
+{
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
+    buf_init(&io->note, CHECKPOINT_MAX);
+    TRY(read_page(holder, author, 0, 1, &m, err));
+    return take_first(holder, author, &m->entries, io, err);
+}
+
+int audit_read_entries(const struct client_node *holder, const char *author, uint64_t from, uint64_t end,
+                       audit_visit visit, void *arg, struct err *err)
+{
+    while (from < end) {
+        CLEANUP_POINTER(message_free) struct message *m = NULL;
+        TRY(read_page(holder, author, from, min_u64(end - from, READ_COUNT), &m, err));
+        const struct msg_entries *page = &m->entries;
+        if (page->entries.count == 0)
+            break;
+
+        /* A node that has pruned its log just now answers a request for entry 0 with a later one. */
+        if (page->from != from)
+            return err_set(err, from == 0 ? ERR_UNAVAILABLE : ERR_INTEGRITY,
+                           "%s did not return entry %" PRIu64 " of %s", holder->node, from, author);
+        for (size_t i = 0; i < page->entries.count && from < end; i++, from++)
+            TRY(visit(arg, from, page->entries.at[i].entry, err));
+    }
+    return 0;
+}
+
 int audit_read(const struct client_node *holder, const char *author, audit_visit visit, void *arg,
                struct audit_copy *io, struct err *err)
 {
-    struct message *m = NULL;
-    buf_init(&io->note, CHECKPOINT_MAX);
-    TRY(read_page(holder, author, 0, &m, err));
-    int rc = take_first(holder, author, &m->entries, io, err);
-
-    uint64_t from = io->range->size;
-    for (bool has_page = from == io->minimum; rc == 0 && from < io->size; has_page = false) {
-        if (!has_page) {
-            message_free(m);
-            m = NULL;
-            TRY(read_page(holder, author, from, &m, err));
-        }
-
-        size_t count = m->entries.entries.count;
-        if (count == 0)
-            break;
-        for (size_t i = 0; rc == 0 && i < count && from < io->size; i++, from++)
-            rc = visit(arg, from, m->entries.entries.at[i].entry, err);
-    }
-
-    message_free(m);
-    return rc;
+    TRY(audit_read_head(holder, author, io, err));
+    return audit_read_entries(holder, author, io->range->size, io->size, visit, arg, err);
 }
 
 static void put_builds(struct json *j, const struct msg_entry *e)

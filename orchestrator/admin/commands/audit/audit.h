@@ -73,6 +73,11 @@ typedef int (*audit_visit)(void *arg, uint64_t index, struct bytes entry, struct
  * skips an entry, and those of node_access_ask and `visit`. */
 MUST_CHECK int audit_read(const struct client_node *holder, const char *author, audit_visit visit, void *arg,
                           struct audit_copy *io, struct err *err);
+/* The two steps of audit_read. The first sets the members of *io, and the second visits the entries [from, end). */
+MUST_CHECK int audit_read_head(const struct client_node *holder, const char *author, struct audit_copy *io,
+                               struct err *err);
+MUST_CHECK int audit_read_entries(const struct client_node *holder, const char *author, uint64_t from, uint64_t end,
+                                  audit_visit visit, void *arg, struct err *err);
 
 void audit_put_entry(struct json *j, const struct msg_entry *e);
 void audit_print_entry(const struct msg_entry *e);

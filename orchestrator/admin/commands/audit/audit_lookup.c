@@ -93,7 +93,7 @@ static void print_walk(const struct walk_history *c, const struct walk_record *p
 static bool is_pruned(const struct walk_history *c)
 {
     for (size_t i = 0; i < c->coverage.keyed_count; i++)
-        if (c->source[i].read_count < c->source[i].size)
+        if (c->source[i].is_pruned)
             return true;
     return false;
 }

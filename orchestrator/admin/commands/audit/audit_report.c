@@ -445,14 +445,12 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     c->most = (size_t)most;
     c->shelf = shelf;
 
-    TRY(history_load(shelf, &c->history, err));
-    history_load_names(&c->history);
+    TRY(history_load_with_names(shelf, g->since != NULL, &c->history, err));
     TRY(coverage_init(&c->coverage, &c->history, &g->without, err));
     c->has_details = c->history.status != NULL && c->history.status->status.level >= LEVEL_OWNER_RECORDS;
 
     TRY(walk_history_changes_begin(c, err));
     TRY(walk_history_read(c, err));
-    TRY(walk_history_build(c, err));
     walk_history_changes_finish(&c->changes);
 
     *ret_exit = judge_logs(c, print_gaps(c, j));

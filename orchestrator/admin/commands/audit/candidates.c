@@ -1,9 +1,11 @@
 /* candidates: searches one list of devices and one of secrets, and falls back to the directory `envelopes`. */
 #include "orchestrator/admin/commands/audit/candidates.h"
 #include "common/base/arena.h"
+#include "common/base/cleanup.h"
 #include "common/documents/devices.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/base/config.h"
@@ -11,6 +13,8 @@
 #include <string.h>
 
 #define CANDIDATES_MAX 8192u /* secrets; the devices are as many as the inventory has */
+
+DEFINE_CLEANUP_POINTER(struct message, message_free)
 
 struct candidate_list {
     const char *label;
@@ -23,6 +27,9 @@ struct candidates {
     size_t device_max;
     struct arena memory;
     const struct loader *shelf;
+    const struct history *history;
+    uint8_t asked[SHELF_ENVELOPES_MAX][ENVELOPE_ID_LEN]; /* by candidates_envelope */
+    size_t asked_count;
     const char *name;      /* of the one secret that is wanted, or NULL */
     size_t envelope_count; /* on the shelf */
     struct envelope_index bulk;
@@ -166,6 +173,8 @@ static const struct candidate *find_match(struct candidate_list *all, struct byt
 
 const struct candidate *candidates_device(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN])
 {
+    if (c->devices.at == NULL && !add_devices(c, c->history))
+        return NULL;
     return find_match(&c->devices, salt, hash);
 }
 
@@ -216,6 +225,44 @@ const struct candidate *candidates_secret(struct candidates *c, struct bytes sal
     return is_found ? find_match(&c->secrets, salt, hash) : NULL;
 }
 
+/* Only envelopes with a new id are taken, so that none is replaced to which a walk points. */
+static void fetch_envelopes(struct candidates *c, const char *node, const uint8_t id[ENVELOPE_ID_LEN])
+{
+    char name[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES(id, ENVELOPE_ID_LEN), name);
+    if (shelf_find(c->shelf->shelf, DOCUMENT_ENVELOPE, bytes_str(name)) != NULL)
+        return;
+
+    struct msg_document_want want = {.type = bytes_str("envelope"), .name = bytes_str(name)};
+    const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
+    if (node_access_ask(audit_node(c->shelf->config, node), &question, MESSAGE_DOCUMENTS, &m, NULL) != 0)
+        return;
+
+    for (size_t i = 0; i < m->documents.notes.count && c->envelope_count < SHELF_ENVELOPES_MAX; i++) {
+        const struct bytes note = m->documents.notes.at[i].text;
+        struct document_claim claim;
+        enum shelf_outcome outcome;
+        const struct document *held = NULL;
+        if (document_peek(note, &claim, NULL) == 0 && claim.type == DOCUMENT_ENVELOPE && str_equal(claim.name, name))
+            c->envelope_count += shelf_restore(c->shelf->shelf, note, node, &outcome, &held, NULL) == 0;
+    }
+}
+
+const struct document *candidates_envelope(struct candidates *c, const char *node,
+                                           const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN])
+{
+    bool must_ask = c->history->is_lazy && c->asked_count < SHELF_ENVELOPES_MAX;
+    for (size_t i = 0; must_ask && i < c->asked_count; i++)
+        must_ask = memcmp(c->asked[i], id, ENVELOPE_ID_LEN) != 0;
+
+    if (must_ask) {
+        memcpy(c->asked[c->asked_count++], id, ENVELOPE_ID_LEN);
+        fetch_envelopes(c, node, id);
+    }
+    return shelf_find_envelope(c->shelf->shelf, owner, id);
+}
+
 struct candidates *candidates_new(const struct history *h, const char *name)
 {
     const struct loader *shelf = h->shelf;
@@ -225,11 +272,12 @@ struct candidates *candidates_new(const struct history *h, const char *name)
         return NULL;
 
     c->shelf = shelf;
+    c->history = h;
     c->name = name;
     c->devices.label = "commit-subject";
     c->secrets.label = "commit-secret";
     c->secrets.at = arena_alloc(&c->memory, CANDIDATES_MAX, sizeof(*c->secrets.at));
-    if (c->secrets.at == NULL || !add_devices(c, h)) {
+    if (c->secrets.at == NULL) {
         candidates_free(c);
         return NULL;
     }

@@ -23,6 +23,9 @@ bool candidates_match(const char *label, struct bytes salt, struct bytes a, stru
                       const uint8_t hash[HASH_LEN]);
 /* Adds the secrets that the node at this control socket holds. */
 void candidates_ask(struct candidates *c, const struct client_node *node);
+/* Returns the secret's newest envelope on the shelf, or NULL. With a lazy history, it asks this node once for it. */
+const struct document *candidates_envelope(struct candidates *c, const char *node,
+                                           const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN]);
 void candidates_free(struct candidates *c);
 
 /* These return NULL if no candidate matches. A result is valid until the next call of the same function. */

@@ -12,7 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WANTS_MAX 64u /* in one GetDocuments */
+#define WANTS_MAX 64u       /* in one GetDocuments */
+#define WITHOUT_POLICIES 2u /* for StatusGet.without_secrets */
 #define ROSTERS_MAX 4096u
 
 typedef void (*take_note)(struct history *h, struct bytes note, const char *source);
@@ -263,23 +264,38 @@ static void check_roster(struct history *h, size_t node)
         note_newer(h, node, roster, &h->newer_roster);
 }
 
+static struct message *ask_status(const struct history *h, size_t node)
+{
+    const struct message question = {.type = MESSAGE_STATUS_GET,
+                                     .status_get.without_secrets = h->is_lazy ? WITHOUT_POLICIES : 0};
+    struct message *answer = NULL;
+    return node_access_ask(&h->shelf->config->nodes[node], &question, MESSAGE_STATUS, &answer, NULL) == 0 ? answer
+                                                                                                          : NULL;
+}
+
+static bool may_have_other(const struct history *h, size_t node, enum document_type type)
+{
+    const struct msg_document_version *v = listed(h, node, type);
+    return !h->is_lazy || v == NULL || !is_on_shelf(h, v);
+}
+
 /* A node that does not answer the first request is skipped from then on, because each attempt may take seconds. */
 static void query_node(struct history *h, size_t node)
 {
     const struct client_node *asked = &h->shelf->config->nodes[node];
     struct history_node *n = &h->nodes[node];
-    if (node_access_exists(asked))
-        n->status = node_access_get(asked, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
+    n->status = ask_status(h, node);
     if (n->status != NULL)
         n->held = node_access_get(asked, MESSAGE_HISTORY_GET, MESSAGE_HISTORY, NULL);
-    fetch_roots(h, node, h->shelf->shelf, take_on_shelf);
+    if (may_have_other(h, node, DOCUMENT_ROOT))
+        fetch_roots(h, node, h->shelf->shelf, take_on_shelf);
 }
 
-int history_load(struct loader *shelf, struct history *ret, struct err *err)
+static int load(struct loader *shelf, bool is_lazy, struct history *ret, struct err *err)
 {
     const size_t node_count = shelf->config->node_count;
     struct history *h = ret;
-    *h = (struct history){.shelf = shelf, .nodes = calloc(node_count + 1, sizeof(*h->nodes))};
+    *h = (struct history){.shelf = shelf, .is_lazy = is_lazy, .nodes = calloc(node_count + 1, sizeof(*h->nodes))};
     if (h->nodes == NULL)
         return err_nomem(err);
 
@@ -292,7 +308,8 @@ int history_load(struct loader *shelf, struct history *ret, struct err *err)
     TRY(add_stored_rosters(h, err));
     for (size_t i = 0; i < node_count; i++) {
         fetch_newest(h, i, DOCUMENT_ROSTER, take_roster);
-        fetch_newest(h, i, DOCUMENT_STATUS, take_status);
+        if (may_have_other(h, i, DOCUMENT_STATUS))
+            fetch_newest(h, i, DOCUMENT_STATUS, take_status);
         fetch_past_rosters(h, i);
     }
 
@@ -307,6 +324,11 @@ int history_load(struct loader *shelf, struct history *ret, struct err *err)
     if (h->roster == NULL)
         return err_set(err, ERR_DOCUMENTS, "no roster was found among the documents; it is needed for the log keys");
     return 0;
+}
+
+int history_load(struct loader *shelf, struct history *ret, struct err *err)
+{
+    return load(shelf, false, ret, err);
 }
 
 static bool has_log(const struct document *roster, const char *node)
@@ -403,16 +425,20 @@ static void check_inventory(struct history *h, size_t node)
     note_newer(h, node, v, &h->newer_inventory);
 }
 
-void history_load_names(struct history *h)
+int history_load_with_names(struct loader *shelf, bool is_lazy, struct history *ret, struct err *err)
 {
-    for (size_t i = 0; i < h->shelf->config->node_count; i++) {
-        fetch_inventory(h, i);
-        fetch_secrets(h, i);
+    const bool can_be_lazy = shelf->remote != NULL && shelf_level(shelf->shelf) >= LEVEL_SKIP_OLD;
+    TRY(load(shelf, is_lazy && can_be_lazy, ret, err));
+    for (size_t i = 0; i < shelf->config->node_count; i++) {
+        if (may_have_other(ret, i, DOCUMENT_INVENTORY))
+            fetch_inventory(ret, i);
+        fetch_secrets(ret, i);
     }
 
-    read_inventories(h);
-    for (size_t i = 0; i < h->shelf->config->node_count; i++)
-        check_inventory(h, i);
+    read_inventories(ret);
+    for (size_t i = 0; i < shelf->config->node_count; i++)
+        check_inventory(ret, i);
+    return 0;
 }
 
 void history_done(struct history *h)

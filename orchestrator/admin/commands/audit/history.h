@@ -31,14 +31,17 @@ struct history {
     struct document *inventories[HISTORY_INVENTORIES_MAX];
     size_t inventory_count;
     struct history_node *nodes;
+    bool is_lazy;
     struct err newer_roster, newer_inventory; /* set if a node has a newer one that could not be fetched or verified */
 };
 
 /* Also puts newer roots and the newest roster on the shelf. Call history_done afterwards, also after an error.
  * Returns ERR_DOCUMENTS if no roster is found. A local roster that no root verifies is an error too. */
 MUST_CHECK int history_load(struct loader *shelf, struct history *ret, struct err *err);
-/* Loads what a report needs to identify devices and secrets: the inventories, and the nodes' policies and envelopes. */
-void history_load_names(struct history *h);
+/* The same, and also loads what a report needs to identify devices and secrets: the inventories, and the nodes'
+ * policies and envelopes. With is_lazy, a connected configuration has the policies already and leaves the envelopes to
+ * candidates_envelope. */
+MUST_CHECK int history_load_with_names(struct loader *shelf, bool is_lazy, struct history *ret, struct err *err);
 /* Returns the newest roster in which this node has a log, or NULL. */
 const struct document *history_roster_of(const struct history *h, const char *node);
 void history_done(struct history *h);

@@ -5,6 +5,7 @@
 #include "common/base/minmax.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/commands/audit/candidates.h"
+#include "orchestrator/admin/commands/audit/log_period.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/commands/audit/progress.h"
 #include <inttypes.h>
@@ -17,6 +18,7 @@ struct reading {
     struct audit_copy copy;
     struct merkle_range range;
     struct time_span span;
+    uint64_t count;
     bool has_local_error; /* a local error, which another copy of the log would not fix */
 };
 
@@ -54,7 +56,8 @@ static int add_event(struct reading *r, uint64_t index, const struct msg_entry *
     v.has_walk = e->walk_id.len == WALK_ID_LEN;
     if (v.has_walk)
         memcpy(v.walk_id, e->walk_id.p, WALK_ID_LEN);
-    if (e->policy_hash.len == HASH_LEN)
+    v.has_policy = e->policy_hash.len == HASH_LEN;
+    if (v.has_policy)
         v.policy = shelf_find_hash(c->shelf->shelf, DOCUMENT_POLICY, e->policy_hash.p);
     if (e->subject.len == HASH_LEN && e->secret.len == HASH_LEN) {
         memcpy(v.subject, e->subject.p, HASH_LEN);
@@ -88,6 +91,7 @@ static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *e
     struct message *m = NULL;
     merkle_leaf(entry, leaf);
     merkle_range_append(&r->range, leaf, NULL, NULL);
+    r->count++;
     progress_report("reading the log of", r->walks->coverage.logs[r->node].name, index, r->copy.size);
     coverage_add_entry(&r->walks->coverage, entry);
 
@@ -140,7 +144,7 @@ bool walk_history_is_altered(const struct log_source *s)
     return is_altered(s->err.code);
 }
 
-/* Reads the whole log from one node, or keeps nothing of it. Only a local failure is returned as an error. */
+/* Reads the log from one node, or keeps nothing of it. Only a local failure is returned as an error. */
 static int read_log(struct walk_history *c, size_t node, const struct client_node *holder, struct err *err)
 {
     struct log_source *s = &c->source[node];
@@ -150,7 +154,9 @@ static int read_log(struct walk_history *c, size_t node, const struct client_nod
         return 0;
 
     s->at = c->event_file.len;
-    int rc = audit_read(holder, c->coverage.logs[node].name, on_entry, &r, &r.copy, &why);
+    const uint64_t since_ms = c->filter.since_ms - min_u64(c->lead_ms, c->filter.since_ms);
+    const struct log_period period = {&c->history, holder, c->coverage.logs[node].author, since_ms, on_entry, &r};
+    int rc = log_period_read(&period, &r.copy, &why);
     if (rc == 0)
         rc = verify_log(&r, buf_view(&r.copy.note), &why);
     buf_done(&r.copy.note);
@@ -159,7 +165,9 @@ static int read_log(struct walk_history *c, size_t node, const struct client_nod
         s->holder = holder->node;
         s->size = r.range.size;
         coverage_mark_read(&c->coverage, c->coverage.logs[node].name, s->size);
-        s->read_count = r.range.size - r.copy.minimum;
+        s->read_count = r.count;
+        s->is_pruned = r.copy.minimum > 0;
+        c->has_skipped |= r.count < s->size - r.copy.minimum;
         s->count = (c->event_file.len - s->at) / sizeof(struct log_event);
         widen(&c->span, r.span.from_ms, r.span.to_ms);
         return 0;
@@ -177,14 +185,10 @@ static int read_log(struct walk_history *c, size_t node, const struct client_nod
     return 0;
 }
 
-int walk_history_read(struct walk_history *c, struct err *err)
+static int read_logs(struct walk_history *c, struct err *err)
 {
     const struct client_config *config = c->shelf->config;
     c->span = (struct time_span){UINT64_MAX, 0};
-    c->source = arena_alloc(&c->memory, c->coverage.keyed_count + 1, sizeof(*c->source));
-    if (c->source == NULL)
-        return err_nomem(err);
-
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         const struct client_node *own = audit_node(config, c->coverage.logs[i].name);
         TRY(read_log(c, i, own, err));
@@ -193,6 +197,43 @@ int walk_history_read(struct walk_history *c, struct err *err)
                 TRY(read_log(c, i, &config->nodes[k], err));
     }
     return 0;
+}
+
+/* Keeps only the finding that a copy was altered. */
+static void forget_results(struct walk_history *c)
+{
+    for (size_t i = 0; i < c->coverage.keyed_count; i++) {
+        c->source[i] = (struct log_source){.err = c->source[i].err};
+        c->coverage.logs[i].is_read = false;
+        c->coverage.logs[i].read_size = 0;
+    }
+
+    temp_file_truncate(&c->event_file, 0);
+    free(c->walk_records);
+    c->walk_records = NULL;
+    c->walk_record_count = 0;
+    c->changes.count = 0;
+    memset(&c->stats, 0, sizeof(c->stats));
+}
+
+int walk_history_read(struct walk_history *c, struct err *err)
+{
+    c->source = arena_alloc(&c->memory, c->coverage.keyed_count + 1, sizeof(*c->source));
+    if (c->source == NULL)
+        return err_nomem(err);
+
+    /* A quarter more costs little, and saves a long period the second pass. */
+    const uint64_t period_ms = c->coverage.now_ms - min_u64(c->filter.since_ms, c->coverage.now_ms);
+    c->lead_ms = min_u64(CLOCK_SKEW_MS + period_ms / 4, DAY_MS);
+    TRY(read_logs(c, err));
+    TRY(walk_history_build(c, err));
+    if (!c->has_skipped || c->needed_lead_ms <= c->lead_ms)
+        return 0;
+
+    forget_results(c);
+    c->lead_ms = c->needed_lead_ms;
+    TRY(read_logs(c, err));
+    return walk_history_build(c, err);
 }
 
 void walk_history_done(struct walk_history *c)

@@ -35,6 +35,7 @@ struct log_event { /* one log entry, of any type except FRONTIER */
     /* For a DOCUMENT entry, link_hash is the document's hash, and walk_id is the start of that hash. This groups the
      * entries of one document. */
     bool has_walk;
+    bool has_policy;
     const struct document *policy;   /* the policy that the node applied, if it is on the shelf */
     uint64_t entry_at, entry_len;    /* its position in the file `entries`; only if it names approvers or builds */
     struct walk_record *walk_record; /* while it is in a batch */
@@ -89,9 +90,10 @@ struct time_span { /* empty if from_ms > to_ms */
     uint64_t from_ms, to_ms;
 };
 
-struct log_source {                       /* where a log was read */
-    const char *holder;                   /* NULL if no node had it */
-    uint64_t size, read_count;            /* read_count is smaller if the log is pruned */
+struct log_source {            /* where a log was read */
+    const char *holder;        /* NULL if no node had it */
+    uint64_t size, read_count; /* read_count lacks the entries that were pruned or skipped */
+    bool is_pruned;
     uint64_t at, count;                   /* its events in event_file */
     bool has[MARK_COUNT][TIMELINE_SLOTS]; /* which kinds of entries fall into each slot of the history's span */
     bool is_asked;                        /* its node has been asked which secrets it holds */
@@ -173,6 +175,9 @@ struct walk_history {
     size_t most;               /* the most walks to list */
     struct log_source *source; /* one for each log in the coverage that has a key */
     struct time_span span;     /* of the events within the filter's time */
+    uint64_t lead_ms;          /* entries are read from this long before since_ms */
+    uint64_t needed_lead_ms;   /* to find the beginning of every walk that may have been cut */
+    bool has_skipped;          /* some older entries */
     struct temp_file event_file, entries;
     struct walk_record *walk_records; /* the newest walks that match the filter, newest first */
     size_t walk_record_count;
@@ -189,10 +194,11 @@ struct walk_history {
     struct arena batch_memory;
 };
 
-/* Call these in this order. A node that does not answer is not an error: `source` records it, and some names stay
- * NULL. ERR_NOMEM, ERR_IO (the temporary files). */
-MUST_CHECK int walk_history_read(struct walk_history *c, struct err *err);  /* walk_history.c */
-MUST_CHECK int walk_history_build(struct walk_history *c, struct err *err); /* walk_history_batches.c */
+/* Reads the logs and finds their walks. A node that does not answer is not an error: `source` records it, and some
+ * names stay NULL. ERR_NOMEM, ERR_IO (the temporary files). */
+MUST_CHECK int walk_history_read(struct walk_history *c, struct err *err);
+MUST_CHECK int walk_history_build(struct walk_history *c,
+                                  struct err *err); /* its second step: walk_history_batches.c */
 void walk_history_done(struct walk_history *c);
 
 /* Returns a copy in the batch's memory, or NULL if the text is empty or memory runs out. */
@@ -209,6 +215,9 @@ void walk_history_group(struct walk_history *c);                    /* groups th
 int walk_history_newest_first(const void *a, const void *b);        /* compares walk records, for qsort */
 /* Returns true if the walk has fewer grants than its policy needs. */
 bool walk_history_lacks_grants(const struct walk_history *c, const struct walk_record *p);
+/* Returns how long before the filter's since_ms this walk may have further entries that would change how it is shown.
+ */
+uint64_t walk_history_needed_lead_ms(const struct walk_history *c, const struct walk_record *p);
 /* Checks the parts of the filter that need no names. */
 bool walk_history_may_pass(const struct walk_history *c, const struct walk_record *p);
 /* Sets the walk's outcome, and returns true if it matches the filter. */

@@ -170,6 +170,8 @@ static int finish_batch(struct walk_history *c, struct err *err)
     TRY(walk_history_resolve_names(c, err));
 
     for (struct walk_record *p = c->found; p < c->found + c->found_count; p++) {
+        if (p->is_wanted)
+            c->needed_lead_ms = max_u64(c->needed_lead_ms, walk_history_needed_lead_ms(c, p));
         if (p->wants_names && walk_history_is_document(p))
             TRY(walk_history_changes_add(c, p, err));
         if (!p->is_wanted || walk_history_is_document(p) || !walk_history_classify(c, p))

@@ -2,6 +2,7 @@
  *
  * A document is identified by the envelopes that still exist, or else by a node's details. */
 #include "common/documents/policy_owners.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/commands/audit/candidates.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
 #include <stdlib.h>
@@ -34,8 +35,14 @@ int walk_history_changes_begin(struct walk_history *c, struct err *err)
     if (s->held == NULL)
         return err_nomem(err);
 
+    /* A lazy history asks only for the name's present owner. The nodes' details identify the puts of former ones. */
+    const struct root *root = &shelf_root(c->shelf->shelf)->root;
+    const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, f->secret);
     for (; s->held_count < count; s->held_count++) {
         const struct candidate *secret = &named[s->held_count];
+        if (c->history.is_lazy && owner != NULL && !bytes_equal(secret->a, BYTES_OF(owner->key.public)))
+            continue;
+
         struct err why = {.code = 0};
         if (remote_secret_get(c->shelf->remote, secret->a.p, secret->b.p, &s->held[s->held_count], NULL, &why) != 0)
             (void)fprintf(stderr, "enfilade: note: puts from before level 4 may be missing: %s\n", why.text);

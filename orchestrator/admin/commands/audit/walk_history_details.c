@@ -60,8 +60,8 @@ static void take(struct walk_history *c, const struct log_event *e, const struct
     memcpy(p->owner, d->owner.p, sizeof(p->owner));
     memcpy(p->id, d->id.p, sizeof(p->id));
 
-    if (is_grant)
-        p->envelope = shelf_find_envelope(c->shelf->shelf, p->owner, p->id);
+    if (is_grant && (c->filter.secret == NULL || bytes_is(d->name, c->filter.secret)))
+        p->envelope = candidates_envelope(c->candidates, walk_history_node(c, e), p->owner, p->id);
 }
 
 int walk_history_take_details(struct walk_history *c, const struct log_event *e, const struct msg_salt *row,
@@ -81,8 +81,8 @@ int walk_history_take_details(struct walk_history *c, const struct log_event *e,
     message_free(m);
 
     /* The envelope shows the walk's use and outcome. If it is not on the shelf, the candidates can still find it. */
-    if (p->has_details && !had_details && p->envelope == NULL &&
-        candidates_secret(c->candidates, row->salt, e->secret) != NULL)
+    const bool lacks_envelope = p->has_details && !had_details && p->envelope == NULL;
+    if (lacks_envelope && !c->history.is_lazy && candidates_secret(c->candidates, row->salt, e->secret) != NULL)
         p->envelope = shelf_find_envelope(c->shelf->shelf, p->owner, p->id);
     return 0;
 }

@@ -1,5 +1,6 @@
 /* walk_history_names: resolves devices, secrets, approvers and the reasons for denials from the nodes' salts and
  * records. */
+#include "common/base/minmax.h"
 #include "common/base/unicode_line.h"
 #include "common/documents/approval.h"
 #include "common/documents/secret_name.h"
@@ -164,7 +165,8 @@ static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *
         p->device = device->name;
     if (secret != NULL) {
         p->operation = secret->name;
-        p->envelope = shelf_find_envelope(n->walks->shelf->shelf, secret->a.p, secret->b.p);
+        p->envelope =
+            candidates_envelope(n->walks->candidates, walk_history_node(n->walks, e), secret->a.p, secret->b.p);
         p->secret = n->walks->filter.secret;
         if (p->envelope != NULL) {
             p->operation = p->envelope->envelope.operation;
@@ -252,7 +254,7 @@ static int ask_node(struct naming *n, size_t node, struct err *err)
     if (own == NULL || !node_access_exists(own))
         return 0;
 
-    if (!c->source[node].is_asked && c->filter.secret == NULL)
+    if (!c->source[node].is_asked && c->filter.secret == NULL && !c->history.is_lazy)
         candidates_ask(c->candidates, own);
     c->source[node].is_asked = true;
 
@@ -261,8 +263,9 @@ static int ask_node(struct naming *n, size_t node, struct err *err)
 
     for (size_t i = 0; i < n->count; i++)
         has_denial = has_denial || (n->events[i]->type == ENTRY_DENY && n->events[i]->walk_record->wants_names);
+    const uint64_t since_ms = c->filter.since_ms - min_u64(c->lead_ms, c->filter.since_ms);
     if (has_denial)
-        (void)!denials_each(&(struct denials_reader){node_access_ask_denials, own, take_record, n}, 0, NULL);
+        (void)!denials_each(&(struct denials_reader){node_access_ask_denials, own, take_record, n}, since_ms, NULL);
     return 0;
 }
 

@@ -1,5 +1,6 @@
 /* walk_history_outcomes: groups events by walk id, determines each walk's outcome, and applies the filter. */
 #include "common/base/duration.h"
+#include "common/base/minmax.h"
 #include "common/walk/link.h"
 #include "orchestrator/admin/commands/audit/key_input.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
@@ -208,6 +209,30 @@ static enum outcome outcome_of(const struct walk_history *c, const struct walk_r
 }
 
 /* ---- the filter */
+
+/* A node that was down logs a put long after the others. Its entry alone would give the put a wrong date. */
+static bool may_be_late_copy(const struct walk_history *c, const struct walk_record *p)
+{
+    size_t log_count = 0;
+    for (size_t i = 0; i < c->coverage.keyed_count; i++)
+        log_count += c->coverage.logs[i].left_ms == UINT64_MAX;
+    return p->action != NULL && 2 * p->event_count <= log_count;
+}
+
+uint64_t walk_history_needed_lead_ms(const struct walk_history *c, const struct walk_record *p)
+{
+    const struct log_event *first = p->events[0];
+    if (walk_history_is_document(p))
+        return may_be_late_copy(c, p) ? DAY_MS : 0;
+    if (!first->has_walk || !first->has_policy || outcome_of(c, p) == OUTCOME_GRANTED)
+        return 0;
+    if (first->policy == NULL)
+        return DAY_MS;
+
+    /* A walk cannot outlast its chain. */
+    const uint64_t longest_ms = min_u64(first->policy->policy.chain_lifetime_ms + CLOCK_SKEW_MS, DAY_MS);
+    return longest_ms - min_u64(first->time_ms - c->filter.since_ms, longest_ms);
+}
 
 static bool matches(const char *pattern, const char *name)
 {
