@@ -135,12 +135,15 @@ class KeepTest(unittest.TestCase):
         self.assertEqual(self.first.code, 0, self.first.err)
         self.assertIn(ROWS, self.first.out)
         self.assertEqual(self.first.err.splitlines()[-1], "enfilade: ok")
-        for words in ("building", "creating seven HSM nodes", "(a) the walk", "(b) what is refused", "(c) nodes fail", "(d) the ledgers",
-                      "(e) tokens become unavailable", r"gate +1 +n1 +device,network,evidence:tpm2 +\d", r"evidence +denial [0-9a-f]{32}",
-                      r"device +denial [0-9a-f]{32}", r"network +denial [0-9a-f]{32}", r"time +denial [0-9a-f]{32}",
-                      "evidence:tpm2: NOT MET; expected", r"stage vault: 1 of 2 members", r"exit 4 after \d{2,4} ms",
-                      r"n5: ALTERED: entry 3: stored hash [0-9a-f]{64}, recomputed [0-9a-f]{64}", "the secret opens again"):
-            self.assertRegex(self.first.err, re.escape(words) if "(" in words and "\\" not in words else words)
+        for words in (r"gate +1 +n1 +device,network,evidence:tpm2 +\d", "evidence:tpm2: NOT MET; expected", "the secret opens again",
+                      *(code + r" +denial [0-9a-f]{32}" for code in ("evidence", "device", "network", "time")),
+                      r"n5: ALTERED: entry 3: stored hash [0-9a-f]{64}, recomputed [0-9a-f]{64}"):
+            self.assertRegex(self.first.err, words)
+        self.assertIn("stage vault: 1 of 2 members", (self.dir / "quickstart.log").read_text())
+
+        self.assertLessEqual(len((self.first.err + ROWS).splitlines()), 60)  # stdout has the rows, and what --keep adds
+        self.assertTrue(self.first.out.startswith(ROWS + "\nThe network is running"), self.first.out)
+        self.assertNotRegex(self.first.err, "envelope|generation|seal")
 
     def step_2_the_transcript_holds(self):
         judged = world.execute([CHECK, self.json])
