@@ -1,6 +1,7 @@
 /* appraise: evaluates a policy's factors against the facts of a visit. */
 #include "common/admission/appraise.h"
 #include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -77,6 +78,17 @@ static int walk_tree(const struct factor *f, const struct appraise_facts *facts,
     return 0;
 }
 
+/* Returns whether the caller would pass with another secret. Only own_secrets fails with ERR_POLICY. */
+static bool fails_only_for_secret(const struct factor *tree, const struct appraise_verdict *v)
+{
+    uint64_t met = 0, refused_secret = 0;
+    for (size_t i = 0; i < v->count; i++) {
+        met |= (uint64_t)v->leaf[i].met << i;
+        refused_secret |= (uint64_t)(v->leaf[i].code == ERR_POLICY) << i;
+    }
+    return refused_secret != 0 && factors_hold(tree, met | refused_secret);
+}
+
 int appraise(const struct factor *tree, const struct appraise_facts *facts, struct appraise_verdict *ret)
 {
     *ret = (struct appraise_verdict){.code = ERR_POLICY};
@@ -86,7 +98,7 @@ int appraise(const struct factor *tree, const struct appraise_facts *facts, stru
     with_tree.tree = tree;
     TRY(walk_tree(tree, &with_tree, ret, &code, 0));
 
-    ret->code = code;
+    ret->code = code != 0 && fails_only_for_secret(tree, ret) ? ERR_POLICY : code;
     return 0;
 }
 
