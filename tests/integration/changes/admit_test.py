@@ -9,6 +9,7 @@ import yaml
 import wording
 from changes import VALUE, Case
 from founded import Administered, extended
+from policy_edits import RSA
 from story import story
 from world import until
 
@@ -184,14 +185,15 @@ class Admit(Case):
         network, quota = {"network": {"cidrs": ["127.0.0.0/8"]}}, {"quota": {"per": "device", "count": "100", "window_s": "60"}}
         old, new = evidence({4: GRUB[4]}), evidence({4: KERNEL[4]})
         policies = {"near": {"all": [named("web-*"), network, old]}, "counted": {"all": [quota, old]},
-                    "signed": {"any": [evidence({7: GRUB[7]}, builds=builds), old]}}
+                    "signed": {"any": [evidence({7: GRUB[7]}, builds=builds), old]},
+                    "uki": {"any": [evidence({7: GRUB[7]}, pcr11_keys=RSA[:1]), evidence({11: "11" * 32})]}}
         for name, factors in policies.items():
             stages = [stage | {"factors": factors} for stage in first["stages"]]
             self.draft(name, "frank").write_text(json.dumps(first | {"name": name, "stages": stages}))
         self.sign(json.loads(w.on("frank", "plan", "--json").out))
 
         self.boot("web-1", KERNEL)
-        for name in policies:
+        for name in ("uki", "near", "counted", "signed"):
             w.on("frank", "secret", "put", f"shop/{name}", "--policy", name, stdin=VALUE.encode())
             self.assertFalse(self.opens(name=f"shop/{name}"))
         shown = self.explain("web-1").out
@@ -199,15 +201,30 @@ class Admit(Case):
             self.assertIn(f"got pcrs.{index} = {extended(KERNEL[index])}\n", shown)
 
         change = self.admit("web-1")
-        self.says(change, "not_applied", "policy signed is not edited: it needs no other value of a PCR, except where `builds`")
+        for name in ("signed", "uki"):
+            self.says(change, "not_applied", f"policy {name} is not edited: it needs no other value of a PCR, except where `builds`")
         self.assertEqual({name: self.factors(name, "frank") for name in policies},
                          {"near": {"any": [policies["near"], {"all": [named("web-1"), network, new]}]},
-                          "counted": {"all": [quota, {"any": [old, {"all": [named("web-1"), new]}]}]}, "signed": policies["signed"]})
+                          "counted": {"all": [quota, {"any": [old, {"all": [named("web-1"), new]}]}]},
+                          "signed": policies["signed"], "uki": policies["uki"]})
         self.says(change, "not_applied", "policy frank is not edited: its refusal is from an earlier boot")
         self.says(change, "weaker", "Policy counted: gate, vault: condition 2 alternative 2 is added: ")
         self.assertNotIn(wording.NO_LONGER_CHECKED, str(change["weaker"]))
         self.sign(change)
         until(lambda: self.opens(name="shop/near") and self.opens(name="shop/counted"), 10, "both open")
+
+    def step_8_a_signed_image_gets_through_new_firmware(self):
+        self.boot("web-1", KERNEL | DBX | {4: "f4" * 32})
+        self.assertFalse(self.opens(name="shop/signed"))
+        change = self.admit("web-1")
+        self.assertEqual(self.changed_pcrs(change), [7])
+        self.sign(change)
+        self.assertFalse(self.opens(name="shop/signed"), "the new alternative still needs a signed build")
+
+        value = re.search(r"got pcrs\.4 = (\w+)", self.explain("web-1").out)[1]
+        self.w.on("frank", "build", "sign", "web", 1, "--format", "tpm2", "--value", f"pcrs.4={value}", "--value", f"pcrs.8={extended(KERNEL[8])}",
+                  "--key", "ci.pem", "--invitation", self.w.invitation)
+        until(lambda: self.opens(name="shop/signed"), 10, "web-1 opens")
 
 
 if __name__ == "__main__":
