@@ -1,4 +1,5 @@
 /* change_fuzz: a change is ready only with the signatures of its exact text, and no network file breaks its parser. */
+#include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_progress.h"
 #include "orchestrator/admin/commands/plan/network_file.h"
@@ -59,7 +60,9 @@ static void try_change(struct bytes data)
     for (size_t i = 0; i < c->document_count; i++)
         if (c->documents[i].next->type == DOCUMENT_INVENTORY)
             (void)!change_devices_each(&c->documents[i], check_device, NULL, NULL);
+    const struct bytes more_base = change_base_take(&records);
     try_signatures(c, records);
+    change_base_offer(more_base, c->base);
     change_free(c);
 }
 

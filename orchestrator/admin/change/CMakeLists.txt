@@ -2,6 +2,7 @@ target_sources(enf_admin PRIVATE
   backup_check.c
   change.c
   change_apply.c
+  change_base.c
   change_claim.c
   change_claim_note.c
   change_devices.c

@@ -2,16 +2,22 @@
 #include "orchestrator/admin/change/change_draft.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/prefix.h"
+#include "common/base/yaml.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/publish/next_version.h"
+#include <stdio.h>
 #include <string.h>
 
 void change_draft_init(struct change_draft *d, const struct shelf *base)
 {
-    *d = (struct change_draft){.base = base};
+    /* Only an earlier root verifies the status of a key that was replaced. */
+    const bool may_be_short = shelf_level(base) >= LEVEL_SHORT_BASE && shelf_status(base) == shelf_last_status(base);
+    *d = (struct change_draft){.base = base, .has_whole_base = !may_be_short};
+    buf_init(&d->names, CHANGE_MAX);
     buf_init(&d->older_roots, CHANGE_MAX);
     buf_init(&d->base_parts, CHANGE_MAX);
     buf_init(&d->phases, CHANGE_MAX);
@@ -19,6 +25,7 @@ void change_draft_init(struct change_draft *d, const struct shelf *base)
 
 void change_draft_done(struct change_draft *d)
 {
+    buf_done(&d->names);
     buf_done(&d->older_roots);
     buf_done(&d->base_parts);
     buf_done(&d->phases);
@@ -52,6 +59,13 @@ void change_draft_document(struct change_draft *d, struct bytes text)
 {
     open_phase(d);
     write_block("document", text, &d->phases);
+
+    /* A new root changes which signatures of each policy count. */
+    d->has_whole_base |= bytes_start_with(text, "enfilade: root/");
+    name_text name = "";
+    const struct yaml_claim claim = {"name", name, sizeof(name)};
+    if (bytes_start_with(text, "enfilade: policy/") && yaml_claims(text, &claim, 1, NULL) == 0)
+        buf_printf(&d->names, "\n%s\n", name);
 }
 
 void change_draft_keep_baseline(struct change_draft *d, const struct document *root)
@@ -76,11 +90,13 @@ void change_draft_edit(struct change_draft *d, enum change_edit_kind kind, const
         change_draft_end_phase(d);
     open_phase(d);
     buf_printf(&d->phases, "%s: %s\n", change_edit_key(kind), name);
+    buf_printf(&d->names, "\n%s\n", name);
     d->edit_count++;
 }
 
 void change_draft_attestation(struct change_draft *d, struct bytes text)
 {
+    d->has_whole_base = true; /* any of them may name its root certificate */
     write_block("key-attestation", text, &d->phases);
 }
 
@@ -148,7 +164,7 @@ int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, 
 /* ---- the whole text */
 
 struct writing {
-    const struct shelf *base;
+    const struct change_draft *draft;
     struct buf *out;
 };
 
@@ -157,12 +173,26 @@ static void write_root(void *out, struct document *d)
     write_block("base", d->note, out);
 }
 
+static bool is_left_out(const struct change_draft *draft, const struct document *d)
+{
+    if (d->type != DOCUMENT_POLICY || draft->has_whole_base ||
+        d != shelf_policy_in_force(draft->base, bytes_str(d->name)))
+        return false;
+
+    char line[sizeof(d->name) + 2];
+    (void)snprintf(line, sizeof(line), "\n%s\n", d->name);
+    return draft->names.len == 0 || memmem(draft->names.p, draft->names.len, line, strlen(line)) == NULL;
+}
+
 static void write_base(void *arg, struct document *d)
 {
     const struct writing *w = arg;
+    if (is_left_out(w->draft, d))
+        return;
+
     const bool is_written_apart = d->type == DOCUMENT_ROOT || d->type == DOCUMENT_STATUS;
     if (document_type_info(d->type)->is_of_network && !is_written_apart && d->type != DOCUMENT_REMOVAL &&
-        d == shelf_find(w->base, d->type, bytes_str(d->name)))
+        d == shelf_find(w->draft->base, d->type, bytes_str(d->name)))
         write_block("base", d->note, w->out);
 }
 
@@ -184,8 +214,11 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
     }
 
     buf_put(&text, buf_view(&d->older_roots));
-    shelf_roots_each_of_tail(d->base, write_root, &text);
-    shelf_each(d->base, write_base, &(struct writing){d->base, &text});
+    if (d->has_whole_base)
+        shelf_roots_each_of_tail(d->base, write_root, &text);
+    else
+        write_root(&text, shelf_root(d->base));
+    shelf_each(d->base, write_base, &(struct writing){d, &text});
     write_block("base", status->note, &text);
     if (d->keeps_baseline)
         write_block("base", shelf_baseline(d->base, DOCUMENT_STATUS)->note, &text);
@@ -194,7 +227,7 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
     buf_str(&text, "end: change\n");
 
     const bool are_pieces_whole = buf_ok(&d->phases) && buf_ok(&d->base_parts) && buf_ok(&d->older_roots);
-    if (!buf_ok(&text) || !are_pieces_whole)
+    if (!buf_ok(&text) || !buf_ok(&d->names) || !are_pieces_whole)
         return err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
     return change_parse(buf_view(&text), "the new change", ret, NULL, err);
 }

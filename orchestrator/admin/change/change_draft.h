@@ -8,6 +8,8 @@
 struct change_draft {         /* failures are sticky, and change_draft_finish reports them */
     const struct shelf *base; /* borrowed; it should also hold expired documents */
     struct buf older_roots, base_parts, phases;
+    struct buf names; /* that its policies and edits have, each between two line ends */
+    bool has_whole_base;
     size_t phase_count, edit_count; /* edit_count: of the open phase */
     bool has_open_phase, keeps_baseline;
     uint64_t restore_since_ms; /* the caller sets it for a restore */

@@ -1,6 +1,7 @@
 /* change_progress: a change has no state of its own, so its progress follows from the documents alone. */
 #include "orchestrator/admin/change/change_progress.h"
 #include "common/documents/revoked.h"
+#include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +21,29 @@ static bool is_same(const struct document *a, const struct document *b)
 static const struct document *find_live(const struct shelf *live, const struct document *like)
 {
     return shelf_find(live, like->type, bytes_str(like->name));
+}
+
+static bool leaves_out(const struct shelf *base, enum document_type type, const char *name)
+{
+    return type == DOCUMENT_POLICY && shelf_level(base) >= LEVEL_SHORT_BASE &&
+           shelf_find(base, type, bytes_str(name)) == NULL;
+}
+
+static bool names_policy(const struct document *status, const char *name, const uint8_t hash[HASH_LEN])
+{
+    for (size_t i = 0; i < status->status.document_count; i++) {
+        const struct status_entry *e = &status->status.documents[i];
+        if (e->type == DOCUMENT_POLICY && str_equal(e->name, name))
+            return hash_equal(e->hash, hash);
+    }
+    return false;
+}
+
+static bool starts_from(const struct shelf *base, const struct document *d)
+{
+    if (leaves_out(base, d->type, d->name))
+        return names_policy(shelf_last_status(base), d->name, d->hash);
+    return is_same(d, find_live(base, d));
 }
 
 /* Is this one of the documents that the change publishes? */
@@ -92,6 +116,16 @@ struct comparing {
     struct change_progress *progress;
 };
 
+static void set_outdated(struct comparing *k, enum document_type type, const char *name)
+{
+    if (k->progress->state == CHANGE_OUTDATED)
+        return;
+
+    k->progress->state = CHANGE_OUTDATED;
+    (void)snprintf(k->progress->why, sizeof(k->progress->why), "it does not start from the current %s%s%s",
+                   document_type_name(type), name[0] != '\0' ? " " : "", name);
+}
+
 static void compare(struct comparing *k, enum document_type type, const char *name)
 {
     const struct document *held = shelf_find(k->live, type, bytes_str(name));
@@ -100,12 +134,22 @@ static void compare(struct comparing *k, enum document_type type, const char *na
     const bool may_be_missing = base == NULL || k->has_begun;
     const bool is_from_change = k->has_begun && is_published_by(k->change, held);
     const bool is_expected = held == NULL ? may_be_missing : is_same(held, base) || is_from_change;
-    if (is_expected || k->progress->state == CHANGE_OUTDATED)
-        return;
+    if (!is_expected)
+        set_outdated(k, type, name);
+}
 
-    k->progress->state = CHANGE_OUTDATED;
-    (void)snprintf(k->progress->why, sizeof(k->progress->why), "it does not start from the current %s%s%s",
-                   document_type_name(type), name[0] != '\0' ? " " : "", name);
+/* The description of a new root reads the policies of the base, so that base may leave none out. */
+static void compare_entry(struct comparing *k, const struct status_entry *e)
+{
+    const struct change *c = k->change;
+    if (c->phases[c->phase_count - 1].root != c->base_root || !leaves_out(c->base, e->type, e->name)) {
+        compare(k, e->type, e->name);
+        return;
+    }
+
+    const struct document *held = shelf_find(k->live, e->type, bytes_str(e->name));
+    if (!names_policy(c->base_status, e->name, held != NULL ? held->hash : e->hash))
+        set_outdated(k, e->type, e->name);
 }
 
 /* Once it has begun, a change is finished even if a document that it does not touch was replaced. */
@@ -122,7 +166,7 @@ static void compare_documents(struct comparing *k)
         return;
 
     for (size_t i = 0; i < status->document_count; i++)
-        compare(k, status->documents[i].type, status->documents[i].name);
+        compare_entry(k, &status->documents[i]);
 }
 
 /* Edits leave no version behind. Without this, a change could be applied again after the root role has undone it. */
@@ -178,7 +222,7 @@ bool change_progress_was_applied(const struct change_signatures *s, const struct
         if (c->documents[i].next->type != DOCUMENT_STATUS && !is_same(c->documents[i].next, c->documents[i].before))
             last = c->documents[i].next;
 
-    if (last != NULL && !is_same(last, find_live(proof, last)))
+    if (last != NULL && !starts_from(proof, last))
         return false;
 
     /* A lift or a reset of the clock shows only in a status, and a later status may have the halt again. */

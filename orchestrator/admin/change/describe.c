@@ -381,7 +381,8 @@ static void describe_restore(const struct change *c, struct change_words *w)
     change_words_add(w, WORDS_SECRETS, "Versions that were stored since %s may be missing.", since);
 }
 
-int describe_change(const struct change *c, struct remote *r, struct change_words *w, struct err *err)
+int describe_change(const struct change *c, const struct shelf *live, struct remote *r, struct change_words *w,
+                    struct err *err)
 {
     if (c->restore_since_ms != 0)
         describe_restore(c, w);
@@ -398,5 +399,5 @@ int describe_change(const struct change *c, struct remote *r, struct change_word
     describe_lasting(c, CHANGE_REVOKE_DEVICE, "revocation of workload", w);
     describe_lasting(c, CHANGE_REVOKE_NODE, "revocation of node", w);
     describe_lasting(c, CHANGE_HALT_POLICY, "halt of policy", w);
-    return describe_access(c, r, w, err);
+    return describe_access(c, live, r, w, err);
 }

@@ -9,9 +9,10 @@
 #include "orchestrator/admin/change/change_words.h"
 #include "orchestrator/admin/remote/remote.h"
 
-/* Fills all sections, except for what change_impact.h adds. `r` may be NULL. It is asked only for the signed envelopes
- * of secrets, for workloads' requests, and for parts that the change lacks. ERR_DOCUMENTS: the change lacks a part that
- * it replaces or adds. */
-MUST_CHECK int describe_change(const struct change *c, struct remote *r, struct change_words *w, struct err *err);
+/* Fills all sections, except for what change_impact.h adds. `live` supplies the policies that the change leaves out.
+ * `r` may be NULL. It is asked only for the signed envelopes of secrets, for workloads' requests, and for parts that
+ * the change lacks. ERR_DOCUMENTS: the change lacks a part that it replaces or adds. */
+MUST_CHECK int describe_change(const struct change *c, const struct shelf *live, struct remote *r,
+                               struct change_words *w, struct err *err);
 
 #endif

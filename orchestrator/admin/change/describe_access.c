@@ -8,6 +8,7 @@
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/lint.h"
 #include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -29,6 +30,7 @@ struct compared_policy {
 
 struct comparison {
     const struct change *change;
+    const struct shelf *live;
     struct access_network network[SIDES];
     struct compared_policy *policies;
     size_t policy_count;
@@ -85,6 +87,8 @@ static void add_policy(struct comparison *k, const char *name, const struct docu
 {
     const struct change *c = k->change;
     const struct document *after = change_find(c, c->phase_count, DOCUMENT_POLICY, name);
+    if (after == NULL) /* the base leaves it out */
+        after = before;
     if (is_halted(k->network[BEFORE].status, name))
         before = NULL;
     if (is_halted(k->network[AFTER].status, name) || change_has_edit(c, CHANGE_HALT_POLICY, name))
@@ -106,7 +110,29 @@ static bool has_policy(const struct comparison *k, const char *name)
     return false;
 }
 
-static int find_policies(struct comparison *k, struct err *err)
+static void add_current_policies(struct comparison *k, struct change_words *w)
+{
+    const struct status *status = &k->change->base_status->status;
+    const bool needs_all = change_needs_all_policies(k->change);
+    size_t missing_count = 0;
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
+        const struct document *policy = change_draft_policy(k->change->base, e);
+        if (policy == NULL && needs_all && e->type == DOCUMENT_POLICY) {
+            policy = shelf_find_hash(k->live, DOCUMENT_POLICY, e->hash);
+            missing_count += policy == NULL && !is_halted(k->network[AFTER].status, e->name);
+        }
+        if (policy != NULL)
+            add_policy(k, e->name, policy);
+    }
+
+    if (missing_count > 0)
+        change_words_add(w, WORDS_ACCESS,
+                         "This machine lacks %zu of the policies that the change starts from, so more workloads may "
+                         "gain or lose access.",
+                         missing_count);
+}
+
+static int find_policies(struct comparison *k, struct change_words *w, struct err *err)
 {
     const struct change *c = k->change;
     const struct status *status = &c->base_status->status;
@@ -114,9 +140,7 @@ static int find_policies(struct comparison *k, struct err *err)
     if (k->policies == NULL)
         return err_nomem(err);
 
-    for (size_t i = 0; i < status->document_count; i++)
-        if (status->documents[i].type == DOCUMENT_POLICY)
-            add_policy(k, status->documents[i].name, change_draft_policy(c->base, &status->documents[i]));
+    add_current_policies(k, w);
     for (size_t i = 0; i < c->document_count; i++)
         if (c->documents[i].next->type == DOCUMENT_POLICY && !has_policy(k, c->documents[i].next->name))
             add_policy(k, c->documents[i].next->name, NULL);
@@ -337,17 +361,25 @@ static int keep_envelope(void *arg, struct document *d, struct err *err)
  * that fails. */
 static void fetch_envelopes(struct comparison *k, struct remote *r)
 {
-    bool is_needed = k->network[BEFORE].roster != k->network[AFTER].roster;
+    const char *edited[CHANGE_DOCUMENTS_MAX];
+    size_t count = 0;
     bool has_secrets = false;
     for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
-        is_needed |= p->has_new_rules;
+        if (p->has_new_rules && count < COUNT_OF(edited))
+            edited[count++] = p->version[p->version[AFTER] != NULL ? AFTER : BEFORE]->name;
         has_secrets |= p->version[BEFORE] != NULL;
     }
-    if (r == NULL || !is_needed || !has_secrets)
+
+    const bool has_new_roster = k->network[BEFORE].roster != k->network[AFTER].roster;
+    if (r == NULL || !has_secrets || (count == 0 && !has_new_roster))
+        return;
+
+    const bool concerns_all = has_new_roster || k->network[BEFORE].root != k->network[AFTER].root;
+    struct err why = {0};
+    if (remote_envelopes_each_layout(r, edited, concerns_all ? 0 : count, keep_envelope, k, &why) == 0)
         return;
 
     struct remote_envelopes list = {0};
-    struct err why = {0};
     (void)!remote_envelopes_list(r, NULL, NULL, &list, &why);
     if (list.count > 0)
         (void)!remote_listed_fetch(r, list.at, list.count, keep_envelope, k, &why);
@@ -467,7 +499,7 @@ static int describe_warnings(struct comparison *k, const struct compared_policy 
 
 static int compare(struct comparison *k, struct remote *r, struct change_words *w, struct err *err)
 {
-    TRY(find_policies(k, err));
+    TRY(find_policies(k, w, err));
     describe_workloads(k, w);
 
     describe_certificates(k->change, &k->network[BEFORE], &k->network[AFTER], r, w);
@@ -491,9 +523,10 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
     return 0;
 }
 
-int describe_access(const struct change *c, struct remote *r, struct change_words *w, struct err *err)
+int describe_access(const struct change *c, const struct shelf *live, struct remote *r, struct change_words *w,
+                    struct err *err)
 {
-    struct comparison k = {.change = c};
+    struct comparison k = {.change = c, .live = live};
     open_network(c, 0, r, &k.network[BEFORE]);
     open_network(c, c->phase_count, r, &k.network[AFTER]);
     k.network[AFTER].before_repairs = &change_find(c, change_repair_phase(c), DOCUMENT_ROSTER, "")->roster;

@@ -19,7 +19,8 @@ void describe_teams(const struct change *c, const struct change_document *root, 
                     struct change_words *w);
 void describe_old_workloads(const struct change *c, const struct change_document *policy, struct remote *r,
                             struct change_words *w);
-MUST_CHECK int describe_access(const struct change *c, struct remote *r, struct change_words *w, struct err *err);
+MUST_CHECK int describe_access(const struct change *c, const struct shelf *live, struct remote *r,
+                               struct change_words *w, struct err *err);
 struct access_network;
 void describe_certificates(const struct change *c, const struct access_network *before,
                            const struct access_network *after, struct remote *r, struct change_words *w);

@@ -5,6 +5,7 @@
 #include "common/base/normalize.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/change/backup_check.h"
+#include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/change/describe.h"
 #include "orchestrator/admin/change/restore_losses.h"
@@ -83,14 +84,21 @@ int change_session_adopt(struct change_session *s, struct change *c, struct err 
 
 /* ---- files */
 
-static int parse_file(struct pending_change *p, struct bytes text, const char *path, struct err *err)
+static int parse_file(struct change_session *s, struct bytes text, const char *path, struct err *err)
 {
+    struct pending_change *p = &s->own;
     struct bytes records;
     change_signatures_done(&p->signatures);
     change_free(p->change);
     p->change = NULL;
 
     TRY(change_parse(text, path, &p->change, &records, err));
+    buf_done(&s->more_base);
+    buf_init(&s->more_base, FILE_MAX);
+    buf_put(&s->more_base, change_base_take(&records));
+    if (!buf_ok(&s->more_base))
+        return err_nomem(err);
+
     while (records.len > 1 && records.p[records.len - 2] == '\n' && records.p[records.len - 1] == '\n')
         records.len--;
 
@@ -103,14 +111,14 @@ static int parse_file(struct pending_change *p, struct bytes text, const char *p
 }
 
 /* Mail programs and editors change line ends. The signatures still cover the exact text that is restored here. */
-static int read_file(struct pending_change *p, const char *path, struct err *err)
+static int read_file(struct change_session *s, const char *path, struct err *err)
 {
     CLEANUP(buf_done) struct buf file;
     int rc = file_read(path, FILE_MAX, &file, err);
     if (rc == ERR_NOT_FOUND)
         return err_set(err, rc, "%s is neither a file nor the id of a change; see `enfilade change list`", path);
     TRY(rc);
-    if (parse_file(p, buf_view(&file), path, NULL) == 0)
+    if (parse_file(s, buf_view(&file), path, NULL) == 0)
         return 0;
 
     CLEANUP(buf_done) struct buf plain = {0};
@@ -119,7 +127,7 @@ static int read_file(struct pending_change *p, const char *path, struct err *err
         return err_wrap(err, rc, "%s", path);
     if (plain.len > 0 && plain.p[plain.len - 1] != '\n')
         buf_str(&plain, "\n");
-    return parse_file(p, buf_view(&plain), path, err);
+    return parse_file(s, buf_view(&plain), path, err);
 }
 
 /* The holder's shelf accepts only what follows from its own root. change_progress_of notices what it has refused. */
@@ -153,7 +161,7 @@ static bool follows_from_pinned_root(const struct shelf *shelf, const struct cha
 
 int change_session_open_file(struct change_session *s, const char *path, bool is_offline, struct err *err)
 {
-    TRY(read_file(&s->own, path, err));
+    TRY(read_file(s, path, err));
     s->file = path;
     const struct change *c = s->own.change;
 
@@ -161,8 +169,10 @@ int change_session_open_file(struct change_session *s, const char *path, bool is
         TRY(open_pinned(s, err));
     else
         TRY(change_session_open(s, is_offline, err));
-    if (is_offline)
+    if (is_offline) {
+        change_base_offer(buf_view(&s->more_base), s->loader.shelf);
         offer_base(s->loader.shelf, c);
+    }
 
     if (!follows_from_pinned_root(s->loader.shelf, c))
         return err_set(err, ERR_SIGNATURE, "%s does not follow from the root that %s pins%s", path,
@@ -183,6 +193,10 @@ int change_session_write_file(const struct change_session *s, const char *path, 
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, FILE_MAX);
     buf_put(&text, s->chosen->change->text);
+    if (s->more_base.len > 0) /* the next holder may need roots that this one has not accepted */
+        buf_put(&text, buf_view(&s->more_base));
+    else
+        change_base_write(s->chosen->change, s->loader.shelf, &text);
     for (size_t i = 0; i < signatures->signer_count; i++)
         buf_put(&text, buf_view(&signatures->signers[i].record));
 
@@ -251,7 +265,7 @@ int change_session_show(struct change_session *s, struct err *err)
     change_words_init(&s->words);
     s->words.is_brief = !s->is_full && !s->json;
     s->has_words = true;
-    TRY(describe_change(p->change, s->loader.remote, &s->words, err));
+    TRY(describe_change(p->change, s->loader.shelf, s->loader.remote, &s->words, err));
     if (p->change->restore_since_ms != 0 && s->file != NULL) {
         backup_check_describe(s->file, &s->words);
         TRY(restore_losses_describe(p->change, s->file, s->loader.shelf, &s->words, err));
@@ -337,6 +351,7 @@ int change_session_finish(struct change_session *s, int rc)
     change_words_done(&s->words);
     change_signatures_done(&s->own.signatures);
     change_free(s->own.change);
+    buf_done(&s->more_base);
     change_pending_done(&s->pending);
     user_key_close(&s->bare_key);
     loader_close(&s->loader);

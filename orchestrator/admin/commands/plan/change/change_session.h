@@ -28,6 +28,7 @@ struct change_session { /* zero it, and then set the options */
     struct change_pending pending; /* what the nodes hold */
     struct pending_change own;     /* a change from a file, or one that was just planned */
     const char *file;              /* that `own` was read from, or NULL; borrowed until change_session_show */
+    struct buf more_base;          /* of that file; see change_base.h */
     struct pending_change *chosen; /* `own`, or one of `pending` */
     struct change_words words;     /* of `chosen`, after change_session_show */
     bool has_words;

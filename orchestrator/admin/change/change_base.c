@@ -1,0 +1,67 @@
+/* change_base: the blocks are outside the signed text, so a reader's own shelf verifies them.
+ */
+#include "orchestrator/admin/change/change_base.h"
+#include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/change/change_lines.h"
+#include "proto/level.h"
+
+#define KEY "more-base"
+
+static bool carries(const struct change *c, const char *policy)
+{
+    return change_find(c, 0, DOCUMENT_POLICY, policy) != NULL;
+}
+
+bool change_needs_all_policies(const struct change *c)
+{
+    for (size_t i = 0; i < c->document_count; i++)
+        if (c->documents[i].next->type != DOCUMENT_POLICY)
+            return true;
+
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
+        for (size_t i = 0; i < phase->edit_count; i++)
+            if (phase->edits[i].kind != CHANGE_HALT_POLICY || !carries(c, phase->edits[i].name))
+                return true;
+    return false;
+}
+
+static void write_note(void *out, struct document *d)
+{
+    buf_printf(out, KEY ": %zu\n", d->note.len);
+    buf_put(out, d->note);
+}
+
+void change_base_write(const struct change *c, const struct shelf *live, struct buf *out)
+{
+    const struct status *status = &c->base_status->status;
+    if (status->level < LEVEL_SHORT_BASE || c->phases[c->phase_count - 1].root != c->base_root)
+        return;
+
+    shelf_roots_each_of_tail(live, write_note, out);
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
+        struct document *policy = shelf_find_hash(live, DOCUMENT_POLICY, e->hash);
+        if (policy != NULL && !carries(c, e->name))
+            write_note(out, policy);
+    }
+}
+
+struct bytes change_base_take(struct bytes *text)
+{
+    const struct bytes all = *text;
+    struct bytes note;
+    for (struct cursor in = {all}; change_lines_block(&in, KEY, &note);)
+        *text = in.left;
+    return BYTES(all.p, all.len - text->len);
+}
+
+void change_base_offer(struct bytes blocks, struct shelf *s)
+{
+    struct bytes note;
+    for (struct cursor in = {blocks}; change_lines_block(&in, KEY, &note);) {
+        struct document_claim claim;
+        enum shelf_outcome outcome;
+        const struct document *held = NULL;
+        if (document_peek(note, &claim, NULL) == 0 && (claim.type == DOCUMENT_ROOT || claim.type == DOCUMENT_POLICY))
+            (void)!shelf_restore(s, note, "the change", &outcome, &held, &(struct err){.code = 0});
+    }
+}

@@ -1,0 +1,23 @@
+/* change_base: supplies the documents that the base of a change leaves out.
+ *
+ * From level 5 on, a change without a new root carries only the newest root and the policies that it replaces or halts.
+ * Its status has the hashes of the other policies, and a reader takes those from its own documents. For a holder
+ * without a network, a file has the roots and those policies between the change and its signatures:
+ *
+ *   more-base: LENGTH        a signed note */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_BASE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_BASE_H
+
+#include "orchestrator/admin/change/change.h"
+
+/* Returns false if the change only adds, replaces or halts policies that it carries. It then affects no other. */
+bool change_needs_all_policies(const struct change *c);
+
+/* Appends the blocks for a file. */
+void change_base_write(const struct change *c, const struct shelf *live, struct buf *out);
+/* Removes these blocks from the start of *text, and returns them. */
+struct bytes change_base_take(struct bytes *text);
+/* Adds those documents to the shelf that it can verify. */
+void change_base_offer(struct bytes blocks, struct shelf *s);
+
+#endif
