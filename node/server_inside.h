@@ -43,6 +43,7 @@ struct server {
     uv_prepare_t turn;
     uv_signal_t on_term, on_int, on_hup;
     unsigned ticks;
+    uint64_t admits_revision; /* of the documents from which host.admits_guests and .admits_approvers follow */
     uint64_t drain_from_ms;
     int64_t offset_ms; /* wall clock minus monotonic, at the last tick */
     bool asking_keys, log_started, log_restarting, opened, listening, stopping;

@@ -55,6 +55,7 @@ static size_t next_position(const struct row *r, const struct row_index *index, 
 void shelf_row_append(struct row *r, struct document *d)
 {
     r->at[r->count++] = d;
+    r->edit_count++;
     if (r->by_name == NULL)
         return;
 
@@ -67,6 +68,7 @@ void shelf_row_remove(struct row *r, size_t i)
     document_unref(r->at[i]);
     memmove(&r->at[i], &r->at[i + 1], (r->count - i - 1) * sizeof(*r->at));
     r->count--;
+    r->edit_count++;
     if (r->by_name == NULL)
         return;
 

@@ -15,6 +15,7 @@ struct row_index { /* a hash table of positions in a row; they count from 1, and
 struct row { /* documents of a type of which several are held at once */
     struct document **at;
     size_t count, max;
+    uint64_t edit_count;                 /* grows when a document is added or removed */
     bool is_partial;                     /* the archive has more */
     struct row_index *by_name, *by_hash; /* only for policies */
 };

@@ -58,7 +58,7 @@ int shelf_records_add(struct shelf *s, struct document *record, struct err *err)
     make_room(s, record);
     if (s->records.count == s->records.max)
         return err_set(err, ERR_BUSY, "too many records are waiting to be written");
-    s->records.at[s->records.count++] = document_ref(record);
+    shelf_row_append(&s->records, document_ref(record));
     return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "common/collateral/collateral_expiry.h"
 #include "common/collateral/collateral_issuers.h"
 #include "common/dial/dial_ask.h"
+#include "common/documents/shelf_revision.h"
 #include "node/documents/log_once.h"
 #include "node/documents/updater_plan.h"
 #include <stdlib.h>
@@ -21,8 +22,9 @@ struct collateral_poll {
     const struct node *node;
     uv_loop_t *loop;
     bool is_calling;
-    uint64_t next_ms; /* monotonic time of the next round */
-    size_t tried;     /* servers in this round */
+    uint64_t next_ms;           /* monotonic time of the next round */
+    uint64_t needless_revision; /* the last shelf_revision at which no policy needed collateral */
+    size_t tried;               /* servers in this round */
     /* for each server, the digest of its set when it last had nothing new */
     uint8_t known_digests[UPDATER_TRIES_MAX][HASH_LEN];
     struct log_once logged;
@@ -232,8 +234,12 @@ void collateral_poll_tick(struct collateral_poll *r, const struct leaf *l)
     const struct node *n = r->node;
     if (r->is_calling || l == NULL || leaf_context(l) == NULL)
         return;
-    if (clock_monotonic_ms(&n->clock) < r->next_ms || !collateral_is_needed(n->shelf))
+    if (clock_monotonic_ms(&n->clock) < r->next_ms || r->needless_revision == shelf_revision(n->shelf))
         return;
+    if (!collateral_is_needed(n->shelf)) {
+        r->needless_revision = shelf_revision(n->shelf);
+        return;
+    }
 
     const struct roster_node *server =
         updater_plan_server(n->shelf, n->config->name, UPDATER_STATUS_VALID, 0, r->tried);

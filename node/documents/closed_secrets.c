@@ -5,6 +5,7 @@
 #include "common/base/macros.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_records.h"
+#include "common/documents/shelf_revision.h"
 #include "common/documents/shelf_team.h"
 #include "node/documents/closures.h"
 #include <stdio.h>
@@ -119,13 +120,20 @@ static void add_input(void *arg, struct document *d)
     inputs[(d->hash[0] + 1) % HASH_LEN] ^= (uint8_t)(d->note.len >> 8);
 }
 
+/* The time and collateral change results while the documents stay the same. */
+static void hash_circumstances(const struct portion *p, uint8_t ret[HASH_LEN])
+{
+    ret[HASH_LEN - 1] += (uint8_t)(p->now_ms / RESCAN_MS);
+    for (size_t i = 0; i < p->closures.count; i++)
+        for (size_t k = 0; k < p->closures.at[i].policy.len; k++)
+            ret[(i + k) % HASH_LEN] += p->closures.at[i].policy.p[k];
+}
+
 static void forget_outdated_results(struct closed_secrets_scan *c, const struct portion *p)
 {
-    uint8_t inputs[HASH_LEN] = {(uint8_t)(p->now_ms / RESCAN_MS)};
+    uint8_t inputs[HASH_LEN] = {0};
     shelf_each(p->shelf, add_input, inputs);
-    for (size_t i = 0; i < p->closures.count; i++) /* collateral changes them while the documents stay the same */
-        for (size_t k = 0; k < p->closures.at[i].policy.len; k++)
-            inputs[(i + k) % HASH_LEN] += p->closures.at[i].policy.p[k];
+    hash_circumstances(p, inputs);
     if (hash_equal(inputs, c->inputs))
         return;
 
@@ -145,8 +153,16 @@ void closed_secrets_tick(struct closed_secrets_scan *c, struct node *n)
         return;
 
     /* A running scan is never restarted, so it finishes even if the documents keep changing. */
-    if (!c->is_running)
+    if (!c->is_running) {
+        uint8_t seen[HASH_LEN] = {0};
+        u64be_put(shelf_revision_with_secrets(n->shelf) + n->counters.documents, seen);
+        hash_circumstances(&p, seen);
+        if (hash_equal(seen, c->seen))
+            return;
+
+        memcpy(c->seen, seen, HASH_LEN);
         forget_outdated_results(c, &p);
+    }
 
     c->current = !c->current;
     memset(c->results[c->current], 0, sizeof(c->results[0]));

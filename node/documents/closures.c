@@ -3,6 +3,7 @@
 #include "common/admission/enrolled_keys.h"
 #include "common/base/minmax.h"
 #include "common/documents/devices.h"
+#include "common/documents/shelf_revision.h"
 #include "common/evidence/issuer_keys.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/factors/approvals.h"
@@ -19,6 +20,8 @@
 struct closures {
     uint8_t inputs[HASH_LEN];
     uint64_t from_ms, until_ms; /* no item of collateral that was counted expires in between */
+    uint64_t revision;          /* of the shelf, when `policies` was computed */
+    uint8_t policies[HASH_LEN];
     size_t count;
     struct msg_closure at[CLOSURES_MAX];
     struct closure_texts {
@@ -253,19 +256,27 @@ static const struct document *policy_at(const struct node *n, const struct docum
 }
 
 /* A policy may arrive after the status that names it, so the policies are inputs too. */
-static void hash_inputs(const struct evaluation *e, const struct document *inventory, uint8_t ret[HASH_LEN])
+static void hash_policies(const struct evaluation *e, struct closures *c)
 {
-    collateral_set_digest(e->node->stock, ret);
-    for (size_t i = 0; i < HASH_LEN; i++)
-        ret[i] ^= e->root->hash[i] ^ e->status->hash[i] ^ inventory->hash[i];
-
+    c->revision = shelf_revision(e->node->shelf);
+    memset(c->policies, 0, HASH_LEN);
     for (size_t k = 0; k < e->status->status.document_count; k++) {
         const struct document *policy = policy_at(e->node, e->status, k);
         if (policy == NULL)
             continue;
         for (size_t i = 0; i < HASH_LEN; i++)
-            ret[i] ^= policy->hash[i];
+            c->policies[i] ^= policy->hash[i];
     }
+}
+
+static void hash_inputs(const struct evaluation *e, const struct document *inventory, uint8_t ret[HASH_LEN])
+{
+    if (e->result->revision != shelf_revision(e->node->shelf))
+        hash_policies(e, e->result);
+
+    collateral_set_digest(e->node->stock, ret);
+    for (size_t i = 0; i < HASH_LEN; i++)
+        ret[i] ^= e->root->hash[i] ^ e->status->hash[i] ^ inventory->hash[i] ^ e->result->policies[i];
 }
 
 struct closure_list closures_current(const struct node *n)

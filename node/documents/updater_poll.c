@@ -247,7 +247,10 @@ static void begin(struct updater_poll *a, const struct leaf *l)
     }
 
     a->state = ASKING;
-    ask(a, &status, 1, on_status);
+    if (a->node->sync != NULL && a->node->peer_has_same_status(a->node->sync, a->server))
+        ask_for_rest(a, NULL);
+    else
+        ask(a, &status, 1, on_status);
 }
 
 /* ---- the interface */

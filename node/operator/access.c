@@ -114,6 +114,19 @@ unsigned access_rights(const struct node *n, const struct access *a, bool admits
     return CALLER_INTRODUCED | rights_of_login(n, a);
 }
 
+/* A signer sends these two all the time, and the search of all policies could give it nothing that they need. */
+unsigned access_rights_for(const struct node *n, const struct access *a, bool admits_guests, enum message_type request)
+{
+    const struct document *root = shelf_root(n->shelf);
+    const bool is_poll = request == MESSAGE_VIEW_GET || request == MESSAGE_LEASE;
+    if (is_poll && a->proof == ACCESS_KEY && root != NULL) {
+        const unsigned rights = rights_in_root(&root->root, a->id);
+        if ((rights & LOGIN_STATUS) != 0)
+            return CALLER_INTRODUCED | rights;
+    }
+    return access_rights(n, a, admits_guests);
+}
+
 static bool is_valid_at(const struct access *a, uint64_t now_ms)
 {
     return a->expires_ms > now_ms && a->expires_ms <= now_ms + LOGIN_LIFETIME_MS_MAX + CLOCK_SKEW_MS;

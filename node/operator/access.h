@@ -26,5 +26,7 @@ MUST_CHECK int access_prove(const struct node *n, const struct message *m, struc
 bool access_has_expired(const struct node *n, const struct access *a);
 /* Returns bits of enum login_right and enum caller_right. */
 unsigned access_rights(const struct node *n, const struct access *a, bool admits_guests);
+/* The same, but it may leave out rights that this request cannot use. */
+unsigned access_rights_for(const struct node *n, const struct access *a, bool admits_guests, enum message_type request);
 
 #endif

@@ -290,7 +290,9 @@ static int identify(struct client *c)
     if (access_has_expired(c->all->context.node, a))
         return ERR_EXPIRED;
 
-    c->caller = (struct caller){.rights = rights_of(c->all, a), .has_key = a->proof == ACCESS_KEY};
+    const struct request_context *x = &c->all->context;
+    const unsigned rights = access_rights_for(x->node, a, x->host->admits_guests, c->request->type);
+    c->caller = (struct caller){.rights = rights, .has_key = a->proof == ACCESS_KEY};
     if (c->caller.has_key)
         memcpy(c->caller.key, a->id, sizeof(c->caller.key));
     if ((c->caller.rights & CALLER_MEMBER) != 0)

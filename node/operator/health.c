@@ -32,8 +32,8 @@ int health_refusal(const struct node *n, const struct mesh *mesh, const struct e
     if (broken->code != 0)
         return err_set(err, broken->code, "%s", broken->text);
 
-    enum audit_level weakest = audit_levels_weakest(audit_levels_in_force(n->shelf));
-    if (mesh == NULL || weakest == AUDIT_LOCAL)
+    enum audit_level weakest = audit_levels_weakest(mesh != NULL ? mesh_audit_levels(mesh) : 0);
+    if (weakest == AUDIT_LOCAL)
         return 0;
     return mesh_would_confirm(mesh, weakest, err);
 }
@@ -41,7 +41,7 @@ int health_refusal(const struct node *n, const struct mesh *mesh, const struct e
 static void fill_losses(const struct node *n, const struct mesh *mesh, struct health *h)
 {
     size_t able = 0, mirrors = mesh_cosigners(mesh, &able);
-    enum audit_level strongest = audit_levels_strongest(audit_levels_in_force(n->shelf));
+    enum audit_level strongest = audit_levels_strongest(mesh_audit_levels(mesh));
     if (strongest != AUDIT_LOCAL) {
         tolerance_add_mirrors(&h->losses, strongest, mirrors, able);
         (void)!mesh_would_confirm(mesh, strongest, &h->unconfirmed);

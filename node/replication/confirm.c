@@ -4,6 +4,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/audit_levels.h"
+#include "common/documents/shelf_revision.h"
 #include "common/ledger/entry.h"
 #include "node/ledger/own_checkpoints.h"
 #include "node/replication/inside.h"
@@ -323,10 +324,18 @@ void confirm_majority_reached(struct mesh *m, const struct gossip_action *a)
     give_all(m, &m->majority, buf_view(&m->majority_note), AUDIT_MAJORITY);
 }
 
+unsigned mesh_audit_levels(const struct mesh *m)
+{
+    if (m->audit_levels_revision == shelf_revision(m->node->shelf))
+        return m->audit_levels;
+    return audit_levels_in_force(m->node->shelf);
+}
+
 void confirm_follow_policies(struct mesh *m)
 {
-    bool is_used = audit_levels_have(audit_levels_in_force(m->node->shelf), AUDIT_MAJORITY);
-    gossip_use_majority(m->gossip, is_used, mesh_now(m));
+    m->audit_levels = mesh_audit_levels(m);
+    m->audit_levels_revision = shelf_revision(m->node->shelf);
+    gossip_use_majority(m->gossip, audit_levels_have(m->audit_levels, AUDIT_MAJORITY), mesh_now(m));
 }
 
 /* Checks the note against the current roster, as the next stage will, because a mirror's key may have changed. If that

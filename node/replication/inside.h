@@ -271,6 +271,8 @@ struct mesh {
     uint64_t keep_ms;            /* each commit of the confirmed note advances it by MESH_KEEP_MS */
     struct tree_head majority;   /* the newest that only a majority had cosigned; it is not stored */
     struct buf majority_note;
+    unsigned audit_levels; /* of the policies in force at this shelf_revision: */
+    uint64_t audit_levels_revision;
 
     struct mesh_wait *waits, *waits_last;
     size_t wait_count;

@@ -95,6 +95,8 @@ MUST_CHECK int mesh_subtrees(struct mesh *m, const struct msg_subtrees_get *requ
 /* The forks that are kept, as a message FORKS: at most 128 of them, and 3 MB; by their hashes. */
 MUST_CHECK int mesh_forks(struct mesh *m, void (*done)(void *arg, const struct message *forks, const struct err *err),
                           void *arg);
+/* Returns audit_levels_in_force, without reading the policies again if they have not changed. */
+unsigned mesh_audit_levels(const struct mesh *m);
 /* Does every connected mirror hold all that this node has written? True for one that is halted or not ready. */
 bool mesh_is_held(const struct mesh *m);
 /* No more waits after it; those that are there are done with ERR_CLOSED. Before node_log_stop. */

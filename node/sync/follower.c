@@ -72,6 +72,7 @@ void follower_stop(struct follower *f)
     f->intake = NULL;
     f->dial = NULL;
     f->tls = NULL;
+    memset(f->status_hash, 0, HASH_LEN);
 
     feed_items_done(&f->page.items);
     root_pages_done(&f->page.roots);
@@ -396,6 +397,20 @@ static void on_root_page(struct follower *f, const struct msg_documents *documen
         fail_with(f, rc, err_advice_text(rc));
 }
 
+static void note_status(struct follower *f)
+{
+    for (size_t i = 0; i < f->page.items.current_count; i++) {
+        const struct feed_item *item = &f->page.items.at[i];
+        if (item->kind == FEED_KIND_CURRENT && item->row.type == DOCUMENT_STATUS)
+            memcpy(f->status_hash, item->row.hash, HASH_LEN);
+    }
+}
+
+bool follower_has_same_status(const struct follower *f)
+{
+    return shelf_find_hash(f->host->papers->node->shelf, DOCUMENT_STATUS, f->status_hash) != NULL;
+}
+
 static void on_feed(struct follower *f, const struct msg_feed *feed)
 {
     int rc = feed->cursor.len > 0 && feed->cursor.len <= SYNC_CURSOR_MAX ? 0 : ERR_FORMAT;
@@ -410,6 +425,7 @@ static void on_feed(struct follower *f, const struct msg_feed *feed)
     memcpy(f->page.end.at, feed->cursor.p, feed->cursor.len);
     f->page.end.len = feed->cursor.len;
     f->page.has_more = feed->has_more != 0;
+    note_status(f);
 
     root_pages_name(f->host->papers->node->shelf, f->page.roots.name);
     if (f->page.items.lacks_root_pages)

@@ -42,7 +42,8 @@ struct follower {
     struct tls_context *tls;
     struct dial *dial;
     struct intake *intake;
-    struct sync_cursor cursor; /* for the next FeedGet */
+    uint8_t status_hash[HASH_LEN]; /* as the other node last named it on this connection, or zeros */
+    struct sync_cursor cursor;     /* for the next FeedGet */
 
     struct { /* the Feed that is being worked through */
         struct feed_items items;
@@ -68,7 +69,8 @@ struct follower {
 
 /* f must not move afterwards. */
 void follower_init(struct follower *f, struct follower_host *host, const char *name);
-void follower_tick(struct follower *f); /* ten times a second, while the node is to be followed */
+void follower_tick(struct follower *f);                  /* ten times a second, while the node is to be followed */
+bool follower_has_same_status(const struct follower *f); /* false without a connection */
 /* The other node has shown that it is up, so a pause after a failure ends early. */
 void follower_wake(struct follower *f);
 /* Closes the connection and frees all memory. A later tick continues where it stopped. */

@@ -348,6 +348,14 @@ static void start_saving(struct sync *s)
 
 /* ---- running */
 
+static bool peer_has_same_status(const struct sync *s, const char *name)
+{
+    for (size_t i = 0; i < s->peer_count; i++)
+        if (str_equal(s->peers[i]->follower.name, name))
+            return follower_has_same_status(&s->peers[i]->follower);
+    return false;
+}
+
 int sync_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), void *arg, struct sync **ret)
 {
     struct sync *s = calloc(1, sizeof(*s));
@@ -357,6 +365,7 @@ int sync_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), void
     }
 
     s->node = p->node;
+    s->node->peer_has_same_status = peer_has_same_status;
     s->host = (struct follower_host){.papers = p, .loop = loop, .changed = changed, .arg = arg};
     s->origin = sync_state_origin(s->node);
     s->is_restoring = true; /* until update_state has looked */

@@ -9,6 +9,7 @@
 #include "common/admission/chain.h"
 #include "common/base/clock.h"
 #include "common/documents/shelf.h"
+#include "common/documents/shelf_revision.h"
 #include "proto/level.h"
 #include "tests/lib/network.h"
 #include <stdio.h>
@@ -713,6 +714,23 @@ static void the_status_says_which_policy_is_in_force(void **state)
     assert_null(shelf_policy_in_force(shelf, bytes_str("web-policy")));
 }
 
+static void the_revision_changes_only_with_the_documents(void **state)
+{
+    (void)state;
+    accept_all();
+    uint64_t revision = shelf_revision(shelf);
+    assert_int_not_equal(shelf_revision_with_secrets(shelf), revision);
+
+    for (int is_known = 0; is_known <= 1; is_known++) {
+        assert_int_equal(offer_changed(net.policy_text, "\nversion: 1\n", "\nversion: 2\n", KEY_BIT(KEY_POLICY)), 0);
+        assert_int_equal(shelf_revision(shelf) == revision, is_known);
+        revision = shelf_revision(shelf);
+    }
+
+    assert_int_equal(offer_status(2, NAMED_POLICY, 2, "", KEY_BIT(KEY_STATUS)), 0);
+    assert_int_not_equal(shelf_revision(shelf), revision);
+}
+
 /* The version in the status only grows: the hash beside it must be of that version, not of an older one. */
 static void an_older_policy_is_not_in_force_as_a_newer_one(void **state)
 {
@@ -1018,6 +1036,7 @@ int main(void)
         STORY(policies_stand_beside_one_another),
         STORY(an_older_policy_is_taken_when_it_is_named),
         STORY(the_status_says_which_policy_is_in_force),
+        STORY(the_revision_changes_only_with_the_documents),
         STORY(an_older_policy_is_not_in_force_as_a_newer_one),
         STORY(owners_may_sign_a_policy_later),
         STORY(owners_may_sign_a_policy_apart),
