@@ -32,7 +32,7 @@ static void touch(struct row *r, struct document *d)
 
 void shelf_load_archived(const struct shelf *s, enum document_type type, struct bytes name, const uint8_t *hash)
 {
-    if (!shelf_is_partial(s, type))
+    if (!shelf_is_partial(s, type) || s->archive.recall == NULL)
         return;
 
     /* The newest version of any other policy is never evicted. */

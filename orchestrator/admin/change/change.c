@@ -240,6 +240,17 @@ static int add_document(struct change *c, struct change_phase *phase, struct byt
     return check_follows(c, d, err);
 }
 
+static bool next_document(const struct change *c, struct cursor *in, struct bytes *ret_text)
+{
+    name_text name;
+    if (shelf_level(c->base) < LEVEL_MANY_POLICIES || !change_lines_text(in, "same-policy", name, sizeof(name)))
+        return change_lines_block(in, "document", ret_text);
+
+    const struct document *policy = shelf_find(c->base, DOCUMENT_POLICY, bytes_str(name));
+    *ret_text = policy != NULL ? policy->text : bytes_str(""); /* the parser refuses an empty text */
+    return true;
+}
+
 static int read_parts(struct change *c, struct change_phase *phase, struct cursor *in, struct err *err)
 {
     struct parts *parts = NULL;
@@ -267,6 +278,11 @@ static int read_parts(struct change *c, struct change_phase *phase, struct curso
 
 static bool next_edit(struct cursor *in, struct change_edit *ret)
 {
+    ret->kind = CHANGE_HALT_POLICY;
+    ret->removes = change_lines_text(in, CHANGE_REMOVE_POLICY_KEY, ret->name, sizeof(ret->name));
+    if (ret->removes)
+        return true;
+
     for (ret->kind = 0; ret->kind < CHANGE_EDIT_KINDS; ret->kind++)
         if (change_lines_text(in, edit_keys[ret->kind], ret->name, sizeof(ret->name)))
             return true;
@@ -286,6 +302,8 @@ static int read_edits(struct change *c, struct change_phase *phase, struct curso
             edit.kind == CHANGE_LIFT_HALT ? change_halt_parse(edit.name, &halt) : name_ok(bytes_str(edit.name));
         if (!is_well_named)
             return err_set(err, ERR_FORMAT, "%s has a malformed name", edit_keys[edit.kind]);
+        if (edit.removes && shelf_level(c->base) < LEVEL_MANY_POLICIES)
+            return err_set(err, ERR_FORMAT, CHANGE_REMOVE_POLICY_KEY " needs level %u", LEVEL_MANY_POLICIES);
         phase->edits[phase->edit_count++] = edit;
     }
     return 0;
@@ -396,7 +414,7 @@ static int read_phase(struct change *c, struct cursor *in, struct err *err)
     struct change_phase *phase = &c->phases[c->phase_count++];
     struct bytes text;
     phase->documents = &c->documents[c->document_count];
-    while (change_lines_block(in, "document", &text))
+    while (next_document(c, in, &text))
         TRY(add_document(c, phase, text, err));
     phase->root = find_among(c, c->document_count, DOCUMENT_ROOT, "");
     TRY(check_teams(c, phase, err));

@@ -9,9 +9,10 @@
  *   base-part: LENGTH        an index or part of that inventory or status which the change needs
  *   step: 1
  *   document: LENGTH         the unsigned text of a next root, removal, roster, inventory or policy, in this order
+ *   same-policy: NAME        from level 5 on, in place of a document that repeats a policy of the base
  *   part: LENGTH             an index or part that this phase's inventory or status adds
  *   revoke-node: NAME        also revoke-device, halt-policy, lift-halt, lift-revocation, lift-withdrawal, lift-device,
- *                            reset-clock
+ *                            remove-policy, reset-clock
  *   step: 2
  *   …
  *   key-attestation: LENGTH  one for each node that gets a new one
@@ -55,7 +56,9 @@ enum change_edit_kind {
 struct change_edit {
     enum change_edit_kind kind;
     char name[NAME_MAX_LEN + 8];
+    bool removes; /* with CHANGE_HALT_POLICY: the policy also leaves the status, and the line has the following key */
 };
+#define CHANGE_REMOVE_POLICY_KEY "remove-policy"
 
 /* A policy may have the same text as the one before it. Only its signatures are then replaced, because the policy role
  * has new keys.
@@ -149,9 +152,10 @@ const struct withdrawal *change_find_withdrawal(const struct document *status, c
 /* ---- change_lift.c */
 
 struct change_edit change_next_clock_reset(const struct document *status);
-bool change_lifts_device(const struct change_edit *lifts, size_t count);
+bool change_lifts_row(const struct document *status, const struct change_edit *lifts, size_t count);
 /* Sets *ret to a reference to the parts for change_lifting_status, or to NULL if there are none. Lifting the revocation
- * of a device needs all parts of `status`, and returns ERR_DOCUMENTS if one is missing. */
+ * of a device, or the halt of a removed policy, needs all parts of `status`, and returns ERR_DOCUMENTS if one is
+ * missing. */
 MUST_CHECK int change_lifting_parts(const struct document *status, const struct change_edit *lifts, size_t count,
                                     struct parts **ret, struct err *err);
 /* Initialises ret_text with the status that lifts these halts and revocations of `status`. ERR_NOT_FOUND: `status` does

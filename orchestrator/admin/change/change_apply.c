@@ -9,6 +9,7 @@
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include <stdlib.h>
 #include <string.h>
@@ -102,6 +103,8 @@ static int collect_edits(const struct change_phase *phase, struct renew_changes 
             c->revoke_nodes[c->revoke_node_count++] = e->name;
         else if (e->kind == CHANGE_REVOKE_DEVICE)
             c->revoke_devices[c->revoke_device_count++] = e->name;
+        else if (e->removes)
+            c->removed_policies[c->removed_policy_count++] = e->name;
         else if (e->kind == CHANGE_HALT_POLICY)
             c->halt_policies[c->halt_policy_count++] = e->name;
         else if (e->kind == CHANGE_LIFT_REVOCATION)
@@ -233,9 +236,33 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
     return rc;
 }
 
+/* The guard must see each policy that the change concerns. A removed policy whose halt it lifts is named again. */
+static void select_policies(struct remote *r, const struct change *c, const struct change_phase *phase)
+{
+    for (size_t i = 0; i < phase->edit_count; i++) {
+        struct halt h;
+        if (phase->edits[i].kind == CHANGE_LIFT_HALT && change_halt_parse(phase->edits[i].name, &h) &&
+            h.policy[0] != '\0')
+            remote_policies_select(r, h.policy);
+    }
+
+    for (size_t i = 0; i < c->document_count && remote_policies_are_partial(r->shelf); i++) {
+        const struct document *d = c->documents[i].next;
+        if (d->type == DOCUMENT_POLICY)
+            remote_policies_select(r, d->name);
+        else if (d->type != DOCUMENT_INVENTORY && d->type != DOCUMENT_STATUS)
+            remote_policies_select_all(r);
+    }
+    if (change_has_edit(c, CHANGE_REVOKE_NODE, NULL))
+        remote_policies_select_all(r);
+}
+
 int change_apply(struct remote *r, const struct change_signatures *s, uint64_t status_span_ms, unsigned skips,
                  struct err *err)
 {
+    select_policies(r, s->change, &s->change->phases[0]); /* a lift has one phase */
+    TRY(remote_policies_sync(r, err));
+
     struct change_progress progress = change_progress_of(s, r->shelf);
     struct applying a = {.remote = r, .signatures = s, .phase = progress.phases_done, .skips = skips};
     TRY(check_state(&progress, err));

@@ -12,6 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define RENEWED_POLICIES_MAX 64u
+
 void change_draft_init(struct change_draft *d, const struct shelf *base)
 {
     /* Only an earlier root verifies the status of a key that was replaced. */
@@ -68,6 +70,24 @@ void change_draft_document(struct change_draft *d, struct bytes text)
         buf_printf(&d->names, "\n%s\n", name);
 }
 
+static bool has_many_policies(const struct change_draft *d)
+{
+    return shelf_last_status(d->base)->status.document_count > SHELF_POLICIES_EARLIER_MAX + 3;
+}
+
+void change_draft_same_policy(struct change_draft *d, const struct document *policy)
+{
+    if (d->has_whole_base && d->has_open_phase && has_many_policies(d))
+        buf_printf(&d->phases, "same-policy: %s\n", policy->name);
+    else
+        change_draft_document(d, policy->text);
+}
+
+bool change_draft_may_renew_policy(const struct change_draft *d)
+{
+    return d->renewed_policy_count < RENEWED_POLICIES_MAX || !has_many_policies(d);
+}
+
 void change_draft_keep_baseline(struct change_draft *d, const struct document *root)
 {
     const struct document *baseline = shelf_baseline(d->base, DOCUMENT_STATUS);
@@ -84,14 +104,24 @@ void change_draft_keep_baseline(struct change_draft *d, const struct document *r
         change_draft_document(d, baseline->text);
 }
 
-void change_draft_edit(struct change_draft *d, enum change_edit_kind kind, const char *name)
+static void write_edit(struct change_draft *d, const char *key, const char *name)
 {
     if (d->edit_count == CHANGE_EDITS_MAX)
         change_draft_end_phase(d);
     open_phase(d);
-    buf_printf(&d->phases, "%s: %s\n", change_edit_key(kind), name);
+    buf_printf(&d->phases, "%s: %s\n", key, name);
     buf_printf(&d->names, "\n%s\n", name);
     d->edit_count++;
+}
+
+void change_draft_edit(struct change_draft *d, enum change_edit_kind kind, const char *name)
+{
+    write_edit(d, change_edit_key(kind), name);
+}
+
+void change_draft_remove_policy(struct change_draft *d, const char *name)
+{
+    write_edit(d, CHANGE_REMOVE_POLICY_KEY, name);
 }
 
 void change_draft_attestation(struct change_draft *d, struct bytes text)
@@ -149,7 +179,7 @@ int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, 
     TRY(rc);
 
     /* Every reader builds the next parts from those of the base, to see that nothing else is lifted. */
-    if (change_lifts_device(lifts, count)) {
+    if (change_lifts_row(status, lifts, count)) {
         TRY(write_own_parts("base-part", status->parts, NULL, &d->base_parts, err));
         TRY(change_lifting_parts(status, lifts, count, &next, err));
         rc = write_own_parts("part", next, status->parts, &d->phases, err);
@@ -239,6 +269,7 @@ int change_draft_renew(struct change_draft *d, const struct document *old, uint6
     const uint64_t span_ms = old->type == DOCUMENT_POLICY ? POLICY_LIFETIME_MS : CHANGE_LIFETIME_MS;
     struct buf text;
     TRY(next_version_text(d->base, old, now_ms, span_ms, &text, err));
+    d->renewed_policy_count += old->type == DOCUMENT_POLICY;
     change_draft_document(d, buf_view(&text));
     buf_done(&text);
     return 0;
@@ -296,7 +327,7 @@ static int renew_all(struct change_draft *d, uint64_t now_ms, struct err *err)
 
     for (size_t i = 0; i < status->status.document_count; i++) {
         const struct document *policy = change_draft_policy(d->base, &status->status.documents[i]);
-        if (change_draft_policy_is_due(d->base, policy, now_ms))
+        if (change_draft_policy_is_due(d->base, policy, now_ms) && change_draft_may_renew_policy(d))
             TRY(change_draft_renew(d, policy, now_ms, err));
     }
     return 0;

@@ -10,7 +10,7 @@ struct change_draft {         /* failures are sticky, and change_draft_finish re
     struct buf older_roots, base_parts, phases;
     struct buf names; /* that its policies and edits have, each between two line ends */
     bool has_whole_base;
-    size_t phase_count, edit_count; /* edit_count: of the open phase */
+    size_t phase_count, renewed_policy_count, edit_count; /* edit_count: of the open phase */
     bool has_open_phase, keeps_baseline;
     uint64_t restore_since_ms; /* the caller sets it for a restore */
 };
@@ -28,6 +28,10 @@ void change_draft_keep_baseline(struct change_draft *d, const struct document *r
 /* Adds the parts in which the next inventory differs from the base. ERR_DOCUMENTS: one of them is missing. */
 MUST_CHECK int change_draft_parts(struct change_draft *d, struct parts *next, struct err *err);
 void change_draft_edit(struct change_draft *d, enum change_edit_kind kind, const char *name);
+void change_draft_remove_policy(struct change_draft *d, const char *name);
+void change_draft_same_policy(struct change_draft *d, const struct document *policy); /* after a new root */
+/* A large network renews its policies in several changes, because each has limited room for texts and signers. */
+bool change_draft_may_renew_policy(const struct change_draft *d);
 void change_draft_end_phase(struct change_draft *d);
 void change_draft_attestation(struct change_draft *d, struct bytes text); /* after the last phase */
 

@@ -27,19 +27,18 @@ void change_halt_name(const struct halt *h, char ret[NAME_MAX_LEN + 8])
         (void)snprintf(ret, NAME_MAX_LEN + 8, "policy/%s", h->policy);
 }
 
-static bool is_halt_named(const struct halt *h, const char *name)
-{
-    char own[NAME_MAX_LEN + 8];
-    change_halt_name(h, own);
-    return str_equal(own, name);
-}
-
 bool change_has_halt(const struct document *status, const char *name)
 {
-    for (size_t i = 0; i < status->status.halt_count; i++)
-        if (is_halt_named(&status->status.halts[i], name))
+    struct halt wanted;
+    if (!change_halt_parse(name, &wanted))
+        return false;
+
+    for (size_t i = 0; i < status->status.halt_count; i++) {
+        const struct halt *h = &status->status.halts[i];
+        if (h->network == wanted.network && str_equal(h->node, wanted.node) && str_equal(h->policy, wanted.policy))
             return true;
-    return false;
+    }
+    return revoked_check_policy(status, bytes_str(wanted.policy)) == ERR_REVOKED;
 }
 
 const struct withdrawal *change_find_withdrawal(const struct document *status, const char *what)

@@ -21,11 +21,30 @@ static bool is_lifted(const struct change_edit *lifts, size_t count, enum change
     return false;
 }
 
+/* Returns the name of the policy whose halt it lifts, or an empty view. */
+static struct bytes policy_of(const struct change_edit *lift)
+{
+    static const char prefix[] = "policy/";
+    const bool is_policy = lift->kind == CHANGE_LIFT_HALT && strncmp(lift->name, prefix, strlen(prefix)) == 0;
+    return is_policy ? bytes_str(lift->name + strlen(prefix)) : BYTES_NONE;
+}
+
+static bool is_row_lifted(const struct change_edit *lifts, size_t count, const char *id)
+{
+    for (size_t i = 0; i < count && revoked_is_policy_id(id); i++) {
+        name_text lifted;
+        revoked_policy_id(policy_of(&lifts[i]), lifted);
+        if (policy_of(&lifts[i]).len > 0 && str_equal(lifted, id))
+            return true;
+    }
+    return is_lifted(lifts, count, CHANGE_LIFT_DEVICE, id);
+}
+
 static bool is_revocation_lifted(const struct change_edit *lifts, size_t count, const struct revocation *r)
 {
     if (r->kind == REVOKED_NODE)
         return is_lifted(lifts, count, CHANGE_LIFT_REVOCATION, r->id);
-    return r->kind == REVOKED_DEVICE && is_lifted(lifts, count, CHANGE_LIFT_DEVICE, r->id);
+    return r->kind == REVOKED_DEVICE && is_row_lifted(lifts, count, r->id);
 }
 
 /* ---- the parts */
@@ -39,7 +58,7 @@ struct keeping {
 static int keep_device(void *arg, const char *id)
 {
     struct keeping *k = arg;
-    if (!is_lifted(k->lifts, k->count, CHANGE_LIFT_DEVICE, id))
+    if (!is_row_lifted(k->lifts, k->count, id))
         revoked_pack_device(id, &k->rows);
     return 0;
 }
@@ -51,10 +70,10 @@ static int keep_withdrawal(void *arg, const struct withdrawal *w)
     return 0;
 }
 
-bool change_lifts_device(const struct change_edit *lifts, size_t count)
+bool change_lifts_row(const struct document *status, const struct change_edit *lifts, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        if (lifts[i].kind == CHANGE_LIFT_DEVICE)
+        if (revoked_check_policy(status, policy_of(&lifts[i])) == ERR_REVOKED || lifts[i].kind == CHANGE_LIFT_DEVICE)
             return true;
     return false;
 }
@@ -62,7 +81,7 @@ bool change_lifts_device(const struct change_edit *lifts, size_t count)
 int change_lifting_parts(const struct document *status, const struct change_edit *lifts, size_t count,
                          struct parts **ret, struct err *err)
 {
-    if (!change_lifts_device(lifts, count)) {
+    if (!change_lifts_row(status, lifts, count)) {
         *ret = status->parts != NULL ? parts_ref(status->parts) : NULL;
         return 0;
     }

@@ -1,6 +1,7 @@
 /* change_progress: a change has no state of its own, so its progress follows from the documents alone. */
 #include "orchestrator/admin/change/change_progress.h"
 #include "common/documents/revoked.h"
+#include "common/documents/shelf_archive.h"
 #include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -31,12 +32,8 @@ static bool leaves_out(const struct shelf *base, enum document_type type, const 
 
 static bool names_policy(const struct document *status, const char *name, const uint8_t hash[HASH_LEN])
 {
-    for (size_t i = 0; i < status->status.document_count; i++) {
-        const struct status_entry *e = &status->status.documents[i];
-        if (e->type == DOCUMENT_POLICY && str_equal(e->name, name))
-            return hash_equal(e->hash, hash);
-    }
-    return false;
+    const struct status_entry *e = status_find_entry(&status->status, DOCUMENT_POLICY, bytes_str(name));
+    return e != NULL && hash_equal(e->hash, hash);
 }
 
 static bool starts_from(const struct shelf *base, const struct document *d)
@@ -44,6 +41,23 @@ static bool starts_from(const struct shelf *base, const struct document *d)
     if (leaves_out(base, d->type, d->name))
         return names_policy(shelf_last_status(base), d->name, d->hash);
     return is_same(d, find_live(base, d));
+}
+
+/* A partial shelf lacks a policy only if the status names its newest version (remote_policies.h). The result then is
+ * `stub`, with only the version and the hash. */
+static const struct document *find_newest(const struct shelf *live, const struct document *like, struct document *stub)
+{
+    const struct document *held = find_live(live, like);
+    if (held != NULL || like->type != DOCUMENT_POLICY || !shelf_is_partial(live, DOCUMENT_POLICY))
+        return held;
+
+    const struct status_entry *e =
+        status_find_entry(&shelf_last_status(live)->status, like->type, bytes_str(like->name));
+    if (e == NULL)
+        return NULL;
+    stub->version = e->version;
+    memcpy(stub->hash, e->hash, HASH_LEN);
+    return stub;
 }
 
 /* Is this one of the documents that the change publishes? */
@@ -58,6 +72,8 @@ static bool is_published_by(const struct change *c, const struct document *d)
 static bool has_edit(const struct document *status, const struct change_edit *e)
 {
     char halt[sizeof(e->name) + 8];
+    if (e->removes)
+        return revoked_is_removed_policy(status, bytes_str(e->name));
     if (e->kind == CHANGE_RESET_CLOCK)
         return status->status.clock_resets >= strtoull(e->name, NULL, 10);
     if (e->kind == CHANGE_REVOKE_NODE)
@@ -80,12 +96,8 @@ static bool is_named(const struct document *status, const struct document *d)
     if (d->type == DOCUMENT_REMOVAL) /* the root names it */
         return true;
 
-    for (size_t i = 0; i < status->status.document_count; i++) {
-        const struct status_entry *e = &status->status.documents[i];
-        if (e->type == d->type && str_equal(e->name, d->name))
-            return e->version >= d->version;
-    }
-    return false;
+    const struct status_entry *e = status_find_entry(&status->status, d->type, bytes_str(d->name));
+    return e != NULL && e->version >= d->version;
 }
 
 static bool is_done(const struct change_phase *phase, const struct shelf *live)
@@ -95,7 +107,8 @@ static bool is_done(const struct change_phase *phase, const struct shelf *live)
         return false;
 
     for (size_t i = 0; i < phase->document_count; i++) {
-        const struct document *d = phase->documents[i].next, *held = find_live(live, d);
+        struct document stub;
+        const struct document *d = phase->documents[i].next, *held = find_newest(live, d, &stub);
         if (d->type == DOCUMENT_STATUS ? status->version <= d->version
                                        : held == NULL || held->version < d->version || !is_named(status, d))
             return false;
@@ -128,7 +141,10 @@ static void set_outdated(struct comparing *k, enum document_type type, const cha
 
 static void compare(struct comparing *k, enum document_type type, const char *name)
 {
-    const struct document *held = shelf_find(k->live, type, bytes_str(name));
+    struct document stub;
+    const struct document *known = change_find(k->change, k->change->phase_count, type, name);
+    const struct document *held =
+        known != NULL ? find_newest(k->live, known, &stub) : shelf_find(k->live, type, bytes_str(name));
     const struct document *base = shelf_find(k->change->base, type, bytes_str(name));
     /* A new root removes the documents of the keys that it replaces, until their successors arrive. */
     const bool may_be_missing = base == NULL || k->has_begun;
@@ -192,9 +208,10 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
     if (shelf_last_status(live) == NULL || shelf_root(live) == NULL)
         return (struct change_progress){CHANGE_OUTDATED, 0, "it does not start from a root and status known here"};
 
+    struct document stub;
     if (is_complete)
         for (size_t i = 0; i < c->document_count; i++)
-            k.has_begun = k.has_begun || is_published_by(c, find_live(live, c->documents[i].next));
+            k.has_begun = k.has_begun || is_published_by(c, find_newest(live, c->documents[i].next, &stub));
     compare_documents(&k);
     const bool is_unbegun_restore = c->restore_since_ms != 0 && !k.has_begun;
     if (is_unbegun_restore && (p.state == CHANGE_OUTDATED || !change_restore_covers(c, live)))

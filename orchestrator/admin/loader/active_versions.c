@@ -2,6 +2,7 @@
 #include "orchestrator/admin/loader/active_versions.h"
 #include "common/base/file.h"
 #include "common/documents/folder.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include <dirent.h>
 #include <stdio.h>
 #include <string.h>
@@ -77,6 +78,9 @@ struct document *active_versions_find(const struct loader *l, const struct statu
     if (held != NULL)
         return document_ref(held);
 
+    if (e->type == DOCUMENT_POLICY && l->remote != NULL && remote_policies_omit(l->remote, bytes_str(e->name)))
+        return NULL;
+
     search_directory(&q, l->extra_directory);
     search_directory(&q, l->directory);
     return q.found;
@@ -137,7 +141,8 @@ void active_versions_save(const struct loader *l, const struct document *status)
             write_if_changed(path, d->note);
     }
 
-    remove_others(directory, status, shelf_last_status(s));
+    if (!remote_policies_are_partial(s))
+        remove_others(directory, status, shelf_last_status(s));
 }
 
 struct other_file {

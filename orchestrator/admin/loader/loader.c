@@ -4,10 +4,12 @@
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/documents/parts_files.h"
+#include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/loader/host_node.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/documents/depot.h"
@@ -178,6 +180,9 @@ static int load_directory(struct loader *l, const struct loader_source *source, 
     if (source->network != NULL)
         TRY(new_shelf(l, l->files.at[0]->claim.network, NULL, err));
 
+    const bool is_selective = l->remote != NULL && remote_policies_are_partial(l->remote->shelf);
+    l->files.omits_name = is_selective ? remote_policies_omit_file : NULL;
+    l->files.arg = l->remote;
     l->files.skips_envelope = source->skips_bad_envelopes ? loader_print_skipped : NULL;
     if (source->extra_directory != NULL)
         TRY(folder_read(source->extra_directory, &l->files, err));
@@ -187,6 +192,8 @@ static int load_directory(struct loader *l, const struct loader_source *source, 
         TRY(restore_pinned_root(l, root_hash, err));
     else if (l->config != NULL)
         TRY(new_shelf(l, l->config->network, root_hash, err));
+    if (is_selective)
+        shelf_set_partial(l->shelf, DOCUMENT_POLICY);
     TRY(restore_files(l, &l->files, DOCUMENT_NONE, err));
 
     if (shelf_root(l->shelf) != NULL)
@@ -334,7 +341,10 @@ static int load_cache(struct loader *l, const struct loader_source *source, stru
 static int sync_remote(struct loader *l, struct err *err)
 {
     const struct loader_source *source = &l->source;
-    const struct remote_source remote = {.config = source->config, .key = source->key};
+    const struct remote_source remote = {.config = source->config,
+                                         .key = source->key,
+                                         .is_selective = source->is_selective,
+                                         .key_name = source->key_name};
     struct err why = {0};
     if (l->remote == NULL) {
         int rc = remote_open(&remote, &l->remote, &why);

@@ -71,6 +71,8 @@ struct loader_source {
     bool is_offline;       /* --offline: no node is contacted, and loader.remote is NULL */
     bool suggests_offline; /* the command has that option, and an error may point to it */
     bool accepts_minority; /* for commands that sign nothing: a failed sync is only a warning (loader.sync_error) */
+    bool is_selective;     /* in LOADER_WITH_EXPIRED; this and key_name are those of struct remote_source */
+    const char *key_name;
     struct remote *remote; /* in place of `config` and `key`: an open remote, which is borrowed and not synced again */
 };
 

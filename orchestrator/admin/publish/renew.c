@@ -13,6 +13,7 @@
 #include "orchestrator/admin/publish/hold_back.h"
 #include "orchestrator/admin/publish/issued_archive.h"
 #include "orchestrator/admin/publish/next_revocations.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/base/words.h"
 #include "proto/level.h"
 #include <stdio.h>
@@ -36,7 +37,7 @@ static bool lifts_removal(const struct renew_changes *c, const char *id)
     for (size_t i = 0; i < c->lifted_count; i++) {
         name_text lifted;
         revoked_policy_id(bytes_str(c->lifted[i].policy), lifted);
-        if (str_equal(lifted, id))
+        if (c->lifted[i].policy[0] != '\0' && str_equal(lifted, id))
             return true;
     }
     return c->lift_halts && c->lift_revocations;
@@ -129,8 +130,8 @@ static int keep_named(struct filling *f, const struct document *last, const stru
             continue;
 
         if (mine == NULL) {
-            bool is_halted_policy = e->type == DOCUMENT_POLICY && status_halts(next, BYTES_NONE, bytes_str(e->name));
-            if (!is_halted_policy)
+            const bool is_lost_policy = e->type == DOCUMENT_POLICY && !remote_policies_are_partial(f->shelf);
+            if (!is_lost_policy || !status_halts(next, BYTES_NONE, bytes_str(e->name)))
                 add_entry(f, e);
         } else if (mine->version < e->version) {
             *mine = *e;

@@ -11,6 +11,7 @@
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_clock.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -275,11 +276,26 @@ static int run(struct attempt *a, struct err *err)
     return publish(a, shelf_status(a->documents.shelf), err);
 }
 
+static bool is_active(const struct shelf *s, const struct document *d)
+{
+    const struct document *status = shelf_status(s);
+    return status != NULL && status_entry_names(status_find_entry(&status->status, d->type, BYTES_NONE), d);
+}
+
+/* A new root or roster concerns every policy. */
+static int sync_for_status(struct remote *r, struct err *err)
+{
+    TRY(remote_sync(r, err));
+    if (!is_active(r->shelf, shelf_root(r->shelf)) || !is_active(r->shelf, shelf_roster(r->shelf)))
+        remote_policies_select_all(r);
+    return remote_policies_sync(r, err);
+}
+
 int status_publish(struct remote *r, const struct status_request *request, struct status_result *ret, struct err *err)
 {
     struct status_result result = {.status = NULL};
     struct err why = {0};
-    int rc = remote_sync(r, &why);
+    int rc = sync_for_status(r, &why);
     for (unsigned count = 1; rc == 0; count++) {
         struct attempt a = {.remote = r, .request = request, .result = &result};
         repair_nodes(r);
@@ -291,7 +307,7 @@ int status_publish(struct remote *r, const struct status_request *request, struc
 
         /* Another attempt is useless unless the nodes show what the refusal was about. */
         const uint64_t change_count = r->change_count;
-        if (remote_sync(r, NULL) != 0 || (r->change_count == change_count && r->status_count < 2))
+        if (sync_for_status(r, NULL) != 0 || (r->change_count == change_count && r->status_count < 2))
             break;
         rc = 0;
     }

@@ -23,6 +23,7 @@ target_sources(enf_admin PRIVATE
   remote_open.c
   remote_pages.c
   remote_payload.c
+  remote_policies.c
   remote_publish.c
   remote_reserve.c
   remote_roots.c

@@ -29,7 +29,9 @@ struct remote_source {
     const struct invitation *invitation;
     const char *key; /* a KEY, as user_key_open takes it */
     const struct user_key *opened_key;
-    bool is_quiet; /* no progress and no warnings on stderr */
+    bool is_quiet;        /* no progress and no warnings on stderr */
+    bool is_selective;    /* see remote_policies.h */
+    const char *key_name; /* with is_selective: also selects the policies that list a key with this name */
 };
 
 struct remote_node {

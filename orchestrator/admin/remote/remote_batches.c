@@ -3,8 +3,10 @@
 #include "common/documents/owner_record.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/repair.h"
+#include "common/documents/revoked.h"
 #include "common/documents/shelf_team.h"
 #include "orchestrator/admin/remote/remote_connection.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/base/loop.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -67,15 +69,21 @@ static bool is_wanted_version(const struct document *d, const struct remote_enve
            memcmp(d->envelope.owner, wanted->owner, ED25519_PUBLIC_LEN) == 0;
 }
 
-/* Returns a new reference, or NULL. */
-static struct document *verify(const struct remote *r, struct bytes note, const struct remote_envelope *wanted)
+/* Returns a new reference, or NULL. `policy` is NULL, unless the shelf lacks the envelope's policy. */
+static struct document *verify(const struct remote *r, struct bytes note, struct document *policy,
+                               const struct remote_envelope *wanted)
 {
     struct document_claim claim;
     if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_ENVELOPE)
         return NULL;
 
     struct policy_search v = {.note = note, .policy = claim.policy, .root = shelf_root(r->shelf)};
-    shelf_each(r->shelf, try_policy, &v);
+    if (policy == NULL)
+        policy = shelf_find(r->shelf, DOCUMENT_POLICY, bytes_str(claim.policy));
+    if (policy != NULL)
+        try_policy(&v, policy);
+    if (v.envelope == NULL)
+        shelf_each(r->shelf, try_policy, &v);
 
     const struct document *d = v.envelope;
     struct document *effective = NULL;
@@ -85,15 +93,15 @@ static struct document *verify(const struct remote *r, struct bytes note, const 
     return effective;
 }
 
-struct document *remote_batches_recognize(const struct remote *r, struct bytes note,
-                                          const struct remote_envelope *wanted)
+static struct document *recognize(const struct remote *r, struct bytes note, struct document *policy,
+                                  const struct remote_envelope *wanted)
 {
     if (note.len == 0)
         return NULL;
     if (wanted->is_record)
         return verify_record(r, note, wanted);
 
-    struct document *d = verify(r, note, wanted);
+    struct document *d = verify(r, note, policy, wanted);
     if (d != NULL && hash_equal(d->hash, wanted->hash) && hash_equal(d->envelope.repairs.digest, wanted->repairs))
         return d;
     document_unref(d);
@@ -117,6 +125,12 @@ static bool has_no_owner(const struct remote *r, struct bytes text)
     return has_none;
 }
 
+struct document *remote_batches_recognize(const struct remote *r, struct bytes note,
+                                          const struct remote_envelope *wanted)
+{
+    return recognize(r, note, NULL, wanted);
+}
+
 /* ---- fetching */
 
 struct progress {     /* of one wanted envelope */
@@ -126,7 +140,7 @@ struct progress {     /* of one wanted envelope */
 };
 
 struct source { /* one node */
-    struct message question;
+    struct message question, *answer;
     struct msg_document_want wants[BATCH_MAX];
     char names[BATCH_MAX][2 * ENVELOPE_ID_LEN + 1];
     size_t indexes[BATCH_MAX];
@@ -144,6 +158,8 @@ struct fetching {
     struct progress *progress;
     struct source *sources;
     const struct message **questions;
+    struct document *policies[SHELF_POLICIES_MAX]; /* the last ones that were fetched because the shelf lacks them */
+    size_t policy_count;                           /* of all that were fetched */
 };
 
 /* Two nodes that answer without an envelope show that it was withdrawn meanwhile, or that it no longer verifies. */
@@ -204,6 +220,34 @@ static int deliver(struct fetching *f, size_t i, struct document *d, struct err 
     return rc;
 }
 
+/* The shelf lacks removed policies, and those that are not selected. *ret is borrowed, and stays NULL for others. */
+static int fetch_policy(struct fetching *f, struct bytes envelope, struct document **ret, struct err *err)
+{
+    const struct shelf *s = f->remote->shelf;
+    struct document_claim claim;
+    if (document_peek(envelope, &claim, NULL) != 0 || claim.type != DOCUMENT_ENVELOPE)
+        return 0;
+
+    const struct bytes name = bytes_str(claim.policy);
+    const bool may_lack = remote_policies_are_partial(s) || revoked_is_removed_policy(shelf_last_status(s), name);
+    if (!may_lack || shelf_find(s, DOCUMENT_POLICY, name) != NULL)
+        return 0;
+
+    for (size_t i = 0; i < SHELF_POLICIES_MAX && f->policies[i] != NULL; i++)
+        if (bytes_is(name, f->policies[i]->name)) {
+            *ret = f->policies[i];
+            return 0;
+        }
+
+    TRY(remote_policies_fetch(f->remote, claim.policy, ret, err));
+    if (*ret != NULL) {
+        struct document **place = &f->policies[f->policy_count++ % SHELF_POLICIES_MAX];
+        document_unref(*place);
+        *place = *ret;
+    }
+    return 0;
+}
+
 static int take_note(struct fetching *f, const struct source *s, struct bytes note, struct err *err)
 {
     struct bytes text;
@@ -218,8 +262,11 @@ static int take_note(struct fetching *f, const struct source *s, struct bytes no
         if (f->progress[i].is_done || (!wanted->is_record && !hash_equal(hash, wanted->hash)))
             continue;
 
+        struct document *policy = NULL;
+        TRY(fetch_policy(f, note, &policy, err));
+
         const bool is_exact = wanted->is_record || wanted->is_sample;
-        struct document *d = (is_exact ? remote_batches_recognize : verify)(f->remote, note, wanted);
+        struct document *d = (is_exact ? recognize : verify)(f->remote, note, policy, wanted);
         if (d == NULL && wanted->is_sample && has_no_owner(f->remote, text)) {
             f->progress[i].is_done = true;
             f->done_count++;
@@ -291,10 +338,19 @@ static int fetch_round(struct fetching *f, bool is_patient, size_t *ret_asked, s
                                        .grace_ms = REMOTE_FETCH_GRACE_MS};
     (void)remote_round_run(r, &round);
 
-    for (size_t i = 0; i < r->count; i++)
-        if (f->questions[i] != NULL)
-            TRY(take_answer(f, i, r->nodes[i]->answer, err));
-    return 0;
+    /* Fetching a policy would replace the nodes' answers. */
+    for (size_t i = 0; i < r->count; i++) {
+        f->sources[i].answer = r->nodes[i]->answer;
+        r->nodes[i]->answer = NULL;
+    }
+
+    int rc = 0;
+    for (size_t i = 0; i < r->count; i++) {
+        if (rc == 0 && f->questions[i] != NULL)
+            rc = take_answer(f, i, f->sources[i].answer, err);
+        message_free(f->sources[i].answer);
+    }
+    return rc;
 }
 
 static bool lacks_any(const struct fetching *f)
@@ -344,6 +400,8 @@ int remote_batches_fetch(struct remote *r, const struct remote_envelope *wanted,
     else
         rc = err_nomem(err);
 
+    for (size_t i = 0; i < SHELF_POLICIES_MAX; i++)
+        document_unref(f.policies[i]);
     free(f.progress);
     free(f.sources);
     free(f.questions);

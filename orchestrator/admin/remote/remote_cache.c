@@ -9,8 +9,10 @@
 #include "common/base/prefix.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts_files.h"
+#include "common/documents/shelf_archive.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_connection.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_roots.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/documents/depot.h"
@@ -73,34 +75,42 @@ static bool count_holders(const struct remote *r, struct remote_candidates *cand
 
 /* ---- reading */
 
-typedef void (*visit_note)(void *arg, const char *path, const char *name, struct bytes note);
+typedef void (*visit_file)(void *arg, const char *path, const char *name);
 
-static void each_file(const char *directory, visit_note visit, void *arg)
+/* Leaves out the policies that the remote has not selected, unless that is NULL. */
+static void each_file(struct remote *r, const char *directory, visit_file visit, void *arg)
 {
     DIR *dir = opendir(directory);
     if (dir == NULL)
         return;
 
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
-        const struct path path = path_in(directory, e->d_name);
-        bool is_unmerged = bytes_start_with(bytes_str(e->d_name), UNMERGED_PREFIX);
-        CLEANUP(buf_done) struct buf note = {0};
-        if (folder_is_document_name(e->d_name + is_unmerged) && file_read(path.text, NOTE_MAX, &note, NULL) == 0)
-            visit(arg, path.text, e->d_name, buf_view(&note));
+        const bool is_unmerged = bytes_start_with(bytes_str(e->d_name), UNMERGED_PREFIX);
+        const bool is_omitted = r != NULL && remote_policies_omit_file(r, e->d_name);
+        if (!is_omitted && folder_is_document_name(e->d_name + is_unmerged))
+            visit(arg, path_in(directory, e->d_name).text, e->d_name);
     }
     (void)closedir(dir);
 }
 
-static void add_file(void *candidates, const char *path, const char *name, struct bytes note)
+static void add_file(void *candidates, const char *path, const char *name)
 {
-    (void)path;
+    CLEANUP(buf_done) struct buf note = {0};
     (void)name;
-    (void)remote_candidates_add(candidates, note, false);
+    if (file_read(path, NOTE_MAX, &note, NULL) == 0)
+        (void)remote_candidates_add(candidates, buf_view(&note), false);
 }
 
-static void add_held(void *candidates, struct document *d)
+struct holding {
+    const struct remote *remote;
+    struct remote_candidates *candidates;
+};
+
+static void add_held(void *arg, struct document *d)
 {
-    (void)remote_candidates_add(candidates, d->note, false);
+    const struct holding *h = arg;
+    if (d->type != DOCUMENT_POLICY || !remote_policies_omit(h->remote, bytes_str(d->name)))
+        (void)remote_candidates_add(h->candidates, d->note, false);
 }
 
 /* ---- writing */
@@ -158,12 +168,11 @@ static void write_document(void *arg, struct document *d)
 }
 
 /* Only a file with a name that name_file makes is deleted, so that a file which the user put there is not lost. */
-static void remove_if_obsolete(void *arg, const char *path, const char *name, struct bytes note)
+static void remove_if_obsolete(void *arg, const char *path, const char *name)
 {
     static const char *const prefixes[] = {"root-",        "policy-",  "inventory.",   "inventory-step.",
                                            "status-step.", "removal-", UNMERGED_PREFIX};
     const struct writing *w = arg;
-    (void)note;
     for (size_t at = 0; at < w->names.len; at += FILE_NAME_MAX)
         if (str_equal((const char *)w->names.p + at, name))
             return;
@@ -173,15 +182,20 @@ static void remove_if_obsolete(void *arg, const char *path, const char *name, st
             (void)unlink(path);
 }
 
-int remote_cache_write(const char *directory, const struct remote_state *state, struct err *err)
+static int write_state(struct remote *r, const char *directory, const struct remote_state *state, struct err *err)
 {
     struct writing w = {.directory = directory, .state = state, .err = err};
     buf_init(&w.names, (size_t)FOLDER_FILES_MAX * FILE_NAME_MAX);
     remote_state_each(state, write_document, &w);
     if (w.rc == 0 && buf_ok(&w.names))
-        each_file(directory, remove_if_obsolete, &w);
+        each_file(r, directory, remove_if_obsolete, &w);
     buf_done(&w.names);
     return w.rc;
+}
+
+int remote_cache_write(const char *directory, const struct remote_state *state, struct err *err)
+{
+    return write_state(NULL, directory, state, err);
 }
 
 /* ---- adopting a state */
@@ -266,7 +280,7 @@ struct remote_state remote_cache_state(const struct remote *r)
 /* Exchanges the remote's state with *state, unless they are equal. */
 static int adopt(struct remote *r, struct remote_state *state, struct err *err)
 {
-    uint8_t digest[HASH_LEN] = {0};
+    uint8_t digest[HASH_LEN] = {remote_policies_are_partial(state->shelf)};
     remote_state_each(state, add_to_digest, digest);
     if (hash_equal(digest, r->private->state_digest))
         return 0;
@@ -293,15 +307,17 @@ static int rebuild(struct remote *r, struct remote_candidates *candidates, struc
     rules.cache = r->config != NULL ? r->config->documents : NULL;
 
     if (r->shelf != NULL)
-        remote_state_each(&current, add_held, candidates);
+        remote_state_each(&current, add_held, &(struct holding){r, candidates});
     if (rules.cache != NULL)
-        each_file(rules.cache, add_file, candidates);
+        each_file(r, rules.cache, add_file, candidates);
     rules.majority = count_holders(r, candidates) ? r->majority : 0;
 
     CLEANUP(remote_state_done) struct remote_state state = {.shelf = NULL};
     TRY(remote_state_build(candidates, &rules, &state, err));
+    if (r->private->selection.is_selective)
+        shelf_set_partial(state.shelf, DOCUMENT_POLICY);
     if (writes)
-        TRY(remote_cache_write(rules.cache, &state, err));
+        TRY(write_state(r, rules.cache, &state, err));
     return adopt(r, &state, err);
 }
 

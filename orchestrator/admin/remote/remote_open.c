@@ -6,6 +6,7 @@
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/base/loop.h"
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -123,6 +124,10 @@ static int open_any(struct remote *r, const struct remote_source *source, struct
 {
     struct remote_private *p = r->private;
     p->is_quiet = source->is_quiet;
+    p->selection.is_selective = source->is_selective;
+    if (source->key_name != NULL && name_ok(bytes_str(source->key_name))) /* a key is written as NAME+HASH+KEY */
+        (void)snprintf(p->selection.containing, sizeof(p->selection.containing), "%s+", source->key_name);
+
     TRY(secret_setup(err));
     if (loop_new(&p->loop) != 0 || identity_key_new(&p->tls_key) != 0)
         return err_nomem(err);

@@ -23,7 +23,19 @@ struct remote_request { /* one that is on the wire */
     size_t early; /* its index among the early questions */
 };
 
+#define REMOTE_SELECTED_MAX 64u /* as in proto/shape.c */
+
+struct remote_selection { /* see remote_policies.h */
+    bool is_selective;
+    bool has_changed; /* it has grown since the last successful sync */
+    name_text names[REMOTE_SELECTED_MAX];
+    struct msg_health_line lines[REMOTE_SELECTED_MAX]; /* they point to the names */
+    size_t count;
+    char containing[sizeof(name_text) + 1];
+};
+
 struct remote_private {
+    struct remote_selection selection;
     uv_loop_t *loop;
     bool is_quiet;
     bool tolerates_clock;  /* see remote_clock_tolerate */

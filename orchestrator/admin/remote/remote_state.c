@@ -163,11 +163,15 @@ static bool is_confirmed(const struct building *b, const struct remote_candidate
 static bool restore_status(const struct building *b, const struct remote_candidate *c)
 {
     enum shelf_outcome outcome;
-    const struct document *held = NULL;
+    const struct document *held = shelf_status(b->state->shelf);
+    if (held != NULL && bytes_equal(held->note, c->note))
+        return true;
+
+    const struct shelf_judges judges = {.root = shelf_root(b->state->shelf)};
     struct document *d = verify(b, c);
     int rc = ERR_THRESHOLD;
     if (d != NULL) /* at the time of its issue, so that it may have expired */
-        rc = shelf_offer(b->state->shelf, c->note, SOURCE, d->issued_ms, &outcome, &held, NULL);
+        rc = shelf_offer_opened(b->state->shelf, d, &judges, NULL, SOURCE, d->issued_ms, &outcome, &held, NULL);
     else if (is_confirmed(b, c))
         rc = shelf_restore(b->state->shelf, c->note, SOURCE, &outcome, &held, NULL);
     document_unref(d);

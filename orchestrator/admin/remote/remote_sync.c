@@ -6,6 +6,7 @@
 #include "orchestrator/admin/remote/remote_config.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_fetch.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/base/loop.h"
 #include <inttypes.h>
@@ -28,7 +29,7 @@ static const struct document *newest_root(const struct remote *r)
 /* Fetching overwrites the nodes' errors, so the reason for a missing View is kept apart. */
 static void collect_views(struct remote *r, bool waits_for_all)
 {
-    const struct message question = {.type = MESSAGE_VIEW_GET};
+    const struct message question = remote_policies_view_get(r);
     (void)remote_ask_all(r, &question, MESSAGE_VIEW, waits_for_all ? REMOTE_WAIT_ALL : REMOTE_WAIT_MAJORITY);
     for (size_t i = 0; i < r->count; i++) {
         struct remote_node *n = r->nodes[i];
@@ -272,12 +273,14 @@ static int sync_voters(struct remote *r, struct err *err)
     TRY(remote_connection_prepare_login(r, err));
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         collect_views(r, waits_for_all);
+        TRY(remote_policies_follow_views(r, err));
         TRY(remote_fetch_listed(r, agreed_root_version(r), err));
         census = assess(r);
 
         if (census.unasked > 0 && attempt + 1 < ATTEMPTS_MAX)
             continue;
         if (census.confirming >= r->majority) {
+            r->private->selection.has_changed = false;
             TRY(check_clock(r, err));
             return repin(r, err);
         }

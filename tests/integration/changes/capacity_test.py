@@ -123,11 +123,11 @@ class Capacity(Case):
         w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
         self.assert_opens()
 
-        rows = "".join(f"  - type: policy\n    name: old-{i}\n    version: 1\n    hash: {digest(i)}\n" for i in range(255))
+        rows = "".join(f"  - type: policy\n    name: old-{i}\n    version: 1\n    hash: {digest(i)}\n" for i in range(1023))
         self.edit_status(lambda text: text.replace("revocations:", rows + "revocations:"))
-        self.assertRegex(self.warnings(), "256 of at most 256 policies.*name of a halted one")
+        self.assertRegex(self.warnings(), "1024 of at most 1024 policies.*remove unused")
         draft.with_name("another.yaml").write_text(draft.read_text().replace("name: frank", "name: another"))
-        self.assertIn("at most 256 policies", w.plan("c1", "--dry-run", code=None).err)
+        self.assertIn("at most 1024 policies", w.plan("c1", "--dry-run", code=None).err)
 
     def step_5_a_policy_too_many_does_not_stop_a_revocation(self):
         w = self.w

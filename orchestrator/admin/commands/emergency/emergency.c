@@ -4,6 +4,7 @@
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/admin/remote/remote_clock.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
 
@@ -30,6 +31,22 @@ static int resolve_all(struct job *j, struct operands operands, struct err *err)
             buf_printf(&j->equivalent, " %s", t->name);
     }
     return 0;
+}
+
+/* Workloads, nodes and halts need no policy. For anything else, all policies are searched. */
+static int resolve_with_policies(struct job *j, struct operands operands, struct err *err)
+{
+    struct err why = {0};
+    if (remote_policies_are_partial(j->documents.shelf)) {
+        if (resolve_all(j, operands, &why) == 0 && j->changes.revoke_hash_count == 0)
+            return 0;
+
+        j->changes = (struct renew_changes){.is_emergency = true};
+        j->count = j->equivalent.len = 0;
+        remote_policies_select_all(j->documents.remote);
+        TRY(loader_refresh(&j->documents, true, err));
+    }
+    return resolve_all(j, operands, err);
 }
 
 static int check_signer(struct job *j, struct err *err)
@@ -131,7 +148,7 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
 {
     struct buf out;
     TRY(tolerate_clock(j, err));
-    TRY(resolve_all(j, operands, err));
+    TRY(resolve_with_policies(j, operands, err));
     TRY(check_signer(j, err));
     TRY(check_majority(j, err));
     TRY(publish(j, err));
@@ -150,7 +167,9 @@ int emergency_run(const struct emergency *e, const struct emergency_options *o, 
     const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
                                          .config = cli_config(o->config),
                                          .key = o->key,
-                                         .accepts_minority = true, /* check_majority explains it */
+                                         .is_selective = operands.count == 1,
+                                         .key_name = operands.at[0], /* it may have a second meaning */
+                                         .accepts_minority = true,   /* check_majority explains it */
                                          .skips_bad_envelopes = true};
     struct job j = {.command = e, .changes = {.is_emergency = true}};
     if (!loader_is_connected(source.config, NULL))

@@ -13,6 +13,13 @@ static const char *after(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
 
+static bool is_policy(const struct shelf *s, struct bytes name)
+{
+    const struct document *status = shelf_last_status(s);
+    return shelf_find(s, DOCUMENT_POLICY, name) != NULL ||
+           (status != NULL && status_find_entry(&status->status, DOCUMENT_POLICY, name) != NULL);
+}
+
 /* The operands are those of `plan --lift-halt`. A name alone is enough if it has one meaning. */
 static int resolve(const void *arg, const struct shelf *s, const char *operand, struct renew_changes *changes,
                    struct emergency_target *ret, struct err *err)
@@ -23,7 +30,7 @@ static int resolve(const void *arg, const struct shelf *s, const char *operand, 
 
     if (!is_network && node == NULL && policy == NULL) {
         node = revoke_names_is_known(s, REVOKE_NODE, operand) ? operand : NULL;
-        policy = shelf_find(s, DOCUMENT_POLICY, bytes_str(operand)) != NULL ? operand : NULL;
+        policy = is_policy(s, bytes_str(operand)) ? operand : NULL;
     }
     if (node != NULL && policy != NULL)
         return err_set(err, ERR_USAGE, "nothing was halted, because '%s' has two meanings: write node/%s or policy/%s",

@@ -82,14 +82,15 @@ static uint64_t held_version(const struct importing *m, enum document_type type,
     return newest;
 }
 
-static int ask_for_root(const struct importing *m, struct bytes note, bool *ret_is_known, struct err *err)
+static int ask_for_note(const struct importing *m, const char *type, struct bytes note, bool *ret_is_known,
+                        struct err *err)
 {
     struct bytes text;
     uint8_t hash[HASH_LEN];
     TRY(note_text(note, &text, err));
     sha256(text, hash);
 
-    struct msg_document_want want = {.type = bytes_str("root"), .hash = BYTES_OF(hash)};
+    struct msg_document_want want = {.type = bytes_str(type), .hash = BYTES_OF(hash)};
     const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
     struct message *answer = NULL;
     TRY(ask(m, &question, MESSAGE_DOCUMENTS, &answer, err));
@@ -122,7 +123,7 @@ static int note_foreign_floor(void *arg, const char *path, const char *name, str
     int rc = 0;
     const bool is_restore_root = floor > 0 && claim.version == floor;
     if (is_known && is_restore_root && !m->is_restore)
-        rc = ask_for_root(m, buf_view(&note), &is_known, err);
+        rc = ask_for_note(m, "root", buf_view(&note), &is_known, err);
 
     if (!is_known && floor < m->foreign_floor)
         m->foreign_floor = floor;
@@ -166,6 +167,14 @@ static bool needs_change(const struct importing *m, enum document_type type)
     return false;
 }
 
+/* A View does not list removed policies, although the node keeps them. */
+static bool is_stored_policy(const struct importing *m, struct bytes note)
+{
+    bool is_known = false;
+    struct err ignored = {0};
+    return ask_for_note(m, "policy", note, &is_known, &ignored) == 0 && is_known;
+}
+
 /* Returns why the node must not get this note, or NULL. The node itself reports a note that is damaged. */
 static const char *refusal(const struct importing *m, struct bytes note)
 {
@@ -179,7 +188,8 @@ static const char *refusal(const struct importing *m, struct bytes note)
     if (is_from_copy || has_foreign_number(m, &claim))
         return "it comes from a restore that this network has not been through";
 
-    if (needs_change(m, claim.type) && claim.version > held_version(m, claim.type, claim.name))
+    if (needs_change(m, claim.type) && claim.version > held_version(m, claim.type, claim.name) &&
+        !is_stored_policy(m, note))
         return "it is newer than the node's, and only a signed change may bring a root, a roster or a policy";
     return NULL;
 }

@@ -6,6 +6,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/policy_end.h"
+#include "common/documents/revoked.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
@@ -14,10 +15,14 @@
 #include "orchestrator/admin/commands/plan/plan_workload_owners.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/publish/capacity.h"
+#include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/cli/cli.h"
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+
+#define POLICIES_LEN_MAX (CHANGE_MAX / 4 * 3)
+#define SIGNATURES_LEN 384u /* an estimate for a new policy */
 
 /* ---- comparing */
 
@@ -94,6 +99,7 @@ static int add_policies(const struct planning *p, bool defers_edits, struct chan
             change_draft_document(d, draft->document->text);
     }
 
+    size_t left_count = 0;
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
         const struct document *policy = change_draft_policy(p->live->shelf, e);
         const struct planned_policy *draft = policy != NULL ? plan_find_policy(p, e->name) : NULL;
@@ -106,11 +112,19 @@ static int add_policies(const struct planning *p, bool defers_edits, struct chan
             (void)fprintf(stderr,
                           "enfilade: policy %s keeps its end date; to postpone it, change `expires` in its file\n",
                           policy->name);
-        if (may_renew && !p->options->skips_policies && change_draft_policy_is_due(p->live->shelf, policy, p->now_ms))
+        const bool is_due =
+            may_renew && !p->options->skips_policies && change_draft_policy_is_due(p->live->shelf, policy, p->now_ms);
+        left_count += is_due && !change_draft_may_renew_policy(d);
+        if (is_due && change_draft_may_renew_policy(d))
             TRY(change_draft_renew(d, policy, p->now_ms, err));
         else if (plan_must_reissue(p, policy, ROLE_POLICY))
-            change_draft_document(d, policy->text);
+            change_draft_same_policy(d, policy);
     }
+
+    if (left_count > 0)
+        (void)fprintf(stderr,
+                      "enfilade: %zu more policies are due; run `enfilade plan --renew` again after this change\n",
+                      left_count);
     return 0;
 }
 
@@ -122,6 +136,39 @@ static void revoke_removed_nodes(const struct planning *p, size_t phase, struct 
         if (roster_find(p->rosters[phase], bytes_str(n->name)) == NULL &&
             !status_revokes(p->status, REVOKED_NODE, bytes_str(n->name)))
             change_draft_edit(d, CHANGE_REVOKE_NODE, n->name);
+}
+
+static size_t count_new_policies(const struct planning *p)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < p->policy_count; i++) {
+        const struct bytes name = bytes_str(p->policies[i].document->name);
+        count += status_find_entry(&p->status->status, DOCUMENT_POLICY, name) == NULL &&
+                 plan_policy_differs(p, &p->policies[i]);
+    }
+    return count;
+}
+
+/* Workloads of earlier releases refuse a status that a policy has left. So halted policies stay while there is room. */
+static bool must_remove_policies(const struct planning *p)
+{
+    const struct status *status = &p->status->status;
+    const bool is_long = capacity_count_policies(status) + count_new_policies(p) > STATUS_POLICIES_EARLIER_MAX;
+    return status->level >= LEVEL_MANY_POLICIES && (is_long || status->halt_count > HALTS_MAX / 2);
+}
+
+static void halt_dropped_policies(const struct planning *p, struct change_draft *d)
+{
+    const struct status *status = &p->status->status;
+    const bool removes = must_remove_policies(p);
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
+        if (!plan_drops_policy(p, e))
+            continue;
+        if (removes)
+            change_draft_remove_policy(d, e->name);
+        else if (!plan_is_halted(p, "policy", e->name))
+            change_draft_edit(d, CHANGE_HALT_POLICY, e->name);
+    }
 }
 
 static void add_edited_policies(const struct planning *p, struct change_draft *d)
@@ -147,7 +194,6 @@ static void add_later_phases(const struct planning *p, size_t first, bool defers
 
 static int add_phases(const struct planning *p, struct change_draft *d, struct err *err)
 {
-    const struct status *status = &p->status->status;
     const bool defers_edits = is_urgent(p);
     const bool begins_with_roster =
         p->roster_count > 0 && !(defers_edits && guard_nodes_differ(plan_current(p, DOCUMENT_ROSTER), p->rosters[0]));
@@ -170,9 +216,7 @@ static int add_phases(const struct planning *p, struct change_draft *d, struct e
     /* Its revocations and halts. */
     if (begins_with_roster)
         revoke_removed_nodes(p, 0, d);
-    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++)
-        if (plan_drops_policy(p, e) && !plan_is_halted(p, "policy", e->name))
-            change_draft_edit(d, CHANGE_HALT_POLICY, e->name);
+    halt_dropped_policies(p, d);
     for (size_t i = 0; i < p->revocation_count; i++)
         change_draft_edit(d, CHANGE_REVOKE_DEVICE, p->revocations[i].name);
 
@@ -221,7 +265,6 @@ static void print_warning(void *arg, const char *text)
 /* The change is NULL if there is nothing to do. */
 static int check_capacity(const struct shelf *live, const struct change *c, struct err *err)
 {
-    size_t new_policy_count = 0;
     capacity_each_warning(live, print_warning, NULL);
     for (size_t i = 0; c != NULL && i < c->document_count; i++) {
         const struct change_document *d = &c->documents[i];
@@ -229,9 +272,43 @@ static int check_capacity(const struct shelf *live, const struct change *c, stru
             capacity_warn_of_root(d->next, print_warning, NULL);
         if (d->next->type == DOCUMENT_ROSTER)
             TRY(capacity_check_roster(live, d->next, err));
-        new_policy_count += d->next->type == DOCUMENT_POLICY && d->before == NULL;
     }
-    return capacity_check_policies(live, new_policy_count, err);
+    return 0;
+}
+
+/* A change of the root carries all policies, and must stay possible. */
+static int check_policy_size(const struct planning *p, struct err *err)
+{
+    size_t len = 0;
+    bool grows = false;
+    for (size_t i = 0; i < p->policy_count; i++) {
+        const struct document *draft = p->policies[i].document;
+        const struct document *held = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(draft->name));
+        len += draft->text.len + (held != NULL ? held->note.len - held->text.len : SIGNATURES_LEN);
+        grows =
+            grows || ((held == NULL || draft->text.len > held->text.len) && plan_policy_differs(p, &p->policies[i]));
+    }
+
+    if (!grows || len <= POLICIES_LEN_MAX || p->policy_count <= SHELF_POLICIES_EARLIER_MAX)
+        return 0;
+    return err_set(err, ERR_FULL,
+                   "the signed policies would have %zu of at most %u bytes together: remove unused ones, or replace "
+                   "long lists of workloads with `device_name`",
+                   len, POLICIES_LEN_MAX);
+}
+
+static int check_policy_count(const struct planning *p, const struct change *c, struct err *err)
+{
+    const size_t count = capacity_count_policies(&p->status->status), new_count = count_new_policies(p);
+    TRY(capacity_check_policies(p->live->shelf, new_count, err));
+    if (c == NULL || count > STATUS_POLICIES_EARLIER_MAX || !must_remove_policies(p))
+        return 0;
+
+    if (count + new_count <= STATUS_POLICIES_EARLIER_MAX && !change_has_edit(c, CHANGE_HALT_POLICY, NULL))
+        return 0;
+    return remote_old_workloads_check_all(p->live->remote,
+                                          "a network with more than 509 policies, including removed ones",
+                                          p->options->allows_outage, err);
 }
 
 static int make(struct planning *p, struct change_draft *d, struct change **ret, struct err *err)
@@ -241,12 +318,14 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
     if (p->options->path != NULL)
         TRY(compare(p, err));
 
+    TRY(check_policy_size(p, err));
     TRY(add_phases(p, d, err));
     TRY(plan_roster_attestations(p, d, err));
     if (d->phase_count > 0)
         TRY(change_draft_finish(d, p->now_ms, ret, err));
 
     TRY(check_capacity(p->live->shelf, *ret, err));
+    TRY(check_policy_count(p, *ret, err));
     return save_policies(p, err);
 }
 

@@ -12,6 +12,7 @@ struct plan_options {
     bool skips_policies;     /* policies are not renewed */
     bool is_dry_run;         /* no policy file is written */
     bool allows_removals;    /* removes what the file lacks even if `removed` does not list it */
+    bool allows_outage;      /* the network may outgrow the workloads of earlier releases */
     struct buf *not_applied; /* gets a line for each difference from the file that the change does not remove */
 };
 

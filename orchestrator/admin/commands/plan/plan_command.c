@@ -1,6 +1,7 @@
 /* plan_command: `enfilade plan` makes a change, shows it, and posts it or writes it to a file. */
 #include "common/base/cleanup.h"
 #include "common/documents/policy_end.h"
+#include "common/documents/revoked.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/change/backup_check.h"
@@ -13,6 +14,7 @@
 #include "orchestrator/admin/commands/plan/plan.h"
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/admin/guard/guard_report.h"
+#include "orchestrator/admin/publish/capacity.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/diagnostics.h"
 #include "proto/level.h"
@@ -28,7 +30,7 @@ struct invocation {
     struct cli_list lifts, returning, reopened;
     struct buf not_applied;
     const char *out;
-    bool checks, signs, exports, allows_outage, may_lose_log, is_offline, resets_clock;
+    bool checks, signs, exports, may_lose_log, is_offline, resets_clock;
 };
 
 /* ---- making the change */
@@ -70,16 +72,20 @@ static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, s
     if (status == NULL)
         return err_set(err, ERR_DOCUMENTS, "the network's status document is missing");
 
+    size_t returning_count = 0; /* of removed policies */
     for (size_t i = 0; i < lifts->count; i++) {
         if (kind == CHANGE_LIFT_HALT && !change_halt_parse(lifts->at[i], &halt))
             return err_set(err, ERR_USAGE, "--lift-halt: give network, node/NAME or policy/NAME");
-        edits[i].kind = kind;
+        returning_count += kind == CHANGE_LIFT_HALT && revoked_is_removed_policy(status, bytes_str(halt.policy));
+        edits[i] = (struct change_edit){.kind = kind};
         words_copy(edits[i].name, sizeof(edits[i].name), lifts->at[i]);
         if (kind == CHANGE_LIFT_REVOCATION)
             TRY(name_revocation(status, lifts->at[i], &edits[i], err));
         if (kind == CHANGE_LIFT_WITHDRAWAL)
             TRY(name_withdrawal(status, lifts->at[i], &edits[i], err));
     }
+
+    TRY(capacity_check_policies(d->base, returning_count, err));
     return change_draft_lifts(d, edits, lifts->count, err);
 }
 
@@ -205,7 +211,7 @@ static int check_deliverable(const struct invocation *o, struct err *err)
             !change_guard_is_urgent(s->chosen->change))
             return err_set(err, ERR_BUSY, "change %s is half applied; plan again when it is finished", p->change->id);
 
-    if (o->allows_outage || s->chosen != &s->own)
+    if (o->plan.allows_outage || s->chosen != &s->own)
         return 0;
     if (s->words.is_unchecked)
         return err_set(err, ERR_UNAVAILABLE,
@@ -277,7 +283,7 @@ static int plan(struct invocation *o, struct err *err)
         return export_network(s->loader.shelf, o->plan.path, err);
 
     /* Without a list, a change may close what was stored in an earlier second. */
-    if (o->allows_outage && shelf_level(s->loader.shelf) < LEVEL_CLOSES)
+    if (o->plan.allows_outage && shelf_level(s->loader.shelf) < LEVEL_CLOSES)
         (void)sleep(1);
     TRY(make_change(o, &c, err));
     if (!buf_ok(&o->not_applied))
@@ -285,7 +291,7 @@ static int plan(struct invocation *o, struct err *err)
     if (c == NULL)
         return 0;
 
-    if (o->allows_outage)
+    if (o->plan.allows_outage)
         TRY(list_closing(&s->loader, &c, err));
     TRY(change_session_adopt(s, c, err));
     TRY(returning_node_check(c, s->loader.remote, o->may_lose_log, err));
@@ -375,7 +381,7 @@ static const char *misuse(const struct invocation *o)
     if (o->checks && (o->plan.renews || o->exports || signs_or_writes || restores || has_lifts(o)))
         return "--check only compares FILE with the network, so it cannot renew, export, restore, lift, sign or write";
     if (o->exports && (o->plan.renews || o->lifts.count > 0 || signs_or_writes || o->plan.is_dry_run ||
-                       o->allows_outage || o->session.json))
+                       o->plan.allows_outage || o->session.json))
         return "--export makes no change, so it takes only FILE, --config, --key and --" LOADER_OFFLINE_OPTION;
 
     if (o->lifts.count > 0 && has_file_or_renews)
@@ -436,7 +442,7 @@ static const struct command_option options[] = {
                 "Remove whatever FILE lacks, even if its key `removed` does not list it."),
     OPTION_TEXT(struct invocation, out, "out", "FILE",
                 "Write the change to FILE instead of posting it, for holders without a network."),
-    OPTION_FLAG(struct invocation, allows_outage, GUARD_OPTION,
+    OPTION_FLAG(struct invocation, plan.allows_outage, GUARD_OPTION,
                 "Propose the change even though secrets would close. It then lists them."),
     OPTION_TEXT(struct invocation, plan.admits, "admit", "NAME",
                 "Edit the policies that have refused this workload in the last 24 hours, so that they admit it with "

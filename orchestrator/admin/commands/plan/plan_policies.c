@@ -4,6 +4,7 @@
 #include "common/base/normalize.h"
 #include "common/documents/diagnose.h"
 #include "common/documents/restore_floor.h"
+#include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/cases_run.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/precheck.h"
@@ -29,6 +30,10 @@ struct planned_policy *plan_find_policy(const struct planning *p, const char *na
 
 bool plan_policy_differs(const struct planning *p, const struct planned_policy *draft)
 {
+    /* The versions of a removed policy are unknown until its halt is lifted. */
+    if (revoked_is_removed_policy(p->status, bytes_str(draft->document->name)))
+        return false;
+
     const struct document *newest = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(draft->document->name));
     return newest == NULL || !policy_draft_is_same(newest, draft->document);
 }
@@ -45,7 +50,10 @@ static int add_draft(struct planning *p, const char *path, const struct policy_d
     if (other != NULL)
         return err_set(err, ERR_CONFIG, "%s and %s both describe policy %s", other->path.text, path, d->name);
     if (p->policy_count == SHELF_POLICIES_MAX)
-        return err_set(err, ERR_CONFIG, "a network has at most %d policies", SHELF_POLICIES_MAX);
+        return err_set(err, ERR_CONFIG,
+                       "a network has at most %d policies: delete the files of unused ones, and list them under "
+                       "`removed`. One policy can serve many secrets",
+                       SHELF_POLICIES_MAX);
 
     struct planned_policy *draft = &p->policies[p->policy_count++];
     words_copy(draft->path.text, sizeof(draft->path.text), path);

@@ -19,7 +19,8 @@ int named_check_name(const char *name, struct err *err)
 
 int named_open(const struct named_options *o, struct remote **ret, struct err *err)
 {
-    const struct remote_source source = {.config = cli_config(o->config), .key = o->key, .is_quiet = o->json};
+    const struct remote_source source = {
+        .config = cli_config(o->config), .key = o->key, .is_quiet = o->json, .is_selective = o->is_selective};
     (void)signal(SIGPIPE, SIG_IGN);
     return remote_open(&source, ret, err);
 }

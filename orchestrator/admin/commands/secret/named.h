@@ -7,6 +7,7 @@
 #include "orchestrator/cli/json.h"
 
 struct named_options {
+    bool is_selective; /* the command needs only the user's own policies */
     const char *config, *key;
     bool json;
 };

@@ -1,6 +1,7 @@
 /* put: `enfilade secret put`, which reads its options and the value, and reports what was stored. */
 #include "common/base/clock.h"
 #include "orchestrator/admin/commands/secret/put_version.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "proto/level.h"
 #include <inttypes.h>
 
@@ -50,7 +51,11 @@ static int get_value(struct put_command *c, struct err *err)
 static int store(struct put_command *c, struct err *err)
 {
     struct put *p = &c->put;
+    c->options.is_selective = true;
     TRY(named_open(&c->options, &p->remote, err));
+    if (p->choices.policy != NULL && name_ok(bytes_str(p->choices.policy)))
+        remote_policies_select(p->remote, p->choices.policy);
+
     TRY(put_version_plan(p, err)); /* before anybody types a value */
     if (c->random != NULL && p->condition == PUT_ALWAYS)
         TRY(require_new_name(p, err));

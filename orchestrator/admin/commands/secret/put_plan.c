@@ -13,7 +13,7 @@
 
 #define LIST_TEXT_MAX 400
 
-static const struct message status_get = {.type = MESSAGE_STATUS_GET, .status_get.without_secrets = 1};
+static const struct message status_get = {.type = MESSAGE_STATUS_GET, .status_get.without_secrets = 2};
 
 static void list_add(char list[LIST_TEXT_MAX], const char *word)
 {
@@ -62,7 +62,7 @@ static int find_only_policy(const struct remote *r, const struct put_plan *plan,
     char names[LIST_TEXT_MAX] = "";
     size_t signed_count = 0;
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
-        if (e->type != DOCUMENT_POLICY)
+        if (shelf_find_hash(r->shelf, DOCUMENT_POLICY, e->hash) == NULL)
             continue;
 
         enum consent consent = consent_of(r, shelf_policy_in_force(r->shelf, bytes_str(e->name)), &plan->secret);

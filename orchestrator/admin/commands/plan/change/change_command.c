@@ -134,12 +134,16 @@ static int open_and_choose(struct change_session *s, const char *word, bool sign
     if (s->root_hash != NULL)
         return err_set(err, ERR_USAGE, "--root-hash needs a FILE");
 
+    s->is_selective = signs;
     TRY(change_session_open(s, false, err));
-    if (word != NULL)
-        return change_session_choose(s, word, err);
-    if (signs)
+    if (signs && word == NULL)
         TRY(change_session_key(s, &key, err));
-    return choose_only(s, key, err);
+
+    /* An id that is not found may be that of an owner's request. */
+    const int rc = word != NULL ? change_session_choose(s, word, err) : choose_only(s, key, err);
+    if (rc == 0 || rc == ERR_NOT_FOUND)
+        TRY(change_session_load_policies(s, err));
+    return rc;
 }
 
 /* ---- show and sign */

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/change/describe.h"
 #include "orchestrator/admin/change/restore_losses.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/diagnostics.h"
 #include <stdarg.h>
 #include <string.h>
@@ -25,6 +26,7 @@ int change_session_open(struct change_session *s, bool is_offline, struct err *e
                                          .skips_bad_envelopes = true,
                                          .key = s->key,
                                          .is_offline = is_offline,
+                                         .is_selective = s->is_selective,
                                          .accepts_minority = s->accepts_minority};
     TRY(loader_open(&source, &s->loader, err));
 
@@ -71,6 +73,35 @@ int change_session_choose(struct change_session *s, const char *id, struct err *
         return 0;
     }
     return err_set(err, ERR_NOT_FOUND, "the nodes have no change %.80s; see `enfilade change list`", id);
+}
+
+int change_session_load_policies(struct change_session *s, struct err *err)
+{
+    const struct document *status = shelf_last_status(s->loader.shelf);
+    if (status == NULL || !remote_policies_are_partial(s->loader.shelf))
+        return 0;
+
+    struct pending_change *p = s->chosen;
+    const bool needs_all = p == NULL || change_needs_all_policies(p->change);
+    bool lacks_any = false;
+    for (size_t i = 0; i < status->status.document_count; i++) {
+        const struct status_entry *e = &status->status.documents[i];
+        if (e->type != DOCUMENT_POLICY || shelf_find_hash(s->loader.shelf, e->type, e->hash) != NULL)
+            continue;
+        if (needs_all || change_find(p->change, p->change->phase_count, e->type, e->name) != NULL) {
+            remote_policies_select(s->loader.remote, e->name);
+            lacks_any = true;
+        }
+    }
+    if (!lacks_any)
+        return 0;
+
+    if (needs_all)
+        remote_policies_select_all(s->loader.remote);
+    TRY(loader_refresh(&s->loader, true, err));
+    if (p != NULL && change_pending_is_open(p))
+        p->progress = change_progress_of(&p->signatures, s->loader.shelf);
+    return 0;
 }
 
 int change_session_adopt(struct change_session *s, struct change *c, struct err *err)

@@ -20,6 +20,7 @@
 /* clang-format on */
 
 struct change_session { /* zero it, and then set the options */
+    bool is_selective;  /* the command calls change_session_load_policies after it has chosen */
     const char *config, *key, *root_hash;
     bool json, is_full;
     bool accepts_minority, accepts_unconnected;
@@ -60,5 +61,8 @@ void change_session_write_json(const struct change_session *s, const struct pend
 void change_session_say(const struct change_session *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* If rc is 0 and `json` is set, prints the chosen change. Closes the session, and returns rc or the exit code. */
 int change_session_finish(struct change_session *s, int rc);
+
+/* Loads the policies that the chosen change concerns, or all if none is chosen. */
+MUST_CHECK int change_session_load_policies(struct change_session *s, struct err *err);
 
 #endif

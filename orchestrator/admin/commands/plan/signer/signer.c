@@ -4,11 +4,13 @@
 #include "common/base/minmax.h"
 #include "common/base/notify.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/commands/plan/signer/signer_changes.h"
 #include "orchestrator/admin/commands/plan/signer/signer_lease.h"
 #include "orchestrator/admin/commands/plan/signer/signer_withdrawals.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/status_publish.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/warnings.h"
@@ -26,6 +28,7 @@
 #define WAITING_LOG_MS 5000u   /* or after this, if a task now waits for something else */
 #define STATUS_SPAN_MS_MIN 6000u
 #define RENEWALS_PER_SPAN 6u
+#define FEW_DOCUMENTS 11u /* in the status; loading them all costs less than selecting */
 #define FAILURES_BEFORE_RELEASE 3u
 
 enum task { TASK_RENEWAL, TASK_WITHDRAWALS, TASK_CHANGES, TASK_RESEND, TASK_COUNT };
@@ -76,6 +79,7 @@ static int renew(struct signer *s, bool *ret_has_more, struct err *err)
     if (!merges && !is_status_due(s, shelf_status(r->shelf)))
         return 0;
 
+    remote_policies_select_all(r); /* to notice those that expire, or that the nodes have lost */
     int rc =
         status_publish(r, &(struct status_request){.changes = &renewal, .span_ms = s->status_span_ms}, &result, err);
     if (rc == 0) {
@@ -236,6 +240,22 @@ static int sync_by_trusted_clock(struct remote *r, struct err *err)
     return status_publish_check_jump(r, err);
 }
 
+/* An idle signer holds no policy. A change selects those that it needs, and keeps them while it is tried again. */
+static void select_policies(struct signer *s)
+{
+    struct remote *r = s->remote;
+    const struct document *status = shelf_status(r->shelf);
+    const struct task_state *changes = &s->tasks[TASK_CHANGES];
+    if (changes->due_ms != 0 && changes->failure_count == 0)
+        remote_policies_select_none(r);
+
+    const bool has_few = status == NULL || status->status.document_count <= FEW_DOCUMENTS;
+    const bool is_renewing =
+        s->tasks[TASK_RENEWAL].failure_count > 0 || change_draft_renewal_is_due(r->shelf, clock_system_now_ms());
+    if (has_few || is_renewing || s->withdrawals.has_requests)
+        remote_policies_select_all(r);
+}
+
 static void poll_once(struct signer *s)
 {
     struct err err = {.code = 0};
@@ -255,6 +275,7 @@ static void poll_once(struct signer *s)
     notice_news(s);
     for (enum task task = 0; task < TASK_COUNT; task++)
         run_task(s, task);
+    select_policies(s);
 
     if (s->lease.is_held && s->tasks[TASK_RENEWAL].failure_count >= FAILURES_BEFORE_RELEASE) {
         log_warn("giving up the lease, so that another signer can renew the status");

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include <string.h>
 
 #define REPORT_MS 10000u
@@ -165,6 +166,8 @@ static int propose_renewal(struct remote *r, const struct change_pending *pendin
     uint64_t now_ms = clock_system_now_ms();
     struct change *c = NULL;
     struct change_signatures signatures = {.change = NULL};
+    if (remote_policies_are_partial(r->shelf)) /* the next poll has them all if a renewal is due */
+        return 0;
     if (shelf_root(r->shelf)->root.is_founding || !change_draft_renewal_is_due(r->shelf, now_ms) ||
         is_proposed(pending, now_ms))
         return 0;

@@ -8,6 +8,7 @@
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/admin/remote/remote_items.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -227,6 +228,13 @@ int signer_withdrawals_poll(struct signer_withdrawals *w, struct remote *r, uint
     struct batch b = {.remote = r, .state = w};
     struct remote_items items;
     int rc = remote_items_list(r, WITHDRAWAL_TOPIC_PREFIX, true, &items, err);
+    w->has_requests = rc == 0 && items.count > 0;
+    if (w->has_requests && remote_policies_are_partial(r->shelf)) {
+        remote_items_done(&items);
+        *ret_has_more = true;
+        return 0;
+    }
+
     if (rc == 0) /* first those that a single node cannot have invented */
         rc = handle_requests(&b, &items, true, err);
     if (rc == 0)

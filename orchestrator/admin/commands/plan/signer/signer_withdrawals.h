@@ -7,7 +7,8 @@
 
 struct signer_withdrawals { /* zeroed at the start */
     struct signer_quota quota;
-    size_t start; /* where the next poll begins in the list of requests, so that every owner gets a turn */
+    size_t start;      /* where the next poll begins in the list of requests, so that every owner gets a turn */
+    bool has_requests; /* they wait until the remote has all policies, which list the owners */
 };
 
 /* Signs at most one status, and deletes the requests that are done or refused. Call remote_sync before it.
