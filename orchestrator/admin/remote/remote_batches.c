@@ -109,7 +109,7 @@ static struct document *recognize(const struct remote *r, struct bytes note, str
 }
 
 /* Nothing verifies an envelope whose policy is gone or no longer lists its owner, nor any other of its layout. */
-static bool has_no_owner(const struct remote *r, struct bytes text)
+static bool has_no_owner(const struct remote *r, struct bytes text, const struct document *fetched_policy)
 {
     struct document *d = NULL;
     if (document_parse(text, "the network", &d, NULL) != 0)
@@ -118,7 +118,8 @@ static bool has_no_owner(const struct remote *r, struct bytes text)
     bool has_none = false;
     if (d->type == DOCUMENT_ENVELOPE) {
         const struct bytes name = bytes_str(d->envelope.policy_name);
-        has_none = policy_owners_find(shelf_find(r->shelf, DOCUMENT_POLICY, name), d->envelope.owner) == NULL &&
+        has_none = policy_owners_find(fetched_policy, d->envelope.owner) == NULL &&
+                   policy_owners_find(shelf_find(r->shelf, DOCUMENT_POLICY, name), d->envelope.owner) == NULL &&
                    policy_owners_find(shelf_policy_in_force(r->shelf, name), d->envelope.owner) == NULL;
     }
     document_unref(d);
@@ -267,7 +268,7 @@ static int take_note(struct fetching *f, const struct source *s, struct bytes no
 
         const bool is_exact = wanted->is_record || wanted->is_sample;
         struct document *d = (is_exact ? recognize : verify)(f->remote, note, policy, wanted);
-        if (d == NULL && wanted->is_sample && has_no_owner(f->remote, text)) {
+        if (d == NULL && wanted->is_sample && has_no_owner(f->remote, text, policy)) {
             f->progress[i].is_done = true;
             f->done_count++;
         }
