@@ -14,7 +14,7 @@
 #define WAIT_S_MAX (7 * (uint64_t)86400)
 
 struct raw_secret {
-    char *name, *wait_s, **units, **disks, **users, **groups;
+    char *name, *wait_s, *retry_s, **units, **disks, **users, **groups;
     unsigned units_count, disks_count, users_count, groups_count;
 };
 struct raw {
@@ -31,6 +31,7 @@ struct raw {
 static const cyaml_schema_value_t name_schema = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 1, NAME_MAX)};
 static const cyaml_schema_field_t secret_fields[] = {TEXT(name, raw_secret, 0),
                                                      TEXT(wait_s, raw_secret, CYAML_FLAG_OPTIONAL),
+                                                     TEXT(retry_s, raw_secret, CYAML_FLAG_OPTIONAL),
                                                      NAMES(units),
                                                      NAMES(disks),
                                                      NAMES(users),
@@ -78,10 +79,11 @@ static struct access_ids find_ids(const struct raw_secret *s, bool is_group, acc
 
 static int convert_secret(const struct raw_secret *s, access_unknown unknown, struct access *a, struct err *err)
 {
-    uint64_t wait_s = ACCESS_WAIT_S;
-    char name[32], wait[32];
+    uint64_t wait_s = ACCESS_WAIT_S, retry_s = 0;
+    char name[32], wait[32], retry[48];
     (void)snprintf(name, sizeof(name), "secrets[%zu].name", a->count);
     (void)snprintf(wait, sizeof(wait), "secrets[%zu].wait_s", a->count);
+    (void)snprintf(retry, sizeof(retry), "secrets[%zu].retry_s", a->count);
 
     if (!secret_name_is_valid(s->name))
         return err_set(err, ERR_FORMAT, "%s: that is not the name of a secret: %s", name,
@@ -99,13 +101,16 @@ static int convert_secret(const struct raw_secret *s, access_unknown unknown, st
 
     if (s->wait_s != NULL)
         TRY(text_u64(s->wait_s, wait, 0, WAIT_S_MAX, &wait_s, err));
+    if (s->retry_s != NULL)
+        TRY(text_u64(s->retry_s, retry, 0, wait_s, &retry_s, err));
 
     a->secrets[a->count++] = (struct access_secret){.name = s->name,
                                                     .units = {s->units, s->units_count},
                                                     .disks = {s->disks, s->disks_count},
                                                     .users = find_ids(s, false, unknown),
                                                     .groups = find_ids(s, true, unknown),
-                                                    .wait_ms = wait_s * 1000};
+                                                    .wait_ms = wait_s * 1000,
+                                                    .retry_s = retry_s};
     return 0;
 }
 

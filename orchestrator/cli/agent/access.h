@@ -27,6 +27,7 @@ struct access_secret {
     struct access_names units, disks; /* patterns of fnmatch(3) */
     struct access_ids users, groups;
     uint64_t wait_ms;
+    uint64_t retry_s; /* the pause before systemd's reader is tried again after a refusal; 0 if that is final */
 };
 struct access {
     char client[PATH_MAX], sockets[PATH_MAX];

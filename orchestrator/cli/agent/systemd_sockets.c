@@ -1,6 +1,7 @@
 /* systemd_sockets: walks the chain while a reader is queued, and accepts the connection only when the secret is
  * ready. */
 #include "orchestrator/cli/agent/systemd_sockets.h"
+#include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
 #include "orchestrator/cli/agent/agent_protocol.h"
@@ -8,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #define OVERFLOW_BYTES ((size_t)16 << 20) /* systemd.exec(5): a unit's credentials have 1 MiB at most */
@@ -27,6 +29,8 @@ struct systemd_socket {
     struct sockaddr_un address;
     int fd; /* -1 if it must be recreated */
     struct enf_request *request;
+    uint64_t until_ms; /* when the queued reader has waited long enough; monotonic */
+    int pause;         /* a timer between a refusal and the next attempt, or -1 */
 };
 
 struct systemd_sockets {
@@ -148,16 +152,50 @@ static void deliver(const struct systemd_socket *d, const struct enf_secret *sec
     (void)close(fd);
 }
 
+/* ---- attempts */
+
+static void end_pause(struct systemd_socket *d)
+{
+    if (d->pause >= 0)
+        (void)close(d->pause);
+    d->pause = -1;
+}
+
+/* The reader stays queued during a pause, so that a host boots by itself once the administrators have admitted it. */
+static void pause_or_refuse(struct systemd_socket *d, const struct err *why)
+{
+    const uint64_t retry_s = d->secret->retry_s;
+    const bool has_time = retry_s > 0 && clock_system_monotonic_ms() + retry_s * 1000 < d->until_ms;
+    if (has_time && err_exit(why->code) == EXIT_DENIED)
+        d->pause = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+
+    const struct itimerspec once = {.it_value.tv_sec = (time_t)retry_s};
+    if (d->pause >= 0 && timerfd_settime(d->pause, 0, &once, NULL) == 0) {
+        log_warn("secret '%s' is requested again in %u s: %s", d->secret->name, (unsigned)retry_s, why->text);
+        return;
+    }
+    end_pause(d);
+    refuse_queued(d, why->text);
+}
+
 static void socket_step(void *arg)
 {
     struct systemd_socket *d = arg;
+    const uint64_t at_ms = clock_system_monotonic_ms();
+    if (d->request == NULL && d->pause < 0)
+        d->until_ms = at_ms + d->secret->wait_ms;
+    end_pause(d);
+
+    struct access_secret wanted = *d->secret;
+    wanted.wait_ms = d->until_ms > at_ms ? d->until_ms - at_ms : 0;
+
     struct enf_secret *secret = NULL;
     struct err err = {0};
-    int rc = agent_io_walk(d->e, d->secret, &d->request, &secret, &err);
+    int rc = agent_io_walk(d->e, &wanted, &d->request, &secret, &err);
     if (rc == 0)
         deliver(d, secret);
     else if (rc != ENF_PENDING)
-        refuse_queued(d, err.text);
+        pause_or_refuse(d, &err);
     enf_secret_free(secret);
 }
 
@@ -204,6 +242,7 @@ static int add(struct systemd_sockets *all, struct systemd_socket d, const char 
 
     TRY(make_parents(&d.address, strlen(folder.sun_path), err));
     TRY(agent_io_listen(&d.address, 0600, &d.fd, err));
+    d.pause = -1;
     all->at[all->count++] = d;
     return 0;
 }
@@ -246,6 +285,7 @@ void systemd_sockets_close(struct systemd_sockets *all)
             refuse_queued(d, "the agent was stopped");
         if (d->fd >= 0)
             (void)close(d->fd);
+        end_pause(d);
         enf_request_free(d->request);
     }
     free(all);
@@ -257,7 +297,8 @@ int systemd_sockets_poll(struct systemd_sockets *all, struct agent_io_round *r, 
         struct systemd_socket *d = &all->at[i];
         if (d->fd < 0)
             TRY(agent_io_listen(&d->address, 0600, &d->fd, err));
-        agent_io_poll(r, d->request != NULL ? enf_fd(d->request) : d->fd, POLLIN, socket_step, d);
+        const int idle_fd = d->pause >= 0 ? d->pause : d->fd;
+        agent_io_poll(r, d->request != NULL ? enf_fd(d->request) : idle_fd, POLLIN, socket_step, d);
     }
     return 0;
 }

@@ -2,6 +2,8 @@
 # admit_test: hosts boot other software, and are explained and admitted without anybody at their consoles.
 import json
 import re
+import socket
+import subprocess
 import unittest
 
 import yaml
@@ -11,7 +13,7 @@ from changes import VALUE, Case
 from founded import Administered, extended
 from policy_edits import RSA
 from story import story
-from world import until
+from world import BIN, LONG_S, until
 
 GRUB = {4: "44" * 32, 7: "77" * 32, 8: "88" * 32, 9: "99" * 32}
 KERNEL = GRUB | {4: "a4" * 32, 8: "a8" * 32, 9: "a9" * 32}
@@ -110,6 +112,23 @@ class Admit(Case):
     def changed_pcrs(self, change):
         return [int(index) for line in change["weaker"] for index in re.findall(rf"gate, vault: PCR (\d+) {wording.NEW_PCR_VALUE} ", line)]
 
+    def wait_for_disk(self, host, wait_s):
+        """Asks a new agent for a disk's key as systemd-cryptsetup does, and returns the connection after the first refusal."""
+        config, log = self.w.etc(host) / "agent.yaml", self.w.home(host) / "agent.log"
+        config.write_text(f"enfilade: agent/v1\nsockets: run{wait_s}\nsecrets: [{{name: shop/db, disks: [root], wait_s: {wait_s}, retry_s: 3}}]\n")
+        with log.open("w") as output:
+            agent = subprocess.Popen([BIN / "enfilade", "agent", "--config", config], env=self.w.env_of(host), stderr=output, umask=0o022)
+        self.addCleanup(agent.wait)
+        self.addCleanup(agent.terminate)
+        until(lambda: re.search(wording.AGENT_READY, log.read_text()), 30, "the agent listens")
+
+        line = self.enterContext(socket.socket(socket.AF_UNIX))
+        line.settimeout(LONG_S)
+        line.bind(f"\0{agent.pid}/cryptsetup/root")
+        line.connect(str(self.w.etc(host) / f"run{wait_s}/disks/shop/db"))
+        until(lambda: "secret 'shop/db' is " in log.read_text(), 30, "the nodes refuse the agent")
+        return line
+
     def step_3_one_change_admits_that_boot_of_that_workload(self):
         self.boot("web-1", KERNEL)
         self.assertFalse(self.opens())
@@ -126,7 +145,10 @@ class Admit(Case):
         self.says(change, "weaker", wording.SAME_AS_STOLEN)
         self.assertNotIn("Secure Boot", str(change["weaker"]))
 
+        self.assertEqual(self.wait_for_disk("web-1", 5).recv(100), b"", "after wait_s, systemd asks for the passphrase")
+        waiting = self.wait_for_disk("web-1", 600)
         self.sign(change)
+        self.assertEqual(waiting.recv(100), VALUE.encode())
         until(self.opens, 10, "web-1 opens")
         self.says(json.loads(self.w.plan("c1", "--dry-run").out), "changes", "web-1 is refused if it boots with the removed values")
         self.assertEqual(self.admit("web-1")["state"], "unchanged")
