@@ -14,7 +14,7 @@
 void access_network_open(struct access_network *n)
 {
     n->ids = (struct row_set){.column = DEVICE_ID};
-    n->has_all_devices = n->inventory != NULL && devices_index(n->inventory, NULL, &n->ids, NULL) == 0;
+    n->has_ids = false;
 }
 
 void access_network_close(struct access_network *n)
@@ -23,6 +23,20 @@ void access_network_close(struct access_network *n)
 }
 
 /* ---- the names that the inventory role can use */
+
+/* Parts are sorted by key, so all of them must be read to find a name. Most commands need none. */
+static bool find_device(const struct access_network *network, const char *id, struct device *ret)
+{
+    struct access_network *n = (struct access_network *)network;
+    if (devices_in_index(n->inventory, &n->ids, id, ret))
+        return true;
+    if (n->has_ids)
+        return false;
+
+    n->has_ids = true;
+    (void)!devices_index(n->inventory, NULL, &n->ids, NULL);
+    return devices_in_index(n->inventory, &n->ids, id, ret);
+}
 
 enum name_use { NAME_FIXED, NAME_TAKES_KEY, NAME_TAKES_TPM };
 
@@ -36,7 +50,7 @@ static enum name_use use_of(const struct access_network *n, const struct device_
     if (revoked_check_device(n->status, bytes_str(p->head), NULL) == ERR_REVOKED)
         return NAME_FIXED;
 
-    if (n->inventory == NULL || !devices_in_index(n->inventory, &n->ids, p->head, &d))
+    if (!find_device(n, p->head, &d))
         return NAME_TAKES_TPM;
     if (!bytes_is_zero(BYTES_OF(d.ak_hash)))
         return NAME_TAKES_KEY;

@@ -13,8 +13,8 @@ struct access_network { /* the caller sets the first four members; they are borr
     const struct document *root, *inventory, *status;
     const struct roster *roster;
     const struct roster *before_repairs; /* NULL, or the roster with the nodes that a change removes after a repair */
-    struct row_set ids;                  /* an index of the inventory's devices by id */
-    bool has_all_devices;                /* false if a part is missing; names in it then count as unused */
+    struct row_set ids;                  /* of the inventory's parts; names in a missing part count as unused */
+    bool has_ids;                        /* they are indexed on first use */
 };
 
 void access_network_open(struct access_network *n);

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define SOURCES_MAX 3u /* nodes that are asked for one document in one round */
 #define ROUNDS_MAX 40u /* enough for the longest View */
@@ -180,15 +181,38 @@ static size_t take_parts(struct parts *p, const struct message *answer)
     return taken;
 }
 
+static bool is_cached(const struct remote *r, const uint8_t hash[HASH_LEN])
+{
+    struct buf path = {0};
+    const bool exists = r->config != NULL && parts_path(r->config->documents, hash, &path, NULL) == 0 &&
+                        access(buf_cstr(&path), R_OK) == 0;
+    buf_done(&path);
+    return exists;
+}
+
+/* The cache has most parts from the previous version. Those are read and verified only when they are needed. */
+static size_t list_missing(const struct remote *r, struct parts *p, const uint8_t *ret[FETCH_WANTS_MAX])
+{
+    if (parts_load_index(p, NULL) != 0)
+        return parts_missing(p, ret, FETCH_WANTS_MAX);
+
+    size_t count = 0;
+    for (unsigned i = 0; i < p->count && count < FETCH_WANTS_MAX; i++)
+        if (p->at[i] == NULL && !is_cached(r, p->hashes[i]))
+            ret[count++] = p->hashes[i];
+    return count;
+}
+
 static void fetch_parts_from(struct remote *r, struct remote_node *n, const struct document *d)
 {
     uint64_t progress_ms = loop_now_ms(r->private->loop) + PROGRESS_MS;
-    for (size_t taken = 1; taken > 0 && !parts_is_complete(d->parts);) {
+    for (size_t taken = 1; taken > 0;) {
         const uint8_t *missing[FETCH_WANTS_MAX];
         struct request q = {.question = {.type = MESSAGE_GET_DOCUMENTS}};
         struct message *answer = NULL;
-        const bool had_index = d->parts->count > 0;
-        const size_t count = parts_missing(d->parts, missing, FETCH_WANTS_MAX);
+        const size_t count = list_missing(r, d->parts, missing);
+        if (count == 0)
+            return;
 
         q.question.get_documents.wants.at = q.wants;
         for (size_t i = 0; i < count; i++)
@@ -198,8 +222,6 @@ static void fetch_parts_from(struct remote *r, struct remote_node *n, const stru
         if (remote_ask(r, n, &q.question, MESSAGE_DOCUMENTS, &answer, NULL) == 0)
             taken = take_parts(d->parts, answer);
         message_free(answer);
-        if (!had_index)
-            (void)!parts_load_all(d->parts, NULL); /* the cache has most of them from the previous version */
 
         if (r->private->is_quiet || loop_now_ms(r->private->loop) < progress_ms)
             continue;
@@ -213,7 +235,6 @@ static void fetch_parts_from(struct remote *r, struct remote_node *n, const stru
 static int complete_parts(void *remote, const struct document *d)
 {
     struct remote *r = remote;
-    (void)!parts_load_all(d->parts, NULL);
     for (unsigned pass = 0; pass < 2; pass++)
         for (size_t i = 0; i < r->count; i++)
             if (r->nodes[i]->view != NULL && remote_view_lists(r->nodes[i], d->hash) == (pass == 0))

@@ -19,7 +19,7 @@
 #define MESSAGE_BYTES_MAX (4u * 1024u * 1024u - 64u * 1024u)
 #define BYTES_PER_MS 256u /* the slowest link for which the deadline allows */
 #define NOTE_MS 20u       /* for a busy node to verify and store one note */
-#define ALL_PARTS_MAX 16u /* of more parts than this, only those that changed are sent */
+#define ALL_PARTS_MAX 16u /* of more parts than this, those that did not change are never sent */
 #define LIST_MAX ((size_t)1 << 28)
 
 struct publishing {
@@ -29,7 +29,7 @@ struct publishing {
     struct arena texts;
     struct document *status;        /* the batch's, unverified; or NULL */
     const struct document *revoker; /* that status, if the nodes that it revokes are not awaited; or NULL */
-    struct parts *lists[2];         /* by enum part_list: the complete parts of the batch's inventory and status */
+    struct parts *lists[2];         /* by enum part_list: the parts of the batch's inventory and status */
     struct parts *baseline_parts;   /* of the status before the last one in the batch */
     struct err *failures;           /* for each node */
     const struct message **questions;
@@ -83,7 +83,15 @@ static int load_parts(const struct publishing *p, struct parts *parts, struct er
     shelf_share_parts(p->remote->shelf, parts);
     if (b->parts_near != NULL)
         parts_search_near(parts, b->parts_near);
-    return parts_load_all(parts, err);
+    return parts_load_index(parts, err);
+}
+
+static bool is_listed_by_all(const struct remote *r, const struct document *d)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->view == NULL || !remote_view_lists(r->nodes[i], d->hash))
+            return false;
+    return true;
 }
 
 static int collect_parts(struct publishing *p, struct bytes note, enum document_type type, struct err *err)
@@ -101,14 +109,19 @@ static int collect_parts(struct publishing *p, struct bytes note, enum document_
     *place = parts;
     TRY(load_parts(p, parts, err));
 
-    /* Of a long list, only the parts that the current version lacks are sent. */
-    struct parts *known = current != NULL && parts->count > ALL_PARTS_MAX ? current->parts : NULL;
+    /* A short list is sent whole if a node may lack the current version. */
+    const bool sends_changes =
+        current != NULL && (parts->count > ALL_PARTS_MAX || is_listed_by_all(p->remote, current));
+    struct parts *known = sends_changes ? current->parts : NULL;
     if (known != NULL)
         (void)!parts_load_index(known, NULL);
     TRY(append_part(p, parts, parts->hash, &p->documents, err));
-    for (unsigned i = 0; i < parts->count; i++)
-        if (!parts_have_in_common(parts, known, i))
-            TRY(append_part(p, parts, parts->hashes[i], &p->parts, err));
+    for (unsigned i = 0; i < parts->count; i++) {
+        if (parts_have_in_common(parts, known, i))
+            continue;
+        TRY(parts_load(parts, i, err));
+        TRY(append_part(p, parts, parts->hashes[i], &p->parts, err));
+    }
     return 0;
 }
 
