@@ -48,6 +48,7 @@
  * PayloadPut.owner; a status's line `# clock-resets`, a change's `reset-clock`, entries of the type CLOCK, a PRUNE
  * entry's count; HealthGet.only_issuers, Health.issuers; SaltsGet.with_details = 2; a change that signs the baseline
  * again; a policy's `cpu`, `tcb_grace_days`, `checks` and `own_secrets`, Intel's early collateral
+ *       a change's `inventory-parts`, `old-rows`, `new-rows` and `drop-devices`; ids that begin with `dropped.`
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -108,6 +109,8 @@
 #define LEVEL_SHORT_BASE 5u     /* a change may leave out the policies that it does not replace */
 #define LEVEL_MANY_POLICIES 5u  /* more than 256 policies, and removed ones leave the status */
 #define LEVEL_SKIP_OLD 5u       /* readers can skip finished changes and old log entries */
+#define LEVEL_CHANGE_ROWS 5u    /* a change carries rows of the inventory instead of its parts */
+#define LEVEL_DROPPED_KEYS 5u   /* the inventory may keep only the key and the name of a revoked workload */
 #define LEVEL_TCB 5u            /* policies may have the rules that follow the vendors' firmware updates */
 
 #endif

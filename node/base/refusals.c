@@ -83,7 +83,11 @@ static enum standing find_workload(const struct node *n, const uint8_t key_hash[
 {
     if (devices_by_key(shelf_last_inventory(n->shelf), key_hash, ret, NULL) != 0)
         return NOT_ENROLLED;
-    return status_revokes(shelf_last_status(n->shelf), REVOKED_DEVICE, bytes_str(ret->id)) ? REVOKED : ENROLLED;
+    if (!status_revokes(shelf_last_status(n->shelf), REVOKED_DEVICE, bytes_str(ret->id)))
+        return ENROLLED;
+
+    device_recall_name(ret);
+    return REVOKED;
 }
 
 /* ---- grants */

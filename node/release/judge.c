@@ -188,8 +188,10 @@ static int find_device(struct visit *v)
 static int check_device_revoked(struct visit *v)
 {
     TRY(find_device(v));
-    if (v->device != NULL && status_revokes(v->status, REVOKED_DEVICE, bytes_str(v->device->id)))
+    if (v->device != NULL && status_revokes(v->status, REVOKED_DEVICE, bytes_str(v->device->id))) {
+        device_recall_name(&v->enrolled);
         return err_set(&v->err, ERR_REVOKED, "workload %s is revoked by the status document", v->device->id);
+    }
     if (v->device == NULL && v->peer.needs_inventory)
         return err_set(&v->err, ERR_DEVICE, PEER_NOT_ENROLLED);
     return 0;
@@ -627,8 +629,10 @@ static int check_revoked_first(struct visit *v, const struct wants *w)
         return 0; /* a device that is not enrolled here may bring a newer inventory */
 
     v->err = why;
-    if (devices_by_key(shelf_last_inventory(shelf), v->peer.key_hash, &v->enrolled, NULL) == 0)
+    if (devices_by_key(shelf_last_inventory(shelf), v->peer.key_hash, &v->enrolled, NULL) == 0) {
+        device_recall_name(&v->enrolled);
         v->device = &v->enrolled; /* for the denial's record */
+    }
     return ERR_REVOKED;
 }
 

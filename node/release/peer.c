@@ -58,8 +58,10 @@ int peer_check_revoked(const struct shelf *shelf, const struct visit_peer *peer,
     bool is_enrolled = devices_by_key(shelf_last_inventory(shelf), peer->key_hash, &device, NULL) == 0;
     if (!is_enrolled && peer->needs_inventory)
         return err_set(err, ERR_DEVICE, PEER_NOT_ENROLLED);
-    if (is_enrolled && status_revokes(shelf_last_status(shelf), REVOKED_DEVICE, bytes_str(device.id)))
+    if (is_enrolled && status_revokes(shelf_last_status(shelf), REVOKED_DEVICE, bytes_str(device.id))) {
+        device_recall_name(&device);
         return err_set(err, ERR_REVOKED, "workload %s is revoked by the status document", device.id);
+    }
     return 0;
 }
 

@@ -246,6 +246,25 @@ static int write_change(struct planning *p, const char *file, struct err *err)
     return rc;
 }
 
+/* The root role may have dropped revocations together with their workloads, which an older inventory would admit. Its
+ * signature on a status shows as a jump in the versions. */
+static int check_inventory(const struct planning *p, struct err *err)
+{
+    const struct remote_candidates *all = &p->merged.candidates;
+    const struct document *status = p->merged.state.statuses[0];
+    const struct status_entry *missing = shelf_missing_inventory(p->merged.state.shelf);
+    if (missing == NULL || status->status.level < LEVEL_DROPPED_KEYS)
+        return 0;
+
+    for (const struct remote_candidate *c = all->at; c < all->at + all->count; c++)
+        if (c->claim.type == DOCUMENT_STATUS && c->claim.version + CHANGE_LIFT_GAP / 2 < status->version)
+            return err_set(err, ERR_DOCUMENTS,
+                           "the backups in %s lack inventory %llu, so revoked workloads could return: add a holder's "
+                           "cache, or leave out the directories whose status names that inventory",
+                           p->options->backups, (unsigned long long)missing->version);
+    return 0;
+}
+
 static int plan(struct planning *p, const struct client_config *config, const char *scratch, const char *file,
                 struct err *err)
 {
@@ -261,6 +280,7 @@ static int plan(struct planning *p, const struct client_config *config, const ch
     if (p->merged.state.status_count == 0 || shelf_inventory(p->merged.state.shelf) == NULL)
         return err_set(err, ERR_DOCUMENTS, "the backups in %s lack a status or an inventory: add a holder's cache",
                        p->options->backups);
+    TRY(check_inventory(p, err));
 
     const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
                                          .directory = scratch,

@@ -1,6 +1,7 @@
 /* next_inventory: merges new devices with the enrolled ones, and divides them between the text and the parts. */
 #include "orchestrator/admin/publish/next_inventory.h"
 #include "common/documents/parts_build.h"
+#include "common/documents/revoked.h"
 #include "common/documents/write.h"
 #include "proto/level.h"
 #include <stdlib.h>
@@ -41,6 +42,10 @@ static int check_key_is_unique(struct merging *m, const struct part_row *row, co
     else if (devices_by_key(m->old, d->key_hash, &holder, NULL) != 0)
         return 0;
 
+    if (revoked_is_dropped_id(bytes_str(holder.id)))
+        return err_set(m->err, ERR_DEVICE,
+                       "workload %s has a key that was revoked and dropped: leave it out, or enrol it with a new key",
+                       d->id);
     if (!str_equal(holder.id, d->id))
         return err_set(m->err, ERR_DEVICE, "workload %s has the key of workload %s: each needs its own", d->id,
                        holder.id);
@@ -125,6 +130,8 @@ static int keep(struct merging *m, const struct device *was, bool is_listed)
     if (m->changes->leaves != NULL && m->changes->leaves(m->changes->arg, was))
         return 0;
 
+    if (m->changes->drops != NULL && m->changes->drops(m->changes->arg, was))
+        device_drop(&d);
     if (row != NULL) {
         device_unpack(row, &added);
         TRY(merge(m, &d, &added));

@@ -16,6 +16,7 @@ struct device_changes {
     /* If set, it selects the devices to remove, and a long text is moved into parts. The root threshold must sign
      * such an inventory. */
     bool (*leaves)(void *arg, const struct device *d);
+    bool (*drops)(void *arg, const struct device *d); /* if set, it selects the devices for device_drop */
     void *arg;
 };
 

@@ -36,6 +36,7 @@ struct renew_changes {
     size_t lifted_node_count;
     const char *lifted_devices[RENEW_CHANGES_MAX]; /* revocations of devices */
     size_t lifted_device_count;
+    const struct row_set *dropped_devices;             /* more of those, by id; may be NULL */
     const char *lifted_withdrawals[RENEW_CHANGES_MAX]; /* withdrawals; see revoked_names_withdrawal */
     size_t lifted_withdrawal_count;
 

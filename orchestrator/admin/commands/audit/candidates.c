@@ -95,7 +95,9 @@ static int add_device(void *arg, const struct device *d)
 {
     struct candidates *c = arg;
     if (c->devices.at != NULL) {
-        const char *id = copy_bytes(c, bytes_str(d->id)), *key = copy_bytes(c, BYTES_OF(d->key_hash));
+        struct device named = *d;
+        device_recall_name(&named);
+        const char *id = copy_bytes(c, bytes_str(named.id)), *key = copy_bytes(c, BYTES_OF(d->key_hash));
         if (id == NULL || key == NULL)
             return ERR_NOMEM;
         c->devices.at[c->devices.count] = (struct candidate){bytes_str(id), BYTES(key, HASH_LEN), id};
