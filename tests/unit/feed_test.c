@@ -135,6 +135,67 @@ static void a_store_of_release_0_2_is_indexed_once(void **state)
     assert_int_equal(rows_after(&at), 0);
 }
 
+static size_t listed_layouts(const char *policy)
+{
+    struct layout_position after;
+    struct msg_secrets_get request = {.layouts = 1, .policy = bytes_str(policy)};
+    size_t count = 0;
+    struct store_txn *t = begin(false);
+    do {
+        assert_int_equal(secret_listing_read(t, &request, NULL, envelope_store_has, &page), 0);
+        count += page.message.secrets.versions.count;
+        after = page.last_layout;
+        request.after = BYTES(&after, page.message.secrets.next.len);
+    } while (request.after.len > 0);
+    store_abort(t);
+    return count;
+}
+
+static void each_layout_is_listed_once(void **state)
+{
+    (void)state;
+    const uint64_t others = SECRET_LISTING_PAGE + 10;
+    start();
+    store_envelopes(0, 2);
+    struct store_txn *t = begin(true);
+    for (uint64_t i = 2; i < 2 + others; i++) {
+        struct document d = numbered(i);
+        memcpy(d.envelope.policy_name, "other", sizeof("other"));
+        u64be_put(i, d.envelope.policy_hash);
+        assert_int_equal(envelope_store_put(t, &d, NULL), 0);
+    }
+    assert_int_equal(store_commit(t, NULL), 0);
+    assert_int_equal(listed_layouts("other"), others);
+    assert_int_equal(listed_layouts(""), others + 1);
+
+    for (uint64_t i = 0; i < 2; i++) {
+        const struct document d = numbered(i);
+        const struct envelope_record record = envelope_record_of(&d);
+        assert_int_equal(listed_layouts(d.envelope.policy_name), 1);
+        assert_memory_equal(page.rows[0].hash, d.hash, HASH_LEN);
+        assert_int_equal(envelope_store_delete_records(world.node.store, &record, 1, NULL), 0);
+    }
+    assert_int_equal(listed_layouts(""), others);
+}
+
+static void a_store_of_release_0_4_lists_layouts_only_when_it_has_all(void **state)
+{
+    (void)state;
+    start();
+    struct store_txn *t = begin(true);
+    uint8_t mark[9] = {[8] = 1};
+    u64be_put(net->envelope->note.len, mark);
+    assert_int_equal(envelope_store_put(t, net->envelope, NULL), 0);
+    assert_int_equal(layout_index_delete(t, net->envelope->hash), 0);
+    assert_int_equal(store_put(t, STORE_FEED, bytes_str("indexed"), BYTES_OF(mark), false, NULL), 0);
+
+    const struct msg_secrets_get request = {.layouts = 1};
+    assert_int_equal(secret_listing_read(t, &request, NULL, envelope_store_has, &page), ERR_STORAGE);
+    assert_int_equal(store_commit(t, NULL), 0);
+    assert_int_equal(envelope_store_complete_feed(world.node.store, NULL), 0);
+    assert_int_equal(listed_layouts(""), 1);
+}
+
 static unsigned scans_in(struct envelope_monitor *m, unsigned ticks)
 {
     unsigned scans = 0;
@@ -170,6 +231,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(a_position_survives_deletions),
         STORY(a_store_of_release_0_2_is_indexed_once),
+        STORY(each_layout_is_listed_once),
+        STORY(a_store_of_release_0_4_lists_layouts_only_when_it_has_all),
         STORY(one_new_envelope_starts_no_scan_of_thousands),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "node/documents/envelope_layout.h"
 #include "node/documents/envelope_store.h"
 #include "node/sync/feed_items.h"
 #include "tests/lib/papers_case.h"
@@ -115,10 +116,35 @@ static void a_follower_fetches_only_what_it_lacks(void **state)
     repair_case_done(&c);
 }
 
+static void digest_after(struct repair_plan plan, uint8_t ret[HASH_LEN])
+{
+    struct document *repaired = document_ref(net->envelope);
+    repair_case_add(&c, &repaired, plan);
+    assert_int_equal(envelope_layout_digest(repaired, ret), 0);
+    document_unref(repaired);
+}
+
+static void a_layout_depends_on_who_repaired_it_but_not_on_when(void **state)
+{
+    (void)state;
+    uint8_t moved[HASH_LEN], other[HASH_LEN];
+    start();
+    digest_after((struct repair_plan){GATE, 1, 1, 7, .members = NODE(1)}, moved);
+    digest_after((struct repair_plan){GATE, 1, 1, 7, .members = NODE(1)}, other);
+    assert_memory_equal(moved, other, HASH_LEN);
+
+    digest_after((struct repair_plan){GATE, 1, 1, 7, .members = NODE(2)}, other);
+    assert_memory_not_equal(moved, other, HASH_LEN);
+    assert_int_equal(envelope_layout_digest(net->envelope, other), 0);
+    assert_memory_not_equal(moved, other, HASH_LEN);
+    repair_case_done(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(records_are_stored_listed_and_deleted_with_their_envelope),
+        STORY(a_layout_depends_on_who_repaired_it_but_not_on_when),
         STORY(a_follower_fetches_only_what_it_lacks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
