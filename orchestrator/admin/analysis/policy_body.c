@@ -41,6 +41,19 @@ void policy_body_write(struct bytes text, struct buf *out)
     copy_body(text, BYTES_NONE, out, NULL);
 }
 
+bool policy_body_is_same(struct bytes a, struct bytes b)
+{
+    struct buf first, second;
+    buf_init(&first, a.len);
+    buf_init(&second, b.len);
+    policy_body_write(a, &first);
+    policy_body_write(b, &second);
+    const bool is_same = buf_ok(&first) && buf_ok(&second) && bytes_equal(buf_view(&first), buf_view(&second));
+    buf_done(&first);
+    buf_done(&second);
+    return is_same;
+}
+
 int policy_body_convert(struct bytes text, struct draft *ret, struct err *err)
 {
     struct draft whole;

@@ -7,6 +7,7 @@
 
 /* Appends the text without the keys version, issued, expires and zones. */
 void policy_body_write(struct bytes text, struct buf *out);
+bool policy_body_is_same(struct bytes a, struct bytes b); /* byte for byte; false without memory */
 /* Does the same after draft_convert, so that comments and layout make no difference. ret->places still gives the source
  * of each line. Call draft_done(ret) after a failure too. Errors: those of draft_convert. */
 MUST_CHECK int policy_body_convert(struct bytes text, struct draft *ret, struct err *err);

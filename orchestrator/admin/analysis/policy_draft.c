@@ -156,9 +156,15 @@ void policy_draft_write(const struct document *policy, struct buf *out)
 
 bool policy_draft_is_same(const struct document *a, const struct document *b)
 {
+    if (policy_end_ms(a) != policy_end_ms(b))
+        return false;
+    if (policy_body_is_same(a->text, b->text))
+        return true;
+
+    /* The same rules may be written in another way. */
     struct draft first = {0}, second = {0};
     struct err why = {.code = 0};
-    const bool is_same = policy_end_ms(a) == policy_end_ms(b) && policy_body_convert(a->text, &first, &why) == 0 &&
+    const bool is_same = policy_body_convert(a->text, &first, &why) == 0 &&
                          policy_body_convert(b->text, &second, &why) == 0 &&
                          bytes_equal(buf_view(&first.text), buf_view(&second.text));
     draft_done(&first);

@@ -70,19 +70,6 @@ static bool is_halted(const struct document *status, const char *policy)
     return false;
 }
 
-static bool have_same_rules(const struct document *a, const struct document *b)
-{
-    struct buf first, second;
-    buf_init(&first, DOCUMENT_MAX);
-    buf_init(&second, DOCUMENT_MAX);
-    policy_body_write(a->text, &first);
-    policy_body_write(b->text, &second);
-    const bool is_same = buf_ok(&first) && buf_ok(&second) && bytes_equal(buf_view(&first), buf_view(&second));
-    buf_done(&first);
-    buf_done(&second);
-    return is_same;
-}
-
 static void add_policy(struct comparison *k, const char *name, const struct document *before)
 {
     const struct change *c = k->change;
@@ -97,7 +84,7 @@ static void add_policy(struct comparison *k, const char *name, const struct docu
     struct compared_policy *p = &k->policies[k->policy_count];
     *p = (struct compared_policy){.version = {before, after}, .has_new_rules = before != after};
     if (before != NULL && after != NULL && before != after)
-        p->has_new_rules = !have_same_rules(before, after);
+        p->has_new_rules = !policy_body_is_same(before->text, after->text);
     k->policy_count += before != NULL || after != NULL;
 }
 
