@@ -182,7 +182,7 @@ static int add_all_conditions(const struct document *policy, const char *reason,
 int describe_policy(const struct change *c, const struct change_document *d, struct change_words *w, struct err *err)
 {
     const char *reason = d->before != NULL ? reason_to_show_all(c, d) : "it is new";
-    if (d->before != NULL)
+    if (d->before != NULL && !bytes_equal(d->before->text, d->next->text))
         TRY(add_changed_conditions(d, w, err));
     if (reason != NULL)
         TRY(add_all_conditions(d->next, reason, w, err));

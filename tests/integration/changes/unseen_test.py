@@ -45,6 +45,7 @@ class Unseen(unittest.TestCase):
         shown = self.holder.run("change", "show", self.carried).out
         self.assertIn(f"{wording.SIGNS_UNCHANGED_POLICY} plain again", shown)
         self.assertIn("0.0.0.0/0", shown)
+        self.assertNotIn("Policy plain:", shown, "nothing in it differs")
 
     def step_2_another_change_does_not_activate_the_waiting_policy(self):
         self.carry(many_devices.next_version_text(self.first_root))
