@@ -22,6 +22,7 @@
 #include "common/documents/restore_floor.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/shelf_roots.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/documents/depot.h"
@@ -99,15 +100,21 @@ struct building {
     struct remote_state *state;
 };
 
-/* Returns a reference to the document if it is valid under the newest root, or NULL. */
-static struct document *verify(const struct building *b, const struct remote_candidate *c)
+/* Returns a reference to the document if it is valid under this root, or NULL. */
+static struct document *verify_under(const struct building *b, const struct document *root,
+                                     const struct remote_candidate *c)
 {
-    const struct document_trust trust = {.root = shelf_root(b->state->shelf)};
+    const struct document_trust trust = {.root = root};
     struct document *d = NULL;
     if (document_open(c->note, trust, SOURCE, &d, NULL) != 0)
         return NULL;
     shelf_share_parts(b->state->shelf, d->parts);
     return d;
+}
+
+static struct document *verify(const struct building *b, const struct remote_candidate *c)
+{
+    return verify_under(b, shelf_root(b->state->shelf), c);
 }
 
 struct earlier_search {
@@ -306,6 +313,19 @@ static bool may_be_replayed(const struct building *b, const struct remote_candid
     return !is_confirmed(b, c) && is_under_earlier_root && d->version < current->version;
 }
 
+/* A root that gives the status role to a signer of the baseline makes that old status valid again, and CURRENT. What
+ * was revoked since then is only in the replaced key's status, so that counts until a status names the new root. Only
+ * the cache's copy does, because a stolen key can go on signing. Returns a reference, or NULL. */
+static struct document *verify_replaced_status(const struct building *b, const struct remote_candidate *c)
+{
+    struct shelf *shelf = b->state->shelf;
+    const uint64_t root_version = shelf_root(shelf)->version;
+    const struct document *current = shelf_status(shelf);
+    if (c->is_new || current == NULL || root_version_in(current) >= root_version)
+        return NULL;
+    return verify_under(b, shelf_root_before(shelf, root_version), c);
+}
+
 /* Lists the CURRENT status, and then the UNMERGED ones. The newest come first, because the list is bounded. */
 static void collect_statuses(const struct building *b)
 {
@@ -320,6 +340,9 @@ static void collect_statuses(const struct building *b)
         if (c->claim.type != DOCUMENT_STATUS || is_settled(s, c) || !has_parts(b, c))
             continue;
         struct document *d = verify(b, c);
+        if (d == NULL)
+            d = verify_replaced_status(b, c);
+
         const bool is_unmerged = d != NULL && !covers(s->shelf, current, d) && !may_be_replayed(b, c, d);
         if (is_unmerged)
             s->statuses[s->status_count++] = d;

@@ -133,7 +133,15 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
                    confirming, r->voter_count, r->majority);
     const int rc = remote_explain(r, what, err);
     const bool blames_clock = rc == ERR_CLOCK || rc == ERR_EXPIRED;
-    if (err == NULL || confirming > 0 || r->config == NULL || blames_clock)
+    if (err == NULL || r->config == NULL || blames_clock)
+        return rc;
+
+    const struct err why = *err;
+    if (remote_voters_are_fixed(r) && confirming + r->count - r->voter_count >= r->majority)
+        return err_set(err, rc,
+                       "%.490s. Revoked nodes still vote on changes, such as `enfilade plan --lift-revocation`",
+                       why.text);
+    if (confirming > 0)
         return rc;
 
     /* Nothing on this machine can tell it of other nodes, so waiting may not help. */
@@ -143,7 +151,6 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
                  "from `enfilade invite` on another machine, and run `enfilade connect INVITATION`";
     else if (restore_floor_of(newest_root(r)->version) > 0)
         remedy = "If this machine has used a restored copy of the network, run `enfilade connect INVITATION --replace`";
-    const struct err why = *err;
     return remedy != NULL ? err_set(err, rc, "%.490s. %s", why.text, remedy) : rc;
 }
 

@@ -156,7 +156,12 @@ class Disasters(unittest.TestCase):
         self.net.sign("carol")
 
     def test_stolen_status_key(self):
-        """Alice revokes the other people's nodes, and switches off her own."""
+        """Alice revokes the other people's nodes, and switches off her own.
+
+        Bob has once helped to lift a halt. That status is valid again when he gets her role, but must not undo what came after it."""
+        self.net.do("c1", "halt network")
+        self.lift("--lift-halt network")
+
         self.net.do("c1", "document status --withdraw-older --halt-network --revoke-device web-1")
         self.net.do("c1", "revoke n2 n3 n4")
         self.assertEqual(self.net.opens().out, "")  # the workload and Frank now have her status
@@ -170,7 +175,9 @@ class Disasters(unittest.TestCase):
         self.replace_status_key()
         self.start_signer()
         self.assert_outage("n2", "n3", "n4")
-        self.lift("--lift-revocation n2 --lift-revocation n3 --lift-revocation n4 --lift-revocation web-1")
+        self.lift("--lift-revocation n2 --lift-revocation n3")
+        self.assertIn("Revoked nodes still vote", self.net.do("carol", "network status", code=4, seconds=90).out)
+        self.lift("--lift-revocation n4 --lift-revocation web-1")
         self.assert_outage()
         self.lift("--lift-halt network")
         self.assert_recovered(lost=("c1", "n1"))
