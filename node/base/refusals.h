@@ -12,7 +12,7 @@
 #include "node/base/node.h"
 
 #define REFUSALS_MAX 256u          /* as in proto/shape.c; beyond it, the least important one is forgotten */
-#define REFUSALS_GRANTS_MAX 32768u /* tags; beyond it, the oldest one is forgotten */
+#define REFUSALS_GRANTS_MAX 65536u /* tags; beyond it, the oldest one is forgotten */
 #define REFUSALS_TAG_LEN 16u
 #define REFUSALS_KEEP_MS 86400000u
 #define REFUSALS_FILE "last-grants"

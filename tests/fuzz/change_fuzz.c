@@ -2,6 +2,7 @@
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_progress.h"
+#include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/commands/plan/network_file.h"
 #include <stdlib.h>
 #include <string.h>
@@ -60,7 +61,8 @@ static void try_change(struct bytes data)
     for (size_t i = 0; i < c->document_count; i++)
         if (c->documents[i].next->type == DOCUMENT_INVENTORY)
             (void)!change_devices_each(&c->documents[i], check_device, NULL, NULL);
-    const struct bytes more_base = change_base_take(&records);
+    const struct bytes more_base = change_base_take(c, &records);
+    (void)!change_rows_verify(c, c->base, NULL);
     try_signatures(c, records);
     change_base_offer(more_base, c->base);
     change_free(c);

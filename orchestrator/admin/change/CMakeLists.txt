@@ -7,6 +7,7 @@ target_sources(enf_admin PRIVATE
   change_claim_note.c
   change_devices.c
   change_draft.c
+  change_drop.c
   change_guard.c
   change_impact.c
   change_leaver.c
@@ -18,6 +19,7 @@ target_sources(enf_admin PRIVATE
   change_progress.c
   change_record.c
   change_repair.c
+  change_rows.c
   change_signatures.c
   change_team.c
   change_words.c

@@ -10,7 +10,9 @@
 #include "common/documents/shelf_roots.h"
 #include "common/documents/succession.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/change_lines.h"
+#include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/base/words.h"
 #include "proto/level.h"
@@ -28,6 +30,7 @@ static const char *const edit_keys[CHANGE_EDIT_KINDS] = {
     [CHANGE_HALT_POLICY] = "halt-policy",         [CHANGE_LIFT_HALT] = "lift-halt",
     [CHANGE_LIFT_REVOCATION] = "lift-revocation", [CHANGE_LIFT_WITHDRAWAL] = "lift-withdrawal",
     [CHANGE_LIFT_DEVICE] = "lift-device",         [CHANGE_RESET_CLOCK] = "reset-clock",
+    [CHANGE_DROP_DEVICES] = "drop-devices",
 };
 
 const char *change_edit_key(enum change_edit_kind kind)
@@ -66,9 +69,15 @@ bool change_has_edit(const struct change *c, enum change_edit_kind kind, const c
     return false;
 }
 
+static bool has_shape_of_drop(const struct change *c)
+{
+    return c->phases[0].document_count == 2 && c->documents[0].next->type == DOCUMENT_INVENTORY &&
+           c->documents[1].next->type == DOCUMENT_STATUS;
+}
+
 bool change_lifts_halts(const struct change *c)
 {
-    return c->document_count > 0 && c->documents[0].next->type == DOCUMENT_STATUS;
+    return has_shape_of_drop(c) || (c->document_count > 0 && c->documents[0].next->type == DOCUMENT_STATUS);
 }
 
 const struct document *change_find_list(const struct change_document *documents, size_t count,
@@ -254,9 +263,12 @@ static bool next_document(const struct change *c, struct cursor *in, struct byte
 static int read_parts(struct change *c, struct change_phase *phase, struct cursor *in, struct err *err)
 {
     struct parts *parts = NULL;
-    for (size_t i = 0; i < phase->document_count; i++)
-        if (phase->documents[i].next->type == DOCUMENT_INVENTORY || change_lifts_halts(c))
-            parts = phase->documents[i].next->parts;
+    for (struct change_document *d = phase->documents; d < phase->documents + phase->document_count; d++) {
+        if (d->next->type == DOCUMENT_INVENTORY)
+            TRY(change_rows_read(c, d, in, err));
+        if (d->next->type == DOCUMENT_INVENTORY || change_lifts_halts(c))
+            parts = d->next->parts;
+    }
 
     /* Count the parts first, to allocate only as many as there are. */
     struct bytes block;
@@ -295,7 +307,7 @@ static int read_edits(struct change *c, struct change_phase *phase, struct curso
     if (phase->edits == NULL)
         return err_nomem(err);
 
-    struct change_edit edit;
+    struct change_edit edit = {.drop = NULL};
     struct halt halt;
     while (phase->edit_count < CHANGE_EDITS_MAX && next_edit(in, &edit)) {
         const bool is_well_named =
@@ -319,6 +331,19 @@ static int check_kept_baseline(const struct change *c, struct err *err)
     return 0;
 }
 
+static int find_dropped(struct change *c, struct change_phase *phase, struct err *err)
+{
+    c->drop = arena_alloc(&c->memory, 1, sizeof(*c->drop));
+    if (c->drop == NULL)
+        return err_nomem(err);
+    TRY(change_drop_init(c->drop, &c->documents[0], c->base_status, err));
+
+    if (phase->edit_count != 1 || !change_has_edit(c, CHANGE_DROP_DEVICES, c->drop->edit.name))
+        return err_set(err, ERR_FORMAT, "drop-devices does not fit its inventory");
+    phase->edits[0] = c->drop->edit;
+    return 0;
+}
+
 /* The root role signs a status only if it equals the base's in everything but the lifted halts. */
 static int check_lift(const struct change *c, const struct change_phase *phase, struct err *err)
 {
@@ -335,10 +360,11 @@ static int check_lift(const struct change *c, const struct change_phase *phase, 
         return err_set(err, ERR_FORMAT, "the status whose halts it lifts is not signed by a current status key");
 
     CLEANUP(buf_done) struct buf expected = {0};
-    const bool has_only_lifts = c->phase_count == 1 && phase->document_count == 1 && phase->edit_count > 0;
+    const size_t last = c->drop != NULL ? 1 : 0;
+    const bool has_only_lifts = c->phase_count == 1 && phase->document_count == last + 1 && phase->edit_count > 0;
     if (!has_only_lifts ||
         change_lifting_status(c->base_status, phase->edits, phase->edit_count, &expected, NULL) != 0 ||
-        !bytes_equal(buf_view(&expected), phase->documents[0].next->text))
+        !bytes_equal(buf_view(&expected), phase->documents[last].next->text))
         return err_set(err, ERR_FORMAT, "a change that lifts halts may change nothing else");
     return 0;
 }
@@ -427,6 +453,8 @@ static int read_phase(struct change *c, struct cursor *in, struct err *err)
     if (c->restore_since_ms != 0)
         return check_restore(c, err);
     TRY(check_kept_baseline(c, err));
+    if (c->phase_count == 1 && has_shape_of_drop(c))
+        TRY(find_dropped(c, phase, err));
     return check_lift(c, phase, err);
 }
 
@@ -539,8 +567,12 @@ void change_free(struct change *c)
     if (c == NULL)
         return;
 
-    for (size_t i = 0; i < c->document_count; i++)
+    for (size_t i = 0; i < c->document_count; i++) {
         document_unref(c->documents[i].next);
+        change_rows_free(c->documents[i].rows);
+    }
+    if (c->drop != NULL)
+        change_drop_done(c->drop);
     shelf_free(c->base);
     arena_done(&c->memory);
     free(c);

@@ -10,9 +10,10 @@
  *   step: 1
  *   document: LENGTH         the unsigned text of a next root, removal, roster, inventory or policy, in this order
  *   same-policy: NAME        from level 5 on, in place of a document that repeats a policy of the base
+ *   inventory-parts: COUNT   from level 5 on, with rows instead of the inventory's parts (change_rows.h)
  *   part: LENGTH             an index or part that this phase's inventory or status adds
  *   revoke-node: NAME        also revoke-device, halt-policy, lift-halt, lift-revocation, lift-withdrawal, lift-device,
- *                            remove-policy, reset-clock
+ *                            remove-policy, reset-clock, drop-devices
  *   step: 2
  *   …
  *   key-attestation: LENGTH  one for each node that gets a new one
@@ -51,11 +52,13 @@ enum change_edit_kind {
     CHANGE_LIFT_WITHDRAWAL, /* likewise; the name is an envelope's id */
     CHANGE_LIFT_DEVICE,     /* likewise, the revocation of a workload */
     CHANGE_RESET_CLOCK,     /* likewise; the name is the number of the reset */
+    CHANGE_DROP_DEVICES,    /* likewise, after an inventory (change_drop.h); the name is their number */
     CHANGE_EDIT_KINDS
 };
 struct change_edit {
     enum change_edit_kind kind;
     char name[NAME_MAX_LEN + 8];
+    const struct change_drop *drop; /* of CHANGE_DROP_DEVICES */
     bool removes; /* with CHANGE_HALT_POLICY: the policy also leaves the status, and the line has the following key */
 };
 #define CHANGE_REMOVE_POLICY_KEY "remove-policy"
@@ -69,6 +72,7 @@ struct change_edit {
 struct change_document {
     struct document *next;         /* parsed from the unsigned text; a policy has the signatures that it will get */
     const struct document *before; /* the version in the base or in an earlier phase; NULL for a new policy */
+    struct change_rows *rows;      /* of an inventory, or NULL */
 };
 
 /* The documents of one phase are published as one batch, followed by a status that names them and has the edits. */
@@ -114,7 +118,8 @@ struct change { /* immutable; it owns everything that it points to */
 
     struct bytes *attestations; /* not verified */
     size_t attestation_count;
-    struct bytes may_close; /* see change_guard.h */
+    struct bytes may_close;   /* see change_guard.h */
+    struct change_drop *drop; /* NULL unless it drops workloads */
     struct arena memory;
 };
 
@@ -131,7 +136,7 @@ bool change_is_superseded(struct bytes text, uint64_t root_version);
 /* Returns the version that is current after the first `phases` phases, or NULL. `name` is "" except for a policy. */
 const struct document *change_find(const struct change *c, size_t phases, enum document_type type, const char *name);
 bool change_has_edit(const struct change *c, enum change_edit_kind kind, const char *name); /* NULL: any name */
-bool change_lifts_halts(const struct change *c);
+bool change_lifts_halts(const struct change *c); /* or anything else; its last document is then the status */
 /* Returns the list that a team's removal names, if it is among these documents. */
 const struct document *change_find_list(const struct change_document *documents, size_t count,
                                         const struct team_line *removal);

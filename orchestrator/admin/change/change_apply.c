@@ -5,8 +5,10 @@
 #include "common/documents/shelf_parts.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/change/change_claim.h"
+#include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/admin/remote/remote_policies.h"
@@ -111,6 +113,8 @@ static int collect_edits(const struct change_phase *phase, struct renew_changes 
             c->lifted_nodes[c->lifted_node_count++] = e->name;
         else if (e->kind == CHANGE_LIFT_DEVICE)
             c->lifted_devices[c->lifted_device_count++] = e->name;
+        else if (e->kind == CHANGE_DROP_DEVICES)
+            c->dropped_devices = &e->drop->ids;
         else if (e->kind == CHANGE_LIFT_WITHDRAWAL)
             c->lifted_withdrawals[c->lifted_withdrawal_count++] = e->name;
         else if (!change_halt_parse(e->name, &lifted[c->lifted_count++]))
@@ -182,6 +186,35 @@ static void publish_kept_baseline(const struct applying *a, struct buf *note, st
     (void)!remote_publish_note(a->remote, buf_view(note), NULL);
 }
 
+static int add_part_text(const struct parts *p, const uint8_t hash[HASH_LEN], struct arena *memory, struct bytes *ret,
+                         struct err *err)
+{
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, DOCUMENT_MAX);
+    uint8_t *copy = parts_write_text(p, hash, &text) && buf_ok(&text) ? arena_alloc(memory, text.len, 1) : NULL;
+    if (copy == NULL)
+        return err_nomem(err);
+
+    *ret = BYTES(memcpy(copy, text.p, text.len), text.len);
+    return 0;
+}
+
+/* Builds the parts of an inventory from its rows, unless an earlier attempt has published them. */
+static int add_built_parts(const struct applying *a, const struct change_document *d, struct arena *memory,
+                           struct bytes *notes, size_t *count, struct err *err)
+{
+    if (d->rows == NULL || shelf_find_hash(a->remote->shelf, DOCUMENT_INVENTORY, d->next->hash) != NULL)
+        return 0;
+    TRY(change_rows_verify(a->signatures->change, a->remote->shelf, err));
+
+    const struct parts *p = d->next->parts;
+    TRY(add_part_text(p, p->hash, memory, &notes[(*count)++], err));
+    for (unsigned i = 0; i < p->count; i++)
+        if (!parts_have_in_common(p, d->before->parts, i))
+            TRY(add_part_text(p, p->hashes[i], memory, &notes[(*count)++], err));
+    return 0;
+}
+
 /* `signed_notes` has a place for each document, and `notes` for each document and part. */
 static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signed_notes, struct bytes *notes,
                          struct err *err)
@@ -202,8 +235,8 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
     }
     const bool lifts = change_lifts_halts(a->signatures->change);
     if (lifts) {
-        TRY(sign_lifting_status(a, &signed_notes[0], err));
-        count = 0; /* it is published as the baseline */
+        count--; /* it is published as the baseline */
+        TRY(sign_lifting_status(a, &signed_notes[count], err));
     }
 
     const struct change_document *kept = a->phase == 0 ? change_kept_baseline(a->signatures->change) : NULL;
@@ -211,6 +244,9 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
     if (kept != NULL)
         count--;
 
+    CLEANUP(arena_done) struct arena memory = {0};
+    for (size_t i = 0; i < phase->document_count; i++)
+        TRY(add_built_parts(a, &phase->documents[i], &memory, notes, &count, err));
     for (size_t i = 0; i < phase->part_count; i++)
         notes[count++] = phase->parts[i];
     TRY(publish_root_first(a, notes, count, err));
@@ -219,7 +255,8 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
                                            .span_ms = span_ms,
                                            .notes = notes,
                                            .note_count = count,
-                                           .baseline = lifts ? buf_view(&signed_notes[0]) : BYTES_NONE,
+                                           .baseline =
+                                               lifts ? buf_view(&signed_notes[phase->document_count - 1]) : BYTES_NONE,
                                            .version_floor = kept != NULL ? kept->next->version : 0,
                                            .before_signing = before_signing,
                                            .arg = a};
@@ -280,7 +317,7 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
 
     const struct change_phase *phase = &s->change->phases[a.phase];
     struct buf *signed_notes = calloc(phase->document_count + 1, sizeof(*signed_notes));
-    struct bytes *notes = calloc(phase->document_count + phase->part_count + 1, sizeof(*notes));
+    struct bytes *notes = calloc(phase->document_count + phase->part_count + PARTS_MAX + 1, sizeof(*notes));
     int rc;
     if (signed_notes == NULL || notes == NULL)
         rc = err_nomem(err);

@@ -1,6 +1,8 @@
 /* change_base: the blocks are outside the signed text, so a reader's own shelf verifies them.
  */
 #include "orchestrator/admin/change/change_base.h"
+#include "common/base/cleanup.h"
+#include "common/documents/parts.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include "proto/level.h"
@@ -31,8 +33,34 @@ static void write_note(void *out, struct document *d)
     buf_put(out, d->note);
 }
 
+static void write_part(const struct parts *p, const uint8_t hash[HASH_LEN], struct buf *out)
+{
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, DOCUMENT_MAX);
+    if (!parts_write_text(p, hash, &text))
+        return;
+
+    out->failed |= !buf_ok(&text);
+    buf_printf(out, KEY ": %zu\n", text.len);
+    buf_put(out, buf_view(&text));
+}
+
+/* change_rows_verify has loaded them. */
+static void write_replaced_parts(const struct change_document *d, struct buf *out)
+{
+    const struct parts *p = d->before->parts;
+    write_part(p, p->hash, out);
+    for (unsigned i = 0; i < p->count; i++)
+        if (!parts_have_in_common(p, d->next->parts, i))
+            write_part(p, p->hashes[i], out);
+}
+
 void change_base_write(const struct change *c, const struct shelf *live, struct buf *out)
 {
+    for (const struct change_document *d = c->documents; d < c->documents + c->document_count; d++)
+        if (d->rows != NULL && d->before->parts != NULL)
+            write_replaced_parts(d, out);
+
     const struct status *status = &c->base_status->status;
     if (status->level < LEVEL_SHORT_BASE || c->phases[c->phase_count - 1].root != c->base_root)
         return;
@@ -45,12 +73,16 @@ void change_base_write(const struct change *c, const struct shelf *live, struct 
     }
 }
 
-struct bytes change_base_take(struct bytes *text)
+struct bytes change_base_take(const struct change *c, struct bytes *text)
 {
+    struct parts *parts = shelf_inventory(c->base)->parts;
     const struct bytes all = *text;
     struct bytes note;
-    for (struct cursor in = {all}; change_lines_block(&in, KEY, &note);)
+    for (struct cursor in = {all}; change_lines_block(&in, KEY, &note);) {
         *text = in.left;
+        if (parts != NULL && parts_is_text(note))
+            (void)!parts_add(parts, note, KEY, NULL);
+    }
     return BYTES(all.p, all.len - text->len);
 }
 

@@ -4,7 +4,7 @@
  * Its status has the hashes of the other policies, and a reader takes those from its own documents. For a holder
  * without a network, a file has the roots and those policies between the change and its signatures:
  *
- *   more-base: LENGTH        a signed note */
+ *   more-base: LENGTH        a signed note, or a part of the inventory that the change replaces */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_BASE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_BASE_H
 
@@ -15,8 +15,9 @@ bool change_needs_all_policies(const struct change *c);
 
 /* Appends the blocks for a file. */
 void change_base_write(const struct change *c, const struct shelf *live, struct buf *out);
-/* Removes these blocks from the start of *text, and returns them. */
-struct bytes change_base_take(struct bytes *text);
+/* Removes these blocks from the start of *text, and returns them. The parts among them go to the inventory of the base,
+ * if it has their hashes. */
+struct bytes change_base_take(const struct change *c, struct bytes *text);
 /* Adds those documents to the shelf that it can verify. */
 void change_base_offer(struct bytes blocks, struct shelf *s);
 

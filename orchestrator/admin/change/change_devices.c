@@ -1,6 +1,7 @@
 /* change_devices: compares by id, and reads only the parts that differ. */
 #include "orchestrator/admin/change/change_devices.h"
 #include "common/documents/devices.h"
+#include "orchestrator/admin/change/change_rows.h"
 #include <string.h>
 
 struct comparing {
@@ -48,7 +49,8 @@ static int compare(struct comparing *k, struct err *err)
 
 int change_devices_each(const struct change_document *d, change_devices_visit visit, void *arg, struct err *err)
 {
-    struct comparing k = {d, {.column = DEVICE_ID}, {.column = DEVICE_ID}, visit, arg};
+    const struct change_document compared = change_rows_compared(d);
+    struct comparing k = {&compared, {.column = DEVICE_ID}, {.column = DEVICE_ID}, visit, arg};
     int rc = compare(&k, err);
     row_set_done(&k.before_ids);
     row_set_done(&k.next_ids);

@@ -8,7 +8,10 @@
 #include "common/documents/schema.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/change/change_drop.h"
+#include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/publish/next_version.h"
+#include "proto/level.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -164,8 +167,17 @@ int change_draft_parts(struct change_draft *d, struct parts *next, struct err *e
     if (base != NULL)
         TRY(parts_load_index(base, err));
 
+    if (next != NULL && shelf_level(d->base) >= LEVEL_CHANGE_ROWS)
+        return change_rows_write(base, next, &d->phases, err);
+
     TRY(write_own_parts("base-part", base, next, &d->base_parts, err));
-    return write_own_parts("part", next, base, &d->phases, err);
+    TRY(write_own_parts("part", next, base, &d->phases, err));
+    if (!buf_ok(&d->base_parts) || !buf_ok(&d->phases) || d->base_parts.len + d->phases.len > CHANGE_MAX)
+        return err_set(err, ERR_TOO_LONG,
+                       "so many workloads need a network of level %u: upgrade every node and signer service, and run "
+                       "`enfilade document status --level %u`",
+                       LEVEL_CHANGE_ROWS, LEVEL_CHANGE_ROWS);
+    return 0;
 }
 
 int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, size_t count, struct err *err)
@@ -177,6 +189,9 @@ int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, 
     change_draft_document(d, buf_view(&text));
     buf_done(&text);
     TRY(rc);
+
+    if (lifts->kind == CHANGE_DROP_DEVICES)
+        TRY(change_draft_parts(d, lifts->drop->inventory->parts, err));
 
     /* Every reader builds the next parts from those of the base, to see that nothing else is lifted. */
     if (change_lifts_row(status, lifts, count)) {

@@ -25,7 +25,7 @@ void change_draft_older_root(struct change_draft *d, struct bytes note);
 void change_draft_document(struct change_draft *d, struct bytes text);
 /* Adds the base's baseline if this next root would drop it (change_kept_baseline). Call it after the policies. */
 void change_draft_keep_baseline(struct change_draft *d, const struct document *root);
-/* Adds the parts in which the next inventory differs from the base. ERR_DOCUMENTS: one of them is missing. */
+/* Adds the rows or parts in which the next inventory differs from the base. Errors: those of change_rows_write. */
 MUST_CHECK int change_draft_parts(struct change_draft *d, struct parts *next, struct err *err);
 void change_draft_edit(struct change_draft *d, enum change_edit_kind kind, const char *name);
 void change_draft_remove_policy(struct change_draft *d, const char *name);

@@ -166,7 +166,7 @@ static bool concerns_secrets(const struct change *c)
 /* The root role's signature lets the next status omit whatever this one omits, so compare it with the current one. */
 static void check_lift(const struct change *c, const struct loader *live, struct change_words *w)
 {
-    const struct document *lifting = c->documents[0].next;
+    const struct document *lifting = c->documents[c->document_count - 1].next;
     struct document *current = NULL;
     struct buf text = {0};
     struct err why = {0};

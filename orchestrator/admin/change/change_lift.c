@@ -1,10 +1,12 @@
 /* change_lift: writes the status with which the root role lifts halts, revocations or withdrawals, or resets the
  * clock. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/change/change.h"
+#include "orchestrator/admin/change/change_drop.h"
 #include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,6 +17,9 @@
 
 static bool is_lifted(const struct change_edit *lifts, size_t count, enum change_edit_kind kind, const char *name)
 {
+    if (count == 1 && lifts->kind == CHANGE_DROP_DEVICES)
+        return kind == CHANGE_LIFT_DEVICE && row_set_find(&lifts->drop->ids, bytes_str(name)) != NULL;
+
     for (size_t i = 0; i < count; i++)
         if (lifts[i].kind == kind && str_equal(lifts[i].name, name))
             return true;
@@ -73,7 +78,8 @@ static int keep_withdrawal(void *arg, const struct withdrawal *w)
 bool change_lifts_row(const struct document *status, const struct change_edit *lifts, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        if (revoked_check_policy(status, policy_of(&lifts[i])) == ERR_REVOKED || lifts[i].kind == CHANGE_LIFT_DEVICE)
+        if (revoked_check_policy(status, policy_of(&lifts[i])) == ERR_REVOKED || lifts[i].kind == CHANGE_DROP_DEVICES ||
+            lifts[i].kind == CHANGE_LIFT_DEVICE)
             return true;
     return false;
 }
@@ -145,6 +151,8 @@ static int check_liftable(const struct document *status, const struct change_edi
 {
     if (lift->kind == CHANGE_RESET_CLOCK)
         return check_clock_reset(status, lift, err);
+    if (lift->kind == CHANGE_DROP_DEVICES && lift->drop != NULL) /* change_drop_init has checked it */
+        return 0;
 
     const char *what = "halt";
     bool is_there = lift->kind == CHANGE_LIFT_HALT && change_has_halt(status, lift->name);
@@ -171,6 +179,24 @@ static int check_liftable(const struct document *status, const struct change_edi
     return 0;
 }
 
+/* With an older inventory, the dropped workloads would count as enrolled and not revoked. */
+static bool name_inventory(const struct document *inventory, struct status *s, struct arena *memory)
+{
+    struct status_entry *entries = arena_alloc(memory, s->document_count + 1, sizeof(*entries));
+    if (entries == NULL)
+        return false;
+
+    for (size_t i = 0; i < s->document_count; i++) {
+        entries[i] = s->documents[i];
+        if (entries[i].type == DOCUMENT_INVENTORY) {
+            entries[i].version = inventory->version;
+            memcpy(entries[i].hash, inventory->hash, HASH_LEN);
+        }
+    }
+    s->documents = entries;
+    return true;
+}
+
 int change_lifting_status(const struct document *status, const struct change_edit *lifts, size_t count,
                           struct buf *ret_text, struct err *err)
 {
@@ -178,6 +204,11 @@ int change_lifting_status(const struct document *status, const struct change_edi
     struct document next = *status;
     for (size_t i = 0; i < count; i++)
         TRY(check_liftable(status, &lifts[i], err));
+
+    CLEANUP(arena_done) struct arena memory = {0};
+    const bool drops = count == 1 && lifts->kind == CHANGE_DROP_DEVICES;
+    if (drops && !name_inventory(lifts->drop->inventory, &next.status, &memory))
+        return err_nomem(err);
     TRY(change_lifting_parts(status, lifts, count, &next.parts, err));
 
     /* This status has expired and is far ahead, so it never becomes current and only serves as a baseline. */

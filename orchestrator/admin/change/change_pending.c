@@ -374,13 +374,14 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
         [CHANGE_LIFT_WITHDRAWAL] = "lift the withdrawal of envelope",
         [CHANGE_LIFT_DEVICE] = "lift the revocation of workload",
         [CHANGE_RESET_CLOCK] = "make clock reset",
+        [CHANGE_DROP_DEVICES] = "drop revoked workloads:",
     };
 
     const struct change *c = p->change;
     struct summary s = {.out = out};
     for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
         const struct document *roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
-        for (size_t i = 0; i < phase->document_count; i++)
+        for (size_t i = 0; c->drop == NULL && i < phase->document_count; i++)
             mention_document(&s, &phase->documents[i]);
         if (phase->edits == NULL)
             continue;

@@ -74,6 +74,8 @@ static bool has_edit(const struct document *status, const struct change_edit *e)
     char halt[sizeof(e->name) + 8];
     if (e->removes)
         return revoked_is_removed_policy(status, bytes_str(e->name));
+    if (e->kind == CHANGE_DROP_DEVICES) /* the documents of its phase show it */
+        return true;
     if (e->kind == CHANGE_RESET_CLOCK)
         return status->status.clock_resets >= strtoull(e->name, NULL, 10);
     if (e->kind == CHANGE_REVOKE_NODE)
@@ -252,5 +254,7 @@ bool change_progress_was_applied(const struct change_signatures *s, const struct
 
 bool change_progress_conflicts(const struct change *a, const struct change *b)
 {
-    return a->document_count > 0 && b->document_count > 0 && change_lifts_halts(a) == change_lifts_halts(b);
+    if (a->document_count == 0 || b->document_count == 0)
+        return false;
+    return a->drop != NULL || b->drop != NULL || change_lifts_halts(a) == change_lifts_halts(b);
 }

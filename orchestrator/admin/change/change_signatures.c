@@ -6,6 +6,7 @@
 #include "common/documents/team.h"
 #include "common/documents/team_lines.h"
 #include "orchestrator/admin/change/change_lines.h"
+#include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/base/words.h"
 #include <stdio.h>
@@ -179,7 +180,7 @@ static int add_granters(struct change_signatures *s, const struct change_documen
 /* Some versions may follow the one before only if the root role signs them too. */
 static int add_override(struct change_signatures *s, const struct change_phase *phase, size_t number, struct err *err)
 {
-    const struct change_document *d = &s->change->documents[number];
+    const struct change_document compared = change_rows_compared(&s->change->documents[number]), *d = &compared;
     struct err why = {0};
     int rc;
     if (d->next->type == DOCUMENT_ROSTER)
@@ -238,6 +239,7 @@ int change_signatures_init(struct change_signatures *s, const struct change *c, 
         [CHANGE_HALT_POLICY] = ROLE_POLICY,   [CHANGE_LIFT_HALT] = ROLE_ROOT,
         [CHANGE_LIFT_REVOCATION] = ROLE_ROOT, [CHANGE_LIFT_WITHDRAWAL] = ROLE_ROOT,
         [CHANGE_LIFT_DEVICE] = ROLE_ROOT,     [CHANGE_RESET_CLOCK] = ROLE_ROOT,
+        [CHANGE_DROP_DEVICES] = ROLE_ROOT,
     };
     *s = (struct change_signatures){.change = c};
     s->needs = calloc(NEEDS_MAX, sizeof(*s->needs));

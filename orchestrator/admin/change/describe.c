@@ -10,6 +10,7 @@
 #include "common/documents/succession.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_devices.h"
+#include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/join_request.h"
@@ -21,6 +22,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#define LOOKUPS_MAX 16u       /* for more workloads, one listing of all requests saves round trips */
 #define FINGERPRINTS_SHOWN 4u /* a workload posts another request when its measurements change */
 
 /* ---- nodes */
@@ -138,26 +140,37 @@ static int describe_roster(const struct change *c, const struct change_document 
 
 struct workloads {
     const char *network;
-    struct remote *remote; /* NULL without a connection, and once the requests are listed */
+    struct remote *remote; /* NULL without a connection, and once all requests are listed */
+    size_t lookup_count;
     struct remote_items requests;
     struct change_words *words;
 };
+
+static void list_requests(struct workloads *k, struct join_topic topic)
+{
+    const bool lists_all = k->lookup_count++ == LOOKUPS_MAX;
+    remote_items_done(&k->requests);
+    (void)!remote_items_list(k->remote, lists_all ? "request/" : topic.text, true, &k->requests, &(struct err){0});
+    if (lists_all)
+        k->remote = NULL;
+}
 
 /* A change does not carry the requests, and anybody can post one. So a fingerprint is shown only if its request has the
  * name and all keys of the row. Whoever finds it equal to the one that `enroll` printed has compared all of those. */
 static void add_fingerprints(struct workloads *k, const struct device *d, struct description *to)
 {
-    if (k->remote != NULL)
-        (void)!remote_items_list(k->remote, "request/", true, &k->requests, &(struct err){0});
-    k->remote = NULL;
-
     const struct join_topic topic = join_items_topic(d->key_hash, "keys");
+    if (k->remote != NULL)
+        list_requests(k, topic);
+
     size_t count = 0;
     for (size_t i = 0; i < k->requests.count && count < FINGERPRINTS_SHOWN; i++) {
         const struct remote_item *item = &k->requests.at[i];
+        if (!str_equal(item->topic, topic.text))
+            continue;
+
         CLEANUP(join_request_done) struct join_request q = {0};
-        if (!str_equal(item->topic, topic.text) ||
-            join_request_parse(item->body, k->network, JOIN_WORKLOAD, &q, NULL) != 0)
+        if (join_request_parse(item->body, k->network, JOIN_WORKLOAD, &q, NULL) != 0)
             continue;
         if (!str_equal(q.device.id, d->id) || !change_devices_have_same_keys(&q.device, d))
             continue;
@@ -270,6 +283,8 @@ static int describe_document(const struct change *c, struct remote *r, const str
     case DOCUMENT_ROSTER:
         return describe_roster(c, d, w, err);
     case DOCUMENT_INVENTORY:
+        if (c->drop != NULL) /* it is described with the edit */
+            return 0;
         return describe_inventory(r, d, w, err);
     case DOCUMENT_POLICY:
         describe_old_workloads(c, d, r, w);
@@ -307,6 +322,19 @@ static void describe_lifted_withdrawal(const struct change *c, struct remote *r,
     remote_secret_done(&held);
 }
 
+static void describe_drop(const struct change_drop *drop, struct change_words *w)
+{
+    struct bytes left = buf_view(&drop->rows);
+    for (const struct part_row *row; (row = part_row_next(PART_DEVICES, &left)) != NULL;) {
+        const struct bytes id = part_row_value(row, DEVICE_ID);
+        change_words_add(w, WORDS_CHANGES, "Drop workload %.*s and its revocation. Its key stays refused.",
+                         PRINTF_BYTES(id));
+    }
+    change_words_add(w, WORDS_WEAKER,
+                     "The inventory role can enrol their names and TPMs again, with new keys. Remove those names from "
+                     "all policies first.");
+}
+
 static void describe_edit(const struct change *c, struct remote *r, const struct change_edit *e, struct change_words *w)
 {
     if (e->kind == CHANGE_REVOKE_NODE || e->kind == CHANGE_REVOKE_DEVICE)
@@ -324,6 +352,8 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
         change_words_add(w, WORDS_CHANGES, "Lift the revocation of workload %s. All other revocations stay.", e->name);
         change_words_add(w, WORDS_WEAKER, "Whoever has the keys of workload %s can open its secrets again.", e->name);
     }
+    if (e->kind == CHANGE_DROP_DEVICES)
+        describe_drop(e->drop, w);
     if (e->kind == CHANGE_LIFT_WITHDRAWAL)
         describe_lifted_withdrawal(c, r, e->name, w);
 

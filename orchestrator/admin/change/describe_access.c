@@ -9,8 +9,10 @@
 #include "orchestrator/admin/analysis/lint.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/change/change_base.h"
+#include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/remote/remote_listed.h"
@@ -32,6 +34,7 @@ struct comparison {
     const struct change *change;
     const struct shelf *live;
     struct access_network network[SIDES];
+    struct change_document inventories; /* from change_rows_compared */
     struct compared_policy *policies;
     size_t policy_count;
     struct access_names unused; /* new workloads that no policy admits */
@@ -44,18 +47,16 @@ struct comparison {
 
 /* ---- the two states */
 
-/* A change has only the parts that it replaces or adds. Parts are found by their hash, so `r` cannot alter them. */
-static void open_network(const struct change *c, size_t phases, const struct remote *r, struct access_network *ret)
+/* A change has only the parts that it replaces or adds. Parts are found by their hash, so `live` cannot alter them. */
+static void open_network(const struct change *c, size_t phases, const struct shelf *live, struct access_network *ret)
 {
     ret->root = change_find(c, phases, DOCUMENT_ROOT, "");
     ret->roster = &change_find(c, phases, DOCUMENT_ROSTER, "")->roster;
     ret->inventory = change_find(c, phases, DOCUMENT_INVENTORY, "");
     ret->status = change_find(c, phases, DOCUMENT_STATUS, "");
 
-    if (r != NULL) {
-        shelf_share_parts(r->shelf, ret->inventory->parts);
-        shelf_share_parts(r->shelf, ret->status->parts);
-    }
+    shelf_share_parts(live, ret->inventory->parts);
+    shelf_share_parts(live, ret->status->parts);
     if (ret->status != c->base_status && ret->status->parts != NULL)
         parts_share(ret->status->parts, c->base_status->parts);
 
@@ -173,23 +174,26 @@ static void compare_workload(struct comparison *k, const char *name, const struc
         access_names_add(&k->unused, name);
 }
 
-static int on_workload_after(void *arg, const struct device *d)
+static int on_changed_workload(void *arg, const struct device *before, const struct device *after)
 {
-    struct comparison *k = arg;
-    const struct access_network *was = &k->network[BEFORE];
-    struct device before = *d;
-    const bool was_listed =
-        was->inventory == k->network[AFTER].inventory || devices_in_index(was->inventory, &was->ids, d->id, &before);
-    compare_workload(k, d->id, was_listed ? &before : NULL, d);
+    compare_workload(arg, after != NULL ? after->id : before->id, before, after);
     return 0;
 }
 
-static int on_workload_before(void *arg, const struct device *d)
+static bool has_row(const struct document *inventory, const struct device *d)
+{
+    struct device found;
+    return devices_by_key(inventory, d->key_hash, &found, NULL) == 0 && str_equal(found.id, d->id) &&
+           change_devices_have_same_keys(&found, d);
+}
+
+static int on_workload(void *arg, const struct device *d)
 {
     struct comparison *k = arg;
-    const struct access_network *is = &k->network[AFTER];
-    if (!devices_in_index(is->inventory, &is->ids, d->id, &(struct device){.id = ""}))
-        compare_workload(k, d->id, d, NULL);
+    const struct change_document *both = &k->inventories;
+    const bool is_changed = both->before != both->next && has_row(both->before, d) && !has_row(both->next, d);
+    if (!is_changed)
+        compare_workload(k, d->id, d, d);
     return 0;
 }
 
@@ -268,26 +272,35 @@ static void describe_losses(const struct comparison *k, const struct compared_po
         change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can no longer open %s.", secrets.text);
 }
 
+/* Can a workload gain or lose access although its row stays the same? */
 static bool concerns_workloads(const struct comparison *k)
 {
     for (size_t i = 0; i < k->policy_count; i++)
         if (k->policies[i].has_new_rules)
             return true;
-    return k->network[BEFORE].inventory != k->network[AFTER].inventory ||
-           k->network[BEFORE].status != k->network[AFTER].status ||
+    return k->network[BEFORE].status != k->network[AFTER].status ||
            change_has_edit(k->change, CHANGE_REVOKE_DEVICE, NULL);
+}
+
+/* Returns false if a part is missing. */
+static bool compare_workloads(struct comparison *k)
+{
+    const struct change *c = k->change;
+    const struct document *before = k->network[BEFORE].inventory, *after = k->network[AFTER].inventory;
+    k->inventories = (struct change_document){.next = (struct document *)after, .before = before};
+    for (size_t i = 0; i < c->document_count; i++)
+        if (c->documents[i].next == after && c->documents[i].before == before)
+            k->inventories = change_rows_compared(&c->documents[i]);
+
+    bool is_complete = !concerns_workloads(k) || devices_each(before, on_workload, k, NULL) == 0;
+    if (before != after)
+        is_complete &= change_devices_each(&k->inventories, on_changed_workload, k, NULL) == 0;
+    return is_complete;
 }
 
 static void describe_workloads(struct comparison *k, struct change_words *w)
 {
-    const struct document *before = k->network[BEFORE].inventory, *after = k->network[AFTER].inventory;
-    if (!concerns_workloads(k))
-        return;
-
-    bool is_complete = devices_each(after, on_workload_after, k, NULL) == 0;
-    if (before != after)
-        is_complete &= devices_each_changed(before, after, on_workload_before, k, NULL) == 0;
-
+    const bool is_complete = compare_workloads(k);
     for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
         if (p->version[AFTER] != NULL)
             describe_gains(k, p, w);
@@ -497,6 +510,8 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
 
     fetch_envelopes(k, r);
     TRY(find_people(k, BEFORE, err));
+    if (k->network[AFTER].inventory->parts != NULL)
+        parts_share(k->network[AFTER].inventory->parts, k->network[BEFORE].inventory->parts);
     TRY(find_people(k, AFTER, err));
     describe_people(k, w);
 
@@ -514,8 +529,8 @@ int describe_access(const struct change *c, const struct shelf *live, struct rem
                     struct err *err)
 {
     struct comparison k = {.change = c, .live = live};
-    open_network(c, 0, r, &k.network[BEFORE]);
-    open_network(c, c->phase_count, r, &k.network[AFTER]);
+    open_network(c, 0, live, &k.network[BEFORE]);
+    open_network(c, c->phase_count, live, &k.network[AFTER]);
     k.network[AFTER].before_repairs = &change_find(c, change_repair_phase(c), DOCUMENT_ROSTER, "")->roster;
     const int rc = compare(&k, r, w, err);
 

@@ -398,6 +398,8 @@ static bool lifts_device(const struct renew_changes *c, const char *id)
     if (revoked_is_policy_id(id))
         return lifts_removal(c, id);
 
+    if (c->dropped_devices != NULL && row_set_find(c->dropped_devices, bytes_str(id)) != NULL)
+        return true;
     for (size_t i = 0; i < c->lifted_device_count; i++)
         if (str_equal(c->lifted_devices[i], id))
             return true;
@@ -443,7 +445,8 @@ static int check_compacting(const struct revoking *r, struct err *err)
 static int revoke_device(struct revoking *r, const char *id)
 {
     static const struct status none;
-    if (!is_enrolled(r, id) && revoked_check_device(r->next.last, bytes_str(id), NULL) != ERR_REVOKED)
+    const bool is_known = r->changes->are_devices_checked || is_enrolled(r, id);
+    if (!is_known && revoked_check_device(r->next.last, bytes_str(id), NULL) != ERR_REVOKED)
         TRY(check_name((struct names){.f = r->f, .last = &none, .wanted = id}, "device", add_devices, r->next.err));
     return next_revocations_device(&r->next, id);
 }
@@ -545,15 +548,15 @@ static void add_removed_policies(struct revoking *r)
 static int revoke_all(struct revoking *r, const struct document *last, struct document *d, struct err *err)
 {
     const struct renew_changes *c = r->changes;
-    const bool drops_devices =
-        c->compacts || c->lift_revocations || c->lifted_device_count > 0 || lifts_any_removal(c, last);
+    const bool drops_devices = c->compacts || c->lift_revocations || c->lifted_device_count > 0 ||
+                               c->dropped_devices != NULL || lifts_any_removal(c, last);
     const struct revoked_drops drops = {drops_devices ? drops_device : NULL, drops_withdrawal, r, .moves = c->compacts};
     struct bytes rows = c->revoke_rows;
     struct device one;
 
     if (c->compacts)
         TRY(check_compacting(r, err));
-    if (c->compacts || c->revoke_device_count > 0 || rows.len > 0)
+    if (c->compacts || (c->revoke_device_count > 0 && !c->are_devices_checked) || rows.len > 0)
         TRY(devices_index(r->inventory, NULL, &r->ids, err));
 
     take_out_hashes(r, last, &d->status);

@@ -51,11 +51,12 @@ struct renew_changes {
     /* If not NULL, allows_outage covers only the policies that this accepts. */
     bool (*is_approved)(const void *arg, const struct status_entry *policy);
     const void *approval;
-    bool is_roster_checked; /* the caller has run guard_check on the newest roster */
-    bool is_renewal;        /* a policy that needs a higher level is held back, as for a revocation */
-    bool is_emergency;      /* names no new roster or policy, so that it need not wait for the guard */
-    bool are_names_checked; /* nodes and policies need not be in the documents, e.g. a node that is removed */
-    bool first;             /* ignores all earlier statuses, and starts at version 1 */
+    bool is_roster_checked;   /* the caller has run guard_check on the newest roster */
+    bool is_renewal;          /* a policy that needs a higher level is held back, as for a revocation */
+    bool is_emergency;        /* names no new roster or policy, so that it need not wait for the guard */
+    bool are_names_checked;   /* nodes and policies need not be in the documents, e.g. a node that is removed */
+    bool are_devices_checked; /* the caller has found revoke_devices in the inventory */
+    bool first;               /* ignores all earlier statuses, and starts at version 1 */
 
     /* status_publish sets these. */
     uint64_t version;               /* a reserved number; 0: the one after the last status */

@@ -51,8 +51,10 @@ static int find_kind(const struct arguments *a, const struct shelf *s, const cha
 static int resolve(const void *arguments, const struct shelf *s, const char *name, struct renew_changes *changes,
                    struct emergency_target *ret, struct err *err)
 {
+    const struct arguments *a = arguments;
     enum revoke_kind kind;
-    TRY(find_kind(arguments, s, name, &kind, err));
+    TRY(find_kind(a, s, name, &kind, err));
+    changes->are_devices_checked = !a->is_kind[REVOKE_WORKLOAD];
     *ret = (struct emergency_target){.kind = kinds[kind].word, .name = name, .option = kinds[kind].option};
 
     if (kinds[kind].remedy == NULL)

@@ -5,6 +5,7 @@ target_sources(enfilade-admin PRIVATE
   plan_admit.c
   plan_command.c
   plan_context.c
+  plan_drop.c
   plan_first_policy.c
   plan_inventory.c
   plan_lookup.c

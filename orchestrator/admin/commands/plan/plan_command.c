@@ -12,6 +12,7 @@
 #include "orchestrator/admin/commands/plan/change/change_signing.h"
 #include "orchestrator/admin/commands/plan/export.h"
 #include "orchestrator/admin/commands/plan/plan.h"
+#include "orchestrator/admin/commands/plan/plan_drop.h"
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/publish/capacity.h"
@@ -27,7 +28,7 @@ struct invocation {
     struct change_signing signing;
     struct plan_options plan;
     struct restore_plan_options restore;
-    struct cli_list lifts, returning, reopened;
+    struct cli_list lifts, returning, reopened, dropped;
     struct buf not_applied;
     const char *out;
     bool checks, signs, exports, may_lose_log, is_offline, resets_clock;
@@ -121,7 +122,7 @@ static int add_clock_reset(const struct remote *r, struct change_draft *d, struc
 
 static bool has_lifts(const struct invocation *o)
 {
-    return o->lifts.count + o->returning.count + o->reopened.count > 0;
+    return o->lifts.count + o->returning.count + o->reopened.count + o->dropped.count > 0;
 }
 
 static int make_change(const struct invocation *o, struct change **ret, struct err *err)
@@ -133,6 +134,8 @@ static int make_change(const struct invocation *o, struct change **ret, struct e
     change_draft_init(&draft, o->session.loader.shelf);
     if (o->resets_clock)
         TRY(add_clock_reset(o->session.loader.remote, &draft, err));
+    else if (o->dropped.count > 0)
+        TRY(plan_drop(&o->dropped, &draft, err));
     else if (o->lifts.count > 0)
         TRY(add_lifts(&o->lifts, CHANGE_LIFT_HALT, &draft, err));
     else if (o->returning.count > 0)
@@ -397,6 +400,9 @@ static const char *misuse(const struct invocation *o)
         return "--" BACKUP_CHECK_OPTION " needs --restore";
     if (o->reopened.count > 0 && (has_file_or_renews || o->exports || o->lifts.count + o->returning.count > 0))
         return "--lift-withdrawal is a change of its own, without FILE, --renew, --export and other lifts";
+    const size_t lift_count = o->lifts.count + o->returning.count + o->reopened.count;
+    if (o->dropped.count > 0 && (has_file_or_renews || o->exports || lift_count > 0))
+        return "--drop-revoked is a change of its own, without FILE, --renew, --export and lifts";
     const bool has_other_subject = has_file_or_renews || o->exports || o->checks || restores || has_lifts(o);
     if (o->resets_clock && has_other_subject)
         return "--reset-clock is a change of its own, without FILE, --renew, --export, --check, --restore and lifts";
@@ -461,6 +467,9 @@ static const struct command_option options[] = {
                 "Let a node come back even though its log may start over or fork."),
     OPTION_LIST(struct invocation, reopened, "lift-withdrawal", "NAME",
                 "Let the versions of a secret that the status withdraws open again. Can be repeated."),
+    OPTION_LIST(struct invocation, dropped, "drop-revoked", "NAME",
+                "Drop a revoked workload and its revocation, without a FILE. Its key stays refused, and its name and "
+                "TPM become free. '*' means all. Can be repeated."),
     OPTION_FLAG(struct invocation, resets_clock, "reset-clock",
                 "Let the nodes serve again after a clock that was ahead has been corrected, without a FILE."),
     OPTION_TEXT(struct invocation, restore.backups, "restore", "DIR",

@@ -135,21 +135,29 @@ static bool is_workload_of(const struct planning *p, const struct file_member *w
     return !network_file_has_several_owners(p->file) || network_file_is_for(p->file, w, owner);
 }
 
+/* plan_inventory may have skipped the request of an enrolled workload. */
+static bool fetch_request(const struct planning *p, const struct file_member *w, struct join_request *q)
+{
+    if (q->body.len == 0 && plan_fetch(p, JOIN_WORKLOAD, w->name, w->fingerprint, q, &(struct err){0}) != 0)
+        join_request_done(q);
+    return q->body.len > 0;
+}
+
 /* Fails unless the policy can name each of the owner's workloads with its measurements. Leaving one out would make the
  * policy depend on the day, because requests expire. */
 static int find_groups(const struct planning *p, const struct file_owner *owner, struct groups *ret, struct err *why)
 {
     for (size_t i = 0; i < p->file->workloads_count; i++) {
-        const struct bytes evidence = buf_view(&p->requests[i].evidence);
-        size_t k = 0;
         if (!is_workload_of(p, &p->file->workloads[i], owner))
             continue;
-        if (p->requests[i].body.len == 0)
+        if (!fetch_request(p, &p->file->workloads[i], &p->requests[i]))
             return err_set(why, ERR_NOT_FOUND,
                            "the measurements of %s are unknown, because its request has expired or its line has no "
                            "fingerprint. Run `enfilade enroll` there again, and copy the line that it prints",
                            p->file->workloads[i].name);
 
+        const struct bytes evidence = buf_view(&p->requests[i].evidence);
+        size_t k = 0;
         while (k < ret->count && (ret->at[k].count == NAMES_MAX || !bytes_equal(ret->at[k].evidence, evidence)))
             k++;
         if (k == GROUPS_MAX)

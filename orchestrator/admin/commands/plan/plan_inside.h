@@ -32,7 +32,7 @@ struct planning { /* all documents are references */
     struct planned_policy *policies; /* [SHELF_POLICIES_MAX]: all drafts, whether they differ or not */
     size_t policy_count;
 
-    struct join_request *requests;   /* for each workload of the file; empty if the nodes have none */
+    struct join_request *requests;   /* for each workload of the file; empty unless it was fetched */
     struct change_edit *revocations; /* of workloads */
     size_t revocation_count;
     struct arena memory;

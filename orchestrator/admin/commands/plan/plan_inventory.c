@@ -10,8 +10,10 @@
 #include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/base/words.h"
 #include <stdio.h>
+#include <string.h>
 
 #define REVOCATIONS_MAX 1024u
+#define FEW_ITEMS_MAX 64u /* with no more pending items, every request is fetched */
 
 struct building {
     struct planning *plan;
@@ -35,6 +37,17 @@ static bool is_posted(const struct building *b, const char *fingerprint)
     struct join_topic topic;
     (void)snprintf(topic.text, sizeof(topic.text), "request/%s", fingerprint);
     return join_items_first(&b->requests, topic) != NULL;
+}
+
+/* Fetching each request of a fleet that enrolled this week would take minutes. Such a request is also posted under the
+ * enrolled key, and its fingerprint has the check bits of the enrolled row. */
+static bool is_known_request(const struct building *b, const struct device *listed, const char *fingerprint)
+{
+    if (b->requests.count <= FEW_ITEMS_MAX || !join_workload_has_check(listed, fingerprint))
+        return false;
+
+    const struct remote_item *keys = join_items_first(&b->requests, join_items_topic(listed->key_hash, "keys"));
+    return keys != NULL && str_equal(join_items_topic(keys->hash, NULL).text + strlen("request/"), fingerprint);
 }
 
 static bool has_same_keys(const struct device *a, const struct device *b)
@@ -92,6 +105,8 @@ static int add_workload(struct building *b, const struct file_member *wanted, st
         check_expired_fingerprint(p, &listed, wanted->fingerprint);
         return 0;
     }
+    if (is_listed && is_known_request(b, &listed, wanted->fingerprint))
+        return 0;
 
     TRY(plan_fetch(p, JOIN_WORKLOAD, wanted->name, wanted->fingerprint, request, b->err));
     if (is_listed)

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_impact.h"
+#include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/describe.h"
 #include "orchestrator/admin/change/restore_losses.h"
 #include "orchestrator/admin/remote/remote_policies.h"
@@ -14,7 +15,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#define FILE_MAX ((size_t)4 * CHANGE_MAX) /* with all signatures, and whatever an editor has made of it */
+#define FILE_MAX ((size_t)12 * CHANGE_MAX) /* with signatures, policies and the rows of 50,000 workloads */
 #define LINE_MAX_LEN ((size_t)1 << 20)
 
 int change_session_open(struct change_session *s, bool is_offline, struct err *err)
@@ -126,7 +127,7 @@ static int parse_file(struct change_session *s, struct bytes text, const char *p
     TRY(change_parse(text, path, &p->change, &records, err));
     buf_done(&s->more_base);
     buf_init(&s->more_base, FILE_MAX);
-    buf_put(&s->more_base, change_base_take(&records));
+    buf_put(&s->more_base, change_base_take(p->change, &records));
     if (!buf_ok(&s->more_base))
         return err_nomem(err);
 
@@ -296,6 +297,8 @@ int change_session_show(struct change_session *s, struct err *err)
     change_words_init(&s->words);
     s->words.is_brief = !s->is_full && !s->json;
     s->has_words = true;
+    if (p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY)
+        TRY(change_rows_verify(p->change, s->loader.shelf, err));
     TRY(describe_change(p->change, s->loader.shelf, s->loader.remote, &s->words, err));
     if (p->change->restore_since_ms != 0 && s->file != NULL) {
         backup_check_describe(s->file, &s->words);

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/base/words.h"
@@ -268,6 +269,7 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
 
     TRY(change_signing_check_conflicts(s, signer->key, err));
     TRY(check_documents(p->change, s->loader.remote, err));
+    TRY(change_rows_verify(p->change, s->loader.shelf, err));
     TRY(confirm(s, o, is_named, signer->key, err));
     TRY(enrol_devices(s, o, key->public, err));
 
