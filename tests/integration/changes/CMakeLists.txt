@@ -1,8 +1,9 @@
-foreach(name access admit adopt capacity conditions defaults drift emergency guard keys many_roots members signing unseen)
+foreach(name access admit adopt capacity conditions defaults drift drop emergency guard keys many_roots members signing unseen)
   enf_test(changes.${name} PYTHON ${name}_test.py TIMEOUT 600)
 endforeach()
 enf_test(changes.finished PYTHON finished_test.py TIMEOUT 600 ENV COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 if(NOT SANITIZE)
+  enf_test(changes.fleet PYTHON fleet_test.py TIMEOUT 3600 ENV ENFILADE_LONG=${LONG} COUNT_BYTES=$<TARGET_FILE:count_bytes>)
   enf_test(changes.alone PYTHON alone_test.py TIMEOUT 900)
   enf_test(changes.drafts PYTHON drafts_test.py TIMEOUT 600 ENV ${SHIFT})
   enf_test(changes.stuck_roots PYTHON stuck_roots_test.py TIMEOUT 1800) # may have to build release 0.3
