@@ -1,6 +1,6 @@
 /* guard: finds the versions of secrets that new documents would close, and the quorums that they would break.
  *
- * Every command that changes a roster, a policy or a node's keys asks guard_check. It checks every version that can be
+ * Every command that changes a roster, a policy or a node's keys asks guard_check. It covers every version that can be
  * read, not only the newest, and counts a node only if its HSM works. If it cannot check something, it reports that as
  * a finding too. The verdict on one envelope comes from common/admission/impact.h. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_GUARD_GUARD_H
