@@ -4,7 +4,7 @@
 #include <string.h>
 
 #define SLOW_TOKEN_MS 5    /* a token that takes this long for one request is slow */
-#define PROBE_EVERY 40u    /* requests per slot between two measurements of the idle token; each costs about one */
+#define TIMEOUT_ROUNDS 4u  /* a visit may wait for this many requests in a row, in addition to QUEUE_TIMEOUT_MS */
 #define OVERLOAD_FACTOR 4u /* at this multiple of the admission limit, no tenant is admitted */
 
 /* ---- measuring the resources */
@@ -21,11 +21,8 @@ static void update_average(double *average, double sample, double weight)
 static void measure(struct queue_load *load, const struct queue_ticket *t, uint64_t now_ms)
 {
     double ms = (double)(now_ms - t->since_ms) + 0.01;
-    if (t->concurrency == 1) {
-        /* Rise faster than fall: too few slots cost throughput, while too many only add some waiting. */
-        double weight = ms > load->alone_ms ? 1.0 / 4 : 1.0 / 8;
-        update_average(&load->alone_ms, ms, weight);
-    }
+    if (t->concurrency == 1)
+        update_average(&load->alone_ms, ms, 1.0 / 4);
 
     update_average(&load->mean_ms, ms, 1.0 / 16);
     update_average(&load->concurrency, t->concurrency, 1.0 / 16);
@@ -50,24 +47,12 @@ static bool is_token_slow(const struct fair_queue *q)
     return q->load[RESOURCE_TOKEN].alone_ms >= SLOW_TOKEN_MS;
 }
 
-/* A token does not report how many operations it runs in parallel. The estimate is the duration of a single request
- * divided by the interval between completions. Adding 10 % and rounding up lets the estimate grow until requests queue
- * inside the token. A fast token gets one more slot, so that it does not wait for the event loop. */
+/* The additional requests wait in tokend's socket, so that no worker waits for the event loop. */
 static unsigned token_slots(const struct fair_queue *q)
 {
-    const struct queue_load *load = &q->load[RESOURCE_TOKEN];
-    if (load->alone_ms == 0)
+    if (q->token_workers == 0)
         return QUEUE_TOKEN_SLOTS_MAX;
-
-    double wanted = 1.1 * load->alone_ms / interval_ms(load) + (is_token_slow(q) ? 1 : 2);
-    unsigned slots = QUEUE_TOKEN_SLOTS_MAX;
-    if (wanted < QUEUE_TOKEN_SLOTS_MAX)
-        slots = wanted < 2 ? 2 : (unsigned)wanted;
-
-    /* Under constant load, let the token drain now and then to measure alone_ms again. Otherwise a token that has
-     * become slower would look like one that runs fewer operations in parallel. */
-    bool must_drain = load->slots_given - load->last_idle_slot >= PROBE_EVERY * slots;
-    return must_drain ? 1 : slots;
+    return q->token_workers + (is_token_slow(q) ? 1 : 2);
 }
 
 static unsigned slot_count(const struct fair_queue *q, enum queue_resource resource)
@@ -215,11 +200,13 @@ static unsigned backlog(const struct queue_tenant *tenant, uint64_t now_ms)
     return visits;
 }
 
+/* However slow the token is, each of its workers must find another visit when it finishes one. */
 static unsigned admission_limit(const struct fair_queue *q)
 {
+    const unsigned least = (unsigned)max_u64(QUEUE_ADMITTED_MIN, 2 * (uint64_t)q->token_workers);
     double interval = visit_interval_ms(q);
-    if (interval == 0 || interval * QUEUE_ADMITTED_MIN >= QUEUE_WAIT_MS)
-        return QUEUE_ADMITTED_MIN;
+    if (interval == 0 || interval * least >= QUEUE_WAIT_MS)
+        return least;
     if (interval * QUEUE_ADMITTED_MAX <= QUEUE_WAIT_MS)
         return QUEUE_ADMITTED_MAX;
     return (unsigned)(QUEUE_WAIT_MS / interval);
@@ -317,7 +304,7 @@ static struct queue_ticket *dequeue(struct fair_queue *q, struct queue_tenant *t
     while (t->state != TICKET_WAITING || t->resource != resource)
         t = t->next;
 
-    if (now_ms > t->since_ms + QUEUE_TIMEOUT_MS) {
+    if (now_ms > t->since_ms + QUEUE_TIMEOUT_MS + (uint64_t)(TIMEOUT_ROUNDS * load->mean_ms)) {
         change_state(q, t, TICKET_ACTIVE, resource, now_ms);
         return t;
     }
@@ -326,8 +313,6 @@ static struct queue_ticket *dequeue(struct fair_queue *q, struct queue_tenant *t
     t->concurrency = load->served;
     load->slots_given++;
     tenant->last_slot[resource] = load->slots_given;
-    if (load->served == 1)
-        load->last_idle_slot = load->slots_given;
     return t;
 }
 

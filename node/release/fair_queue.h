@@ -27,10 +27,10 @@
 #define QUEUE_ADMITTED_MIN 8u     /* lower bound for that number, for all tenants together */
 #define QUEUE_ADMITTED_MAX 256u   /* upper bound for it */
 #define QUEUE_CHALLENGED_MS 250u  /* a visit that has waited longer for its Attest does not count as load */
-#define QUEUE_TIMEOUT_MS 2000u    /* a visit that has waited longer for a slot is answered with Busy */
+#define QUEUE_TIMEOUT_MS 2000u    /* a visit that has waited longer for a fast resource is answered with Busy */
 #define QUEUE_RETRY_MIN_MS 50u    /* lower bound for the retry delay in a Busy */
 #define QUEUE_RETRY_MAX_MS 2000u  /* upper bound for it */
-#define QUEUE_TOKEN_SLOTS_MAX 16u /* requests at the token at once */
+#define QUEUE_TOKEN_SLOTS_MAX 16u /* requests at the token at once, if its number of workers is unknown */
 #define QUEUE_FLOOD_VISITS 4u     /* a tenant is flooding if it begins a visit while this many are in progress */
 #define QUEUE_FLOOD_MS 1000u      /* it counts as flooding for this long */
 #define QUEUE_SPARE_MS 5000u      /* spare workers are wanted for this long after visits queued for a slow token */
@@ -67,16 +67,16 @@ struct queue_tenant {
 
 struct queue_load {
     unsigned served, waiting;
-    uint64_t slots_given;    /* since the start */
-    uint64_t last_idle_slot; /* slots_given when a slot was last given while the resource was idle */
-    double alone_ms;         /* moving average of the time in a slot, for requests that found the resource idle */
-    double mean_ms;          /* the same for all requests */
-    double concurrency;      /* moving average of the tickets' concurrency */
+    uint64_t slots_given; /* since the start */
+    double alone_ms;      /* moving average of the time in a slot, for requests that found the resource idle */
+    double mean_ms;       /* the same for all requests */
+    double concurrency;   /* moving average of the tickets' concurrency */
 };
 
-/* Initialize it with zeros. The caller keeps the first two members up to date. */
+/* Initialize it with zeros. The caller keeps the first three members up to date. */
 struct fair_queue {
     unsigned thread_count;
+    unsigned token_workers; /* 0 if unknown */
     bool has_spare_workers;
     uint64_t last_retry_at_ms; /* the latest time at which a client was told to retry */
     uint64_t spare_wanted_until_ms;

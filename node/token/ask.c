@@ -1,5 +1,6 @@
 /* ask: the node's side of tokend. */
 #include "node/token/ask.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "node/token/ids.h"
 #include "node/token/speed.h"
@@ -24,11 +25,14 @@ struct link { /* one connection; outlives its place in struct ask until libuv ha
     struct ask *ask;
     uint64_t leaf_id; /* 0: the main connection */
     bool proven;      /* a record arrived */
+    bool is_serving;  /* the last one came from a worker */
+    bool has_asked_workers;
 };
 
 struct pending {
     uint64_t id;
     uint64_t since_ms;        /* when it was made, or when an earlier request was last answered */
+    uint64_t taken_ms;        /* when a worker became free for it */
     unsigned least_ms;        /* its deadline on a fast token */
     size_t other_shares;      /* that it releases after the first */
     size_t most_other_shares; /* of this request and of those that it may have to wait for */
@@ -50,6 +54,7 @@ struct ask {
     unsigned peer_uid;
     struct link *link;
     unsigned handles, reconnect_ms;
+    unsigned workers; /* of tokend; 0 if unknown */
     uint64_t counter, connections, deaths;
     struct pending *first; /* the oldest; seldom more than a few */
     size_t pending_count;
@@ -234,9 +239,19 @@ static void restart_later_requests(struct ask *a, uint64_t id)
 {
     a->answered_ms = uv_now(a->loop);
     a->expired_since_ms = 0;
-    for (struct pending *p = a->first; p != NULL; p = p->next)
-        if (p->id > id && p->leaf == NULL)
-            p->since_ms = a->answered_ms;
+
+    unsigned position = 0;
+    for (struct pending *p = a->first; p != NULL; p = p->next) {
+        if (p->leaf != NULL)
+            continue;
+        position++;
+        if (p->id <= id)
+            continue;
+
+        p->since_ms = a->answered_ms;
+        if (position > a->workers)
+            p->taken_ms = a->answered_ms;
+    }
 }
 
 /* An answer that comes too late shows that the token works, and how slow it is. */
@@ -261,8 +276,10 @@ static void on_reply(struct ask *a, struct message *m)
     if (p->leaf == NULL)
         restart_later_requests(a, p->id);
     if (m->type == p->reply) {
-        /* A further share costs about two thirds of a whole release. */
-        speed_add(&a->speed, m->type, (uv_now(a->loop) - p->since_ms) * 3 / (3 + 2 * p->other_shares));
+        /* Parallel releases end shortly after each other, so each is measured from its own start. A further share costs
+         * about two thirds of a whole release. */
+        const uint64_t from_ms = m->type == MESSAGE_TOKEN_ANSWER ? p->taken_ms : p->since_ms;
+        speed_add(&a->speed, m->type, (uv_now(a->loop) - from_ms) * 3 / (3 + 2 * p->other_shares));
         complete(a, p, m, &err);
         return;
     }
@@ -320,10 +337,15 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
     if (l == a->link)
         open_window(a, *ids_of(m));
     a->deaths += m->type == MESSAGE_TOKEN_DIED;
-    if (m->type == MESSAGE_TOKEN_DIED)
+    l->is_serving = m->type != MESSAGE_TOKEN_DIED;
+    if (m->type == MESSAGE_TOKEN_DIED) {
+        l->has_asked_workers = a->workers > 0; /* the question may be lost */
         send_again(a);
-    else
+    } else if (m->type == MESSAGE_TOKEN_PUBLIC && m->token_public.workers > 0) {
+        a->workers = (unsigned)min_u64(m->token_public.workers, ASK_WINDOW);
+    } else {
         on_reply(a, m);
+    }
     message_free(m);
     fill_window(a);
 }
@@ -398,6 +420,7 @@ static void connect_main(struct ask *a)
     if (a->stopping || a->link != NULL)
         return;
     a->window_count = 0;
+    a->workers = 0;
     a->expired_since_ms = 0; /* no answer to those requests can come any more */
     if (link_open(a, a->path, 0, &a->link, &err) != 0)
         retry_later(a);
@@ -509,6 +532,7 @@ static int on_ask(struct token *t, struct message *m, unsigned deadline_ms, toke
     uv_update_time(a->loop);
     *p = (struct pending){
         .id = id, .since_ms = uv_now(a->loop), .least_ms = deadline_ms, .reply = reply, .done = done, .arg = arg};
+    p->taken_ms = p->since_ms;
     p->other_shares = m->type == MESSAGE_TOKEN_RELEASE ? m->token_release.others.count : 0;
     *ids_of(m) = id;
     buf_init(&p->record, RECORD_MAX);
@@ -547,6 +571,24 @@ static struct token_speed on_speed(const struct token *t)
 struct token *ask_token(struct ask *a)
 {
     return &a->token;
+}
+
+/* The question has no deadline, because an older tokend cannot read it and answers without its id. */
+unsigned ask_workers(struct ask *a)
+{
+    struct link *l = a->link;
+    if (l == NULL || !l->is_serving || l->has_asked_workers || a->window_count == ASK_WINDOW)
+        return a->workers;
+
+    struct pending p = {.id = ++a->counter};
+    const struct message m = {.type = MESSAGE_TOKEN_PUBLIC_GET, .token_public_get = {.id = p.id, .only_workers = 1}};
+    buf_init(&p.record, RECORD_MAX);
+    l->has_asked_workers = record_pack(&m, &p.record, NULL) == 0 && send_record(l, &p);
+    buf_done(&p.record);
+
+    if (l->has_asked_workers)
+        a->window[a->window_count++] = p.id;
+    return a->workers;
 }
 
 struct ask_figures ask_figures(const struct ask *a)

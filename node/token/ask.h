@@ -66,6 +66,8 @@ MUST_CHECK int ask_start(uv_loop_t *loop, const char *path, unsigned peer_uid, s
 /* The same for its side door, behind which are the spare workers. */
 MUST_CHECK int ask_start_spare(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err);
 struct token *ask_token(struct ask *a);
+/* Returns the number of tokend's workers, or 0 if it has not told yet. Call it regularly, because it also asks. */
+unsigned ask_workers(struct ask *a);
 
 struct ask_figures {
     size_t queue;             /* requests under way, at most ASK_PENDING_MAX */

@@ -1,7 +1,7 @@
 /* speed: measures how long a token takes for one request, and derives timeouts from that. It reads no clock.
  *
  * A request's time runs from the moment when it was sent, or when the request before it was answered. Waiting in the
- * queue therefore does not count. */
+ * queue therefore does not count. A release's time runs from the moment when a worker became free for it. */
 #ifndef ENFILADE_NODE_TOKEN_SPEED_H
 #define ENFILADE_NODE_TOKEN_SPEED_H
 

@@ -235,6 +235,12 @@ static int list_unprotected(struct server *s, struct err *err)
 
 static int on_public(struct server *s, const struct message *m, struct message *reply, struct err *err)
 {
+    reply->type = MESSAGE_TOKEN_PUBLIC;
+    if (m->token_public_get.only_workers != 0) {
+        reply->token_public = (struct msg_token_public){.workers = s->config->workers};
+        return 0;
+    }
+
     if (clock_system_monotonic_ms() - s->proven_ms >=
         PROVEN_MS) /* an idle node asks this to learn whether its token is there */
         TRY(prove(s, err));
@@ -242,7 +248,6 @@ static int on_public(struct server *s, const struct message *m, struct message *
         TRY(list_unprotected(s, err));
     const struct dialect *d = &s->config->dialect;
     const struct keys *k = &s->vault.keys;
-    reply->type = MESSAGE_TOKEN_PUBLIC;
     reply->token_public = (struct msg_token_public){
         .identity = buf_view(&s->identity),
         .kem = keys_public(k, KEY_KEM),

@@ -41,7 +41,7 @@ static void begin(unsigned workers, unsigned share_ms)
     memset(&queue, 0, sizeof(queue));
     memset(all, 0, sizeof(all));
     memset(&token, 0, sizeof(token));
-    token.workers = workers;
+    token.workers = queue.token_workers = workers;
     token.share_ms = share_ms;
     now = 1;
 }
@@ -148,6 +148,20 @@ static void a_token_that_becomes_slower_is_not_taken_for_a_narrower_one(void **s
     assert_in_range(run(5000), 90, 101);
 }
 
+static void long_releases_after_short_ones_use_every_worker(void **state)
+{
+    (void)state;
+    for (unsigned workers = 2; workers <= QUEUE_TOKEN_SLOTS_MAX; workers *= 8) {
+        begin(workers, 200);
+        (void)run(1000);
+        token.share_ms = 2000;
+        (void)run(15000);
+        assert_in_range(run(30000), 90, 110);
+        assert_int_equal(seen[0].stale + seen[1].busy, 0);
+        assert_in_range(seen[1].longest_ms, 1, 3 * token.share_ms);
+    }
+}
+
 static void busy_names_ever_later_times(void **state)
 {
     (void)state;
@@ -228,6 +242,7 @@ int main(void)
         cmocka_unit_test(a_flood_fills_the_token_and_takes_nobodys_turn),
         cmocka_unit_test(a_spare_worker_of_a_slow_token_is_the_other_owners_alone),
         cmocka_unit_test(a_token_that_becomes_slower_is_not_taken_for_a_narrower_one),
+        cmocka_unit_test(long_releases_after_short_ones_use_every_worker),
         cmocka_unit_test(busy_names_ever_later_times),
         cmocka_unit_test(who_is_silent_after_a_challenge_takes_no_share),
         cmocka_unit_test(visits_that_wait_for_a_slow_checkpoint_are_no_load),
