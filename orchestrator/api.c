@@ -263,6 +263,11 @@ int enf_request_version(struct enf *e, const char *name, struct enf_request **re
     return make_request(e, REQUEST_VERSION, name, ret);
 }
 
+int enf_request_version_many(struct enf *e, const char *const *names, size_t count, struct enf_request **ret)
+{
+    return make_request_for_many(e, REQUEST_VERSION, names, count, ret);
+}
+
 static int request_usage(struct enf *e, const char *name, struct key_operation key_operation, struct enf_request **ret)
 {
     if ((key_operation.input.p == NULL && key_operation.input.len > 0) ||

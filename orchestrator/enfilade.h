@@ -226,6 +226,10 @@ ENF_API int enf_request_watch_many(struct enf *e, const char *const *names, cons
  * and `expires_s`. It walks no chain, so it needs no evidence, quota or approval. ENF_ERR_NOT_FOUND: there is no such
  * secret, or it was removed. Since 0.4. */
 ENF_API int enf_request_version(struct enf *e, const char *name, struct enf_request **ret);
+/* The same for 1 to ENF_NAMES_MAX names, of which up to 32 share each message. The request succeeds once it has asked
+ * about all of them, and enf_result_at has each one's result. The deadline starts again for each name that needs
+ * messages of its own, and enf_set_wait has no effect. Since 0.5. */
+ENF_API int enf_request_version_many(struct enf *e, const char *const *names, size_t count, struct enf_request **ret);
 /* These are for a name whose envelope refers to a key that stays in an HSM. For other names they end with
  * ENF_ERR_USAGE. Each use of the key is one walk. The input is copied and may have up to 512 KiB. Take the result
  * with enf_take_secret.

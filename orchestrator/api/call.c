@@ -160,6 +160,8 @@ int call_new_many(struct enf *e, enum request_kind kind, const char *const *name
     r->item_count = count;
     for (size_t i = 0; i < count; i++)
         resolve_item(e, r, &items[i], names[i]);
+    if (kind == REQUEST_VERSION) /* each name has a result of its own */
+        outcome_done(&r->outcome);
     queue_unlock(r->queue);
     *ret = r;
     return 0;
@@ -185,6 +187,11 @@ int call_fail_before_start(struct enf_request *r, const struct err *why)
 void call_set_fetch_period(struct enf_request *r, uint64_t ms)
 {
     r->fetch_period_ms = ms;
+}
+
+void call_set_busy_wait(struct enf_request *r, uint64_t ms)
+{
+    r->busy_wait_ms = ms;
 }
 
 void call_wait_in_queue(struct enf_request *r)

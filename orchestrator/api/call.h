@@ -19,6 +19,8 @@ void call_free(struct enf_request *r);
 int call_fail_before_start(struct enf_request *r, const struct err *why);
 /* Sets how often a watch asks the servers. Call it before the start. */
 void call_set_fetch_period(struct enf_request *r, uint64_t ms);
+/* Sets for how long the request may go on beyond its deadline while nodes are busy. Call it before the start. */
+void call_set_busy_wait(struct enf_request *r, uint64_t ms);
 /* Excludes the time in the queue from the deadline. Call it before the start. */
 void call_wait_in_queue(struct enf_request *r);
 /* Makes a request for several secrets continue after one has failed. Call it before the start. */

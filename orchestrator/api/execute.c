@@ -1,6 +1,7 @@
 /* execute: turns a request into a call of walk/open.h, and stores the result as an outcome. */
 #include "orchestrator/api/execute.h"
 #include "common/base/minmax.h"
+#include "common/base/rng.h"
 #include "common/dial/keepalive.h"
 #include "orchestrator/api/missing_secrets.h"
 #include "orchestrator/api/output.h"
@@ -14,6 +15,7 @@
 
 #define EXPLANATION_MAX (64u * 1024u)
 #define FAILURES_MAX 16
+#define GUEST_BATCH_MAX 9 /* a node loads only so many secrets from its store for one request of a guest */
 
 struct execution { /* for one secret */
     struct enf_request *r;
@@ -146,37 +148,138 @@ static struct open_order order_for(const struct open_order *common, const struct
     return order;
 }
 
-/* Keeps the first error. */
-static void prefetch(const struct execution *t, struct open_order order, struct err *first)
+/* ---- asking for current versions */
+
+static void describe_failure(struct execution *t, int code);
+
+static void prefetch(const struct execution *t, struct open_order order)
 {
-    struct err why = {0};
     order.deadline_ms = min_u64(order.deadline_ms, t->e->config->deadline_ms);
     order.needs_answer = order.wanted.is_derived; /* such a secret is in no file that could change */
+    (void)!open_prefetch(t->e, &order, t->r->is_warm, &t->outcome->err);
+}
 
-    (void)!open_prefetch(t->e, &order, t->r->is_warm, &why);
-    if (first->code == 0)
-        *first = why;
+static void find_version(struct execution *t, const struct open_order *order)
+{
+    struct document *envelope = NULL;
+    int rc = open_version(t->e, order, &envelope, &t->outcome->err);
+    t->outcome->generation = depot_fetched_version(t->e->depot).generation; /* even if that version cannot be used */
+    describe(t->outcome, envelope);
+
+    if (rc != 0)
+        describe_failure(t, rc);
+}
+
+static void ask_about_item(const struct execution *whole, const struct open_order *common, size_t index)
+{
+    const struct request_item *item = &whole->r->items[index];
+    const struct open_order order = order_for(common, item);
+    struct execution t = {.r = whole->r, .e = whole->e, .outcome = &whole->outcome->parts[index]};
+    if (loop_is_cancelled(t.e->loop))
+        return;
+
+    if (!item->is_resolved) {
+        (void)!config_resolve(t.e->config, item->name, &(struct client_operation){0}, &t.outcome->err);
+        t.outcome->is_missing = true;
+    } else if (t.r->kind == REQUEST_WATCH) {
+        prefetch(&t, order);
+    } else {
+        queue_renew_deadline(whole->engine, order.deadline_ms);
+        find_version(&t, &order);
+    }
+}
+
+/* The others come with the answer about the first. One that does not is asked about alone, which finds the reason. */
+static void ask_about_batch(const struct execution *t, const struct open_order *common, size_t first, size_t count)
+{
+    struct outcome *parts = &t->outcome->parts[first];
+    struct depot_other others[CHAIN_ENVELOPES_MAX] = {{0}};
+    for (size_t i = 0; i < count; i++) {
+        const struct request_item *item = &t->r->items[first + i];
+        depot_catch_up(t->e->depot, &item->wanted);
+        others[i] = (struct depot_other){.secret = &item->wanted, .is_wanted = i > 0 && item->is_resolved};
+        parts[i] = (struct outcome){0};
+    }
+
+    depot_expect_others(t->e->depot, others, count);
+    ask_about_item(t, common, first);
+    for (size_t i = 1; i < count; i++)
+        describe(&parts[i], open_other_version(t->e, common, &others[i]));
+    depot_expect_others(t->e->depot, NULL, 0);
+
+    for (size_t i = 1; i < count; i++)
+        if (parts[i].generation == 0)
+            ask_about_item(t, common, first + i);
+}
+
+static size_t batch_max(const struct execution *t)
+{
+    if (t->r->is_warm || shelf_level(depot_shelf(t->e->depot)) < LEVEL_BATCH)
+        return 1;
+    return depot_is_guest(t->e->depot) ? GUEST_BATCH_MAX : CHAIN_ENVELOPES_MAX;
+}
+
+static void ask_about_items(const struct execution *t, const struct open_order *common)
+{
+    for (size_t first = 0; first < t->r->item_count;) {
+        const size_t count = min_size(batch_max(t), t->r->item_count - first);
+        ask_about_batch(t, common, first, count);
+        first += count;
+    }
+}
+
+/* ---- watching */
+
+/* Replicas that start together, or lose their servers together, must not notice a change together. So the first pause
+ * of a watch for versions is shortened at random. */
+static uint64_t next_pause_ms(struct enf_request *r)
+{
+    uint64_t usual_ms = r->is_warm ? KEEPALIVE_ROUND_MS : EXECUTE_FETCH_PERIOD_MS;
+    if (r->fetch_period_ms > 0)
+        usual_ms = r->fetch_period_ms;
+    if (r->items == NULL || r->is_spread)
+        return usual_ms;
+
+    const struct rng rng = rng_system();
+    uint64_t chance = 0;
+    r->is_spread = rng.fill(rng.arg, (uint8_t *)&chance, sizeof(chance)) == 0;
+    return usual_ms - chance % usual_ms;
+}
+
+/* Returns the first error, and clears all, because a watch goes on after them. */
+static struct err take_errors(struct outcome *o)
+{
+    struct err first = o->err;
+    o->err = (struct err){0};
+    for (size_t i = 0; i < o->part_count; i++) {
+        if (first.code == 0)
+            first = o->parts[i].err;
+        o->parts[i] = (struct outcome){0};
+    }
+    return first;
 }
 
 /* Returns false if another request interrupted it. */
 static bool fetch_documents(const struct execution *t, const struct open_order *order)
 {
-    struct err why = {0};
-    const struct request_item *items = t->r->items;
-    if (items == NULL)
-        prefetch(t, *order, &why);
+    struct enf_request *r = t->r;
+    if (r->items == NULL)
+        prefetch(t, *order);
     else
-        for (size_t i = 0; i < t->r->item_count && !loop_is_cancelled(t->e->loop); i++)
-            prefetch(t, order_for(order, &items[i]), &why);
+        ask_about_items(t, order);
 
+    const struct err why = take_errors(t->outcome);
     if (loop_is_cancelled(t->e->loop))
         return false;
     notify_waiting(t, &why);
 
-    uint64_t now = request_now_ms(), usual_ms = t->r->is_warm ? KEEPALIVE_ROUND_MS : EXECUTE_FETCH_PERIOD_MS;
-    if (t->r->fetch_period_ms > 0)
-        usual_ms = t->r->fetch_period_ms;
-    t->r->fetch_ms = now + (why.code == 0 ? usual_ms : retry_pause_ms(now - t->r->began_ms, 0, now));
+    const uint64_t now = request_now_ms();
+    if (why.code == 0) {
+        r->fetch_ms = now + next_pause_ms(r);
+    } else {
+        r->fetch_ms = now + retry_pause_ms(now - r->began_ms, 0, now);
+        r->is_spread = false;
+    }
     return true;
 }
 
@@ -378,15 +481,31 @@ static uint64_t plan_retry(const struct execution *t)
     const struct outcome *o = t->outcome;
     const struct enf_request *r = t->r;
     const uint64_t now = request_now_ms();
-    if (o->pause_ms == 0 || retry_try_ms(now - r->began_ms + o->pause_ms, r->wait_ms, r->order.deadline_ms) == 0)
+    const uint64_t wait_ms = max_u64(r->wait_ms, open_was_busy(t->e, o->err.code) ? r->busy_wait_ms : 0);
+    if (o->pause_ms == 0 || retry_try_ms(now - r->began_ms + o->pause_ms, wait_ms, r->order.deadline_ms) == 0)
         return REQUEST_NEVER;
 
     notify_waiting(t, &o->err);
     return now + o->pause_ms;
 }
 
+static bool on_busy(void *arg, uint64_t ms)
+{
+    const struct execution *t = arg;
+    struct err why = {0};
+    err_set(&why, ERR_BUSY, RETRY_BUSY_TEXT);
+    notify_waiting(t, &why);
+    if (request_now_ms() - t->r->began_ms + ms > t->r->busy_wait_ms)
+        return false;
+
+    queue_renew_deadline(t->engine, OPEN_MANY_DEADLINES * t->r->order.deadline_ms);
+    return true;
+}
+
 static void connect_order(struct execution *t, struct open_order *order)
 {
+    if (t->r->busy_wait_ms > 0)
+        order->busy_wait = (struct walk_busy_wait){on_busy, t};
     order->observer = on_visit;
     order->observer_arg = t;
     order->arg = t;
@@ -563,22 +682,11 @@ static uint64_t execute_items(struct execution *t, const struct open_order *comm
 
     if (t->r->kind == REQUEST_WATCH)
         return watch_items(t, common);
-    return unseal_items(t, common);
-}
+    if (t->r->kind == REQUEST_UNSEAL)
+        return unseal_items(t, common);
 
-/* ---- the current version */
-
-static uint64_t find_version(struct execution *t, const struct open_order *order)
-{
-    struct document *envelope = NULL;
-    t->outcome->err = (struct err){0};
-    int rc = open_version(t->e, order, &envelope, &t->outcome->err);
-    t->outcome->generation = depot_fetched_version(t->e->depot).generation; /* even if that version cannot be used */
-    describe(t->outcome, envelope);
-
-    if (rc != 0)
-        describe_failure(t, rc);
-    return plan_retry(t);
+    ask_about_items(t, common);
+    return REQUEST_NEVER;
 }
 
 uint64_t execute_request(struct enf_request *r, uint64_t ms, struct outcome *ret)
@@ -588,6 +696,7 @@ uint64_t execute_request(struct enf_request *r, uint64_t ms, struct outcome *ret
     order.deadline_ms = ms;
     order.chain_path = r->chain_path;
     order.reason = r->reason;
+    order.asks_any_server = r->items != NULL && r->kind != REQUEST_UNSEAL;
 
     buf_init(&ret->explanation, EXPLANATION_MAX);
     order.explanation = r->kind == REQUEST_UNSEAL && !r->is_simple_call ? &ret->explanation : NULL;
@@ -596,8 +705,10 @@ uint64_t execute_request(struct enf_request *r, uint64_t ms, struct outcome *ret
         return execute_items(&t, &order);
 
     depot_catch_up(t.e->depot, &order.wanted);
-    if (r->kind == REQUEST_VERSION)
-        return find_version(&t, &order);
+    if (r->kind == REQUEST_VERSION) {
+        find_version(&t, &order);
+        return plan_retry(&t);
+    }
     if (r->kind == REQUEST_WATCH)
         return watch(&t, &order);
     return unseal(&t, &order);

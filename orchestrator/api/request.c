@@ -90,6 +90,8 @@ static uint64_t total_ms(const struct enf_request *r)
 {
     if (r->wait_ms > 0)
         return r->wait_ms;
+    if (r->busy_wait_ms > 0)
+        return r->busy_wait_ms;
     return r->kind == REQUEST_WATCH && !r->has_deadline ? REQUEST_NEVER : r->order.deadline_ms;
 }
 

@@ -88,12 +88,14 @@ struct enf_request {
     int given_output;                   /* the caller's number of `output`, or -1 */
     uint64_t fetch_period_ms;           /* how often a watch asks the servers; 0: as usual */
     uint64_t wait_ms, began_ms, end_ms; /* across all attempts; times are from request_now_ms */
+    uint64_t busy_wait_ms;              /* see call_set_busy_wait */
     int fd;
 
     /* owned by the running attempt */
     int output; /* -1: none */
     struct secret_hashes hashes;
     uint64_t fetch_ms;    /* when a watch asks the servers next */
+    bool is_spread;       /* its rounds have been shifted by a random time */
     bool has_seen_change; /* a watch of several secrets saw a change, and asks for all of them once more */
     int notified_code;    /* the failure that the last notice was about */
 

@@ -468,6 +468,7 @@ static int convert(const char *path, const struct raw *raw, struct client_config
     if (raw->deadline_s != NULL)
         TRY(text_u64(raw->deadline_s, "deadline_s", 1, CONFIG_DEADLINE_S_MAX, &seconds, err));
     c->deadline_ms = seconds * 1000;
+    c->has_deadline = raw->deadline_s != NULL;
     if (raw->hedge_ms != NULL)
         TRY(text_u64(raw->hedge_ms, "hedge_ms", CONFIG_HEDGE_MS_MIN, CONFIG_HEDGE_MS_MAX, &c->hedge_ms, err));
     if (raw->approval_wait_s != NULL)

@@ -74,6 +74,7 @@ struct client_config {
     char source[64];          /* numeric source address, "" for any */
     struct http_proxy *proxy; /* from `proxy` or else from the environment; NULL: none */
     uint64_t deadline_ms;
+    bool has_deadline;         /* the file sets it */
     uint64_t hedge_ms;         /* 0: the default */
     bool keeps_order;          /* `spread: no`: equal members are asked by slot, or as their chain lists them */
     uint64_t approval_wait_ms; /* UINT64_MAX: as long as the policy allows */

@@ -8,6 +8,7 @@
 #define RETRY_FOREVER UINT64_MAX
 #define RETRY_PAUSE_MIN_MS 500
 #define RETRY_PAUSE_MAX_MS 30000
+#define RETRY_BUSY_TEXT "the nodes are busy (the wait ends after an hour, or as --wait says)"
 
 bool retry_is_transient(int code);
 /* Returns a tenth of the time spent so far, within the bounds above. A short outage is thus noticed soon, and a long

@@ -44,7 +44,9 @@ struct secret_cache {
     struct enf *e;
     struct secret_cache_options options;
     struct entry entries[SECRET_CACHE_MAX];
+    struct version_round round;
 };
+_Static_assert(SECRET_CACHE_MAX == VERSION_WATCH_MAX, "each entry has one watch");
 
 /* ---- failures */
 
@@ -272,10 +274,10 @@ static void on_tick(uv_timer_t *timer)
     for (struct entry *n = c->entries; n < c->entries + SECRET_CACHE_MAX; n++)
         if (n->state == ENTRY_ENDED && now_ms >= n->until_ms)
             entry_clear(n);
-        else if (n->state == ENTRY_ENDED)
-            version_watch_tick(&n->watch);
         else if (n->state == ENTRY_PAUSING && now_ms >= n->until_ms && start_walk(n) != 0)
             finish(n);
+
+    version_watch_tick(&c->round);
 }
 
 /* ---- the source */
@@ -374,8 +376,10 @@ int secret_cache_start(uv_loop_t *loop, struct enf *e, const struct secret_cache
 
     c->e = e;
     c->options = *options;
-    for (size_t i = 0; i < SECRET_CACHE_MAX; i++)
+    for (size_t i = 0; i < SECRET_CACHE_MAX; i++) {
         c->entries[i].cache = c;
+        c->round.watches[i] = &c->entries[i].watch;
+    }
 
     (void)uv_timer_init(loop, &c->timer);
     c->timer.data = c;
@@ -400,5 +404,6 @@ void secret_cache_stop(struct secret_cache *c)
 {
     for (size_t i = 0; i < SECRET_CACHE_MAX; i++)
         entry_clear(&c->entries[i]);
+    polled_request_close(c->round.request);
     uv_close((uv_handle_t *)&c->timer, on_timer_closed);
 }

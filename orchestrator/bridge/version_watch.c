@@ -1,22 +1,22 @@
-/* version_watch: runs the requests of a round one after the other.
- *
- *     pausing ──► version of the secret ──same, or no answer──► version of NAME/ID ──► pausing
- *                          └──other, or removed──► outdated */
+/* version_watch: starts a round for all watches as soon as one is due, and gives each its results. */
 #include "orchestrator/bridge/version_watch.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include <uv.h>
 
 #define FIRST_ANSWER_PAUSE_MS 1000u
+#define JITTER_MS 3000u /* so that bridges which started together drift apart */
 
-static int ask(struct version_watch *w, const char *name, void (*done)(void *arg, struct enf_request *request),
+static int ask(const struct version_watch *w, const char *const *names, size_t count,
+               void (*done)(void *arg, struct enf_request *request), void *arg, struct polled_request **ret,
                struct err *err)
 {
     struct enf_request *request = NULL;
-    int rc = enf_request_version(w->e, name, &request);
+    int rc = enf_request_version_many(w->e, names, count, &request);
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
     (void)enf_set_deadline(request, VERSION_WATCH_DEADLINE_MS);
-    return polled_request_start(w->loop, request, done, w, &w->request, err);
+    return polled_request_start(w->loop, request, done, arg, ret, err);
 }
 
 static void schedule(struct version_watch *w)
@@ -57,7 +57,7 @@ static void judge_copy(struct version_watch *w, int code, const char *why)
 static void on_copy(void *arg, struct enf_request *request)
 {
     struct version_watch *w = arg;
-    judge_copy(w, enf_result_of(request)->code, enf_result_of(request)->text);
+    judge_copy(w, enf_result_at(request, 0)->code, enf_result_at(request, 0)->text);
     version_watch_stop(w);
     end_round(w);
 }
@@ -69,7 +69,8 @@ static bool ask_for_copy(struct version_watch *w)
     if (w->decrypting_name[0] == '\0')
         return false;
 
-    int rc = ask(w, w->decrypting_name, on_copy, &why);
+    const char *name = w->decrypting_name;
+    int rc = ask(w, &name, 1, on_copy, w, &w->request, &why);
     if (rc != 0)
         judge_copy(w, rc, why.text);
     return rc == 0;
@@ -78,10 +79,8 @@ static bool ask_for_copy(struct version_watch *w)
 /* ---- the secret that was opened */
 
 /* A rollback makes a lower version current. After an error, the result may still name a newer one that is unusable. */
-static void on_version(void *arg, struct enf_request *request)
+static void judge_version(struct version_watch *w, const struct enf_result *result)
 {
-    struct version_watch *w = arg;
-    const struct enf_result *result = enf_result_of(request);
     const bool is_gone = result->code == ERR_NOT_FOUND || result->code == ERR_REVOKED; /* the latter for `operations` */
     if (result->code == 0)
         w->is_outdated = result->generation != w->version;
@@ -90,10 +89,43 @@ static void on_version(void *arg, struct enf_request *request)
     if (w->is_outdated)
         log_info("dropped '%s' from memory, because %s", w->name,
                  is_gone ? "it was removed or withdrawn" : "another version is current");
+}
 
-    version_watch_stop(w);
-    if (w->is_outdated || !ask_for_copy(w))
+/* ---- rounds */
+
+static void on_round(void *arg, struct enf_request *request)
+{
+    struct version_round *round = arg;
+    for (size_t i = 0; i < VERSION_WATCH_MAX; i++) {
+        struct version_watch *w = round->watches[i];
+        if (w->position == 0)
+            continue;
+
+        judge_version(w, enf_result_at(request, w->position - 1));
+        if (!w->is_outdated && w->decrypting_name[0] != '\0') {
+            const struct enf_result *copy = enf_result_at(request, w->position);
+            judge_copy(w, copy->code, copy->text);
+        }
+        w->position = 0;
         end_round(w);
+    }
+
+    polled_request_close(round->request);
+    round->request = NULL;
+}
+
+static bool takes_part(const struct version_watch *w)
+{
+    return w->name != NULL && w->request == NULL;
+}
+
+static const struct version_watch *find_due(const struct version_round *round)
+{
+    const uint64_t soon_ms = clock_system_monotonic_ms() + round->early_ms;
+    for (size_t i = 0; i < VERSION_WATCH_MAX; i++)
+        if (takes_part(round->watches[i]) && round->watches[i]->due_ms <= soon_ms)
+            return round->watches[i];
+    return NULL;
 }
 
 bool version_watch_start(struct version_watch *w)
@@ -103,16 +135,33 @@ bool version_watch_start(struct version_watch *w)
     return is_asking;
 }
 
-void version_watch_tick(struct version_watch *w)
+void version_watch_tick(struct version_round *round)
 {
-    struct err why = {0};
-    if (w->name == NULL || w->request != NULL || clock_system_monotonic_ms() < w->due_ms)
+    const struct version_watch *due = find_due(round);
+    if (round->request != NULL || due == NULL)
         return;
 
-    if (ask(w, w->name, on_version, &why) == 0)
-        return;
-    log_warn("cannot ask for the current version of '%s': %s", w->name, why.text);
-    schedule(w);
+    const char *names[2 * VERSION_WATCH_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < VERSION_WATCH_MAX; i++) {
+        struct version_watch *w = round->watches[i];
+        if (!takes_part(w))
+            continue;
+
+        names[count++] = w->name;
+        w->position = count;
+        if (w->decrypting_name[0] != '\0')
+            names[count++] = w->decrypting_name;
+        schedule(w);
+    }
+
+    uint32_t chance = 0;
+    (void)uv_random(NULL, NULL, &chance, sizeof(chance), 0, NULL);
+    round->early_ms = chance % JITTER_MS;
+
+    struct err why = {0};
+    if (ask(due, names, count, on_round, round, &round->request, &why) != 0)
+        log_warn("cannot ask for the current versions: %s", why.text);
 }
 
 void version_watch_stop(struct version_watch *w)

@@ -1,5 +1,6 @@
 /* walk_call: converts the options into a walk, and retries it until it succeeds or --wait runs out. */
 #include "orchestrator/cli/walk_call.h"
+#include "common/base/minmax.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/retry.h"
 #include "orchestrator/cli/transfer_progress.h"
@@ -9,6 +10,7 @@
 #include <string.h>
 
 #define EXPLANATION_MAX (64u * 1024u)
+#define BUSY_WAIT_MS 3600000u
 #define REMINDER_MS 60000 /* repeat an unchanged waiting message this often */
 
 /* The options override client.yaml. */
@@ -42,6 +44,27 @@ int walk_call_check(const struct walk_call *c, struct open_order *ret_order, uin
     return cli_span(c->wait, "wait", ret_wait_ms, err);
 }
 
+uint64_t walk_call_busy_wait_ms(const struct walk_call *c, const struct enf *e, uint64_t wait_ms)
+{
+    if (!c->waits_while_busy)
+        return 0;
+    return c->wait != NULL || e->config->has_deadline ? wait_ms : BUSY_WAIT_MS;
+}
+
+struct waiting {
+    struct enf *e;
+    uint64_t began_ms, wait_ms, busy_wait_ms;
+};
+
+static bool on_busy(void *arg, uint64_t ms)
+{
+    const struct waiting *w = arg;
+    const struct enf_notice notice = {
+        .severity = ENF_NOTE, .what = "waiting", .name = "nodes", .text = RETRY_BUSY_TEXT};
+    notices_add(&w->e->notices, &notice);
+    return loop_now_ms(w->e->loop) - w->began_ms + ms <= w->busy_wait_ms;
+}
+
 static uint64_t named_pause_ms(const struct walk_report *r, int code)
 {
     uint64_t least = 0;
@@ -53,20 +76,25 @@ static uint64_t named_pause_ms(const struct walk_report *r, int code)
     return least;
 }
 
-static int unseal(struct enf *e, struct open_order *order, uint64_t wait_ms, struct walk_report *r, struct err *err)
+static int unseal(struct waiting w, const struct open_order *given, struct walk_report *r, struct err *err)
 {
-    uint64_t began_ms = loop_now_ms(e->loop), deadline_ms = order->deadline_ms, printed_ms = 0;
+    struct enf *e = w.e;
+    struct open_order order = *given;
+    uint64_t printed_ms = 0;
     bool prints_progress = r->progress;
     int printed_rc = 0;
-    if (wait_ms > 0 && wait_ms < deadline_ms)
-        order->deadline_ms = wait_ms;
+    if (w.wait_ms > 0 && w.wait_ms < order.deadline_ms)
+        order.deadline_ms = w.wait_ms;
+    if (w.busy_wait_ms > 0)
+        order.busy_wait = (struct walk_busy_wait){on_busy, &w};
 
     for (;;) {
-        int rc = open_unseal(e, order, err);
-        uint64_t spent_ms = loop_now_ms(e->loop) - began_ms;
+        int rc = open_unseal(e, &order, err);
+        uint64_t spent_ms = loop_now_ms(e->loop) - w.began_ms;
         uint64_t pause_ms = retry_pause_ms(spent_ms, named_pause_ms(r, rc), now_ms());
-        order->deadline_ms = retry_try_ms(spent_ms + pause_ms, wait_ms, deadline_ms);
-        if (!retry_is_transient(rc) || order->deadline_ms == 0)
+        uint64_t wait_ms = max_u64(w.wait_ms, open_was_busy(e, rc) ? w.busy_wait_ms : 0);
+        order.deadline_ms = retry_try_ms(spent_ms + pause_ms, wait_ms, given->deadline_ms);
+        if (!retry_is_transient(rc) || order.deadline_ms == 0)
             return rc;
 
         if (prints_progress && (rc != printed_rc || spent_ms - printed_ms >= REMINDER_MS)) {
@@ -138,10 +166,11 @@ int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_
         order.sink = sink;
         order.arg = arg;
 
+        const struct waiting waiting = {e, loop_now_ms(e->loop), wait_ms, walk_call_busy_wait_ms(c, e, wait_ms)};
         if (rc == 0)
             rc = set_options(c, &order, &err);
         if (rc == 0)
-            rc = unseal(e, &order, wait_ms, &report, &err);
+            rc = unseal(waiting, &order, &report, &err);
 
         if (c->refused.code != 0)
             err = c->refused;

@@ -17,7 +17,8 @@ struct gather_request { /* borrowed */
     struct node_hints *health;             /* what is known about nodes, or NULL; required for a latency budget */
     uint64_t spread;                       /* random, for chain_request; 0: equal members stay in order */
     struct buf *explanation;               /* if not NULL, it gets lines that explain the choice */
-    bool needs_answer; /* if no configuration server answers, a node is asked even if no document is missing */
+    bool needs_answer;    /* if no configuration server answers, a node is asked even if no document is missing */
+    bool asks_any_server; /* `spread` chooses the configuration server that is asked first */
 };
 
 struct gather_result { /* references are the caller's */

@@ -250,9 +250,10 @@ static struct answers ask_round(const struct gather_request *s, const struct cli
                                 const char *envelope_hex)
 {
     const struct client_config *c = s->config;
+    const size_t first = s->asks_any_server ? (uint16_t)s->spread : 0;
     struct answers a = {0};
     for (size_t i = 0; i < c->server_count && !(has_answer(&a) && has_enough(s, op)); i++)
-        ask(s, op, envelope_hex, &c->servers[i], &a);
+        ask(s, op, envelope_hex, &c->servers[(first + i) % c->server_count], &a);
     a.is_confirmed = has_answer(&a);
 
     struct document *roster = shelf_roster(depot_shelf(s->depot));

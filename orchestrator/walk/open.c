@@ -375,10 +375,20 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct g
         .search = search,
         .found = p,
         .approval_options = {.reason = o->reason, .wait_ms = o->approval_wait_ms, .notices = &e->notices},
+        .busy_wait = o->busy_wait,
         .notices = &e->notices,
         .observer = o->observer,
         .observer_arg = o->observer_arg};
-    return payload_key_obtain(&in, &e->walk, ret_key, err);
+    int rc = payload_key_obtain(&in, &e->walk, ret_key, err);
+
+    if (o->busy_wait.extend != NULL && e->walk != NULL) /* documents may have changed, which needs another walk */
+        e->until_ms = max_u64(e->until_ms, walk_until_ms(e->walk));
+    return rc;
+}
+
+bool open_was_busy(const struct enf *e, int code)
+{
+    return code == ERR_BUSY || (code == ERR_DEADLINE && e->walk != NULL && walk_has_failure(e->walk, ERR_BUSY));
 }
 
 static struct open_order usual_order(const struct enf *e)
@@ -445,7 +455,8 @@ struct gather_request open_search(struct enf *e, const struct open_order *o)
                                    .health = &e->health,
                                    .spread = draw_spread(e),
                                    .explanation = o->explanation,
-                                   .needs_answer = o->needs_answer};
+                                   .needs_answer = o->needs_answer,
+                                   .asks_any_server = o->asks_any_server};
 }
 
 static void on_rechecked(void *arg)
@@ -568,6 +579,19 @@ int open_version(struct enf *e, const struct open_order *order, struct document 
     e->is_secret_absent = rc == ERR_NOT_FOUND;
     notify_unsaved_state(e);
     return rc;
+}
+
+const struct document *open_other_version(struct enf *e, const struct open_order *order,
+                                          const struct depot_other *other)
+{
+    const struct gather_request s = open_search(e, order);
+    struct gather_result p = {.envelope = gather_other(&s, other->secret)};
+    if (other->fetched.generation == 0 || p.envelope == NULL)
+        return NULL;
+
+    p.policy = shelf_policy_in_force(depot_shelf(e->depot), bytes_str(p.envelope->envelope.policy_name));
+    notify_expiring(e, &p);
+    return p.envelope;
 }
 
 static void remember_envelope(struct enf *e, const struct gather_result *p)

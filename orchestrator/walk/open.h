@@ -55,6 +55,7 @@ typedef int (*open_begin)(void *arg, uint64_t plain_len);
 struct open_order { /* borrowed */
     struct client_operation wanted;
     bool needs_answer;      /* see gather_request; set it if no walk follows that would reveal a newer version */
+    bool asks_any_server;   /* see gather_request */
     bool keeps_generation;  /* do not switch to a newer generation that a member names */
     const char *chain_path; /* NULL: the configuration server's, else a generated one */
     struct needs needs;
@@ -64,6 +65,7 @@ struct open_order { /* borrowed */
     uint64_t deadline_ms;      /* how long the call may take */
     const char *reason;        /* for approvers to read; NULL: none */
     uint64_t approval_wait_ms; /* beyond the deadline, at each stage; UINT64_MAX: as long as the policy allows */
+    struct walk_busy_wait busy_wait;
 
     struct buf *explanation; /* if not NULL, receives the lines that explain the choice of the chain */
     enf_observer observer;
@@ -98,6 +100,9 @@ MUST_CHECK int open_order_init(const struct enf *e, const char *name, struct ope
 /* Carries out the order, and passes the result to its sink. Returns ERR_CANCELLED after loop_cancel. */
 MUST_CHECK int open_unseal(struct enf *e, const struct open_order *order, struct err *err);
 
+/* Returns true if the last call has failed with this code because nodes were busy. */
+bool open_was_busy(const struct enf *e, int code);
+
 /* Reads the files that have changed. open_unseal does this itself. */
 void open_refresh(struct enf *e);
 
@@ -107,6 +112,11 @@ MUST_CHECK int open_prefetch(struct enf *e, const struct open_order *order, bool
 
 /* Finds the current envelope as gather_version does, and walks nothing. */
 MUST_CHECK int open_version(struct enf *e, const struct open_order *order, struct document **ret, struct err *err);
+
+/* Returns the current envelope of one of depot_expect_others, or NULL unless the last fetch has brought it and all that
+ * it depends on. It is borrowed from the shelf. */
+const struct document *open_other_version(struct enf *e, const struct open_order *order,
+                                          const struct depot_other *other);
 
 /* Gathers the documents and the chain from which a walk for this secret would start. */
 MUST_CHECK int open_gather_documents(struct enf *e, const char *name, const char *chain_path, struct gather_result *ret,

@@ -178,6 +178,13 @@ void plan_resume(struct plan *p, uint64_t now_ms)
                 .state = PLAN_IDLE, .rank = m->rank + (m->state != PLAN_PENDING), .place = m->place};
 }
 
+void plan_revive(struct plan *p, uint64_t now_ms)
+{
+    for (struct plan_member *m = p->members; m < p->members + p->count; m++)
+        if (m->state == PLAN_FAILED && is_transient(m->code, m->denied) && now_ms >= m->since_ms + PLAN_REVIVE_MS)
+            *m = (struct plan_member){.state = PLAN_IDLE, .rank = m->rank, .place = m->place};
+}
+
 static unsigned count_in(const struct plan *p, enum plan_state state)
 {
     unsigned n = 0;

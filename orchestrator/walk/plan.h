@@ -46,6 +46,7 @@
 #define PLAN_CREDIT_PART 3          /* the credit is at most the time that is left, divided by this */
 #define PLAN_BUSY_MIN_MS 50         /* bounds on how long a busy node makes us wait */
 #define PLAN_BUSY_MAX_MS 3000
+#define PLAN_REVIVE_MS 30000
 
 enum plan_state { PLAN_IDLE, PLAN_RUNNING, PLAN_WAITING, PLAN_GOT, PLAN_FAILED, PLAN_LEFT_OUT, PLAN_PENDING };
 
@@ -125,6 +126,10 @@ void plan_pending(struct plan *p, unsigned member);
 
 /* Starts the stage again. Members that have given their share are not asked again. */
 void plan_resume(struct plan *p, uint64_t now_ms);
+
+/* During a long wait, members that were unavailable may have come up. Those whose last try is PLAN_REVIVE_MS old count
+ * as not asked again. */
+void plan_revive(struct plan *p, uint64_t now_ms);
 
 bool plan_is_late(const struct plan *p, unsigned member, uint64_t now_ms);
 /* Returns true if the stage would be over by now, were it not waiting for members that answered and then stalled. */

@@ -383,12 +383,15 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
     walk_step(w);
 }
 
+static void renew_deadline(struct walk *w);
+
 static void on_busy(void *arg, uint64_t retry_after_ms)
 {
     struct attempt *a = arg;
     struct walk *w = a->walk;
     attempt_stop(a);
     snprintf(a->why, sizeof(a->why), "busy");
+    renew_deadline(w);
     walk_backoff_busy(a, retry_after_ms);
     walk_step(w);
 }
@@ -505,8 +508,23 @@ static void start_deadline(struct walk *w)
 /* A member needs time for each share. Asking its alternate too early would double the load on slow tokens. */
 static void set_patience(struct walk *w, uint64_t now)
 {
-    w->plan.credit_ms *= w->in.secrets.count;
+    w->plan.credit_ms = PLAN_CREDIT_MAX_MS * w->in.secrets.count;
     plan_hasten(&w->plan, w->in.until_ms > now ? w->in.until_ms - now : 0);
+}
+
+/* A new walk would lose the grants of this one, and add to the load. This one must end before its chain expires. */
+static void renew_deadline(struct walk *w)
+{
+    const struct walk_busy_wait *wait = &w->in.busy_wait;
+    const bool has_time = now_ms() + w->in.deadline_ms + CLOCK_SKEW_MS < w->in.chain->expires_ms;
+    if (wait->extend == NULL || !has_time || !wait->extend(wait->arg, w->in.deadline_ms))
+        return;
+
+    const uint64_t now = uv_now(w->in.loop);
+    w->in.until_ms = now + w->in.deadline_ms;
+    start_deadline(w);
+    set_patience(w, now);
+    plan_revive(&w->plan, now);
 }
 
 /* The time that approvers take does not count against the deadline. Documents may have been renewed meanwhile. */

@@ -24,6 +24,12 @@ struct walk_secrets { /* in the chain's order */
     uint64_t quorum_retry_ms; /* for how long a missing quorum is retried; 0: until the deadline */
 };
 
+struct walk_busy_wait { /* zeroed, the deadline also holds while members are busy */
+    /* Is called after a Busy. If it returns true, the walk may take another `ms` from now. */
+    bool (*extend)(void *arg, uint64_t ms);
+    void *arg;
+};
+
 struct walk_inputs { /* borrowed until walk_free */
     struct depot *depot;
     uv_loop_t *loop;
@@ -42,6 +48,7 @@ struct walk_inputs { /* borrowed until walk_free */
     struct node_hints *health;      /* if not NULL, it records which nodes answer */
     bool spreads;                   /* order the members by preference.h instead of as the chain lists them */
     struct approval_wait_options approval_options; /* for stages that ask approvers */
+    struct walk_busy_wait busy_wait;
 
     struct route *route; /* of this chain; borrowed until walk_run returns */
     /* The previous walk of the same call, or NULL. It is freed with the new one, so that its visits can still be

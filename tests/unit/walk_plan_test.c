@@ -496,6 +496,25 @@ static void test_busy_too_long_asks_somebody_else(void **state)
     assert_string_equal(story, "0 start 1\n1510 start 2\n");
 }
 
+static void test_a_member_that_was_down_is_asked_again_during_a_long_wait(void **state)
+{
+    (void)state;
+    plan_init(&plan, 1, 3, T0);
+    plan_busy(&plan, plan_next(&plan, T0).member, 1000, T0);
+    uint64_t now = T0 + PLAN_LIMIT_MS;
+    plan_failed(&plan, plan_next(&plan, now).member, ERR_REVOKED, true, now);
+    plan_failed(&plan, plan_next(&plan, now).member, ERR_CLOSED, false, now);
+
+    plan_revive(&plan, now);
+    assert_int_equal(plan_next(&plan, now).member, 0);
+
+    now += PLAN_REVIVE_MS;
+    plan_busy(&plan, 0, 1000, now);
+    plan_revive(&plan, now);
+    assert_int_equal(plan_next(&plan, now).member, 2);
+    assert_int_equal(plan.members[1].state, PLAN_FAILED);
+}
+
 static void test_of_two_busy_members_one_is_asked_at_a_time(void **state)
 {
     (void)state;
@@ -646,6 +665,7 @@ int main(void)
         cmocka_unit_test(test_a_wrong_answer_is_graver_than_silence),
         cmocka_unit_test(test_busy_members_are_waited_for),
         cmocka_unit_test(test_busy_too_long_asks_somebody_else),
+        cmocka_unit_test(test_a_member_that_was_down_is_asked_again_during_a_long_wait),
         cmocka_unit_test(test_of_two_busy_members_one_is_asked_at_a_time),
         cmocka_unit_test(test_a_crowd_is_waited_out),
         cmocka_unit_test(test_equal_members_are_asked_by_their_place),

@@ -56,6 +56,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (o->write_to == NULL && ((!has_variables && ours != 1) || ours + 1 >= operands.count))
         return cli_usage("run: give --file, --template, --env or one secret's name, then -- and the command");
 
+    a->call.waits_while_busy = true;
     o->stop_ms = JOB_STOP_MS;
     if (a->stop_timeout != NULL)
         TRY(cli_span(a->stop_timeout, "stop-timeout", &o->stop_ms, err));
@@ -120,6 +121,9 @@ const struct command command_run = {
         "KEY=VALUE, which may begin with `export`. A # at the start of a line or after a blank begins a comment, but "
         "KEY = #text is refused as ambiguous. A quoted value may span lines. In double quotes, \\n, \\r, \\t, \\\", "
         "\\\\ and \\$ are escapes. $VAR is never expanded. It is an error if the key that you ask for occurs twice.\n"
+        "\n"
+        "Busy nodes. While the nodes answer that they are busy, `run` keeps asking them for up to an hour. --wait, or "
+        "deadline_s in client.yaml, sets another limit.\n"
         "\n"
         "Files. Their mode is 0400. Without --dir, they are in a new directory in the first of $XDG_RUNTIME_DIR, /run, "
         "/dev/shm and /tmp that is on tmpfs. A directory that you name must belong to you and not be writable by "

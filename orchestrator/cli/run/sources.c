@@ -124,10 +124,12 @@ static int start_opening(struct sources *all, uint64_t now, struct enf_request *
     set_needs(all->call, r);
     call_wait_in_queue(r); /* so that any number of groups open, however slow the attester is */
     call_allow_split(r);
-    if (sources_are_open(all))
+    if (sources_are_open(all)) {
         call_try_all(r);
-    else
+    } else {
         (void)enf_set_wait(r, all->wait_ms);
+        call_set_busy_wait(r, walk_call_busy_wait_ms(all->call, all->e, all->wait_ms));
+    }
 
     (void)enf_set_reason(r, all->call->reason);
     if (all->call->approval_wait != NULL)
