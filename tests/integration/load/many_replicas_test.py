@@ -1,0 +1,175 @@
+#!/usr/bin/python3
+# many_replicas_test: workloads that start together use all workers and outlast busy nodes, and each asks for all its versions at once.
+import fcntl
+import pathlib
+import re
+import socket
+import struct
+import subprocess
+import time
+import unittest
+
+import bridges
+import concurrent_opens
+import costs
+import metered_token
+import secret_sets
+import world
+
+WORKERS = 6
+NEVER = 2**63 - 1
+NAMES = [f"shop/s{number}" for number in range(12)]
+WAITING = "the nodes are busy"
+
+
+def variables(names):
+    return [word for number, name in enumerate(names) for word in ("--env", f"V{number}={name}")]
+
+
+class Replicas(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.sets = secret_sets.SecretSets("replicas")
+        cls.w = w = cls.sets.w
+        cls.addClassCleanup(w.close)
+        cls.sets.store(*NAMES)
+
+    def start(self, *arguments, config, env=None):
+        """Returns the process, whose `log` has its output."""
+        log = config.with_suffix(".log")
+        with open(log, "wb") as output:
+            process = subprocess.Popen([world.BIN / "enfilade", *arguments], stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                                       env=self.w.env | {"ENFILADE_CONFIG": str(config)} | (env or {}))
+        self.addCleanup(process.wait)
+        self.addCleanup(process.terminate)
+        process.log = log.read_text
+        return process
+
+    def restart(self, node, **how):
+        self.w.localnet("stop", node)
+        self.w.localnet("start", node, **how)
+
+    def counted(self, counter):
+        return concurrent_opens.counted(self.w, counter)
+
+    def own_clock(self, name):
+        """Returns an environment, and a function that lets time pass in it without changing the time of day."""
+        file, passed = self.w.dir / f"clock-{name}", [0]
+
+        def advance(seconds):
+            passed[0] += seconds
+            self.w.set_clock(-passed[0], passed[0], file)
+        advance(0)
+        return self.w.shifted | {"ENFILADE_SHIFT_FILE": str(file)}, advance
+
+    def stoppable(self, env):
+        """Returns that environment with shims/stop_clock.c, and a function that sets the nanosecond at which its clock stops."""
+        file = self.w.dir / "stop"
+        file.touch()
+
+        def stop_at(ns):
+            with open(file, "r+b") as opened:
+                opened.write(struct.pack("q", ns))
+        stop_at(NEVER)
+        return env | {"LD_PRELOAD": f"{world.SHIMS}/libstop_clock.so {env['LD_PRELOAD']}", "ENFILADE_STOP_CLOCK": str(file)}, stop_at
+
+    def test_a_node_uses_all_workers_after_single_opens(self):
+        meter, file = metered_token.attach(self.w, "n3"), self.w.net / "nodes/n3/tokend.yaml"
+        file.write_text(re.sub(r"(?m)^workers:.*\n", "", file.read_text()) + f"workers: {WORKERS}\nspare_workers: 0\ntimeout_s: 120\n")
+        self.restart("n3")
+        meter.slow_down(metered_token.networked(35))
+        self.addCleanup(meter.slow_down, metered_token.INSTANT)
+        for _ in range(2):
+            self.w.run("secret", "get", NAMES[0], config="client")
+
+        def working():
+            return {line.split()[0] for line in (meter.dir / "calls").read_text().splitlines()[before:]}
+        with open(meter.dir / "gate", "wb") as gate:
+            fcntl.flock(gate, fcntl.LOCK_EX)
+            before = len(meter.calls())
+            runs = [self.start("run", *variables(NAMES), "--", "true", config=config) for config in concurrent_opens.hosts(self.w, WORKERS)]
+            world.until(lambda: len(working()) >= WORKERS, 10, "every worker has a release")
+            meter.slow_down(metered_token.INSTANT)
+        self.assertEqual([run.wait(300) for run in runs], [0] * WORKERS)
+        self.assertNotIn("no answer in time", self.w.log("n3"), "a worker got its release only after another had timed out")
+
+    def test_only_run_outlasts_its_deadline_while_a_node_is_busy(self):
+        name = "shop/rationed"
+        self.sets.store(name, members={"gate": (1, ["n1"]), "final": (1, ["n4"])})
+        node_env, advance_node = self.own_clock("node")
+        node_env, stop_node_at = self.stoppable(node_env)
+        self.addCleanup(self.restart, "n4")
+        self.addCleanup(self.w.node_yaml("n4").write_text, self.w.node_yaml("n4").read_text())
+        self.w.configure("n4", "limits: {begins_per_minute: 1}\n")
+        self.restart("n4", env=node_env)
+
+        run = ("run", *variables([name]))
+        commands = [((*run, "--", "true"), ""), (("run", name, "--", "true"), ""),
+                    ((*run, "--wait=30s", "--", "true"), ""), ((*run, "--", "true"), "deadline_s: 30\n"), (("secret", "get", name), "")]
+        env, advance = self.own_clock("workloads")
+        before, started = self.counted("releases"), []
+        for (arguments, more), config in zip(commands, concurrent_opens.hosts(self.w, len(commands))):
+            self.w.run("secret", "get", name, config=config.stem)  # uses up the address's ration
+            config.write_text(re.sub(r"(?m)^deadline_s:.*\n", "", config.read_text()) + more)
+            started.append(self.start(*arguments, config=config, env=env))
+        stop_node_at(time.monotonic_ns())  # so that the rations are not refilled
+        self.addCleanup(stop_node_at, NEVER)
+        patient, limited = started[:2], started[2:]
+        world.until(lambda: all(WAITING in one.log() for one in patient), 10, "`run` says that it waits")
+
+        while any(one.poll() is None for one in limited):
+            busy = self.counted("busy")["n4"]
+            advance(7)
+            world.until(lambda: self.counted("busy")["n4"] >= busy + len(started), 10, "the workloads ask again")
+        self.assertEqual([one.poll() for one in started], [None, None, 4, 4, 4], [one.log() for one in started])
+
+        stop_node_at(NEVER)
+        advance_node(60)
+        self.assertEqual([one.wait(300) for one in patient], [0, 0])
+        self.assertEqual((self.counted("releases") - before)["n1"], 2 * len(commands), "a workload has repeated the first stage")
+
+    def has_connection(self, config, node):
+        source = re.search(r'source: "(.*)"', config.read_text())[1]
+        here, there = (socket.inet_aton(address)[::-1].hex().upper() for address in (source, self.w.address(node)))
+        time.sleep(0.2)  # the kernel needs much CPU time for this table
+        return re.search(rf"{here}:\w+ {there}:\w+ 01 ", pathlib.Path("/proc/net/tcp").read_text())
+
+    def test_a_round_of_run_is_one_request_to_any_server(self):
+        config, = concurrent_opens.hosts(self.w, 1)
+        config.write_text(re.sub(r"config_servers:\n.*\n", "config_servers: [{node: c1}, {node: n4}]\nspread: yes\n", config.read_text()))
+        run = self.start("run", *variables(NAMES), "--on-change", "restart", "--check-every", "1s", "--", "sh", "-c", "echo $V7; exec sleep 900",
+                         config=config, env=costs.counting(self.w.env, self.w.tmp))
+        world.until(lambda: f"{NAMES[7]} 1" in run.log(), 20, "the command has started")
+
+        began, before = time.monotonic(), costs.so_far(self.w.tmp, run.pid)
+        world.until(lambda: costs.so_far(self.w.tmp, run.pid).since(before).writes >= len(NAMES), 30, "some rounds have passed")
+        writes = costs.so_far(self.w.tmp, run.pid).since(before).writes
+        self.assertLessEqual(writes, time.monotonic() - began + 8, "more than one write a second, apart from the start and a handshake")
+        world.until(lambda: self.has_connection(config, "n4"), 30, "the second server is asked")
+
+        self.sets.store(NAMES[7], version=2)
+        world.until(lambda: f"{NAMES[7]} 2" in run.log(), 20, "the command has the new value")
+
+    @unittest.skipUnless(bridges.PROGRAM.exists(), "enfilade-bridge was not built")
+    def test_a_round_of_the_bridge_asks_for_all_secrets_at_once(self):
+        names = [f"shop/b{number}" for number in range(20)]
+        self.sets.store(*names)
+        env, advance = self.own_clock("bridge")
+        options = [word for name in names for word in ("--secret", name)]
+        bridge = bridges.Bridge([bridges.PROGRAM, "vault", "--socket", self.w.dir / "vault", "--config", self.w.config(), *options],
+                                costs.counting(self.w.env | env, self.w.tmp), self.w.dir / "bridge.log")
+        self.addCleanup(bridge.kill)
+        for name in names:
+            self.assertEqual(bridge.ask("GET", f"/v1/secret/data/{name}")[0], 200)
+
+        self.sets.publish(self.sets.record(names[-2], removed_below=2), self.sets.seal(names[-1], version=2))
+        before = costs.so_far(self.w.tmp, bridge.process.pid)
+        advance(15)
+        world.until(lambda: all(map(bridge.drops, names[-2:])), 30, "the bridge drops the removed and the replaced secret")
+        self.assertLess(costs.so_far(self.w.tmp, bridge.process.pid).since(before).writes, 2 * len(names), "each secret alone takes four")
+        self.assertFalse(any(map(bridge.drops, names[:-2])))
+        bridge.stop()
+
+
+if __name__ == "__main__":
+    unittest.main()
