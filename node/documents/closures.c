@@ -28,6 +28,9 @@ struct closures {
         name_text policy, template;
         char cause[CAUSE_MAX];
     } texts[CLOSURES_MAX];
+
+    /* The key of a workload that each policy admitted last time. It is tried first, which usually saves the search. */
+    uint8_t admitted_keys[SHELF_POLICIES_MAX][HASH_LEN];
 };
 
 struct evaluation {
@@ -36,6 +39,7 @@ struct evaluation {
     const struct document *root, *status, *policy;
     const struct policy_template *template;
     uint64_t possible[STAGE_MAX]; /* for each stage, a bit for each factor that some workload may meet */
+    uint8_t *admitted_key;        /* one of admitted_keys */
     bool admits_revoked;
 };
 
@@ -192,7 +196,21 @@ static int try_workload(void *arg, const struct device *d)
 
     const bool is_revoked = status_revokes(e->status, REVOKED_DEVICE, bytes_str(d->id));
     e->admits_revoked |= is_revoked;
-    return is_revoked ? 0 : 1;
+    if (is_revoked)
+        return 0;
+
+    memcpy(e->admitted_key, d->key_hash, HASH_LEN);
+    return 1;
+}
+
+static bool find_workload(struct evaluation *e, const struct document *inventory)
+{
+    struct device last;
+    if (devices_by_key(inventory, e->admitted_key, &last, NULL) == 0 && try_workload(e, &last) != 0)
+        return true;
+
+    e->admits_revoked = false;
+    return devices_each(inventory, try_workload, e, NULL) != 0;
 }
 
 /* ---- templates */
@@ -234,8 +252,7 @@ static void evaluate_template(struct evaluation *e, const struct document *inven
     if (!is_open || may_pass(e, NULL))
         return;
 
-    e->admits_revoked = false;
-    const bool admits_workload = devices_each(inventory, try_workload, e, NULL) != 0;
+    const bool admits_workload = find_workload(e, inventory);
     if (admits_workload && (e->root->root.device_ca_count > 0 || enrolled_keys_are_admitted(e->node->shelf)))
         return;
 
@@ -300,6 +317,7 @@ struct closure_list closures_current(const struct node *n)
 
     for (size_t i = 0; i < e.status->status.document_count; i++) {
         e.policy = policy_at(n, e.status, i);
+        e.admitted_key = c->admitted_keys[i % SHELF_POLICIES_MAX];
         for (size_t k = 0; e.policy != NULL && k < e.policy->policy.template_count; k++) {
             e.template = &e.policy->policy.templates[k];
             evaluate_template(&e, inventory);
