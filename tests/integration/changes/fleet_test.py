@@ -2,8 +2,10 @@
 # fleet_test: `plan` enrols thousands of workloads, and a command costs about as much as with a hundredth of them.
 """With ENFILADE_LONG=ON, 20,000 workloads post requests and are planned. Otherwise most of 5,000 come from a table."""
 import base64
+import concurrent.futures
 import contextlib
 import hashlib
+import itertools
 import json
 import os
 import re
@@ -26,6 +28,7 @@ from story import story
 LONG = os.environ.get("ENFILADE_LONG") == "ON"
 COUNT, BATCH = (20000, 1000) if LONG else (5000, 40)
 NODES = ("c1", "n1", "n2", "n3")
+SENDERS = ("alice", "bob", "carol", "dave", "grace")
 
 
 class Counted(Founded):
@@ -55,7 +58,7 @@ class Fleet(Case):
         cls.addClassCleanup(cls.w.close)
         cls.w.env = cls.w.uncounted
         cls.w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
-        cls.names, cls.measured = [], []
+        cls.names, cls.measured, cls.numbers = [], [], itertools.count()
 
     def write_file(self, new=()):
         """`new` has names and fingerprints. PyYAML would take seconds for the list."""
@@ -65,23 +68,26 @@ class Fleet(Case):
         text = yaml.safe_dump(described, width=1000) + "workloads:\n" + "".join(f"- {row}\n" for row in rows)
         (self.w.home("c1") / "network.yaml").write_text(text)
 
-    def ask_all(self, who, name, questions):
-        for node in NODES:
+    def ask_all(self, name, questions):
+        """Every majority has one of these two nodes. Several holders share the questions because of their rate limits."""
+        def ask(node, who):
             with logins.Line(self.w, node) as line:
                 line.log_in(key_of(self.w, who))
-                for question in questions:
+                for question in questions[SENDERS.index(who)::len(SENDERS)]:
                     self.assertFalse(line.get(name, question, "Posted").get("code"))
+
+        with concurrent.futures.ThreadPoolExecutor(2 * len(SENDERS)) as pool:
+            list(pool.map(ask, *zip(*itertools.product(NODES[:2], SENDERS))))
 
     @contextlib.contextmanager
     def requested(self, count):
-        """The requests are deleted afterwards, as if they had expired. The senders take turns because of their rate limits."""
-        names = [f"app-{len(self.names) + number}" for number in range(count)]
+        """The requests are deleted afterwards, as if they had expired."""
+        names = [f"app-{next(self.numbers)}" for _ in range(count)]
         items, fingerprints = zip(*map(request_of, names))
-        who = ("alice", "bob", "carol", "dave")[len(self.names) // BATCH % 4]
-        self.ask_all(who, "ItemPut", [{"item": item} for item in items])
+        self.ask_all("ItemPut", [{"item": item} for item in items])
         self.write_file(zip(names, fingerprints))
         yield
-        self.ask_all(who, "ItemDelete", [{"topic": item["topic"], "hash": hashlib.sha256(item["body"]).digest()} for item in items])
+        self.ask_all("ItemDelete", [{"topic": item["topic"], "hash": hashlib.sha256(item["body"]).digest()} for item in items])
         self.names += names
 
     def apply(self, *holders, options=()):
