@@ -76,7 +76,15 @@ static unsigned rights_in_documents(const struct shelf *shelf, const uint8_t *ke
 /* Otherwise a stolen key could invite itself, and keep reading after its removal. */
 static bool may_invite(const void *shelf, const uint8_t *key)
 {
+    const struct document *root = shelf_root(shelf);
+    if (root != NULL && (rights_in_root(&root->root, key) & LOGIN_PUBLISH) != 0)
+        return true;
     return (rights_in_documents(shelf, key) & LOGIN_PUBLISH) != 0;
+}
+
+static unsigned rights_by_invitation(const struct node *n, const struct access *a)
+{
+    return coordination_is_invited(n, a->id, may_invite, n->shelf) ? LOGIN_INVITED : 0;
 }
 
 static unsigned rights_of_login(const struct node *n, const struct access *a)
@@ -89,8 +97,7 @@ static unsigned rights_of_login(const struct node *n, const struct access *a)
     if (a->proof != ACCESS_KEY)
         return 0;
 
-    unsigned invited = coordination_is_invited(n, a->id, may_invite, n->shelf) ? LOGIN_INVITED : 0;
-    return rights_in_documents(n->shelf, a->id) | invited;
+    return rights_in_documents(n->shelf, a->id) | rights_by_invitation(n, a);
 }
 
 static unsigned rights_of_certificate(const struct node *n, const struct visit_peer *peer, bool admits_guests)
@@ -114,15 +121,21 @@ unsigned access_rights(const struct node *n, const struct access *a, bool admits
     return CALLER_INTRODUCED | rights_of_login(n, a);
 }
 
-/* A signer sends these two all the time, and the search of all policies could give it nothing that they need. */
+/* All policies are searched only if that can give the caller a right that matters for this request. */
 unsigned access_rights_for(const struct node *n, const struct access *a, bool admits_guests, enum message_type request)
 {
     const struct document *root = shelf_root(n->shelf);
-    const bool is_poll = request == MESSAGE_VIEW_GET || request == MESSAGE_LEASE;
-    if (is_poll && a->proof == ACCESS_KEY && root != NULL) {
-        const unsigned rights = rights_in_root(&root->root, a->id);
-        if ((rights & LOGIN_STATUS) != 0)
+    const bool needs_all = request == MESSAGE_LOGIN || request == MESSAGE_COLLATERAL;
+    if (!needs_all && a->proof == ACCESS_KEY && root != NULL) {
+        unsigned rights = rights_in_root(&root->root, a->id);
+        const bool is_poll = request == MESSAGE_VIEW_GET || request == MESSAGE_LEASE;
+        if (is_poll && (rights & LOGIN_STATUS) != 0)
             return CALLER_INTRODUCED | rights;
+
+        if (rights != 0 && (rights & OWNER_RIGHTS) != OWNER_RIGHTS)
+            rights |= rights_in_policies(n->shelf, root, a->id);
+        if (rights != 0)
+            return CALLER_INTRODUCED | rights | rights_by_invitation(n, a);
     }
     return access_rights(n, a, admits_guests);
 }

@@ -6,6 +6,7 @@
 #include "node/operator/health.h"
 #include "node/replication/mesh.h"
 #include "node/replication/scrub.h"
+#include "proto/status_get.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -126,7 +127,7 @@ int status_query_start(const struct visits *visits, const struct sweep *sweep, c
     q->job = (struct worker_job){.run = try_write, .done = on_tried};
     q->visits = visits;
     q->lists_secrets = request->without_secrets == 0;
-    q->lists_policies = request->without_secrets < 2;
+    q->lists_policies = request->without_secrets < STATUS_WITHOUT_POLICIES;
     q->reply = reply;
     q->arg = arg;
 

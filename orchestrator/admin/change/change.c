@@ -303,13 +303,20 @@ static bool next_edit(struct cursor *in, struct change_edit *ret)
 
 static int read_edits(struct change *c, struct change_phase *phase, struct cursor *in, struct err *err)
 {
-    phase->edits = arena_alloc(&c->memory, CHANGE_EDITS_MAX, sizeof(*phase->edits));
+    /* All policies can leave the status together, in the first phase. */
+    size_t removals_left = phase == c->phases ? SHELF_POLICIES_MAX : 0, others_left = CHANGE_EDITS_MAX;
+    phase->edits = arena_alloc(&c->memory, removals_left + others_left, sizeof(*phase->edits));
     if (phase->edits == NULL)
         return err_nomem(err);
 
     struct change_edit edit = {.drop = NULL};
     struct halt halt;
-    while (phase->edit_count < CHANGE_EDITS_MAX && next_edit(in, &edit)) {
+    while (next_edit(in, &edit)) {
+        size_t *left = edit.removes ? &removals_left : &others_left;
+        if (*left == 0)
+            return err_set(err, ERR_FORMAT, "a step has too many edits");
+        (*left)--;
+
         const bool is_well_named =
             edit.kind == CHANGE_LIFT_HALT ? change_halt_parse(edit.name, &halt) : name_ok(bytes_str(edit.name));
         if (!is_well_named)

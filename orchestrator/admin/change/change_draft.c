@@ -109,17 +109,17 @@ void change_draft_keep_baseline(struct change_draft *d, const struct document *r
 
 static void write_edit(struct change_draft *d, const char *key, const char *name)
 {
-    if (d->edit_count == CHANGE_EDITS_MAX)
-        change_draft_end_phase(d);
     open_phase(d);
     buf_printf(&d->phases, "%s: %s\n", key, name);
     buf_printf(&d->names, "\n%s\n", name);
-    d->edit_count++;
 }
 
 void change_draft_edit(struct change_draft *d, enum change_edit_kind kind, const char *name)
 {
+    if (d->edit_count == CHANGE_EDITS_MAX)
+        change_draft_end_phase(d);
     write_edit(d, change_edit_key(kind), name);
+    d->edit_count++;
 }
 
 void change_draft_remove_policy(struct change_draft *d, const char *name)

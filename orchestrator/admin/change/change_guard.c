@@ -31,7 +31,7 @@ struct states {
 
 static bool make_room_for_edits(struct arena *memory, struct status *s)
 {
-    const size_t most = (size_t)CHANGE_PHASES_MAX * CHANGE_EDITS_MAX;
+    const size_t most = (size_t)CHANGE_PHASES_MAX * CHANGE_EDITS_MAX + SHELF_POLICIES_MAX;
     struct revocation *revocations = arena_alloc(memory, s->revocation_count + most, sizeof(*revocations));
     struct halt *halts = arena_alloc(memory, s->halt_count + most, sizeof(*halts));
     if (revocations == NULL || halts == NULL)

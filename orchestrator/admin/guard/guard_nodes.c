@@ -3,6 +3,7 @@
 #include "common/base/word_list.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/remote/node_probe.h"
+#include "proto/status_get.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,7 +48,7 @@ bool guard_nodes_differ(const struct document *before, const struct document *af
 
 static int ask_for_statuses(struct remote *r, struct err *err)
 {
-    const struct message question = {.type = MESSAGE_STATUS_GET, .status_get.without_secrets = 2}; /* or policies */
+    const struct message question = {.type = MESSAGE_STATUS_GET, .status_get.without_secrets = STATUS_WITHOUT_POLICIES};
     const struct message **questions = (const struct message **)calloc(r->count + 1, sizeof(void *));
     if (questions == NULL)
         return err_nomem(err);

@@ -25,7 +25,7 @@ struct renew_changes {
 
     const char *halt_nodes[RENEW_CHANGES_MAX], *halt_policies[RENEW_CHANGES_MAX];
     size_t halt_node_count, halt_policy_count;
-    const char *removed_policies[RENEW_CHANGES_MAX]; /* they stay halted, but leave the text (revoked_policy_id) */
+    const char *removed_policies[SHELF_POLICIES_MAX]; /* they stay halted, but leave the text (revoked_policy_id) */
     size_t removed_policy_count;
 
     /* What it lifts. The four lists drop single entries, and need a baseline on the shelf that lacks those entries. */

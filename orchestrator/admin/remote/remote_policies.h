@@ -21,11 +21,11 @@ bool remote_policies_are_partial(const struct shelf *s);
 bool remote_policies_omit(const struct remote *r, struct bytes name);
 bool remote_policies_omit_file(void *remote, const char *file_name);
 
-/* The rest is private to this directory. */
-
+/* The next two are private to this directory. */
 struct message remote_policies_view_get(struct remote *r);
 /* Loads from the cache what the new Views list. */
 MUST_CHECK int remote_policies_follow_views(struct remote *r, struct err *err);
+
 /* Asks a majority for the newest version of a policy, and verifies it. *ret is a new reference, or NULL if there is
  * none. The shelf does not change, but the nodes' answers do. */
 MUST_CHECK int remote_policies_fetch(struct remote *r, const char *name, struct document **ret, struct err *err);

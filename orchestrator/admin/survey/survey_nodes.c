@@ -7,6 +7,7 @@
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/survey/obstacle.h"
 #include "orchestrator/base/words.h"
+#include "proto/status_get.h"
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -156,7 +157,7 @@ static struct message question_of(enum message_type type)
 {
     struct message question = {.type = type};
     if (type == MESSAGE_STATUS_GET)
-        question.status_get.without_secrets = 1;
+        question.status_get.without_secrets = STATUS_WITHOUT_POLICIES;
     return question;
 }
 

@@ -42,7 +42,8 @@ static int resolve_with_policies(struct job *j, struct operands operands, struct
             return 0;
 
         j->changes = (struct renew_changes){.is_emergency = true};
-        j->count = j->equivalent.len = 0;
+        j->count = 0;
+        j->equivalent.len = 0;
         remote_policies_select_all(j->documents.remote);
         TRY(loader_refresh(&j->documents, true, err));
     }

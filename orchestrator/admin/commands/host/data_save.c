@@ -19,6 +19,7 @@
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/admin/loader/backup_list.h"
 #include "proto/level.h"
+#include "proto/status_get.h"
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -473,7 +474,7 @@ static int prepare(const struct saving *s, struct err *err)
 
 uint64_t data_save_time_ms(const struct host *h)
 {
-    const struct message question = {.type = MESSAGE_STATUS_GET, .status_get.without_secrets = 1};
+    const struct message question = {.type = MESSAGE_STATUS_GET, .status_get.without_secrets = STATUS_WITHOUT_SECRETS};
     struct message *m = NULL;
     if (control_ask(path_in(h->state.text, "control").text, &question, MESSAGE_STATUS, &m, &(struct err){0}) != 0)
         return now_ms();

@@ -293,7 +293,7 @@ static int check_policy_size(const struct planning *p, struct err *err)
         return 0;
     return err_set(err, ERR_FULL,
                    "the signed policies would have %zu of at most %u bytes together: remove unused ones, or replace "
-                   "long lists of workloads with `device_name`",
+                   "long lists of workloads with a pattern such as web-*",
                    len, POLICIES_LEN_MAX);
 }
 

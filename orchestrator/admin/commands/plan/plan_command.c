@@ -16,6 +16,7 @@
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/publish/capacity.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/diagnostics.h"
 #include "proto/level.h"
@@ -90,6 +91,27 @@ static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, s
     return change_draft_lifts(d, edits, lifts->count, err);
 }
 
+/* Nobody signs a removed policy again when the policy role gets other keys. */
+static int warn_of_lost_policies(struct remote *r, const struct cli_list *lifts, struct err *err)
+{
+    for (size_t i = 0; r != NULL && i < lifts->count; i++) {
+        struct halt h;
+        if (!change_halt_parse(lifts->at[i], &h) ||
+            !revoked_is_removed_policy(shelf_last_status(r->shelf), bytes_str(h.policy)))
+            continue;
+
+        struct document *policy = NULL;
+        TRY(remote_policies_fetch(r, h.policy, &policy, err));
+        if (policy == NULL)
+            (void)fprintf(stderr,
+                          "enfilade: warning: the present policy role has not signed policy %s, so this only frees its "
+                          "name. Afterwards, plan its file again, and have its owners sign\n",
+                          h.policy);
+        document_unref(policy);
+    }
+    return 0;
+}
+
 static int check_clocks(const struct remote *r, struct err *err)
 {
     const uint64_t now_ms = clock_system_now_ms();
@@ -129,6 +151,7 @@ static int make_change(const struct invocation *o, struct change **ret, struct e
 {
     if (!has_lifts(o) && !o->resets_clock)
         return plan_make(&o->session.loader, &o->plan, ret, err);
+    TRY(warn_of_lost_policies(o->session.loader.remote, &o->lifts, err));
 
     CLEANUP(change_draft_done) struct change_draft draft;
     change_draft_init(&draft, o->session.loader.shelf);

@@ -8,12 +8,14 @@
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/base/words.h"
+#include "proto/status_get.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define LIST_TEXT_MAX 400
 
-static const struct message status_get = {.type = MESSAGE_STATUS_GET, .status_get.without_secrets = 2};
+static const struct message status_get = {.type = MESSAGE_STATUS_GET,
+                                          .status_get.without_secrets = STATUS_WITHOUT_POLICIES};
 
 static void list_add(char list[LIST_TEXT_MAX], const char *word)
 {
