@@ -2,6 +2,7 @@
 # period_test: `audit report --since` reads only its period, and leaves out nothing of it, also after a reset of the clock.
 import concurrent.futures
 import json
+import re
 import time
 import unittest
 
@@ -36,7 +37,8 @@ class Period(unittest.TestCase):
             list(pool.map(lambda node: self.w.node(node, "start"), ("c1", *HSM_NODES)))
 
     def fill(self, node, count, from_ms, to_ms, policy="11" * 32):
-        done = world.execute([world.PROGRAMS / "fill_ledger", self.w.state(node), count, from_ms, to_ms, policy, "old", "22" * 32, "33" * 32, "44" * 16])
+        about = policy, "old", "22" * 32, "33" * 32, "44" * 16
+        done = world.execute([world.PROGRAMS / "fill_ledger", self.w.state(node), count, from_ms, to_ms, *about])
         self.assertEqual(done.code, 0, done.err)
 
     def fill_n1(self):
@@ -72,16 +74,24 @@ class Period(unittest.TestCase):
 
         before = measure()
         self.w.on("frank", "secret", "import", "shop/other/", stdin="".join(f"KEY_{i}=x\n" for i in range(100)).encode())
+        first = self.w.home("c1") / "policies/frank.yaml"
+        for number in range(12):  # with fewer, every command loads them all
+            first.with_name(f"p{number}.yaml").write_text(re.sub(r"(?m)^name: .*", f"name: p{number}", first.read_text()))
+        self.w.change("frank", "alice", "bob")
         copies.settle(self.w, HSM_NODES, seconds=60)
         self.restart(HOUR, self.fill_n1)
         after = measure()
         print(f"bytes before: {before}, with older entries and other secrets: {after}")
         self.assertLess(after, 2 * before)
 
+        for who in ("alice", "frank"):
+            walks = json.loads(self.w.on(who, "audit", "report", "--json", "--since", "10m", "--secret", "shop/db", "--outcome", "granted").out)
+            self.assertEqual([(walk["device"], walk["use"]) for walk in walks], [("web-1", "open")])
+
     def check_walk_that_began_earlier(self):
         """Its grants are 200 s apart, and the period begins just before the second."""
         with wire.Control(self.w.state("c1") / "control") as line:
-            policy, = (one["hash"].hex() for one in line.ask("ViewGet", {}, "View")["documents"] if one["type"] == "policy")
+            policy, = (one["hash"].hex() for one in line.ask("ViewGet", {}, "View")["documents"] if one["name"] == "frank")
         began_ms = self.now_ms() + 10_000
 
         def write():

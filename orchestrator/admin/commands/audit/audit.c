@@ -4,11 +4,14 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/documents/secret_name.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/commands/audit/progress.h"
+#include "orchestrator/admin/remote/remote_policies.h"
+#include "orchestrator/admin/remote/remote_voters.h"
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
@@ -21,21 +24,39 @@ DEFINE_CLEANUP_POINTER(struct message, message_free)
 const char audit_notes[] = "The root in client.yaml verifies the rosters. If client.yaml is connected, all nodes are "
                            "asked. Otherwise the command uses the control sockets that it lists under `nodes`.";
 
+/* Only the policies can say who owns a name that the root gives to nobody. */
+static int load_owners(const char *secret, struct loader *shelf, struct err *err)
+{
+    const struct root *root = &shelf_root(shelf->shelf)->root;
+    if (secret != NULL ? secret_name_owner(root->owners, root->owner_count, secret) != NULL : root->owner_count > 0)
+        return 0;
+
+    remote_policies_select_all(shelf->remote);
+    return loader_refresh(shelf, true, err);
+}
+
 static int load(const struct audit_given *g, enum audit_needs needs, struct loader *shelf, struct err *err)
 {
     if (needs == AUDIT_NEEDS_TRUST && g->policies.count > 0)
         return 0;
 
-    const struct loader_source source = {
+    struct loader_source source = {
         .config = cli_config(g->config), .key = g->key, .is_offline = g->is_offline, .accepts_minority = true};
-    if (needs == AUDIT_NEEDS_NODES) {
+    if (needs == AUDIT_NEEDS_NODES || g->since != NULL) {
         TRY(config_load(source.config, &shelf->config, err));
-        if (!shelf->config->is_connected)
+        if (needs == AUDIT_NEEDS_NODES && !shelf->config->is_connected)
             return 0;
+        source.is_selective = g->since != NULL && shelf->config->is_connected && !g->is_offline;
         loader_close(shelf);
     }
 
+    source.mode = source.is_selective ? LOADER_WITH_EXPIRED : LOADER_CURRENT;
+    source.requires_pinned_root = source.is_selective;
     TRY(loader_open(&source, shelf, err));
+    if (source.is_selective) {
+        remote_voters_include_revoked(shelf->remote, false); /* that mode includes them, for commands that sign */
+        TRY(load_owners(g->secret, shelf, err));
+    }
     return node_access_open(shelf, &g->without, err);
 }
 

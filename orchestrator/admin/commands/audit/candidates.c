@@ -27,7 +27,7 @@ struct candidates {
     size_t device_max;
     struct arena memory;
     const struct loader *shelf;
-    const struct history *history;
+    struct history *history;
     uint8_t asked[SHELF_ENVELOPES_MAX][ENVELOPE_ID_LEN]; /* by candidates_envelope */
     size_t asked_count;
     const char *name;      /* of the one secret that is wanted, or NULL */
@@ -194,19 +194,27 @@ static bool header_matches(void *arg, const struct envelope_header *header)
 }
 
 /* Walks point to envelopes on the shelf, so the shelf must never get full enough to evict one. */
+static void keep_envelope(struct candidates *c, struct bytes note, const char *policy)
+{
+    enum shelf_outcome outcome;
+    const struct document *held = NULL;
+    if (c->envelope_count >= SHELF_ENVELOPES_MAX)
+        return;
+
+    history_fetch_policy(c->history, policy, BYTES_NONE);
+    c->envelope_count += shelf_restore(c->shelf->shelf, note, "", &outcome, &held, NULL) == 0;
+}
+
 static int add_found(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     struct candidates *c = ((const struct trial *)arg)->candidates;
     const struct envelope *found = &e->document->envelope;
-    enum shelf_outcome outcome;
-    const struct document *held = NULL;
     (void)err;
 
     if (c->secrets.count == CANDIDATES_MAX)
         c->secrets.count--; /* drops the least recently used one */
     add_secret(c, BYTES_OF(found->owner), BYTES_OF(found->id), bytes_str(found->operation));
-    if (c->envelope_count < SHELF_ENVELOPES_MAX)
-        c->envelope_count += shelf_restore(c->shelf->shelf, e->note, e->path, &outcome, &held, NULL) == 0;
+    keep_envelope(c, e->note, found->policy_name);
     return 1;
 }
 
@@ -241,13 +249,11 @@ static void fetch_envelopes(struct candidates *c, const char *node, const uint8_
     if (node_access_ask(audit_node(c->shelf->config, node), &question, MESSAGE_DOCUMENTS, &m, NULL) != 0)
         return;
 
-    for (size_t i = 0; i < m->documents.notes.count && c->envelope_count < SHELF_ENVELOPES_MAX; i++) {
+    for (size_t i = 0; i < m->documents.notes.count; i++) {
         const struct bytes note = m->documents.notes.at[i].text;
         struct document_claim claim;
-        enum shelf_outcome outcome;
-        const struct document *held = NULL;
         if (document_peek(note, &claim, NULL) == 0 && claim.type == DOCUMENT_ENVELOPE && str_equal(claim.name, name))
-            c->envelope_count += shelf_restore(c->shelf->shelf, note, node, &outcome, &held, NULL) == 0;
+            keep_envelope(c, note, claim.policy);
     }
 }
 
@@ -265,7 +271,7 @@ const struct document *candidates_envelope(struct candidates *c, const char *nod
     return shelf_find_envelope(c->shelf->shelf, owner, id);
 }
 
-struct candidates *candidates_new(const struct history *h, const char *name)
+struct candidates *candidates_new(struct history *h, const char *name)
 {
     const struct loader *shelf = h->shelf;
     const struct client_config *config = shelf->config;

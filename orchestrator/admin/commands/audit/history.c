@@ -441,6 +441,39 @@ int history_load_with_names(struct loader *shelf, bool is_lazy, struct history *
     return 0;
 }
 
+/* Another document could replace one to which a walk points. */
+static void take_wanted(struct history *h, struct bytes note, const char *source)
+{
+    struct bytes text;
+    uint8_t hash[HASH_LEN];
+    if (note_text(note, &text, NULL) != 0)
+        return;
+
+    sha256(text, hash);
+    if (hash_equal(hash, h->wanted_hash))
+        take_on_shelf(h, note, source);
+}
+
+void history_fetch_policy(struct history *h, const char *name, struct bytes hash)
+{
+    if (!h->is_lazy || h->status == NULL)
+        return;
+
+    for (size_t i = 0; i < h->status->status.document_count && i < sizeof(h->is_asked); i++) {
+        const struct status_entry *e = &h->status->status.documents[i];
+        const bool is_wanted = bytes_equal(hash, BYTES_OF(e->hash)) || str_equal(name, e->name);
+        if (e->type != DOCUMENT_POLICY || !is_wanted || h->is_asked[i])
+            continue;
+
+        struct msg_document_want want = {.type = bytes_str("policy"), .hash = BYTES_OF(e->hash)};
+        h->is_asked[i] = true;
+        h->wanted_hash = e->hash;
+        for (size_t node = 0; node < h->shelf->config->node_count; node++)
+            if (shelf_find_hash(h->shelf->shelf, DOCUMENT_POLICY, e->hash) == NULL)
+                fetch(h, node, &want, 1, take_wanted);
+    }
+}
+
 void history_done(struct history *h)
 {
     if (h->nodes != NULL) {

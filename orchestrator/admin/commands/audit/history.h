@@ -32,6 +32,8 @@ struct history {
     size_t inventory_count;
     struct history_node *nodes;
     bool is_lazy;
+    bool is_asked[2 * SHELF_POLICIES_MAX];    /* for each document that `status` names */
+    const uint8_t *wanted_hash;               /* during history_fetch_policy */
     struct err newer_roster, newer_inventory; /* set if a node has a newer one that could not be fetched or verified */
 };
 
@@ -39,9 +41,11 @@ struct history {
  * Returns ERR_DOCUMENTS if no roster is found. A local roster that no root verifies is an error too. */
 MUST_CHECK int history_load(struct loader *shelf, struct history *ret, struct err *err);
 /* The same, and also loads what a report needs to identify devices and secrets: the inventories, and the nodes'
- * policies and envelopes. With is_lazy, a connected configuration has the policies already and leaves the envelopes to
+ * policies and envelopes. With is_lazy, a connected configuration leaves the last two to history_fetch_policy and
  * candidates_envelope. */
 MUST_CHECK int history_load_with_names(struct loader *shelf, bool is_lazy, struct history *ret, struct err *err);
+/* If a lazy history lacks the active policy with this name or this hash, it asks the nodes once for it. */
+void history_fetch_policy(struct history *h, const char *name, struct bytes hash);
 /* Returns the newest roster in which this node has a log, or NULL. */
 const struct document *history_roster_of(const struct history *h, const char *node);
 void history_done(struct history *h);

@@ -57,6 +57,8 @@ static int add_event(struct reading *r, uint64_t index, const struct msg_entry *
     if (v.has_walk)
         memcpy(v.walk_id, e->walk_id.p, WALK_ID_LEN);
     v.has_policy = e->policy_hash.len == HASH_LEN;
+    if (v.has_policy && shelf_find_hash(c->shelf->shelf, DOCUMENT_POLICY, e->policy_hash.p) == NULL)
+        history_fetch_policy(&c->history, "", e->policy_hash);
     if (v.has_policy)
         v.policy = shelf_find_hash(c->shelf->shelf, DOCUMENT_POLICY, e->policy_hash.p);
     if (e->subject.len == HASH_LEN && e->secret.len == HASH_LEN) {
