@@ -5,6 +5,7 @@
 #include "common/base/notify.h"
 #include "common/base/signals.h"
 #include "common/documents/restore_floor.h"
+#include "common/documents/shelf_revision.h"
 #include "node/approvals/subscriber.h"
 #include "node/base/leaf.h"
 #include "node/base/refusals.h"
@@ -51,8 +52,13 @@ static void on_papers_changed(void *arg)
 {
     struct server *s = arg;
     papers_flush(&s->papers);
-    s->host.admits_guests = guest_is_expected(s->node.shelf);
-    s->host.admits_approvers = s->visits.approvals != NULL && subscriber_approvers_exist(s->node.shelf);
+    const uint64_t revision =
+        shelf_revision(s->node.shelf) + s->node.counters.documents + (s->visits.approvals != NULL);
+    if (revision != s->admits_revision) {
+        s->admits_revision = revision;
+        s->host.admits_guests = guest_is_expected(s->node.shelf);
+        s->host.admits_approvers = s->visits.approvals != NULL && subscriber_approvers_exist(s->node.shelf);
+    }
     past_peers_follow(&s->node.past_peers, shelf_find(s->node.shelf, DOCUMENT_ROSTER, BYTES_NONE));
     if (!papers_take_trust_changed(&s->papers))
         return;

@@ -20,8 +20,8 @@ struct closed_secrets_scan {  /* begins zeroed */
     uint8_t inputs[HASH_LEN]; /* a hash of the documents other than envelopes that the results depend on */
     struct closed_secrets_result results[2][CLOSED_SECRETS_SLOTS]; /* hash tables, for this tick and for the last */
     unsigned current;
-    uint8_t
-        seen[HASH_LEN];  /* a cheaper hash that also covers the envelopes; while it is the same, a tick does nothing */
+    /* A cheaper hash that also covers the envelopes. While it stays the same, a tick does nothing. */
+    uint8_t seen[HASH_LEN];
     size_t logged_count; /* since the inputs changed */
     bool is_running;     /* some envelopes have no result yet */
     struct log_once logged;

@@ -197,8 +197,8 @@ struct walk_history {
 /* Reads the logs and finds their walks. A node that does not answer is not an error: `source` records it, and some
  * names stay NULL. ERR_NOMEM, ERR_IO (the temporary files). */
 MUST_CHECK int walk_history_read(struct walk_history *c, struct err *err);
-MUST_CHECK int walk_history_build(struct walk_history *c,
-                                  struct err *err); /* its second step: walk_history_batches.c */
+/* Its second step, in walk_history_batches.c. */
+MUST_CHECK int walk_history_build(struct walk_history *c, struct err *err);
 void walk_history_done(struct walk_history *c);
 
 /* Returns a copy in the batch's memory, or NULL if the text is empty or memory runs out. */
