@@ -1,27 +1,38 @@
 /* plan_lookup: searches the root and the status of a plan. */
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include <stdio.h>
 #include <string.h>
 
-void plan_root_each_member(const struct root *root, plan_member_visit visit, void *arg)
+static void each_member_of(const struct root *root, const struct root_owner *owner, plan_member_visit visit, void *arg)
 {
     const struct note_key *members[TEAM_MEMBERS_MAX];
-    for (size_t i = 0; i < root->owner_count; i++)
-        for (enum team_role role = TEAM_HOLDER; role <= TEAM_WRITER; role++) {
-            const size_t count = team_members(root, &root->owners[i], role, members);
-            for (size_t k = 0; k < count; k++)
-                visit(arg, &root->owners[i], members[k]);
-        }
+    for (enum team_role role = TEAM_HOLDER; role <= TEAM_WRITER; role++) {
+        const size_t count = team_members(root, owner, role, members);
+        for (size_t i = 0; i < count; i++)
+            visit(arg, owner, members[i]);
+    }
 }
 
-void plan_root_each_key(const struct root *root, plan_member_visit visit, void *arg)
+void plan_root_each_member(const struct root *root, plan_member_visit visit, void *arg)
+{
+    for (size_t i = 0; i < root->owner_count; i++)
+        each_member_of(root, &root->owners[i], visit, arg);
+}
+
+static void each_key_of_roles(const struct root *root, plan_member_visit visit, void *arg)
 {
     for (enum role role = 0; role < ROLE_COUNT; role++)
         for (size_t i = 0; i < root->role[role].count; i++)
             visit(arg, NULL, &root->role[role].keys[i]);
     for (size_t i = 0; i < root->auditor_count; i++)
         visit(arg, NULL, &root->auditors[i]);
+}
+
+void plan_root_each_key(const struct root *root, plan_member_visit visit, void *arg)
+{
+    each_key_of_roles(root, visit, arg);
     plan_root_each_member(root, visit, arg);
 }
 
@@ -41,7 +52,21 @@ static void find_key(void *arg, const struct root_owner *owner, const struct not
 const struct note_key *plan_root_find(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     struct key_search search = {key, NULL};
-    plan_root_each_key(root, find_key, &search);
+    each_key_of_roles(root, find_key, &search);
+
+    /* Listing a team reads all lines of the root, so only the teams that mention this key are listed. */
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (memcmp(root->owners[i].key.public, key, ED25519_PUBLIC_LEN) == 0)
+            each_member_of(root, &root->owners[i], find_key, &search);
+    for (size_t i = 0; i < root->team_line_count && search.found == NULL; i++) {
+        const struct team_line *line = &root->team_lines[i];
+        if (memcmp(line->key.public, key, ED25519_PUBLIC_LEN) != 0)
+            continue;
+
+        const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, line->prefix);
+        if (owner != NULL)
+            each_member_of(root, owner, find_key, &search);
+    }
     return search.found;
 }
 
