@@ -64,7 +64,10 @@ static void search_directory(struct search *q, const char *directory)
     if (file_read(path, NOTE_MAX, &note, NULL) == 0)
         (void)try_note(q, path, buf_view(&note), NULL);
     buf_done(&note);
-    if (q->found == NULL)
+
+    /* All policies of a cache are on the shelf, and a status may name hundreds that do not exist. */
+    const bool is_cached_policy = q->loader->remote != NULL && q->entry->type == DOCUMENT_POLICY;
+    if (q->found == NULL && !is_cached_policy)
         (void)!folder_each(directory, try_note, q, NULL);
 }
 

@@ -33,17 +33,12 @@ def made_up_entry(name):
 
 
 class Network(founded.Administered):
+    first_signers = ("alice", "bob")
+
     def connect_holders(self):
         super().connect_holders()
         self.connect("paula")
         self.described["owners"].append({"holder": "paula", "prefix": "pay/"})
-
-    def first_change(self):
-        self.plan("c1", "--sign", "--yes")
-        for who in ("frank", "paula"):
-            self.on(who, "change", "sign", self.planned, code=None)
-        self.sign("alice", "bob")
-        self.settle()
 
     def env_of(self, who):
         return costs.counting(super().env_of(who), self.home("counts")) if who in NODES else super().env_of(who)

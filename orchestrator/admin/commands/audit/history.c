@@ -8,12 +8,12 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/remote/remote_config.h"
+#include "proto/status_get.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define WANTS_MAX 64u       /* in one GetDocuments */
-#define WITHOUT_POLICIES 2u /* for StatusGet.without_secrets */
+#define WANTS_MAX 64u /* in one GetDocuments */
 #define ROSTERS_MAX 4096u
 
 typedef void (*take_note)(struct history *h, struct bytes note, const char *source);
@@ -267,7 +267,7 @@ static void check_roster(struct history *h, size_t node)
 static struct message *ask_status(const struct history *h, size_t node)
 {
     const struct message question = {.type = MESSAGE_STATUS_GET,
-                                     .status_get.without_secrets = h->is_lazy ? WITHOUT_POLICIES : 0};
+                                     .status_get.without_secrets = h->is_lazy ? STATUS_WITHOUT_POLICIES : 0};
     struct message *answer = NULL;
     return node_access_ask(&h->shelf->config->nodes[node], &question, MESSAGE_STATUS, &answer, NULL) == 0 ? answer
                                                                                                           : NULL;
