@@ -40,14 +40,15 @@
  *       the line `alg` of issuer keys;
  *       a chain's `other_envelopes`, Answer.other_shares, Deny.secret, TokenRelease.others, the want `secret`
  *   5   release 0.5: PeerStateGet, PeerState, AuditPeer.no_cosign, Health.no_cosign, .closures and .refusals;
- *       SecretsGet.layouts and .policy; a change whose base leaves out policies;
- *       ItemsGet.without_finished, SubtreesGet, Subtrees;
+ *       a status's line `# clock-resets`, a change's `reset-clock`, entries of the type CLOCK, a PRUNE entry's count;
  *       a root's lines `# admit-enrolled-keys` and `# team`, the document `removal`, the line `# signed-by`;
- *       the fields of ViewGet; a status's device ids that begin with `revoked.removed.`, a change's `remove-policy`;
- *       EntryDetails.signer, SecretsGet.set_aside, Health.set_aside, HealthGet.users_of, Health.users,
- * PayloadPut.owner; a status's line `# clock-resets`, a change's `reset-clock`, entries of the type CLOCK, a PRUNE
- * entry's count; HealthGet.only_issuers, Health.issuers; SaltsGet.with_details = 2; a change that signs the baseline
- * again; a policy's `cpu`, `tcb_grace_days`, `checks` and `own_secrets`, Intel's early collateral
+ *       EntryDetails.signer, SecretsGet.set_aside, Health.set_aside, HealthGet.users_of, Health.users;
+ *       PayloadPut.owner, HealthGet.only_issuers, Health.issuers, SaltsGet.with_details = 2;
+ *       a change that signs the baseline again, and one whose base leaves out policies;
+ *       a policy's `cpu`, `tcb_grace_days`, `checks` and `own_secrets`; Intel's early collateral;
+ *       SecretsGet.layouts and .policy, ItemsGet.without_finished, SubtreesGet, Subtrees, the fields of ViewGet;
+ *       StatusGet.without_secrets = 2, TokenPublicGet.only_workers, TokenPublic.workers;
+ *       a status's device ids that begin with `revoked.removed.`, a change's `remove-policy` and `same-policy`;
  *       a change's `inventory-parts`, `old-rows`, `new-rows` and `drop-devices`; ids that begin with `dropped.`
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
