@@ -105,6 +105,15 @@ class Fleet(Case):
             self.w.on("c1", "document", "status")
             self.names += names
 
+    def await_finished(self):
+        """Commands download a change until the signer has marked it."""
+        def are_marked(node):
+            with logins.Line(self.w, node) as line:
+                line.log_in(key_of(self.w, "dave"))
+                topics = {item["topic"] for item in line.get("ItemsGet", {"prefix": "change/"}, "Items").get("items", [])}
+            return all(f"{topic}/finished" in topics for topic in topics if topic.count("/") == 1)
+        world.until(lambda: all(map(are_marked, NODES)), 60, "the signer marks the changes as finished")
+
     def services(self):
         w = self.w
         return {"signer": costs.so_far(w.home("counts"), w.pid("c1", "signer")), "nodes": costs.so_far(w.home("counts"), *map(w.pid, NODES))}
@@ -120,11 +129,13 @@ class Fleet(Case):
         found["sign"], _ = costs.run(w, holders[0], "change", "sign", change, "--wait", "0")
         w.sign(*holders[1:], change=change)
         w.settle(holders[0])
+        self.await_finished()
         found |= {name: cost.since(before[name]) for name, cost in self.services().items()}
         return {(name, what): cost for name, cost in found.items()}
 
     def measure(self):
         w, name = self.w, f"web-{len(self.names)}"
+        self.await_finished()
         w.enroll(name, tpm=False)
         self.write_file()
         found = self.measure_change("a workload", "erin")
