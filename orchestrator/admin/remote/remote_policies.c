@@ -6,7 +6,6 @@
 #include "common/base/prefix.h"
 #include "common/documents/shelf_archive.h"
 #include "orchestrator/admin/base/path.h"
-#include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/base/words.h"
 #include <stdio.h>
@@ -114,15 +113,12 @@ static void load_cached(const struct remote *r, const struct msg_document_versio
 
 int remote_policies_follow_views(struct remote *r, struct err *err)
 {
+    (void)err; /* what the cache lacks is fetched */
     struct remote_selection *s = &r->private->selection;
     if (s->has_changed) /* a policy that was dropped may have to be fetched again */
         for (size_t i = 0; i < r->count; i++)
             r->nodes[i]->connection->delivered.len = 0;
 
-    if (s->is_selective != remote_policies_are_partial(r->shelf)) {
-        CLEANUP(remote_candidates_done) struct remote_candidates none = {.count = 0};
-        TRY(remote_cache_update(r, &none, (struct remote_state_rules){.arg = NULL}, err));
-    }
     if (!s->is_selective || r->config == NULL)
         return 0;
 

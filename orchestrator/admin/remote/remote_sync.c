@@ -1,4 +1,5 @@
 /* remote_sync: collects the nodes' Views, and decides whether a majority confirms the documents that were fetched. */
+#include "common/base/cleanup.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/remote/remote_cache.h"
@@ -39,6 +40,15 @@ static void collect_views(struct remote *r, bool waits_for_all)
         n->connection->view_error = n->err;
         n->connection->is_view_late = n->connection->was_late;
     }
+}
+
+static int follow_selection(struct remote *r, struct err *err)
+{
+    CLEANUP(remote_candidates_done) struct remote_candidates none = {.count = 0};
+    if (r->private->selection.is_selective != remote_policies_are_partial(r->shelf))
+        TRY(remote_cache_update(r, &none, (struct remote_state_rules){.arg = NULL}, err));
+
+    return remote_policies_follow_views(r, err);
 }
 
 static bool has_root(const struct remote_node *n, struct bytes hash)
@@ -280,7 +290,7 @@ static int sync_voters(struct remote *r, struct err *err)
     TRY(remote_connection_prepare_login(r, err));
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         collect_views(r, waits_for_all);
-        TRY(remote_policies_follow_views(r, err));
+        TRY(follow_selection(r, err));
         TRY(remote_fetch_listed(r, agreed_root_version(r), err));
         census = assess(r);
 
