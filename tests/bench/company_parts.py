@@ -177,7 +177,7 @@ def run_on_change(c: Company, rounds: int) -> Rows:
 
 
 def bridge(c: Company, _rounds: int) -> Rows:
-    """It asks about every 15 s. Release 0.4 has a timer for each secret, so its rounds cannot be told apart, and a fixed time is measured."""
+    """It asks about every 15 s. A fixed time is measured, because the bridge of release 0.4 makes no such rounds."""
     home = c.w.home("web-1")
     arguments = [world.BIN / "enfilade-bridge", "vault", "--socket", home / "socket", *(word for name in WATCHED for word in ("--secret", name))]
     running = bridges.Bridge(arguments, costs.counting(c.w.env_of("web-1"), c.counts), home / "bridge.log")
