@@ -1,6 +1,7 @@
 /* visit_outcome: tells node/base/refusals.h whom a visit has granted or refused. */
 #include "common/base/macros.h"
 #include "node/base/refusals.h"
+#include "node/release/peer.h"
 #include "node/release/visit_inside.h"
 #include <stdio.h>
 
@@ -54,8 +55,8 @@ static const char *failed_factor(const struct visit *v)
 
 void visit_outcome_note_denial(const struct visit *v)
 {
-    const struct document *status = shelf_last_status(v->node->shelf);
-    if (v->device != NULL && status_revokes(status, REVOKED_DEVICE, bytes_str(v->device->id))) {
+    /* The key decides, because v->device may have the former name of a dropped one. */
+    if (v->device != NULL && peer_check_revoked(v->node->shelf, &v->peer, NULL) == ERR_REVOKED) {
         refusals_note_key(v->node, v->peer.key_hash, true);
         return;
     }

@@ -162,8 +162,7 @@ static int check_liftable(const struct document *status, const struct change_edi
     } else if (lift->kind == CHANGE_LIFT_DEVICE) {
         what = "revoked workload";
         /* A revoked key or build may be stored like a workload, and the signers would not know what they lift. */
-        is_there =
-            !revoked_is_hash_id(lift->name) && revoked_check_device(status, bytes_str(lift->name), NULL) == ERR_REVOKED;
+        is_there = change_drop_is_allowed(status, lift->name);
     } else if (lift->kind == CHANGE_LIFT_WITHDRAWAL) {
         what = "withdrawal";
         is_there = change_find_withdrawal(status, lift->name) != NULL;

@@ -309,7 +309,8 @@ struct compaction {
 static bool leaves(void *arg, const struct device *d)
 {
     struct compaction *s = arg;
-    if (revoked_check_device(s->status, bytes_str(d->id), NULL) != ERR_REVOKED)
+    if (revoked_is_dropped_id(bytes_str(d->id)) ||
+        revoked_check_device(s->status, bytes_str(d->id), NULL) != ERR_REVOKED)
         return false;
 
     bool is_expired = issued_archive_key_expired(&s->expired, d->key_hash);

@@ -24,9 +24,11 @@ static bool select_workload(void *arg, const struct device *d)
         return false;
 
     bool is_named = false;
-    for (size_t i = 0; i < s->names->count; i++)
-        if (str_equal(s->names->at[i], "*") || str_equal(s->names->at[i], d->id))
-            is_named = s->is_found[i] = true;
+    for (size_t i = 0; i < s->names->count; i++) {
+        const bool matches = str_equal(s->names->at[i], "*") || str_equal(s->names->at[i], d->id);
+        s->is_found[i] |= matches;
+        is_named |= matches;
+    }
 
     s->count += is_named;
     return is_named && s->count <= DROPS_MAX;
