@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_DEVICES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_DEVICES_H
 
-#include "orchestrator/admin/change/change.h"
+#include "orchestrator/admin/change/change_types.h"
 
 /* `before` is NULL for a new device, and `next` for a removed one. A result other than 0 stops the iteration. */
 typedef int (*change_devices_visit)(void *arg, const struct device *before, const struct device *next);

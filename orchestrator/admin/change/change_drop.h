@@ -5,7 +5,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_DROP_H
 
 #include "common/documents/row_set.h"
-#include "orchestrator/admin/change/change.h"
+#include "orchestrator/admin/change/change_types.h"
 
 struct change_drop {                  /* a zeroed one is empty */
     const struct document *inventory; /* the next one; borrowed */

@@ -9,7 +9,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_ROWS_H
 
 #include "common/documents/parts.h"
-#include "orchestrator/admin/change/change.h"
+#include "orchestrator/admin/change/change_types.h"
 
 /* `base` may be NULL. Errors: ERR_DOCUMENTS, and ERR_FULL if too many rows differ. */
 MUST_CHECK int change_rows_write(struct parts *base, struct parts *next, struct buf *out, struct err *err);

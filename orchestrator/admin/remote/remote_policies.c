@@ -111,23 +111,21 @@ static void load_cached(const struct remote *r, const struct msg_document_versio
         (void)!shelf_restore(r->shelf, buf_view(&note), file, &outcome, &d, NULL);
 }
 
-int remote_policies_follow_views(struct remote *r, struct err *err)
+void remote_policies_follow_views(struct remote *r)
 {
-    (void)err; /* what the cache lacks is fetched */
     struct remote_selection *s = &r->private->selection;
     if (s->has_changed) /* a policy that was dropped may have to be fetched again */
         for (size_t i = 0; i < r->count; i++)
             r->nodes[i]->connection->delivered.len = 0;
 
     if (!s->is_selective || r->config == NULL)
-        return 0;
+        return;
 
     for (size_t i = 0; i < r->count; i++) {
         const struct message *m = r->nodes[i]->view;
         for (size_t k = 0; m != NULL && k < m->view.documents.count; k++)
             load_cached(r, &m->view.documents.at[k]);
     }
-    return 0;
 }
 
 /* ---- a policy that is not on the shelf */

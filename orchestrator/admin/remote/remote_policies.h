@@ -24,7 +24,7 @@ bool remote_policies_omit_file(void *remote, const char *file_name);
 /* The next two are private to this directory. */
 struct message remote_policies_view_get(struct remote *r);
 /* Loads from the cache what the new Views list. */
-MUST_CHECK int remote_policies_follow_views(struct remote *r, struct err *err);
+void remote_policies_follow_views(struct remote *r);
 
 /* Asks a majority for the newest version of a policy, and verifies it. *ret is a new reference, or NULL if there is
  * none. The shelf does not change, but the nodes' answers do. */

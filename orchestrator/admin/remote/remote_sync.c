@@ -48,7 +48,8 @@ static int follow_selection(struct remote *r, struct err *err)
     if (r->private->selection.is_selective != remote_policies_are_partial(r->shelf))
         TRY(remote_cache_update(r, &none, (struct remote_state_rules){.arg = NULL}, err));
 
-    return remote_policies_follow_views(r, err);
+    remote_policies_follow_views(r);
+    return 0;
 }
 
 static bool has_root(const struct remote_node *n, struct bytes hash)
