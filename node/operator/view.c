@@ -15,6 +15,7 @@ struct listing {
     const struct shelf *shelf;
     const struct msg_view_get *request;
     bool lists_all;
+    const struct document *sorted_status; /* NULL unless the names of its entries ascend */
     size_t owner_count, count, max;
     const uint8_t *owners[1 + ROOT_TEAM_LINES_MAX]; /* the caller's key, and the first keys of its teams */
     struct msg_document_version documents[VIEW_MAX];
@@ -54,6 +55,30 @@ static void add(struct listing *l, const struct document *d)
                                                                  bytes_str(d->name), d->version, BYTES_OF(d->hash)};
 }
 
+static bool is_sorted(const struct status *s)
+{
+    for (size_t i = 1; i < s->document_count; i++)
+        if (strcmp(s->documents[i - 1].name, s->documents[i].name) > 0)
+            return false;
+    return true;
+}
+
+static int compare_name(const void *name, const void *entry)
+{
+    return strcmp(name, ((const struct status_entry *)entry)->name);
+}
+
+/* A shelf may hold a thousand removed policies, and status_find_entry would read all entries for each of them. */
+static bool is_removed(const struct listing *l, const char *name)
+{
+    if (l->sorted_status == NULL)
+        return revoked_is_removed_policy(shelf_last_status(l->shelf), bytes_str(name));
+
+    const struct status *s = &l->sorted_status->status;
+    return bsearch(name, s->documents, s->document_count, sizeof(*s->documents), compare_name) == NULL &&
+           revoked_check_policy(l->sorted_status, bytes_str(name)) == ERR_REVOKED;
+}
+
 static void add_policy(void *arg, struct document *d)
 {
     struct listing *l = arg;
@@ -61,9 +86,11 @@ static void add_policy(void *arg, struct document *d)
     if (d->type != DOCUMENT_POLICY || d != shelf_find(l->shelf, d->type, name))
         return;
 
+    if (is_removed(l, d->name) && !is_requested(l, d))
+        return;
+
     const struct document *active = shelf_policy_in_force(l->shelf, name);
-    const bool is_removed = active == NULL && revoked_is_removed_policy(shelf_last_status(l->shelf), name);
-    const bool is_selected = !is_removed && (l->lists_all || d != active || concerns_caller(l, d));
+    const bool is_selected = l->lists_all || d != active || concerns_caller(l, d);
     if (!is_selected && !is_requested(l, d))
         return;
 
@@ -76,6 +103,7 @@ static void list_documents(struct listing *l, const struct caller *who)
 {
     const struct document *status = shelf_last_status(l->shelf); /* also of a replaced key: the next builds on it */
     l->lists_all = l->request->is_selective == 0 || status == NULL || status->status.document_count <= 3 + FEW_POLICIES;
+    l->sorted_status = status != NULL && is_sorted(&status->status) ? status : NULL;
     if (!l->lists_all && who->has_key)
         find_owners(l, who->key);
     for (size_t i = 0; i < l->request->policies.count; i++)
