@@ -34,6 +34,7 @@ target_sources(enfilade-admin PRIVATE
   walk_history_details.c
   walk_history_names.c
   walk_history_outcomes.c
+  walk_history_passes.c
   walk_history_stats.c
 )
 enf_assets(enfilade-admin index.html page.css page.js tlog.js)

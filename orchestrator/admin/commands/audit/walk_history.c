@@ -187,7 +187,7 @@ static int read_log(struct walk_history *c, size_t node, const struct client_nod
     return 0;
 }
 
-static int read_logs(struct walk_history *c, struct err *err)
+int walk_history_read_logs(struct walk_history *c, struct err *err)
 {
     const struct client_config *config = c->shelf->config;
     c->span = (struct time_span){UINT64_MAX, 0};
@@ -199,43 +199,6 @@ static int read_logs(struct walk_history *c, struct err *err)
                 TRY(read_log(c, i, &config->nodes[k], err));
     }
     return 0;
-}
-
-/* Keeps only the finding that a copy was altered. */
-static void forget_results(struct walk_history *c)
-{
-    for (size_t i = 0; i < c->coverage.keyed_count; i++) {
-        c->source[i] = (struct log_source){.err = c->source[i].err};
-        c->coverage.logs[i].is_read = false;
-        c->coverage.logs[i].read_size = 0;
-    }
-
-    temp_file_truncate(&c->event_file, 0);
-    free(c->walk_records);
-    c->walk_records = NULL;
-    c->walk_record_count = 0;
-    c->changes.count = 0;
-    memset(&c->stats, 0, sizeof(c->stats));
-}
-
-int walk_history_read(struct walk_history *c, struct err *err)
-{
-    c->source = arena_alloc(&c->memory, c->coverage.keyed_count + 1, sizeof(*c->source));
-    if (c->source == NULL)
-        return err_nomem(err);
-
-    /* A quarter more costs little, and saves a long period the second pass. */
-    const uint64_t period_ms = c->coverage.now_ms - min_u64(c->filter.since_ms, c->coverage.now_ms);
-    c->lead_ms = min_u64(CLOCK_SKEW_MS + period_ms / 4, DAY_MS);
-    TRY(read_logs(c, err));
-    TRY(walk_history_build(c, err));
-    if (!c->has_skipped || c->needed_lead_ms <= c->lead_ms)
-        return 0;
-
-    forget_results(c);
-    c->lead_ms = c->needed_lead_ms;
-    TRY(read_logs(c, err));
-    return walk_history_build(c, err);
 }
 
 void walk_history_done(struct walk_history *c)

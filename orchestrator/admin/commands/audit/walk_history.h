@@ -197,7 +197,8 @@ struct walk_history {
 /* Reads the logs and finds their walks. A node that does not answer is not an error: `source` records it, and some
  * names stay NULL. ERR_NOMEM, ERR_IO (the temporary files). */
 MUST_CHECK int walk_history_read(struct walk_history *c, struct err *err);
-/* Its second step, in walk_history_batches.c. */
+/* The two steps of each of its passes. */
+MUST_CHECK int walk_history_read_logs(struct walk_history *c, struct err *err);
 MUST_CHECK int walk_history_build(struct walk_history *c, struct err *err);
 void walk_history_done(struct walk_history *c);
 
