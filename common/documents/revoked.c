@@ -158,6 +158,17 @@ bool revoked_is_removed_policy(const struct document *status, struct bytes polic
            revoked_check_policy(status, policy) == ERR_REVOKED;
 }
 
+bool status_halts(const struct document *status, struct bytes node, struct bytes policy)
+{
+    for (size_t i = 0; i < status->status.halt_count; i++) {
+        const struct halt *h = &status->status.halts[i];
+        if (h->network || (h->node[0] != '\0' && bytes_is(node, h->node)) ||
+            (h->policy[0] != '\0' && bytes_is(policy, h->policy)))
+            return true;
+    }
+    return revoked_check_policy(status, policy) == ERR_REVOKED; /* a workload may lack the part, but no node does */
+}
+
 bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash)
 {
     if (kind == REVOKED_DEVICE)

@@ -432,14 +432,3 @@ bool status_entry_names(const struct status_entry *e, const struct document *d)
     return e->type == d->type && strcmp(e->name, d->name) == 0 && e->version == d->version &&
            memcmp(e->hash, d->hash, HASH_LEN) == 0;
 }
-
-bool status_halts(const struct document *status, struct bytes node, struct bytes policy)
-{
-    for (size_t i = 0; i < status->status.halt_count; i++) {
-        const struct halt *h = &status->status.halts[i];
-        if (h->network || (h->node[0] != '\0' && bytes_is(node, h->node)) ||
-            (h->policy[0] != '\0' && bytes_is(policy, h->policy)))
-            return true;
-    }
-    return revoked_check_policy(status, policy) == ERR_REVOKED; /* a workload may lack the part, but no node does */
-}

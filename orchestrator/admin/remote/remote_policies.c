@@ -45,11 +45,6 @@ void remote_policies_select_none(struct remote *r)
     r->private->selection = (struct remote_selection){.is_selective = true};
 }
 
-int remote_policies_sync(struct remote *r, struct err *err)
-{
-    return r->private->selection.has_changed ? remote_sync(r, err) : 0;
-}
-
 bool remote_policies_are_partial(const struct shelf *s)
 {
     return shelf_is_partial(s, DOCUMENT_POLICY);

@@ -322,3 +322,10 @@ int remote_sync(struct remote *r, struct err *err)
 
     return sync_voters(r, err);
 }
+
+int remote_policies_sync(struct remote *r, struct err *err)
+{
+    if (!r->private->selection.has_changed)
+        return 0;
+    return remote_sync(r, err);
+}
