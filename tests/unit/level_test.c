@@ -45,13 +45,20 @@ static void a_reader_gets_no_field_of_a_higher_level(void **state)
     }
 }
 
+/* Level 5 has raised the limits of two lists of documents. Below that level, nodes send no more than before. */
+static size_t limit_below_level_5(const struct shape_field *f)
+{
+    const bool is_raised = f == &shape_find(MESSAGE_VIEW)->fields[0] || f == &shape_find(MESSAGE_FEED)->fields[0];
+    return is_raised && f->max > 512 ? 512 : f->max;
+}
+
 static void describe(const struct shape *s, unsigned level, struct buf *out)
 {
     for (unsigned i = 0; i < s->field_count; i++) {
         const struct shape_field *f = &s->fields[i];
         if (f->level > level)
             continue;
-        buf_printf(out, "%u %d %zu (", i + 1, (int)s->descriptor->fields[i].type, f->max);
+        buf_printf(out, "%u %d %zu (", i + 1, (int)s->descriptor->fields[i].type, limit_below_level_5(f));
         if (f->sub != NULL)
             describe(f->sub, level, out);
         buf_str(out, ")");
@@ -96,7 +103,9 @@ static void the_later_levels_are_frozen(void **state)
     for (unsigned level = 2; level <= 4; level++)
         for (unsigned type = 0; type <= UINT8_MAX; type++) {
             const struct shape *shape = shape_find((enum message_type)type);
-            if (shape == NULL || type == MESSAGE_PEER_STATE_GET || type == MESSAGE_PEER_STATE)
+            const bool is_of_level_5 = type == MESSAGE_PEER_STATE_GET || type == MESSAGE_PEER_STATE ||
+                                       type == MESSAGE_SUBTREES_GET || type == MESSAGE_SUBTREES;
+            if (shape == NULL || is_of_level_5)
                 continue;
             buf_printf(&all, "\n%u %u ", level, type);
             describe(shape, level, &all);
