@@ -206,7 +206,7 @@ int parts_edit(struct parts *base, const struct part *removed, const struct part
         TRY(parts_load_index(base, err));
     const unsigned base_count = base != NULL ? base->count : 0;
 
-    CLEANUP(builder_done) struct builder c = {.list = PART_DEVICES, .of = of, .is_edit = true};
+    struct builder c = {.list = PART_DEVICES, .of = of, .is_edit = true};
     c.base = base_count == of ? base : NULL;
     touch(&c, removed);
     touch(&c, added);
@@ -227,5 +227,7 @@ int parts_edit(struct parts *base, const struct part *removed, const struct part
     if (!buf_ok(&rows))
         return err_nomem(err);
     c.count = list_rows(PART_DEVICES, buf_view(&rows), NULL);
-    return build(&c, buf_view(&rows), ret, err);
+    const int rc = build(&c, buf_view(&rows), ret, err);
+    builder_done(&c);
+    return rc;
 }
