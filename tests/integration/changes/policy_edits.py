@@ -63,6 +63,7 @@ FACTORS = (
     '{network: {cidrs: ["10.0.0.0/16"]}}, {time: {days: [mon], from: "08:00", to: "18:00", zone: Europe/Berlin}}, '
     "{quota: {count: 5, window_s: 3600, per: device}}]}",
     f"{{any: [{{all: [{{device_name: {{patterns: [web-1]}}}}, {TPM}]}}, {{all: [{{device_name: {{patterns: [web-2]}}}}, {TPM}]}}]}}",
+    f'{{all: [{{evidence: {{format: jwt, {TOKEN}, roots: {H32}}}}}, {{own_secrets: {{prefix: shop/, subject: "repo:shop/*"}}}}]}}',
     f"{{all: [{{any: [{{device: enrolled}}]}}, {TPM}, {YOUNG}]}}",
     f"{{all: [{{all: [{TPM}, {{device: enrolled}}]}}, {YOUNG}]}}",
     f"{{at_least: {{count: 2, of: [{TPM}, {TPM}, {YOUNG}]}}}}")
@@ -99,7 +100,7 @@ OTHER = {"confirmed": "majority", "local": "confirmed", "per_stage": "per_walk",
          "device": "policy", "region": "vendor", "operator": "region", "mon": "tue", "08:00": "08:01", "18:00": "18:01",
          "Europe/Berlin": "Europe/Paris", "10.0.0.0/16": "10.0.0.0/15", "genoa": "turin", "debug": "migration", "OutOfDate": "SWHardeningNeeded",
          "measurement": "host_data", "people": "staff", "strong": "weak", "nitro": "nitrotpm", "version-7": "version-8",
-         SPKI[0]: SPKI[1], POINTS[0]: POINTS[1], RSA[0]: RSA[1], "current-tcb": "td-attributes"}
+         SPKI[0]: SPKI[1], POINTS[0]: POINTS[1], RSA[0]: RSA[1], "current-tcb": "td-attributes", "shop/": "pay/"}
 ORDERED = ("stages", "templates", "path", "subject_claim")
 
 
