@@ -241,6 +241,7 @@ class Diff(Commands):
         keys = {key for file in sources for key in re.findall(r'FIELD\w*\(\s*"(\w+)"', file.read_text())}
         elsewhere = {"any", "at_least", "zones", "until", "offsets", "since", "utc"}  # search_test; Signing
         elsewhere |= {"post_quantum", "recovery"}  # the test above; ../recovery/commands_test.py
+        elsewhere |= {"prefix", "subject"}  # ../jwt/policy_test.py
         self.assertEqual(keys - set(re.findall(r"(\w+):", FULL)) - elsewhere, set())
 
     def test_a_new_name_is_said_to_reset_quotas(self):
