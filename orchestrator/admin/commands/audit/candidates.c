@@ -243,7 +243,7 @@ static void fetch_envelopes(struct candidates *c, const char *node, const uint8_
     if (shelf_find(c->shelf->shelf, DOCUMENT_ENVELOPE, bytes_str(name)) != NULL)
         return;
 
-    struct msg_document_want want = {.type = bytes_str("envelope"), .name = bytes_str(name)};
+    struct msg_document_want want = {.type = bytes_str(document_type_name(DOCUMENT_ENVELOPE)), .name = bytes_str(name)};
     const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
     CLEANUP_POINTER(message_free) struct message *m = NULL;
     if (node_access_ask(audit_node(c->shelf->config, node), &question, MESSAGE_DOCUMENTS, &m, NULL) != 0)
