@@ -1,5 +1,7 @@
 # A static pod that serves KMS v2 to the API server of its host. Set the image and the key's name, and copy this file to
 # /etc/kubernetes/manifests on every host of the control plane. The host must be enrolled.
+# Warning: the pod mounts the host's key and uses its TPM, so it can open every secret that the host can, not only the one in --key.
+# It is also privileged. Whoever can replace its image or run a command in it gains the same access, and root on the host.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,5 +1,8 @@
 # Vault with the bridge as an init container that keeps running, which needs Kubernetes 1.29. Set the images and the key's name.
 # The pod uses the identity of its host, so enrol the hosts and give them the label below.
+# Warning: the bridge mounts the host's key and uses its TPM, so it can open every secret that the host can, not only the one in --key.
+# It is also privileged. Whoever can replace its image, run a command in it or create pods in its namespace gains the same access,
+# and root on the host. Give Vault a namespace of its own, and hosts that no other policy admits.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -5,6 +5,7 @@
     cluster.must("GET", "/openid/v1/jwks")
     cluster.close()
 """
+import base64
 import http.client
 import json
 import pathlib
@@ -12,9 +13,11 @@ import secrets
 import socket
 import ssl
 import subprocess
+import tempfile
 import time
 
 import installed
+import world
 
 ISSUER = "https://kubernetes.default.svc.cluster.local"
 START_S = 240
@@ -39,7 +42,9 @@ class Cluster:
         self.etcd = self.api = None
         self.openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=kube", "-days", "2",
                      "-addext", f"subjectAltName=IP:{self.host}", "-keyout", "tls.key", "-out", "tls.crt")
-        (self.dir / "tokens.csv").write_text(f"{self.admin_token},admin,admin,system:masters\n")
+        self.kubelet_token = secrets.token_hex(16)  # system:masters stands in for the Node authorizer
+        (self.dir / "tokens.csv").write_text(f"{self.admin_token},admin,admin,system:masters\n"
+                                             f'{self.kubelet_token},system:node:test,node,"system:nodes,system:masters"\n')
         self.new_signing_key()
 
     def openssl(self, *words):
@@ -100,10 +105,38 @@ class Cluster:
         finally:
             connection.close()
 
-    def must(self, method, path, body=None):
-        status, answer = self.request(method, path, body)
+    def must(self, method, path, body=None, token=None):
+        status, answer = self.request(method, path, body, token)
         assert status in (200, 201), f"{method} {path}: {status} {answer!r}"
         return json.loads(answer)
+
+    def mounted_token(self, namespace, pod, account, spec=None):
+        """Creates a pod, and its account if that is missing. Returns the token that a kubelet would mount in it."""
+        at = f"/api/v1/namespaces/{namespace}"
+        restricted = {"runAsNonRoot": True, "allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]},
+                      "seccompProfile": {"type": "RuntimeDefault"}}
+        spec = spec or {"serviceAccountName": account, "containers": [{"name": "app", "image": "app", "securityContext": restricted}]}
+        self.request("POST", f"{at}/serviceaccounts", {"metadata": {"name": account}})
+        self.must("POST", f"{at}/pods", {"metadata": {"name": pod}, "spec": spec})
+        wanted = {"spec": {"boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": pod}}}
+        return self.must("POST", f"{at}/serviceaccounts/{account}/token", wanted, self.kubelet_token)["status"]["token"]
+
+    def run_issuer_job(self, directory, env):
+        """Runs the command of the applied deploy/kubernetes/issuer.yaml once, with its volumes below `directory` and the PATH of `env`."""
+        spec = self.must("GET", "/apis/batch/v1/namespaces/enfilade/cronjobs/issuer")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+        pathlib.Path(directory).mkdir(parents=True, exist_ok=True)
+        work, mounts = (pathlib.Path(tempfile.mkdtemp(dir=directory)) for _ in range(2))
+        for name, value in self.must("GET", "/api/v1/namespaces/enfilade/secrets/issuer")["data"].items():
+            (mounts / name).write_bytes(base64.b64decode(value))
+        (mounts / "token").write_text(self.mounted_token("enfilade", f"issuer-{secrets.token_hex(4)}", spec["serviceAccountName"], spec))
+        (mounts / "ca.crt").write_bytes(self.ca.read_bytes())
+
+        *shell, script = spec["containers"][0]["command"]
+        for path in ("/etc/issuer", "/var/run/secrets/kubernetes.io/serviceaccount"):
+            assert path in script, path
+            script = script.replace(path, str(mounts))
+        kept = {key: value for key, value in env.items() if key == "PATH" or key.endswith("SAN_OPTIONS")}
+        return world.execute([*shell, script], kept | {"KUBERNETES_SERVICE_HOST": self.host, "KUBERNETES_SERVICE_PORT": str(self.port)}, cwd=work)
 
     def kubeconfig(self):
         """Writes the administrator's configuration for kubectl, and returns its path."""

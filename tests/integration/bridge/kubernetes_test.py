@@ -8,6 +8,7 @@ import unittest
 import bridges
 import installed
 import kube
+import token_policy
 import wording
 import world
 import yaml
@@ -38,7 +39,7 @@ class Kubernetes(unittest.TestCase):
             world.until(lambda at=f"/api/v1/namespaces/{namespace}/serviceaccounts":
                         self.cluster.request("POST", at, {"metadata": {"name": "default"}})[0] in (201, 409), 30, f"{namespace} exists")
         command = [KUBECTL, "create", "--dry-run=server", "--validate=strict", "--warnings-as-errors", "-f"]
-        done = world.execute([*command, MANIFESTS], self.env)
+        done = world.execute([*command, MANIFESTS / "kms.yaml", "-f", MANIFESTS / "vault.yaml"], self.env)
         self.assertEqual((done.code, done.out.count("created")), (0, 3), done.err)
         misspelt = (MANIFESTS / "kms.yaml").read_text().replace("hostNetwork", "hostNetworks")
         self.assertIn("unknown field", world.execute([*command, "-"], self.env, stdin=misspelt.encode()).err)
@@ -112,6 +113,7 @@ class Kubernetes(unittest.TestCase):
         bridge = self.recipe.start_bridge()
         self.cluster.start(*self.flags)
         self.validate_manifests()
+        token_policy.check(self, self.cluster)
         self.cluster.must("POST", SECRETS, {"metadata": {"name": "db"}, "data": {"password": base64.b64encode(VALUE).decode()}})
         self.assertRegex(self.stored(), f"(?s)k8s:enc:kms:v2:enfilade:.*{first}")
         self.assertNotIn(VALUE.decode(), self.stored())
