@@ -4,6 +4,7 @@
 #   invitation   what `enfilade invite` prints; replace it when the nodes that it names have left
 # That key can forge any token of this cluster. Keep no copy of it, use it for no other cluster, and let only the cluster's
 # administrators read Secrets or create pods in this namespace. That includes controllers that read all Secrets.
+---
 apiVersion: v1
 kind: Namespace
 metadata:

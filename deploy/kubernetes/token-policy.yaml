@@ -2,6 +2,7 @@
 # A pod needs the right to create tokens for its service account. Without this policy, that right also gives it a token for the
 # API server that outlives the pod by years, and with which anybody can open the pod's secrets.
 # Only kubelets are exempt, so `kubectl create token` and controllers that request tokens are refused in those namespaces.
+---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
