@@ -55,6 +55,13 @@ static void *thread_input(void)
 }
 
 static void on_guard(uv_timer_t *timer);
+
+/* The loop reads the clock once in each iteration. A pause of the process since then must not count against a peer. */
+static void start_timer(uv_timer_t *timer, uv_timer_cb expired, uint64_t ms)
+{
+    uv_update_time(timer->loop);
+    (void)uv_timer_start(timer, expired, ms, 0);
+}
 static void on_kick(uv_idle_t *idle);
 
 /* ---- what arrives, what waits to be written, and how much of it all share */
@@ -156,7 +163,7 @@ static void on_shutdown(uv_shutdown_t *req, int status)
         close_now(c);
         return;
     }
-    (void)uv_timer_start(&c->guard, on_guard, LINGER_MS, 0);
+    start_timer(&c->guard, on_guard, LINGER_MS);
 }
 
 static int flush(struct conn *c, struct err *err);
@@ -170,7 +177,7 @@ static void close_flushed(struct conn *c)
                  uv_shutdown(&c->shutdown, &c->u.stream, on_shutdown) == 0;
     c->state = STATE_CLOSING;
     if (waits)
-        (void)uv_timer_start(&c->guard, on_guard, CLOSE_MS, 0);
+        start_timer(&c->guard, on_guard, CLOSE_MS);
     else
         close_now(c);
 }
@@ -444,7 +451,7 @@ static void settle(struct conn *c)
     if (!wanted || frame_reader_idle(c->reader))
         (void)uv_timer_stop(&c->guard);
     else if (!uv_is_active((uv_handle_t *)&c->guard))
-        (void)uv_timer_start(&c->guard, on_guard, c->frame_ms, 0);
+        start_timer(&c->guard, on_guard, c->frame_ms);
 }
 
 static void tell_ready(struct conn *c)
@@ -541,7 +548,7 @@ void conn_name_address(struct conn *c)
 
 void conn_guard(struct conn *c, unsigned ms)
 {
-    (void)uv_timer_start(&c->guard, on_guard, ms, 0);
+    start_timer(&c->guard, on_guard, ms);
 }
 
 int conn_connected(struct conn *c)
@@ -628,7 +635,7 @@ void conn_deadline(struct conn *c, unsigned ms, const char *what)
         return;
     }
     (void)snprintf(c->deadline_what, sizeof(c->deadline_what), "%s", what);
-    (void)uv_timer_start(&c->owner, on_owner_deadline, ms, 0);
+    start_timer(&c->owner, on_owner_deadline, ms);
 }
 
 void conn_close(struct conn *c)

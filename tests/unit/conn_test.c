@@ -470,6 +470,22 @@ static void the_owners_deadline_closes_with_its_words(void **state)
     finish(&f);
 }
 
+static void a_deadline_is_not_shortened_by_a_pause_before_it(void **state)
+{
+    (void)state;
+    struct fixture f;
+    start(&f, true);
+    dial(&f, NULL);
+    both_ready(&f);
+
+    uv_sleep(100);
+    const uint64_t began_ns = uv_hrtime();
+    conn_deadline(f.server.conn, 100, "idle");
+    RUN_UNTIL(&f, f.server.closed);
+    assert_true((uv_hrtime() - began_ns) / 1000000 >= 90);
+    finish(&f);
+}
+
 static void a_half_closed_peer_gets_its_answer(void **state)
 {
     (void)state;
@@ -930,6 +946,7 @@ int main(void)
         cmocka_unit_test(a_slow_frame_meets_its_deadline),
         cmocka_unit_test(a_slow_handshake_meets_its_deadline),
         cmocka_unit_test(the_owners_deadline_closes_with_its_words),
+        cmocka_unit_test(a_deadline_is_not_shortened_by_a_pause_before_it),
         cmocka_unit_test(a_half_closed_peer_gets_its_answer),
         cmocka_unit_test(paused_messages_come_one_by_one_and_in_order),
         cmocka_unit_test(a_paused_owner_is_not_flooded),
