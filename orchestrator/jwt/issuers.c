@@ -1,5 +1,6 @@
-/* issuers: builds the requests of Kubernetes, Confidential Space and GitHub Actions, and reads their answers. */
+/* issuers: builds each platform's request, and reads its answer. */
 #include "orchestrator/jwt/issuers.h"
+#include "common/base/base64url.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
@@ -16,6 +17,8 @@
 #define KUBERNETES_CREDENTIALS "/var/run/secrets/kubernetes.io/serviceaccount"
 #define KUBERNETES_LIFETIME_S 600 /* the shortest that the API server grants */
 #define LAUNCHER_SOCKET "/run/container_launcher/teeserver.sock"
+#define GUEST_API "http://127.0.0.1:8006"
+#define GUEST_BODY_MAX ((size_t)4 << 20) /* with TDX, it includes the event log */
 
 /* Returns "" if memory runs out, which q then reports. */
 __attribute__((format(printf, 2, 3))) static const char *text_of(struct verification *q, const char *format, ...)
@@ -66,16 +69,17 @@ static int send_request(struct verification *q, struct http_client_request r, co
                         struct bytes *ret_body)
 {
     /* A credential must not travel in the clear, and a line break in it could add headers to the request. */
-    if (r.socket == NULL && strncmp(r.url, "https://", strlen("https://")) != 0)
+    if (r.bearer != NULL && strncmp(r.url, "https://", strlen("https://")) != 0)
         return err_set(q->err, ERR_CONFIG, "the issuer's address must begin with https://");
     if (r.bearer != NULL && strpbrk(r.bearer, "\r\n") != NULL)
         return err_set(q->err, ERR_CONFIG, "the credential contains a line break");
 
-    r.protocols = r.socket != NULL ? "http" : "https";
+    r.protocols = r.bearer != NULL ? "https" : "http";
     r.user_agent = "enfilade-jwt";
     r.content_type = "application/json";
     r.timeout_ms = TIMEOUT_MS;
-    r.body_max = BODY_MAX;
+    if (r.body_max == 0)
+        r.body_max = BODY_MAX;
 
     const char *place = r.socket != NULL ? r.socket : r.url;
     struct http_client_answer answer;
@@ -189,6 +193,28 @@ static int ask_github(struct verification *q, const struct issuer_options *o, co
     r.url = text_of(q, "%s%caudience=%s", url, strchr(url, '?') != NULL ? '&' : '?', binding);
     TRY(send_request(q, r, advice, &body));
     *ret_token = bytes_str(jose_text(jose_parse(q, body), "value"));
+    return 0;
+}
+
+/* ---- Confidential Containers: the guest's REST API */
+
+int issuer_ask_guest(struct verification *q, const struct issuer_options *o, struct bytes bind, struct bytes *ret_json)
+{
+    struct buf text;
+    buf_init(&text, TEXT_MAX);
+    base64url_encode(bind, &text);
+    const struct bytes encoded = verification_take_buf(q, &text);
+
+    const char *server = o->server != NULL ? o->server : GUEST_API;
+    const struct http_client_request r = {
+        .url = text_of(q, "%s/aa/evidence?runtime_data=%.*s&encoding=base64", server, PRINTF_BYTES(encoded)),
+        .body_max = GUEST_BODY_MAX,
+        .is_direct = true};
+
+    if (send_request(q, r, NULL, ret_json) != 0)
+        return err_wrap(q->err, ERR_UNAVAILABLE,
+                        "no evidence (the guest needs agent.guest_components_rest_api=all, and components from June "
+                        "2026 or later)");
     return 0;
 }
 

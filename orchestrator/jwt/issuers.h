@@ -1,4 +1,4 @@
-/* issuers: asks a platform for a token that carries a given binding. */
+/* issuers: asks a platform for evidence that is bound to one visit. */
 #ifndef ENFILADE_ORCHESTRATOR_JWT_ISSUERS_H
 #define ENFILADE_ORCHESTRATOR_JWT_ISSUERS_H
 
@@ -15,5 +15,9 @@ struct issuer {
                           struct bytes *ret_token);
 };
 const struct issuer *issuer_find(const char *name); /* NULL if it is unknown */
+
+/* Asks the API of a Confidential Containers guest, and returns its JSON. Otherwise it is like `ask`. */
+MUST_CHECK int issuer_ask_guest(struct verification *q, const struct issuer_options *o, struct bytes bind,
+                                struct bytes *ret_json);
 
 #endif

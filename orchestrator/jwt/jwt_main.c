@@ -1,4 +1,4 @@
-/* jwt_main: the program enfilade-jwt, an attester that obtains signed tokens from the platform that it runs on. */
+/* jwt_main: the program enfilade-jwt, an attester that obtains evidence from the platform that it runs on. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
@@ -6,6 +6,7 @@
 #include "common/base/option_repeats.h"
 #include "common/evidence/jwt/jwt.h"
 #include "common/evidence/kit/jws.h"
+#include "orchestrator/jwt/guest_evidence.h"
 #include "orchestrator/jwt/issuers.h"
 #include <limits.h>
 #include <stdio.h>
@@ -24,21 +25,33 @@ static const char help[] =
     "confidential-space or github. With `binding`, it only prints the text that a token must carry, for your own\n"
     "attester.\n"
     "\n"
+    "With the PLATFORM confidential-containers, it writes the hardware's evidence instead, if FORMAT is the pod's\n"
+    "own: tdx or snp.\n"
+    "\n"
     "  --server URL        The Kubernetes API server. Default: the one in the pod's environment.\n"
+    "                      For confidential-containers, the guest's API. Default: http://127.0.0.1:8006.\n"
     "  --credentials DIR   The directory with the pod's `token` and `ca.crt`. Default: where Kubernetes mounts them.\n"
     "  --ca FILE           Trust only these CAs for the connection to Kubernetes or GitHub.\n"
     "  --socket PATH       The socket of the Confidential Space launcher. Default: where the launcher mounts it.\n"
     "\n"
-    "Exit codes: 0 done, 2 usage or configuration, 4 the platform gave no token.\n";
+    "Exit codes: 0 done, 2 usage or configuration, 4 the platform gave no evidence.\n";
 
-static int read_binding(char ret[JWT_BINDING_MAX], struct err *err)
+static int read_bind(uint8_t ret[JWT_BIND_LEN], struct err *err)
 {
     CLEANUP(buf_done) struct buf bind;
     buf_init(&bind, 2 * JWT_BIND_LEN);
     if (io_read_all(STDIN_FILENO, &bind) != 0 || bind.len != JWT_BIND_LEN)
         return err_set(err, ERR_USAGE, "expected exactly %d bytes on stdin", JWT_BIND_LEN);
 
-    jwt_binding(bind.p, ret);
+    memcpy(ret, bind.p, JWT_BIND_LEN);
+    return 0;
+}
+
+static int read_binding(char ret[JWT_BINDING_MAX], struct err *err)
+{
+    uint8_t bind[JWT_BIND_LEN] = {0};
+    TRY(read_bind(bind, err));
+    jwt_binding(bind, ret);
     return 0;
 }
 
@@ -58,6 +71,48 @@ static int write_token(struct verification *q, const struct issuer *from, const 
     return file_write(path, token, 0600, q->err);
 }
 
+static int write_guest_evidence(struct verification *q, const struct issuer_options *o, const char *format,
+                                const char *directory)
+{
+    uint8_t bind[JWT_BIND_LEN] = {0};
+    struct bytes json;
+    struct piece piece;
+
+    TRY(read_bind(bind, q->err));
+    TRY(issuer_ask_guest(q, o, BYTES_OF(bind), &json));
+    if (guest_evidence_read(q, json, &piece) != 0)
+        return err_wrap(q->err, ERR_UNAVAILABLE, "the guest's answer");
+    if (!bytes_is(piece.format, format))
+        return 0;
+
+    for (size_t i = 0; i < piece.count; i++) {
+        char path[PATH_MAX];
+        if (snprintf(path, sizeof(path), "%s/%.*s", directory, PRINTF_BYTES(piece.parts[i].name)) >= PATH_MAX)
+            return err_set(q->err, ERR_USAGE, "the path of DIR is too long");
+        TRY(file_write(path, piece.parts[i].data, 0600, q->err));
+    }
+    return 0;
+}
+
+/* Writes nothing for a format that the platform does not have. */
+static int attest(struct verification *q, const struct cli_list *words, const struct issuer_options *o)
+{
+    const char *platform = words->count == 3 ? words->at[0] : "";
+    const struct issuer *from = issuer_find(platform);
+    const bool is_guest = str_equal(platform, "confidential-containers");
+    if (from == NULL && !is_guest)
+        return err_set(
+            q->err, ERR_USAGE,
+            "expected kubernetes, confidential-containers, confidential-space or github, then FORMAT and DIR");
+
+    const char *format = words->at[1], *directory = words->at[2];
+    if (is_guest && (str_equal(format, "tdx") || str_equal(format, "snp")))
+        return write_guest_evidence(q, o, format, directory);
+    if (from != NULL && str_equal(format, "jwt"))
+        return write_token(q, from, o, directory);
+    return 0;
+}
+
 static int run(const struct cli_list *words, const struct issuer_options *o, struct err *err)
 {
     char binding[JWT_BINDING_MAX];
@@ -68,15 +123,9 @@ static int run(const struct cli_list *words, const struct issuer_options *o, str
         return 0;
     }
 
-    const struct issuer *from = words->count == 3 ? issuer_find(words->at[0]) : NULL;
-    if (from == NULL)
-        return err_set(err, ERR_USAGE, "expected kubernetes, confidential-space or github, then FORMAT and DIR");
-    if (!str_equal(words->at[1], "jwt"))
-        return 0;
-
     struct verification q = {.err = err};
     verification_begin(&q);
-    int rc = verification_end(&q, write_token(&q, from, o, words->at[2]));
+    int rc = verification_end(&q, attest(&q, words, o));
     claims_done(&q.claims);
     return rc;
 }

@@ -93,7 +93,7 @@ target_sources(jwt_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/commands/
 enf_fuzz(jwe enf_crypto PkgConfig::JANSSON)
 target_sources(jwe_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/seal/jwe.c) # so that it is instrumented
 enf_fuzz(nvattest enf_evidence)
-target_sources(nvattest_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/evidence/nvattest_output.c)
+target_sources(nvattest_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/evidence/nvattest_output.c ${CMAKE_SOURCE_DIR}/orchestrator/jwt/guest_evidence.c)
 enf_fuzz(devices enf_documents)
 target_sources(devices_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/publish/device_table.c)
 enf_fuzz(invitation enf_documents enf_net)

@@ -1,10 +1,12 @@
-# attester_test: tests the errors of enfilade-jwt. Every case directs it to a stand-in.
+# attester_test: tests enfilade-jwt without a network. Every case directs it to a stand-in.
 import json
+import random
 import subprocess
 import unittest
 
-from evidence_cases import BIN, BIND, CA, folder
-from fake_evidence import jwt
+from evidence_cases import BIN, BIND, CA, folder, parts_of, samples
+from fake_evidence import amd, jwt
+import guest_api
 import token_services
 
 
@@ -55,6 +57,57 @@ class Attester(unittest.TestCase):
         (self.dir / "token").write_text(jwt.sign(CA, {"kubernetes.io": {"namespace": "../x", "serviceaccount": {"name": "web"}}}))
         self.assertRegex(self.attest(*kubernetes), "^2 .*not a projected service account token")
         self.assertEqual(server.requests, [])
+
+
+class ConfidentialContainers(unittest.TestCase):
+    BIND = b"\xfb\xff\xfe\0" * 16  # not UTF-8, and different in the two alphabets of base64
+
+    def setUp(self):
+        self.server = token_services.serve(self, None)
+
+    def attest(self, respond, kind="snp", code=0):
+        """Returns the files that were written, or the message after a failure."""
+        self.server.respond, out = respond, folder({})
+        done = subprocess.run([BIN / "enfilade-jwt", "confidential-containers", "--server", self.server.url, kind, out], input=self.BIND, env={},
+                              capture_output=True, timeout=60, check=False)
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.assertFalse(code and parts_of(out))
+        return done.stderr.decode() if code else parts_of(out)
+
+    def test_it_writes_only_the_format_of_the_pod(self):
+        guest = guest_api.guest(lambda bind: {"quote.bin": bind})
+        self.assertEqual((self.attest(guest, "jwt"), self.server.requests), ({}, []))
+        self.assertEqual((self.attest(guest, "snp"), self.attest(guest, "tdx")), ({}, {"quote.bin": self.BIND}))
+
+    def test_every_byte_of_a_report_is_restored(self):
+        rng = random.Random(1)
+        for product, version, vlek in (("Milan", 2, True), ("Genoa", 3, False), ("Turin", 5, False)):
+            spans = {4: 0x34, 0x40: 8, 0xc0: 0xc0, 0x18a: version > 2, 0x1e8: 3, 0x1ec: 3, 0x1f8: 16 * (version == 5)}
+            fields = {at: bytes(rng.randrange(1, 128) for _ in range(size)) for at, size in spans.items()}
+            mask = (1, 1, 1, 1, 0, 0, 0, 1) if product == "Turin" else (1, 1, 0, 0, 0, 0, 1, 1)
+            fields |= {at: bytes(used * rng.randrange(1, 256) for used in mask) for at in (0x38, 0x180, 0x1e0, 0x1f0)}
+            parts = amd.snp(CA, self.BIND, rng.randbytes(48), product, vlek, version, fields=fields)
+            got = self.attest(guest_api.guest(lambda _: parts))
+            self.assertEqual((got.keys(), got["report.bin"], got["leaf.der"]), (parts.keys(), parts["report.bin"], parts["leaf.der"]))
+
+    def test_reports_of_real_hardware_are_restored(self):
+        reports = {(place / "report.bin").read_bytes() for kind, place, expected in samples() if (kind, expected["verdict"]) == ("snp", "accept")}
+        if not reports:
+            self.skipTest("the published samples are not here")
+        for report in reports:
+            self.assertEqual(self.attest(guest_api.guest(lambda _: {"report.bin": report})), {"report.bin": report})
+
+    def test_it_says_what_the_guest_lacks(self):
+        self.assertRegex(self.attest(lambda *_: (404, "Attestation Feature Not Enabled"), code=4), "rest_api=all.*status 404")
+        self.assertRegex(self.attest(guest_api.guest(None, knows_encoding=False), code=4), "June 2026.*status 500")
+        for text, words in (('{"svn": "1"}', "runtimeClassName"), ("[", "runtimeClassName"), ('{"quote": "?"}', "base64")):
+            self.assertIn(words, self.attest(lambda *_: (200, text), code=4))
+
+    def test_a_malformed_report_is_refused(self):
+        fields = guest_api.report_fields(amd.snp(CA, self.BIND, bytes(48))["report.bin"])
+        for name, value in (("vmpl", 1 << 32), ("policy", -1), ("version", None), ("host_data", [0] * 33), ("host_data", [256] * 32),
+                            ("launch_tcb", {}), ("cpuid_step", "1"), ("signature", {"r": [0] * 72})):
+            self.assertIn(f"`{name}`", self.attest(lambda *_: (200, json.dumps({"attestation_report": fields | {name: value}})), code=4))
 
 
 unittest.main()
