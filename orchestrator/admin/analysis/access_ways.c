@@ -250,6 +250,24 @@ static bool by_erasing(const struct access_question *q)
     return opens;
 }
 
+static bool has_own_stage(const struct access_group *group, const struct policy_template *t)
+{
+    for (const struct policy_stage *stage = t->stages; stage < t->stages + t->stage_count; stage++)
+        if (stage->operator_count == 1 && access_group_has_name(group, stage->operators[0]))
+            return true;
+    return false;
+}
+
+/* No choice of members helps if every template reserves a stage for the group. */
+static bool by_erasing_own_stage(const struct access_question *q)
+{
+    const struct policy *p = q->access->policy;
+    for (size_t i = 0; i < p->template_count; i++)
+        if (!has_own_stage(q->group, &p->templates[i]))
+            return false;
+    return p->recovery.count == 0 && by_erasing(q);
+}
+
 /* Below level 4, nodes may run release 0.3, which deletes what the status withdraws. */
 static bool by_withdrawal(const struct access_question *q)
 {
@@ -298,6 +316,8 @@ static const struct access_way ways[] = {
     {"root-roster", ACCESS_READS_LATER, NULL, "by using the root role to add nodes of their own", THRESHOLD_FIX("root"),
      by_appointed_roster},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
+     "The policy reserves a stage for them, so more nodes would not prevent that", by_erasing_own_stage},
+    {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
      "Add nodes of other operators or recovery keys, and store the secrets again", by_erasing},
     {"withdraw", ACCESS_DESTROYS, NULL, "by withdrawing it with a status key", "Raise the network's level to 4",
      by_withdrawal},
@@ -312,6 +332,11 @@ const struct access_way *access_ways_find(const struct access_question *q, enum 
         if (w->effect == effect && (w->holder != NULL) == (q->group->count == 0) && w->is_open(q))
             return w;
     return NULL;
+}
+
+bool access_ways_is_intended(const struct access_way *way)
+{
+    return way->is_open == by_erasing_own_stage;
 }
 
 const char *access_ways_effect_name(enum access_effect effect)

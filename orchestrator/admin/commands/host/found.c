@@ -184,7 +184,7 @@ static int start_and_invite(struct host *h, struct err *err)
     return host_network_print_lines(
         h, result,
         "give the invitation to four nodes with different operators, three administrators "
-        "(`enfilade connect INVITATION --device-ca`), the owners and the workloads. Collect the lines that they "
+        "(`enfilade connect INVITATION`), the owners and the workloads. Collect the lines that they "
         "print, and these, in network.yaml (`enfilade plan --export` prints a start), name the three under "
         "`administrators`, and run `enfilade plan network.yaml --sign` here",
         err);

@@ -53,6 +53,14 @@ static bool is_first_of_person(const struct access_findings *all, size_t index)
     return true;
 }
 
+static const struct access_finding *first_unintended(const struct access_findings *all)
+{
+    for (size_t i = 0; i < all->count; i++)
+        if (!access_ways_is_intended(all->at[i].way))
+            return &all->at[i];
+    return all->has_more ? &all->at[0] : NULL; /* one that did not fit may be unintended */
+}
+
 static struct description summary_of(const struct survey *s)
 {
     struct description names = {""}, text = {""};
@@ -60,21 +68,26 @@ static struct description summary_of(const struct survey *s)
         if (is_first_of_person(&s->access, i))
             description_add(&names, ", ", "%s", s->access.at[i].who);
 
-    if (s->access.count > 0)
+    const char *scope = is_complete(s) ? "" : ", among those that were examined";
+    if (first_unintended(&s->access) != NULL)
         description_add(&text, "", "A single person can read or destroy another's secret: %s%s.", names.text,
                         s->access.has_more ? " and others" : "");
+    else if (s->access.count > 0)
+        description_add(&text, "", "No single person can read another's secret%s, but %s can destroy one.", scope,
+                        names.text);
     else if (s->status == NULL)
         description_add(&text, "", "Without a valid status, it is not known who can read or destroy secrets.");
     else
-        description_add(&text, "", ACCESS_NOBODY "%s.", is_complete(s) ? "" : ", among those that were examined");
+        description_add(&text, "", ACCESS_NOBODY "%s.", scope);
     return text;
 }
 
 void survey_access_find(struct survey *s)
 {
-    if (s->access.count > 0 && !s->is_development)
-        findings_add(s, SURVEY_WARNING, NULL, "%s. %s%s", access_findings_describe(&s->access.at[0]).text,
-                     s->access.at[0].way->fix, s->access.count > 1 ? ". This report lists more such ways" : "");
+    const struct access_finding *f = first_unintended(&s->access);
+    if (f != NULL && !s->is_development)
+        findings_add(s, SURVEY_WARNING, NULL, "%s. %s%s", access_findings_describe(f).text, f->way->fix,
+                     s->access.count > 1 ? ". This report lists more such ways" : "");
 }
 
 void survey_access_write(const struct survey *s, struct buf *out)
