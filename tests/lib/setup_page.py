@@ -37,6 +37,9 @@ class Network(machines.Site):
         self.rows, self.enrolling, self.commands, self.later, self.files = {}, [], [], [], 0
         self.invitation = self.change = self.opened = ""
         self.printed = {}  # by machine and command
+        self.follow_page()
+
+    def follow_page(self):
         for name, line in steps():
             if self.opened:
                 self.later.append((name, line))

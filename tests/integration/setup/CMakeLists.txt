@@ -4,6 +4,7 @@ foreach(drill dead_node restored_server revocation_in_a_partition two_operators 
            PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 if(NOT SANITIZE)
+  enf_test(setup.two_companies PYTHON two_companies_test.py TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
   foreach(case every_command_is_considered alice bob carol frank ci withheld_lift)
     enf_test(setup.leaving.${case} PYTHON leaving_test.py ARGS Leaving.test_${case} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
   endforeach()
