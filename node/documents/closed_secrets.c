@@ -30,6 +30,7 @@ static int check_opens(const struct portion *p, const struct document *policy, c
 {
     TRY(impact_opens(&p->state, policy, d, err));
     TRY(shelf_team_check_release(p->shelf, policy, d, err));
+    TRY(closure_check_caller(p->state.status, &policy->policy, &d->envelope, err));
 
     const struct msg_closure *c = closure_of_envelope(p->closures, &d->envelope);
     if (c == NULL || c->awaits_enrolment != 0)

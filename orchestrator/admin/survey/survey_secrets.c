@@ -129,7 +129,13 @@ static int check_documents(const struct survey *s, const struct survey_secret *s
         return err_set(err, ERR_EXPIRED, "its policy %s has expired", policy);
     if (secret->envelope->expires_ms <= s->now_ms)
         return err_set(err, ERR_EXPIRED, "its envelope has expired");
-    return 0;
+    if (secret->margin < 0) /* its stages have already given a cause */
+        return 0;
+
+    /* This checks the owner's signature, and the rules on which nodes may serve together. */
+    TRY(impact_opens(&(struct impact_state){s->roster, s->status, s->impact}, secret->policy, secret->envelope, err));
+    TRY(shelf_team_check_release(s->remote->shelf, secret->policy, secret->envelope, err));
+    return closure_check_caller(s->status, &secret->policy->policy, &secret->envelope->envelope, err);
 }
 
 static void evaluate_copies(struct survey_secret *secret)
@@ -161,13 +167,7 @@ static void evaluate(const struct survey *s, struct survey_secret *secret)
     }
 
     struct err why = {0};
-    int rc = check_documents(s, secret, &why);
-    if (rc == 0 && secret->margin >= 0) /* the owner's signature, and the rules on which nodes may serve together */
-        rc = impact_opens(&(struct impact_state){s->roster, s->status, s->impact}, secret->policy, secret->envelope,
-                          &why);
-    if (rc == 0 && secret->margin >= 0 && secret->policy != NULL)
-        rc = shelf_team_check_release(s->remote->shelf, secret->policy, secret->envelope, &why);
-    if (rc == 0)
+    if (check_documents(s, secret, &why) == 0)
         return;
 
     if (secret->margin >= 0)

@@ -1,10 +1,12 @@
 # own_secrets_test: under one policy, nodes give each service account or workload only the secrets below its name.
 import base64
 import json
+import re
 import unittest
 
 from fake_evidence import jwt
 from token_page import TokenPageTest
+import world
 
 ACCOUNT = "system:serviceaccount:shop:"
 OTHER_CLUSTER = "p256 Other"
@@ -34,6 +36,15 @@ class OwnSecrets(TokenPageTest):
 
     def run_with(self, machine, first, second, code):
         return self.on(machine, f"enfilade run --env A={first} --env B={second} -- printenv A B", code=code)
+
+    def closed(self):
+        """Returns {name: reason} for the secrets that the status reports as closed."""
+        secrets = json.loads(self.on("frank", "enfilade network status --json", code=None).out)["secrets"]
+        return {secret["name"]: secret["reason"] for secret in secrets if secret["lacks"]}
+
+    def await_closed(self, count):
+        world.until(lambda: {node.get("counters", {}).get("closed_secrets") for node in self.nodes()} == {count}, 20,
+                    f"every node counts {count} closed secrets")
 
     def test_service_accounts(self):
         said = self.add_policy("pods", {"any": [self.cluster(jwt.KEY, "shop/"), self.cluster(OTHER_CLUSTER, "shop/staging/")]})
@@ -72,6 +83,28 @@ class OwnSecrets(TokenPageTest):
         self.assertEqual(self.on("frank", f"enfilade secret get shop/device-10/db {config}", code=3).out, "")
         for name, workloads in (("shop/device-1/db", ["device-1"]), ("shop/device-10/db", [])):
             self.assertEqual(json.loads(self.on("frank", f"enfilade secret show {name} --json").out)["workloads"], workloads)
+        self.assertEqual(self.closed(), {})
+
+        with self.subTest("an envelope without a name is refused, whatever the workload calls it"):
+            sealed = self.on("frank", "printf x | enfilade seal --operation open --policy hosts --stage gate:1:n1,n3 --stage vault:1:n2,n4 "
+                                      "--new --in -")
+            entry = {"name": "device-1", "operation": "open", "envelope": re.search(r"[0-9a-f]{32}", sealed.err)[0], "owner": self.owner}
+            (self.dev / "unnamed.yaml").write_text(f"{self.owner_config}operations: [{json.dumps(entry)}]\n")
+            self.await_closed(1)
+            self.assertEqual(self.on("frank", f"enfilade secret get device-1 --config {self.dev}/unnamed.yaml", code=3).out, "")
+            self.assertIn("a secret without a name", self.on("frank", "enfilade audit explain DENIAL").out)
+            self.assertIn("below no caller's name", self.closed()[""])
+
+        with self.subTest("a secret closes with its caller, although the policy admits another workload"):
+            for role in ("inventory", "status"):
+                self.person(role, self.dev / f"net/keys/{role}.pem")
+            self.on("inventory", f"echo device-10 {'ab' * 32} >table; enfilade device enroll many table")
+            world.until(lambda: "device-10" in self.on("status", "enfilade device list").out, 20, "the inventory is in force")
+            self.on("status", "enfilade revoke device-10")
+            self.await_closed(2)
+            closed = self.closed()
+            self.assertEqual(set(closed), {"", "shop/device-10/db"})
+            self.assertIn("its only caller, device-10, is revoked", closed["shop/device-10/db"])
 
 
 unittest.main()
