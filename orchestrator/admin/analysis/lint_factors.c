@@ -271,7 +271,7 @@ void lint_factors(const struct policy_context *s, struct diagnostics *r)
         report_gaps(s, t, r);
         lint_guests(s, t, r);
         report_approvers(p, t, r);
-        lint_tokens(t, s->status, r);
+        lint_tokens(s, t, r);
         report_conflicts(t, time_zones_span(s->policy), r);
         for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
             report_tree(s, &r->stage->factors, r);

@@ -14,7 +14,7 @@ void lint_quantum_envelopes(const struct policy_context *s, struct diagnostics *
 void lint_repair(const struct policy_context *s, struct diagnostics *r);            /* only for `repair: allowed` */
 void lint_evidence(const struct reference *want, struct diagnostics *r);
 void lint_guests(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r);
-void lint_tokens(const struct policy_template *t, const struct document *status, struct diagnostics *r);
+void lint_tokens(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r);
 void lint_chips(const struct policy_context *s, struct diagnostics *r);
 
 typedef bool (*lint_leaf_test)(const struct factor *leaf, const void *arg);

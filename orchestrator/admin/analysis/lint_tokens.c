@@ -1,4 +1,7 @@
 /* lint_tokens: reports what a policy's signed tokens and SPIFFE ids do not prove, and who could forge them. */
+#include "common/documents/approval_check.h"
+#include "common/documents/policy_owners.h"
+#include "common/documents/team.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/evidence/token_rules.h"
 #include "common/factors/device.h"
@@ -113,8 +116,11 @@ static void report_signers(const struct issuer_signers *s, const struct document
 
     (s->threshold > 1 ? diagnostics_note : diagnostics_warn)(
         r, TOPIC_FACTORS, "issuer-signers", s->name,
-        "%u of the signers of the issuer keys %s can publish a key of their own, and then forge any token: %s",
-        s->threshold, s->name, names.text);
+        "%u of the signers of the issuer keys %s can publish a key of their own, and then forge any token: %s%s",
+        s->threshold, s->name, names.text,
+        s->threshold > 1
+            ? ""
+            : ". Keep such a key only inside the issuer's own cluster, or require two under different operators");
 
     if (status == NULL)
         return;
@@ -126,12 +132,57 @@ static void report_signers(const struct issuer_signers *s, const struct document
                              s->signers[i].name, s->name);
 }
 
-static void report_token(const struct reference *want, const struct document *status, struct diagnostics *r)
+static bool has_key(const struct note_key *keys, size_t count, const uint8_t *key)
+{
+    for (size_t i = 0; i < count; i++)
+        if (memcmp(keys[i].public, key, ED25519_PUBLIC_LEN) == 0)
+            return true;
+    return false;
+}
+
+/* Returns the first role that the policy or the root gives to the key, or NULL. */
+static const char *role_of(const struct policy_context *s, const uint8_t *key)
+{
+    if (policy_owners_find(s->policy, key) != NULL)
+        return "owner";
+    if (approval_find_approver(s->policy, key) != NULL)
+        return "approver";
+    if (s->root == NULL)
+        return NULL;
+
+    const struct root *root = &s->root->root;
+    for (enum role role = 0; role < ROLE_COUNT; role++)
+        if (has_key(root->role[role].keys, root->role[role].count, key))
+            return role_name(role);
+
+    if (team_has_member(root, NULL, key, TEAM_HOLDER))
+        return "owner";
+    if (team_has_member(root, NULL, key, TEAM_WRITER))
+        return "writer";
+    return has_key(root->auditors, root->auditor_count, key) ? "auditor" : NULL;
+}
+
+static void report_roles(const struct policy_context *s, const struct issuer_signers *issuer, struct diagnostics *r)
+{
+    for (const struct note_key *key = issuer->signers; key < issuer->signers + issuer->count; key++) {
+        const char *role = role_of(s, key->public);
+        if (role != NULL)
+            diagnostics_warn(r, TOPIC_FACTORS, "issuer-role", key->name,
+                             "%s signs the issuer keys %s and also has the %s role, which a timer would expose: "
+                             "list a key without a role instead",
+                             key->name, issuer->name, role);
+    }
+}
+
+static void report_token(const struct policy_context *s, const struct reference *want, struct diagnostics *r)
 {
     report_missing_claims(want, r);
     report_subjects(&want->token->at[0], r);
-    if (want->issuer != NULL)
-        report_signers(want->issuer, status, r);
+    if (want->issuer == NULL)
+        return;
+
+    report_signers(want->issuer, s->status, r);
+    report_roles(s, want->issuer, r);
 }
 
 static bool needs_no_hardware(const struct factor *leaf, const void *arg)
@@ -146,7 +197,7 @@ static bool is_not_a_ca(const struct factor *leaf, const void *arg)
     return leaf->type != &device_ca_factor;
 }
 
-void lint_tokens(const struct policy_template *t, const struct document *status, struct diagnostics *r)
+void lint_tokens(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     bool has_token = false;
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
@@ -158,7 +209,7 @@ void lint_tokens(const struct policy_template *t, const struct document *status,
             if (evidence_of(leaves[i]) == NULL || evidence_of(leaves[i])->subject != OF_CALLER)
                 continue;
             has_token = true;
-            report_token(leaves[i]->terms, status, r);
+            report_token(s, leaves[i]->terms, r);
         }
 
         if (has_spiffe && lint_stage_is_passable(r->stage, is_not_a_ca, NULL))

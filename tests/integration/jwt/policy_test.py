@@ -89,7 +89,9 @@ class Policies(unittest.TestCase):
     def test_lint_says_what_a_token_does_not_prove_and_who_can_forge_one(self):
         said = lint(token())
         self.assertIn("proves no TEE", said["token-only"])
-        self.assertRegex(said["issuer-signers"], "^2 of .*forge any token: ann, bob")
+        self.assertRegex(said["issuer-signers"], "^2 of .*forge any token: ann, bob$")
+        self.assertIn("own cluster", lint(token(threshold=1))["issuer-signers"])
+        self.assertRegex(said["issuer-role"], "^ann .* owner role")
         self.assertFalse({"token-subject", "token-claims"} & set(said))
         self.assertNotIn("token-only", lint({"all": [token(), {"evidence": {"format": "nitro", "pcrs": [{"index": 0, "values": ["11" * 48]}]}}]}))
         for subject in ("repo:shop*", "repo:*", "system:serviceaccount:*:web"):
