@@ -7,3 +7,5 @@ foreach(directory analysis base change commands guard host join key loader publi
   add_subdirectory(${directory})
 endforeach()
 install(TARGETS enfilade-admin RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(FILES ${PROJECT_SOURCE_DIR}/deploy/systemd/enfilade-issuer@.service ${PROJECT_SOURCE_DIR}/deploy/systemd/enfilade-issuer@.timer
+        DESTINATION lib/systemd/system)

@@ -18,7 +18,7 @@ class TokenPageTest(PageTest):
     def download(self, url, data):
         """Lets the page's `curl` download this one URL, and nothing else."""
         (self.machines / "download").write_bytes(data)
-        self.program("curl", f'[ "$2" = "{url}" ] && exec cat "$MACHINES/download"')
+        self.program("curl", f'[ "$2" = "{url}" ] || exit 22\n[ "$3" != -o ] || exec >"$4"\nexec cat "$MACHINES/download"')
 
     def workload(self, name, page, *options, environment=None):
         """Adds a workload with the page's attester. The options or the environment must direct it to a stand-in."""

@@ -1,21 +1,46 @@
 # tokens_test: the pages for GitHub Actions, Confidential Space and Azure Attestation, against stand-ins.
+import json
 import os
+import re
 import unittest
 
 from fake_evidence import jwt, pki
-from platform_page import MANUAL, blocks
+from platform_page import MANUAL, blocks, commands
 from token_page import TokenPageTest
 import token_services
 import world
 
 
+def unit_script(name):
+    """Returns what systemd does for enfilade-issuer@NAME.service, as a shell script."""
+    unit = (world.TOP / "deploy/systemd/enfilade-issuer@.service").read_text().replace("\\\n", "").replace("%i", name)
+    keys = dict(re.findall(r"(?m)^(\w+)=(.*)", unit))
+    return "set +u; . {EnvironmentFile}; mkdir /run/{RuntimeDirectory}; {ExecStartPre}; {ExecStart}".format(**keys)
+
+
 class Tokens(TokenPageTest):
+    def on(self, name, command, code=0):
+        timer = re.fullmatch(r"systemctl enable --now enfilade-issuer@(\w+)\.timer", command)
+        script = unit_script(timer[1]) if timer else command
+        return super().on(name, re.sub("/(run|var/lib)/(?=enfilade-issuer)", "./", script), code)
+
+    def add_publishers(self):
+        self.program("hostname", 'basename "$HOME"')
+        for name, command in commands("platforms.md", "Publish issuer keys"):
+            self.machine(name)
+            self.words[name.upper().replace("-", "_")] = re.search(r"key: (\S+)}", self.on(name, command).out)[1]
+
+    def signers_with_a_role(self, policy):
+        remarks = json.loads(self.on("frank", f"enfilade policy lint {policy} --json").out)["remarks"]
+        return {re.search(r"the (\w+) role", remark["text"])[1] for remark in remarks if remark["code"] == "issuer-role"}
+
     def test_github_actions(self):
         jobs = {"job": {"has_ids": True}, "older": {}, "branch": {"ref": "refs/heads/mine"}, "same-name": {"repository_id": "666"}}
         server = token_services.serve(self, token_services.github(self.issuer, jobs), tls_dir=self.machines)
         for name in jobs:
             self.workload(name, "github-actions.md", "--ca", server.ca, environment=token_services.github_environment(server, name))
         self.download("https://token.actions.githubusercontent.com/.well-known/jwks", jwt.jwks(self.issuer, "p256 Next", jwt.KEY).encode())
+        self.add_publishers()
         self.follow_card("github-actions.md", "deploy", "job")
         self.assertEqual(self.opened, ["job"])
         self.assertEqual(self.on("older", "enfilade secret get shop/deploy").out, "open sesame")
@@ -24,6 +49,10 @@ class Tokens(TokenPageTest):
         history = self.on("frank", "enfilade audit report --secret shop/deploy").out
         self.assertRegex(history, r"granted +1 +subject repo:example\S*/shop\S*\n")
         self.assertRegex(history, r"refused +1 +subject \S+:ref:refs/heads/mine ")
+
+        self.assertEqual(self.signers_with_a_role("deploy"), set())
+        self.on("frank", "sed 's|PUBLISHER_1|BOB|; s|PUBLISHER_2|OWNER|' policies/deploy.yaml >people.yaml")
+        self.assertEqual(self.signers_with_a_role("people.yaml"), {"roster", "owner"})
 
     def test_confidential_space(self):
         first, second = "sha256:" + "1" * 64, "sha256:" + "2" * 64
@@ -52,6 +81,7 @@ class Tokens(TokenPageTest):
             path.write_text(script.replace("http://localhost:8080", server.url))
             path.chmod(0o755)
         self.download("https://shop.weu.attest.azure.net/certs", jwt.jwks(self.issuer, jwt.KEY).encode())
+        self.add_publishers()
         self.follow_card("azure-attestation.md", "group", "group-1")
         self.update("group-2", ["""sed -i 's/"HASH_1"/&, "HASH_2"/' factor.yaml"""])
         self.assertEqual(self.opened, ["group-1", "group-2"])

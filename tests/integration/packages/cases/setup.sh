@@ -126,6 +126,23 @@ systemctl start enfilade-collateral
 test -z "$(journalctl -u enfilade-collateral -o cat | grep -E '^enfilade(-collateral)?: ' || :)"
 S
 
+# The issuer's timer reaches the nodes with the key that root has made. They refuse it with exit code 3, because no policy lists it.
+run web-1 'enfilade connect INVITATION --config /var/lib/enfilade-issuer/client.yaml --name publisher --no-passphrase'
+on web-1 <<'S'
+echo '{"keys": [{"kty": "EC", "crv": "P-256", "kid": "1", "x": "KW7lDR_FkAUUGvFEZhi2kGDu81ii7Vd4JnvOvNzVs9Y",
+    "y": "tLcVBRoDrhp6s9KGkidMUl8G2t1SNjQjrgCuuQBJ7yE"}]}' >/srv/jwks.json
+printf '#!/bin/sh\ncp "$2" "$4"\n' >/usr/local/bin/curl # the hosts have no issuer to download from
+chmod 755 /usr/local/bin/curl /srv/jwks.json
+printf 'ISSUER=https://issuer.example\nJWKS_URL=/srv/jwks.json\n' >/etc/enfilade/issuer-test.env
+systemctl start enfilade-issuer@test.timer
+eventually systemctl is-failed enfilade-issuer@test
+journalctl -u enfilade-issuer@test
+test "$(systemctl show -P ExecMainStatus enfilade-issuer@test)" = 3
+systemctl stop enfilade-issuer@test.timer
+systemctl reset-failed
+rm /usr/local/bin/curl
+S
+
 run n1 'enfilade node rotate identity'
 admit_again n1
 

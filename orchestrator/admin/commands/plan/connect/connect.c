@@ -332,7 +332,7 @@ static int report(const struct connecting *c)
     (void)fputs((c->rights & LOGIN_READ) != 0
                     ? "enfilade: the network already knows your key:\n"
                     : "enfilade: your key has no role yet. Send this to whoever edits network.yaml, and who then adds "
-                      "your name to `administrators` or `owners`:\n",
+                      "your name to `administrators` or `owners`, unless the key is to publish issuer keys:\n",
                 stderr);
 
     buf_printf(&out, "holders:\n  - {name: %s, key: %.*s}\n", c->name, PRINTF_BYTES(c->vkey));

@@ -212,7 +212,8 @@ const struct command command_issuer_publish = {
     .description = "Signs the keys with which an issuer signs its tokens, and sends them to all nodes. They replace "
                    "what you have published under this name before. An active policy must list your key under "
                    "`issuer_keys` for this issuer, and the configuration must be connected. Keys that nodes cannot use "
-                   "are skipped with a warning. Run it daily.",
+                   "are skipped with a warning. Run it from enfilade-issuer@NAME.timer or the CronJob in issuer.yaml, "
+                   "with a key that has no role.",
     .notes = USER_KEY_HELP,
     .example = "enfilade issuer publish --name ci --issuer https://ci.example.com --jwks keys.json",
     .exit_codes =
