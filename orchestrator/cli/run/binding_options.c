@@ -8,7 +8,15 @@ struct context {
     struct bindings *all;
     struct sources *sources;
     struct err *err;
+    bool only_writes;
 };
+
+static bool parse_name(const struct context *c, struct bytes text, variable_name ret)
+{
+    if (c->only_writes)
+        return variable_name_of_file(text, ret);
+    return variable_name_join(BYTES_NONE, text, ret);
+}
 
 /* `variable` is a valid name, or a prefix. */
 static int add(const struct context *c, enum binding_kind kind, const char *option, const variable_name variable,
@@ -73,10 +81,13 @@ static int read_list(const struct context *c, enum binding_kind kind, const char
         const char *text = list->at[i], *equals = strchr(text, '=');
         struct binding *b = NULL;
         variable_name variable;
-        if (equals == NULL || !variable_name_join(BYTES_NONE, BYTES(text, (size_t)(equals - text)), variable))
+        const char *source = kind == BINDING_TEMPLATE ? "FILE" : "SECRET";
+        const bool has_name = equals != NULL && parse_name(c, BYTES(text, (size_t)(equals - text)), variable);
+        if (!has_name && c->only_writes)
+            return err_set(c->err, ERR_USAGE, "%s: write NAME=%s; " VARIABLE_NAME_FILE_RULE, option, source);
+        if (!has_name)
             return err_set(c->err, ERR_USAGE,
-                           "%s: write VARIABLE=%s, with letters, digits and _ in the variable's name", option,
-                           kind == BINDING_TEMPLATE ? "FILE" : "SECRET");
+                           "%s: write VARIABLE=%s, with letters, digits and _ in the variable's name", option, source);
 
         TRY(add(c, kind, option, variable, &b));
         int rc;
@@ -145,13 +156,13 @@ static bool may_be_base64(const struct field *line)
     return line->raw.len == 0 || line->raw.p[0] == '=';
 }
 
-static int read_line(const struct context *c, enum binding_kind kind, const struct field *line, const char *path)
+static int read_line(const struct context *c, const struct field *line, const char *path)
 {
     struct binding *b = NULL;
     struct buf text;
     variable_name variable;
-    if (!variable_name_join(BYTES_NONE, bytes_str(line->key), variable))
-        return err_set(c->err, ERR_USAGE, VARIABLE_NAME_RULE);
+    if (!parse_name(c, bytes_str(line->key), variable))
+        return err_set(c->err, ERR_USAGE, "%s", c->only_writes ? VARIABLE_NAME_FILE_RULE : VARIABLE_NAME_RULE);
 
     struct secret_template_piece reference;
     buf_init(&text, (size_t)SECRET_MAX);
@@ -164,33 +175,33 @@ static int read_line(const struct context *c, enum binding_kind kind, const stru
                        "(`enfilade secret import` stores a file of values); " SECRET_NAME_RULE,
                        may_be_base64(line) ? "VARIABLE" : variable);
 
-    TRY(add(c, kind, "--env-file", variable, &b));
+    TRY(add(c, c->only_writes ? BINDING_FILE : BINDING_ENV, "--env-file", variable, &b));
     b->path = path;
     b->reference = reference;
     b->reference.line = line->line;
     return add_source_from_file(c, variable, &b->reference, path);
 }
 
-static int read_lines(const struct context *c, enum binding_kind kind, struct bytes text, const char *path)
+static int read_lines(const struct context *c, struct bytes text, const char *path)
 {
     struct fields lines;
     struct field line;
     size_t count = 0;
     TRY(fields_init(&lines, text, c->err));
     for (; fields_next(&lines, &line); count++)
-        if (read_line(c, kind, &line, path) != 0)
+        if (read_line(c, &line, path) != 0)
             return err_wrap(c->err, ERR_USAGE, "line %zu", line.line);
     if (count == 0)
         return err_set(c->err, ERR_USAGE, "it names no secret: write lines such as PASSWORD=shop/db");
     return 0;
 }
 
-static int read_env_file(const struct context *c, enum binding_kind kind, const char *path)
+static int read_env_file(const struct context *c, const char *path)
 {
     CLEANUP(buf_done) struct buf text;
     if (file_read(path, (size_t)SECRET_MAX, &text, c->err) != 0)
         return err_wrap(c->err, ERR_USAGE, "--env-file");
-    if (read_lines(c, kind, buf_view(&text), path) != 0)
+    if (read_lines(c, buf_view(&text), path) != 0)
         return err_wrap(c->err, ERR_USAGE, "--env-file %s", path);
     return 0;
 }
@@ -200,10 +211,10 @@ bool binding_options_are_empty(const struct binding_options *o)
     return o->env.count + o->file.count + o->template.count + o->env_from.count + o->env_file.count == 0;
 }
 
-int binding_options_read(const struct binding_options *o, enum binding_kind listed_kind, struct bindings *all,
+int binding_options_read(const struct binding_options *o, bool only_writes, struct bindings *all,
                          struct sources *sources, struct err *err)
 {
-    const struct context c = {all, sources, err};
+    const struct context c = {all, sources, err, only_writes};
     TRY(read_list(&c, BINDING_ENV, "--env", &o->env));
     TRY(read_list(&c, BINDING_FILE, "--file", &o->file));
     TRY(read_list(&c, BINDING_TEMPLATE, "--template", &o->template));
@@ -212,6 +223,6 @@ int binding_options_read(const struct binding_options *o, enum binding_kind list
         if (read_env_from(&c, o->env_from.at[i]) != 0)
             return err_wrap(err, ERR_USAGE, "--env-from");
     for (size_t i = 0; i < o->env_file.count; i++)
-        TRY(read_env_file(&c, listed_kind, o->env_file.at[i]));
+        TRY(read_env_file(&c, o->env_file.at[i]));
     return 0;
 }

@@ -10,8 +10,9 @@ struct binding_options { /* as they were typed */
 };
 
 bool binding_options_are_empty(const struct binding_options *o);
-/* Reads the templates and the files of --env-file, whose lines become bindings of `listed_kind`. Errors: ERR_USAGE. */
-MUST_CHECK int binding_options_read(const struct binding_options *o, enum binding_kind listed_kind,
-                                    struct bindings *all, struct sources *sources, struct err *err);
+/* Reads the templates and the files of --env-file. With `only_writes`, their lines become files too, and files can have
+ * any name. Errors: ERR_USAGE. */
+MUST_CHECK int binding_options_read(const struct binding_options *o, bool only_writes, struct bindings *all,
+                                    struct sources *sources, struct err *err);
 
 #endif

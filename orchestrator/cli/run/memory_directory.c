@@ -22,12 +22,15 @@
 #define LOCK_PAUSE_US 20000
 #define DESCRIPTORS_CLOSED 1024
 
-typedef char staged_name[VARIABLE_NAME_MAX + 2];
+/* The names of the secrets' files never begin with two dots. */
+#define READY "..ready"
+#define STAGED "..new."
 
-/* No variable begins with a dot. */
+typedef char staged_name[sizeof(STAGED) + VARIABLE_NAME_MAX];
+
 static const char *stage_name(const struct binding *b, staged_name ret)
 {
-    (void)snprintf(ret, sizeof(staged_name), ".%s", b->variable);
+    (void)snprintf(ret, sizeof(staged_name), STAGED "%s", b->variable);
     return ret;
 }
 
@@ -172,7 +175,7 @@ static int make_named(struct memory_directory *d, const char *path, struct err *
     for (size_t len = strlen(d->path); len > 1 && d->path[len - 1] == '/'; len--)
         d->path[len - 1] = '\0'; /* or O_NOFOLLOW would have no effect */
 
-    d->is_ours = mkdir(d->path, 0700) == 0;
+    d->is_ours = mkdir(d->path, d->is_group_readable ? 0750 : 0700) == 0;
     return d->is_ours || errno == EEXIST ? 0 : file_fault(d->path, errno, "made", err);
 }
 
@@ -206,10 +209,18 @@ static int make_and_lock(struct memory_directory *d, const char *path, struct er
     return err_set(err, ERR_CONFIG, "%s: another `enfilade run` is using %s", option_of(d), d->path);
 }
 
+/* With the set-group-ID bit, the files get the group that the directory has inherited, such as a pod's fsGroup. */
+static mode_t directory_mode(const struct memory_directory *d)
+{
+    if (d->is_group_readable)
+        return S_ISGID | 0750;
+    return d->owner != NULL ? 0711 : 0700;
+}
+
 static int check(const struct memory_directory *d, struct err *err)
 {
     struct stat st;
-    if (d->is_ours && fchmod(d->fd, d->owner != NULL ? 0711 : 0700) != 0)
+    if (d->is_ours && fchmod(d->fd, directory_mode(d)) != 0)
         return file_fault(d->path, errno, "written", err);
 
     /* Anybody else who can write to the directory could replace the files. */
@@ -222,6 +233,9 @@ static int check(const struct memory_directory *d, struct err *err)
         return err_set(err, ERR_CONFIG, "%s: %s is not on tmpfs or ramfs, so the secrets would be written to a disk",
                        option_of(d), d->path);
 
+    if (d->is_group_readable && (st.st_mode & S_IXGRP) == 0)
+        return err_set(err, ERR_CONFIG, "%s: the group cannot enter %s: run chmod g+xs on it", option_of(d), d->path);
+
     bool is_open_to_group = d->owner != NULL && st.st_gid == d->owner->gid && (st.st_mode & S_IXGRP) != 0;
     if (d->owner != NULL && !is_open_to_group && (st.st_mode & S_IXOTH) == 0)
         return err_set(err, ERR_CONFIG, "%s: the owner of the files cannot enter %s: run chmod o+x on it", option_of(d),
@@ -229,16 +243,28 @@ static int check(const struct memory_directory *d, struct err *err)
     return 0;
 }
 
-int memory_directory_open(struct memory_directory *d, const char *path, bool stays, const struct bindings *bindings,
-                          const struct run_user *owner, struct err *err)
+static bool has_all_files(const struct memory_directory *d)
 {
-    *d = (struct memory_directory){
-        .bindings = bindings, .stays = stays, .owner = owner != NULL && owner->uid != geteuid() ? owner : NULL};
+    for (size_t i = 0; i < d->bindings->count; i++)
+        if (faccessat(d->fd, d->bindings->at[i].variable, F_OK, 0) != 0)
+            return false;
+    return faccessat(d->fd, READY, F_OK, 0) == 0;
+}
+
+int memory_directory_open(struct memory_directory *d, const char *path, struct err *err)
+{
+    if (d->owner != NULL && d->owner->uid == geteuid())
+        d->owner = NULL;
 
     TRY(make_and_lock(d, path, err));
     int rc = check(d, err);
-    if (rc == 0 && !stays)
+    if (rc == 0 && !d->stays)
         rc = start_cleaner(d, err);
+    if (rc == 0 && d->marks_ready) {
+        d->was_ready = has_all_files(d);
+        if (!d->was_ready)
+            (void)unlinkat(d->fd, READY, 0);
+    }
 
     d->is_open = rc == 0;
     if (rc != 0 && d->is_ours)
@@ -274,12 +300,22 @@ static int stage(const struct memory_directory *d, const struct binding *b, stru
     (void)unlinkat(d->fd, stage_name(b, staged), 0);
     int fd = openat(d->fd, staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
 
-    bool is_written = fd >= 0 && fchmod(fd, 0400) == 0 && io_write_all(fd, secret_borrow(b->value)) == 0 &&
+    const mode_t mode = d->is_group_readable ? 0440 : 0400;
+    bool is_written = fd >= 0 && fchmod(fd, mode) == 0 && io_write_all(fd, secret_borrow(b->value)) == 0 &&
                       (d->owner == NULL || fchown(fd, d->owner->uid, d->owner->gid) == 0);
     int rc = is_written ? 0 : err_set(err, ERR_IO, "cannot write %s/%s: %s", d->path, b->variable, strerror(errno));
     if (fd >= 0)
         (void)close(fd);
     return rc;
+}
+
+static int mark_ready(const struct memory_directory *d, struct err *err)
+{
+    int fd = openat(d->fd, READY, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0444);
+    if (fd < 0)
+        return file_fault(d->path, errno, "written", err);
+    (void)close(fd);
+    return 0;
 }
 
 int memory_directory_update(const struct memory_directory *d, struct err *err)
@@ -299,5 +335,8 @@ int memory_directory_update(const struct memory_directory *d, struct err *err)
         if (rc != 0 && is_due(b))
             (void)unlinkat(d->fd, stage_name(b, staged), 0);
     }
+
+    if (rc == 0 && d->marks_ready)
+        return mark_ready(d, err);
     return rc;
 }

@@ -9,19 +9,23 @@
 #include "orchestrator/cli/run/run_user.h"
 
 struct memory_directory { /* zeroed, it is closed */
-    char path[PATH_MAX];  /* absolute */
+    /* The caller sets these before memory_directory_open, and zeroes the rest. The pointers are borrowed. */
     const struct bindings *bindings;
     const struct run_user *owner; /* of the files; NULL: the caller */
-    int fd, lifeline;             /* the cleaner waits until the lifeline is closed */
+    bool stays;                   /* the files are never deleted */
+    bool is_group_readable;
+    bool marks_ready; /* the empty file ..ready says that all files are there */
+
+    char path[PATH_MAX]; /* absolute */
+    int fd, lifeline;    /* the cleaner waits until the lifeline is closed */
     pid_t cleaner;
     bool is_open, is_ours; /* is_ours: this run has created it */
-    bool stays;            /* the files are never deleted */
+    bool was_ready;        /* with marks_ready: an earlier run has left all files */
 };
 
-/* `path` is NULL for a new directory with a random name. The bindings and the owner are borrowed. It forks, so call it
- * before any thread or secret exists. Errors: ERR_CONFIG, ERR_IO. */
-MUST_CHECK int memory_directory_open(struct memory_directory *d, const char *path, bool stays,
-                                     const struct bindings *bindings, const struct run_user *owner, struct err *err);
+/* `path` is NULL for a new directory with a random name. It forks, so call it before any thread or secret exists.
+ * Errors: ERR_CONFIG, ERR_IO. */
+MUST_CHECK int memory_directory_open(struct memory_directory *d, const char *path, struct err *err);
 /* Replaces the files whose values have changed. A reader sees either the whole old file or the whole new one. Errors:
  * ERR_CONFIG, ERR_IO. */
 MUST_CHECK int memory_directory_update(const struct memory_directory *d, struct err *err);

@@ -55,6 +55,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return cli_usage("run: with --write-to, give --file, --template or --env-file, and no command");
     if (o->write_to == NULL && ((!has_variables && ours != 1) || ours + 1 >= operands.count))
         return cli_usage("run: give --file, --template, --env or one secret's name, then -- and the command");
+    if (o->write_to == NULL && (o->follows || o->is_group_readable))
+        return cli_usage("run: --follow and --group-readable need --write-to");
 
     a->call.waits_while_busy = true;
     o->stop_ms = JOB_STOP_MS;
@@ -95,8 +97,14 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct arguments, supervisor.directory, "dir", "DIR",
                 "Keep the files in this directory on tmpfs, as DIR/VAR (default: a new directory)."),
     OPTION_TEXT(struct arguments, supervisor.write_to, "write-to", "DIR",
-                "Write the files into this directory on tmpfs, leave them there and exit. No command is run, and each "
-                "line of --env-file becomes a file."),
+                "Write the files into this directory on tmpfs, leave them there and exit. No command is run, each "
+                "line of --env-file becomes a file, and VAR can be any file name, such as tls.key."),
+    OPTION_FLAG(struct arguments, supervisor.follows, "follow",
+                "With --write-to, keep running and replace the files when a secret gets a new value. DIR/..ready "
+                "appears when all files are there. "
+                "From then on, even after a restart, a secret that cannot be opened only causes a warning."),
+    OPTION_FLAG(struct arguments, supervisor.is_group_readable, "group-readable",
+                "With --write-to, let the files' group read them (mode 0440). In a pod, that is its fsGroup."),
     OPTION_FLAG(struct arguments, supervisor.exec, "exec",
                 "Replace this process with the command. Not with files or --on-change."),
     OPTION_TEXT(struct arguments, fd, "fd", "N",

@@ -84,7 +84,7 @@ static void set_needs(const struct walk_call *call, struct enf_request *r)
     }
 }
 
-/* The first request has all sources. */
+/* Until a request has got past the lookup, each one has all sources. */
 static void set_lookup(const struct sources *all, struct enf_request *r)
 {
     (void)enf_set_all_needed(r);
@@ -212,7 +212,7 @@ static int finish_opening(struct sources *all, struct enf_request *r, struct err
 {
     const struct enf_result *result = enf_result_of(r);
     const uint64_t now = clock_system_monotonic_ms();
-    size_t index = 0;
+    size_t index = 0, failures = 0;
     for (struct source *s = all->at; s < all->at + all->count; s++) {
         if (s->opening != r)
             continue;
@@ -226,14 +226,16 @@ static int finish_opening(struct sources *all, struct enf_request *r, struct err
             s->due_ms = 0;
         } else {
             record_failure(s, now);
+            failures++;
         }
     }
 
-    all->group_count += index + 1; /* no group of this request has a higher number */
+    if (failures < index)
+        all->group_count += index + 1; /* no group of this request has a higher number */
     if (result->code == 0)
         return 0;
 
-    if (result->is_missing && !sources_are_open(all))
+    if (result->is_missing && !sources_are_open(all) && all->missing_text == NULL)
         all->missing_text = strdup(result->text);
     bool adds_id = result->denial_id[0] != '\0' && strstr(result->text, result->denial_id) == NULL;
     return err_set(err, result->code, "%s%s%s", result->text, adds_id ? ", denial " : "",

@@ -3,7 +3,7 @@
  * One request opens all sources that are due, so that they share a walk. If they need several walks, that request only
  * sorts them into groups, which are then opened in parallel.
  *
- * At the start every source is due, all names are looked up before the first walk, and a failure ends the run. Later a
+ * At the start every source is due, and all names are looked up before the first walk. Later a
  * source becomes due when the watch reports a new version, or after a failure, for which it pauses twice as long each
  * time. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_RUN_SOURCES_H
@@ -55,7 +55,7 @@ MUST_CHECK int sources_open(struct sources *all, const struct walk_call *call, u
 MUST_CHECK int sources_prepare(struct sources *all, struct pollfd ret_fds[SOURCES_FDS], int *timeout_ms,
                                struct err *err);
 /* Call it after the wait, and then take every source's `fresh`, also after an error. Errors name the secret. After
- * one, a source that already has a secret tries again by itself. */
+ * one, its source tries again by itself. */
 MUST_CHECK int sources_step(struct sources *all, struct err *err);
 void sources_close(struct sources *all); /* cancels the requests and wipes the secrets */
 

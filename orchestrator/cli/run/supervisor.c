@@ -12,14 +12,14 @@
 struct supervisor {
     const struct supervisor_options *options;
     bool json, restarts;
-    int change_signal; /* 0 if the secrets are not watched */
+    int change_signal; /* 0 without --on-change */
     struct run_user user, owner;
     struct sources sources;
     struct bindings bindings;
     struct memory_directory directory;
     struct program program;
     struct job job;
-    bool has_values; /* all secrets have been opened once */
+    bool has_values; /* all secrets have been delivered once */
 };
 
 /* ---- options */
@@ -41,6 +41,11 @@ static int read_on_change(struct supervisor *s, const char *text, struct err *er
     return 0;
 }
 
+static bool is_watched(const struct supervisor_options *o)
+{
+    return o->on_change != NULL || o->follows;
+}
+
 static int check_combination(const struct supervisor_options *o, const struct bindings *bindings, struct err *err)
 {
     size_t files = bindings_count_files(bindings);
@@ -52,8 +57,10 @@ static int check_combination(const struct supervisor_options *o, const struct bi
         return err_set(err, ERR_USAGE, "--exec works only with --env: files and --on-change need a process that stays");
     if (files == 0 && (o->directory != NULL || o->file_owner != NULL))
         return err_set(err, ERR_USAGE, "--dir and --file-owner need --file or --template");
-    if (o->check_every != NULL && o->on_change == NULL)
-        return err_set(err, ERR_USAGE, "--check-every needs --on-change");
+    if (o->is_group_readable && o->file_owner != NULL)
+        return err_set(err, ERR_USAGE, "give either --group-readable or --file-owner");
+    if (o->check_every != NULL && !is_watched(o))
+        return err_set(err, ERR_USAGE, "--check-every needs --on-change or --follow");
     return 0;
 }
 
@@ -68,8 +75,7 @@ static int find_user(const char *text, const char *option, struct run_user *ret,
 static int read_options(struct supervisor *s, uint64_t *ret_check_ms, struct err *err)
 {
     const struct supervisor_options *o = s->options;
-    enum binding_kind listed_kind = o->write_to != NULL ? BINDING_FILE : BINDING_ENV;
-    TRY(binding_options_read(&o->bindings, listed_kind, &s->bindings, &s->sources, err));
+    TRY(binding_options_read(&o->bindings, o->write_to != NULL, &s->bindings, &s->sources, err));
     TRY(check_combination(o, &s->bindings, err));
 
     if (o->user != NULL)
@@ -79,7 +85,7 @@ static int read_options(struct supervisor *s, uint64_t *ret_check_ms, struct err
 
     if (o->on_change != NULL)
         TRY(read_on_change(s, o->on_change, err));
-    *ret_check_ms = o->on_change != NULL ? CHECK_MS : 0;
+    *ret_check_ms = is_watched(o) ? CHECK_MS : 0;
     return o->check_every != NULL ? cli_span(o->check_every, "check-every", ret_check_ms, err) : 0;
 }
 
@@ -87,7 +93,8 @@ static int read_options(struct supervisor *s, uint64_t *ret_check_ms, struct err
 
 static void warn(const struct supervisor *s, struct err *err)
 {
-    (void)err_wrap(err, err->code, "warning: the command keeps the values that it has");
+    (void)err_wrap(err, err->code, "warning: the %s keeps the values that it has",
+                   s->options->follows ? "directory" : "command");
     (void)cli_fail(err, s->json);
 }
 
@@ -115,8 +122,29 @@ static int start_command(struct supervisor *s, struct err *err)
 
     if (s->change_signal == 0)
         sources_close(&s->sources);
-    if (s->options->write_to == NULL)
-        TRY(program_start(&s->program, &s->bindings, s->directory.path, &s->job, err));
+    TRY(program_start(&s->program, &s->bindings, s->directory.path, &s->job, err));
+    bindings_wipe(&s->bindings);
+    return 0;
+}
+
+/* A sidecar that exits takes its pod out of service. So once the files exist, a failure is only a warning. */
+static int fail_unless_delivered(const struct supervisor *s, struct err *why, struct err *err)
+{
+    if (!s->has_values && !s->directory.was_ready)
+        return err_set(err, why->code, "%s", why->text);
+    warn(s, why);
+    return 0;
+}
+
+static int write_first_files(struct supervisor *s, struct err *err)
+{
+    struct err why = {0};
+    bool is_changed;
+    if (deliver(s, &is_changed, &why) != 0)
+        TRY(fail_unless_delivered(s, &why, err));
+    else
+        s->has_values = true;
+
     bindings_wipe(&s->bindings);
     return 0;
 }
@@ -129,18 +157,21 @@ struct changes {
     const struct source *last;
 };
 
-static void notify_command(struct supervisor *s, const struct changes *c)
+static void report_changes(const struct supervisor *s, const struct changes *c, const char *action)
 {
-    const char *action = s->restarts ? "restarting" : "signalling";
-    if (!c->has_new_value || !job_takes_changes(&s->job, s->restarts))
-        return;
-
     if (!s->json && c->count == 1)
-        fprintf(stderr, "enfilade: secret '%s' has changed (version %llu): %s the command\n", c->last->name,
+        fprintf(stderr, "enfilade: secret '%s' has changed (version %llu): %s\n", c->last->name,
                 (unsigned long long)enf_secret_generation(c->last->secret), action);
     else if (!s->json)
-        fprintf(stderr, "enfilade: %zu secrets have changed: %s the command\n", c->count, action);
+        fprintf(stderr, "enfilade: %zu secrets have changed: %s\n", c->count, action);
+}
 
+static void notify_command(struct supervisor *s, const struct changes *c)
+{
+    if (!job_takes_changes(&s->job, s->restarts))
+        return;
+
+    report_changes(s, c, s->restarts ? "restarting the command" : "signalling the command");
     if (s->restarts)
         job_restart(&s->job);
     else
@@ -209,23 +240,27 @@ static void take_changes(struct supervisor *s)
         }
     }
 
-    notify_command(s, &c);
+    if (c.has_new_value && s->options->follows)
+        report_changes(s, &c, "the files were replaced");
+    else if (c.has_new_value)
+        notify_command(s, &c);
 }
 
 static int step_sources(struct supervisor *s, struct err *err)
 {
     struct err why = {0};
-    int rc = sources_step(&s->sources, &why);
-    if (!s->has_values) {
-        (void)swap_versions(s->sources.at, s->sources.count);
-        if (rc != 0)
-            return err_set(err, rc, "%s", why.text);
+    if (sources_step(&s->sources, &why) != 0)
+        TRY(fail_unless_delivered(s, &why, err));
+    if (s->has_values) {
+        take_changes(s);
         return 0;
     }
 
-    if (rc != 0)
-        warn(s, &why);
-    take_changes(s);
+    const bool has_news = swap_versions(s->sources.at, s->sources.count) > 0;
+    for (size_t i = 0; i < s->sources.count; i++)
+        drop_fresh(&s->sources.at[i]);
+    if (has_news && s->options->write_to != NULL && sources_are_open(&s->sources))
+        return write_first_files(s, err);
     return 0;
 }
 
@@ -248,7 +283,7 @@ static int run_round(struct supervisor *s, struct err *err)
     if (s->job.state != JOB_ENDED)
         TRY(step_sources(s, err));
 
-    if (s->job.state == JOB_WAITING && sources_are_open(&s->sources))
+    if (s->options->write_to == NULL && s->job.state == JOB_WAITING && sources_are_open(&s->sources))
         return start_command(s, err);
     return 0;
 }
@@ -265,12 +300,18 @@ static int supervise(struct supervisor *s, const struct walk_call *call, char **
 
     s->job = (struct job){.stop_ms = o->stop_ms, .is_watched = check_ms > 0, .is_quiet = s->json};
     TRY(job_open(&s->job, err));
+
+    s->directory = (struct memory_directory){.bindings = &s->bindings,
+                                             .owner = o->file_owner != NULL ? &s->owner : user,
+                                             .stays = only_writes,
+                                             .is_group_readable = o->is_group_readable,
+                                             .marks_ready = o->follows};
     if (bindings_count_files(&s->bindings) > 0)
-        TRY(memory_directory_open(&s->directory, only_writes ? o->write_to : o->directory, only_writes, &s->bindings,
-                                  o->file_owner != NULL ? &s->owner : user, err));
+        TRY(memory_directory_open(&s->directory, only_writes ? o->write_to : o->directory, err));
     TRY(sources_open(&s->sources, call, check_ms, err));
 
-    while (s->job.state != JOB_ENDED && !(only_writes && s->has_values))
+    const bool writes_once = only_writes && !o->follows;
+    while (s->job.state != JOB_ENDED && !(writes_once && s->has_values))
         TRY(run_round(s, err));
     return 0;
 }
@@ -289,7 +330,7 @@ int supervisor_run(const struct supervisor_options *o, const struct walk_call *c
     job_close(&s.job);
 
     int exit_code = s.job.exit_code;
-    if (s.sources.missing_text != NULL)
+    if (rc != 0 && s.sources.missing_text != NULL)
         exit_code = cli_fail_with(rc, s.sources.missing_text, call->json);
     else if (rc != 0)
         exit_code = cli_fail(&err, call->json);

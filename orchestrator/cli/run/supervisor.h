@@ -7,7 +7,7 @@
 struct supervisor_options { /* as they were typed; NULL if absent */
     struct binding_options bindings;
     const char *on_change, *check_every, *user, *file_owner, *directory, *write_to;
-    bool exec;
+    bool exec, follows, is_group_readable;
     uint64_t stop_ms;
 };
 

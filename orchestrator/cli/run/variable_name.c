@@ -34,6 +34,20 @@ bool variable_name_join(struct bytes prefix, struct bytes rest, variable_name re
     return true;
 }
 
+bool variable_name_of_file(struct bytes name, variable_name ret)
+{
+    if (name.len == 0 || name.len > VARIABLE_NAME_MAX)
+        return false;
+
+    for (size_t i = 0; i < name.len; i++) {
+        if (name.p[i] < ' ' || name.p[i] == '/')
+            return false;
+        ret[i] = (char)name.p[i];
+    }
+    ret[name.len] = '\0';
+    return !str_equal(ret, ".") && strncmp(ret, "..", 2) != 0;
+}
+
 /* Without the final '_', the prefix P and the field ATH would set PATH. */
 int variable_name_check_prefix(const char *prefix, struct err *err)
 {

@@ -28,6 +28,7 @@ SECRETS = {
     "keys": b"GOOD=1\nbad.key=1",
     "rotating": b"KEY=one",
     "restarting": b"one",
+    "followed": b"KEY=one",
 }
 w = memory = None
 as_root = unittest.skipUnless(os.geteuid() == 0, "needs root")
@@ -236,7 +237,9 @@ class Fields(Case):
             self.assertEqual((done.code, files()), (0, {"A": (value, 0o400), "B": (SECRETS["binary"], 0o400)}), done.err)
         before = files()
         for options, words in ((["--file", "B=json#host"], "no field"), (["--env", "B=json"], "only files"), (["--", "true"], "no command"),
-                               (["--on-change", "HUP"], "runs no command"), (["--write-to", world.TOP / "deploy"], "--write-to: ")):
+                               (["--on-change", "HUP"], "runs no command"), (["--write-to", world.TOP / "deploy"], "--write-to: "),
+                               (["--group-readable"], "the group cannot enter"), (["--group-readable", "--file-owner", "0"], "either"),
+                               *((["--file", f"{name}=json"], "a file's name") for name in ("", ".", "..ready", "a/b", "a\nb", "x" * 129))):
             done = write("--file", "A=password", *options)
             self.assertEqual((done.code, files()), (2, before))
             self.assertIn(words, done.err)
@@ -300,6 +303,79 @@ class Changes(Case):
         process.stdin.write(b"\n")
         process.stdin.flush()
         self.assertEqual(process.wait(LONG_S), 7)
+
+
+class Sidecar(Case):
+    def setUp(self):
+        self.volume = memory / "volume"
+        self.volume.mkdir()
+        self.addCleanup(shutil.rmtree, self.volume)
+        self.files = self.volume / "secrets"
+
+    def follow(self, *options):
+        words = [BIN / "enfilade", "run", "--config", w.config(), "--write-to", self.files, "--follow", *options]
+        process = subprocess.Popen(words, env=w.env, stderr=subprocess.PIPE, umask=0o077)
+        self.addCleanup(process.communicate)
+        self.addCleanup(process.kill)
+        return process
+
+    def wait_until_ready(self):
+        until((self.files / "..ready").exists, LONG_S, "the files are there")
+
+    def kill(self, process):
+        process.kill()
+        self.assertEqual(process.wait(), -signal.SIGKILL)
+
+    @as_root
+    def test_only_the_group_of_the_volume_reads_the_files_which_can_have_any_name(self):
+        os.chown(self.volume, 0, 2000)
+        self.volume.chmod(0o3777)  # as a kubelet does for fsGroup
+        names = ["tls.key", ".tls.key", "ready", "1 ü", "x" * 128]
+        self.follow("--group-readable", *(f"--file={name}=json#user" for name in names), "--env-file", self.file("names.env", "ca.crt=json#port"))
+        self.wait_until_ready()
+        self.assertCountEqual(os.listdir(self.files), [*names, "ca.crt", "..ready"])
+        for groups, expected in (([2000], b"shop" * len(names)), ([], b"")):
+            read = subprocess.run(["cat", *(self.files / name for name in names)], user=NOBODY, group=NOBODY, extra_groups=groups,
+                                  capture_output=True, check=False)
+            self.assertEqual(read.stdout, expected)
+
+    def test_the_files_follow_versions_and_outlive_a_restart_that_cannot_replace_them(self):
+        def wait_for(value):
+            until(lambda: (self.files / "key").read_text() == value, LONG_S, f"the file has the value {value}")
+        process = self.follow("--file", "key=followed#KEY")
+        self.wait_until_ready()
+        store("followed", b"KEY=two", 2)
+        wait_for("two")
+        self.kill(process)
+
+        store("followed", b"OTHER=three", 3)
+        w.localnet("stop", "n1")
+        process = self.follow("--file", "key=followed#KEY")
+        try:
+            self.wait_for_error(process, "keeps the values")
+        finally:
+            w.localnet("start", "n1")
+        self.wait_for_error(process, "none of its lines sets")
+        wait_for("two")
+        store("followed", b"KEY=four", 4)
+        wait_for("four")
+        process.terminate()
+        process.wait(LONG_S)
+        self.assertCountEqual(os.listdir(self.files), ["key", "..ready"])
+
+    def test_a_start_fails_only_if_a_file_is_missing_and_no_retry_prints_a_value(self):
+        process = self.follow("--file", "A=password")
+        self.wait_until_ready()
+        self.kill(process)
+
+        process = self.follow("--env-file", self.file("values.env", "A=hunter2"))
+        for _ in range(2):
+            self.assertRegex(read_line(process, LONG_S, errors=True), r"^(?!.*hunter2).*keeps the values.*line 1")
+        self.kill(process)
+
+        self.assertEqual(self.follow("--file", "A=password", "--file", "B=never-sealed").wait(LONG_S), 3)
+        self.assertEqual(os.listdir(self.files), ["A"])
+        self.assertIn("need --write-to", self.refusal("--file", "A=password", "--follow"))
 
 
 if __name__ == "__main__":
