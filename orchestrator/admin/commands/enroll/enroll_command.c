@@ -20,6 +20,7 @@
 
 #define SEEN_MAX 256u /* items that are remembered */
 #define OUTPUT_MAX 16384u
+#define CONFIGMAP_MAX 1048576u /* the limit of Kubernetes */
 #define BACKOFF_MIN_MS 8000u
 #define BACKOFF_MAX_MS (JOIN_ITEMS_POLL_MS_MAX * 3 / 4) /* a pause is up to a third longer */
 #define POST_MS 600000u                                 /* how long busy nodes are asked to take the request */
@@ -27,7 +28,7 @@
 struct enrolment {
     struct enrollee_options options;
     const char *invitation, *wait;
-    bool json, needs_new_certificate;
+    bool json, needs_new_certificate, prints_configmap;
 
     uint64_t wait_ms, started_ms;
     uint64_t polled_ms;  /* when the last poll began, counted from started_ms */
@@ -387,11 +388,16 @@ static int print_result(const struct enrolment *e, struct err *err)
 
 /* ---- the client.yaml of an image */
 
-static int check_guest_options(const struct enrollee_options *o, struct err *err)
+static bool has_host_options(const struct enrollee_options *o)
 {
     const struct tpm_proof_options *tpm = &o->tpm;
     const bool has_tpm = tpm->tcti != NULL || tpm->ak != NULL || tpm->ek != NULL || tpm->ek_cert != NULL;
-    if (o->dir == NULL || o->name != NULL || o->for_image != NULL || o->pcrs != NULL || has_tpm)
+    return o->name != NULL || o->for_image != NULL || o->pcrs != NULL || has_tpm;
+}
+
+static int check_guest_options(const struct enrollee_options *o, struct err *err)
+{
+    if (o->dir == NULL || has_host_options(o))
         return err_set(err, ERR_USAGE, "--guest requires --dir, and takes no --name, --for-image or TPM options");
     return 0;
 }
@@ -406,10 +412,33 @@ static int check_image_options(const struct enrollee_options *o, struct err *err
     return 0;
 }
 
+static int fetch_for_image(struct enrolment *e, struct err *err)
+{
+    struct invitation invitation;
+    TRY(choose_invitation(e, &invitation, err));
+    TRY(join_link_open(&invitation, &e->link, err));
+    TRY(join_link_refresh(&e->link, err)); /* a minority could hide a newer root */
+
+    if (newest_root(e)->root.owner_count == 0)
+        return err_set(err, ERR_CONFIG, "the network has no owners yet, so the image could open no secret: add one");
+    return 0;
+}
+
+static int print_configmap(struct enrolment *e, struct err *err)
+{
+    if (e->options.dir != NULL || has_host_options(&e->options) || e->json)
+        return err_set(err, ERR_USAGE, "--configmap takes only an INVITATION");
+    TRY(fetch_for_image(e, err));
+
+    struct buf out;
+    buf_init(&out, CONFIGMAP_MAX);
+    TRY(enrollee_write_configmap(e->link.remote->shelf, e->link.remote->network, &out, err));
+    return cli_print(&out);
+}
+
 static int configure_image(struct enrolment *e, struct err *err)
 {
     char hash[2 * HASH_LEN + 1];
-    struct invitation invitation;
     if (e->options.is_guest)
         TRY(check_guest_options(&e->options, err));
     else
@@ -417,12 +446,7 @@ static int configure_image(struct enrolment *e, struct err *err)
 
     TRY(enrollee_open(&e->options, &e->me, err));
     config_edit_state(e->me.config_path.text, e->me.certificate.text, e->me.key.text, e->files_before);
-    TRY(choose_invitation(e, &invitation, err));
-    TRY(join_link_open(&invitation, &e->link, err));
-    TRY(join_link_refresh(&e->link, err)); /* a minority could hide a newer root */
-
-    if (newest_root(e)->root.owner_count == 0)
-        return err_set(err, ERR_CONFIG, "the network has no owners yet, so the image could open no secret: add one");
+    TRY(fetch_for_image(e, err));
     TRY(enrollee_write_config(&e->me, e->link.remote, err));
 
     hex_encode(BYTES_OF(newest_root(e)->hash), hash);
@@ -494,8 +518,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return err_set(err, ERR_USAGE, "--new-certificate must wait for the certificate: leave out --wait 0");
 
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
+    e->me.lock = -1;
     int rc;
-    if (e->options.for_image != NULL || e->options.is_guest)
+    if (e->prints_configmap)
+        rc = print_configmap(e, err);
+    else if (e->options.for_image != NULL || e->options.is_guest)
         rc = configure_image(e, err);
     else
         rc = enrol(e, err);
@@ -532,6 +559,8 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct enrolment, options.is_guest, "guest",
                 "Enrol nothing, and write into --dir the client.yaml of an image whose workloads have no key, and are "
                 "admitted on their evidence alone."),
+    OPTION_FLAG(struct enrolment, prints_configmap, "configmap",
+                "Like --guest, but print a Kubernetes ConfigMap for pods that prove their service account."),
     OPTION_JSON(struct enrolment, json),
 };
 

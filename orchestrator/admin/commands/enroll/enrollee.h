@@ -47,5 +47,7 @@ MUST_CHECK int enrollee_check_enrolled(struct enrollee *e, const struct remote *
 /* Writes client.yaml, which pins the newest root and its owners. In an existing file, other keys are kept. On a host
  * whose client.yaml belongs to an image, it only updates the cached documents. */
 MUST_CHECK int enrollee_write_config(const struct enrollee *e, const struct remote *r, struct err *err);
+/* Appends a Kubernetes ConfigMap with the client.yaml and the root for pods, which are guests. */
+MUST_CHECK int enrollee_write_configmap(const struct shelf *s, const char *network, struct buf *out, struct err *err);
 
 #endif

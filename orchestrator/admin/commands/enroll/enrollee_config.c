@@ -167,6 +167,18 @@ static void set_servers(const struct roster *roster, struct buf *text)
     }
 }
 
+static void set_pins(const struct shelf *s, const char *root_path, struct buf *text)
+{
+    const struct document *root = shelf_root(s);
+    char hash[2 * HASH_LEN + 1];
+    hex_encode(BYTES_OF(root->hash), hash);
+
+    config_edit_set(text, "root", "\"%s\"", root_path);
+    config_edit_set(text, "root_hash", "%s", hash);
+    set_owners(&root->root, text);
+    set_servers(&shelf_roster(s)->roster, text);
+}
+
 static void set_device(const struct enrollee *e, struct buf *text)
 {
     const struct client_config *c = e->config;
@@ -223,8 +235,6 @@ int enrollee_write_config(const struct enrollee *e, const struct remote *r, stru
 {
     const bool is_for_image = e->options->for_image != NULL;
     const struct document *root = shelf_root(r->shelf);
-    const struct document *roster = shelf_roster(r->shelf);
-    char hash[2 * HASH_LEN + 1];
     struct path root_file;
     struct buf text;
 
@@ -251,10 +261,37 @@ int enrollee_write_config(const struct enrollee *e, const struct remote *r, stru
         set_device(e, &text);
     set_attester(e, &text);
 
-    hex_encode(BYTES_OF(root->hash), hash);
-    config_edit_set(&text, "root", "\"%s\"", path_from(e->directory.text, &root_file));
-    config_edit_set(&text, "root_hash", "%s", hash);
-    set_owners(&root->root, &text);
-    set_servers(&roster->roster, &text);
+    set_pins(r->shelf, path_from(e->directory.text, &root_file), &text);
     return config_edit_write(e->config_path.text, &text, err);
+}
+
+/* ---- the same as a ConfigMap */
+
+static void put_block(const char *key, struct bytes text, struct buf *out)
+{
+    struct cursor c = {text};
+    struct bytes line;
+    buf_printf(out, "  %s: |\n", key);
+    while (cursor_line(&c, &line) == 0)
+        buf_printf(out, "    %.*s\n", PRINTF_BYTES(line));
+}
+
+int enrollee_write_configmap(const struct shelf *s, const char *network, struct buf *out, struct err *err)
+{
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, CONFIG_EDIT_MAX);
+    buf_printf(&text, "enfilade: client/v1\nnetwork: %s\n", network);
+    buf_str(&text, "attester: {kind: command, command: [enfilade-jwt, kubernetes]}\n");
+    set_pins(s, "root.note", &text);
+    if (!buf_ok(&text))
+        return err_nomem(err);
+
+    buf_str(out, "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: enfilade}\ndata:\n");
+    put_block("client.yaml", buf_view(&text), out);
+
+    /* In base64, no character of the signed text can change on its way or be taken for YAML. */
+    buf_str(out, "binaryData:\n  root.note: ");
+    buf_base64(out, shelf_root(s)->note);
+    buf_str(out, "\n");
+    return 0;
 }
