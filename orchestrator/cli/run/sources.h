@@ -3,9 +3,8 @@
  * One request opens all sources that are due, so that they share a walk. If they need several walks, that request only
  * sorts them into groups, which are then opened in parallel.
  *
- * At the start every source is due, and all names are looked up before the first walk. Later a
- * source becomes due when the watch reports a new version, or after a failure, for which it pauses twice as long each
- * time. */
+ * At the start every source is due, and all names are looked up before the first walk. Later a source becomes due when
+ * the watch reports a new version, or after a failure, for which it pauses twice as long each time. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_RUN_SOURCES_H
 #define ENFILADE_ORCHESTRATOR_CLI_RUN_SOURCES_H
 
