@@ -16,58 +16,68 @@ apiVersion: v1
 kind: ServiceAccount
 metadata: {name: issuer, namespace: enfilade}
 ---
-apiVersion: batch/v1
-kind: CronJob
-metadata: {name: issuer, namespace: enfilade}
-spec:
-  schedule: "*/5 * * * *" # nodes refuse the tokens of a new key until the next run
-  concurrencyPolicy: Forbid
-  successfulJobsHistoryLimit: 1
-  jobTemplate:
+apiVersion: v1
+kind: List
+items:
+  - apiVersion: batch/v1
+    kind: CronJob
+    metadata: {name: issuer, namespace: enfilade}
     spec:
-      activeDeadlineSeconds: 240
-      backoffLimit: 2
-      template:
-        spec:
-          serviceAccountName: issuer
-          restartPolicy: Never
-          securityContext:
-            runAsNonRoot: true
-            runAsUser: 65532
-            seccompProfile: {type: RuntimeDefault}
-          containers:
-            - name: publish
-              image: registry.example/enfilade:0.5
-              workingDir: /tmp
-              command:
-                - sh
-                - -euc
-                - |
-                  account=/var/run/secrets/kubernetes.io/serviceaccount
-                  host=$KUBERNETES_SERVICE_HOST
-                  case $host in *:*) host="[$host]" ;; esac
-                  download() {
-                      sed 's/^/Authorization: Bearer /' $account/token |
-                          curl -fsS --noproxy '*' --max-time 30 --cacert $account/ca.crt -H @- "https://$host:$KUBERNETES_SERVICE_PORT$1"
-                  }
-                  download /.well-known/openid-configuration >discovery.json
-                  download /openid/v1/jwks >jwks.json
-                  issuer=$(sed 's/.*"issuer": *"\([^"]*\)".*/\1/' discovery.json)
-
-                  # The mounted key belongs to root, and enfilade refuses a key that other users can read.
-                  install -m 600 /etc/issuer/key.pem key.pem
-                  name=$(cat /etc/issuer/name)
-                  enfilade connect "$(cat /etc/issuer/invitation)" --config ./client.yaml --name "$name" --json
-                  enfilade issuer publish --config ./client.yaml --name "$name" --issuer "$issuer" --jwks jwks.json
-              resources:
-                requests: {cpu: 10m, memory: 32Mi}
+      schedule: "*/5 * * * *" # nodes refuse the tokens of a new key until the next run
+      concurrencyPolicy: Forbid
+      successfulJobsHistoryLimit: 1
+      jobTemplate:
+        spec: &job
+          activeDeadlineSeconds: 240
+          backoffLimit: 2
+          template:
+            spec:
+              serviceAccountName: issuer
+              restartPolicy: Never
               securityContext:
-                allowPrivilegeEscalation: false
-                capabilities: {drop: [ALL]}
-                readOnlyRootFilesystem: true
-              volumeMounts:
-                - {name: issuer, mountPath: /etc/issuer, readOnly: true}
-                - {name: tmp, mountPath: /tmp}
-          volumes:
-            - {name: issuer, secret: {secretName: issuer}}
-            - {name: tmp, emptyDir: {medium: Memory}}
+                runAsNonRoot: true
+                runAsUser: 65532
+                seccompProfile: {type: RuntimeDefault}
+              containers:
+                - name: publish
+                  image: registry.example/enfilade:0.5
+                  workingDir: /tmp
+                  command:
+                    - sh
+                    - -euc
+                    - |
+                      account=/var/run/secrets/kubernetes.io/serviceaccount
+                      host=$KUBERNETES_SERVICE_HOST
+                      case $host in *:*) host="[$host]" ;; esac
+                      download() {
+                          sed 's/^/Authorization: Bearer /' $account/token |
+                              curl -fsS --noproxy '*' --max-time 30 --cacert $account/ca.crt -H @- "https://$host:$KUBERNETES_SERVICE_PORT$1"
+                      }
+                      download /.well-known/openid-configuration >discovery.json
+                      download /openid/v1/jwks >jwks.json
+                      issuer=$(sed 's/.*"issuer": *"\([^"]*\)".*/\1/' discovery.json)
+
+                      # The mounted key belongs to root, and enfilade refuses a key that other users can read.
+                      install -m 600 /etc/issuer/key.pem key.pem
+                      name=$(cat /etc/issuer/name)
+                      enfilade connect "$(cat /etc/issuer/invitation)" --config ./client.yaml --name "$name" --json
+                      enfilade issuer publish --config ./client.yaml --name "$name" --issuer "$issuer" --jwks jwks.json
+                  resources:
+                    requests: {cpu: 10m, memory: 32Mi}
+                  securityContext:
+                    allowPrivilegeEscalation: false
+                    capabilities: {drop: [ALL]}
+                    readOnlyRootFilesystem: true
+                  volumeMounts:
+                    - {name: issuer, mountPath: /etc/issuer, readOnly: true}
+                    - {name: tmp, mountPath: /tmp}
+              volumes:
+                - {name: issuer, secret: {secretName: issuer}}
+                - {name: tmp, emptyDir: {medium: Memory}}
+  # The first pods need not wait for the schedule.
+  - apiVersion: batch/v1
+    kind: Job
+    metadata: {name: issuer-first, namespace: enfilade}
+    spec:
+      <<: *job
+      ttlSecondsAfterFinished: 60

@@ -30,13 +30,13 @@ def free_port(host):
 
 
 class Cluster:
-    def __init__(self, directory):
+    def __init__(self, directory, host=None, port=None):
         self.programs = {name: installed.require(name) for name in ("etcd", "kube-apiserver")}
         self.dir = pathlib.Path(directory)
         self.dir.mkdir(parents=True, exist_ok=True)
         # With an address of its own, the ports cannot be taken by a test that runs at the same time.
-        self.host = f"127.{200 + secrets.randbelow(50)}.{secrets.randbelow(256)}.{1 + secrets.randbelow(254)}"
-        self.port = free_port(self.host)
+        self.host = host or f"127.{200 + secrets.randbelow(50)}.{secrets.randbelow(256)}.{1 + secrets.randbelow(254)}"
+        self.port = port or free_port(self.host)
         self.url, self.etcd_url = f"https://{self.host}:{self.port}", None
         self.ca, self.admin_token = self.dir / "tls.crt", secrets.token_hex(16)
         self.etcd = self.api = None
@@ -138,13 +138,13 @@ class Cluster:
         kept = {key: value for key, value in env.items() if key == "PATH" or key.endswith("SAN_OPTIONS")}
         return world.execute([*shell, script], kept | {"KUBERNETES_SERVICE_HOST": self.host, "KUBERNETES_SERVICE_PORT": str(self.port)}, cwd=work)
 
-    def kubeconfig(self):
-        """Writes the administrator's configuration for kubectl, and returns its path."""
-        path = self.dir / "kubeconfig"
+    def kubeconfig(self, name="kubeconfig", token=None):
+        """Writes a configuration for kubectl, and returns its path. Without a token, it is the administrator's."""
+        path = self.dir / name
         path.write_text(json.dumps({
             "apiVersion": "v1", "kind": "Config", "current-context": "test",
             "clusters": [{"name": "test", "cluster": {"server": self.url, "certificate-authority": str(self.ca)}}],
-            "users": [{"name": "admin", "user": {"token": self.admin_token}}],
+            "users": [{"name": "admin", "user": {"token": token or self.admin_token}}],
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}]}))
         return path
 
