@@ -221,6 +221,10 @@ static void count_answer(struct answers *a, const char *who, int rc, const struc
         snprintf(a->fetch_error.text + used, FETCH_ERROR_MAX - used, "; nor %s", who);
     else if (a->fetch_error.code == 0 || (explains && a->fetch_error.code != rc))
         err_set(&a->fetch_error, rc, "%.*s", FETCH_ERROR_MAX, why->text);
+
+    /* A busy server is worth waiting for, also if another one is down. */
+    if (rc == ERR_BUSY && err_exit(a->fetch_error.code) == EXIT_UNAVAILABLE)
+        a->fetch_error.code = ERR_BUSY;
 }
 
 static void ask(const struct gather_request *s, const struct client_operation *op, const char *envelope_hex,
@@ -228,6 +232,8 @@ static void ask(const struct gather_request *s, const struct client_operation *o
 {
     struct err why = {0};
     int rc = fetch_all(s, op, envelope_hex, at, &why);
+    if (rc == ERR_CLOSED && depot_is_guest(s->depot)) /* a node without room for a guest closes after the handshake */
+        rc = ERR_BUSY;
     count_answer(a, at->node, rc, &why);
 }
 

@@ -77,11 +77,24 @@ static void walk_finish(struct walk *w, int rc)
     w->rc = rc;
 }
 
+static void renew_deadline(struct walk *w);
+
+/* A full node also closes connections after the handshake: those of new guests, and older ones to admit newer ones. */
+static bool was_turned_away(const struct attempt *a, int code)
+{
+    const struct walk *w = a->walk;
+    if (a->client == NULL)
+        return false;
+
+    const bool may_be_full = w->heard_busy || a->was_turned_away || depot_is_guest(w->in.depot);
+    return client_was_turned_away(a->client) || (code == ERR_CLOSED && may_be_full && w->in.busy_wait.extend != NULL);
+}
+
 static void attempt_failed(struct attempt *a, const struct err *why, bool denied, struct bytes denial_id)
 {
     struct walk *w = a->walk;
     char before[sizeof(a->why)];
-    bool turned_away = a->client != NULL && client_was_turned_away(a->client);
+    bool turned_away = !denied && was_turned_away(a, why->code);
     attempt_stop(a);
 
     memcpy(before, a->why, sizeof(before));
@@ -99,6 +112,8 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
         report_visit(a, why->code, why->text, denial_id, NULL);
     a->retry_after_ms = 0;
 
+    if (turned_away) /* a node that has no room for a connection cannot answer Busy */
+        renew_deadline(w);
     if (walk_backoff_postpones(a, why->code, denied, named_ms))
         return;
 
@@ -382,8 +397,6 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
     attempt_failed(a, &copy, denied, denial_id);
     walk_step(w);
 }
-
-static void renew_deadline(struct walk *w);
 
 static void on_busy(void *arg, uint64_t retry_after_ms)
 {
@@ -802,7 +815,7 @@ size_t walk_refused_secret(const struct walk *w)
 bool walk_has_failure(const struct walk *w, int code)
 {
     for (unsigned i = 0; i < w->plan.count; i++)
-        if (w->plan.members[i].code == code)
+        if (w->plan.members[i].code == code || (code == ERR_BUSY && w->attempts[i].was_turned_away))
             return true;
     return false;
 }

@@ -14,16 +14,20 @@ import concurrent_opens
 import costs
 import metered_token
 import secret_sets
+import wording
 import world
 
 WORKERS = 6
 NEVER = 2**63 - 1
 NAMES = [f"shop/s{number}" for number in range(12)]
-WAITING = "the nodes are busy"
 
 
 def variables(names):
     return [word for number, name in enumerate(names) for word in ("--env", f"V{number}={name}")]
+
+
+def source_of(config):
+    return re.search(r'source: "(.*)"', config.read_text())[1]
 
 
 class Replicas(unittest.TestCase):
@@ -93,16 +97,21 @@ class Replicas(unittest.TestCase):
         self.assertEqual([run.wait(300) for run in runs], [0] * WORKERS)
         self.assertNotIn("no answer in time", self.w.log("n3"), "a worker got its release only after another had timed out")
 
-    def test_only_run_outlasts_its_deadline_while_a_node_is_busy(self):
-        name = "shop/rationed"
+    def store_on_limited_node(self, name, limit):
+        """The last stage is n4 alone. Returns the functions that advance and stop its clock."""
         self.sets.store(name, members={"gate": (1, ["n1"]), "final": (1, ["n4"])})
         node_env, advance_node = self.own_clock("node")
         node_env, stop_node_at = self.stoppable(node_env)
         self.addCleanup(self.restart, "n4")
         self.addCleanup(self.w.node_yaml("n4").write_text, self.w.node_yaml("n4").read_text())
-        self.w.configure("n4", "limits: {begins_per_minute: 1}\n")
+        self.w.configure("n4", f"limits: {{{limit}: 1}}\n")
         self.restart("n4", env=node_env)
+        self.addCleanup(stop_node_at, NEVER)
+        return advance_node, stop_node_at
 
+    def test_only_run_outlasts_its_deadline_while_a_node_is_busy(self):
+        name = "shop/rationed"
+        advance_node, stop_node_at = self.store_on_limited_node(name, "begins_per_minute")
         run = ("run", *variables([name]))
         commands = [((*run, "--", "true"), ""), (("run", name, "--", "true"), ""),
                     ((*run, "--wait=30s", "--", "true"), ""), ((*run, "--", "true"), "deadline_s: 30\n"), (("secret", "get", name), "")]
@@ -113,9 +122,8 @@ class Replicas(unittest.TestCase):
             config.write_text(re.sub(r"(?m)^deadline_s:.*\n", "", config.read_text()) + more)
             started.append(self.start(*arguments, config=config, env=env))
         stop_node_at(time.monotonic_ns())  # so that the rations are not refilled
-        self.addCleanup(stop_node_at, NEVER)
         patient, limited = started[:2], started[2:]
-        world.until(lambda: all(WAITING in one.log() for one in patient), 10, "`run` says that it waits")
+        world.until(lambda: all(wording.NODES_ARE_BUSY in one.log() for one in patient), 10, "`run` says that it waits")
 
         while any(one.poll() is None for one in limited):
             busy = self.counted("busy")["n4"]
@@ -128,9 +136,34 @@ class Replicas(unittest.TestCase):
         self.assertEqual([one.wait(300) for one in patient], [0, 0])
         self.assertEqual((self.counted("releases") - before)["n1"], 2 * len(commands), "a workload has repeated the first stage")
 
+    def test_run_waits_an_hour_for_a_node_without_room_for_its_connection(self):
+        name = "shop/crowded"
+        _, stop_node_at = self.store_on_limited_node(name, "connections_per_address")
+        stop_node_at(time.monotonic_ns())  # so that no connection counts as idle
+        env, advance = self.own_clock("crowd")
+        runs, occupants = [], []
+        for arguments, config in zip([variables([name]), [name], [name]], concurrent_opens.hosts(self.w, 3)):
+            config.write_text(re.sub(r"(?m)^deadline_s:.*\n", "", config.read_text()))
+            occupants.append(self.enterContext(socket.create_connection((self.w.address("n4"), world.PORT), source_address=(source_of(config), 0))))
+            runs.append(self.start("run", *arguments, "--", "true", config=config, env=env))
+        world.until(lambda: all(wording.NODES_ARE_BUSY in run.log() for run in runs), 10, "`run` says that it waits")
+
+        def outlast(seconds, waiting):
+            advance(seconds)
+            enough = self.counted("refused")["n4"] + 3 * len(waiting)
+            world.until(lambda: self.counted("refused")["n4"] >= enough or any(run.poll() for run in waiting), 10, "the workloads ask again")
+            self.assertEqual([run.log() for run in waiting if run.poll() is not None], [])
+
+        outlast(31, runs)
+        for occupant in occupants[:2]:
+            occupant.close()
+        self.assertEqual([run.wait(300) for run in runs[:2]], [0, 0])
+        outlast(3000, runs[2:])
+        advance(600)
+        self.assertEqual(runs[2].wait(300), 4)
+
     def has_connection(self, config, node):
-        source = re.search(r'source: "(.*)"', config.read_text())[1]
-        here, there = (socket.inet_aton(address)[::-1].hex().upper() for address in (source, self.w.address(node)))
+        here, there = (socket.inet_aton(address)[::-1].hex().upper() for address in (source_of(config), self.w.address(node)))
         time.sleep(0.2)  # the kernel needs much CPU time for this table
         return re.search(rf"{here}:\w+ {there}:\w+ 01 ", pathlib.Path("/proc/net/tcp").read_text())
 

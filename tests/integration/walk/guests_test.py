@@ -1,12 +1,14 @@
 #!/usr/bin/python3
 # guests_test: a workload without an enrolled device opens a secret with its evidence, and gets nothing else from a node.
 import re
+import subprocess
 import unittest
 
 from cryptography.hazmat.primitives.asymmetric import ec
 
 import guest_visits
 import testnet
+import wording
 import world
 from enfilade_ref import client, wire
 from guest_visits import ask, self_signed
@@ -70,6 +72,31 @@ class Guests(unittest.TestCase):
         for who in (self_signed(ec.generate_private_key(ec.SECP384R1())), self_signed(days=-1)):
             with self.assertRaisesRegex(wire.Closed, "alert"), guest_visits.connect(self.w, "n1", *who) as line:
                 line.receive()
+
+    def step_5_run_waits_while_the_nodes_have_no_room_for_guests(self):
+        w, gates = self.w, ("n1", "n2")
+        usual = {node: w.node_yaml(node).read_text() for node in gates}
+
+        def restart(limits):
+            for node in gates:
+                w.node_yaml(node).write_text(usual[node].replace("limits: {", "limits: {" + limits))
+                w.localnet("stop", node)
+                w.localnet("start", node)
+
+        restart("connections_per_address: 1, ")
+        source = f"{w.subnet}.200"
+        w.config("late").write_text(re.sub(r"(?m)^(source|deadline_s):.*\n", "", w.config("guest").read_text()) + f'source: "{source}"\n')
+        lines = [guest_visits.connect(w, node, *self_signed(), source) for node in gates]
+        for line in lines:
+            ask(line, "GetDocuments", {})
+        with subprocess.Popen([world.BIN / "enfilade", "run", "--config", w.config("late"), "unlock", "--", "true"], env=w.env,
+                              stderr=subprocess.PIPE) as run:
+            said = iter(lambda: world.read_line(run, errors=True), "")
+            self.assertTrue(any(wording.NODES_ARE_BUSY in line for line in said))
+            for line in lines:
+                line.close()
+            self.assertEqual(run.wait(300), 0)
+        restart("")
 
     def step_6_the_door_shuts_with_the_policy(self):
         old = (self.w.net / "config/policy-plain.note").read_text().partition("stages:")[0]
