@@ -11,12 +11,13 @@ import copies
 import costs
 import founded
 import world
-from enfilade_ref import proto, strict, wire
+from enfilade_ref import proto, strict, tree, wire
 
 HSM_NODES = ("n1", "n2", "n3", "n4")
 SUBTREES = 0x35
 HOUR = 3600
 FILLED = 1500
+TILE = 256
 
 
 class Period(unittest.TestCase):
@@ -48,13 +49,15 @@ class Period(unittest.TestCase):
         world.until(lambda: self.w.on("web-1", "secret", "get", "shop/db", code=None).code == 0, 20, "the secret opens")
         copies.settle(self.w, HSM_NODES, seconds=60)
 
-    def report(self, since_ms, edit=lambda _: None, code=0):
-        """Returns the walks, and the number of entries that n1 has sent. `edit` changes its Subtrees."""
+    def report(self, since_ms, edit=lambda _: None, code=0, first_page=None):
+        """Returns the walks, and the number of entries that n1 has sent. `edit` changes its Subtrees, and first_page replaces the start of its log."""
         counts = []
 
         def change(question, answer):
             if answer[0] == control_proxy.ENTRIES:
                 counts.append(len(proto.unpack("Entries", answer[1:])["entries"]))
+                if first_page and proto.unpack("LogGet", question[1:]) == {"author": "n1", "from": 0, "count": 1}:
+                    return answer[:1] + proto.pack("Entries", first_page)
             return control_proxy.editing(SUBTREES, "Subtrees", edit)(question, answer)
 
         usual = self.w.home("alice") / ".config/enfilade/client.yaml"
@@ -139,8 +142,19 @@ class Period(unittest.TestCase):
                 walks, _ = self.report(since_ms, lambda answer, cut=cut: answer.update(hashes=answer["hashes"][cut]), code=5)
                 self.assertEqual(walks, expected, "a mirror's copy is read instead")
 
+    def check_false_pruning(self):
+        """n1 answers as if it had pruned the first tile of its log."""
+        tile, page = (copies.ask(self.w, "n1", "LogGet", {"author": "n1", "from": first, "count": TILE}) for first in (0, TILE))
+        hashes = [tree.leaf_hash(one["entry"]) for one in tile["entries"]]
+        while len(hashes) > 1:
+            hashes = list(map(tree.node_hash, hashes[::2], hashes[1::2]))
+        since_ms = self.now_ms() - 24 * HOUR * 1000
+        walks, _ = self.report(since_ms, first_page=page | {"range": [{"hash": hashes[0]}]})
+        self.assertTrue(walks == self.from_whole_logs(since_ms), "a mirror's copy is read instead")
+
     def test_a_period(self):
         self.check_cost()
+        self.check_false_pruning()
         self.check_walk_that_began_earlier()
         self.check_false_answers(*self.check_reset())
 

@@ -161,6 +161,10 @@ class Prune(unittest.TestCase):
             for node in world.HSM:
                 self.assertRegex(found.out, rf"(?m)^{author} at {node}: ok, \d+ entries, from entry 256 on$")
 
+        report = self.w.enfilade("audit", "report", "--json", "--since", "7d")
+        self.assertEqual(report.code, 0, report.err)
+        self.assertIn("earlier entries were pruned", report.err)
+
     def lose_disk(self, node):
         self.w.localnet("stop", node)
         shutil.rmtree(self.w.state(node) / "store")

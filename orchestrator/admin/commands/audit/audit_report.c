@@ -206,7 +206,7 @@ static const char *names_note(const struct walk_history *c)
     return NULL;
 }
 
-#define OWN_GAPS_MAX 4
+#define OWN_GAPS_MAX 5
 
 struct gaps {
     const struct coverage *coverage;
@@ -226,6 +226,21 @@ __attribute__((format(printf, 3, 4))) static void add_gap(struct gaps *g, bool i
     va_end(arguments);
 }
 
+static void note_late_start(const struct walk_history *c, struct gaps *g)
+{
+    uint64_t start_ms = 0;
+    for (size_t i = 0; i < c->coverage.keyed_count; i++)
+        if (c->source[i].is_pruned && c->source[i].first_ms > start_ms)
+            start_ms = c->source[i].first_ms;
+    if (c->filter.since_ms == 0 || start_ms < c->filter.since_ms)
+        return;
+
+    char start[CLOCK_TEXT_LEN + 1];
+    clock_text(start_ms, start);
+    add_gap(g, false, "Walks before %s may be missing, because earlier entries were pruned or lost in a restore.",
+            start);
+}
+
 static struct gaps list_gaps(const struct walk_history *c)
 {
     struct gaps g = {.coverage = &c->coverage};
@@ -243,6 +258,7 @@ static struct gaps list_gaps(const struct walk_history *c)
                 c->stats.unknown_secret_count);
     if (names_note(c) != NULL)
         add_gap(&g, false, "%s", names_note(c));
+    note_late_start(c, &g);
     return g;
 }
 

@@ -18,8 +18,9 @@ struct reading {
     struct audit_copy copy;
     struct merkle_range range;
     struct time_span span;
-    uint64_t count;
-    bool has_local_error; /* a local error, which another copy of the log would not fix */
+    uint64_t count, first_ms;
+    uint64_t pruned_below; /* according to the PRUNE entries that were read */
+    bool has_local_error;  /* a local error, which another copy of the log would not fix */
 };
 
 const char *walk_history_node(const struct walk_history *c, const struct log_event *e)
@@ -98,6 +99,11 @@ static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *e
     coverage_add_entry(&r->walks->coverage, entry);
 
     TRY(entry_parse(entry, &m, err));
+    if (r->count == 1)
+        r->first_ms = m->entry.time_ms;
+    if (m->entry.type == ENTRY_PRUNE)
+        r->pruned_below = max_u64(r->pruned_below, m->entry.minimum);
+
     int rc = 0;
     if (is_wanted(r->walks, &m->entry))
         rc = add_event(r, index, &m->entry, entry, err);
@@ -146,30 +152,62 @@ bool walk_history_is_altered(const struct log_source *s)
     return is_altered(s->err.code);
 }
 
+static int read_copy(struct reading *r, const struct client_node *holder, uint64_t since_ms, struct err *err)
+{
+    struct walk_history *c = r->walks;
+    *r = (struct reading){.walks = c, .node = r->node, .copy.range = &r->range, .span = {UINT64_MAX, 0}};
+    temp_file_truncate(&c->event_file, c->source[r->node].at);
+
+    const struct log_period period = {&c->history, holder, c->coverage.logs[r->node].author, since_ms, on_entry, r};
+    int rc = log_period_read(&period, &r->copy, err);
+    if (rc == 0)
+        rc = verify_log(r, buf_view(&r->copy.note), err);
+    buf_done(&r->copy.note);
+    return rc;
+}
+
+static bool has_skipped(const struct reading *r)
+{
+    return r->count < r->range.size - r->copy.minimum;
+}
+
+/* A node could hide entries of the period by claiming that they were pruned. So the log must say so itself, unless
+ * they lie before skipped entries, and the clock was never reset. */
+static int read_period(struct reading *r, const struct client_node *holder, struct err *err)
+{
+    const struct walk_history *c = r->walks;
+    TRY(read_copy(r, holder, c->filter.since_ms - min_u64(c->lead_ms, c->filter.since_ms), err));
+    if (has_skipped(r) && r->copy.minimum > r->pruned_below) {
+        if (c->history.status->status.clock_resets == 0)
+            return 0;
+        TRY(read_copy(r, holder, 0, err));
+    }
+
+    if (r->copy.minimum > r->pruned_below)
+        return err_set(err, ERR_UNAVAILABLE, "incomplete: no PRUNE entry accounts for the first %" PRIu64 " entries",
+                       r->copy.minimum);
+    return 0;
+}
+
 /* Reads the log from one node, or keeps nothing of it. Only a local failure is returned as an error. */
 static int read_log(struct walk_history *c, size_t node, const struct client_node *holder, struct err *err)
 {
     struct log_source *s = &c->source[node];
-    struct reading r = {.walks = c, .node = node, .copy.range = &r.range, .span = {UINT64_MAX, 0}};
+    struct reading r = {.walks = c, .node = node};
     struct err why = {0};
     if (s->holder != NULL || holder == NULL || !node_access_exists(holder))
         return 0;
 
     s->at = c->event_file.len;
-    const uint64_t since_ms = c->filter.since_ms - min_u64(c->lead_ms, c->filter.since_ms);
-    const struct log_period period = {&c->history, holder, c->coverage.logs[node].author, since_ms, on_entry, &r};
-    int rc = log_period_read(&period, &r.copy, &why);
-    if (rc == 0)
-        rc = verify_log(&r, buf_view(&r.copy.note), &why);
-    buf_done(&r.copy.note);
-
+    const int rc = read_period(&r, holder, &why);
     if (rc == 0) {
         s->holder = holder->node;
         s->size = r.range.size;
         coverage_mark_read(&c->coverage, c->coverage.logs[node].name, s->size);
         s->read_count = r.count;
         s->is_pruned = r.copy.minimum > 0;
-        c->has_skipped |= r.count < s->size - r.copy.minimum;
+        s->first_ms = r.first_ms;
+        c->has_skipped |= has_skipped(&r);
         s->count = (c->event_file.len - s->at) / sizeof(struct log_event);
         widen(&c->span, r.span.from_ms, r.span.to_ms);
         return 0;

@@ -94,6 +94,7 @@ struct log_source {            /* where a log was read */
     const char *holder;        /* NULL if no node had it */
     uint64_t size, read_count; /* read_count lacks the entries that were pruned or skipped */
     bool is_pruned;
+    uint64_t first_ms;                    /* the time of the first entry that was read */
     uint64_t at, count;                   /* its events in event_file */
     bool has[MARK_COUNT][TIMELINE_SLOTS]; /* which kinds of entries fall into each slot of the history's span */
     bool is_asked;                        /* its node has been asked which secrets it holds */
