@@ -233,8 +233,10 @@ static int add_file(struct parts *p, const char *folder, const uint8_t hash[HASH
 
     int rc = parts_add(p, buf_view(&text), buf_cstr(&path), why);
     if (rc == ERR_NOT_FOUND)
-        return err_set(why, ERR_INTEGRITY,
-                       "%s was modified: replace it with a copy from a node or configuration server", buf_cstr(&path));
+        return err_set(
+            why, ERR_INTEGRITY,
+            "%s was modified: delete it, and a connected machine fetches it again; otherwise copy it from a node",
+            buf_cstr(&path));
     return rc;
 }
 

@@ -245,6 +245,14 @@ static int complete_parts(void *remote, const struct document *d)
     return parts_save(d->parts, r->config->documents, now_ms(), NULL);
 }
 
+/* The user may have deleted a damaged part. If no node sends it, the command that needs it reports that. */
+static void refetch_lost_parts(void *remote, struct document *d)
+{
+    const uint8_t *missing[FETCH_WANTS_MAX];
+    if (d->parts != NULL && list_missing(remote, d->parts, missing) > 0)
+        (void)complete_parts(remote, d);
+}
+
 /* ---- taking the answers */
 
 static bool is_same_note(const struct remote *r, const struct remote_candidate *c)
@@ -346,6 +354,9 @@ int remote_fetch_listed(struct remote *r, uint64_t root_version_max, struct err 
     size_t asked = 1;
     for (size_t i = 0; i < r->count; i++)
         r->nodes[i]->connection->is_useless = false;
+
+    const struct remote_state held = remote_cache_state(r);
+    remote_state_each(&held, refetch_lost_parts, r);
     for (unsigned round = 0; round < ROUNDS_MAX && asked > 0; round++)
         TRY(fetch_once(&f, round == 0, &asked, err));
 

@@ -211,7 +211,20 @@ class Fleet(Case):
             self.write_file((f"more-{number}", "0" * 32) for number in range(50000))
             self.assertIn("lists at most 50000. Move those", w.on("c1", "plan", code=2).err)
 
-    def step_5_one_change_drops_revoked_workloads_from_the_parts(self):
+    def step_5_a_damaged_part_is_fetched_again_once_it_is_deleted(self):
+        w = self.w
+        listed = w.on("erin", "device", "list").out
+        inventory, = w.home("erin").rglob("inventory.note")
+        index = inventory.parent / "parts" / (re.search(r"more-in-parts: (\w+)", inventory.read_text())[1] + ".part")
+        part = index.with_stem(index.read_text().split()[-1])
+        part.write_text("damaged")
+        self.assertIn(f"{part.name} was modified: delete it", w.on("erin", "device", "list", code=None).err)
+        for file in (part, index):
+            file.unlink()
+            self.assertEqual(w.on("erin", "device", "list").out, listed)
+            self.assertTrue(file.exists())
+
+    def step_6_one_change_drops_revoked_workloads_from_the_parts(self):
         w, gone = self.w, self.names[-2 * BATCH:]
         del self.names[-2 * BATCH:]
         (w.dir / "gone").write_text("\n".join(gone))
