@@ -270,9 +270,8 @@ static int deliver(struct invocation *o, struct err *err)
     if (o->out != NULL) {
         TRY(change_session_write_file(s, o->out, err));
         change_signing_say_missing(s);
-        change_session_say(
-            s, "Wrote %s. Holders run `enfilade change sign %s`, and then you run `enfilade change send %s`.", o->out,
-            o->out, o->out);
+        change_session_say(s, "Wrote %s. Holders run `enfilade change sign %s`.", o->out, o->out);
+        change_signing_say_last_step(s, o->out);
         return 0;
     }
 

@@ -210,11 +210,13 @@ static int sign(struct change_session *s, const struct change_signing *o, const 
 
     TRY(change_session_write_file(s, word, err));
     change_signing_say_missing(s);
-    if (s->chosen->change->restore_since_ms != 0)
+    if (s->chosen->change->restore_since_ms != 0) {
         change_session_say(s, "Your signature is in %s, where the waiting hosts read it.", word);
-    else
-        change_session_say(s, "Your signature is in %s. On a connected machine, run `enfilade change send %s`.", word,
-                           word);
+        return 0;
+    }
+
+    change_session_say(s, "Your signature is in %s.", word);
+    change_signing_say_last_step(s, word);
     return 0;
 }
 

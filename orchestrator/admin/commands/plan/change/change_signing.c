@@ -3,6 +3,7 @@
 #include "common/admission/enrolled_keys.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/documents/succession.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_guard.h"
@@ -291,6 +292,15 @@ void change_signing_say_missing(const struct change_session *s)
     if (missing.len > 0)
         change_session_say(s, "Still to sign: %.*s.", PRINTF_BYTES(missing));
     buf_done(&missing);
+}
+
+void change_signing_say_last_step(const struct change_session *s, const char *file)
+{
+    const struct change *c = s->chosen->change;
+    if (succession_binds(&c->base_root->root, &c->phases[0].root->root, DOCUMENT_STATUS))
+        change_session_say(s, "Then run `enfilade change send %s` on a connected machine.", file);
+    else /* a thief of the old status key could delete a change that is only sent */
+        change_session_say(s, "Then run `enfilade change apply %s` with a new status key.", file);
 }
 
 static bool has_signer_service(const struct remote *r)

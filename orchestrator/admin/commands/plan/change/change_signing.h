@@ -47,5 +47,7 @@ MUST_CHECK int change_signing_sign(struct change_session *s, const struct change
  * ERR_UNAVAILABLE: it was not applied in time. ERR_STALE: another change was applied instead. */
 MUST_CHECK int change_signing_await(struct change_session *s, const struct change_signing *o, struct err *err);
 void change_signing_say_missing(const struct change_session *s);
+/* Says how the chosen change gets from this file to the nodes. */
+void change_signing_say_last_step(const struct change_session *s, const char *file);
 
 #endif
