@@ -95,13 +95,19 @@ static void add_version(struct checking *c, const struct envelope *e, bool opens
     buf_put(&c->versions, BYTES_OF_VALUE(v));
 }
 
+static bool is_closed_on_purpose(const struct document *status, const struct envelope *e)
+{
+    return revoked_is_withdrawn(status, e->owner, e->id, e->generation) ||
+           revoked_is_removed_policy(status, bytes_str(e->policy_name));
+}
+
 static int add_expected(void *arg, const struct indexed_envelope *found, struct err *err)
 {
     (void)err;
     struct checking *c = arg;
     const struct envelope *e = &found->document->envelope;
     const struct remote_state *state = &c->merged.state;
-    if (state->status_count == 0 || !revoked_is_withdrawn(state->statuses[0], e->owner, e->id, e->generation))
+    if (state->status_count == 0 || !is_closed_on_purpose(state->statuses[0], e))
         add_version(c, e, false);
     return 0;
 }

@@ -30,6 +30,7 @@
 #include <string.h>
 
 #define SOURCE "the network"
+#define BUCKET_KEY_LEN 16u
 
 /* ---- candidates */
 
@@ -47,15 +48,33 @@ static bool make_room(struct remote_candidates *c)
     return true;
 }
 
+/* A note ends with a signature, so its last bytes are evenly distributed. */
+static size_t bucket_of(struct bytes note)
+{
+    size_t bucket = 0;
+    for (size_t i = 1; i <= BUCKET_KEY_LEN && i <= note.len; i++)
+        bucket = (bucket * 37 + note.p[note.len - i]) % REMOTE_CANDIDATES_BUCKETS;
+    return bucket;
+}
+
+static void add_to_bucket(struct remote_candidates *c, size_t index)
+{
+    uint32_t *first = &c->first[bucket_of(c->at[index].note)];
+    c->at[index].next = *first;
+    *first = (uint32_t)index + 1;
+}
+
 const struct remote_candidate *remote_candidates_add(struct remote_candidates *c, struct bytes note, bool is_new)
 {
     struct remote_candidate one = {.is_new = is_new};
     struct bytes text;
-    for (size_t i = 0; i < c->count; i++)
-        if (c->at[i].note.len == note.len && memcmp(c->at[i].note.p, note.p, note.len) == 0) {
-            c->at[i].is_new = c->at[i].is_new && is_new;
-            return &c->at[i];
+    for (uint32_t position = c->first[bucket_of(note)]; position != 0; position = c->at[position - 1].next) {
+        struct remote_candidate *known = &c->at[position - 1];
+        if (bytes_equal(known->note, note)) {
+            known->is_new = known->is_new && is_new;
+            return known;
         }
+    }
 
     if (note_text(note, &text, NULL) != 0 || document_peek(note, &one.claim, NULL) != 0 ||
         !document_type_info(one.claim.type)->is_of_network || !make_room(c))
@@ -67,6 +86,7 @@ const struct remote_candidate *remote_candidates_add(struct remote_candidates *c
     one.note = BYTES(memcpy(copy, note.p, note.len), note.len);
     sha256(text, one.hash);
     c->at[c->count] = one;
+    add_to_bucket(c, c->count);
     return &c->at[c->count++];
 }
 
@@ -90,6 +110,16 @@ static int compare_candidates(const void *x, const void *y)
     if (a->is_new != b->is_new)
         return a->is_new ? 1 : -1;
     return bytes_compare(a->note, b->note);
+}
+
+static void sort_candidates(struct remote_candidates *c)
+{
+    if (c->count > 0)
+        qsort(c->at, c->count, sizeof(*c->at), compare_candidates);
+
+    memset(c->first, 0, sizeof(c->first));
+    for (size_t i = 0; i < c->count; i++)
+        add_to_bucket(c, i);
 }
 
 /* ---- building */
@@ -416,8 +446,7 @@ int remote_state_build(struct remote_candidates *candidates, const struct remote
 
     if (rules->cache != NULL)
         shelf_search_parts_near(ret->shelf, path_in(rules->cache, "status.note").text);
-    if (candidates->count > 0)
-        qsort(candidates->at, candidates->count, sizeof(*candidates->at), compare_candidates);
+    sort_candidates(candidates);
 
     restore_roots(&b);
     if (shelf_root(ret->shelf) == NULL)

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/remote/remote.h"
 
 #define REMOTE_CANDIDATES_MAX 65536u
+#define REMOTE_CANDIDATES_BUCKETS 1021u
 
 struct remote_candidate { /* unverified */
     struct bytes note;
@@ -14,11 +15,13 @@ struct remote_candidate { /* unverified */
     uint8_t hash[HASH_LEN];
     size_t holder_count; /* the voters whose Views list it */
     bool is_new;         /* it is not from the cache */
+    uint32_t next;       /* the position of the next one in its bucket */
 };
 
 struct remote_candidates { /* zeroed: empty */
     struct remote_candidate *at;
     size_t count, size;
+    uint32_t first[REMOTE_CANDIDATES_BUCKETS]; /* positions count from 1, and 0 means none */
     struct arena memory;
 };
 

@@ -7,6 +7,7 @@ import json
 import os
 import re
 import shutil
+import time
 import unittest
 from unittest import mock
 
@@ -18,7 +19,7 @@ import logins
 import policy_edits
 import releases
 import testnet
-from enfilade_ref import wire
+from enfilade_ref import strict, wire
 from signed_directly import key_of
 from story import story
 from world import until
@@ -141,6 +142,29 @@ class ManyPolicies(unittest.TestCase):
         found["revoke"] -= len(NODES) * len(w.status_at("c1"))
         return found
 
+    def renew_in_two_changes(self, names):
+        """These policies get a version that expires in 100 days. One change renews only 64."""
+        w, notes = self.w, []
+        signers = [testnet.signer(w.home(who) / ".config/enfilade/key.pem", f"{w.domain}/{who}") for who in ("alice", "bob", "paula")]
+        for name in names:
+            with wire.Control(w.state("c1") / "control") as line:
+                held = line.ask("GetDocuments", {"wants": [{"type": "policy", "name": name}]}, "Documents")["notes"][0]["text"].decode()
+            text = held.partition("\n\n")[0].replace("version: 1", "version: 2") + "\n"
+            text = re.sub("expires: .*", f"expires: {strict.time_text((int(time.time()) + 100 * testnet.DAY) * 1000)}", text)
+            notes.append(text + "\n" + "".join(sign(text).partition("\n\n")[2] for sign in signers))
+        for node in NODES:
+            with logins.Line(w, node) as line:
+                line.log_in(key_of(w, "alice"))
+                self.assertEqual(set(line.publish(*notes)), {"ok"})
+        w.on("c1", "document", "status")
+
+        for left in ([str(len(names) - 64)], []):
+            done = w.on("c1", "plan", "--renew", "--json")
+            self.assertEqual(re.findall(r"(\d+) more policies are due", done.err), left)
+            w.planned = json.loads(done.out)["id"]
+            w.apply("paula", "alice", "bob")
+        self.assertEqual(set(re.findall(r"name: (\S+)\n +version: 3\n", w.status_at("c1"))), set(names))
+
     def step_1_commands_load_only_the_policies_that_they_need(self):
         w = self.w
         w.enroll("spare", tpm=False)
@@ -194,7 +218,10 @@ class ManyPolicies(unittest.TestCase):
         w.described.pop("removed", None)
         w.plan("alice", "--allow-removals")
         w.apply("dave", "alice", "bob")
-        self.plan_and_apply("--renew")
+        if IS_FULL:
+            self.renew_in_two_changes([f"p{i}" for i in range(10, 80)])
+        else:
+            self.plan_and_apply("--renew")
         self.assertEqual(self.get("pay/card"), "card")
 
     def step_5_removed_policies_leave_the_status_and_stay_halted(self):
@@ -220,14 +247,14 @@ class ManyPolicies(unittest.TestCase):
         (self.drafts / "paula.yaml").unlink()
 
     def step_6_a_restore_and_a_new_node(self):
-        w = self.w
+        w, shared = self.w, self.w.home("shared")
+        w.node("n1", "backup", "--data-only", shared)
+        self.assertIn("1 of 1 secrets", w.on("n1", "node", "backup", "--check", shared).out, "pay/card has a removed policy")
         if not IS_FULL:
             return
 
-        shared = w.home("shared")
         for node in NODES:
             w.node(node, "backup", w.dir / f"keys-{node}")
-        w.node("n1", "backup", "--data-only", shared)
         self.assertIn("skipped files: 0", w.node("n1", "import", shared).out)
         for node in NODES:
             w.kill(node)

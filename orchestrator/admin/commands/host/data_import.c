@@ -11,6 +11,7 @@
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/change/restore_plan.h"
 #include "orchestrator/admin/loader/backup_directory.h"
+#include "orchestrator/admin/remote/remote_state.h"
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -36,6 +37,7 @@ struct importing {
     struct message *view;    /* the node's current documents */
     uint64_t foreign_floor;  /* the lowest floor in the present backup that is not this network's, or UINT64_MAX */
     struct buf own_floors;   /* a uint64_t for each of this network's restores whose root is in any backup */
+    struct remote_candidates sent_policies;
     struct data_imported *result;
     struct buf notes[BATCH_COUNT];
     struct path paths[BATCH_COUNT];
@@ -349,6 +351,17 @@ static bool is_wanted(const struct importing *m, struct bytes note)
     return !loader_has_type(note, DOCUMENT_STATUS) && !loader_has_type(note, DOCUMENT_INVENTORY);
 }
 
+/* Returns false for a policy that another backup has had too. The node would verify each removed one again. */
+static bool take_once(struct importing *m, struct bytes note)
+{
+    if (!loader_has_type(note, DOCUMENT_POLICY))
+        return true;
+
+    const size_t count = m->sent_policies.count;
+    const struct remote_candidate *kept = remote_candidates_add(&m->sent_policies, note, false);
+    return kept == NULL || m->sent_policies.count > count;
+}
+
 static int import_note(void *arg, const char *path, const char *name, struct err *err)
 {
     if (!folder_is_document_name(name))
@@ -368,6 +381,11 @@ static int import_note(void *arg, const char *path, const char *name, struct err
     if (reason != NULL) {
         if (!m->wants_destructions) /* the next pass reads the record again */
             skip(m, path, bytes_str(reason));
+        buf_done(note);
+        return 0;
+    }
+
+    if (!take_once(m, buf_view(note))) {
         buf_done(note);
         return 0;
     }
@@ -458,6 +476,7 @@ int data_import(const struct host *h, const char *from, struct data_imported *re
     empty_batch(m);
     message_free(m->view);
     buf_done(&m->own_floors);
+    remote_candidates_done(&m->sent_policies);
     free(m);
     return rc;
 }

@@ -25,6 +25,7 @@ struct restoring {
     struct path backups, keys;
     struct change *change;
     struct change_signatures signatures;
+    uint8_t file_hash[HASH_LEN]; /* of the file from which those two come */
     uint64_t until_ms;
     struct err shown; /* the last reason for waiting */
 };
@@ -34,25 +35,37 @@ static void forget_change(struct restoring *r)
     change_signatures_done(&r->signatures);
     change_free(r->change);
     r->change = NULL;
+    memset(r->file_hash, 0, HASH_LEN);
+}
+
+/* Verifying a change with a thousand policies takes longer than the pause between two looks at its file. */
+static int parse_if_changed(struct restoring *r, struct bytes text, const char *path, struct err *err)
+{
+    uint8_t hash[HASH_LEN];
+    sha256(text, hash);
+    if (r->change != NULL && hash_equal(hash, r->file_hash))
+        return 0;
+
+    forget_change(r);
+    struct bytes records = BYTES_NONE;
+    TRY(change_parse(text, path, &r->change, &records, err));
+    TRY(change_signatures_init(&r->signatures, r->change, err));
+    TRY(change_signatures_add(&r->signatures, records, err));
+    memcpy(r->file_hash, hash, HASH_LEN);
+    return 0;
 }
 
 /* Returns 0 only for a restore that has all its signatures. */
 static int read_change(struct restoring *r, struct err *err)
 {
     const struct path path = path_in(r->backups.text, RESTORE_CHANGE_FILE);
-    forget_change(r);
-
     CLEANUP(buf_done) struct buf text = {0};
     int rc = file_read(path.text, FILE_MAX, &text, err);
     if (rc == ERR_NOT_FOUND)
         return err_set(err, rc, "waiting for `enfilade plan --restore` to write %s", path.text);
     TRY(rc);
 
-    struct bytes records = BYTES_NONE;
-    TRY(change_parse(buf_view(&text), path.text, &r->change, &records, err));
-    TRY(change_signatures_init(&r->signatures, r->change, err));
-    TRY(change_signatures_add(&r->signatures, records, err));
-
+    TRY(parse_if_changed(r, buf_view(&text), path.text, err));
     if (r->change->restore_since_ms == 0)
         return err_set(err, ERR_FORMAT, "%s is not a restore: have it planned with --restore", path.text);
     if (change_signatures_are_complete(&r->signatures))
