@@ -50,7 +50,7 @@ class Period(unittest.TestCase):
         copies.settle(self.w, HSM_NODES, seconds=60)
 
     def report(self, since_ms, edit=lambda _: None, code=0, first_page=None):
-        """Returns the walks, and the number of entries that n1 has sent. `edit` changes its Subtrees, and first_page replaces the start of its log."""
+        """Returns the walks, and the number of entries that n1 has sent. `edit` changes its Subtrees, and first_page replaces its first page."""
         counts = []
 
         def change(question, answer):
