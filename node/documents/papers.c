@@ -96,6 +96,8 @@ static int put_note(struct store_txn *t, const struct paper *p, struct err *err)
 
     if (d->type == DOCUMENT_ROSTER)
         TRY(roster_history_put(t, buf_view(&key), d, err));
+    if (d->type == DOCUMENT_POLICY)
+        TRY(stored_notes_index_policy(t, d, err));
     if (p->is_held)
         TRY(store_put(t, STORE_DOCUMENTS, buf_view(&key), d->note, false, err));
 
@@ -151,6 +153,7 @@ static int delete_document(struct store_txn *t, const struct note_item *item)
     int rc = store_delete(t, STORE_DOCUMENTS, buf_view(&key));
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
+    TRY(stored_notes_unindex_policy(t, item->hash));
     return feed_store_delete(t, item->hash);
 }
 
@@ -737,8 +740,8 @@ static int load_stored(struct papers *p, struct err *err)
     for (size_t i = 0; i < COUNT_OF(order); i++)
         TRY(load_stored_type(p, order[i], err));
 
-    follow_status(p->node);
     complete_feed(p->node->store);
+    follow_status(p->node);
     return 0;
 }
 

@@ -1,4 +1,4 @@
-/* stored_notes: uses the index for envelopes, and scans the keys of policies and rosters, which are few. */
+/* stored_notes: uses indexes for envelopes and policies, and scans the keys of rosters, which are few. */
 #include "node/documents/stored_notes.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
@@ -12,6 +12,7 @@
 #include <string.h>
 
 #define PAST_ROOT_PREFIX "past-root/"
+#define POLICY_NAME_PREFIX "policy-name/"
 
 struct search {
     const char *prefix;
@@ -70,6 +71,49 @@ static int find_by_key(struct store_txn *t, const char *prefix, struct bytes suf
     return s.note.len > 0 ? 0 : ERR_NOT_FOUND;
 }
 
+struct policy_name_key { /* in STORE_FEED */
+    char prefix[sizeof(POLICY_NAME_PREFIX) - 1];
+    uint8_t hash[HASH_LEN];
+};
+
+static struct policy_name_key policy_name_key(const uint8_t hash[HASH_LEN])
+{
+    struct policy_name_key key;
+    memcpy(key.prefix, POLICY_NAME_PREFIX, sizeof(key.prefix));
+    memcpy(key.hash, hash, HASH_LEN);
+    return key;
+}
+
+int stored_notes_index_policy(struct store_txn *t, const struct document *policy, struct err *err)
+{
+    const struct policy_name_key key = policy_name_key(policy->hash);
+    return store_put(t, STORE_FEED, BYTES_OF_VALUE(key), bytes_str(policy->name), false, err);
+}
+
+int stored_notes_unindex_policy(struct store_txn *t, const uint8_t hash[HASH_LEN])
+{
+    const struct policy_name_key key = policy_name_key(hash);
+    const int rc = store_delete(t, STORE_FEED, BYTES_OF_VALUE(key));
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* Earlier releases kept no index of names, so all keys are scanned for a policy that one of them has stored. */
+static int find_policy(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret)
+{
+    struct feed_row row;
+    TRY(feed_store_find(t, hash, &row));
+
+    const struct policy_name_key key = policy_name_key(hash);
+    char prefix[sizeof(STORED_POLICY_PREFIX) + sizeof(name_text)] = STORED_POLICY_PREFIX;
+    struct bytes name;
+    if (store_get(t, STORE_FEED, BYTES_OF_VALUE(key), &name) == 0 && name_ok(name))
+        (void)snprintf(prefix, sizeof(prefix), STORED_POLICY_PREFIX "%.*s/", PRINTF_BYTES(name));
+
+    char hex[2 * HASH_LEN + 1];
+    hex_encode(BYTES(hash, HASH_LEN), hex);
+    return find_by_key(t, prefix, bytes_str(hex), ret);
+}
+
 int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN], struct bytes *ret)
 {
     char hex[2 * HASH_LEN + 1];
@@ -83,8 +127,7 @@ int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_
     case DOCUMENT_ROSTER:
         return find_by_key(t, ROSTER_HISTORY_PREFIX, BYTES(hash, HASH_LEN), ret);
     case DOCUMENT_POLICY:
-        hex_encode(BYTES(hash, HASH_LEN), hex);
-        return find_by_key(t, STORED_POLICY_PREFIX, bytes_str(hex), ret);
+        return find_policy(t, hash, ret);
     case DOCUMENT_REMOVAL:
         hex_encode(BYTES(hash, HASH_LEN), hex);
         return find_by_key(t, "removal/", bytes_str(hex), ret);

@@ -11,6 +11,9 @@
 /* The note is not verified, and is valid until the transaction ends. ERR_NOT_FOUND, ERR_STORAGE. */
 MUST_CHECK int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN],
                                  struct bytes *ret);
+/* These maintain the index from a policy's hash to its name. A missing row is no error. */
+MUST_CHECK int stored_notes_index_policy(struct store_txn *t, const struct document *policy, struct err *err);
+MUST_CHECK int stored_notes_unindex_policy(struct store_txn *t, const uint8_t hash[HASH_LEN]);
 /* Stores a root that the shelf does not need. It is not loaded at the start, and only lets the node recognise an
  * invitation that names it. */
 MUST_CHECK int stored_notes_put_past_root(struct store_txn *t, const struct document *root, struct err *err);

@@ -10,6 +10,7 @@
 #include "common/documents/shelf_archive.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/secret_listing.h"
+#include "node/documents/stored_notes.h"
 #include "node/operator/envelope_monitor.h"
 #include "tests/lib/papers_case.h"
 #include <string.h>
@@ -135,6 +136,29 @@ static void a_store_of_release_0_2_is_indexed_once(void **state)
     assert_int_equal(rows_after(&at), 0);
 }
 
+static void a_policy_is_found_without_scanning_the_others(void **state)
+{
+    (void)state;
+    start();
+    case_offer(world.policy_text, KEY_BIT(KEY_POLICY));
+    case_flush();
+
+    uint8_t hash[HASH_LEN];
+    char decoy[128] = STORED_POLICY_PREFIX "0/"; /* a scan finds this key first */
+    sha256(bytes_str(world.policy_text), hash);
+    hex_encode(BYTES_OF(hash), decoy + strlen(decoy));
+    struct store_txn *t = begin(true);
+    assert_int_equal(store_put(t, STORE_DOCUMENTS, bytes_str(decoy), bytes_str("decoy"), false, NULL), 0);
+
+    struct bytes note;
+    assert_int_equal(stored_notes_find(t, DOCUMENT_POLICY, hash, &note), 0);
+    assert_false(bytes_is(note, "decoy"));
+    assert_int_equal(stored_notes_unindex_policy(t, hash), 0); /* as in a store of an earlier release */
+    assert_int_equal(stored_notes_find(t, DOCUMENT_POLICY, hash, &note), 0);
+    assert_true(bytes_is(note, "decoy"));
+    store_abort(t);
+}
+
 static size_t listed_layouts(const char *policy)
 {
     struct layout_position after;
@@ -231,6 +255,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(a_position_survives_deletions),
         STORY(a_store_of_release_0_2_is_indexed_once),
+        STORY(a_policy_is_found_without_scanning_the_others),
         STORY(each_layout_is_listed_once),
         STORY(a_store_of_release_0_4_lists_layouts_only_when_it_has_all),
         STORY(one_new_envelope_starts_no_scan_of_thousands),
