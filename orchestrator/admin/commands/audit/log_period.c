@@ -125,8 +125,9 @@ static void find_boundaries(struct proof *f, uint64_t minimum)
         index = reset.parsed->entry.minimum;
     }
 
-    if (index == 0)
-        add_last_old(f, minimum, end);
+    /* The first entry of a restored log accounts for its late start, so it is read. */
+    if (index == 0 && minimum < end)
+        add_last_old(f, minimum + (minimum > 0), end);
 }
 
 /* ---- reading */
