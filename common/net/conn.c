@@ -55,6 +55,7 @@ static void *thread_input(void)
 }
 
 static void on_guard(uv_timer_t *timer);
+static void on_kick(uv_idle_t *idle);
 
 /* The loop reads the clock once in each iteration. A pause of the process since then must not count against a peer. */
 static void start_timer(uv_timer_t *timer, uv_timer_cb expired, uint64_t ms)
@@ -62,7 +63,6 @@ static void start_timer(uv_timer_t *timer, uv_timer_cb expired, uint64_t ms)
     uv_update_time(timer->loop);
     (void)uv_timer_start(timer, expired, ms, 0);
 }
-static void on_kick(uv_idle_t *idle);
 
 /* ---- what arrives, what waits to be written, and how much of it all share */
 
