@@ -12,6 +12,7 @@
 #include "node/coordination/coordination.h"
 #include "node/documents/set_aside.h"
 #include "node/operator/attestation_reply.h"
+#include "node/operator/deltas.h"
 #include "node/operator/exposures.h"
 #include "node/operator/health.h"
 #include "node/operator/history_query.h"
@@ -411,6 +412,27 @@ unsigned requests_rights(enum message_type type)
     return row != NULL ? row->rights : 0;
 }
 
+static int start_handler(const struct row *row, const struct call *c)
+{
+    if (row->other != NULL)
+        return row->other(c->node, c->who, c->m, c->reply, c->arg);
+    return row->own(c);
+}
+
+static int start_with_deltas(const struct row *row, struct call c)
+{
+    struct deltas_call *decoded = NULL;
+    TRY(deltas_begin(c.node, c.m, c.reply, c.arg, &decoded));
+    c.m = &decoded->request;
+    c.reply = deltas_reply;
+    c.arg = decoded;
+
+    const int rc = start_handler(row, &c);
+    if (rc != 0)
+        deltas_free(decoded);
+    return rc;
+}
+
 int requests_start(const struct request_context *x, const struct caller *who, const struct message *m,
                    caller_reply reply, void *arg)
 {
@@ -423,7 +445,8 @@ int requests_start(const struct request_context *x, const struct caller *who, co
     if ((who->rights & sufficient) == 0)
         return ERR_REFUSED;
 
-    if (row->other != NULL)
-        return row->other(x->node, who, m, reply, arg);
-    return row->own(&(struct call){x, x->node, x->host->visits->mesh, who, m, reply, arg});
+    const struct call c = {x, x->node, x->host->visits->mesh, who, m, reply, arg};
+    if (deltas_are_used(who, m))
+        return start_with_deltas(row, c);
+    return start_handler(row, &c);
 }

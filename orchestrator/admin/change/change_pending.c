@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
+#include "common/documents/delta.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/base/words.h"
@@ -221,7 +222,8 @@ static void find_applied(struct change_pending *list, const struct shelf *live)
 
 static struct msg_items_get list_request(bool without_finished)
 {
-    return (struct msg_items_get){.prefix = bytes_str(PREFIX), .with_bodies = 1, .without_finished = without_finished};
+    return (struct msg_items_get){
+        .prefix = bytes_str(PREFIX), .with_bodies = DELTA_BODIES, .without_finished = without_finished};
 }
 
 static int read_list(struct remote *r, const struct shelf *live, bool without_finished, struct change_pending *ret,

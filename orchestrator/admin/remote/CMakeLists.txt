@@ -13,6 +13,7 @@ target_sources(enf_admin PRIVATE
   remote_config.c
   remote_connection.c
   remote_consents.c
+  remote_deltas.c
   remote_early.c
   remote_envelopes.c
   remote_fetch.c

@@ -1,14 +1,16 @@
 /* remote_items: copies each node's items into one arena, and merges those with the same topic and hash. */
 #include "orchestrator/admin/remote/remote_items.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
-#include "orchestrator/admin/remote/remote_connection.h"
+#include "common/documents/delta.h"
+#include "orchestrator/admin/remote/remote_deltas.h"
 #include "orchestrator/admin/remote/remote_pages.h"
 #include <stdlib.h>
 #include <string.h>
 
 /* ---- writing */
 
-static int post(struct remote *r, const struct message *question, const char *what, struct err *err)
+static int post(struct remote *r, struct message *question, const char *what, struct err *err)
 {
     const bool is_delete = question->type == MESSAGE_ITEM_DELETE;
     const struct remote_round round = {.question = question,
@@ -16,7 +18,10 @@ static int post(struct remote *r, const struct message *question, const char *wh
                                        .need = r->majority,
                                        .limit_ms = is_delete ? 0 : REMOTE_TRANSFER_MS};
     size_t done = 0;
-    (void)remote_round_run(r, &round);
+    if (is_delete)
+        (void)remote_round_run(r, &round);
+    else
+        remote_deltas_run(r, &round, &question->item_put.item.body);
 
     for (size_t i = 0; i < r->count; i++) {
         struct remote_node *n = r->nodes[i];
@@ -31,14 +36,16 @@ static int post(struct remote *r, const struct message *question, const char *wh
 
 int remote_items_put(struct remote *r, const struct msg_item *item, struct err *err)
 {
-    const struct message question = {.type = MESSAGE_ITEM_PUT, .item_put = {*item}};
+    uint8_t hash[HASH_LEN];
+    sha256(item->body, hash);
+    struct message question = {.type = MESSAGE_ITEM_PUT, .item_put = {*item}};
+    question.item_put.item.hash = BYTES_OF(hash); /* by which a node recognises a delta */
     return post(r, &question, "no majority of the nodes stored it", err);
 }
 
 int remote_items_delete(struct remote *r, const char *topic, const uint8_t hash[HASH_LEN], struct err *err)
 {
-    const struct message question = {.type = MESSAGE_ITEM_DELETE,
-                                     .item_delete = {bytes_str(topic), BYTES(hash, HASH_LEN)}};
+    struct message question = {.type = MESSAGE_ITEM_DELETE, .item_delete = {bytes_str(topic), BYTES(hash, HASH_LEN)}};
     return post(r, &question, "no majority of the nodes deleted it", err);
 }
 
@@ -58,7 +65,9 @@ struct listing {
     struct arena *memory;
     struct usage *usage; /* for each node */
     struct buf copies;   /* an array of struct copy */
+    const struct shelf *shelf;
     bool is_out_of_memory;
+    bool lacks_base; /* of a delta */
 };
 
 /* The copy ends with a NUL that is not counted. */
@@ -102,21 +111,30 @@ static void keep_item(struct listing *l, size_t node, const struct msg_item *ite
         buf_put(&l->copies, BYTES_OF_VALUE(c));
 }
 
+static int take_item(struct listing *l, size_t node, struct msg_item item, struct err *err)
+{
+    CLEANUP(buf_done) struct buf decoded = {0};
+    if (l->request->with_bodies == DELTA_BODIES && bytes_equal(item.hash, delta_hash(item.body))) {
+        l->lacks_base |= delta_decode(delta_base_of(l->shelf), item.body, &decoded) != 0;
+        item.body = buf_view(&decoded);
+    }
+
+    struct usage *used = &l->usage[node];
+    used->bytes += item.body.len + item.readers.count * 2 * HASH_LEN;
+    used->count++;
+    if (used->count > REMOTE_ITEMS_PER_NODE_MAX || used->bytes > REMOTE_ITEMS_BYTES_PER_NODE_MAX)
+        return err_set(err, ERR_FULL, "it lists too many items");
+
+    if (!is_as_requested(l->request, &item))
+        return err_set(err, ERR_FORMAT, "it sent an item that does not match its hash or the request");
+    keep_item(l, node, &item);
+    return 0;
+}
+
 static int take_page(void *listing, size_t node, const struct message *page, struct err *err)
 {
-    struct listing *l = listing;
-    struct usage *used = &l->usage[node];
-    for (size_t i = 0; i < page->items.items.count; i++) {
-        const struct msg_item *item = &page->items.items.at[i];
-        used->bytes += item->body.len + item->readers.count * 2 * HASH_LEN;
-        used->count++;
-        if (used->count > REMOTE_ITEMS_PER_NODE_MAX || used->bytes > REMOTE_ITEMS_BYTES_PER_NODE_MAX)
-            return err_set(err, ERR_FULL, "it lists too many items");
-
-        if (!is_as_requested(l->request, item))
-            return err_set(err, ERR_FORMAT, "it sent an item that does not match its hash or the request");
-        keep_item(l, node, item);
-    }
+    for (size_t i = 0; i < page->items.items.count; i++)
+        TRY(take_item(listing, node, page->items.items.at[i], err));
     return 0;
 }
 
@@ -171,9 +189,10 @@ int remote_items_list(struct remote *r, const char *prefix, bool with_bodies, st
     return remote_items_get(r, request, ret, err);
 }
 
-int remote_items_get(struct remote *r, struct msg_items_get request, struct remote_items *ret, struct err *err)
+static int list_once(struct remote *r, struct msg_items_get request, struct remote_items *ret, bool *ret_lacks_base,
+                     struct err *err)
 {
-    struct listing l = {.memory = &ret->memory};
+    struct listing l = {.memory = &ret->memory, .shelf = r->shelf};
     const struct remote_pages pages = {.question = {.type = MESSAGE_ITEMS_GET, .items_get = request},
                                        .what = "no majority of the nodes sent its pending items",
                                        .take = take_page,
@@ -196,7 +215,20 @@ int remote_items_get(struct remote *r, struct msg_items_get request, struct remo
         merge((struct copy *)(void *)l.copies.p, l.copies.len / sizeof(struct copy), r->count, ret) != 0)
         rc = err_nomem(err);
     buf_done(&l.copies);
+    *ret_lacks_base = l.lacks_base;
     return rc;
+}
+
+int remote_items_get(struct remote *r, struct msg_items_get request, struct remote_items *ret, struct err *err)
+{
+    bool lacks_base = false;
+    const int rc = list_once(r, request, ret, &lacks_base, err);
+    if (!lacks_base)
+        return rc;
+
+    remote_items_done(ret);
+    request.with_bodies = 1;
+    return list_once(r, request, ret, &lacks_base, err);
 }
 
 void remote_items_done(struct remote_items *items)

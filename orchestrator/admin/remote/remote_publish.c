@@ -5,10 +5,11 @@
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/remote/remote_cache.h"
-#include "orchestrator/admin/remote/remote_connection.h"
+#include "orchestrator/admin/remote/remote_deltas.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/documents/depot.h"
 #include <stdio.h>
@@ -207,6 +208,17 @@ static void take_outcomes(const struct publishing *p, struct remote_node *n, siz
             (void)remote_connection_set_error(n, &n->answer->published.outcomes.at[i]);
 }
 
+/* Returns the last status, or else the first note. */
+static struct bytes *find_status(const struct message *m)
+{
+    struct msg_note *notes = m->publish.notes.at;
+    size_t found = 0;
+    for (size_t i = 0; i < m->publish.notes.count; i++)
+        if (bytes_start_with(notes[i].text, "enfilade: status/"))
+            found = i;
+    return &notes[found].text;
+}
+
 static void send_message(struct publishing *p, const struct message *m, size_t size, bool is_last)
 {
     struct remote *r = p->remote;
@@ -224,7 +236,7 @@ static void send_message(struct publishing *p, const struct message *m, size_t s
 
     for (size_t i = 0; i < r->count; i++)
         p->questions[i] = r->nodes[i]->is_voter && p->failures[i].code == 0 ? m : NULL;
-    (void)remote_round_run(r, &round);
+    remote_deltas_run(r, &round, find_status(m));
 
     for (size_t i = 0; i < r->count; i++) {
         take_outcomes(p, r->nodes[i], is_last ? 0 : note_count_of(&p->documents), m);
