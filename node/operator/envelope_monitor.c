@@ -1,7 +1,9 @@
 /* envelope_monitor: decides when to scan, and what a scan does with each envelope. */
 #include "node/operator/envelope_monitor.h"
+#include "common/admission/rules.h"
 #include "common/base/duration.h"
 #include "common/base/log.h"
+#include "common/documents/parts.h"
 #include "common/documents/shelf_archive.h"
 #include "node/documents/record_store.h"
 #include "node/operator/envelope_scan.h"
@@ -129,17 +131,33 @@ static void follow_size(struct envelope_monitor *m, const struct node *n)
         m->size_ticks--;
 }
 
+/* Most new statuses only name other documents or revoke a workload, which changes no margin and no expiry. */
+static void write_status_inputs(const struct document *status, const struct roster *roster, struct buf *out)
+{
+    const struct status *s = &status->status;
+    uint8_t withdrawals[HASH_LEN];
+    sha256(BYTES(s->withdrawals, s->withdrawal_count * sizeof(*s->withdrawals)), withdrawals);
+    buf_put(out, BYTES_OF(withdrawals));
+    if (status->parts != NULL)
+        buf_put(out, BYTES_OF(status->parts->hash));
+
+    for (size_t i = 0; i < roster->count; i++)
+        buf_u8(out, rules_in_service(status, "", roster->nodes[i].name, NULL) == 0);
+}
+
 static void hash_inputs(const struct node *n, uint64_t bytes, const struct mesh *mesh, const struct document *roster,
                         const struct document *status, uint8_t ret[HASH_LEN])
 {
     bool is_partial = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
     struct buf all;
     buf_init(&all, 4096);
-    buf_put(&all, BYTES_OF(status->hash));
     buf_u64be(&all, clock_now_ms(&n->clock) / (is_partial ? SUMMARY_PERIOD_MS : CLEANUP_PERIOD_MS));
     if (is_partial) {
         buf_put(&all, BYTES_OF(roster->hash));
         buf_u64be(&all, bytes);
+        write_status_inputs(status, &roster->roster, &all);
+    } else {
+        buf_put(&all, BYTES_OF(status->hash));
     }
     if (is_partial && mesh != NULL)
         for (size_t i = 0; i < roster->roster.count; i++)
