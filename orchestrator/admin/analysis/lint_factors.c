@@ -1,5 +1,6 @@
 /* lint_factors: reports which factors a workload needs to pass a policy, and whose approval. */
 #include "common/admission/guest.h"
+#include "common/base/cleanup.h"
 #include "common/documents/devices.h"
 #include "common/documents/draft.h"
 #include "common/factors/device.h"
@@ -206,9 +207,15 @@ static int fits_pattern(void *pattern, const struct device *d)
 
 static void report_patterns(const struct document *inventory, const struct device_name_terms *t, struct diagnostics *r)
 {
+    CLEANUP(row_set_done) struct row_set ids = {.column = DEVICE_ID};
+    if (devices_index(inventory, NULL, &ids, NULL) != 0) /* any pattern may match in a missing part */
+        return;
+
     for (const struct device_pattern *p = t->patterns; p < t->patterns + t->count; p++) {
         struct description pattern = {""};
-        bool fits = devices_each(inventory, fits_pattern, (void *)p, NULL) != 0; /* or may match, in a missing part */
+        struct device named;
+        const bool fits = p->has_star ? devices_each(inventory, fits_pattern, (void *)p, NULL) != 0
+                                      : devices_in_index(inventory, &ids, p->head, &named);
         description_add(&pattern, "", "%s%s%s", p->head, p->has_star ? "*" : "", p->tail);
         if (!fits)
             diagnostics_warn(r, TOPIC_FACTORS, "no-device", pattern.text, "no workload in the inventory matches %s",

@@ -1,5 +1,6 @@
 /* policy_body: removes top-level keys line by line, which works because a signed text has one value on each line. */
 #include "orchestrator/admin/analysis/policy_body.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include <string.h>
 #include <yaml.h>
@@ -54,20 +55,20 @@ bool policy_body_is_same(struct bytes a, struct bytes b)
     return is_same;
 }
 
+int policy_body_of_draft(const struct draft *whole, struct draft *ret, struct err *err)
+{
+    buf_init(&ret->text, whole->text.max);
+    buf_init(&ret->places, whole->places.max);
+    copy_body(buf_view(&whole->text), buf_view(&whole->places), &ret->text, &ret->places);
+    return buf_ok(&ret->text) && buf_ok(&ret->places) ? 0 : err_nomem(err);
+}
+
 int policy_body_convert(struct bytes text, struct draft *ret, struct err *err)
 {
-    struct draft whole;
-    int rc = draft_convert(text, &whole, err);
-    buf_init(&ret->text, whole.text.max);
-    buf_init(&ret->places, whole.places.max);
-
-    if (rc == 0)
-        copy_body(buf_view(&whole.text), buf_view(&whole.places), &ret->text, &ret->places);
-    draft_done(&whole);
-
-    if (rc == 0 && !(buf_ok(&ret->text) && buf_ok(&ret->places)))
-        return err_nomem(err);
-    return rc;
+    CLEANUP(draft_done) struct draft whole;
+    *ret = (struct draft){0};
+    TRY(draft_convert(text, &whole, err));
+    return policy_body_of_draft(&whole, ret, err);
 }
 
 /* ---- as a JSON tree */

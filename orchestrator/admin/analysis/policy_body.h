@@ -11,6 +11,8 @@ bool policy_body_is_same(struct bytes a, struct bytes b); /* byte for byte; fals
 /* Does the same after draft_convert, so that comments and layout make no difference. ret->places still gives the source
  * of each line. Call draft_done(ret) after a failure too. Errors: those of draft_convert. */
 MUST_CHECK int policy_body_convert(struct bytes text, struct draft *ret, struct err *err);
+/* The same for a text that is converted already. */
+MUST_CHECK int policy_body_of_draft(const struct draft *whole, struct draft *ret, struct err *err);
 
 /* Converts the signed form of a valid policy. Every scalar becomes a string. Returns NULL if memory runs out. */
 json_t *policy_body_tree(struct bytes text);

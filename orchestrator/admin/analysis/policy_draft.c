@@ -1,5 +1,6 @@
 /* policy_draft: converts the draft to the signed form, and inserts the version and the dates after its head. */
 #include "orchestrator/admin/analysis/policy_draft.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/normalize.h"
@@ -20,6 +21,17 @@ bool policy_draft_has_extension(const char *path)
            (strcasecmp(dot, ".yaml") == 0 || strcasecmp(dot, ".yml") == 0 || strcasecmp(dot, ".json") == 0);
 }
 
+static bool mentions(struct bytes text, const char *word)
+{
+    return memmem(text.p, text.len, word, strlen(word)) != NULL;
+}
+
+/* `plan` reads every draft, and most lack these keys. */
+static bool has_key(struct bytes signed_form, const char *key)
+{
+    return mentions(signed_form, key) && yaml_has(signed_form, key);
+}
+
 static int read_head(struct bytes signed_form, bool is_marked, struct policy_draft *d, struct err *err)
 {
     char type[32];
@@ -29,8 +41,8 @@ static int read_head(struct bytes signed_form, bool is_marked, struct policy_dra
                                         {"expires", d->end, sizeof(d->end)}};
     TRY(yaml_claims(signed_form, claims, COUNT_OF(claims), err));
 
-    const bool has_version = yaml_has(signed_form, "version"), has_issued = yaml_has(signed_form, "issued");
-    const bool has_expires = yaml_has(signed_form, "expires");
+    const bool has_version = has_key(signed_form, "version"), has_issued = has_key(signed_form, "issued");
+    const bool has_expires = has_key(signed_form, "expires");
     d->is_complete = has_version && has_issued && has_expires;
     d->has_end = has_expires && (is_marked || !(has_version || has_issued));
     d->has_ignored_expiry = has_expires && !d->has_end;
@@ -39,13 +51,10 @@ static int read_head(struct bytes signed_form, bool is_marked, struct policy_dra
 
 static int read_text(struct bytes text, struct policy_draft *d, struct err *err)
 {
-    struct draft whole;
-    int rc = draft_convert(text, &whole, err);
-    if (rc == 0)
-        rc = read_head(buf_view(&whole.text), policy_end_is_marked(text), d, err);
-    draft_done(&whole);
-    TRY(rc);
-    return policy_body_convert(text, &d->body, err);
+    CLEANUP(draft_done) struct draft whole;
+    TRY(draft_convert(text, &whole, err));
+    TRY(read_head(buf_view(&whole.text), policy_end_is_marked(text), d, err));
+    return policy_body_of_draft(&whole, &d->body, err);
 }
 
 int policy_draft_read(struct bytes file, const char *source, struct policy_draft *ret, struct err *err)
@@ -113,6 +122,8 @@ static int write_text(const struct policy_draft *d, const char *source, uint64_t
 
     if (!buf_ok(&out->text) || !buf_ok(&out->places))
         return err_set(err, ERR_CONFIG, "%s is too long", source);
+    if (!mentions(buf_view(&out->text), "zone"))
+        return 0;
     return time_zones_write(&out->text, source, NULL, err);
 }
 

@@ -26,8 +26,9 @@ const struct document *plan_final_roster(const struct planning *p)
 
 bool plan_must_reissue(const struct planning *p, const struct document *d, enum role role)
 {
-    return (p->options->renews && d->type != DOCUMENT_POLICY) ||
-           document_check_role(d->note, &plan_final_root(p)->root, role, NULL) != 0;
+    if (p->options->renews && d->type != DOCUMENT_POLICY)
+        return true;
+    return p->root != NULL && document_check_role(d->note, &p->root->root, role, NULL) != 0;
 }
 
 int plan_next_version(const struct planning *p, const struct document *before, struct document d, struct document **ret,
