@@ -12,7 +12,7 @@
 #define BASE_RATIO_MAX 16u /* so that indexing the base does not cost much more than reading the text */
 #define SLOTS 4096u
 
-struct piece {
+struct delta_piece {
     enum delta_source source;
     struct bytes text; /* within that note, or within the encoded text */
 };
@@ -46,31 +46,32 @@ static size_t slot_of(struct bytes line)
     return hash % SLOTS;
 }
 
-static void index_lines(struct delta_base base, struct piece *slots)
+static void index_lines(struct delta_base base, struct delta_piece *slots)
 {
     struct bytes line;
     for (enum delta_source source = 0; source < DELTA_LITERAL; source++)
         for (struct cursor in = {base.notes[source]}; next_line(&in, &line);) {
-            struct piece *slot = &slots[slot_of(line)];
+            struct delta_piece *slot = &slots[slot_of(line)];
             if (line.len >= LINE_MIN && slot->text.len == 0)
-                *slot = (struct piece){source, line};
+                *slot = (struct delta_piece){source, line};
         }
 }
 
 /* Prefers the line that follows the last piece in its note. */
-static struct piece find_line(struct delta_base base, const struct piece *slots, struct piece last, struct bytes line)
+static struct delta_piece find_line(struct delta_base base, const struct delta_piece *slots, struct delta_piece last,
+                                    struct bytes line)
 {
     if (last.source != DELTA_LITERAL) {
         const struct bytes note = base.notes[last.source], next = BYTES(last.text.p + last.text.len, line.len);
         if (line.len <= note.len - (size_t)(next.p - note.p) && bytes_equal(next, line))
-            return (struct piece){last.source, next};
+            return (struct delta_piece){last.source, next};
     }
 
-    const struct piece found = slots[slot_of(line)];
-    return bytes_equal(found.text, line) ? found : (struct piece){DELTA_LITERAL, line};
+    const struct delta_piece found = slots[slot_of(line)];
+    return bytes_equal(found.text, line) ? found : (struct delta_piece){DELTA_LITERAL, line};
 }
 
-static void write_piece(struct delta_base base, struct piece p, struct buf *out)
+static void write_piece(struct delta_base base, struct delta_piece p, struct buf *out)
 {
     buf_u8(out, (uint8_t)p.source);
     buf_u32be(out, (uint32_t)p.text.len);
@@ -80,12 +81,12 @@ static void write_piece(struct delta_base base, struct piece p, struct buf *out)
         buf_u32be(out, (uint32_t)(p.text.p - base.notes[p.source].p));
 }
 
-static void write_pieces(struct delta_base base, const struct piece *slots, struct bytes text, struct buf *out)
+static void write_pieces(struct delta_base base, const struct delta_piece *slots, struct bytes text, struct buf *out)
 {
-    struct piece last = {DELTA_LITERAL, BYTES(text.p, 0)};
+    struct delta_piece last = {DELTA_LITERAL, BYTES(text.p, 0)};
     struct bytes line;
     for (struct cursor in = {text}; next_line(&in, &line);) {
-        const struct piece next = find_line(base, slots, last, line);
+        const struct delta_piece next = find_line(base, slots, last, line);
         if (next.source == last.source && next.text.p == last.text.p + last.text.len) {
             last.text.len += line.len;
         } else {
@@ -103,7 +104,7 @@ bool delta_encode(struct delta_base base, struct bytes text, struct buf *ret)
     if (base_len < SAVING_MIN || text.len < SAVING_MIN || text.len > TEXT_MAX || text.len < base_len / BASE_RATIO_MAX)
         return false;
 
-    struct piece *slots = calloc(SLOTS, sizeof(*slots));
+    struct delta_piece *slots = calloc(SLOTS, sizeof(*slots));
     if (slots == NULL)
         return false;
     index_lines(base, slots);

@@ -41,6 +41,7 @@ struct shelf {
     struct arena part_texts;
 
     struct shelf_archive archive; /* all zero: there is none */
+    const struct shelf *sibling;  /* see shelf_sibling.h */
 };
 
 int shelf_slot(enum document_type type); /* IN_FORCE_*, or -1 */

@@ -32,6 +32,7 @@
 #include "common/documents/schema.h"
 #include "common/documents/shelf_inside.h"
 #include "common/documents/shelf_roots.h"
+#include "common/documents/shelf_sibling.h"
 #include "common/documents/shelf_team.h"
 #include "common/documents/succession.h"
 #include "common/documents/team.h"
@@ -176,6 +177,10 @@ static int open_note(const struct offer *o, struct document_trust trust, struct 
         *ret = document_ref(o->opened);
         return 0;
     }
+
+    *ret = shelf_sibling_find(o->s, trust.root, &o->claim, o->note);
+    if (*ret != NULL)
+        return 0;
 
     if (o->s->skips_certificates)
         return document_open_skipping_certificates(o->note, trust, o->source, ret, o->err);

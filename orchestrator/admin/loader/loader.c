@@ -6,6 +6,7 @@
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/shelf_sibling.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/loader/host_node.h"
@@ -64,6 +65,9 @@ static int new_shelf(struct loader *l, const char *network, const uint8_t *root_
     int rc = shelf_new(network, root_hash, &l->shelf);
     if (rc != 0)
         return err_plain(err, rc);
+
+    if (l->remote != NULL && l->config != NULL) /* until load_cache returns */
+        shelf_sibling_set(l->shelf, l->remote->shelf);
     return 0;
 }
 
@@ -335,6 +339,9 @@ static int load_cache(struct loader *l, const struct loader_source *source, stru
     TRY(path_lock(l->config->documents, LOCK_SH, &lock, err));
     int rc = load_documents(l, source, err);
     (void)close(lock);
+
+    if (l->shelf != NULL)
+        shelf_sibling_set(l->shelf, NULL);
     return rc;
 }
 

@@ -302,6 +302,7 @@ static int rebuild(struct remote *r, struct remote_candidates *candidates, struc
                    struct err *err)
 {
     const struct remote_state current = remote_cache_state(r);
+    rules.previous = r->shelf;
     rules.network = r->network;
     rules.root_hash = r->private->root_hash;
     rules.cache = r->config != NULL ? r->config->documents : NULL;

@@ -23,6 +23,7 @@
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/shelf_roots.h"
+#include "common/documents/shelf_sibling.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/documents/depot.h"
@@ -135,8 +136,8 @@ static struct document *verify_under(const struct building *b, const struct docu
                                      const struct remote_candidate *c)
 {
     const struct document_trust trust = {.root = root};
-    struct document *d = NULL;
-    if (document_open(c->note, trust, SOURCE, &d, NULL) != 0)
+    struct document *d = shelf_sibling_find(b->state->shelf, root, &c->claim, c->note);
+    if (d == NULL && document_open(c->note, trust, SOURCE, &d, NULL) != 0)
         return NULL;
     shelf_share_parts(b->state->shelf, d->parts);
     return d;
@@ -436,6 +437,23 @@ static void restore_policies(const struct building *b)
             (void)restore(b, &b->candidates->at[i]);
 }
 
+static int restore_all(const struct building *b, struct err *err)
+{
+    restore_roots(b);
+    if (shelf_root(b->state->shelf) == NULL)
+        return err_set(err, ERR_DOCUMENTS, "there is no root document of %s with the pinned hash", b->rules->network);
+
+    restore_single(b, DOCUMENT_ROSTER);
+    if (shelf_roster(b->state->shelf) == NULL)
+        return err_set(err, ERR_DOCUMENTS, "there is no roster that is valid under the newest root");
+
+    restore_single(b, DOCUMENT_INVENTORY);
+    restore_single(b, DOCUMENT_STATUS);
+    collect_statuses(b);
+    restore_policies(b);
+    return 0;
+}
+
 int remote_state_build(struct remote_candidates *candidates, const struct remote_state_rules *rules,
                        struct remote_state *ret, struct err *err)
 {
@@ -448,19 +466,10 @@ int remote_state_build(struct remote_candidates *candidates, const struct remote
         shelf_search_parts_near(ret->shelf, path_in(rules->cache, "status.note").text);
     sort_candidates(candidates);
 
-    restore_roots(&b);
-    if (shelf_root(ret->shelf) == NULL)
-        return err_set(err, ERR_DOCUMENTS, "there is no root document of %s with the pinned hash", rules->network);
-
-    restore_single(&b, DOCUMENT_ROSTER);
-    if (shelf_roster(ret->shelf) == NULL)
-        return err_set(err, ERR_DOCUMENTS, "there is no roster that is valid under the newest root");
-
-    restore_single(&b, DOCUMENT_INVENTORY);
-    restore_single(&b, DOCUMENT_STATUS);
-    collect_statuses(&b);
-    restore_policies(&b);
-    return 0;
+    shelf_sibling_set(ret->shelf, rules->previous);
+    const int rc = restore_all(&b, err);
+    shelf_sibling_set(ret->shelf, NULL);
+    return rc;
 }
 
 void remote_state_done(struct remote_state *s)

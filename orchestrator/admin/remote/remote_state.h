@@ -37,6 +37,7 @@ struct remote_state {
 };
 
 struct remote_state_rules {
+    const struct shelf *previous; /* of the state that this one replaces, or NULL */
     const char *network;
     const uint8_t *root_hash;
     const char *cache;         /* has the parts; may be NULL */

@@ -1,0 +1,30 @@
+/* shelf_sibling: compares roots by their address, because the roots are shared too. */
+#include "common/documents/shelf_sibling.h"
+#include "common/documents/shelf_inside.h"
+
+void shelf_sibling_set(struct shelf *s, const struct shelf *sibling)
+{
+    s->sibling = sibling;
+}
+
+static struct document *find_root(const struct shelf *s, const struct document *before)
+{
+    for (size_t i = 0; i < s->roots.count; i++)
+        if (before == (i > 0 ? s->roots.at[i - 1] : NULL))
+            return s->roots.at[i];
+    return NULL;
+}
+
+struct document *shelf_sibling_find(const struct shelf *s, const struct document *root,
+                                    const struct document_claim *claim, struct bytes note)
+{
+    if (s->sibling == NULL || !document_type_info(claim->type)->is_of_network)
+        return NULL;
+
+    struct document *d = NULL;
+    if (claim->type == DOCUMENT_ROOT)
+        d = find_root(s->sibling, root);
+    else if (root == shelf_root(s->sibling))
+        d = shelf_find(s->sibling, claim->type, bytes_str(claim->name));
+    return d != NULL && bytes_compare(d->note, note) == 0 ? document_ref(d) : NULL;
+}
