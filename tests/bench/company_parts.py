@@ -232,13 +232,19 @@ def change(c: Company, *holders: str) -> Round:
 
 
 def network_file(c: Company, rounds: int) -> Rows:
-    """`plan` refuses the file of another network as soon as it has read it. The same with an empty file shows what it does before that."""
-    def refusal_s(file: str) -> float:
-        return min(costs.run(c.w, "c1", "plan", file, code=2, seconds=WAIT_S)[0].cpu_s for _ in range(rounds + 1))
+    """`plan` verifies its cached documents, and then refuses an empty file at once, and that of another network as soon as it has read it.
+    The first is a floor for `plan`, which compares every policy with its file, and for a new workload, which any policy may admit."""
+    def plan_ms(file: str, code: int) -> float:
+        arguments = ("plan", file, "--offline", "--dry-run")
+        return 1000 * min(costs.run(c.w, "c1", *arguments, code=code, seconds=WAIT_S)[0].cpu_s for _ in range(rounds + 1))
 
-    whole_s = refusal_s(c.write_file("other.yaml", network="other.example"))
-    empty_s = refusal_s(c.write_file("empty.yaml", **dict.fromkeys(c.w.described)))
-    yield "plan's reading of the network file (exempt)", "CPU ms", max(0, whole_s - empty_s) * 1000
+    c.run("c1", "plan", c.write_file(), "--dry-run")  # fills the cache
+    empty_ms = plan_ms(c.write_file("empty.yaml", **dict.fromkeys(c.w.described)), 2)
+    file_ms = plan_ms(c.write_file("other.yaml", network="other.example"), 2) - empty_ms
+    drafts_ms = plan_ms(c.write_file(), 0) - plan_ms(c.write_file("bare.yaml", policies=None), 0)
+    yield "verifying each document once, offline (floor)", "CPU ms", empty_ms
+    yield "plan's reading of the network file (exempt)", "CPU ms", max(0, file_ms)
+    yield "plan's reading of its policy files (exempt)", "CPU ms", max(0, drafts_ms)
 
 
 def policy(c: Company, rounds: int) -> Rows:

@@ -8,6 +8,7 @@
 #include "common/documents/restore_floor.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_roots.h"
+#include "common/documents/shelf_sibling.h"
 #include "common/documents/succession.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/change_drop.h"
@@ -122,7 +123,14 @@ static int read_head(struct change *c, struct cursor *in, struct err *err)
     return 0;
 }
 
-static int add_base(struct change *c, struct bytes note, struct err *err)
+/* A change must parse in the same way for every reader, so it does not get the reader's parts. */
+static bool may_share(const struct shelf *live, enum document_type type)
+{
+    const struct document *held = live != NULL ? shelf_find(live, type, BYTES_NONE) : NULL;
+    return held != NULL && held->parts == NULL;
+}
+
+static int add_base(struct change *c, struct bytes note, const struct shelf *live, struct err *err)
 {
     struct document_claim claim;
     TRY(document_peek(note, &claim, err));
@@ -131,7 +139,9 @@ static int add_base(struct change *c, struct bytes note, struct err *err)
 
     enum shelf_outcome outcome;
     const struct document *d = NULL;
+    shelf_sibling_set(c->base, may_share(live, claim.type) ? live : NULL);
     int rc = shelf_restore(c->base, note, "the base", &outcome, &d, err);
+    shelf_sibling_set(c->base, NULL);
     /* The shelf remembers a status whose signers have lost their role since, and an older one as the baseline. */
     return (rc == ERR_THRESHOLD || rc == ERR_STALE) && claim.type == DOCUMENT_STATUS ? 0 : rc;
 }
@@ -141,7 +151,7 @@ static bool is_root(struct bytes text)
     return bytes_start_with(text, "enfilade: root/");
 }
 
-static int fill_base(struct change *c, size_t first, struct err *err)
+static int fill_base(struct change *c, size_t first, const struct shelf *live, struct err *err)
 {
     shelf_free(c->base);
     c->base = NULL;
@@ -149,21 +159,21 @@ static int fill_base(struct change *c, size_t first, struct err *err)
         return err_nomem(err);
 
     for (size_t i = first; i < c->base_note_count; i++)
-        TRY(add_base(c, c->base_notes[i], err));
+        TRY(add_base(c, c->base_notes[i], live, err));
     return 0;
 }
 
 /* Nothing pins the earlier roots, so verifying them proves nothing. They are needed only for the status of a key that
  * was replaced. */
-static int verify_base(struct change *c, struct err *err)
+static int verify_base(struct change *c, const struct shelf *live, struct err *err)
 {
     size_t newest = 0;
     while (newest + 1 < c->base_note_count && is_root(c->base_notes[newest]) && is_root(c->base_notes[newest + 1]))
         newest++;
 
-    TRY(fill_base(c, newest, err));
+    TRY(fill_base(c, newest, live, err));
     if (newest > 0 && shelf_last_status(c->base) == NULL)
-        return fill_base(c, 0, err);
+        return fill_base(c, 0, live, err);
     return 0;
 }
 
@@ -172,7 +182,7 @@ static bool add_part(struct parts *parts, struct bytes text)
     return parts != NULL && parts_add(parts, text, "a part", NULL) == 0;
 }
 
-static int read_base(struct change *c, struct cursor *in, struct err *err)
+static int read_base(struct change *c, struct cursor *in, const struct shelf *live, struct err *err)
 {
     c->base_notes = arena_alloc(&c->memory, BASE_MAX, sizeof(*c->base_notes));
     if (c->base_notes == NULL)
@@ -181,7 +191,7 @@ static int read_base(struct change *c, struct cursor *in, struct err *err)
     struct bytes block;
     while (c->base_note_count < BASE_MAX && change_lines_block(in, "base", &block))
         c->base_notes[c->base_note_count++] = block;
-    TRY(verify_base(c, err));
+    TRY(verify_base(c, live, err));
 
     const struct document *inventory = shelf_inventory(c->base);
     c->base_root = shelf_root(c->base);
@@ -477,10 +487,10 @@ static int read_attestations(struct change *c, struct cursor *in, struct err *er
     return 0;
 }
 
-static int read_all(struct change *c, struct cursor *in, struct err *err)
+static int read_all(struct change *c, struct cursor *in, const struct shelf *live, struct err *err)
 {
     TRY(read_head(c, in, err));
-    TRY(read_base(c, in, err));
+    TRY(read_base(c, in, live, err));
 
     uint64_t number = 0;
     while (change_lines_number(in, "step", &number)) {
@@ -504,7 +514,8 @@ static int read_all(struct change *c, struct cursor *in, struct err *err)
     return 0;
 }
 
-static int parse_into(struct change *c, struct bytes input, struct bytes *ret_rest, struct err *err)
+static int parse_into(struct change *c, struct bytes input, const struct shelf *live, struct bytes *ret_rest,
+                      struct err *err)
 {
     size_t len = min_size(input.len, CHANGE_MAX);
     uint8_t *copy = arena_alloc(&c->memory, len + 1, 1);
@@ -516,7 +527,7 @@ static int parse_into(struct change *c, struct bytes input, struct bytes *ret_re
     if (len > 0)
         memcpy(copy, input.p, len);
     struct cursor in = {BYTES(copy, len)};
-    TRY(read_all(c, &in, err));
+    TRY(read_all(c, &in, live, err));
 
     c->text = BYTES(copy, len - in.left.len);
     if (ret_rest != NULL)
@@ -533,12 +544,18 @@ static int parse_into(struct change *c, struct bytes input, struct bytes *ret_re
 
 int change_parse(struct bytes input, const char *source, struct change **ret, struct bytes *ret_rest, struct err *err)
 {
+    return change_parse_with(NULL, input, source, ret, ret_rest, err);
+}
+
+int change_parse_with(const struct shelf *live, struct bytes input, const char *source, struct change **ret,
+                      struct bytes *ret_rest, struct err *err)
+{
     struct change *c = calloc(1, sizeof(*c));
     if (c == NULL)
         return err_nomem(err);
 
     struct err why = {0};
-    int rc = parse_into(c, input, ret_rest, &why);
+    int rc = parse_into(c, input, live, ret_rest, &why);
     if (rc != 0) {
         change_free(c);
         return err_set(err, rc, "%s: %s", source, why.text);

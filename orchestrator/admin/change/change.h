@@ -35,6 +35,9 @@
  * ERR_TOO_LONG, ERR_NOMEM, and those of shelf_restore. */
 MUST_CHECK int change_parse(struct bytes input, const char *source, struct change **ret, struct bytes *ret_rest,
                             struct err *err);
+/* The same, but the base shares the documents that `live` has too (shelf_sibling.h). */
+MUST_CHECK int change_parse_with(const struct shelf *live, struct bytes input, const char *source, struct change **ret,
+                                 struct bytes *ret_rest, struct err *err);
 void change_free(struct change *c); /* NULL is fine */
 /* Returns true if the text starts from a root that is far older than the current one, root_version. Such a change is
  * outdated, and need not be parsed. No signature is verified. */

@@ -119,7 +119,7 @@ static int read_change(struct change_pending *list, const struct remote_item *it
         return 0;
     }
 
-    int rc = change_parse(item->body, item->topic, &p.change, NULL, NULL);
+    int rc = change_parse_with(live, item->body, item->topic, &p.change, NULL, NULL);
     if (rc == 0 && !str_equal(p.change->network, r->network))
         rc = ERR_CONFIG;
     if (rc == 0)
