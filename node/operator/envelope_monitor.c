@@ -3,7 +3,7 @@
 #include "common/admission/rules.h"
 #include "common/base/duration.h"
 #include "common/base/log.h"
-#include "common/documents/parts.h"
+#include "common/documents/revoked.h"
 #include "common/documents/shelf_archive.h"
 #include "node/documents/record_store.h"
 #include "node/operator/envelope_scan.h"
@@ -131,37 +131,47 @@ static void follow_size(struct envelope_monitor *m, const struct node *n)
         m->size_ticks--;
 }
 
-/* Most new statuses only name other documents or revoke a workload, which changes no margin and no expiry. */
-static void write_status_inputs(const struct document *status, const struct roster *roster, struct buf *out)
+static int stop_at_withdrawal(void *arg, const struct withdrawal *w)
 {
-    const struct status *s = &status->status;
-    uint8_t withdrawals[HASH_LEN];
-    sha256(BYTES(s->withdrawals, s->withdrawal_count * sizeof(*s->withdrawals)), withdrawals);
-    buf_put(out, BYTES_OF(withdrawals));
-    if (status->parts != NULL)
-        buf_put(out, BYTES_OF(status->parts->hash));
-
-    for (size_t i = 0; i < roster->count; i++)
-        buf_u8(out, rules_in_service(status, "", roster->nodes[i].name, NULL) == 0);
+    (void)arg;
+    (void)w;
+    return ERR_REVOKED;
 }
 
-static void hash_inputs(const struct node *n, uint64_t bytes, const struct mesh *mesh, const struct document *roster,
+static void follow_withdrawals(struct envelope_monitor *m, const struct document *status)
+{
+    if (hash_equal(m->status_hash, status->hash))
+        return;
+    memcpy(m->status_hash, status->hash, HASH_LEN);
+    memset(m->withdrawal_hashes, 0, sizeof(m->withdrawal_hashes));
+
+    const struct status *s = &status->status;
+    const struct revoked_visits search = {.withdrawal = stop_at_withdrawal};
+    sha256(BYTES(s->withdrawals, s->withdrawal_count * sizeof(*s->withdrawals)), m->withdrawal_hashes[0]);
+    if (status->parts != NULL && revoked_each_in_parts(status, NULL, &search, NULL) != 0)
+        memcpy(m->withdrawal_hashes[1], status->parts->hash, HASH_LEN);
+}
+
+/* Most new statuses only name other documents or revoke a workload, which changes no margin and no expiry. */
+static void hash_inputs(const struct envelope_monitor *m, const struct mesh *mesh, const struct document *roster,
                         const struct document *status, uint8_t ret[HASH_LEN])
 {
-    bool is_partial = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
+    const bool is_partial = shelf_is_partial(m->node->shelf, DOCUMENT_ENVELOPE);
     struct buf all;
     buf_init(&all, 4096);
-    buf_u64be(&all, clock_now_ms(&n->clock) / (is_partial ? SUMMARY_PERIOD_MS : CLEANUP_PERIOD_MS));
+    buf_u64be(&all, clock_now_ms(&m->node->clock) / (is_partial ? SUMMARY_PERIOD_MS : CLEANUP_PERIOD_MS));
     if (is_partial) {
         buf_put(&all, BYTES_OF(roster->hash));
-        buf_u64be(&all, bytes);
-        write_status_inputs(status, &roster->roster, &all);
+        buf_put(&all, BYTES_OF(m->withdrawal_hashes));
+        buf_u64be(&all, m->stored_bytes);
+        for (size_t i = 0; i < roster->roster.count; i++) {
+            const char *name = roster->roster.nodes[i].name;
+            buf_u8(&all,
+                   rules_in_service(status, "", name, NULL) != 0 || (mesh != NULL && mesh_is_peer_down(mesh, name)));
+        }
     } else {
         buf_put(&all, BYTES_OF(status->hash));
     }
-    if (is_partial && mesh != NULL)
-        for (size_t i = 0; i < roster->roster.count; i++)
-            buf_u8(&all, mesh_is_peer_down(mesh, roster->roster.nodes[i].name));
 
     sha256(buf_view(&all), ret);
     buf_done(&all);
@@ -181,12 +191,13 @@ void envelope_monitor_tick(struct envelope_monitor *m, struct node *n, const str
         return;
     }
 
+    m->node = n;
     follow_size(m, n);
-    hash_inputs(n, m->stored_bytes, mesh, roster, status, inputs_hash);
+    follow_withdrawals(m, status);
+    hash_inputs(m, mesh, roster, status, inputs_hash);
     if (hash_equal(inputs_hash, m->inputs_hash))
         return;
 
-    m->node = n;
     m->is_scanning = start_scan(m, mesh, status) == 0; /* after a failure, the next tick retries */
     if (m->is_scanning)
         memcpy(m->inputs_hash, inputs_hash, HASH_LEN);

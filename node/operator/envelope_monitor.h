@@ -18,7 +18,9 @@ struct envelope_monitor {
     unsigned pause_ticks; /* until the next scan may start */
     unsigned size_ticks;  /* until a small change of stored_bytes is noticed */
     uint64_t stored_bytes;
-    uint8_t inputs_hash[HASH_LEN]; /* of everything that the result of the last scan depended on */
+    uint8_t status_hash[HASH_LEN];          /* of the status that the next field describes */
+    uint8_t withdrawal_hashes[2][HASH_LEN]; /* of those in its text, and of its parts if they have any */
+    uint8_t inputs_hash[HASH_LEN];          /* of everything that the result of the last scan depended on */
 };
 
 /* Call this once a second. It starts a scan when documents or connections have changed, and periodically. mesh may be
