@@ -19,7 +19,7 @@ static struct document *find_root(const struct shelf *s, const struct document *
 struct document *shelf_sibling_find(const struct shelf *s, const struct document *root,
                                     const struct document_claim *claim, struct bytes note)
 {
-    if (s->sibling == NULL || !document_type_info(claim->type)->is_of_network)
+    if (s->sibling == NULL || s->sibling->skips_certificates || !document_type_info(claim->type)->is_of_network)
         return NULL;
 
     struct document *d = NULL;

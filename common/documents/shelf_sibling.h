@@ -7,7 +7,7 @@
 
 #include "common/documents/shelf.h"
 
-/* The sibling is borrowed until the next call, which may give NULL. It must not skip certificates or have a store. */
+/* The sibling is borrowed until the next call, which may give NULL. */
 void shelf_sibling_set(struct shelf *s, const struct shelf *sibling);
 /* Returns a reference to the sibling's document with exactly this note, if `root` has verified it there; or NULL. */
 struct document *shelf_sibling_find(const struct shelf *s, const struct document *root,

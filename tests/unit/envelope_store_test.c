@@ -140,14 +140,55 @@ static void an_owner_cannot_keep_other_payloads_from_being_copied(void **state)
     payload_files_free(scan.files);
 }
 
-static void scan_envelopes(void)
+static bool scans(struct envelope_monitor *monitor)
 {
-    struct envelope_monitor monitor = {.is_scanning = false};
-    envelope_monitor_tick(&monitor, &world.node, NULL);
-    assert_true(monitor.is_scanning);
-    while (monitor.is_scanning)
+    envelope_monitor_tick(monitor, &world.node, NULL);
+    const bool has_begun = monitor->is_scanning;
+    while (monitor->is_scanning)
         uv_run(&world.log.loop, UV_RUN_ONCE);
     world.node.envelope_summary = NULL;
+    return has_begun;
+}
+
+static void scan_envelopes(void)
+{
+    assert_true(scans(&(struct envelope_monitor){.is_scanning = false}));
+}
+
+static void only_a_status_that_concerns_envelopes_starts_a_scan(void **state)
+{
+    (void)state;
+    char node[128], withdrawal[256], version[32];
+    (void)snprintf(node, sizeof(node), "revocations:\n  - {kind: node, id: %s}\n", net->roster->roster.nodes[1].name);
+    (void)snprintf(withdrawal, sizeof(withdrawal),
+                   "withdrawn:\n  - {owner: %064d, envelope: %032d, least_generation: 2}\n", 1, 1);
+    const struct {
+        const char *from, *to;
+        bool scans;
+    } edits[] = {{"withdrawn:\n", "withdrawn:\n", true},
+                 {"revocations:\n", "revocations:\n  - {kind: device, id: other}\n", false},
+                 {"revocations:\n", node, true},
+                 {"withdrawn:\n", withdrawal, true}};
+
+    struct envelope_monitor monitor = {.is_scanning = false};
+    start_with_policy();
+    case_offer(net->roster_text, KEY_BIT(KEY_ROSTER));
+    shelf_set_partial(world.node.shelf, DOCUMENT_ENVELOPE);
+    char *text = strdup(world.status_text);
+    for (size_t i = 0; i < sizeof(edits) / sizeof(*edits); i++) {
+        char *edited = network_replace(text, edits[i].from, edits[i].to);
+        free(text);
+        text = edited;
+
+        (void)snprintf(version, sizeof(version), "\nversion: %zu", i + 1);
+        char *status = network_replace(text, "\nversion: ", version);
+        case_offer(status, KEY_BIT(KEY_STATUS));
+        assert_string_equal(told.text, "");
+        case_flush();
+        free(status);
+        assert_int_equal(scans(&monitor), edits[i].scans);
+    }
+    free(text);
 }
 
 /* Release 0.1 stored the notes alone, here more than a shelf holds. */
@@ -445,6 +486,7 @@ int main(void)
         STORY(an_owner_who_sends_too_much_shuts_out_nobody_else),
         STORY(an_owner_cannot_reach_the_limit_of_a_listing),
         STORY(an_owner_cannot_keep_other_payloads_from_being_copied),
+        STORY(only_a_status_that_concerns_envelopes_starts_a_scan),
         STORY(an_old_store_is_indexed),
         STORY(removed_envelopes_have_their_own_quota_and_stay_for_the_window),
         STORY(a_rollback_holds_when_the_shelf_is_partial),

@@ -10,6 +10,7 @@
 #include "common/base/clock.h"
 #include "common/documents/shelf.h"
 #include "common/documents/shelf_revision.h"
+#include "common/documents/shelf_sibling.h"
 #include "proto/level.h"
 #include "tests/lib/network.h"
 #include <stdio.h>
@@ -119,6 +120,25 @@ static void accept_all(void)
             fail_msg("row %zu: %s", i, err.text);
         assert_int_equal(outcome, SHELF_ACCEPTED);
     }
+}
+
+static void a_sibling_shares_only_the_same_note_under_the_same_root(void **state)
+{
+    (void)state;
+    accept_all();
+    struct shelf *sibling = shelf;
+    assert_int_equal(shelf_new(NETWORK_NAME, net.root->hash, &shelf), 0);
+    shelf_sibling_set(shelf, sibling);
+    assert_int_equal(shelf_restore(shelf, shelf_root(sibling)->note, "t", &outcome, &got, &err), 0);
+
+    assert_int_equal(offer(net.roster_text, KEY_BIT(KEY_STATUS)), ERR_THRESHOLD);
+    assert_int_equal(shelf_restore(shelf, shelf_roster(sibling)->note, "t", &outcome, &got, &err), 0);
+    assert_ptr_equal(got, shelf_roster(sibling));
+
+    assert_int_equal(offer_changed(net.root_text, "version: 1", "version: 2", KEYS_ROOT), 0);
+    assert_int_equal(shelf_restore(shelf, shelf_inventory(sibling)->note, "t", &outcome, &got, &err), 0);
+    assert_ptr_not_equal(got, shelf_inventory(sibling));
+    shelf_free(sibling);
 }
 
 static void count_visit(void *arg, struct document *d)
@@ -1045,6 +1065,7 @@ int main(void)
         STORY(an_envelope_is_renewed_under_its_generation),
         STORY(another_owner_does_not_take_an_envelopes_place),
         STORY(withdrawn_generations_are_refused),
+        STORY(a_sibling_shares_only_the_same_note_under_the_same_root),
         STORY(rows_are_bounded),
         STORY(policies_that_live_make_no_room),
         STORY(floors_survive_a_restart_after_expiry),

@@ -124,6 +124,33 @@ class Lying(unittest.TestCase):
             self.assertEqual(json.loads(self.signer.run("change", "list", "--json").out)["changes"], [])
             self.assertIn(self.liar.asked.count("ItemsGet"), range(1, 9))
 
+    def test_whole_texts_follow_a_delta_that_cannot_be_decoded(self):
+        """It raises the level, so its name sorts last."""
+        head, sent = b"enfilade: delta/v1\n", []
+
+        def list_items(request, _):
+            sent.append(request["with_bodies"])
+            return "Items", {"items": [{"topic": "change/x", "body": head + bytes(32), "hash": bytes(32)}]}
+
+        def publish(request, _):
+            sent.append("delta" if request["notes"][0]["text"].startswith(head) else "whole")
+            return "Deny", {"code": code("stale")}
+
+        def sends(expected, *command):
+            sent.clear()
+            self.signer.run(*command)
+            return sent[:2] == expected
+
+        text = many_devices.next_version_text(self.net.document("n1", "status"))
+        rows = "".join(f"  - policy: p{i:060}\n" for i in range(100))
+        text = text.replace("halts: []\n", "halts:\n" + rows).replace("network-level: 3", "network-level: 5")
+        (self.signer.home / "long").write_text(many_devices.sign(self.w, "status", text))
+        self.signer.run("network", "publish", "long")
+        self.liar.lies = {"ItemsGet": list_items}
+        world.until(lambda: sends([2, 1], "change", "list"), 10, "the command asks for whole items")
+        self.liar.lies = {"Publish": publish}
+        world.until(lambda: sends(["delta", "whole"], "document", "status"), 10, "the command sends the whole status")
+
     def test_a_false_introduction_does_not_mislead(self):
         forged = self.net.document("n1", "roster").replace(self.w.address("n1"), self.w.address("c1"))
         notes = [{"text": note.encode()} for note in (self.net.document("n1", "root"), forged)]
