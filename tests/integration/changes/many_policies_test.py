@@ -139,7 +139,7 @@ class ManyPolicies(unittest.TestCase):
             found[name] = min(run.bytes for run in runs)
             print(f"{len(self.named())} policies, {name}: {found[name]} bytes; ms of CPU: {sum(run.cpu_s for run in runs) * 1000 / len(runs):.0f}, "
                   f"signer {signer.cpu_s * 1000 / len(runs):.0f}, nodes {nodes.cpu_s * 1000 / len(runs):.0f}", flush=True)
-        found["revoke"] -= len(NODES) * len(w.status_at("c1"))
+        found["revoke"] -= len(NODES) * len(w.status_at("c1"))  # it may be sent whole; deltas_test.py checks that it need not be
         return found
 
     def renew_in_two_changes(self, names):
