@@ -163,7 +163,7 @@ class Prune(unittest.TestCase):
 
         report = self.w.enfilade("audit", "report", "--json", "--since", "7d")
         self.assertEqual(report.code, 0, report.err)
-        self.assertIn("earlier entries were pruned", report.err)
+        self.assertIn("pruned or lost in a restore", report.err)
 
     def lose_disk(self, node):
         self.w.localnet("stop", node)
