@@ -14,8 +14,8 @@ LABEL org.enfilade.image=build
 ENV DEBIAN_FRONTEND=noninteractive CCACHE_DIR=/var/local/ccache CCACHE_MAXSIZE=50M CCACHE_DEPEND=1
 COPY deploy/packages /src/deploy/packages
 RUN apt-get update -qq \
- && apt-get satisfy -y -qq --no-install-recommends $(sed -n '/xmlsec/d; s/^build //p' /src/deploy/packages) \
-        libnghttp2-dev ccache dpkg-dev >/dev/null \
+ && apt-get satisfy -y -qq --no-install-recommends $(sed -n 's/^build //p' /src/deploy/packages) \
+        ccache dpkg-dev >/dev/null \
  && rm -rf /var/lib/apt/lists/*_*
 COPY --from=earlier /var/local /var/local
 COPY CMakeLists.txt /src/
@@ -23,11 +23,11 @@ COPY common /src/common
 COPY proto /src/proto
 COPY node /src/node
 COPY orchestrator /src/orchestrator
-RUN cmake -G Ninja -S /src -B /build -DCMAKE_BUILD_TYPE=Release -DTESTS=OFF -DHELPERS=OFF -DCMAKE_C_COMPILER_LAUNCHER=ccache >/dev/null \
- && ninja -C /build enfilade enfilade-admin enfilade-node enfilade-tokend enfilade-bridge \
+RUN cmake -G Ninja -S /src -B /build -DCMAKE_BUILD_TYPE=Release -DTESTS=OFF -DCMAKE_C_COMPILER_LAUNCHER=ccache >/dev/null \
+ && ninja -C /build enfilade enfilade-admin enfilade-node enfilade-tokend enfilade-collateral enfilade-bridge \
  && strip /build/bin/*
 # The packages of the libraries that these load, as this release calls them; the software TPM's driver is loaded by its name.
-RUN ldd /build/bin/enfilade /build/bin/enfilade-admin /build/bin/enfilade-node /build/bin/enfilade-tokend >/build/loaded \
+RUN cd /build/bin && ldd enfilade enfilade-admin enfilade-node enfilade-tokend enfilade-collateral >/build/loaded \
  && { sed -n 's|.* => /.*\(/[^/]*/[^/]*\) (.*|*\1|p' /build/loaded; echo '*/libtss2-tcti-swtpm.so.0'; } | sort -u | xargs dpkg -S >/build/owners \
  && cut -d: -f1 /build/owners | sort -u >/build/libraries
 
@@ -42,7 +42,7 @@ COPY --from=build /build/libraries /usr/share/enfilade/libraries
 # The links in /srv/enfilade/published keep the path that operator.yaml had in the example of release 0.3.
 RUN apt-get update -qq \
  && apt-get install -y -qq --no-install-recommends $(sed -n 's/^run //p' /usr/share/enfilade/packages) \
-        $(cat /usr/share/enfilade/libraries) >/dev/null \
+        ca-certificates $(cat /usr/share/enfilade/libraries) >/dev/null \
  && rm -rf /var/lib/apt/lists/*_* /var/cache/apt/archives/*.deb \
  && groupadd -g 990 enfilade \
  && for user in tokend:991 node:992 holder:993 tpm:994 workload:995; do \
@@ -55,6 +55,8 @@ RUN apt-get update -qq \
  && install -d -m 0700 -o 993 -g 990 /var/lib/enfilade/holder \
  && install -d -m 0700 -o 994 -g 990 /var/lib/enfilade/tpm \
  && install -d -m 0700 -o 995 -g 990 /srv/enfilade/device \
+ && install -d -m 0700 -o 996 -g 996 /var/lib/enfilade-collateral \
+ && install -d -m 1777 /srv/enfilade/dev \
  && install -d -m 0750 -o 991 -g 990 /run/enfilade \
  && install -d -m 0750 -o 994 -g 990 /run/tpm \
  && for name in c1 n1 n2 n3 n4 n5 n6 n7; do \
@@ -72,7 +74,7 @@ RUN apt-get update -qq \
 FROM run AS node
 LABEL org.enfilade.image=node
 COPY --from=build /build/bin/enfilade-node /build/bin/enfilade-tokend /usr/sbin/
-COPY --from=build /build/bin/enfilade /build/bin/enfilade-admin /usr/bin/
+COPY --from=build /build/bin/enfilade /build/bin/enfilade-admin /build/bin/enfilade-collateral /usr/bin/
 RUN ldd /usr/sbin/enfilade-* /usr/bin/enfilade* >/tmp/libraries && ! grep 'not found' /tmp/libraries
 COPY docker/enter docker/0.3/enter-0.3 /usr/libexec/enfilade/
 USER 992:990

@@ -19,8 +19,9 @@ x-confined: &confined
   pids_limit: 64
   restart: "no"
   healthcheck: &health
-    test: [CMD, /usr/libexec/enfilade/enter, health]
+    test: [CMD, /usr/libexec/enfilade/enter, watch]
     interval: ${ENFILADE_HEALTH_INTERVAL:-5s}
+    timeout: 6m         # in a healthy container, one probe lasts five minutes
     start_period: 10m   # a node does not start before the first change is in force
 
 x-admin: &admin

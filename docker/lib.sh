@@ -8,6 +8,7 @@ die() { printf 'docker: %s\n' "$1" >&2; exit "${2:-1}"; }
 export COMPOSE_PROJECT_NAME=${COMPOSE_PROJECT_NAME:-enfilade}
 export ENFILADE_SUBNET=${ENFILADE_SUBNET:-172.31.77} ENFILADE_BRIDGE=${ENFILADE_BRIDGE:-br-enfilade}
 export ENFILADE_IMAGE=${ENFILADE_IMAGE:-enfilade:local} ENFILADE_WORKLOAD_IMAGE=${ENFILADE_WORKLOAD_IMAGE:-enfilade-workload:local}
+export COMPOSE_HTTP_TIMEOUT=${COMPOSE_HTTP_TIMEOUT:-300} # a busy machine needs over a minute to start 30 containers
 
 engine_ready() { command -v docker >/dev/null && timeout 20 docker version --format '{{.Server.Version}}' >/dev/null 2>&1; }
 

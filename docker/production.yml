@@ -58,8 +58,24 @@ services:
     command: [signer]
     user: "0:0"   # root owns the status key
     volumes: ["config:/etc/enfilade:ro", "cache:/var/cache/enfilade"]
+  collateral:
+    <<: *confined
+    profiles: [collateral]
+    command: [collateral]
+    user: "0:0"
+    cap_add: [DAC_OVERRIDE, SETGID, SETUID]   # to reach the node's control socket, and to download as another user
+    environment:
+      ENFILADE_COLLATERAL_OPTIONS: ${ENFILADE_COLLATERAL_OPTIONS:-}
+      ENFILADE_COLLATERAL_PROXY: ${ENFILADE_COLLATERAL_PROXY:-}
+    volumes:
+      - config:/etc/enfilade:ro
+      - cache:/var/cache/enfilade
+      - state:/var/lib/enfilade-node:ro
+      - collateral:/var/lib/enfilade-collateral
+      - ./samples:/samples:ro
 
 volumes:
+  collateral: {}
   config: {}
   cache: {}
   state: {}

@@ -89,6 +89,20 @@ packets() { # once is enough: what the hosts say does not depend on who started 
     if [ $rc -eq 0 ]; then ok "$said"; else bad "no packet on the bridge holds a secret of a walk" "$said"; fi
 }
 
+# The engine lists the last five probes. After the first success, each lasts for over four minutes.
+probes() {
+    local id age passed
+    id=$(container tpm)
+    age=$(($(date +%s) - $(date -d "$(docker inspect -f '{{.State.StartedAt}}' "$id")" +%s)))
+    passed=$(docker inspect -f '{{range .State.Health.Log}}{{println .ExitCode}}{{end}}' "$id" | grep -cx 0)
+    succeeds "the engine rarely starts a probe in a healthy container ($passed so far)" test "$passed" -le $((1 + age / 240))
+
+    inside tpm rm /run/tpm/measured
+    eventually "a container that fails still becomes unhealthy" is_state tpm unhealthy
+    inside tpm touch /run/tpm/measured
+    succeeds "it becomes healthy again" healthy_again tpm workload
+}
+
 measurement() {
     inside tpm sh -c 'TPM2TOOLS_TCTI=swtpm:path=/run/tpm/tpm tpm2_pcrextend 14:sha256=$(printf 1%.0s $(seq 64))'
     same "another program measured: denied (exit 3)" 3 "$(opens)"

@@ -87,6 +87,21 @@ Y
     same "its roster entry names the vendor" 0 "$(code_of inside dba grep acme cache/roster.note)"
 }
 
+host_fetches_collateral() {
+    local options
+    coproc vendor { umask 022 && PYTHONPATH=$top/tests/lib exec /usr/bin/python3 -B "$top/docker/checks/vendor.py" "$work/host/samples/snp"; }
+    read -r -u "${vendor[0]}" options
+    printf 'COMPOSE_PROFILES=collateral\nENFILADE_COLLATERAL_OPTIONS=%s\n' "$options" >>"$work/host/.env"
+    succeeds "the container for collateral starts" host_compose up -d
+    eventually "it becomes healthy" on_host is_state collateral healthy
+    succeeds "the node has the vendor's revocation list" grep snp- <<<"$(on_host inside admin enfilade collateral list)"
+    same "another user has downloaded it" 996:996 "$(on_host inside collateral stat -c %u:%g /tmp/items)"
+    succeeds "the image has the CAs for the vendors' HTTPS" on_host inside collateral test -s /etc/ssl/certs/ca-certificates.crt
+    succeeds "that container is removed" host_compose rm -sf collateral
+    sed -i '/^COMPOSE_PROFILES=/d' "$work/host/.env"
+    kill "$vendor_PID"
+}
+
 host_stops_and_starts() {
     succeeds "enfilade node stop" on_host inside admin enfilade node stop
     same "the secret does not open without it (exit 4)" 4 "$(code_of inside workload enfilade secret get needs-n8)"
@@ -135,6 +150,7 @@ host_is_restored() {
 
 check_production() {
     host_joins
+    host_fetches_collateral
     host_stops_and_starts
     host_needs_its_module
     host_is_upgraded
