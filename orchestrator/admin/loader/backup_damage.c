@@ -6,6 +6,7 @@
 #include "common/documents/folder.h"
 #include "common/documents/parts.h"
 #include "orchestrator/admin/loader/backup_directory.h"
+#include "orchestrator/admin/loader/loader.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -93,11 +94,10 @@ static int add_link(struct search *s, const char *path, struct err *err)
 static void notice_level(struct search *s, const char *path)
 {
     struct buf note;
-    struct bytes text;
     struct document *d = NULL;
     const bool is_status = file_read(path, NOTE_MAX, &note, NULL) == 0 &&
-                           note_text(buf_view(&note), &text, NULL) == 0 && document_parse(text, path, &d, NULL) == 0 &&
-                           d->type == DOCUMENT_STATUS;
+                           loader_has_type(buf_view(&note), DOCUMENT_STATUS) &&
+                           document_parse_note(buf_view(&note), path, &d, NULL) == 0;
     if (is_status && d->status.level > s->level)
         s->level = d->status.level;
     document_unref(d);
