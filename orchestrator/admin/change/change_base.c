@@ -8,6 +8,12 @@
 #include "proto/level.h"
 
 #define KEY "more-base"
+#define FEW_POLICIES 8u
+
+bool change_base_may_be_short(const struct status *status)
+{
+    return status->level >= LEVEL_SHORT_BASE && status->document_count > FEW_POLICIES + 3;
+}
 
 static bool carries(const struct change *c, const char *policy)
 {
@@ -62,7 +68,7 @@ void change_base_write(const struct change *c, const struct shelf *live, struct 
             write_replaced_parts(d, out);
 
     const struct status *status = &c->base_status->status;
-    if (status->level < LEVEL_SHORT_BASE || c->phases[c->phase_count - 1].root != c->base_root)
+    if (!change_base_may_be_short(status) || c->phases[c->phase_count - 1].root != c->base_root)
         return;
 
     shelf_roots_each_of_tail(live, write_note, out);

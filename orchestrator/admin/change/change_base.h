@@ -1,6 +1,6 @@
 /* change_base: supplies the documents that the base of a change leaves out.
  *
- * From level 5 on, a change without a new root carries only the newest root and the policies that it replaces or halts.
+ * From level 5 on, a change without a new root needs only the newest root and the policies that it replaces or halts.
  * Its status has the hashes of the other policies, and a reader takes those from its own documents. For a holder
  * without a network, a file has the roots and those policies between the change and its signatures:
  *
@@ -9,6 +9,10 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_BASE_H
 
 #include "orchestrator/admin/change/change.h"
+
+/* Returns whether a change that starts from this status leaves documents out. With few policies it does not, so that
+ * the commands and the signer service of release 0.4 can still read it. */
+bool change_base_may_be_short(const struct status *status);
 
 /* Returns false if the change only adds, replaces or halts policies that it carries. It then affects no other. */
 bool change_needs_all_policies(const struct change *c);

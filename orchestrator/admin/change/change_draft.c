@@ -8,6 +8,7 @@
 #include "common/documents/schema.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/publish/next_version.h"
@@ -20,7 +21,9 @@
 void change_draft_init(struct change_draft *d, const struct shelf *base)
 {
     /* Only an earlier root verifies the status of a key that was replaced. */
-    const bool may_be_short = shelf_level(base) >= LEVEL_SHORT_BASE && shelf_status(base) == shelf_last_status(base);
+    const struct document *status = shelf_status(base);
+    const bool may_be_short =
+        status != NULL && status == shelf_last_status(base) && change_base_may_be_short(&status->status);
     *d = (struct change_draft){.base = base, .has_whole_base = !may_be_short};
     buf_init(&d->names, CHANGE_MAX);
     buf_init(&d->older_roots, CHANGE_MAX);
