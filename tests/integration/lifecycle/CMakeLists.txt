@@ -14,3 +14,4 @@ foreach(release 01 02)
   enf_test(lifecycle.upgrade.${release} PYTHON upgrade_test.py ARGS FromRelease${release} TIMEOUT 1500 ENV TMPDIR=/tmp) # needs a real disk
 endforeach()
 enf_test(lifecycle.level4 PYTHON level4_test.py TIMEOUT 1800) # may have to build release 0.3
+enf_test(lifecycle.level5 PYTHON level5_test.py TIMEOUT 1800) # may have to build release 0.4

@@ -1,10 +1,6 @@
 #!/usr/bin/python3
-# level4_test: a network that release 0.3 set up is upgraded node by node, downgraded, upgraded again and raised to level 4.
-import concurrent.futures
-import contextlib
+# level4_test: a network that release 0.3 set up is upgraded node by node, downgraded, upgraded again and raised to levels 4 and 5.
 import json
-import os
-import threading
 import unittest
 from unittest import mock
 
@@ -12,15 +8,12 @@ import founded
 import releases
 import wording
 import world
+from connected_upgrade import NODES, VALUES, Case, store_secrets
 from story import story
-from world import until
-
-NODES = ("n1", "n2", "n3", "n4", "c1")
-VALUES = {"shop/small": "open sesame", "shop/large": "0123456789abcdef" * 8192}
 
 
 @story
-class Upgrade(unittest.TestCase):
+class Upgrade(Case):
     """The cases run in the order of their names."""
 
     @classmethod
@@ -29,59 +22,13 @@ class Upgrade(unittest.TestCase):
         with mock.patch.object(founded, "BIN", cls.old), mock.patch.object(world, "BIN", cls.old):
             w = cls.w = founded.Founded("level4", tpm=False)
             cls.addClassCleanup(w.close)
-            for name, value in (VALUES | {"shop/removed": "gone"}).items():
-                w.on("frank", "secret", "put", name, stdin=value.encode())
-            w.on("frank", "secret", "rm", "shop/removed", "--yes")
-
-    def run_with(self, programs, who, *arguments, **how):
-        with mock.patch.object(founded, "BIN", programs):
-            return self.w.on(who, *arguments, **how)
-
-    def replace(self, node, programs):
-        w = self.w
-        w.env |= {"PATH": f"{programs}:{os.environ['PATH']}", "ENFILADE_BIN": str(programs)}
-        with mock.patch.object(founded, "BIN", programs):
-            w.node(node, "stop")
-            w.node(node, "start")
-        self.assertTrue(os.path.samefile(f"/proc/{w.pid(node)}/exe", programs / "enfilade-node"))
-        until(lambda: w.on("alice", "network", "status", code=None).code == 0, 60, f"the network is healthy with {node}")
-
-    def assert_both_releases_open(self, values):
-        for programs in (self.old, self.new):
-            for name, value in values.items():
-                done = world.patiently(lambda: self.run_with(programs, "web-1", "secret", "get", name, code=None), lambda done: done.code == 4)
-                self.assertEqual((done.code, done.out), (0, value), f"{programs}, {name}: {done.err}")
-            done = self.run_with(programs, "web-1", "secret", "get", "shop/removed", code=None)
-            self.assertEqual((done.code != 0, done.out), (True, ""))
-
-    @contextlib.contextmanager
-    def workloads_opening(self):
-        """Workloads of both releases open a secret again and again, also after the block. Every attempt must succeed."""
-        stop = threading.Event()
-
-        def keep_opening():
-            is_last = False
-            while not is_last:
-                is_last = stop.wait(0.3)
-                for programs in (self.old, self.new):
-                    done = world.execute([programs / "enfilade", "secret", "get", "shop/small"], self.w.env_of("web-1"), 60)
-                    self.assertEqual((done.code, done.out), (0, VALUES["shop/small"]), f"{programs}: {done.err}")
-        with concurrent.futures.ThreadPoolExecutor(1) as threads:
-            job = threads.submit(keep_opening)
-            try:
-                yield
-            finally:
-                stop.set()
-        job.result()
+            store_secrets(w)
 
     def reseal_all(self):
         """The workload has no envelope files, so the command must fetch them."""
         w, home = self.w, self.w.home("frank")
         w.on("web-1", "reseal", "--owner-key", home / ".config/enfilade/key.pem", "--out", home / "next", "--all", "--publish")
         self.assertEqual(len(list((home / "next").glob("*.note"))), 3, "every secret but the removed one")
-
-    def raise_level(self, **how):
-        return self.w.on("c1", "document", "status", "--level", 4, **how)
 
     def step_1_what_new_programs_store_at_level_3_survives_a_downgrade(self):
         for node in NODES:
@@ -98,9 +45,9 @@ class Upgrade(unittest.TestCase):
             for node in NODES[1:]:
                 self.replace(node, self.new)
             self.assert_both_releases_open(VALUES)
-            self.assertIn(f"{wording.OLDER_RELEASE_RUNS} n1", self.raise_level(code=3).err)
+            self.assertIn(f"{wording.OLDER_RELEASE_RUNS} n1", self.raise_level(4, code=3).err)
             self.replace("n1", self.new)
-            self.raise_level()
+            self.raise_level(4)
         self.assert_both_releases_open(VALUES)
 
     def step_3_a_secret_of_the_old_release_is_removed_and_restored(self):
@@ -122,6 +69,12 @@ class Upgrade(unittest.TestCase):
         self.assertIn((done.code == 0, done.out), ((True, "first"), (False, "")))
         self.run_with(self.old, "frank", "secret", "put", "shop/both", stdin=b"third")
         self.assert_both_releases_open({"shop/both": "third"})
+
+    def step_5_the_old_commands_store_and_open_at_level_5(self):
+        self.raise_level(5)
+        self.run_with(self.old, "frank", "secret", "put", "shop/both", stdin=b"fourth")
+        self.assert_both_releases_open(VALUES | {"shop/both": "fourth"})
+        self.w.on("alice", "audit", "verify")
 
 
 if __name__ == "__main__":

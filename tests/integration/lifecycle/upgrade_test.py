@@ -113,11 +113,11 @@ class Upgrade(unittest.TestCase):
         verified = self.w.enfilade("audit", "verify")
         self.assertEqual(verified.code, 0, verified.out + verified.err)
 
-    def old_workloads_open_at_level_3(self):
+    def old_workloads_open_at_level(self, level):
         with self.workloads_of_both_releases():
-            done = self.raise_level(3)
+            done = self.raise_level(level)
             self.assertEqual(done.code, 0, done.err)
-            world.until(lambda: {row["network_level"] for row in self.w.status().values()} == {3}, 20, "all nodes are at level 3")
+            world.until(lambda: {row["network_level"] for row in self.w.status().values()} == {level}, 20, f"all nodes are at level {level}")
         for world.BIN in (self.old, self.new):
             done, _ = self.w.walk()
             self.assertEqual(done.code, 0, f"{world.BIN}: {done.err}")
@@ -157,7 +157,7 @@ class FromRelease01(Upgrade, mixed_releases.Cases):
         self.assertIn(row["version"], self.releases_in_log("n7"))
         self.assertEqual(self.w.enfilade("audit", "verify").code, 0)
         self.parts_and_the_old_release()
-        self.old_workloads_open_at_level_3()
+        self.old_workloads_open_at_level(3)
         self.replace("c1", self.old)
         done = self.w.enfilade("network", "status")
         self.assertEqual(done.code, 4)
@@ -191,12 +191,12 @@ class FromRelease01(Upgrade, mixed_releases.Cases):
         self.the_level_waits_for_all()
         self.the_level_stays_and_old_workloads_go_on()
 
-    def test_from_level_1_directly_to_level_3_as_the_manual_says(self):
+    def test_from_level_1_directly_to_level_5_as_the_manual_says(self):
         self.make_network()
         with self.workloads_of_both_releases():
             for node in ("c1", *world.HSM):
                 self.replace(node, self.new)
-        self.old_workloads_open_at_level_3()
+        self.old_workloads_open_at_level(5)
 
 
 class FromRelease02(Upgrade, mixed_releases.Cases):
@@ -213,7 +213,8 @@ class FromRelease02(Upgrade, mixed_releases.Cases):
         self.assertEqual(done.code, 3)
         self.assertIn(f"{wording.OLDER_RELEASE_RUNS} n7", done.err)
         self.replace("n7", self.new)
-        self.old_workloads_open_at_level_3()
+        self.old_workloads_open_at_level(3)
+        self.old_workloads_open_at_level(5)
 
     def restart_with(self, w, programs):
         w.localnet("kill")

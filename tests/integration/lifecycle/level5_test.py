@@ -1,0 +1,168 @@
+#!/usr/bin/python3
+# level5_test: a network that release 0.4 set up with its defaults is upgraded as upgrading.md says, and raised to level 5.
+import json
+import os
+import re
+import unittest
+from unittest import mock
+
+import founded
+import releases
+import wording
+import world
+from connected_upgrade import NODES, VALUES, Case, store_secrets
+from story import story
+from world import until
+
+PAUSE_S = 1.5  # between two openings, because quotes of a software TPM cost much CPU time
+
+# Who runs which command in a script that was written for release 0.4. NAME is a new secret.
+SCRIPT = (("frank", "secret put NAME --if-absent"), ("frank", "secret put NAME"), ("frank", "secret rollback NAME 1"),
+          ("frank", "secret rm NAME --yes"), ("frank", "secret restore NAME"), ("frank", "secret history NAME"), ("frank", "secret show NAME"),
+          ("frank", "secret list shop/"), ("frank", "audit report --secret NAME"), ("frank", "repair"), ("c1", "plan network.yaml --check"),
+          ("c1", "policy lint policies/frank.yaml"), ("alice", "invite"), ("alice", "change list"), ("alice", "audit verify"))
+
+
+def keys_of(value, path=""):
+    """Returns the path of every key in a JSON value."""
+    if isinstance(value, list):
+        return set().union(*(keys_of(item, path) for item in value))
+    if isinstance(value, dict):
+        return set().union(*({f"{path}.{key}"} | keys_of(item, f"{path}.{key}") for key, item in value.items()))
+    return set()
+
+
+@story
+class Upgrade(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.old, cls.new = releases.programs("0.4"), world.BIN.resolve()
+        cls.levels = dict.fromkeys(NODES, 4)
+        with mock.patch.object(founded, "BIN", cls.old), mock.patch.object(world, "BIN", cls.old):
+            cls.w = founded.Certified("level5")
+            cls.addClassCleanup(cls.w.close)
+            store_secrets(cls.w)
+
+    def old_commands(self):
+        return mock.patch.object(founded, "BIN", self.old)
+
+    def run_script(self, programs, name):
+        """Every command must exit with 0. Returns the keys of their results."""
+        keys = set()
+        for who, line in SCRIPT:
+            done = self.run_with(programs, who, *line.replace("NAME", name).split(), "--json", stdin=line.encode())
+            keys |= keys_of([json.loads(result) for result in done.out.splitlines()], f"{line}: ")
+        self.assertEqual(self.run_with(programs, "web-1", "secret", "get", name).out, SCRIPT[0][1])
+        return keys
+
+    def status(self):
+        return json.loads(self.w.on("alice", "network", "status", "--json", code=None).out)
+
+    def assert_status(self, level, changes, findings=""):
+        """Waits until the status shows each node's level, the network's level and these changes, and its findings match the pattern."""
+        wanted = {node: ("serving", self.levels[node], level) for node in NODES}, changes, "example.net/c1", len(VALUES) + 1
+
+        def is_true():
+            status = self.status()
+            nodes = {row["node"]: (row["state"], row.get("level"), row.get("network_level")) for row in status["nodes"]}
+            shown = nodes, [change["id"] for change in status["changes"]], status["signer"], status["secret_count"]
+            texts = "\n".join(finding["text"] for finding in status["findings"])
+            print("status:", shown, texts, flush=True)
+            return shown == wanted and re.fullmatch(findings, texts)
+        until(is_true, 60, f"the status shows {wanted}")
+
+    def install(self, programs, *nodes):
+        for node in nodes:
+            self.restart(node, programs)
+            self.levels[node] = 5 if programs == self.new else 4
+            self.assert_status(4, [self.w.planned])
+
+    def back_up_data(self):
+        self.w.node("c1", "backup", "--data-only", "data")
+
+    def assert_backup_has(self, count):
+        self.assertIn(f"ok: {count} of {count} secrets", self.w.on("c1", "node", "backup", "--check", "data").out)
+
+    def step_1_release_0_4_runs_the_script_and_leaves_backups_and_a_pending_change(self):
+        w = self.w
+        type(self).old_keys = self.run_script(self.old, "shop/before")
+        with self.old_commands():
+            self.back_up_data()
+            w.node("n1", "backup", "old-keys")
+            w.enroll("web-2", tpm=False)
+            w.plan("c1")
+            w.sign("alice")
+        self.assert_status(4, [w.planned])
+
+    def step_2_workloads_open_while_the_nodes_are_upgraded_and_two_are_downgraded(self):
+        w = self.w
+        with self.workloads_opening(PAUSE_S):
+            self.install(self.new, "n1", "c1", "n2", "n3")
+            self.assertIn(f"{wording.OLDER_RELEASE_RUNS} n4", self.raise_level(5, code=3).err)
+            self.install(self.new, "n4")
+            w.on("frank", "secret", "put", "shop/before", stdin=b"upgraded")
+            self.back_up_data()
+            self.install(self.old, "n1", "c1")
+
+        self.assertRegex(self.raise_level(5, code=3).err, f"{wording.OLDER_RELEASE_RUNS} (c1 n1|n1 c1)")
+        with self.old_commands():
+            self.assertEqual(w.on("web-1", "secret", "get", "shop/before").out, "upgraded")
+            w.on("frank", "secret", "put", "shop/before", stdin=b"downgraded")
+            self.back_up_data()
+
+    def step_3_the_level_is_raised_and_the_pending_change_gets_its_second_signature(self):
+        w = self.w
+        with self.workloads_opening(PAUSE_S):
+            self.install(self.new, "n1", "c1")
+            self.raise_level(5)
+        self.assertTrue(os.path.samefile(f"/proc/{w.pid('c1', 'signer')}/exe", self.new / "enfilade-admin"))
+        self.assert_status(5, [w.planned], ".*c1, n1, n2, n3, n4 .*node backup.*")
+        self.assert_both_releases_open(VALUES | {"shop/before": "downgraded"})
+
+        w.sign("bob")
+        w.settle()  # the old `enroll` of web-2 has waited all this time
+
+    def step_4_the_old_backups_are_usable_and_new_ones_end_the_warning(self):
+        self.assert_backup_has(3)
+        self.w.node("n1", "backup", "--check", "old-keys")
+        for node in NODES:
+            self.w.node(node, "backup", "keys")
+        self.back_up_data()
+        self.assert_backup_has(3)
+        self.assert_status(5, [])
+
+    def step_5_old_commands_sign_what_new_ones_plan_and_the_reverse(self):
+        w, file = self.w, self.w.dir / "lift.change"
+        self.run_with(self.old, "c1", "halt", "network")
+        w.on("alice", "plan", "--lift-halt", "network", "--out", file)
+        with self.old_commands():
+            self.assertEqual(w.on("web-1", "secret", "get", "shop/small", "--json", code=None).error, "halted")
+            w.on("alice", "change", "sign", file, "--yes")
+            w.sign("bob", change=json.loads(w.on("alice", "change", "send", file, "--json").out)["id"])
+            w.settle()
+
+            draft = w.home("c1") / "policies/frank.yaml"
+            draft.write_text(draft.read_text().replace("86400", "3600"))
+            w.plan("c1")
+            w.sign("frank")
+        w.sign("alice", "bob")
+        w.settle()
+
+    def step_6_the_script_works_with_both_releases(self):
+        self.assertEqual(self.old_keys - self.run_script(self.old, "shop/old"), set())
+        self.assertEqual(self.old_keys - self.run_script(self.new, "shop/new"), set())
+        with self.old_commands():
+            old_keys = keys_of(self.status()["nodes"])
+        self.assertEqual(old_keys - keys_of(self.status()["nodes"]), set())
+
+    def step_7_the_network_does_without_device_cas(self):
+        w = self.w
+        w.described |= {"admit_enrolled_keys": True, "device_cas": []}
+        w.change("alice", "bob")
+        self.assert_both_releases_open(VALUES)
+        for programs in (self.old, self.new):
+            self.run_with(programs, "alice", "audit", "verify")
+
+
+if __name__ == "__main__":
+    unittest.main()
