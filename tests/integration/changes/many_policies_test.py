@@ -178,6 +178,15 @@ class ManyPolicies(unittest.TestCase):
         self.assertFalse(list(w.home("frank").rglob("policy-p1?.note")))
         self.assertEqual(len(self.named()), COUNT)
 
+    def step_1_the_file_of_a_change_has_the_policies_that_its_base_leaves_out(self):
+        w, file = self.w, self.w.dir / "one.change"
+        self.write(["offline"])
+        w.plan("c1", "--out", file)
+        (self.drafts / "offline.yaml").unlink()
+        self.assertEqual(re.findall(r"(?m)^(\S*base): \d+\nenfilade: policy/", file.read_text()), ["more-base"] * COUNT)
+        root = re.search(r"type: root\n.*\n +hash: \"?(\w+)", w.status_at("c1"))[1]
+        w.on("offline", "change", "sign", file, "--root-hash", root, "--key", w.home("alice") / ".config/enfilade/key.pem", "--yes")
+
     def step_2_a_name_in_another_teams_policy_is_found(self):
         w = self.w
         key = policy_edits.vkey("n1")
