@@ -20,7 +20,9 @@
 
 #define BATCH_COUNT 32u /* the node must verify and store them within CONTROL_MS */
 #define BATCH_LEN ((size_t)2 << 20)
-#define ATTEMPTS_MAX 8u
+#define PATIENCE_MS 40000u
+/* A restored node also copies what the others import. Each note of a batch then waits behind their batches. */
+#define RESTORE_PATIENCE_MS 900000u
 #define RETRY_US 500000u
 #define PROGRESS_MS 1000u
 #define FLOORS_LEN_MAX ((size_t)1 << 20)
@@ -56,13 +58,15 @@ static int ask(const struct importing *m, const struct message *question, enum m
 {
     const struct path control = path_in(m->host->state.text, "control");
     struct err why = {0};
+    const uint64_t until_ms = clock_system_monotonic_ms() + (m->is_restore ? RESTORE_PATIENCE_MS : PATIENCE_MS);
     int rc = control_ask(control.text, question, expected, ret, &why);
-    for (unsigned attempt = 1; attempt < ATTEMPTS_MAX && (rc == ERR_DEADLINE || rc == ERR_BUSY); attempt++) {
+    while ((rc == ERR_DEADLINE || rc == ERR_BUSY) && clock_system_monotonic_ms() < until_ms) {
         (void)usleep(RETRY_US);
         rc = control_ask(control.text, question, expected, ret, &why);
     }
     if (rc != 0)
-        return err_set(err, ERR_UNAVAILABLE, "%s does not take the data: %s", m->host->name, why.text);
+        return err_set(err, ERR_UNAVAILABLE, "%s does not take the data: %s. Run this command again", m->host->name,
+                       why.text);
     return 0;
 }
 
