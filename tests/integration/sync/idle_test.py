@@ -1,11 +1,14 @@
 #!/usr/bin/python3
 # idle_test: the messages of idle nodes and of an idle signer do not grow with the policies and secrets.
 import concurrent.futures
+import os
 import re
 import unittest
 
 import costs
 import founded
+import logins
+from signed_directly import key_of
 from world import until
 
 NODES = ("c1", "n1", "n2", "n3", "n4")
@@ -14,18 +17,17 @@ SIGNER_WRITES = 20  # about three polls
 
 
 class Idle(unittest.TestCase):
-    def measure(self, w):
+    def sample(self, w, writes=SIGNER_WRITES):
         """Returns the bytes of each program for one of its writes, which does not depend on the machine's speed."""
         def so_far():
             return [costs.so_far(w.home("counts"), w.pid(*program)) for program in PROGRAMS]
 
-        def sample():
-            before = so_far()
-            until(lambda: so_far()[0].writes >= before[0].writes + SIGNER_WRITES, 60, "the signer polls")
-            spent = map(costs.Cost.since, so_far(), before)
-            return [cost.bytes // cost.writes for cost in spent]
+        before = so_far()
+        until(lambda: so_far()[0].writes >= before[0].writes + writes, 60, "the signer polls")
+        return [cost.bytes // cost.writes for cost in map(costs.Cost.since, so_far(), before)]
 
-        return list(map(min, sample(), sample(), sample()))  # the first may include the end of other work
+    def measure(self, w):
+        return list(map(min, self.sample(w), self.sample(w), self.sample(w)))  # the first may include the end of other work
 
     def test_a_hundred_times_as_many_policies_and_secrets(self):
         w = self.enterContext(founded.Administered("idle"))
@@ -47,6 +49,13 @@ class Idle(unittest.TestCase):
         print(f"bytes for each write of {PROGRAMS}: {small} and {large}")
         for program, before, after in zip(PROGRAMS, small, large):
             self.assertLess(after, 2 * before, program)
+
+        with logins.Line(w, "n1") as line:
+            line.log_in(key_of(w, "alice"))
+            readers = [{"hash": os.urandom(32)} for _ in range(250)]
+            for number in range(8):
+                self.assertEqual(line.get("ItemPut", {"item": {"topic": f"change/lone-{number}", "readers": readers}}, "Posted")["code"], 0)
+        until(lambda: self.sample(w, 3 * SIGNER_WRITES)[0] < 1.5 * large[0], 10, "the signer stops listing the items that only n1 has")
 
 
 if __name__ == "__main__":

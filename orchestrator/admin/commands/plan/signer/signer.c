@@ -53,7 +53,8 @@ struct signer {
     struct signer_changes changes;
     size_t resend_position;
     struct task_state tasks[TASK_COUNT];
-    uint8_t seen[HASH_LEN]; /* a digest of the documents and items at the last poll */
+    uint8_t seen[HASH_LEN];     /* a digest of the documents and items at the last poll */
+    bool has_nothing_to_resend; /* until `seen` changes */
     struct logged state;
 };
 
@@ -109,13 +110,17 @@ static int apply(struct signer *s, bool *ret_has_more, struct err *err)
     return signer_changes_poll(&s->changes, s->remote, s->lease.is_held, ret_has_more, err);
 }
 
+/* The nodes may differ for weeks in items that are never copied, such as the first change, which only one node has. */
 static int resend(struct signer *s, bool *ret_has_more, struct err *err)
 {
-    *ret_has_more = signer_items_differ(s->remote);
+    *ret_has_more = !s->has_nothing_to_resend && signer_items_differ(s->remote);
     if (!*ret_has_more)
         return 0;
+
     s->tasks[TASK_RESEND].not_before_ms = clock_system_monotonic_ms() + RESEND_MS;
-    return signer_items_resend(s->remote, &s->resend_position, err);
+    TRY(signer_items_resend(s->remote, &s->resend_position, ret_has_more, err));
+    s->has_nothing_to_resend = !*ret_has_more;
+    return 0;
 }
 
 static const struct {
@@ -192,9 +197,11 @@ static void notice_news(struct signer *s)
     sha256(buf_view(&all), digest);
     buf_done(&all);
 
-    if (!hash_equal(digest, s->seen))
-        for (size_t i = 0; i < TASK_COUNT; i++)
-            s->tasks[i].due_ms = 0;
+    if (hash_equal(digest, s->seen))
+        return;
+    for (size_t i = 0; i < TASK_COUNT; i++)
+        s->tasks[i].due_ms = 0;
+    s->has_nothing_to_resend = false;
     memcpy(s->seen, digest, HASH_LEN);
 }
 

@@ -78,7 +78,15 @@ static int resend(struct remote *r, const struct remote_item *wanted, struct err
     return 0;
 }
 
-int signer_items_resend(struct remote *r, size_t *position, struct err *err)
+static bool lacks_an_answer(const struct remote *r, const struct remote_items *list)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->view != NULL && !list->has_answered[i])
+            return true;
+    return false;
+}
+
+int signer_items_resend(struct remote *r, size_t *position, bool *ret_has_more, struct err *err)
 {
     CLEANUP(remote_items_done) struct remote_items items;
     TRY(remote_items_list(r, "", false, &items, err));
@@ -94,6 +102,8 @@ int signer_items_resend(struct remote *r, size_t *position, struct err *err)
         if (resend(r, item, &why) != 0)
             log_debug("cannot copy an item under %s: %s", item->topic, why.text);
     }
+
+    *ret_has_more = count > 0 || lacks_an_answer(r, &items);
     return 0;
 }
 

@@ -11,8 +11,9 @@
 bool signer_items_differ(const struct remote *r);
 /* Sends the items that a majority holds to the nodes that lack them. An item that only a minority holds may have been
  * deleted, and is left to expire. Each call sends a few items, and the next call continues at *position, so that
- * refused items do not block the others. Errors: those of remote_items_list. */
-MUST_CHECK int signer_items_resend(struct remote *r, size_t *position, struct err *err);
+ * refused items do not block the others. *ret_has_more is false if there was nothing to send. Errors: those of
+ * remote_items_list. */
+MUST_CHECK int signer_items_resend(struct remote *r, size_t *position, bool *ret_has_more, struct err *err);
 
 struct signer_cleanup { /* zeroed at the start */
     char marked[SIGNER_DELETED_CHANGES_MAX][CHANGE_ID_LEN + 1];
