@@ -115,6 +115,15 @@ static const struct document *wanted_version(const struct reply *r, const struct
     return is_wanted && shelf_is_readable(r->shelf, d) ? d : NULL;
 }
 
+static bool is_unchanged(const struct reply *r, const struct document *envelope)
+{
+    uint8_t digest[HASH_LEN];
+    if (r->want->hash.len != HASH_LEN || !may_read(r, envelope))
+        return false;
+    want_hints_digest(envelope, digest);
+    return hash_equal(r->want->hash.p, digest);
+}
+
 /* Each owner's envelope is sent, because several owners may use one id and only the peer knows which it means. */
 static void put_envelope(void *arg, struct document *d)
 {
@@ -122,10 +131,15 @@ static void put_envelope(void *arg, struct document *d)
     if (d->type != DOCUMENT_ENVELOPE || memcmp(d->envelope.id, r->id, ENVELOPE_ID_LEN) != 0)
         return;
 
-    size_t count = r->count;
     const struct document *found = wanted_version(r, d);
-    put_note(r, found);
-    if (found != NULL && r->wants_policies && r->count > count)
+    if (found == NULL)
+        return;
+
+    const size_t count = r->count;
+    const bool is_left_out = is_unchanged(r, found);
+    if (!is_left_out)
+        put_note(r, found);
+    if (r->wants_policies && (is_left_out || r->count > count))
         put_policies(r, &found->envelope);
 }
 

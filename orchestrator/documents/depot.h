@@ -145,6 +145,7 @@ struct depot_other {
     const struct client_operation *secret;
     bool is_wanted;                /* for at most CHAIN_ENVELOPES_MAX - 1 at a time */
     struct secret_version fetched; /* set by the depot, like depot_fetched_version */
+    bool is_unchanged;             /* set by the depot: the last server had no other envelope than the one here */
 };
 void depot_expect_others(struct depot *d, struct depot_other *others, size_t count); /* borrowed until the next call */
 

@@ -203,12 +203,34 @@ static struct depot_other *find_other(const struct depot *d, const struct docume
     return NULL;
 }
 
+/* Returns the envelope that a server need not send, or NULL. */
+static const struct document *find_held(const struct depot *d, const struct client_operation *op)
+{
+    const struct document *held = op->generation > 0
+                                      ? shelf_find_generation(d->shelf, op->owner.public, op->envelope, op->generation)
+                                      : shelf_find_current(d->shelf, op->owner.public, op->envelope);
+    return held != NULL && held->expires_ms > now_ms() ? held : NULL;
+}
+
+/* A server also leaves out what does not fit into its answer, whose limits are higher than these. */
+static bool had_room(const struct msg_documents *docs)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < docs->notes.count; i++)
+        len += docs->notes.at[i].text.len;
+    return len <= NOTE_MAX && docs->notes.count < FETCH_WANTS_MAX;
+}
+
 /* Call this after their policies have been taken. If the shelf refuses an envelope, `fetched` keeps an older one from
  * being used. */
 static void take_others(struct depot *d, const struct msg_documents *docs, const char *source)
 {
     if (d->other_count == 0)
         return;
+
+    const bool is_whole = had_room(docs);
+    for (size_t i = 0; i < d->other_count; i++)
+        d->others[i].is_unchanged = d->others[i].is_wanted && is_whole;
 
     for (size_t i = 0; i < docs->notes.count; i++) {
         const struct bytes note = docs->notes.at[i].text;
@@ -217,8 +239,12 @@ static void take_others(struct depot *d, const struct msg_documents *docs, const
             continue;
 
         struct depot_other *other = find_other(d, &claim);
+        if (other == NULL)
+            continue;
+        other->is_unchanged = false;
+
         struct secret_version version = {0};
-        if (other == NULL || read_signed_version(d, other->secret, note, &claim, &version, NULL) != 0 ||
+        if (read_signed_version(d, other->secret, note, &claim, &version, NULL) != 0 ||
             !replaces_fetched(d, other->secret, other->fetched, version))
             continue;
 
@@ -403,7 +429,11 @@ static void add_others(struct depot *d, struct hinted *h)
         const struct client_operation *op = d->others[i].secret;
         if (!d->others[i].is_wanted)
             continue;
-        h->wants[h->count] = (struct fetch_want){.hint = WANT_SECRET};
+
+        const struct document *held = find_held(d, op);
+        h->wants[h->count] = (struct fetch_want){.hint = WANT_SECRET, .by_hash = held != NULL};
+        if (held != NULL)
+            want_hints_digest(held, h->wants[h->count].hash);
         secret_name_want(op->envelope, op->generation, h->wants[h->count++].name);
         depot_parts_add_envelope(&d->parts, op->envelope);
     }
@@ -417,12 +447,20 @@ static bool may_ask_for_list(const struct depot_request *r)
     return depot_teams_lacks_list(r->depot) && !was_withheld && r->want_count < FETCH_WANTS_MAX - BASELINE_WANTS;
 }
 
+/* Returns its name, or NULL. */
+static const char *wanted_envelope(const struct depot_request *r)
+{
+    for (size_t i = r->want_count; i-- > 0;)
+        if (r->wants[i].type == DOCUMENT_ENVELOPE)
+            return r->wants[i].name;
+    return NULL;
+}
+
 /* Only a request for an envelope gets hints. A revoked device may make some other requests, but none with hints. */
 static int ask_with_hints(struct depot_request *r, struct err *err)
 {
     struct depot *d = r->depot;
     struct hinted h = {.request = r, .count = r->want_count};
-    const char *envelope_name = NULL;
     memcpy(h.wants, r->wants, r->want_count * sizeof(*h.wants));
 
     if (may_ask_for_list(r)) {
@@ -431,16 +469,10 @@ static int ask_with_hints(struct depot_request *r, struct err *err)
         memcpy(h.wants[h.count++].hash, r->list, HASH_LEN);
     }
 
-    for (size_t i = 0; i < r->want_count; i++)
-        if (r->wants[i].type == DOCUMENT_ENVELOPE)
-            envelope_name = r->wants[i].name;
-
+    const char *envelope_name = wanted_envelope(r);
     if (envelope_name != NULL && h.count + 1 < FETCH_WANTS_MAX - BASELINE_WANTS) {
-        const struct client_operation *op = &d->expected;
-        const struct document *held =
-            op->generation > 0 ? shelf_find_generation(d->shelf, op->owner.public, op->envelope, op->generation)
-                               : shelf_find_current(d->shelf, op->owner.public, op->envelope);
-        if (d->envelope.len == 0 && held != NULL && held->expires_ms > now_ms())
+        const struct document *held = find_held(d, &d->expected);
+        if (d->envelope.len == 0 && held != NULL)
             TRY(keep(&d->envelope, held->note, err));
 
         /* Ask also for the secret's record, its policies and the other secrets. */
@@ -549,7 +581,8 @@ static void take_response(struct depot_request *r, const struct msg_documents *d
 
     for (enum document_type type = DOCUMENT_ROSTER; type != DOCUMENT_RECORD; type = document_type_next(type))
         take_type(d, type, docs, r->asked.node);
-    take_others(d, docs, r->asked.node);
+    if (!r->asks_for_parts && wanted_envelope(r) != NULL)
+        take_others(d, docs, r->asked.node);
 
     r->has_news = r->has_news || d->accepted_count > accepted_count;
 }

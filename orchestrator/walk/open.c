@@ -586,7 +586,7 @@ const struct document *open_other_version(struct enf *e, const struct open_order
 {
     const struct gather_request s = open_search(e, order);
     struct gather_result p = {.envelope = gather_other(&s, other->secret)};
-    if (other->fetched.generation == 0 || p.envelope == NULL)
+    if ((other->fetched.generation == 0 && !other->is_unchanged) || p.envelope == NULL)
         return NULL;
 
     p.policy = shelf_policy_in_force(depot_shelf(e->depot), bytes_str(p.envelope->envelope.policy_name));

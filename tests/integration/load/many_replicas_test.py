@@ -180,6 +180,13 @@ class Replicas(unittest.TestCase):
         self.assertLessEqual(writes, time.monotonic() - began + 8, "more than one write a second, apart from the start and a handshake")
         world.until(lambda: self.has_connection(config, "n4"), 30, "the second server is asked")
 
+        def is_round_short():
+            start = costs.so_far(self.w.tmp, run.pid)
+            world.until(lambda: costs.so_far(self.w.tmp, run.pid).since(start).writes >= 3, 30, "three more rounds begin")
+            spent = costs.so_far(self.w.tmp, run.pid).since(start)
+            return spent.bytes / spent.writes < 400 * len(NAMES)
+        world.until(is_round_short, 10, "unchanged envelopes are not sent again")
+
         self.sets.store(NAMES[7], version=2)
         world.until(lambda: f"{NAMES[7]} 2" in run.log(), 20, "the command has the new value")
 
