@@ -7,11 +7,12 @@
 #include <jansson.h>
 #include <string.h>
 
+#define LEAVES_KEPT_MAX (APPRAISE_LEAVES_MAX / 2)
+
 struct search {
     const char *policy;
     const struct appraise_facts *facts;
     struct appraise_verdict *verdict;
-    size_t leaf; /* the number of the next one */
     bool has_quote;
 };
 
@@ -22,16 +23,18 @@ void refused_values_source(const char *policy, const struct device *d, struct ex
     explanation_expected(to, "%s, attestation key %s", policy, key);
 }
 
-static void add_row(struct appraise_verdict *v, const char *name, int code, const struct explanation *e)
+/* Returns false if the verdict is full. */
+static bool add_row(struct appraise_verdict *v, const char *name, int code, const struct explanation *e)
 {
     if (v->count == APPRAISE_LEAVES_MAX)
-        return;
+        return false;
 
     struct appraise_leaf *row = &v->leaf[v->count++];
     *row = (struct appraise_leaf){.met = code == 0, .code = code};
     memcpy(row->name, name, strlen(name) + 1);
     memcpy(row->expected, e->expected, sizeof(row->expected));
     memcpy(row->actual, e->actual, sizeof(row->actual));
+    return true;
 }
 
 static void add_difference(void *verdict, const struct explanation *e)
@@ -40,7 +43,7 @@ static void add_difference(void *verdict, const struct explanation *e)
     for (size_t i = 0; i < v->count; i++)
         if (!v->leaf[i].met && strstr(v->leaf[i].actual, e->actual) != NULL)
             return;
-    add_row(v, REFUSED_VALUES_DIFFERENCE, ERR_EVIDENCE, e);
+    (void)add_row(v, REFUSED_VALUES_DIFFERENCE, ERR_EVIDENCE, e);
 }
 
 /* A node cannot say which of a build's values differ, so it gives all of them if no statement lists them together. */
@@ -74,11 +77,12 @@ static void add_quote(struct search *s, const struct appraise_evidence *e)
         return;
     s->has_quote = true;
 
+    const size_t count_before = s->verdict->count;
     struct explanation row = {"", ""};
     refused_values_source(s->policy, d, &row);
     explanation_actual(&row, REFUSED_VALUES_BOOT " = %" JSON_INTEGER_FORMAT,
                        json_integer_value(claims_at(&e->claims, "reset_count")));
-    add_row(s->verdict, REFUSED_VALUES_QUOTED, 0, &row);
+    bool is_complete = add_row(s->verdict, REFUSED_VALUES_QUOTED, 0, &row);
 
     for (const struct claim_rule *rule = e->format->rules; rule->key != NULL; rule++)
         for (unsigned index = 0; rule->kind == RULE_REGISTERS && index <= rule->number; index++) {
@@ -88,34 +92,64 @@ static void add_quote(struct search *s, const struct appraise_evidence *e)
 
             row.actual[0] = '\0';
             explanation_actual(&row, "%s.%u = %s", rule->key, index, value);
-            add_row(s->verdict, REFUSED_VALUES_QUOTED, 0, &row);
+            is_complete &= add_row(s->verdict, REFUSED_VALUES_QUOTED, 0, &row);
         }
+
+    /* From a part of the values, `plan --admit` would write an alternative that no boot has had. */
+    if (!is_complete)
+        s->verdict->count = count_before;
 }
 
-static void search_tree(struct search *s, const struct factor *f, bool is_for_workload)
+static void search_leaf(struct search *s, const struct factor *leaf)
 {
-    const struct device *d = s->facts->device;
-    is_for_workload = is_for_workload && factors_may_hold(f, d != NULL ? d->id : NULL);
-    for (size_t i = 0; i < f->child_count; i++)
-        search_tree(s, &f->children[i], is_for_workload);
-    if (f->kind != FACTOR_LEAF)
-        return;
-
-    const int code = s->verdict->leaf[s->leaf++].code;
-    if (!is_for_workload || code != ERR_EVIDENCE)
-        return;
-
     for (size_t i = 0; i < s->facts->evidence_count; i++) {
         const struct appraise_evidence *e = &s->facts->evidence[i];
-        if (e->code != 0 || e->format != evidence_of(f))
+        if (e->code != 0 || e->format != evidence_of(leaf))
             continue;
         add_quote(s, e);
-        match_each_difference(f->terms, &e->claims, add_difference, s->verdict);
-        add_build(s, f->terms, e);
+        match_each_difference(leaf->terms, &e->claims, add_difference, s->verdict);
+        add_build(s, leaf->terms, e);
     }
+}
+
+/* Returns a bit for each leaf that is not in an alternative for other workloads. `next` counts the leaves. */
+static uint64_t own_leaves(const struct factor *f, const char *id, size_t *next)
+{
+    uint64_t bits = f->kind == FACTOR_LEAF ? UINT64_C(1) << (*next)++ : 0;
+    for (size_t i = 0; i < f->child_count; i++)
+        bits |= own_leaves(&f->children[i], id, next);
+    return factors_may_hold(f, id) ? bits : 0;
+}
+
+/* Keeps the workload's first leaves, and the first one that has the verdict's code, which the log entry names. */
+static void make_room(struct appraise_verdict *v, uint64_t own)
+{
+    size_t kept = 0;
+    bool has_cause = false;
+    for (size_t i = 0; i < v->count; i++) {
+        const bool is_cause = !has_cause && v->leaf[i].code == v->code;
+        const bool is_own = (own >> i & 1) != 0;
+        if (is_cause || (is_own && kept < LEAVES_KEPT_MAX))
+            v->leaf[kept++] = v->leaf[i];
+        has_cause |= is_cause;
+    }
+    v->count = kept;
 }
 
 void refused_values_add(const char *policy, const struct appraise_facts *facts, struct appraise_verdict *v)
 {
-    search_tree(&(struct search){.policy = policy, .facts = facts, .verdict = v}, facts->tree, true);
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    const size_t count = factors_leaves(facts->tree, leaves);
+    const uint64_t own = own_leaves(facts->tree, facts->device != NULL ? facts->device->id : NULL, &(size_t){0});
+
+    uint64_t failed = 0;
+    for (size_t i = 0; i < count; i++)
+        failed |= own & (uint64_t)(v->leaf[i].code == ERR_EVIDENCE) << i;
+    if (failed != 0 && count > LEAVES_KEPT_MAX)
+        make_room(v, own);
+
+    struct search s = {.policy = policy, .facts = facts, .verdict = v};
+    for (size_t i = 0; i < count; i++)
+        if ((failed >> i & 1) != 0)
+            search_leaf(&s, leaves[i]);
 }

@@ -1,7 +1,8 @@
 /* refused_values: adds the values of refused evidence to a verdict, for `audit explain` and `plan --admit`.
  *
  * A factor's explanation has room for one value. The others follow the factors as rows of their own, so that the record
- * of a denial keeps its format. Rows that do not fit into the verdict are left out. */
+ * of a denial keeps its format. To make room in a large stage, the factors for other workloads are removed. Differences
+ * that still do not fit are left out, and a quote is either complete or left out. */
 #ifndef ENFILADE_COMMON_ADMISSION_REFUSED_VALUES_H
 #define ENFILADE_COMMON_ADMISSION_REFUSED_VALUES_H
 

@@ -167,8 +167,9 @@ static int evaluate_factors(struct visit *v, const struct appraise_evidence *evi
         return err_set(&v->err, ERR_POLICY, "the policy's factors cannot be evaluated");
     if (v->verdict->code != 0) {
         f.tree = &v->stage->factors;
+        const char *reason = refusal_text(v->verdict, &f); /* while the verdict has all factors */
         refused_values_add(v->policy->name, &f, v->verdict);
-        return err_set(&v->err, v->verdict->code, "stage %s: %s%s%.*s", v->stage->name, refusal_text(v->verdict, &f),
+        return err_set(&v->err, v->verdict->code, "stage %s: %s%s%.*s", v->stage->name, reason,
                        v->subjects.len > 0 ? "; the caller is " : "", PRINTF_BYTES(buf_view(&v->subjects)));
     }
 

@@ -248,6 +248,25 @@ class Admit(Case):
                   "--key", "ci.pem", "--invitation", self.w.invitation)
         until(lambda: self.opens(name="shop/signed"), 10, "web-1 opens")
 
+    def step_9_a_large_stage_has_room_for_the_whole_refusal(self):
+        first = yaml.load(self.draft("frank", "frank").read_text(), yaml.BaseLoader)
+        others = [{"any": [{"all": [named(f"other-{group}-{i}"), evidence(DBX)]} for i in range(14)]} for group in range(2)]
+        own = [{"all": [named("web-2"), evidence(GRUB)]}, {"all": [named("db-1"), evidence(DBX)]}]
+        stages = [stage | {"factors": {"any": others + own}} for stage in first["stages"]]
+        self.draft("large", "frank").write_text(json.dumps(first | {"name": "large", "stages": stages}))
+        self.sign(json.loads(self.w.on("frank", "plan", "--json").out))
+        self.w.on("frank", "secret", "put", "shop/large", "--policy", "large", stdin=VALUE.encode())
+
+        self.boot("web-2", KERNEL | DBX)
+        self.assertFalse(self.opens("web-2", name="shop/large"))
+        shown = self.explain("web-2").out
+        for index, digest in (KERNEL | DBX).items():
+            self.assertIn(f"got PCR {index} = {extended(digest)}\n", shown)
+
+        self.sign(self.admit("web-2"))
+        self.assertEqual(self.factors("large", "frank")["any"][-1], {"all": [named("web-2"), evidence(KERNEL | DBX)]})
+        until(lambda: self.opens("web-2", name="shop/large"), 10, "web-2 opens")
+
 
 if __name__ == "__main__":
     unittest.main()
