@@ -75,7 +75,9 @@ class SmallImage(unittest.TestCase):
         value = fake.replay([driver], 32, 3)[2].hex()
         pin(f'  pcrs: [{{index: 2, values: ["{value}"]}}, {{index: 7, values: ["{value}"]}}]')
         self.assertIn("PCR 2. Add " + "00" * 32, self.build("check", events=firmware, code=3).err)
-        self.assertIn("PCR 7, which cannot be checked", self.build("check", events=[driver, *firmware]).err)
+        self.assertEqual(self.build("check", events=[driver, *firmware]).err.count("PCR 7, which cannot be checked"), 1)
+        self.assertRegex(self.build("check", events=[fake.OWN_PROGRAM, *firmware, stub], code=3).err,
+                         r"policy web would refuse .* PCR 2. Add .* PCR 7. Add .* no statement lists")
         self.assertIn("PCR 7. Add", self.build("check", events=[driver, *firmware, stub], code=3).err)
         self.assertNotIn("PCR 7", self.build("check", events=[driver, keys, *firmware, stub]).err)
         (self.ci / "261.efi").write_bytes(re.sub(rb"systemd-stub \d+", b"systemd-stub 261", (self.ci / "web_1/web_1.efi").read_bytes()))

@@ -1,4 +1,5 @@
 /* build_check: `enfilade build check`, which says before a reboot whether the policies admit an image. */
+#include "common/base/cleanup.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/base/admin.h"
@@ -24,6 +25,7 @@ struct checking {
     struct remote_node *node;
     uint64_t version; /* the one that admits the image; 0 until a factor has been checked */
     bool is_by_later_alternative;
+    uint32_t unchecked_pcrs; /* a bit for each pinned PCR whose value is not known in advance */
     struct err *err;
 };
 
@@ -98,7 +100,7 @@ static int check_statements(struct checking *c, const struct reference *want, st
         (void)err_set(&m.why, ERR_EVIDENCE, "version %" PRIu64 " has %u of the %u signers that a policy requires",
                       m.versions[i], signers, t->threshold);
     }
-    return err_set(err, ERR_EVIDENCE, "%s would be refused: %s", c->file, m.why.text);
+    return err_set(err, ERR_EVIDENCE, "%s", m.why.text);
 }
 
 /* Returns a value that the pin lacks, or NULL. It must list one of the alternatives that have systemd's separator, or
@@ -119,36 +121,36 @@ static const struct boot_value *find_unpinned(const struct boot_values *image, c
     return first;
 }
 
-static int check_pin(const struct checking *c, const struct value_list *pin, struct err *err)
+static bool is_predicted(const struct boot_values *image, unsigned index)
 {
-    const struct boot_value *lacking = find_unpinned(&c->image, pin, false);
-    if (lacking == NULL)
-        lacking = find_unpinned(&c->image, pin, true);
-    if (lacking != NULL) {
-        char hex[2 * HASH512_LEN + 1];
-        hex_encode(BYTES(lacking->value, c->image.digest_len), hex);
-        return err_set(err, ERR_EVIDENCE, "%s would be refused: a policy lists other values for PCR %u. Add %s",
-                       c->file, pin->index, hex);
-    }
-
-    for (size_t i = 0; i < c->image.count; i++)
-        if (c->image.at[i].index == pin->index)
-            return 0;
-    (void)fprintf(stderr,
-                  "enfilade: warning: a policy lists values for PCR %u, which cannot be checked before the host runs "
-                  "such an image\n",
-                  pin->index);
-    return 0;
+    for (size_t i = 0; i < image->count; i++)
+        if (image->at[i].index == index)
+            return true;
+    return false;
 }
 
-static int check_pins(const struct checking *c, const struct reference *want, struct err *err)
+/* Appends a sentence for each pin that lacks the image's value. Returns a bit for each that cannot be checked. */
+static uint32_t check_pins(const struct checking *c, const struct reference *want, struct buf *faults)
 {
     const struct rule_value *pins = &want->terms[boot_image_rule(c->format) - c->format->rules];
-    for (size_t i = 0; i < pins->count; i++)
-        TRY(check_pin(c, &pins->lists[i], err));
-    return 0;
+    uint32_t unchecked = 0;
+    for (const struct value_list *pin = pins->lists; pin < pins->lists + pins->count; pin++) {
+        const struct boot_value *lacking = find_unpinned(&c->image, pin, false);
+        if (lacking == NULL)
+            lacking = find_unpinned(&c->image, pin, true);
+
+        if (lacking != NULL) {
+            char hex[2 * HASH512_LEN + 1];
+            hex_encode(BYTES(lacking->value, c->image.digest_len), hex);
+            buf_printf(faults, "; it lists other values for PCR %u. Add %s", pin->index, hex);
+        }
+        if (!is_predicted(&c->image, pin->index))
+            unchecked |= UINT32_C(1) << pin->index;
+    }
+    return unchecked;
 }
 
+/* Names all that the factor lacks, so that one change is enough. */
 static int check_leaf(struct checking *c, const struct factor *leaf, bool *ret_has_build, struct err *err)
 {
     const struct reference *want = leaf->terms;
@@ -156,8 +158,24 @@ static int check_leaf(struct checking *c, const struct factor *leaf, bool *ret_h
     if (!*ret_has_build)
         return 0;
 
-    TRY(check_pins(c, want, err));
-    return check_statements(c, want, err);
+    CLEANUP(buf_done) struct buf faults;
+    buf_init(&faults, NOTE_MAX);
+    const uint32_t unchecked = check_pins(c, want, &faults);
+
+    const int rc = check_statements(c, want, err);
+    if (rc == ERR_EVIDENCE)
+        buf_printf(&faults, "; %s", err->text);
+    else if (rc != 0)
+        return rc;
+
+    const char *text = buf_cstr(&faults);
+    if (text == NULL)
+        return err_nomem(err);
+    if (faults.len > 0)
+        return err_set(err, ERR_EVIDENCE, "%s", text + strlen("; "));
+
+    c->unchecked_pcrs |= unchecked;
+    return 0;
 }
 
 /* Of the alternatives that have the build, one must admit the image. All other factors with the build must. */
@@ -191,9 +209,33 @@ static void check_policy(void *arg, struct document *d)
     if (d->type != DOCUMENT_POLICY || d != shelf_policy_in_force(c->remote->shelf, bytes_str(d->name)))
         return;
 
-    bool has_build = false;
-    for (size_t i = 0; i < d->policy.stage_count && c->err->code == 0; i++)
-        c->err->code = check_tree(c, &d->policy.stages[i].factors, &has_build, c->err);
+    struct err previous = {.code = 0};
+    for (size_t i = 0; i < d->policy.stage_count; i++) {
+        bool has_build = false;
+        struct err why = {.code = 0};
+        const int rc = check_tree(c, &d->policy.stages[i].factors, &has_build, &why);
+        if (rc == 0 || str_equal(why.text, previous.text)) /* most stages of a policy have the same factors */
+            continue;
+
+        previous = why;
+        if (rc == ERR_EVIDENCE)
+            (void)err_wrap(&why, rc, "policy %s would refuse %s", d->name, c->file);
+        if (c->err->code == 0)
+            (void)err_set(c->err, rc, "%s", why.text);
+        else
+            (void)fprintf(stderr, "enfilade: %s\n", why.text);
+    }
+}
+
+static void warn_of_unchecked_pcrs(const struct checking *c)
+{
+    for (unsigned index = 0; index < 32; index++)
+        if ((c->unchecked_pcrs >> index & 1) != 0)
+            (void)fprintf(stderr,
+                          "enfilade: warning: a policy lists values for PCR %u, which cannot be checked %s. If the "
+                          "nodes then refuse the host, run `enfilade plan --admit`\n",
+                          index,
+                          c->boot.event_logs.count > 0 ? "before the host runs such an image" : "without --event-log");
 }
 
 static int check(struct checking *c, struct err *err)
@@ -239,6 +281,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
     remote_close(c->remote);
     user_key_close(&c->login.own_key);
     TRY(rc);
+
+    warn_of_unchecked_pcrs(c);
     return report(c);
 }
 
