@@ -76,14 +76,26 @@ static void write_name(struct store_txn *t, const struct feed_row *row, char ret
     document_unref(d);
 }
 
-void set_aside_report_names(struct store_txn *t, struct set_aside_names *ret)
+/* After a new owner has taken over all of a team's prefixes, nobody is left who could adopt or replace a version. */
+static bool is_beyond_adoption(const struct document *root, const struct feed_row *row)
+{
+    if (root == NULL || row->type == DOCUMENT_RECORD)
+        return false;
+
+    for (size_t i = 0; i < root->root.owner_count; i++)
+        if (memcmp(root->root.owners[i].key.public, row->owner, ED25519_PUBLIC_LEN) == 0)
+            return false;
+    return true;
+}
+
+void set_aside_report_names(struct store_txn *t, const struct document *root, struct set_aside_names *ret)
 {
     struct set_aside_cursor c = set_aside_begin(NULL, NULL);
     ret->count = 0;
     for (unsigned i = 0; i < SET_ASIDE_READS_MAX; i++) {
         if (set_aside_next(t, &c) != 0)
             return;
-        if (!needs_holder(t, &c.row))
+        if (is_beyond_adoption(root, &c.row) || !needs_holder(t, &c.row))
             continue;
 
         if (ret->count < SET_ASIDE_NAMES_MAX)

@@ -15,7 +15,8 @@ struct set_aside_names {
     size_t count;
     char at[SET_ASIDE_NAMES_MAX][SECRET_NAME_MAX + 1]; /* the first ones; the id for a secret without a name */
 };
-/* Finds the secrets with a version that an adoption would make current, and those that a hold keeps closed. */
-void set_aside_report_names(struct store_txn *t, struct set_aside_names *ret);
+/* Finds the secrets with a version that an adoption would make current, and those that a hold keeps closed.
+ * `root` may be NULL. */
+void set_aside_report_names(struct store_txn *t, const struct document *root, struct set_aside_names *ret);
 
 #endif

@@ -82,7 +82,7 @@ static void add_set_aside(const struct node *n, struct health *h)
     struct store_txn *t = NULL;
     if (n->store == NULL || store_begin(n->store, false, &t, NULL) != 0)
         return;
-    set_aside_report_names(t, &h->names);
+    set_aside_report_names(t, shelf_root(n->shelf), &h->names);
     store_abort(t);
 
     m->set_aside_count = h->names.count;
