@@ -195,7 +195,7 @@ static const char *denial_text(int code, bool is_greeting, bool has_login)
     if (code == ERR_EXPIRED)
         return "its clock differs too much from this host's, or has jumped in the last five minutes";
     if (code == ERR_REFUSED && is_greeting)
-        return "your key has no role in the network yet, and no pending change names it";
+        return "your key has no role in the network, and no pending change names it";
     if (code == ERR_REFUSED)
         return has_login ? "your key does not have the right to do this" : "this needs a key that has a role";
     if (code == ERR_NOT_FOUND && !has_login)

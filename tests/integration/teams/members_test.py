@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import unittest
 
+import wording
 import world
 from story import story
 from teams import Teamed
@@ -65,6 +66,7 @@ class Members(unittest.TestCase):
         self.assertEqual(w.get("shop/db"), "by frank")
         w.on("heidi", "secret", "rm", "shop/db", "--yes")
         w.on("web-1", "secret", "get", "shop/db", code=2)
+        self.assertRegex(w.on("heidi", "secret", "history", "shop/db").out, r"Version 3 of shop/db is signed by \S*ci, and dated 20")
         w.on("frank", "secret", "restore", "shop/db")
         self.assertEqual(w.get("shop/db"), "by frank")
 
@@ -180,8 +182,10 @@ class Members(unittest.TestCase):
         w.drop("ci")
         w.team.update(holders=["ivan"])
         w.plan("alice")
+        w.put("heidi", "shop/too-late", "value")
         w.sign("alice", "bob")
         w.settle()
+        until(lambda: "set aside" not in w.on("alice", "network", "status", code=None).out, 20, "the status asks no holder to adopt it")
         self.assertRegex(w.on("ivan", "audit", "report", "--secret", "shop/taken", code=None).out, r"(?m) remove .* signed by \S*heidi$")
 
         self.assertEqual(self.error("ivan", "secret", "rollback", "shop/taken", 1, "--restore", code=3)["error"], "policy")
@@ -210,6 +214,7 @@ class Powers(unittest.TestCase):
         w.described["roles"] = {"policy": {"threshold": 1, "holders": ["frank", "heidi", "ci"]}}
         w.change("alice", "bob", planner="alice")
         self.assertEqual((self.who_could("read", "rules"), self.who_could("destroy", "destroy")), ([["frank"], ["heidi"]],) * 2)
+        self.assertIn(wording.NOBODY_ALONE, w.on("alice", "network", "status", code=None).out, "each holder is an owner")
 
         w.team["holders"].remove("frank")
         w.described["removed"] = ["member/shop/frank"]

@@ -411,11 +411,22 @@ static void write_bounds(const struct listing *l, struct buf *out)
         buf_printf(out, "The versions before %" PRIu64 " are withdrawn.\n", first);
 }
 
+static void write_signer(const struct listing *l, const struct row *row, struct buf *out)
+{
+    char issued[CLOCK_TEXT_LEN + 1];
+    clock_text(row->issued_ms, issued);
+    if (l->name != NULL && has_teams(l))
+        buf_printf(out, "Version %" PRIu64 " of %s is signed by %s, and dated %s.\n", row->version, row->name,
+                   row->signer, issued);
+}
+
 static void write_closed(const struct listing *l, struct buf *out)
 {
     char until[CLOCK_TEXT_LEN + 1];
     for (size_t i = l->count; i < l->count + l->closed_count; i++) {
         const struct row *row = &l->rows[i];
+        write_signer(l, row, out);
+
         clock_text(row->delete_ms, until);
         buf_printf(out, "Version %" PRIu64 " of %s is %s", row->version, row->name, state_of(l, row));
         if (row->access == SECRET_BLOCKED)
@@ -486,8 +497,7 @@ static int write_table(const struct listing *l, struct buf *out, struct err *err
     write_values_to_change(l, out);
     for (size_t i = 0; i < l->count; i++) {
         const struct row *row = &l->rows[i];
-        if (l->name != NULL && has_teams(l))
-            buf_printf(out, "Version %" PRIu64 " of %s is signed by %s.\n", row->version, row->name, row->signer);
+        write_signer(l, row, out);
         if (l->name != NULL && row->origin != row->version)
             buf_printf(out, "Version %" PRIu64 " of %s has the value of version %" PRIu64 ".\n", row->version,
                        row->name, row->origin);
