@@ -17,6 +17,7 @@ import small_image
 from fake_evidence import boot as fake
 from story import story
 from uefi import Fleet, Server, commands
+import wording
 import world
 
 GET = "enfilade secret get shop/disk --wait=2m >/key && sha256sum </key"
@@ -77,7 +78,7 @@ class SmallImage(unittest.TestCase):
         self.assertIn("PCR 2. Add " + "00" * 32, self.build("check", events=firmware, code=3).err)
         self.assertEqual(self.build("check", events=[driver, *firmware]).err.count("PCR 7, which cannot be checked"), 1)
         self.assertRegex(self.build("check", events=[fake.OWN_PROGRAM, *firmware, stub], code=3).err,
-                         r"policy web would refuse .* PCR 2. Add .* PCR 7. Add .* no statement lists")
+                         f"policy web would refuse .* PCR 2. Add .* PCR 7. Add .* {wording.BUILD_NOT_LISTED}")
         self.assertIn("PCR 7. Add", self.build("check", events=[driver, *firmware, stub], code=3).err)
         self.assertNotIn("PCR 7", self.build("check", events=[driver, keys, *firmware, stub]).err)
         (self.ci / "261.efi").write_bytes(re.sub(rb"systemd-stub \d+", b"systemd-stub 261", (self.ci / "web_1/web_1.efi").read_bytes()))
