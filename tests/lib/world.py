@@ -399,7 +399,9 @@ class World:
 
     def status(self):
         """{node: what `network status --json` says}"""
-        return {row["node"]: row for row in json.loads(self.enfilade("network", "status", "--json").out)}
+        done = self.enfilade("network", "status", "--json")
+        assert done.out, f"network status: exit {done.code}: {done.err}"
+        return {row["node"]: row for row in json.loads(done.out)}
 
     def document(self, name):
         """A document of the configuration server's folder, verified by the other implementation ("roster", "policy-db-policy")."""

@@ -18,6 +18,12 @@ compose) echo "docker: 'compose' is not a docker command." >&2; exit 1 ;;
 build) exec sleep 60 ;;
 ps) cat "$ENGINE/containers" ;;
 rm) : >"$ENGINE/containers" ;;
+network) [ -e "$ENGINE/miscounts" ] || exit 0
+    case $2 in
+    ls) echo 7d2b ;;
+    rm) echo "network 7d2b has active endpoints" >&2; exit 1 ;;
+    inspect) echo 0 ;;
+    esac ;;
 esac
 """
 
@@ -64,6 +70,14 @@ class DockerScriptsTest(unittest.TestCase):
         said, _ = child.communicate(timeout=SECONDS)
         self.assertEqual((child.returncode, self.called("rm")), (0, ["rm -fv c0ffee"]), said)
         self.assertIn("nothing is left", said)
+
+    def test_down_says_what_to_do_if_the_engine_keeps_an_unused_network(self):
+        (self.engine / "miscounts").touch()
+        (self.engine / "containers").write_text("c0ffee\ndecade\n")
+        child = self.start("down")
+        said, _ = child.communicate(timeout=SECONDS)
+        self.assertEqual((child.returncode, self.called("rm")), (1, ["rm -fv c0ffee", "rm -fv decade"]), said)
+        self.assertIn("restart Docker", said)
 
     def test_ctrl_c_ends_a_build(self):
         child = self.start("up", "--only-build")
