@@ -194,8 +194,8 @@ def clock_set_by_a_day(t):
         since = len(t.w.log("n1"))
         t.w.set_clock(ahead_s, file=clock)
         guard(words, denied, "clock", begin, s, "n1")
-        # Not the warning that the clock was set, which comes before n1 has judged it.
-        worlds.until(lambda: re.search(f"Z error .*{wording.SYSTEM_CLOCK}", t.w.log("n1")[since:]), 10, "n1 says that its clock is wrong")
+        # Two other lines name the clock, and can come before n1 has judged it: that it was set, and that n1 refuses workloads.
+        worlds.until(lambda: f"error enfilade-node: {wording.SYSTEM_CLOCK}" in t.w.log("n1")[since:], 10, "n1 says that its clock is wrong")
         t.w.set_clock(0, file=clock)
         worlds.until(lambda: wording.CLOCK_TRUSTED in t.w.log("n1")[since:], 10, "n1 believes its clock again")
     s.visit("n1", 1, 1)  # its denials were not dated tomorrow
