@@ -24,7 +24,7 @@ enum { IN_FORCE_ROSTER, IN_FORCE_INVENTORY, IN_FORCE_STATUS, IN_FORCE_COUNT };
 
 struct shelf {
     name_text network;
-    bool pinned, forgoes_inventory, postpones_inventory, skips_certificates, follows_clock_resets;
+    bool pinned, forgoes_inventory, postpones_inventory, skips_certificates, follows_clock_resets, keeps_few_roots;
     uint8_t root_hash[HASH_LEN];
     struct row roots, policies, removals, envelopes, chains, records; /* the last root is the current one */
     struct row_index policies_by_name, policies_by_hash;

@@ -13,9 +13,19 @@ struct document *shelf_roots_at(const struct shelf *s, size_t index)
     return s->roots.at[index];
 }
 
+void shelf_roots_keep_few(struct shelf *s)
+{
+    s->keeps_few_roots = true;
+}
+
+static bool keeps_few(const struct shelf *s)
+{
+    return s->keeps_few_roots && shelf_root(s)->root.team_line_count > 0;
+}
+
 bool shelf_roots_are_pruned(const struct shelf *s)
 {
-    return s->roots.count > 0 && shelf_root(s)->version > SHELF_ROOTS_UNPAGED;
+    return s->roots.count > 0 && (shelf_root(s)->version > SHELF_ROOTS_UNPAGED || keeps_few(s));
 }
 
 void shelf_roots_each_of_tail(const struct shelf *s, void (*visit)(void *arg, struct document *d), void *arg)
@@ -44,6 +54,14 @@ static bool has_same_role(const struct document *x, const struct document *y, en
     return true;
 }
 
+/* Without the recent roots, the one that a status names may be missing. The one before it must then have its roles. */
+static bool has_same_roles(const struct shelf *s, const struct document *x, const struct document *y)
+{
+    if (keeps_few(s) && !(has_same_role(x, y, ROLE_INVENTORY) && has_same_role(x, y, ROLE_STATUS)))
+        return false;
+    return has_same_role(x, y, ROLE_ROOT) && has_same_role(x, y, ROLE_ROSTER) && has_same_role(x, y, ROLE_POLICY);
+}
+
 static size_t count_bytes(const struct row *roots)
 {
     size_t bytes = 0;
@@ -60,12 +78,11 @@ void shelf_roots_prune(struct shelf *s)
     if (!shelf_roots_are_pruned(s))
         return;
 
-    for (size_t i = 1; i + SHELF_ROOTS_RECENT < roots->count;) {
+    const size_t recent = keeps_few(s) ? 1 : SHELF_ROOTS_RECENT;
+    for (size_t i = 1; i + recent < roots->count;) {
         const struct document *before = roots->at[i - 1], *d = roots->at[i];
         const bool is_named = named != NULL && named == &d->root;
-        const bool keeps_roles = has_same_role(before, d, ROLE_ROOT) && has_same_role(before, d, ROLE_ROSTER) &&
-                                 has_same_role(before, d, ROLE_POLICY);
-        if (!is_named && keeps_roles)
+        if (!is_named && has_same_roles(s, before, d))
             shelf_row_remove(roots, i);
         else
             i++;

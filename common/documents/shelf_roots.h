@@ -24,7 +24,10 @@
 
 size_t shelf_roots_count(const struct shelf *s);
 struct document *shelf_roots_at(const struct shelf *s, size_t index); /* oldest first; borrowed */
-/* Returns whether the chain may have gaps, because its newest version is above SHELF_ROOTS_UNPAGED. */
+/* For a workload, which verifies all its roots at each start. Roots with teams are large, and each new member needs
+ * one. Once there is a team, this shelf keeps only the first root, the newest, and those that change a role. */
+void shelf_roots_keep_few(struct shelf *s);
+/* Returns whether the chain may have gaps. */
 bool shelf_roots_are_pruned(const struct shelf *s);
 /* Visits the newest roots that fit into SHELF_ROOTS_TAIL_BYTES, oldest first. Of a pruned chain these are at most
  * SHELF_ROOTS_TAIL. */

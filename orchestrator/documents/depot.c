@@ -248,7 +248,8 @@ static bool is_outlived(const struct depot *d, const struct folder_file *f, bool
 
     if (!state) /* this client has accepted everything in the state directory before */
         shelf_each(d->shelf, judge_by, &j);
-    return state || j.right || shelf_roots_are_pruned(d->shelf); /* then its root may have been dropped */
+    const bool may_lack_its_root = shelf_root(d->shelf)->version > SHELF_ROOTS_UNPAGED;
+    return state || j.right || may_lack_its_root;
 }
 
 /* An expired roster in a workload's image still says where to ask for the next one, as it does in the state folder.
@@ -493,6 +494,7 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
         shelf_follow_clock_resets(d->shelf);
     if (rc == 0 && postpones) {
         shelf_skip_certificate_checks(d->shelf);
+        shelf_roots_keep_few(d->shelf);
         rc = dial_pool_new(config->proxy, &d->pool);
     }
     if (rc == 0 && postpones && config->owner_count > 0)

@@ -84,7 +84,8 @@ int state_save(const char *directory, const struct shelf *shelf, const struct do
         TRY(rosters_keep(directory, err));
     TRY(file_write(path, doc->note, 0644, err));
 
-    if (doc->type == DOCUMENT_ROOT && shelf_roots_are_pruned(shelf))
+    /* The previous status may have kept the root that it names. */
+    if ((doc->type == DOCUMENT_ROOT || doc->type == DOCUMENT_STATUS) && shelf_roots_are_pruned(shelf))
         delete_dropped_roots(directory, shelf);
     return 0;
 }

@@ -1,7 +1,8 @@
 /* long_history_test: tests what bounds a long chain of roots, and revocations that no longer fit the status's text. */
+#include "common/base/macros.h"
 #include "common/dial/root_pages.h"
 #include "common/documents/revoked.h"
-#include "tests/lib/network.h"
+#include "tests/lib/team_network.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -57,6 +58,42 @@ static void a_shelf_accepts_any_number_of_roots(void **state)
     }
 }
 
+/* Version 4 gives the status role another key, and version 5 gives the former one back. */
+static void offer_team_root(struct shelf *s, uint64_t version)
+{
+    struct network n = net;
+    struct document root = *net.root;
+    if (version == 4)
+        root.root.role[ROLE_STATUS].keys = &net.vkey[KEY_OTHER];
+    n.root = &root;
+
+    enum shelf_outcome outcome;
+    const struct document *d = NULL;
+    const struct team_line holder = team_network_grant(&n, "shop/", TEAM_HOLDER, KEY_OTHER, KEY_OWNER);
+    char *note = team_network_root(&n, version, &holder, 1);
+    assert_int_equal(shelf_offer(s, bytes_str(note), "test", NETWORK_NOW_MS, &outcome, &d, NULL), 0);
+    free(note);
+}
+
+static void a_workload_keeps_few_roots_with_teams(void **state)
+{
+    static const uint64_t kept[] = {1, 4, 5, 9};
+    struct shelf *of_workload = shelf_with(1, false), *of_node = shelf_with(1, false);
+    (void)state;
+    shelf_roots_keep_few(of_workload);
+    for (uint64_t version = 2; version <= 9; version++) {
+        offer_team_root(of_workload, version);
+        offer_team_root(of_node, version);
+    }
+
+    assert_int_equal(shelf_roots_count(of_node), 9);
+    assert_int_equal(shelf_roots_count(of_workload), COUNT_OF(kept));
+    for (size_t i = 0; i < COUNT_OF(kept); i++)
+        assert_int_equal(shelf_roots_at(of_workload, i)->version, kept[i]);
+    shelf_free(of_workload);
+    shelf_free(of_node);
+}
+
 /* Returns how many pages the client takes from a server whose roots claim ever higher versions. */
 static size_t follow_endless_server(size_t count, size_t padding, uint64_t step)
 {
@@ -108,6 +145,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_shelf_accepts_any_number_of_roots),
+        cmocka_unit_test(a_workload_keeps_few_roots_with_teams),
         cmocka_unit_test(a_server_cannot_send_pages_for_ever),
         cmocka_unit_test(a_hash_is_revoked_by_its_id_from_level_4),
     };

@@ -198,6 +198,12 @@ class Members(unittest.TestCase):
         w.on("ivan", "secret", "rm", "shop/taken", "--yes", code=2)
         self.assertIn("belongs to the former owner", w.on("ivan", "secret", "restore", "shop/taken", code=3).err)
 
+    def step_11_the_workload_keeps_only_its_first_root_and_the_newest(self):
+        self.w.on("c1", "document", "status")
+        self.w.settle()
+        self.assertEqual(self.w.get("shop/taken"), "current")
+        self.assertEqual(len(list((self.w.etc("web-1") / "client-state").glob("root-*.note"))), 2)
+
 
 class Powers(unittest.TestCase):
     def setUp(self):
