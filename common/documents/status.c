@@ -1,4 +1,5 @@
 /* status: the schema of the document that says what is in force now. */
+#include "common/base/prefix.h"
 #include "common/documents/revoked.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf.h"
@@ -208,7 +209,9 @@ static int read_revocation(struct reader *r, const struct raw_revocation *raw, s
 static bool revoked_line(struct cursor *c, enum revoked_kind *ret_kind, struct bytes *ret_hex)
 {
     struct bytes line;
-    while (cursor_line(c, &line) == 0)
+    while (cursor_line(c, &line) == 0) {
+        if (!bytes_start_with(line, REVOKED_LINE))
+            continue;
         for (enum revoked_kind kind = REVOKED_APPROVER; kind <= REVOKED_PCR11; kind++) {
             char head[40];
             size_t len = (size_t)snprintf(head, sizeof(head), REVOKED_LINE "%s: ", revoked_kind_name(kind));
@@ -218,6 +221,7 @@ static bool revoked_line(struct cursor *c, enum revoked_kind *ret_kind, struct b
             *ret_hex = BYTES(line.p + len, line.len - len);
             return true;
         }
+    }
     return false;
 }
 
