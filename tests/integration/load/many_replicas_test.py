@@ -190,6 +190,23 @@ class Replicas(unittest.TestCase):
         self.sets.store(NAMES[7], version=2)
         world.until(lambda: f"{NAMES[7]} 2" in run.log(), 20, "the command has the new value")
 
+    def test_replicas_that_start_together_do_not_restart_together(self):
+        name = "shop/spread"
+        self.sets.store(name)
+        env, advance = self.own_clock("replicas")
+        watching = ("run", *variables([name]), "--on-change", "restart", "--check-every", "1h", "--", "sh", "-c", "echo $V0; exec sleep 900")
+        runs = [self.start(*watching, config=config, env=env) for config in concurrent_opens.hosts(self.w, 30)]
+
+        def count(version):
+            return sum(f"{name} {version}" in run.log() for run in runs)
+        world.until(lambda: count(1) == len(runs), 30, "all replicas have started")
+        self.sets.store(name, version=2)
+
+        # Each replica asks again at a random time within the hour. The chance that fewer than 5, or all, do so by now is 1 in 1,000,000.
+        advance(2100)
+        world.until(lambda: count(2) >= 5, 10, "some replicas restart before the hour is over")
+        self.assertLess(count(2), len(runs))
+
     @unittest.skipUnless(bridges.PROGRAM.exists(), "enfilade-bridge was not built")
     def test_a_round_of_the_bridge_asks_for_all_secrets_at_once(self):
         names = [f"shop/b{number}" for number in range(20)]
