@@ -244,7 +244,7 @@ def network_file(c: Company, rounds: int) -> Rows:
     drafts_ms = plan_ms(c.write_file(), 0) - plan_ms(c.write_file("bare.yaml", policies=None), 0)
     yield "verifying each document once, offline (floor)", "CPU ms", empty_ms
     yield "plan's reading of the network file (exempt)", "CPU ms", max(0, file_ms)
-    yield "plan's reading of its policy files (exempt)", "CPU ms", max(0, drafts_ms)
+    yield "plan's reading of its policy files (floor)", "CPU ms", max(0, drafts_ms)
 
 
 def policy(c: Company, rounds: int) -> Rows:
