@@ -41,7 +41,8 @@ function(enf_fuzz name)
 endfunction()
 
 enf_fuzz(requests enf_test_visit)
-foreach(file operator/access operator/deltas operator/publish operator/requests payloads/payload_files payloads/payloads) # so that they are instrumented
+foreach(file documents/layout_index documents/secret_listing documents/set_aside documents/set_aside_report documents/team_admission operator/access
+             operator/deltas operator/publish operator/publish_check operator/requests payloads/payload_files payloads/payloads) # so that they are instrumented
   target_sources(requests_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/node/${file}.c)
 endforeach()
 enf_fuzz(repair enf_test_repair)
@@ -124,7 +125,7 @@ enf_fuzz(join enf_documents enf_net)
 foreach(file join/enroll_file join/join_request join/join_workload)
   target_sources(join_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/${file}.c)
 endforeach()
-enf_fuzz(documents enf_test_network)
+enf_fuzz(documents enf_test_network -Wl,--wrap=ed25519_verify)
 add_executable(documents_seeds documents_seeds.c)
 target_link_libraries(documents_seeds PRIVATE enf_test_network)
 enf_fuzz(evidence enf_evidence_file -Wl,--wrap=EVP_DigestVerify,--wrap=EVP_PKEY_verify,--wrap=X509_verify_cert)

@@ -8,7 +8,8 @@
 #include "common/documents/revoked.h"
 #include "common/documents/secret_state.h"
 #include "common/documents/shelf.h"
-#include "tests/lib/network.h"
+#include "common/documents/team.h"
+#include "tests/fuzz/team_notes.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +19,17 @@ int LLVMFuzzerInitialize(int *argc, char ***argv);
 void __lsan_disable(void) __attribute__((weak)); /* there with -fsanitize=address only */
 void __lsan_enable(void) __attribute__((weak));
 
+int __wrap_ed25519_verify(const uint8_t *public, struct bytes data, struct bytes sig);
+int __real_ed25519_verify(const uint8_t *public, struct bytes data, struct bytes sig);
+
 static struct network net;
+static char *team[NOTE_COUNT];
+
+/* A member can sign any text, so only a signature that begins with a zero byte is verified. */
+int __wrap_ed25519_verify(const uint8_t *public, struct bytes data, struct bytes sig)
+{
+    return sig.len == ED25519_SIGNATURE_LEN && sig.p[0] != 0 ? 0 : __real_ed25519_verify(public, data, sig);
+}
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
@@ -27,6 +38,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     if (__lsan_disable != NULL)
         __lsan_disable(); /* OpenSSL's generators, made here, live in thread-local memory that is not searched */
     network_init(&net);
+    team_notes_make(&net, 2, team);
     if (__lsan_enable != NULL)
         __lsan_enable();
     return 0;
@@ -81,19 +93,32 @@ static void check_origin(const struct document *d)
     assert(rc == 0 && origin == d->envelope.origin);
 }
 
-static void check_offer(struct bytes note)
+static int offer(struct shelf *s, struct bytes note)
 {
-    struct shelf *s = NULL;
     enum shelf_outcome outcome;
     const struct document *d = NULL;
     struct err err = {0};
-    struct bytes root = net.root->note;
-    int rc = shelf_new(NETWORK_NAME, net.root->hash, &s);
-    assert(rc == 0);
-    rc = shelf_offer(s, root, "root", NETWORK_NOW_MS, &outcome, &d, &err);
-    assert(rc == 0);
-    rc = shelf_offer(s, note, "fuzz", NETWORK_NOW_MS, &outcome, &d, &err);
+    int rc = shelf_offer(s, note, "fuzz", NETWORK_NOW_MS, &outcome, &d, &err);
     assert((rc == 0 && d != NULL) || (rc == err.code && err.text[0] != '\0'));
+    return rc;
+}
+
+/* With a team, the note is offered both before and after the list of the removal. */
+static void check_offer(struct bytes note, bool has_team)
+{
+    struct shelf *s = NULL;
+    if (shelf_new(NETWORK_NAME, net.root->hash, &s) != 0 || offer(s, net.root->note) != 0)
+        abort();
+    if (has_team && (offer(s, bytes_str(team[NOTE_ROOT])) != 0 || offer(s, net.policy->note) != 0))
+        abort();
+
+    struct document *before = document_ref(shelf_root(s));
+    (void)offer(s, note);
+    if (shelf_root(s) != before) /* Only a shelf with a store makes this check itself. */
+        (void)!team_check_follows(&before->root, &shelf_root(s)->root, NULL);
+    if (has_team && offer(s, bytes_str(team[NOTE_LIST])) == 0)
+        (void)offer(s, note);
+    document_unref(before);
     shelf_free(s);
 }
 
@@ -193,7 +218,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
             check_chain(d);
         document_unref(d);
     }
-    check_offer(input);
+    check_offer(input, false);
+    if (note_text(input, &(struct bytes){0}, NULL) == 0)
+        check_offer(input, true);
     check_index(input);
     check_part(input);
     return 0;

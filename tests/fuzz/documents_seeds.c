@@ -4,8 +4,7 @@
 #include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
-#include "tests/lib/network.h"
-#include "tests/lib/team_network.h"
+#include "tests/fuzz/team_notes.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -83,18 +82,12 @@ static void save_record(const char *folder, const struct network *n)
 
 static void save_team(const char *folder, const struct network *n)
 {
-    static const char *const names[] = {"of-holder", "removal", "record-of-holder", "root-with-team"};
-    char *notes[4] = {team_network_envelope(n, "shop/db", 1, TEAM_HOLDER, KEY_OTHER)};
-    notes[1] = team_network_list(n, notes[0]);
-    notes[2] = team_network_record(n, "shop/db", 2, TEAM_HOLDER, KEY_OTHER);
+    static const char *const names[NOTE_COUNT] = {"root-with-team",   "removal",   "kept", "of-holder",
+                                                  "record-of-holder", "of-writer", "late"};
+    char *notes[NOTE_COUNT];
+    team_notes_make(n, 3, notes); /* It follows the harness's root, which has version 2. */
 
-    struct team_line lines[] = {team_network_grant(n, "shop/", TEAM_HOLDER, KEY_OTHER, KEY_OWNER),
-                                team_network_grant(n, "shop/", TEAM_WRITER, KEY_ROSTER, KEY_OTHER),
-                                team_network_removal(n, "shop/", KEY_OWNER, notes[1])};
-    lines[1].is_grant_in_note = true;
-    notes[3] = team_network_root(n, 2, lines, 3);
-
-    for (size_t i = 0; i < 4; i++) {
+    for (size_t i = 0; i < NOTE_COUNT; i++) {
         char name[64];
         struct bytes text;
         if (note_text(bytes_str(notes[i]), &text, NULL) != 0)

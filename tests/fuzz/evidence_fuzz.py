@@ -7,15 +7,26 @@ import sys
 import tempfile
 
 import only_case
-from evidence_cases import NOW, folder, made, parts_of, run, samples
+from evidence_cases import CA, NOW, folder, made, parts_of, run, samples
 from fake_evidence import every
 
 VARIANTS = {"tpm2": {"key": "rsa ak", "salt": 32, "banks": [(48, 3), (32, 1)]}, "snp": {"vlek": True, "product": "Turin", "version": 5},
             "tdx": {"version": 5}, "cca": {"tag": 399}, "azure": {"is_tdx": True}}
 
 
+def early_parts(name):
+    """Returns an early item that makes the machine out of date, and the root's CRL as a PCCS serves it."""
+    later, is_tdx = {"tcbEvaluationDataNumber": 19}, name == "tdx"
+    levels = [every.intel.platform_level(6), every.intel.platform_level(5, "OutOfDate", ["INTEL-SA-00001"])]
+    parts = every.intel.collateral(CA, is_tdx=is_tdx, info={**later, "tcbLevels": levels}, identity=later)
+    return {"root_ca_crl.hex": parts["root_ca_crl.der"].hex().encode(),
+            **{f"early_{part}": parts[part] for part in ("tcb_info.json", "qe_identity.json")}}
+
+
 def fuzz(program, name):
     cases = [(made(name), NOW), (made(name, **VARIANTS.get(name, {})), NOW)]
+    if name in ("tdx", "sgx"):
+        cases[0][0].update(early_parts(name))
     cases += [(parts_of(place), expected["eval_time"]) for kind, place, expected in samples() if kind == name and expected["verdict"] != "reject"]
     top, seconds = folder({}), os.environ.get("FUZZ_SECONDS")
     for i, (parts, _) in enumerate(cases):

@@ -3,11 +3,16 @@
  * The input is one byte that selects the caller, the frame's type, and its protobuf. Each request must get exactly one
  * answer that can be sent. No input may log in, pass without its right, or change the current documents. */
 #include "node/coordination/coordination.h"
+#include "node/documents/record_store.h"
+#include "node/documents/set_aside.h"
+#include "node/documents/team_admission.h"
 #include "node/operator/access.h"
 #include "node/operator/requests.h"
 #include "node/payloads/payloads.h"
 #include "node/sync/sync.h"
 #include "proto/frame.h"
+#include "tests/fuzz/secure_heap.h"
+#include "tests/fuzz/team_notes.h"
 #include "tests/lib/visit_world.h"
 #include <ftw.h>
 #include <stdio.h>
@@ -31,6 +36,8 @@ static const struct {
     {CALLER_WORKLOAD, KEY_COUNT},
     {CALLER_WORKLOAD | CALLER_GUEST, KEY_COUNT},
     {CALLER_LOCAL | LOGIN_READ | LOGIN_AUDIT, KEY_COUNT},
+    {PERSON | LOGIN_OWNER, KEY_OTHER},
+    {PERSON | LOGIN_OWNER, KEY_ROSTER},
 };
 
 static struct visit_world world;
@@ -59,12 +66,38 @@ static void remove_files(void)
     (void)nftw(world.log.folder, remove_file, 4, FTW_DEPTH | FTW_PHYS);
 }
 
+/* Puts the team's root and list on the shelf, and its secret into the store. */
+static void add_team(void)
+{
+    char *notes[NOTE_COUNT];
+    struct store_txn *t = NULL;
+    team_notes_make(&world.net, 2, notes);
+    int rc = store_begin(world.node.store, true, &t, NULL);
+
+    for (size_t i = 0; i < NOTE_COUNT; i++) {
+        struct document *d = NULL;
+        if (rc != 0 || document_parse_note(bytes_str(notes[i]), "team", &d, NULL) != 0)
+            abort();
+        if (i == NOTE_ROOT || i == NOTE_LIST)
+            rc = shelf_restore(world.node.shelf, d->note, "team", &(enum shelf_outcome){0},
+                               &(const struct document *){NULL}, NULL);
+        else if (i == NOTE_LATE)
+            rc = set_aside_add(t, d, NULL);
+        else
+            rc = i == NOTE_RECORD ? record_store_put(t, d, NULL) : envelope_store_put(t, d, NULL);
+        document_unref(d);
+        free(notes[i]);
+    }
+    if (rc != 0 || store_commit(t, NULL) != 0)
+        abort();
+}
+
 static void open_node(void)
 {
-    if (secret_setup(NULL) != 0)
-        abort();
+    secure_heap_open();
     visit_world_open(&world, NULL);
-    visit_world_status(&world, "revocations:", "# network-level: 3\n");
+    visit_world_status(&world, "revocations:", "# network-level: 5\n");
+    add_team();
     world.config.state = world.log.folder;
     world.config.store_gib = 1;
     batches.node = &world.node;
@@ -74,7 +107,7 @@ static void open_node(void)
                                  .expiry_monitor = &expiry_monitor,
                                  .loop = &world.log.loop,
                                  .papers_changed = on_changed};
-    if (shelf_level(world.node.shelf) < LEVEL_ONLINE || coordination_open(&world.node, NULL) != 0 ||
+    if (shelf_level(world.node.shelf) < LEVEL_TEAMS || coordination_open(&world.node, NULL) != 0 ||
         payloads_start(&world.node, host.loop) != 0 ||
         sync_new(&world.papers, host.loop, on_changed, NULL, &world.node.sync) != 0 || atexit(remove_files) != 0)
         abort();
@@ -94,6 +127,27 @@ static void on_reply(void *arg, const struct message *answer, const struct err *
     buf_done(&frame);
 }
 
+/* No input has a valid signature, but a member can sign any text. So the team's rules also get the unverified note. */
+static void check_admission(struct bytes note, bool is_replica)
+{
+    struct document *d = NULL, *previous = NULL;
+    struct store_txn *t = NULL;
+    if (document_parse_note(note, "fuzz", &d, NULL) != 0)
+        return;
+    if (store_begin(world.node.store, false, &t, NULL) != 0)
+        abort();
+
+    if (d->type == DOCUMENT_ENVELOPE)
+        (void)!team_admission_check_envelope(&world.node, t, d, is_replica, NULL);
+    if (d->type == DOCUMENT_RECORD) {
+        (void)!record_store_newest(t, d->record.owner, d->record.id, &previous);
+        (void)!team_admission_check_record(&world.node, t, previous, d, is_replica, NULL);
+    }
+    store_abort(t);
+    document_unref(previous);
+    document_unref(d);
+}
+
 static void send_request(size_t kind, struct message *m)
 {
     struct caller who = {.rights = callers[kind].rights, .has_key = callers[kind].key != KEY_COUNT, .member = "n2"};
@@ -108,6 +162,8 @@ static void send_request(size_t kind, struct message *m)
         abort();
     if (m->type == MESSAGE_FEED_GET)
         m->feed_get.wait_ms = 0;
+    if (m->type == MESSAGE_PUBLISH && m->publish.notes.count > 0)
+        check_admission(m->publish.notes.at[0].text, (who.rights & CALLER_LOCAL) != 0);
     int rc = requests_start(&context, &who, m, on_reply, &reply_count);
     if ((requests_rights(m->type) & who.rights) == 0 && rc != ERR_REFUSED && rc != ERR_ORDER)
         abort();
