@@ -337,9 +337,11 @@ static void describe_drop(const struct change_drop *drop, struct change_words *w
 
 static void describe_edit(const struct change *c, struct remote *r, const struct change_edit *e, struct change_words *w)
 {
-    if (e->kind == CHANGE_REVOKE_NODE || e->kind == CHANGE_REVOKE_DEVICE)
-        change_words_add(w, WORDS_CHANGES, "Revoke %s %s. Its name cannot be used again.",
-                         e->kind == CHANGE_REVOKE_NODE ? "node" : "workload", e->name);
+    if (e->kind == CHANGE_REVOKE_NODE)
+        change_words_add(w, WORDS_CHANGES, "Revoke node %s. Its name cannot be used again.", e->name);
+    if (e->kind == CHANGE_REVOKE_DEVICE)
+        change_words_add(w, WORDS_CHANGES, "Revoke workload %s. Its name and TPM stay taken until it is dropped.",
+                         e->name);
     if (e->kind == CHANGE_HALT_POLICY)
         change_words_add(w, WORDS_CHANGES, "Halt policy %s. Only the root role can lift a halt.", e->name);
 

@@ -61,7 +61,7 @@ void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
         {"revocations in the text of the status", status->status.revocation_count, STATUS_LISTED_MAX,
          remedy_for_revocations(status)},
         {"revocations and withdrawals in the parts of the status", estimate_rows(status), PARTS_ROWS_MAX,
-         "run `enfilade device compact` and `enfilade document status --compact`"},
+         "run `enfilade plan --drop-revoked '*'`, and `enfilade document status --compact`"},
         {"devices", estimate_rows(shelf_inventory(s)), PARTS_ROWS_MAX,
          "run `enfilade device compact`, which removes the revoked ones"},
         {"halts", status->status.halt_count, HALTS_MAX,

@@ -1,5 +1,6 @@
 /* next_inventory: merges new devices with the enrolled ones, and divides them between the text and the parts. */
 #include "orchestrator/admin/publish/next_inventory.h"
+#include "common/base/macros.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
 #include "common/documents/write.h"
@@ -10,7 +11,8 @@
 struct merging {
     const struct document *old;
     const struct device_changes *changes;
-    struct row_set old_ids, ids, keys; /* of old's parts; of changes->enrolled */
+    struct row_set old_ids;             /* of old's parts */
+    struct row_set ids, keys, aks, eks; /* of changes->enrolled */
     size_t new_count;
     struct inventory listed; /* the next one's text ... */
     struct buf rows;         /* ... and its parts */
@@ -44,7 +46,8 @@ static int check_key_is_unique(struct merging *m, const struct part_row *row, co
 
     if (revoked_is_dropped_id(bytes_str(holder.id)))
         return err_set(m->err, ERR_DEVICE,
-                       "workload %s has a key that was revoked and dropped: leave it out, or enrol it with a new key",
+                       "workload %s has a key that was revoked and dropped: leave it out, or delete device.key and "
+                       "device.pem on that machine, and run `enfilade enroll` there again",
                        d->id);
     if (!str_equal(holder.id, d->id))
         return err_set(m->err, ERR_DEVICE, "workload %s has the key of workload %s: each needs its own", d->id,
@@ -64,6 +67,8 @@ static int check_added(struct merging *m, const struct part_row *row)
     device_unpack(row, &d);
     TRY(check_name_is_unique(m, row, &d));
     TRY(check_key_is_unique(m, row, &d));
+    if (row_set_add(&m->aks, row) == ERR_NOMEM || row_set_add(&m->eks, row) == ERR_NOMEM)
+        return err_nomem(m->err);
 
     if (!is_enrolled(m, d.id))
         m->new_count++;
@@ -98,6 +103,20 @@ static int merge(const struct merging *m, struct device *d, const struct device 
         fill(d->ek_hash, added->ek_hash, HASH_LEN) && fill(d->chip_id, added->chip_id, sizeof(d->chip_id)))
         return 0;
     return err_set(m->err, ERR_DEVICE, "workload %s is enrolled with other keys: an id cannot be reused", d->id);
+}
+
+static int check_tpm_is_not_added(const struct merging *m, const struct device *kept)
+{
+    const struct part_row *row = row_set_find(&m->aks, BYTES_OF(kept->ak_hash));
+    if (row == NULL)
+        row = row_set_find(&m->eks, BYTES_OF(kept->ek_hash));
+    if (row == NULL || bytes_is(part_row_value(row, DEVICE_ID), kept->id))
+        return 0;
+
+    return err_set(m->err, ERR_DEVICE,
+                   "workload %.*s has the TPM of workload %s. To free the TPM, revoke %s, and run `enfilade plan "
+                   "--drop-revoked %s`",
+                   PRINTF_BYTES(part_row_value(row, DEVICE_ID)), kept->id, kept->id, kept->id);
 }
 
 /* ---- text or parts */
@@ -136,6 +155,7 @@ static int keep(struct merging *m, const struct device *was, bool is_listed)
         device_unpack(row, &added);
         TRY(merge(m, &d, &added));
     }
+    TRY(check_tpm_is_not_added(m, &d));
     return put(m, &d, is_listed);
 }
 
@@ -198,6 +218,8 @@ int next_inventory(const struct document *inventory, const struct device_changes
     m.old_ids.column = DEVICE_ID;
     m.ids.column = DEVICE_ID;
     m.keys.column = DEVICE_KEY;
+    m.aks.column = DEVICE_AK;
+    m.eks.column = DEVICE_EK;
     buf_init(&m.rows, PARTS_PACKED_MAX);
     m.listed.devices = calloc(INVENTORY_LISTED_MAX, sizeof(*m.listed.devices));
 
@@ -214,6 +236,8 @@ int next_inventory(const struct document *inventory, const struct device_changes
     row_set_done(&m.old_ids);
     row_set_done(&m.ids);
     row_set_done(&m.keys);
+    row_set_done(&m.aks);
+    row_set_done(&m.eks);
     buf_done(&m.rows);
     free(m.listed.devices);
     return rc;

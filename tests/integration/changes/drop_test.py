@@ -29,7 +29,7 @@ class Drop(Case):
             w.join(node)
         w.connect_holders()
         for name in ("web-1", "web-2", "web-3"):
-            w.enroll(name, tpm=False)
+            w.enroll(name, tpm=name == "web-3")
         w.first_change()
         w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
         path = w.etc("web-2") / yaml.safe_load((w.etc("web-2") / "client.yaml").read_text())["device"]["key"]
@@ -71,7 +71,7 @@ class Drop(Case):
 
     def step_2_an_edited_change_is_refused(self):
         w, file = self.w, self.w.dir / "drop.change"
-        w.on("alice", "plan", "--drop-revoked", "web-2", "--out", file)
+        w.on("alice", "plan", "--drop-revoked", "workload/web-2", "--out", file)
         base, step, rest = file.read_text().partition("step: 1\n")
         key = re.search(r"id: dropped\.\w+\n +key: \"?(\w+)", rest)[1]
         named = re.search(r"type: inventory\n +version: \d", rest)[0]
@@ -99,6 +99,16 @@ class Drop(Case):
         w.change("alice", "bob")
         w.node("n4", "start")
         self.assert_dropped()
+
+    def step_4_the_status_says_that_the_dropped_key_is_a_former_one(self):
+        self.assertRegex(self.w.on("alice", "network", "status", code=None).out, r"\(web-2\) is refused under every policy: that is its former key")
+
+    def step_4_the_tpm_of_a_revoked_workload_is_free_only_after_a_drop(self):
+        w = self.w
+        w.enroll("web-5", "--tcti", w.tcti("web-3"), tpm=False)
+        self.assertRegex(w.plan("c1", "--dry-run", code=2).err, "web-5 has the TPM of workload web-3.* --drop-revoked web-3")
+        w.interrupt("web-5")
+        w.describe("workloads", "web-5")
 
     def step_5_the_audit_names_it(self):
         self.w.on("carol", "audit", "report", "--workload", "web-2", "--out", "audit.html")

@@ -1,11 +1,14 @@
 /* plan_drop: selects the workloads, and writes the inventory and the status without them. */
 #include "orchestrator/admin/commands/plan/plan_drop.h"
 #include "common/base/cleanup.h"
+#include "common/base/prefix.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/publish/next_inventory.h"
 #include <stdio.h>
+#include <string.h>
 
-#define DROPS_MAX 2048u /* so that their rows fit a change, however long they are */
+#define KIND_PREFIX "workload/" /* as in `removed` */
+#define DROPS_MAX 2048u         /* so that their rows fit a change, however long they are */
 
 DEFINE_CLEANUP_POINTER(struct parts, parts_unref)
 DEFINE_CLEANUP_POINTER(struct document, document_unref)
@@ -25,7 +28,10 @@ static bool select_workload(void *arg, const struct device *d)
 
     bool is_named = false;
     for (size_t i = 0; i < s->names->count; i++) {
-        const bool matches = str_equal(s->names->at[i], "*") || str_equal(s->names->at[i], d->id);
+        const char *name = s->names->at[i];
+        if (bytes_start_with(bytes_str(name), KIND_PREFIX))
+            name += strlen(KIND_PREFIX);
+        const bool matches = str_equal(name, "*") || str_equal(name, d->id);
         s->is_found[i] |= matches;
         is_named |= matches;
     }

@@ -92,9 +92,10 @@ static int add_workload(struct building *b, const struct file_member *wanted, st
     const bool is_listed = devices_in_index(b->current, &b->ids, wanted->name, &listed);
     if (is_revoked(p, wanted->name)) {
         plan_not_applied(p,
-                         "workload %s is revoked, and its name is never reused; remove it from %s. If the revocation "
-                         "was a mistake, `enfilade plan --lift-revocation workload/%s` lifts it",
-                         wanted->name, p->options->path, wanted->name);
+                         "workload %s is revoked; remove it from %s. `enfilade plan --drop-revoked %s` frees its name "
+                         "and TPM. If the revocation was a mistake, `enfilade plan --lift-revocation workload/%s` "
+                         "lifts it",
+                         wanted->name, p->options->path, wanted->name, wanted->name);
         return 0;
     }
 
