@@ -5,6 +5,7 @@
 #include "common/base/file.h"
 #include "common/base/yaml.h"
 #include "common/documents/devices.h"
+#include "common/documents/revoked.h"
 #include "common/factors/device.h"
 #include "node/base/membership.h"
 #include <limits.h>
@@ -438,6 +439,16 @@ static bool may_see_name(const struct node *n, const struct caller *who, const s
     return (who->rights & LOGIN_AUDIT) != 0 || (who->has_key && membership_holds_all(root, who->key, f->owner));
 }
 
+/* The name of a dropped key may belong to a healthy workload by now. */
+static const char *cause_of(const struct node *n, const struct refusal *f)
+{
+    struct device d;
+    const bool is_listed = devices_by_key(shelf_last_inventory(n->shelf), f->key_hash, &d, NULL) == 0;
+    if (f->kind == REFUSAL_REVOKED && is_listed && revoked_is_dropped_id(bytes_str(d.id)))
+        return "that is its former key, which was dropped but still asks for secrets; find out who runs it";
+    return f->cause;
+}
+
 void refusals_report(const struct node *n, const struct caller *who, struct refusals_report *ret)
 {
     ret->count = 0;
@@ -454,7 +465,7 @@ void refusals_report(const struct node *n, const struct caller *who, struct refu
         char *name = ret->names[ret->count];
         (void)snprintf(name, sizeof(name_text), "%s", is_named ? d.id : "");
         ret->at[ret->count++] = (struct msg_refusal){.policy = bytes_str(f->policy),
-                                                     .cause = bytes_str(f->cause),
+                                                     .cause = bytes_str(cause_of(n, f)),
                                                      .workload = bytes_str(name),
                                                      .is_unverified = f->kind == REFUSAL_UNVERIFIED};
     }
