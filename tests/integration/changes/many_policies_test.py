@@ -259,9 +259,6 @@ class ManyPolicies(unittest.TestCase):
         w, shared = self.w, self.w.home("shared")
         w.node("n1", "backup", "--data-only", shared)
         w.on("n1", "node", "backup", "--check", shared)  # pay/card has a removed policy, which is no fault of the backup
-        if not IS_FULL:
-            return
-
         for node in NODES:
             w.node(node, "backup", w.dir / f"keys-{node}")
         self.assertIn("skipped files: 0", w.node("n1", "import", shared).out)
@@ -276,6 +273,8 @@ class ManyPolicies(unittest.TestCase):
             w.finish(node)
         w.invitation = w.on("c1", "invite").out.strip()
 
+        for node in w.described["nodes"]:  # the restore has changed them
+            del node["fingerprint"]
         w.join("c2")
         w.plan("c1")
         w.apply("alice", "bob")
@@ -283,8 +282,11 @@ class ManyPolicies(unittest.TestCase):
         with logins.Line(w, "c2") as line:
             line.log_in(key_of(w, "alice"))
             until(lambda: not line.get("ViewGet", {}, "View")["is_catching_up"], PATIENCE_S, "c2 has caught up")
-            self.assertEqual(len(line.get("SecretsGet", {}, "Secrets")["versions"]), 2)
-        self.assertIn("1000 of at most 1024", w.on("alice", "network", "status", "--json", code=None).out)
+            copied = line.get("SecretsGet", {}, "Secrets")["versions"]
+        with wire.Control(w.state("c1") / "control") as line:
+            self.assertEqual(copied, line.ask("SecretsGet", {}, "Secrets")["versions"])
+        self.assertGreater(len(copied), 2)
+        self.assertEqual("1000 of at most 1024" in w.on("alice", "network", "status", "--json", code=None).out, IS_FULL)
         self.assertEqual((self.get("shop/db"), self.get("pay/card")), ("db", ""))
 
     def step_7_only_the_root_role_brings_a_policy_back(self):
