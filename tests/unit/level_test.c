@@ -46,10 +46,10 @@ static void a_reader_gets_no_field_of_a_higher_level(void **state)
 }
 
 /* Level 5 has raised the limits of two lists of documents. Below that level, nodes send no more than before. */
-static size_t limit_below_level_5(const struct shape_field *f)
+static size_t limit_at(const struct shape_field *f, unsigned level)
 {
     const bool is_raised = f == &shape_find(MESSAGE_VIEW)->fields[0] || f == &shape_find(MESSAGE_FEED)->fields[0];
-    return is_raised && f->max > 512 ? 512 : f->max;
+    return is_raised && level < 5 && f->max > 512 ? 512 : f->max;
 }
 
 static void describe(const struct shape *s, unsigned level, struct buf *out)
@@ -58,7 +58,7 @@ static void describe(const struct shape *s, unsigned level, struct buf *out)
         const struct shape_field *f = &s->fields[i];
         if (f->level > level)
             continue;
-        buf_printf(out, "%u %d %zu (", i + 1, (int)s->descriptor->fields[i].type, limit_below_level_5(f));
+        buf_printf(out, "%u %d %zu (", i + 1, (int)s->descriptor->fields[i].type, limit_at(f, level));
         if (f->sub != NULL)
             describe(f->sub, level, out);
         buf_str(out, ")");
@@ -94,23 +94,32 @@ static void the_first_level_is_frozen(void **state)
     assert_hash(&all, "e0c9473bdeb2f19f");
 }
 
-/* The same for all messages, as each of the levels 2 to 4 sees them. Leave out the messages of later levels here. */
+static void describe_level(unsigned level, struct buf *out)
+{
+    for (unsigned type = 0; type <= UINT8_MAX; type++) {
+        const struct shape *shape = shape_find((enum message_type)type);
+        const bool is_of_level_5 = type == MESSAGE_PEER_STATE_GET || type == MESSAGE_PEER_STATE ||
+                                   type == MESSAGE_SUBTREES_GET || type == MESSAGE_SUBTREES;
+        if (shape == NULL || (is_of_level_5 && level < 5))
+            continue;
+        buf_printf(out, "\n%u %u ", level, type);
+        describe(shape, level, out);
+    }
+}
+
+/* The same for all messages, as each of the levels 2 to 5 sees them. Leave out those of later levels above. */
 static void the_later_levels_are_frozen(void **state)
 {
     struct buf all;
     (void)state;
     buf_init(&all, (size_t)1024 * 1024);
     for (unsigned level = 2; level <= 4; level++)
-        for (unsigned type = 0; type <= UINT8_MAX; type++) {
-            const struct shape *shape = shape_find((enum message_type)type);
-            const bool is_of_level_5 = type == MESSAGE_PEER_STATE_GET || type == MESSAGE_PEER_STATE ||
-                                       type == MESSAGE_SUBTREES_GET || type == MESSAGE_SUBTREES;
-            if (shape == NULL || is_of_level_5)
-                continue;
-            buf_printf(&all, "\n%u %u ", level, type);
-            describe(shape, level, &all);
-        }
+        describe_level(level, &all);
     assert_hash(&all, "a4aa7fa6263bac58");
+
+    buf_init(&all, (size_t)1024 * 1024);
+    describe_level(5, &all);
+    assert_hash(&all, "54ac127b01869eec");
 }
 
 int main(void)
