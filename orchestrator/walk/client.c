@@ -34,6 +34,7 @@ struct client {
     struct quote *quote;        /* being made for a Challenge */
     uint64_t retry_after_ms, denied_secret;
     bool was_turned_away;
+    bool was_connected; /* the last dial has completed its handshake */
 };
 
 /* ---- factors */
@@ -202,6 +203,7 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
         return;
     }
 
+    c->was_connected = true;
     memcpy(c->member.fields.server_key_hash, peer->key_hash, HASH_LEN);
     alive(c, 0);
 
@@ -454,6 +456,7 @@ static int dial_node(struct client *c, struct err *err)
     c->state = DIALING;
     drop_quote(c); /* for the connection that was lost */
     c->is_accepted = false;
+    c->was_connected = false;
 
     TRY(dial_start(c->order.loop, c->tls, &to, &dial_events, c, &c->dial, err));
     if (!dial_was_warm(c->dial))
@@ -566,6 +569,11 @@ uint64_t client_round_trip_ms(const struct client *c)
 {
     const struct conn *conn = c->dial != NULL ? dial_conn(c->dial) : NULL;
     return conn != NULL ? conn_round_trip_ms(conn) : 0;
+}
+
+bool client_was_connected(const struct client *c)
+{
+    return c->was_connected;
 }
 
 bool client_was_turned_away(const struct client *c)

@@ -73,6 +73,7 @@ MUST_CHECK int client_start(const struct client_order *order, const struct clien
 void client_free(struct client *c);                     /* ends the conversation; NULL is fine */
 const char *client_awaits(const struct client *c);      /* describes what it is waiting for, for messages */
 uint64_t client_round_trip_ms(const struct client *c);  /* also during the handshake; 0: TCP is not connected */
+bool client_was_connected(const struct client *c);      /* its last dial has completed the handshake */
 bool client_was_turned_away(const struct client *c);    /* see dial_was_turned_away */
 uint64_t client_retry_after_ms(const struct client *c); /* the delay that the node's Deny named, or 0 */
 uint64_t client_denied_secret(const struct client *c);  /* the field `secret` of the node's Deny */

@@ -87,7 +87,8 @@ static bool was_turned_away(const struct attempt *a, int code)
         return false;
 
     const bool may_be_full = w->heard_busy || a->was_turned_away || depot_is_guest(w->in.depot);
-    return client_was_turned_away(a->client) || (code == ERR_CLOSED && may_be_full && w->in.busy_wait.extend != NULL);
+    const bool was_closed = code == ERR_CLOSED && client_was_connected(a->client);
+    return client_was_turned_away(a->client) || (was_closed && may_be_full && w->in.busy_wait.extend != NULL);
 }
 
 static void attempt_failed(struct attempt *a, const struct err *why, bool denied, struct bytes denial_id)

@@ -98,6 +98,13 @@ class Guests(unittest.TestCase):
             self.assertEqual(run.wait(300), 0)
         restart("")
 
+    def step_5_stopped_nodes_do_not_make_run_wait(self):
+        self.w.localnet("stop", "n1", "n2")
+        done = self.w.enfilade("run", "unlock", "--", "true", config="late", seconds=10)
+        self.w.localnet("start", "n1", "n2")
+        self.assertEqual(done.code, 4)
+        self.assertIn("connection refused", done.err)
+
     def step_6_the_door_shuts_with_the_policy(self):
         old = (self.w.net / "config/policy-plain.note").read_text().partition("stages:")[0]
         stages = testnet.gate_and_final(audit="confirmed")
