@@ -202,6 +202,8 @@ void call_wait_in_queue(struct enf_request *r)
 void call_try_all(struct enf_request *r)
 {
     r->tries_all = true;
+    if (r->outcome.is_missing) /* as in enf_set_all_needed */
+        outcome_done(&r->outcome);
 }
 
 void call_allow_split(struct enf_request *r)

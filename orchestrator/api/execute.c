@@ -620,7 +620,7 @@ static void drop_unfinished(const struct missing *m)
 
 static enum open_many_lookup choose_lookup(const struct execution *t)
 {
-    if (t->outcome->is_missing)
+    if (t->outcome->is_missing && !t->r->tries_all)
         return OPEN_MANY_LOOK_UP_ONLY;
     return t->r->needs_all ? OPEN_MANY_LOOK_UP_FIRST : OPEN_MANY_LOOK_UP_EACH;
 }

@@ -57,6 +57,9 @@ static int find_field(struct bytes secret, const struct secret_template_piece *p
 static int put_piece(struct writer *w, const struct secret_template_piece *piece, const struct sources *sources,
                      struct err *err)
 {
+    if (sources_lack(sources, piece->name))
+        return err_plain(err, ERR_UNAVAILABLE);
+
     struct bytes secret = sources_value(sources, piece->name);
     put(w, piece->text);
     w->filter = piece->filter;
@@ -222,6 +225,25 @@ int bindings_compute(struct bindings *all, const struct sources *sources, struct
         }
     }
     return rc;
+}
+
+int bindings_compute_each_file(struct bindings *all, const struct sources *sources, struct err *err)
+{
+    int result = 0;
+    for (struct binding *b = all->at; b < all->at + all->count; b++) {
+        struct err why = {0};
+        const int rc = compute(b, sources, &b->value, &why);
+        if (rc == 0)
+            sha256(secret_borrow(b->value), b->hash);
+        else
+            memcpy(b->hash, b->delivered_hash, HASH_LEN);
+
+        if (rc != 0 && rc != ERR_UNAVAILABLE && result == 0) {
+            name_binding(b, &why);
+            result = err_set(err, rc, "%s", why.text);
+        }
+    }
+    return result;
 }
 
 bool bindings_is_changed(const struct binding *b)

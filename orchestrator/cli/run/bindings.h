@@ -36,6 +36,9 @@ size_t bindings_count_files(const struct bindings *all);
 /* Computes every value from the sources, which are open. After an error, all values are as before. Errors: ERR_CONFIG
  * if a secret lacks a field or does not fit its use, ERR_NOMEM. */
 MUST_CHECK int bindings_compute(struct bindings *all, const struct sources *sources, struct err *err);
+/* The same for bindings that are all files, and have no values yet. A file that cannot be computed counts as unchanged,
+ * and the first such error is returned. A source that is not open is no error. */
+MUST_CHECK int bindings_compute_each_file(struct bindings *all, const struct sources *sources, struct err *err);
 bool bindings_is_changed(const struct binding *b);
 void bindings_wipe(struct bindings *all); /* frees the values */
 void bindings_done(struct bindings *all);

@@ -39,6 +39,12 @@ struct bytes sources_value(const struct sources *all, const char *name)
     return s != NULL ? BYTES(enf_secret_data(s->secret), enf_secret_len(s->secret)) : BYTES_NONE;
 }
 
+bool sources_lack(const struct sources *all, const char *name)
+{
+    const struct source *s = find(all, name);
+    return s != NULL && s->secret == NULL;
+}
+
 bool sources_are_open(const struct sources *all)
 {
     for (size_t i = 0; i < all->count; i++)
@@ -84,15 +90,6 @@ static void set_needs(const struct walk_call *call, struct enf_request *r)
     }
 }
 
-/* Until a request has got past the lookup, each one has all sources. */
-static void set_lookup(const struct sources *all, struct enf_request *r)
-{
-    (void)enf_set_all_needed(r);
-    for (size_t i = 0; i < all->count; i++)
-        if (all->at[i].label[0] != '\0')
-            call_set_label(r, i, all->at[i].label);
-}
-
 static bool is_due(const struct source *s, uint64_t now)
 {
     return s->opening == NULL && s->due_ms <= now;
@@ -112,21 +109,26 @@ static int start_opening(struct sources *all, uint64_t now, struct enf_request *
 
     TRY(call_new_many(all->e, REQUEST_UNSEAL, names, count, ret, err));
     struct enf_request *r = *ret;
-    for (struct source *s = all->at; s < all->at + all->count; s++)
-        if (is_due(s, now) && s->group == group) {
-            s->opening = r;
-            s->group = 0;
-            s->due_ms = NOT_DUE;
-        }
+    size_t index = 0;
+    for (struct source *s = all->at; s < all->at + all->count; s++) {
+        if (!is_due(s, now) || s->group != group)
+            continue;
+        if (s->label[0] != '\0')
+            call_set_label(r, index, s->label);
+        index++;
+        s->opening = r;
+        s->group = 0;
+        s->due_ms = NOT_DUE;
+    }
 
-    if (all->group_count == 0)
-        set_lookup(all, r);
+    if (all->group_count == 0 && !all->are_independent) /* until a request has got past the lookup, each has all */
+        (void)enf_set_all_needed(r);
     set_needs(all->call, r);
     call_wait_in_queue(r); /* so that any number of groups open, however slow the attester is */
     call_allow_split(r);
-    if (sources_are_open(all)) {
+    if (sources_are_open(all) || all->are_independent)
         call_try_all(r);
-    } else {
+    if (!sources_are_open(all)) {
         (void)enf_set_wait(r, all->wait_ms);
         call_set_busy_wait(r, walk_call_busy_wait_ms(all->call, all->e, all->wait_ms));
     }
@@ -143,14 +145,21 @@ static int start_watch(struct sources *all, struct err *err)
 {
     const char *names[SOURCES_MAX];
     uint64_t versions[SOURCES_MAX];
-    if (all->watch != NULL || all->check_ms == 0 || all->count == 0 || !sources_are_open(all))
+    if (all->watch != NULL || all->check_ms == 0 || !(sources_are_open(all) || all->are_independent))
         return 0;
 
-    for (size_t i = 0; i < all->count; i++) {
-        names[i] = all->at[i].name;
-        versions[i] = all->at[i].generation;
+    size_t count = 0;
+    for (struct source *s = all->at; s < all->at + all->count; s++) {
+        s->is_watched = s->secret != NULL;
+        if (s->is_watched) {
+            names[count] = s->name;
+            versions[count++] = s->generation;
+        }
     }
-    int rc = enf_request_watch_many(all->e, names, versions, all->count, &all->watch);
+    if (count == 0)
+        return 0;
+
+    int rc = enf_request_watch_many(all->e, names, versions, count, &all->watch);
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
 
@@ -158,6 +167,12 @@ static int start_watch(struct sources *all, struct err *err)
     call_set_fetch_period(all->watch, all->check_ms);
     (void)enf_start(all->watch);
     return 0;
+}
+
+static void stop_watch(struct sources *all)
+{
+    enf_request_free(all->watch);
+    all->watch = NULL;
 }
 
 static struct pollfd wait_for(const struct enf_request *r)
@@ -190,12 +205,15 @@ int sources_prepare(struct sources *all, struct pollfd ret_fds[SOURCES_FDS], int
 /* ---- results */
 
 /* If the watch has reported a version during the request, the source stays due unless it has got that version. */
-static void record_success(struct source *s, struct enf_secret *secret)
+static void record_success(struct sources *all, struct source *s, struct enf_secret *secret)
 {
     s->fresh = secret;
     s->pause_ms = 0;
-    if (s->secret == NULL)
+    s->label[0] = '\0';
+    if (s->secret == NULL) {
         s->generation = enf_secret_generation(secret);
+        stop_watch(all); /* the next one includes this source */
+    }
     if (s->generation == enf_secret_generation(secret))
         s->due_ms = NOT_DUE;
 }
@@ -220,7 +238,7 @@ static int finish_opening(struct sources *all, struct enf_request *r, struct err
         struct enf_secret *secret = enf_take_secret_at(r, index++);
         s->opening = NULL;
         if (secret != NULL) {
-            record_success(s, secret);
+            record_success(all, s, secret);
         } else if (group != 0) {
             s->group = all->group_count + group;
             s->due_ms = 0;
@@ -244,9 +262,11 @@ static int finish_opening(struct sources *all, struct enf_request *r, struct err
 
 static void finish_watch(struct sources *all)
 {
-    for (size_t i = 0; i < all->count; i++) {
-        struct source *s = &all->at[i];
-        const struct enf_result *result = enf_result_at(all->watch, i);
+    size_t index = 0;
+    for (struct source *s = all->at; s < all->at + all->count; s++) {
+        if (!s->is_watched)
+            continue;
+        const struct enf_result *result = enf_result_at(all->watch, index++);
         if (result->code != 0 || result->generation == s->generation)
             continue;
 
@@ -260,8 +280,7 @@ int sources_step(struct sources *all, struct err *err)
 {
     if (all->watch != NULL && enf_step(all->watch) != ENF_PENDING) {
         finish_watch(all);
-        enf_request_free(all->watch);
-        all->watch = NULL;
+        stop_watch(all);
     }
 
     for (size_t i = 0; i < SOURCES_OPENINGS_MAX; i++) {
@@ -282,8 +301,7 @@ void sources_close(struct sources *all)
         all->openings[i] = NULL;
     }
 
-    enf_request_free(all->watch);
-    all->watch = NULL;
+    stop_watch(all);
     for (size_t i = 0; i < all->count; i++) {
         enf_secret_free(all->at[i].secret);
         enf_secret_free(all->at[i].fresh);

@@ -26,6 +26,7 @@ struct source {
     uint64_t generation;               /* the current one, as far as we know */
     uint64_t due_ms;                   /* when to open it, on the monotonic clock; UINT64_MAX: not now */
     uint64_t pause_ms;                 /* not 0 if the current version could not be opened */
+    bool is_watched;                   /* the running watch includes it */
 };
 
 struct sources { /* zeroed, it is empty */
@@ -35,7 +36,8 @@ struct sources { /* zeroed, it is empty */
     struct enf_request *openings[SOURCES_OPENINGS_MAX], *watch; /* NULL: none */
     const struct walk_call *call;
     uint64_t wait_ms, approval_wait_ms;
-    uint64_t check_ms; /* how often the servers are asked for new versions; 0 if the secrets are not watched */
+    uint64_t check_ms;    /* how often the servers are asked for new versions; 0 if the secrets are not watched */
+    bool are_independent; /* the caller sets it if each secret is useful without the others */
     /* If the start has failed because secrets are missing, this is the whole text of that error, which may not fit a
      * `struct err`. Otherwise it is NULL. The caller frees it. */
     char *missing_text;
@@ -46,6 +48,7 @@ struct sources { /* zeroed, it is empty */
  * ERR_USAGE. */
 MUST_CHECK int sources_add(struct sources *all, const char *name, const char *label, struct err *err);
 struct bytes sources_value(const struct sources *all, const char *name);
+bool sources_lack(const struct sources *all, const char *name); /* it was added, and is not open yet */
 bool sources_are_open(const struct sources *all);
 /* Checks the options and reads client.yaml. It starts no walk. `call` is borrowed. */
 MUST_CHECK int sources_open(struct sources *all, const struct walk_call *call, uint64_t check_ms, struct err *err);

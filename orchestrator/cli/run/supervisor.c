@@ -98,9 +98,8 @@ static void warn(const struct supervisor *s, struct err *err)
     (void)cli_fail(err, s->json);
 }
 
-static int deliver(struct supervisor *s, bool *ret_is_changed, struct err *err)
+static int deliver_computed(struct supervisor *s, bool *ret_is_changed, struct err *err)
 {
-    TRY(bindings_compute(&s->bindings, &s->sources, err));
     if (s->directory.is_open)
         TRY(memory_directory_update(&s->directory, err));
 
@@ -111,6 +110,12 @@ static int deliver(struct supervisor *s, bool *ret_is_changed, struct err *err)
         memcpy(b->delivered_hash, b->hash, HASH_LEN);
     }
     return 0;
+}
+
+static int deliver(struct supervisor *s, bool *ret_is_changed, struct err *err)
+{
+    TRY(bindings_compute(&s->bindings, &s->sources, err));
+    return deliver_computed(s, ret_is_changed, err);
 }
 
 /* Unless new versions are expected, this process keeps no secret and no connection. */
@@ -138,15 +143,27 @@ static int fail_unless_delivered(const struct supervisor *s, struct err *why, st
 
 static int write_first_files(struct supervisor *s, struct err *err)
 {
+    bool is_changed;
+    int rc = deliver(s, &is_changed, err);
+    s->has_values = rc == 0;
+    bindings_wipe(&s->bindings);
+    return rc;
+}
+
+/* An earlier run has left all files. A secret that cannot be used now must not keep the other files at their values. */
+static void replace_earlier_files(struct supervisor *s)
+{
     struct err why = {0};
     bool is_changed;
-    if (deliver(s, &is_changed, &why) != 0)
-        TRY(fail_unless_delivered(s, &why, err));
-    else
-        s->has_values = true;
+    const bool is_usable = bindings_compute_each_file(&s->bindings, &s->sources, &why) == 0;
+    if (!is_usable)
+        warn(s, &why);
 
+    if (deliver_computed(s, &is_changed, &why) != 0)
+        warn(s, &why);
+    else
+        s->has_values = is_usable && sources_are_open(&s->sources);
     bindings_wipe(&s->bindings);
-    return 0;
 }
 
 /* ---- new versions */
@@ -259,7 +276,9 @@ static int step_sources(struct supervisor *s, struct err *err)
     const bool has_news = swap_versions(s->sources.at, s->sources.count) > 0;
     for (size_t i = 0; i < s->sources.count; i++)
         drop_fresh(&s->sources.at[i]);
-    if (has_news && s->options->write_to != NULL && sources_are_open(&s->sources))
+    if (has_news && s->directory.was_ready)
+        replace_earlier_files(s);
+    else if (has_news && s->options->write_to != NULL && sources_are_open(&s->sources))
         return write_first_files(s, err);
     return 0;
 }
@@ -308,6 +327,7 @@ static int supervise(struct supervisor *s, const struct walk_call *call, char **
                                              .marks_ready = o->follows};
     if (bindings_count_files(&s->bindings) > 0)
         TRY(memory_directory_open(&s->directory, only_writes ? o->write_to : o->directory, err));
+    s->sources.are_independent = s->directory.was_ready;
     TRY(sources_open(&s->sources, call, check_ms, err));
 
     const bool writes_once = only_writes && !o->follows;

@@ -29,6 +29,7 @@ SECRETS = {
     "rotating": b"KEY=one",
     "restarting": b"one",
     "followed": b"KEY=one",
+    "followed-alone": b"one",
 }
 w = memory = None
 as_root = unittest.skipUnless(os.geteuid() == 0, "needs root")
@@ -362,6 +363,19 @@ class Sidecar(Case):
         process.terminate()
         process.wait(LONG_S)
         self.assertCountEqual(os.listdir(self.files), ["key", "..ready"])
+
+    def test_after_a_restart_an_unusable_secret_holds_back_no_other_file(self):
+        def wait_for(value):
+            until(lambda: (self.files / "A").read_text() == value, 20, f"the file has the value {value}")
+        process = self.follow("--file", "A=password", "--file", "B=json#user", "--file", "C=json#user", "--file", "D=json#user")
+        self.wait_until_ready()
+        self.kill(process)
+
+        self.follow("--file", "B=never-sealed", "--file", "A=followed-alone", "--file", "C=json#host", "--file", "D=unknown")
+        wait_for("one")
+        store("followed-alone", b"two", 2)
+        wait_for("two")
+        self.assertEqual([(self.files / name).read_text() for name in "BCD"], ["shop"] * 3)
 
     def test_a_start_fails_only_if_a_file_is_missing_and_no_retry_prints_a_value(self):
         process = self.follow("--file", "A=password")
