@@ -137,9 +137,21 @@ static int find_policies(struct comparison *k, struct change_words *w, struct er
 
 /* ---- workloads */
 
+static bool admits_unenrolled(const struct document *policy)
+{
+    return policy != NULL && access_workloads_admission(&policy->policy, NULL, NULL) != ACCESS_REFUSED;
+}
+
+/* If a token is needed and enrolment is not, the change names the tokens' subjects instead of every workload. */
 static enum access_admission admission_of(const struct document *policy, const struct device *d)
 {
-    return policy != NULL && d != NULL ? access_workloads_admission(&policy->policy, NULL, d) : ACCESS_REFUSED;
+    if (policy == NULL || d == NULL)
+        return ACCESS_REFUSED;
+
+    const enum access_admission admission = access_workloads_admission(&policy->policy, NULL, d);
+    if (admission == ACCESS_BY_FACTORS && admits_unenrolled(policy) && access_subjects_are_required(&policy->policy))
+        return ACCESS_REFUSED;
+    return admission;
 }
 
 /* `before` and `after` are NULL where the workload is not enrolled. */
@@ -220,11 +232,6 @@ static struct description secrets_of(const struct document *root, const struct d
     const bool is_divided = access_subjects_check_name(&policy->policy, "", NULL) != 0;
     description_add(&text, " ", "(policy %s%s)", policy->name, is_divided ? ", only below its own name" : "");
     return text;
-}
-
-static bool admits_unenrolled(const struct document *policy)
-{
-    return policy != NULL && access_workloads_admission(&policy->policy, NULL, NULL) != ACCESS_REFUSED;
 }
 
 struct subject_comparison {

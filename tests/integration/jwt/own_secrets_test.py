@@ -49,6 +49,7 @@ class OwnSecrets(TokenPageTest):
     def test_service_accounts(self):
         said = self.add_policy("pods", {"any": [self.cluster(jwt.KEY, "shop/"), self.cluster(OTHER_CLUSTER, "shop/staging/")]})
         self.assertRegex(said, r"Each service account of the namespace shop can now open [^.]*only below its own name")
+        self.assertNotIn("by meeting its factors", said)
         self.put("pods", "shop/web/db", "shop/web/tls/key", "shop/web-2/db", "shop/api/db")
         self.pod("web", (jwt.KEY, ACCOUNT + "web"))
 
@@ -71,7 +72,7 @@ class OwnSecrets(TokenPageTest):
             self.assertEqual(self.refusal("mixed", "shop/web/db").count("factor evidence:jwt: met"), 2)
 
         with self.subTest("the owner's commands know who can open a name"):
-            self.assertIn("The service account web of the namespace shop", self.on("frank", "enfilade secret show shop/web/db").out)
+            self.assertIn("policy pods\n  The service account web of the namespace shop", self.on("frank", "enfilade secret show shop/web/db").out)
             self.assertEqual(json.loads(self.on("frank", "enfilade secret show shop/api/db --json").out)["subjects"], [ACCOUNT + "api"])
             self.assertIn("shop/CALLER/db", self.on("frank", "enfilade secret put shop/web --policy pods", code=3).err)
 

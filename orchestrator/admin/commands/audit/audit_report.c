@@ -503,6 +503,9 @@ static int explain_empty_list(const struct walk_history *c, struct err *err)
     if (f->operation != NULL)
         (void)fprintf(stderr, "enfilade: no walk matches --operation %s. If that is a secret's name, use --secret\n",
                       f->operation);
+    else if (f->device != NULL)
+        (void)fprintf(stderr, "enfilade: no walk matches --workload %s, which selects only enrolled workloads\n",
+                      f->device);
     else if (f->secret != NULL && c->changes.count == 0)
         (void)fprintf(stderr, "enfilade: no entry was found for a secret named '%s'%s\n", f->secret,
                       f->since_ms > 0 ? " in that period" : "");

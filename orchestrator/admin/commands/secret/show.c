@@ -94,16 +94,23 @@ static void write_subject(void *out, const char *subject)
     buf_printf(out, "  %s\n", access_subjects_describe(subject).text);
 }
 
-static void write_workloads(const struct showing *s, struct buf *out)
+static void write_enrolled(const struct showing *s, struct buf *out)
 {
     struct access_names names = {.count = 0};
     const bool is_complete =
         access_workloads_each(s->access.network, s->access.policy, &s->envelope->envelope, access_names_add, &names);
 
-    buf_printf(out, "\nWorkloads that can open it, if they meet the factors of policy %s\n", s->access.policy->name);
     buf_printf(out, "  %s\n", names.count > 0 ? access_names_describe(&names).text : "No enrolled workload");
     buf_str(out, is_complete ? "" : "  This machine lacks a part of the inventory, so workloads may be missing.\n");
-    if (admits_unenrolled(s) && !access_subjects_are_required(s->access.policy))
+}
+
+static void write_workloads(const struct showing *s, struct buf *out)
+{
+    const bool needs_token = access_subjects_are_required(s->access.policy);
+    buf_printf(out, "\nWorkloads that can open it, if they meet the factors of policy %s\n", s->access.policy->name);
+    if (!needs_token || !admits_unenrolled(s)) /* otherwise the subjects say it all */
+        write_enrolled(s, out);
+    if (!needs_token && admits_unenrolled(s))
         buf_str(out, "  Callers that are not enrolled\n");
     access_subjects_each(s->access.policy, s->envelope->envelope.secret_name, write_subject, out);
     write_builds(s, out);

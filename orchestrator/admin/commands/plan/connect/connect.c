@@ -136,8 +136,8 @@ static int choose_name(struct connecting *c, struct err *err)
 static void tell_of_new_key(const struct connecting *c)
 {
     if (c->is_encrypted || c->no_passphrase)
-        (void)fprintf(stderr, "enfilade: your new key is in %s, %s; keep a backup of it\n", c->key_path.text,
-                      c->is_encrypted ? "protected by your passphrase" : "not encrypted");
+        (void)fprintf(stderr, "enfilade: your new key is in %s, %s\n", c->key_path.text,
+                      c->is_encrypted ? "protected by your passphrase; keep a backup of it" : "not encrypted");
     else
         (void)fprintf(stderr,
                       "enfilade: warning: your new key in %s is not encrypted, because there is no terminal to ask for "
