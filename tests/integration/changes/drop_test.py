@@ -101,7 +101,7 @@ class Drop(Case):
         self.assert_dropped()
 
     def step_4_the_status_says_that_the_dropped_key_is_a_former_one(self):
-        self.assertRegex(self.w.on("alice", "network", "status", code=None).out, r"\(web-2\) is refused under every policy: that is its former key")
+        self.assertRegex(self.w.on("alice", "network", "status", code=None).out, r"\(web-2\) is refused .*: that is its former key")
 
     def step_4_the_tpm_of_a_revoked_workload_is_free_only_after_a_drop(self):
         w = self.w

@@ -158,6 +158,10 @@ class Pages(unittest.TestCase):
         self.assertGreater(len(named), 10)
         self.assert_none([f"{file}: {name}({number})" for file, name, number in sorted(named) if (name, number) not in built])
 
+    def test_no_table_or_list_was_joined_into_a_paragraph(self):
+        self.assert_none([f"{page}: {line[:60]}" for page in (*GUIDES, *REFERENCE) for line in page.read_text().splitlines()
+                          if re.search(r"\| \|---|^- .*\. - [A-Z]", line)])
+
     def test_the_lengths(self):
         for name, pages, limit in (("guides", GUIDES, 35000), ("reference", REFERENCE, 27000), ("README.md", [TOP / "README.md"], 700)):
             with self.subTest(name):
