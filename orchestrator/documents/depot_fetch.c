@@ -519,6 +519,7 @@ static void on_roster(void *arg, const struct msg_documents *docs, const struct 
         err_set(&failed, ERR_DOCUMENTS, "no valid roster yet: %.400s",
                 d->why.code != 0 ? d->why.text : "the configuration server sent none");
 
+    r->level = fetch_level(r->fetch);
     end_fetch(r);
     if (failed.code == 0 && ask_with_hints(r, &failed) == 0)
         return;

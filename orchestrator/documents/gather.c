@@ -232,7 +232,10 @@ static void ask(const struct gather_request *s, const struct client_operation *o
 {
     struct err why = {0};
     int rc = fetch_all(s, op, envelope_hex, at, &why);
-    if (rc == ERR_CLOSED && depot_is_guest(s->depot)) /* a node without room for a guest closes after the handshake */
+
+    /* A node without room for a guest closes after the handshake. */
+    const bool was_connected = depot_fetched_level(s->depot) > 0;
+    if (rc == ERR_CLOSED && was_connected && depot_is_guest(s->depot))
         rc = ERR_BUSY;
     count_answer(a, at->node, rc, &why);
 }

@@ -99,11 +99,14 @@ class Guests(unittest.TestCase):
         restart("")
 
     def step_5_stopped_nodes_do_not_make_run_wait(self):
-        self.w.localnet("stop", "n1", "n2")
-        done = self.w.enfilade("run", "unlock", "--", "true", config="late", seconds=10)
-        self.w.localnet("start", "n1", "n2")
-        self.assertEqual(done.code, 4)
-        self.assertIn("connection refused", done.err)
+        w = self.w
+        w.config("bare").write_text(re.sub(r"(?m)^(documents|state):.*\n", "", w.config("late").read_text()))
+        for stopped in (("n1", "n2"), ()):  # a stage, and then the whole network
+            w.localnet("stop", *stopped)
+            done = w.enfilade("run", "unlock", "--", "true", config="bare", seconds=10)
+            self.assertEqual(done.code, 4, done.err)
+            self.assertIn("connection refused", done.err)
+        w.localnet("start")
 
     def step_6_the_door_shuts_with_the_policy(self):
         old = (self.w.net / "config/policy-plain.note").read_text().partition("stages:")[0]
