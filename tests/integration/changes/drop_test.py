@@ -10,6 +10,7 @@ from cryptography.hazmat.primitives import serialization
 
 import guest_visits
 import logins
+import wording
 from changes import VALUE, Case
 from founded import OPERATORS, Administered
 from signed_directly import key_of
@@ -106,7 +107,7 @@ class Drop(Case):
     def step_4_the_tpm_of_a_revoked_workload_is_free_only_after_a_drop(self):
         w = self.w
         w.enroll("web-5", "--tcti", w.tcti("web-3"), tpm=False)
-        self.assertRegex(w.plan("c1", "--dry-run", code=2).err, "web-5 has the TPM of workload web-3.* --drop-revoked web-3")
+        self.assertRegex(w.plan("c1", "--dry-run", code=2).err, f"web-5 {wording.TPM_IS_TAKEN} web-3.* --drop-revoked web-3")
         w.interrupt("web-5")
         w.describe("workloads", "web-5")
 

@@ -113,7 +113,7 @@ class LargeInventory(unittest.TestCase):
         before = self.inventory.read_bytes()
         for rows, code, words in ((f"{known['id']},{other}", 3, "cannot be reused"),
                                   (f"new,{known['key']}", 3, f"has the key of workload {known['id']}"),
-                                  (f"new,{other},,{known['ek']}", 3, "has the TPM of workload host-000009"),
+                                  (f"new,{other},,{known['ek']}", 3, f"{wording.TPM_IS_TAKEN} host-000009"),
                                   (f"new,{other}\nnewer,{other}", 3, "has the key of workload new"),
                                   (f"id,key,tpm\nnew,{other},{other}", 2, f"line 2: column 3 is called 'tpm' {wording.COLUMN_HOLDS_HASH}"),
                                   (f"\nnew,{other[1:]}", 2, "line 2: key:")):
