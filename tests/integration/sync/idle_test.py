@@ -22,9 +22,13 @@ class Idle(unittest.TestCase):
         def so_far():
             return [costs.so_far(w.home("counts"), w.pid(*program)) for program in PROGRAMS]
 
+        def spent():
+            return list(map(costs.Cost.since, so_far(), before))
+
         before = so_far()
-        until(lambda: so_far()[0].writes >= before[0].writes + writes, 60, "the signer polls")
-        return [cost.bytes // cost.writes for cost in map(costs.Cost.since, so_far(), before)]
+        until(lambda: spent()[0].writes >= writes, 60, "the signer polls")
+        until(lambda: all(cost.writes for cost in spent()), 10, "the nodes answer")  # the signer does not wait for a slow node
+        return [cost.bytes // cost.writes for cost in spent()]
 
     def measure(self, w):
         return list(map(min, self.sample(w), self.sample(w), self.sample(w)))  # the first may include the end of other work
@@ -55,7 +59,8 @@ class Idle(unittest.TestCase):
             readers = [{"hash": os.urandom(32)} for _ in range(250)]
             for number in range(8):
                 self.assertEqual(line.get("ItemPut", {"item": {"topic": f"change/lone-{number}", "readers": readers}}, "Posted")["code"], 0)
-        until(lambda: self.sample(w, 3 * SIGNER_WRITES)[0] < 1.5 * large[0], 10, "the signer stops listing the items that only n1 has")
+        # A node that misses a poll makes the signer list again, so a busy machine may need several samples.
+        until(lambda: self.sample(w, 3 * SIGNER_WRITES)[0] < 1.5 * large[0], 25, "the signer stops listing the items that only n1 has")
 
 
 if __name__ == "__main__":
