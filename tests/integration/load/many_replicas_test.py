@@ -124,6 +124,8 @@ class Replicas(unittest.TestCase):
         stop_node_at(time.monotonic_ns())  # so that the rations are not refilled
         patient, limited = started[:2], started[2:]
         world.until(lambda: all(wording.NODES_ARE_BUSY in one.log() for one in patient), 10, "`run` says that it waits")
+        # A step of the clock during the first stage would be a timeout.
+        world.until(lambda: (self.counted("releases") - before)["n1"] >= 2 * len(commands), 10, "all have passed the first stage")
 
         while any(one.poll() is None for one in limited):
             busy = self.counted("busy")["n4"]
