@@ -35,7 +35,9 @@ int remote_old_workloads(struct remote *r, const char *policy, struct descriptio
 {
     const struct message question = {.type = MESSAGE_HEALTH_GET, .health_get.users_of = bytes_str(policy)};
     *ret = (struct description){""};
-    if (remote_ask_all(r, &question, MESSAGE_HEALTH, REMOTE_WAIT_MAJORITY) < r->majority)
+
+    /* Only the nodes that have granted a workload know it, and they may be the last to answer. */
+    if (remote_ask_all(r, &question, MESSAGE_HEALTH, REMOTE_WAIT_ALL) < r->majority)
         return remote_explain(r, "too few nodes have listed their workloads", err);
 
     CLEANUP(buf_done) struct buf all;

@@ -9,7 +9,7 @@
 #include "orchestrator/cli/description.h"
 
 /* Sets *ret to the names of the old workloads that have opened a secret of this policy, or to "". It costs one round
- * trip, and fails unless a majority answers (remote_explain). */
+ * trip to every node, and fails unless a majority answers (remote_explain). */
 MUST_CHECK int remote_old_workloads(struct remote *r, const char *policy, struct description *ret, struct err *err);
 /* Call this before a member first signs. It returns ERR_POLICY with the names, or only warns if allows_outage. */
 MUST_CHECK int remote_old_workloads_check(struct remote *r, const char *policy, bool allows_outage, struct err *err);

@@ -3,6 +3,8 @@
 import json
 import os
 import re
+import signal
+import threading
 import unittest
 from unittest import mock
 
@@ -94,6 +96,18 @@ class OldWorkloads(unittest.TestCase):
         self.w.put("ci", "shop/new", "no workload has had it")
         self.assertRegex(self.described_edit("chain_lifetime_s: 86400", "chain_lifetime_s: 3600"), "close for web-1, .* first key")
         self.assert_old_releases_open("shop/put", "by frank")
+
+    def step_2_that_holds_if_the_nodes_that_know_them_answer_last(self):
+        nodes = json.loads(self.w.on("alice", "network", "status", "--json", code=None).out)["nodes"]
+        granting = [self.w.pid(node["node"]) for node in nodes if node["counters"]["releases"]]
+        self.assertTrue(granting)
+
+        def send(number):
+            for pid in granting:
+                os.kill(pid, number)
+        send(signal.SIGSTOP)
+        threading.Timer(1.5, send, [signal.SIGCONT]).start()
+        self.assertIn("web-1", self.w.on("heidi", "secret", "rollback", "shop/rolled", 1, code=3).err)
 
     def step_3_they_get_an_error_and_not_their_own_copy(self):
         w = self.w
