@@ -41,7 +41,7 @@ class Finished(unittest.TestCase):
         cancelled = w.planned
         w.on("alice", "change", "cancel", cancelled)
         states[self.plan_edit()] = "applied"
-        self.assertEqual(self.listed(), set(states))
+        until(lambda: self.listed() == set(states), 10, "c1 has exactly the planned changes")
         w.sign("frank", "alice", "bob")
         until(lambda: not self.listed(), 10, "the signer marks the applied change and those that it has outdated")
 

@@ -7,6 +7,7 @@ import json
 import os
 import re
 import shutil
+import statistics
 import time
 import unittest
 from unittest import mock
@@ -55,8 +56,8 @@ class Network(founded.Administered):
         with wire.Control(self.state(node) / "control") as line:
             return line.ask("GetDocuments", {"wants": [{"type": "status"}]}, "Documents")["notes"][0]["text"].decode()
 
-    def open_changes(self):
-        with wire.Control(self.state("c1") / "control") as line:
+    def open_changes(self, node="c1"):
+        with wire.Control(self.state(node) / "control") as line:
             return line.ask("ItemsGet", {"prefix": "change/", "without_finished": 1}, "Items")["items"]
 
     def apply(self, *signers):
@@ -128,15 +129,16 @@ class ManyPolicies(unittest.TestCase):
     def measure(self):
         """The first run of a command also fetches the new status."""
         w, found = self.w, {}
+        until(lambda: not any(map(w.open_changes, NODES)), PATIENCE_S, "all nodes have the marks of the finished changes")
         commands = {"put": ("frank", "secret", "put", f"shop/{os.urandom(4).hex()}"), "open": ("web-1", "secret", "get", "shop/db"),
                     "revoke": ("c1", "revoke", "spare")}
         services = [w.pid("c1", "signer")], [w.pid(node) for node in NODES]
         for name, command in commands.items():
             w.on(*command, stdin=b"db")
             before = [costs.so_far(w.home("counts"), *pids) for pids in services]
-            runs = [costs.run(w, *command, stdin=b"db")[0] for _ in range(10 if IS_FULL else 2)]
+            runs = [costs.run(w, *command, stdin=b"db")[0] for _ in range(10 if IS_FULL else 5)]
             signer, nodes = (costs.so_far(w.home("counts"), *pids).since(then) for pids, then in zip(services, before))
-            found[name] = min(run.bytes for run in runs)
+            found[name] = statistics.median_low(run.bytes for run in runs)  # a late node makes a run cheaper
             print(f"{len(self.named())} policies, {name}: {found[name]} bytes; ms of CPU: {sum(run.cpu_s for run in runs) * 1000 / len(runs):.0f}, "
                   f"signer {signer.cpu_s * 1000 / len(runs):.0f}, nodes {nodes.cpu_s * 1000 / len(runs):.0f}", flush=True)
         found["revoke"] -= len(NODES) * len(w.status_at("c1"))  # it may be sent whole; deltas_test.py checks that it need not be

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # many_replicas_test: workloads that start together use all workers and outlast busy nodes, and each asks for all its versions at once.
+import contextlib
 import fcntl
 import pathlib
 import re
@@ -28,6 +29,12 @@ def variables(names):
 
 def source_of(config):
     return re.search(r'source: "(.*)"', config.read_text())[1]
+
+
+def is_asleep(pid):
+    with contextlib.suppress(OSError):  # a thread has just ended
+        return all(stat.read_text().rpartition(")")[2].split()[0] in "SZ" for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"))
+    return False
 
 
 class Replicas(unittest.TestCase):
@@ -151,6 +158,8 @@ class Replicas(unittest.TestCase):
         world.until(lambda: all(wording.NODES_ARE_BUSY in run.log() for run in runs), 10, "`run` says that it waits")
 
         def outlast(seconds, waiting):
+            # A step of the clock while a workload is connecting would be a timeout.
+            world.until(lambda: all(is_asleep(pid) for run in waiting for pid in (run.pid, *world.children(run.pid))), 10, "the workloads pause")
             advance(seconds)
             enough = self.counted("refused")["n4"] + 3 * len(waiting)
             world.until(lambda: self.counted("refused")["n4"] >= enough or any(run.poll() for run in waiting), 10, "the workloads ask again")

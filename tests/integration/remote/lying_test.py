@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # lying_test: one of four nodes lies to a connected command, which must neither be blocked nor misled.
 import hashlib
+import itertools
 import json
 import os
 import re
@@ -32,6 +33,14 @@ class Lying(unittest.TestCase):
     def setUp(self):
         self.liar.lies, self.liar.asked = {}, []
 
+    def until_asked(self, name, run):
+        """A command does not wait for a late liar. Returns the result of the first run that has reached it."""
+        def attempt():
+            self.liar.asked = []
+            done = run()
+            return name in self.liar.asked and [done]
+        return world.until(attempt, 10, f"the liar gets {name}")[0]
+
     def renews(self, lied_to):
         """Signs a status, which must simply be the next one. Returns it."""
         before = None
@@ -40,9 +49,8 @@ class Lying(unittest.TestCase):
             nonlocal before
             before = entry(self.net.document("n1", "status"))["version"]
             return self.signer.run("document", "status")
-        connected.assert_awaits_no_timeout(sign)
+        self.until_asked(lied_to, lambda: connected.assert_awaits_no_timeout(sign))
         after = self.net.document("n1", "status")
-        self.assertIn(lied_to, self.liar.asked)
         self.assertIn(entry(after)["version"] - before, range(1, 4))
         self.assertIn("lost", after)
         return after
@@ -107,11 +115,16 @@ class Lying(unittest.TestCase):
         def count_envelopes(request, honest):  # the nodes ask for other documents meanwhile
             fetches.append(any(want["type"] == "envelope" for want in request["wants"]))
             return honest()
-        fetches = []
+
+        def seal():
+            self.liar.asked, generation = [], next(generations)
+            done = self.owner.run("seal", "--operation", "unlock", "--policy", "plain", "--stage", "gate:1:n1", "--stage", "final:1:n3", "--in", "-",
+                                  "--id", self.w.secrets["unlock"].id, "--generation", generation, stdin=b"true")
+            self.assertIn(f"generation {generation} ({wording.REPLACES_GENERATION} {generation - 1})", done.err)
+            return any(fetches) and "SecretsGet" in self.liar.asked
+        fetches, generations = [], itertools.count(2)
         self.liar.lies = {"SecretsGet": endless, "GetDocuments": count_envelopes}
-        done = self.owner.run("seal", "--operation", "unlock", "--policy", "plain", "--stage", "gate:1:n1", "--stage", "final:1:n3", "--in", "-",
-                              "--id", self.w.secrets["unlock"].id, "--generation", 2, stdin=b"true")
-        self.assertIn(f"generation 2 ({wording.REPLACES_GENERATION} 1)", done.err)
+        world.until(seal, 10, "the command asks for the invented envelopes")
         self.assertIn(self.liar.asked.count("SecretsGet"), range(1, 5))
         self.assertIn(sum(fetches), range(1, 5))
 
@@ -121,7 +134,7 @@ class Lying(unittest.TestCase):
             return "Items", {"items": [{"topic": f"change/{body[:8].hex()}", "body": body, "hash": hash_of(body)}], "next": os.urandom(8)}
         for hash_of in (lambda body: hashlib.sha256(body).digest(), lambda _: bytes(32), lambda _: b"short"):
             self.liar.lies, self.liar.asked = {"ItemsGet": lambda *_, hash_of=hash_of: page(hash_of)}, []
-            self.assertEqual(json.loads(self.signer.run("change", "list", "--json").out)["changes"], [])
+            self.until_asked("ItemsGet", lambda: self.assertEqual(json.loads(self.signer.run("change", "list", "--json").out)["changes"], []))
             self.assertIn(self.liar.asked.count("ItemsGet"), range(1, 9))
 
     def test_whole_texts_follow_a_delta_that_cannot_be_decoded(self):
@@ -164,17 +177,16 @@ class Lying(unittest.TestCase):
         notes = [{"text": self.net.document("n1", type_).encode()} for type_ in ("root", "roster", "status")]
         self.liar.lies["Introduce"] = lambda *_: ("Documents", {"notes": notes})
         self.liar.lies["Login"] = lambda *_: ("Deny", {"code": code("refused")})
-        self.assertFalse((self.net.person("stranger").cache / "status.note").exists())
-        self.assertIn("Introduce", self.liar.asked)
+        strangers = (self.net.person(f"stranger{number}") for number in itertools.count())
+        self.until_asked("Introduce", lambda: self.assertFalse((next(strangers).cache / "status.note").exists()))
 
     def test_a_status_that_drops_a_revocation_does_not_replace_the_cached_one(self):
         status = self.net.document("n1", "status")
         text = many_devices.next_version_text(status).replace("lost", "nobody")
         self.liar.show(many_devices.sign(self.w, "status", text))
         reader = self.net.person("root-b")
-        self.assertRegex(reader.run("device", "list").out, "lost .*# revoked")
+        self.until_asked("GetDocuments", lambda: self.assertRegex(reader.run("device", "list").out, "lost .*# revoked"))
         self.assertEqual((reader.cache / "status.note").read_text(), status)
-        self.assertIn("GetDocuments", self.liar.asked)
 
 
 if __name__ == "__main__":

@@ -144,11 +144,17 @@ class Leaving(unittest.TestCase):
         self.assertEqual({name: self.net.opens(name=name).out for name in VALUES}, VALUES)
 
     def assert_unharmed(self, nodes):
+        def settled_report():
+            """A node replaces a connection that was silent for two seconds, and forgets the signer's lease in a restart."""
+            report = self.report()
+            states = {node["node"]: node["state"] for node in report["nodes"]}
+            are_connected = all(node.get("mirrors_connected") == node.get("mirrors") for node in report["nodes"])
+            return states == dict.fromkeys(nodes, "serving") and are_connected and report["signer"] and report
+
         self.assert_values()
-        until(lambda: self.nodes() == dict.fromkeys(nodes, "serving"), 20, "exactly these nodes serve")
-        report = self.report()
+        report = until(settled_report, 20, "exactly these nodes serve, all are connected, and the signer is active")
         self.assertEqual([finding["text"] for finding in report["findings"] if "backed up" not in finding["text"]], [])
-        self.assertEqual((report["has_majority"], report["changes"], self.margins()), (True, [], {1}))
+        self.assertEqual((report["has_majority"], report["changes"], {secret["bears"] for secret in report["secrets"]}), (True, [], {1}))
         _, powers = self.net.do("heidi", "secret show shop/db").out.split("\n\n", 1)  # the versions name their signers
         self.assertNotRegex(powers, rf"(?<!policy )\b({'|'.join((self.person, *self.hosts))})\b")
         self.assertNotEqual(self.misuse(self.person, "enfilade secret list --all"), 0)
