@@ -50,6 +50,7 @@
  *       StatusGet.without_secrets = 2, TokenPublicGet.only_workers, TokenPublic.workers;
  *       a status's device ids that begin with `revoked.removed.`, a change's `remove-policy` and `same-policy`;
  *       a change's `inventory-parts`, `old-rows`, `new-rows` and `drop-devices`; ids that begin with `dropped.`
+ *   6   release 0.6
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -57,7 +58,7 @@
 
 #define LEVEL_FIRST 1u /* assumed for a peer that does not negotiate */
 #define LEVEL_SECOND 2u
-#define LEVEL_NEWEST 5u
+#define LEVEL_NEWEST 6u
 
 /* The first level that has each feature. It is the network's level, unless the comment says "of a connection". */
 #define LEVEL_ENTRY_RELEASE 2u /* a START entry names its release */

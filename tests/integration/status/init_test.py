@@ -38,7 +38,7 @@ class Init(unittest.TestCase):
         self.assertEqual((self.level("spec"), self.level("option")), (2, 1))
 
     def test_an_unknown_level_is_refused(self):
-        self.assertIn("--level", self.init("high", "--level", 6, code=2).err)
+        self.assertIn("--level", self.init("high", "--level", 7, code=2).err)
         self.assertIn("level", self.init("low", more="level: 0\n", code=2).err)
 
 
