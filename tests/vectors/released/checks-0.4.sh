@@ -2,20 +2,7 @@
 # shellcheck shell=bash disable=SC2154 # `open` sets the variables
 
 export HOME=$d/home
-
-stop_all() {
-    local host
-    enfilade dev stop "$d/dev" 2>/dev/null || :
-    for host in "$d"/new/*/; do
-        enfilade node stop --dir "$host" >/dev/null 2>&1 || :
-    done
-    stop_background
-}
-trap stop_all EXIT
-
-is_closed() {
-    ! back_then enfilade secret get "$@" >/dev/null 2>&1 || fail "$* opens, although it was removed"
-}
+trap stop_development_network EXIT
 
 check_secrets() {
     exits 0 open shop/db --wait=90s
@@ -50,29 +37,10 @@ stop_background
 exits 0 audit receipt kept/report-db.json
 exits 0 audit verify kept/export-n1
 
-# All hosts are lost. New ones begin to restore from the backups, and wait for the administrators.
+# All hosts are lost.
 back_then enfilade dev stop dev 2>/dev/null
-rm -r dev/net/nodes dev/state
-mkdir new
-for node in c1 n1 n2 n3 n4; do
-    in_background enfilade network restore kept/data --keys "kept/keys-$node" --wait 5m --dir "new/$node" >"new/$node.out" 2>&1
-done
-restoring=("${started[@]}")
-until [ "$(grep -ls ingerprint new/*.out | wc -l)" = 5 ]; do
-    kill -0 "${restoring[@]}" 2>/dev/null || fail "$(tail -qn 1 new/*.out)"
-    sleep 1
-done
-
-# The administrators sign the restore. A key that the change does not need is refused, which is no failure.
-exits 0 plan --restore kept/data --sign --yes --key dev/net/keys/root-a.pem
-for key in root-b roster inventory status; do
-    back_then enfilade change sign kept/data/restore.change --yes --key "dev/net/keys/$key.pem" >answer 2>&1 || :
-done
-in_background env -C dev/net enfilade signer --config "$d/dev/signer/client.yaml" >new/signer.log 2>&1
-for pid in "${restoring[@]}"; do
-    wait "$pid" || fail "$(tail -qn 1 answer new/*.out)"
-done
-
+rm -r dev/state
+restore_all_hosts
 back_then enfilade network status >answer 2>&1 || : # fetches the new roster
 check_secrets
 
