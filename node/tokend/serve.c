@@ -72,11 +72,11 @@ static void server_close(struct server *s)
         vault_close(s->config, &s->vault);
 }
 
+/* A process has one server, which lasts until it exits. */
 static struct server *server_new(const struct tokend_config *c, int fd)
 {
-    struct server *s = calloc(1, sizeof(*s));
-    if (s == NULL)
-        return NULL;
+    static struct server only;
+    struct server *s = &only;
     s->config = c;
     s->fd = fd;
     buf_init(&s->identity, IDENTITY_MAX);
@@ -397,8 +397,6 @@ int serve_probe(const struct tokend_config *c)
 {
     struct err err = {0};
     struct server *s = server_new(c, -1);
-    if (s == NULL)
-        return EXIT_INTERNAL;
     int rc = server_open(s, &err);
     server_close(s);
     if (rc == ERR_NOT_FOUND && c->wait_s > 0)
@@ -421,8 +419,6 @@ int serve_requests(const struct tokend_config *c, int fd, int ready_fd)
     struct err err = {0};
     int code = EXIT_INTERNAL;
     struct server *s = server_new(c, fd);
-    if (s == NULL)
-        return EXIT_INTERNAL;
     int rc = server_open(s, &err);
     watchdog_stop();
     if (rc == 0)
@@ -467,14 +463,13 @@ int serve_leaf(const struct tokend_config *c, int fd)
     struct err err = {0}, why = {0};
     struct message *m = NULL, reply = {.type = MESSAGE_TOKEN_FAILURE};
     struct server *s = server_new(c, fd);
-    if (s == NULL)
-        return EXIT_INTERNAL;
     watchdog_start(s->config->timeout_s);
     int rc = receive(s, &m, &err);
     if (rc != 0 || m == NULL)
         return SERVE_EXIT_CLOSED;
     rc = leaf(s, m, &reply, &why);
     rc = rc == 0 ? send_message(fd, &reply, &err) : send_failure(fd, *ids_of(m), rc, &why, &err);
+    message_free(m);
     leaf_key_close(s->leaf_key);
     softhsm_drop(c, getpid());
     return rc == 0 || rc == ERR_CLOSED ? SERVE_EXIT_CLOSED : complain(rc, &err);
