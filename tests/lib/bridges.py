@@ -20,6 +20,7 @@ import tempfile
 import textwrap
 
 import connected
+import shutdown
 import testnet
 import world
 import yaml
@@ -109,7 +110,7 @@ class Site:
         self.started += 1
         argv = [*wrapper, (programs or world.BIN) / PROGRAM.name, *map(str, arguments)]
         bridge = Bridge(argv, self.env, self.home / f"bridge-{self.started}.log")
-        self.w.cleanups.callback(bridge.kill)
+        self.w.cleanups.callback(shutdown.end, bridge.process)
         return bridge
 
 

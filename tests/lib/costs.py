@@ -31,8 +31,7 @@ def counting(env, directory):
     """Returns an environment in which each program writes its counts into the directory."""
     shim = world.SHIMS / "libcount_bytes.so"
     assert shim.exists(), f"{shim} is missing: build the target count_bytes"
-    return env | {"LD_PRELOAD": f"{env.get('LD_PRELOAD', '')} {shim}".strip(), "ENFILADE_BYTES": str(directory),
-                  "ASAN_OPTIONS": env.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+    return env | {"LD_PRELOAD": f"{env.get('LD_PRELOAD', '')} {shim}".strip(), "ENFILADE_BYTES": str(directory)}
 
 
 def read_counts(files, cpu_s):

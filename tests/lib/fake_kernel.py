@@ -67,8 +67,7 @@ class Guest:
         self.module = lambda nonce: nonce * 70
         self.entries, self.intervals, self.next_report, self.attestation_type = {}, dict(INTERVALS), 0, "dcap"
         self.enclave = types.SimpleNamespace(privlevel=0, inblob=bytes(64))
-        self.env = {"LD_PRELOAD": str(SHIMS / "libfake_kernel_calls.so"), "ENFILADE_GUEST": str(top),
-                    "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        self.env = {"LD_PRELOAD": str(SHIMS / "libfake_kernel_calls.so"), "ENFILADE_GUEST": str(top)}
         serve(case, Server(str(top / "socket"), self.handle))
 
     def handle(self, client, *_):

@@ -1,6 +1,7 @@
 # machines: separate hosts that share a network and the installed programs, but no writable file.
 """A Machine has its own network, mount and process namespaces, and a disk that survives `power_off`. It has no systemd. A test calls
 `isolate` first, so that its bridges and mounts disappear when it ends. This needs root."""
+import atexit
 import itertools
 import os
 import pathlib
@@ -9,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 
+import shutdown
 from world import BIN, PATIENCE, SHIMS, TOP, Result, is_alive, until
 
 DISK = ("var/lib", "var/log", "var/cache", "root", "home")  # /etc is an overlay
@@ -17,6 +19,7 @@ set -eu
 cd "$DISK"
 mount -t overlay -o lowerdir=/etc,upperdir=etc,workdir=etc.work overlay /etc
 mount --bind -o ro "$PROGRAMS" /usr/local
+[ -z "$REPORTS" ] || mount --bind "$REPORTS" /usr/local/reports
 for place in {" ".join(DISK)}; do mount --bind "$place" "/$place"; done
 cd /
 mount -t tmpfs -o mode=0755 tmpfs /run
@@ -96,7 +99,8 @@ class Machine:
         self.boot()
 
     def boot(self):
-        environment = {"PATH": os.environ["PATH"], "DISK": str(self.disk), "PROGRAMS": str(self.site.programs), "NAME": self.name}
+        environment = {"PATH": os.environ["PATH"], "DISK": str(self.disk), "PROGRAMS": str(self.site.programs), "NAME": self.name,
+                       "REPORTS": os.environ.get("ENFILADE_REPORTS", "")}
         self.process = subprocess.Popen(["unshare", "--mount", "--net", "--pid", "--uts", "--fork", "--kill-child", "--mount-proc",
                                          "bash", "-c", BOOT], env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
         with self.process.stdout as said:
@@ -148,16 +152,27 @@ class Site:
         subprocess.run(["cmake", "--install", BIN.resolve().parent, "--prefix", "/usr/local"], env={**os.environ, "DESTDIR": str(self.top)},
                        stdout=subprocess.DEVNULL, check=True)
         (self.top / "usr/local").rename(self.programs)
+        for installed in self.programs.glob("*bin/enfilade*") if BIN.name == "daemons-bin" else ():  # its programs are of two builds
+            if (BIN / installed.name).exists():
+                shutil.copy(BIN / installed.name, installed)
         shutil.copy(TOP / "deploy/examples/tpm", self.programs / "bin")
         shutil.copy(SHIMS / "libshift.so", self.programs)
         (self.programs / "sbin/apt-get").write_text(APT_GET)
         (self.programs / "sbin/apt-get").chmod(0o755)
+        (self.programs / "reports").mkdir()
         (self.programs / "clock").write_text("0 0".ljust(64))
         self.environment = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root",
                             "LD_PRELOAD": "/usr/local/libshift.so", "ENFILADE_SHIFT_FILE": "/usr/local/clock"}
+        if "ENFILADE_REPORTS" in os.environ:
+            self.environment["ASAN_OPTIONS"] = os.environ["ASAN_OPTIONS"].replace(os.environ["ENFILADE_REPORTS"], "/usr/local/reports")
+        atexit.register(self.close)
         subprocess.run(["mount", "--bind", self.programs, "/usr/local"], check=True)  # nsenter loads the library too
         for bridge in ("main", "apart"):
             ip("link", "add", bridge, "up", "type", "bridge")
+
+    def close(self):
+        shutdown.stop_daemons("/")  # `isolate` has made a namespace in which all processes are the test's
+        shutdown.report_dead_workers(self.top / "disks")
 
     def add(self, name, number):
         self.machines[name] = Machine(self, name, number)

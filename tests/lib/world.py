@@ -20,6 +20,7 @@ import sys
 import tempfile
 import time
 
+import shutdown
 import token_templates
 import wording
 from enfilade_ref import documents, proto, wire
@@ -29,6 +30,8 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")).absolute()
 FLIP = str(BIN.parent / "flip-entry")
 PROGRAMS = BIN.resolve().parent / "tests/lib/programs"
+PLAIN_BUILD = pathlib.Path(os.environ.get("ENFILADE_PLAIN_BUILD", BIN.resolve().parent))  # its libraries load into any program
+IS_SANITIZED = "ENFILADE_SANITIZE" in os.environ
 SHIMS = BIN.resolve().parent / "tests/lib/shims"
 # Tests that stop or watch a member must know that it is asked: equal members go by slot, unless the caller of the tests says otherwise.
 os.environ.setdefault("ENFILADE_SPREAD", "no")
@@ -296,7 +299,7 @@ class World:
         self.tmp.mkdir()
         self.env = {"PATH": f"{BIN}:{os.environ['PATH']}", "ENFILADE_BIN": str(BIN), "HOME": str(self.tmp), "LC_ALL": "C.UTF-8",
                     "TMPDIR": str(self.tmp), "LOCALNET_SECONDS": str(START_S * PATIENCE)}
-        for variable in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "ENFILADE_SPREAD"):
+        for variable in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "TSAN_OPTIONS", "ENFILADE_SPREAD"):
             if variable in os.environ:
                 self.env[variable] = os.environ[variable]
         self.usual_env = dict(self.env)
@@ -315,11 +318,10 @@ class World:
 
     def close(self):
         self.cleanups.close()
+        shutdown.stop_daemons(self.dir)
         if (self.net / "nodes").is_dir():
-            if os.environ.get("ENFILADE_COVERAGE"):  # a process that is killed writes no coverage counters
-                with contextlib.suppress(AssertionError):
-                    self.localnet("stop")
             self.localnet("kill")
+        shutdown.report_dead_workers(self.dir)
         if (self.dir / "tpm").is_dir():
             self.tool("deploy/examples/tpm", "stop", self.dir / "tpm")
         self.claim.close()

@@ -76,6 +76,7 @@ enf_unit(hash enf_crypto)
 enf_unit(abort_unless enf_base)
 target_sources(abort_unless_test PRIVATE ${CMAKE_SOURCE_DIR}/common/crypto/hash.c)
 target_compile_options(abort_unless_test PRIVATE -DNDEBUG)
+set_tests_properties(unit.abort_unless PROPERTIES ENVIRONMENT ENFILADE_EXPECTED_CRASH=SIGABRT)
 enf_unit(ec enf_crypto)
 enf_unit(curve enf_crypto)
 enf_unit(evidence_key enf_evidence)
@@ -182,6 +183,7 @@ target_link_options(softhsm_test PRIVATE -Wl,--wrap=readdir)
 if(NOT SANITIZE) # a sanitizer brings an allocator of its own
   enf_unit(heap enf_node)
   enf_unit(store_start enf_node) # and has its own word on what LMDB does with damaged pages
+  set_tests_properties(unit.store_start PROPERTIES ENVIRONMENT ENFILADE_EXPECTED_CRASH=SIGABRT)
 endif()
 
 # No branch and no address depends on a secret: valgrind sees to it, and sees it when one does.

@@ -11,6 +11,7 @@ from cryptography.hazmat.primitives.asymmetric import ed25519
 import connected
 import logins
 import many_devices
+import shutdown
 import testnet
 import wording
 import world
@@ -45,7 +46,7 @@ class Host:
                                                                   serialization.NoEncryption()))
         self.env, self.cache = net.w.env | {"HOME": str(self.dir)}, self.dir / ".config/enfilade/cache"
         self.run("connect", net.connected.invitation, "--key", self.dir / "key.pem")
-        net.w.cleanups.callback(self.kill)
+        net.w.cleanups.callback(lambda: self.process and shutdown.end(self.process))
 
     def run(self, *arguments, code=0):
         done = world.execute([world.BIN / "enfilade", *arguments], self.env)

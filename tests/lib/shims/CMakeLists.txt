@@ -1,19 +1,11 @@
 # Libraries that tests load into the real programs, with LD_PRELOAD or as a PKCS#11 module.
-
-# These exist in every build. They have no sanitizer, because they are also loaded into programs that were built without one.
-foreach(name count_bytes fake_kernel_calls fake_vsock shift)
+# They have no sanitizer, because they are also loaded into programs that were built without one. A sanitized program can preload them
+# because clang links the sanitizer's runtime statically.
+foreach(name ahead classical_tls count_bytes count_calls count_handshakes failio fake_kernel_calls fake_vsock interrupt nosync pkcs11_meter
+             pkcs11_pin_states pkcs11_quirks pkcs11_slow planted_faults shift stop_clock unplug)
   add_library(${name} MODULE ${name}.c)
   target_compile_options(${name} PRIVATE -fno-sanitize=all)
   target_link_options(${name} PRIVATE -fno-sanitize=all)
-endforeach()
-target_link_libraries(shift PRIVATE ${CMAKE_DL_LIBS})
-if(SANITIZE) # a sanitizer's runtime must be the first library that is loaded
-  return()
-endif()
-
-foreach(name ahead classical_tls count_calls count_handshakes failio interrupt nosync pkcs11_meter pkcs11_pin_states pkcs11_quirks pkcs11_slow stop_clock
-             unplug)
-  add_library(${name} MODULE ${name}.c)
   target_include_directories(${name} SYSTEM PRIVATE ${P11KIT_INCLUDE_DIRS})
   target_link_libraries(${name} PRIVATE ${CMAKE_DL_LIBS})
 endforeach()

@@ -1,0 +1,38 @@
+/* sanitizer_settings: configures the sanitizers' runtime. Only the programs of a sanitized test build have this file.
+ *
+ * Every report ends with SIGABRT, so tests/measure notices it even if the program has no environment. */
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#define EXPORTED __attribute__((visibility("default"), no_sanitize("address", "thread", "undefined")))
+
+EXPORTED const char *__asan_default_options(void);
+EXPORTED const char *__tsan_default_options(void);
+EXPORTED int __lsan_is_turned_off(void);
+
+/* Short allocation traces save a third of the time, and the same faults are detected. Set
+ * ASAN_OPTIONS=malloc_context_size=20 to find the origin of a leak.
+ * An allocator that returns memory to the system reads the clock, and libfaketime would then call it recursively. */
+const char *__asan_default_options(void)
+{
+    return "abort_on_error=1:handle_abort=1:malloc_context_size=2:allocator_release_to_os_interval_ms=-1";
+}
+
+const char *__tsan_default_options(void)
+{
+    return "abort_on_error=1:halt_on_error=1";
+}
+
+/* The leak check needs /proc and traces the process, which fails if strace or a debugger does so already. */
+int __lsan_is_turned_off(void)
+{
+    char status[1024] = "";
+    const int fd = open("/proc/self/status", O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return 1;
+
+    (void)!read(fd, status, sizeof(status) - 1);
+    (void)close(fd);
+    return strstr(status, "\nTracerPid:\t0\n") == NULL;
+}

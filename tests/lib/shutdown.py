@@ -1,0 +1,79 @@
+# shutdown: ends the programs of a test so that tests/measure learns what happened to them.
+"""Killing a program is faster, but a sanitizer finds leaks, and gcov writes its counters, only when the program ends by itself."""
+import contextlib
+import os
+import pathlib
+import re
+import select
+import signal
+
+IS_ORDERLY = "ENFILADE_SANITIZE" in os.environ or "ENFILADE_COVERAGE" in os.environ
+LIMIT_S = 120
+CRASH_SIGNALS = ("SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV", "SIGSYS", "SIGTRAP")
+
+
+def end(process):
+    """Ends a subprocess.Popen."""
+    if IS_ORDERLY and process.poll() is None:
+        stop([process.pid])
+    process.kill()
+    process.wait()
+
+
+def thaw(pid):
+    """Only a process that the test has frozen gets SIGCONT. In a leak check, that signal would cancel the SIGSTOP for which the check waits."""
+    with contextlib.suppress(OSError):
+        if pathlib.Path(f"/proc/{pid}/stat").read_text(errors="replace").rpartition(") ")[2].startswith("T"):
+            os.kill(pid, signal.SIGCONT)
+
+
+def stop(pids):
+    """Sends SIGTERM, and waits until all have ended."""
+    with contextlib.ExitStack() as stack:
+        handles = {}
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                handle = os.pidfd_open(pid)
+                stack.callback(os.close, handle)
+                thaw(pid)
+                signal.pidfd_send_signal(handle, signal.SIGTERM)
+                handles[pid] = handle
+
+        for pid, handle in handles.items():
+            if not select.select([handle], [], [], LIMIT_S)[0]:
+                signal.pidfd_send_signal(handle, signal.SIGKILL)
+                raise AssertionError(f"process {pid} did not stop within {LIMIT_S} s of SIGTERM")
+
+
+def our_programs(directory):
+    """Returns {pid: (name, parent)} for those whose command line names the directory."""
+    found = {}
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            name, parent = re.match(r"\d+ \((.*)\) \S (\d+)", (process / "stat").read_text(errors="replace"), re.S).groups()
+            if name.startswith("enfilade") and os.fsencode(directory) in (process / "cmdline").read_bytes():
+                found[int(process.name)] = name, int(parent)
+    return found
+
+
+def stop_daemons(directory):
+    """In a sanitized build, stops the programs that use this directory of the test. tokend stops last, because its node still needs it."""
+    if not IS_ORDERLY:
+        return
+    programs = our_programs(directory)
+    parents = {pid: name for pid, (name, parent) in programs.items() if parent not in programs}
+    for worker in programs.keys() - parents.keys():
+        thaw(worker)
+
+    stop([pid for pid, name in parents.items() if name != "enfilade-tokend"])
+    stop([pid for pid, name in parents.items() if name == "enfilade-tokend"])
+
+
+def report_dead_workers(directory):
+    """Passes on the crashes that tokend's logs mention. Without the kernel's process events, tests/measure cannot see those."""
+    expected = os.environ.get("ENFILADE_EXPECTED_CRASH", "").split(",")
+    numbers = "|".join(str(int(signal.Signals[name])) for name in CRASH_SIGNALS if name not in expected)
+    logs = [pathlib.Path(parent, name) for parent, _, names in os.walk(directory) for name in names if name.endswith("tokend.log")]
+    lines = [line for log in logs for line in re.findall(rf"worker \d+ died \(signal (?:{numbers})\)", log.read_text(errors="replace"))]
+    if lines and "ENFILADE_REPORTS" in os.environ:
+        pathlib.Path(os.environ["ENFILADE_REPORTS"], f"workers.{os.urandom(4).hex()}").write_text("\n".join(lines))

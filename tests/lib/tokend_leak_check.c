@@ -1,0 +1,54 @@
+/* tokend_leak_check: looks for leaks in tokend's commands and workers, which leave through _exit.
+ *
+ * Only a build with AddressSanitizer links this file into enfilade-tokend, with the linker option --wrap=_exit. */
+#include <openssl/crypto.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+void __lsan_do_leak_check(void);
+void __lsan_ignore_object(const void *object);
+void __lsan_register_root_region(const void *start, size_t len);
+_Noreturn void __real__exit(int status);
+__attribute__((visibility("hidden"))) _Noreturn void __wrap__exit(int status);
+
+#define PAGE_LEN 4096u
+
+/* SoftHSM leaks the curve's name, an ASN.1 string, with each Ed25519 signature. A suppression could tell that from
+ * other leaks only with slow stack traces, because OpenSSL has no frame pointers. */
+static void *allocate(size_t len, const char *file, int line)
+{
+    (void)line;
+    void *p = malloc(len);
+    if (p != NULL && file != NULL && strstr(file, "/asn1_lib.c") != NULL)
+        __lsan_ignore_object(p);
+    return p;
+}
+
+__attribute__((constructor)) static void ignore_leak_of_softhsm(void)
+{
+    (void)CRYPTO_set_mem_functions(allocate, NULL, NULL);
+}
+
+/* OpenSSL's exit handler has not run, so its random generators are still in the secure heap, with pointers to
+ * ordinary memory. OpenSSL does not say where that heap is, but it says of any address whether it is inside. */
+static void search_secure_heap_too(void)
+{
+    const uint8_t *inside = CRYPTO_secure_malloc_initialized() ? OPENSSL_secure_malloc(1) : NULL;
+    if (inside == NULL)
+        return;
+
+    const uint8_t *from = inside - (uintptr_t)inside % PAGE_LEN, *to = from;
+    while (CRYPTO_secure_allocated(from - PAGE_LEN))
+        from -= PAGE_LEN;
+    while (CRYPTO_secure_allocated(to))
+        to += PAGE_LEN;
+    __lsan_register_root_region(from, (size_t)(to - from));
+}
+
+_Noreturn void __wrap__exit(int status)
+{
+    search_secure_heap_too();
+    __lsan_do_leak_check();
+    __real__exit(status);
+}
