@@ -6,6 +6,7 @@
 A person is named after a key of the network, such as "status", "root-a" or "owner-dba". Any other name gets a new key without a role."""
 import shutil
 
+import agreement
 import logins
 import testnet
 import world
@@ -38,6 +39,8 @@ class Person:
         """Runs `enfilade …` in the home directory. It must exit with this code, unless that is None."""
         done = world.execute([world.BIN / "enfilade", *arguments], self.env, seconds, stdin, self.home)
         assert code in (None, done.code), f"{self.name}: enfilade {' '.join(map(str, arguments))[:400]}: exit {done.code}: {done.out}{done.err}"
+        if arguments[:2] == ("change", "apply") and done.code == 0:
+            agreement.wait(lambda: self.run("network", "status", "--json", code=None), has_signer=False)
         return done
 
 

@@ -20,6 +20,8 @@ import subprocess
 
 import yaml
 
+import agreement
+import shutdown
 import world
 from world import BIN, execute, until
 
@@ -70,6 +72,7 @@ class Founded(world.World):
         for process in self.waiting.values():
             process.kill()
             process.communicate()
+        shutdown.stop_daemons(self.dir)
         for host in self.hosts:
             self.kill(host)
         super().close()
@@ -235,12 +238,16 @@ class Founded(world.World):
         done = self.on(who, "change", "list", "--json", code=None)
         return done.code == 0 and not json.loads(done.out)["changes"]
 
-    def settle(self, who="alice"):
-        """Waits until no change is pending, and the waiting commands of everything in the network file have ended."""
+    def settle(self, who="alice", agree=True):
+        """Waits until no change is pending, and the waiting commands of everything in the network file have ended. With `agree`, it also
+        waits until all running nodes have the change, and the signer has its lease."""
         until(lambda: self.is_settled(who), 30, "the change is applied")
         listed = [row["name"] for row in self.described["nodes"] + self.described["workloads"]]
         for host in [host for host in self.waiting if host in listed]:
             self.finish(host)
+        if agree:
+            has_signer = any(self.running(host, "signer") for host in self.hosts)
+            agreement.wait(lambda: self.on(who, "network", "status", "--json", code=None), has_signer)
         self.invitation = self.on(who, "invite").out.strip()
 
     def change(self, *holders, planner="c1"):

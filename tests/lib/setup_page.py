@@ -1,9 +1,11 @@
 # setup_page: builds the network of deploy/manual/setup.md by running that page, with a separate machine for each host and person.
 """The test does only what the page tells people to do: it pastes printed lines, and types the secret. It also replaces the TPM's device by a
 software TPM, and gives `connect` the person's name, because everybody is root here."""
+import json
 import re
 import threading
 
+import agreement
 import machines
 from world import TOP, until
 
@@ -38,6 +40,7 @@ class Network(machines.Site):
         self.invitation = self.change = self.opened = ""
         self.printed = {}  # by machine and command
         self.follow_page()
+        self.await_agreement("alice")
 
     def follow_page(self):
         for name, line in steps():
@@ -94,6 +97,13 @@ class Network(machines.Site):
     def sign(self, *holders):
         for name in holders:
             self.do(name, f"change sign {self.change}", seconds=60)
+        self.await_agreement(holders[-1])
+
+    def await_agreement(self, name):
+        """Unless a change is still pending, waits for the nodes that this person reaches, and for the lease of the signer that has applied it."""
+        listed = self[name].run("enfilade change list --json", code=None)
+        if listed.code == 0 and not json.loads(listed.out)["changes"]:
+            agreement.wait(lambda: self[name].run("enfilade network status --json", code=None), has_signer=True)
 
     def follow_block(self, block, code=0, cast=None):
         """Runs a block's commands on the machines that it names, or on those that `cast` puts in their place. Returns their output."""
