@@ -8,6 +8,20 @@ if(SANITIZE AND NOT LONG) # optimising these takes longer than the tests spend i
   endforeach()
 endif()
 
+# The sanitizers' settings are part of each program, because many tests clear the environment.
+add_library(sanitizer_settings OBJECT EXCLUDE_FROM_ALL lib/sanitizer_settings.c)
+add_library(tokend_leak_check OBJECT EXCLUDE_FROM_ALL lib/tokend_leak_check.c)
+if(SANITIZE)
+  foreach(target enfilade enfilade-admin enfilade-bridge enfilade-collateral enfilade-gpu-evidence enfilade-jwt enfilade-manifest enfilade-node
+                 enfilade-tokend)
+    target_sources(${target} PRIVATE lib/sanitizer_settings.c)
+  endforeach()
+endif()
+if(SANITIZE MATCHES address)
+  target_sources(enfilade-tokend PRIVATE lib/tokend_leak_check.c)
+  target_link_options(enfilade-tokend PRIVATE LINKER:--wrap=_exit)
+endif()
+
 set(MEASURE ${CMAKE_CURRENT_SOURCE_DIR}/measure) # the start of every test's command
 
 # Every cmocka program can run a single case.
@@ -15,11 +29,15 @@ add_library(case_filter OBJECT lib/case_filter.c)
 target_include_directories(case_filter SYSTEM PRIVATE ${CMOCKA_INCLUDE_DIRS})
 target_sources(PkgConfig::CMOCKA INTERFACE $<TARGET_OBJECTS:case_filter>)
 
-# enf_test(NAME [PYTHON file | COMMAND program] [ARGS ...] [LABELS ...] [TIMEOUT seconds] [ENV NAME=value ...] [PROPERTIES ...])
+# enf_test(NAME [PYTHON file | COMMAND program] [ARGS ...] [UNSANITIZED] [LABELS ...] [TIMEOUT seconds] [ENV NAME=value ...] [PROPERTIES ...])
 # adds a ctest with ENFILADE_BIN set. A PYTHON file runs through tests/py. The default label is "integration".
-# CI runs an integration test only under ASan if it is the same test there. Add the label "optimised" if it checks wiping, time or memory.
+# A build with a sanitizer has the test too, unless it is UNSANITIZED. That is for tests that check wiping, memory or time, that run
+# packages, containers or virtual machines, or that run none of that build's programs.
 function(enf_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 test "" "PYTHON;COMMAND;TIMEOUT" "ARGS;LABELS;ENV;PROPERTIES")
+  cmake_parse_arguments(PARSE_ARGV 1 test "UNSANITIZED" "PYTHON;COMMAND;TIMEOUT" "ARGS;LABELS;ENV;PROPERTIES")
+  if(SANITIZE AND test_UNSANITIZED)
+    return()
+  endif()
   if(test_PYTHON)
     set(test_COMMAND ${PROJECT_SOURCE_DIR}/tests/py ${CMAKE_CURRENT_SOURCE_DIR}/${test_PYTHON})
     list(APPEND test_PROPERTIES FAIL_REGULAR_EXPRESSION "Ran 0 tests in") # unittest succeeds if -k matches no case
@@ -35,6 +53,9 @@ function(enf_test name)
   if(COVERAGE)
     list(APPEND test_ENV ENFILADE_COVERAGE=1)
   endif()
+  if(SANITIZE)
+    list(APPEND test_ENV ENFILADE_SANITIZE=${SANITIZE} ENFILADE_PLAIN_BUILD=${PLAIN_BUILD})
+  endif()
   if(test_TIMEOUT)
     list(APPEND test_PROPERTIES TIMEOUT ${test_TIMEOUT})
   endif()
@@ -42,22 +63,32 @@ function(enf_test name)
   set_tests_properties(${name} PROPERTIES LABELS "${test_LABELS}" ENVIRONMENT "${test_ENV}" ${test_PROPERTIES})
 endfunction()
 
-# Values for ENV. Builds with a sanitizer do not have the shim failio.
+# Python and other projects' programs cannot load a sanitized library, so a sanitized build's tests give them those of the optimised build.
+set(PLAIN_BUILD ${PROJECT_BINARY_DIR})
+if(SANITIZE)
+  set(PLAIN_BUILD ${BUILDS}/gcc)
+endif()
+
+# Values for ENV.
 set(SHIFT ENFILADE_SHIFT=$<TARGET_FILE:shift>)
 set(FAILIO ENFILADE_FAILIO_LIBRARY=$<TARGET_FILE:failio>)
-set(LIBRARY ENFILADE_LIBRARY=$<TARGET_FILE:libenfilade>)
+set(LIBRARY ENFILADE_LIBRARY=${PLAIN_BUILD}/orchestrator/$<TARGET_FILE_NAME:libenfilade>)
+set(MODULE ENFILADE_MODULE=${PLAIN_BUILD}/orchestrator/pkcs11/$<TARGET_FILE_NAME:enfilade-pkcs11>)
 set(TEST_BIN ENFILADE_BIN=${PROJECT_BINARY_DIR}/test-bin)
 
-foreach(kind lib vectors unit integration attacks sim models fuzz bench)
+foreach(kind lib vectors unit integration attacks sim fuzz bench)
   add_subdirectory(${kind})
 endforeach()
 
 # What tests in any directory may run, besides the product and tests/lib.
 add_custom_target(test_programs)
-add_dependencies(test_programs flip-entry walk_bench receipts test-enfilade test-enfilade-node test-enfilade-collateral test-enfilade-manifest)
-if(NOT SANITIZE)
-  add_dependencies(test_programs disk_bench)
+add_dependencies(test_programs disk_bench flip-entry walk_bench receipts test-enfilade test-enfilade-node test-enfilade-collateral
+                 test-enfilade-manifest)
+
+if(SANITIZE) # the remaining tests check sources, models and object files, or use the other builds
+  return()
 endif()
+add_subdirectory(models)
 
 # The rules on which directory may include which, and a test that this check can fail.
 add_test(NAME structure COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_structure ${CMAKE_SOURCE_DIR})
@@ -89,11 +120,9 @@ function(enf_check_program name target what)
   set_tests_properties(${name}.${what} PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 endfunction()
 enf_check_program(tokend enfilade-tokend files ${CMAKE_BINARY_DIR} ${objects})
-if(NOT SANITIZE) # a sanitizer's runtime adds exports, libraries and code of its own
-  enf_check_program(tokend enfilade-tokend exports)
-  enf_check_program(tokend enfilade-tokend libraries)
-endif()
-if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT SANITIZE AND NOT COVERAGE) # only here the linker leaves out unused functions
+enf_check_program(tokend enfilade-tokend exports)
+enf_check_program(tokend enfilade-tokend libraries)
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT COVERAGE) # only here the linker leaves out unused functions
   enf_check_program(tokend enfilade-tokend size)
   enf_check_program(client enfilade size)
   enf_check_program(client enfilade libraries)
@@ -116,34 +145,15 @@ add_test(NAME units COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_units $
 set_tests_properties(units PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 
 # Linters and the static analyser check the files that were added since release 0.1.
-if(NOT SANITIZE)
-  enf_test(lint.scripts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ARGS --part scripts LABELS lint)
-  foreach(part RANGE 1 4)
-    enf_test(lint.c.${part} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ARGS --part ${part}/4 --jobs 1 ${CMAKE_BINARY_DIR}
-             LABELS lint TIMEOUT 3000 PROPERTIES COST 600)
-  endforeach()
-  enf_test(lint.cache PYTHON lint_test.py LABELS lint)
-endif()
+enf_test(lint.scripts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ARGS --part scripts LABELS lint)
+foreach(part RANGE 1 4)
+  enf_test(lint.c.${part} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ARGS --part ${part}/4 --jobs 1 ${CMAKE_BINARY_DIR}
+           LABELS lint TIMEOUT 3000 PROPERTIES COST 600)
+endforeach()
+enf_test(lint.cache PYTHON lint_test.py LABELS lint)
 
 # These tests use the other builds that tests/run creates. Without -DBUILDS they are not defined.
 if(BUILDS)
-  # Each part runs its share of the tests one after another, so it has a high cost and starts early.
-  function(enf_asan label excluded part_count)
-    foreach(part RANGE 1 ${part_count})
-      set(name asan.${label}.${part})
-      add_test(NAME ${name} COMMAND ${MEASURE} ${CMAKE_CTEST_COMMAND} --test-dir ${BUILDS}/asan -L "^${label}$" -E "${excluded}"
-                                    -I ${part},,${part_count} --no-tests=error --output-on-failure)
-      set_tests_properties(${name} PROPERTIES LABELS builds TIMEOUT 4500 COST 800)
-      if(NOT LONG) # Shorter allocation traces in reports save a third of the time. The same faults are detected.
-        set_tests_properties(${name} PROPERTIES ENVIRONMENT ASAN_OPTIONS=malloc_context_size=2)
-      endif()
-    endforeach()
-  endfunction()
-  # The excluded tests check sources, object files or other implementations, where a sanitizer adds nothing.
-  # Give an excluded integration test the label "optimised", or CI will not run it at all.
-  enf_asan(unit "^(structure|wording|format|units|ledger[.]sizes|vectors[.]python)" 1)
-  enf_asan(integration "^interop" 4)
-  enf_asan(sim "^sim[.]same" 1)
   enf_test(catalog COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/catalog ARGS ${CMAKE_BINARY_DIR} check LABELS machine quick)
   add_test(NAME debian13 COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/debian13 ${BUILDS}/debian13)
   set_tests_properties(debian13 PROPERTIES LABELS machine TIMEOUT 2700 COST 2000) # begins first: it downloads

@@ -2,16 +2,17 @@
 # figures. No test compares a time with a limit. bench.counts compares round trips, quotes and PKCS#11 calls with theirs.
 add_executable(evidence_bench evidence_bench.c)
 target_link_libraries(evidence_bench PRIVATE enf_evidence_file -Wl,--wrap=EVP_DigestVerify,--wrap=EVP_PKEY_verify)
-enf_test(bench.evidence PYTHON evidence_bench.py ARGS $<TARGET_FILE:evidence_bench> LABELS bench PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(bench.evidence PYTHON evidence_bench.py ARGS $<TARGET_FILE:evidence_bench> UNSANITIZED LABELS bench
+         PROPERTIES SKIP_RETURN_CODE 77)
 add_executable(token_bench token_bench.c ../lib/token_world.c)
 target_link_libraries(token_bench PRIVATE enf_token enf_walk)
 add_executable(append_bench append_bench.c ../lib/token_world.c)
 target_link_libraries(append_bench PRIVATE enf_node_log enf_token enf_walk PkgConfig::UV)
+add_subdirectory(subjects)
 if(SANITIZE)
   return()
 endif()
 
-add_subdirectory(subjects)
 add_executable(day_bench day_bench.c)
 target_link_libraries(day_bench PRIVATE enf_node)
 enf_test(bench.day COMMAND day_bench ARGS 1 LABELS bench ENV TMPDIR=/dev/shm)

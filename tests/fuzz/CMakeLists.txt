@@ -1,5 +1,5 @@
 # The ctests fuzz.* run the harnesses of the clang build that tests/run makes.
-if(BUILDS)
+if(BUILDS AND NOT SANITIZE)
   if(LONG)
     set(seconds FUZZ_SECONDS=600)
   endif()
@@ -7,6 +7,7 @@ if(BUILDS)
                   signing repair_record change delta coordination invitation join withdrawal key_attestation nvattest connect)
     enf_test(fuzz.${harness} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ARGS ${harness} ${BUILDS}/asan/tests/fuzz LABELS fuzz ENV ${seconds})
   endforeach()
+  enf_test(fuzz.corpus COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/replay ARGS ${BUILDS}/asan/tests/fuzz LABELS fuzz)
   set(evidence PYTHON evidence_fuzz.py ARGS ${BUILDS}/asan/tests/fuzz/evidence_fuzz LABELS fuzz TIMEOUT 1800)
   if(LONG) # Each format takes ten minutes, so the formats are divided among several tests, which can be resumed separately.
     foreach(shard RANGE 1 10)

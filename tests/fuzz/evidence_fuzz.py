@@ -32,9 +32,9 @@ def fuzz(program, name):
     for i, (parts, _) in enumerate(cases):
         every.write(top / str(i), parts)
     corpus = folder({f"{i}-{part}": bytes([i]) + part.encode() + b"\n" + data for i, (parts, _) in enumerate(cases) for part, data in parts.items()})
-    done = run("-seed=1", f"-max_total_time={seconds}" if seconds else "-runs=1000", "-timeout=20", "-max_len=16384",
+    done = run("-seed=1", f"-max_total_time={seconds}" if seconds else f"-runs={os.environ.get('FUZZ_RUNS', 1000)}", "-timeout=20", "-max_len=16384",
                f"-artifact_prefix={tempfile.gettempdir()}/{name}-", corpus, program=program, errors="replace",
-               env={"ASAN_OPTIONS": "malloc_context_size=2", **os.environ, "FUZZ_CASES": str(top),
+               env={**os.environ, "ASAN_OPTIONS": "malloc_context_size=2:" + os.environ.get("ASAN_OPTIONS", ""), "FUZZ_CASES": str(top),
                     "FUZZ_TIMES": " ".join(str(at) for _, at in cases)})
     summary = re.findall(r"^(?:#\d+\s+(?:INITED|DONE)|Done ).*", done.stderr, re.M)
     print(name, *(done.stderr.splitlines()[-60:] if done.returncode else summary), sep="\n", flush=True)

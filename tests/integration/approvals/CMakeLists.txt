@@ -3,7 +3,8 @@ enf_test(approvals.links PYTHON links_test.py TIMEOUT 600 ENV ${SHIFT})
 enf_test(approvals.connected PYTHON connected_test.py TIMEOUT 300)
 enf_test(approvals.obsolete PYTHON obsolete_test.py TIMEOUT 600)
 if(BUILDS)
-  enf_test(approvals.approvals.mutants PYTHON approvals_test.py ARGS --mutants TIMEOUT 600 ENV ENFILADE_BUILDS=${BUILDS} ENFILADE_BIN=${BUILDS}/mutants/bin ${SHIFT} ${LIBRARY})
+  enf_test(approvals.approvals.mutants PYTHON approvals_test.py ARGS --mutants UNSANITIZED TIMEOUT 600
+           ENV ENFILADE_BUILDS=${BUILDS} ENFILADE_BIN=${BUILDS}/mutants/bin ${SHIFT} ${LIBRARY})
 endif()
-enf_test(approvals.approvals.quick PYTHON approvals_test.py LABELS integration quick TIMEOUT 300 ENV ${SHIFT} ${LIBRARY}
+enf_test(approvals.approvals.quick PYTHON approvals_test.py LABELS integration quick excerpt TIMEOUT 300 ENV ${SHIFT} ${LIBRARY}
          ARGS --key-files-only two_people_approve one_says_no restart a_watcher_is_told a_release_train another_session forged_signature)

@@ -17,7 +17,7 @@ import world
 
 TOP = world.TOP
 HERE = pathlib.Path(__file__).resolve().parent
-BUILD = world.BIN.resolve().parent
+BUILD = world.PLAIN_BUILD
 EXAMPLE = TOP / "deploy/examples/workload.c"
 GIT = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]
 # What the node and the helpers need beyond a workload.

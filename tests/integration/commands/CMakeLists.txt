@@ -3,25 +3,24 @@ enf_test(commands.two_programs PYTHON two_programs_test.py LABELS integration qu
 enf_test(commands.repeats PYTHON repeats_test.py TIMEOUT 600)
 enf_test(commands.config PYTHON config_test.py TIMEOUT 900)
 enf_test(commands.inputs PYTHON inputs_test.py TIMEOUT 180)
-enf_test(commands.start PYTHON start_test.py LABELS machine quick TIMEOUT 300)
-enf_test(commands.long PYTHON long_test.py LABELS machine quick TIMEOUT 60)
-enf_test(commands.manual PYTHON manual_test.py LABELS manual quick TIMEOUT 60)
-if(NOT SANITIZE)
-  enf_test(commands.limits PYTHON limits_test.py LABELS manual quick)
-  enf_test(commands.help PYTHON help_test.py LABELS manual TIMEOUT 900)
-  enf_test(commands.guides PYTHON guides_test.py LABELS manual TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
-  enf_test(commands.own_node PYTHON own_node_test.py TIMEOUT 320 PROPERTIES SKIP_RETURN_CODE 77)
-  # The lock protects the addresses 127.0.0.11 to 18 and build/release.
-  enf_test(commands.keep PYTHON keep_test.py TIMEOUT 1800 PROPERTIES COST 300 RESOURCE_LOCK quickstart)
-endif()
+enf_test(commands.start PYTHON start_test.py UNSANITIZED LABELS machine quick TIMEOUT 300)
+enf_test(commands.suite PYTHON suite_test.py UNSANITIZED LABELS machine quick TIMEOUT 60)
+enf_test(commands.crashes PYTHON crashes_test.py TIMEOUT 300)
+enf_test(commands.manual PYTHON manual_test.py UNSANITIZED LABELS manual quick TIMEOUT 60)
+enf_test(commands.limits PYTHON limits_test.py LABELS manual quick)
+enf_test(commands.help PYTHON help_test.py LABELS manual TIMEOUT 900)
+enf_test(commands.guides PYTHON guides_test.py LABELS manual TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(commands.own_node PYTHON own_node_test.py TIMEOUT 320 PROPERTIES SKIP_RETURN_CODE 77)
+# The lock protects the addresses 127.0.0.11 to 18 and build/release.
+enf_test(commands.keep PYTHON keep_test.py UNSANITIZED TIMEOUT 1800 PROPERTIES COST 300 RESOURCE_LOCK quickstart)
 
 # Tests how docker/up and docker/down fail. It needs no container engine.
-enf_test(commands.docker_scripts PYTHON docker_scripts_test.py LABELS docker quick TIMEOUT 120)
+enf_test(commands.docker_scripts PYTHON docker_scripts_test.py UNSANITIZED LABELS docker quick TIMEOUT 120)
 
 # Runs the network as containers (docker/test) on a private engine, which stores its images in the tests' cache. Both tests are
 # skipped where no engine can be started. Building the images is a test of its own, so that its downloads overlap with other tests.
 # docker.walk builds them again, from cached layers, because another clone may have used that engine in between.
-if(BUILDS)
+if(BUILDS AND NOT SANITIZE)
   add_test(NAME docker.images COMMAND ${MEASURE} ${CMAKE_SOURCE_DIR}/docker/test --private --only-build)
   add_test(NAME docker.walk COMMAND ${MEASURE} ${CMAKE_SOURCE_DIR}/docker/test --private)
   set_tests_properties(docker.images PROPERTIES FIXTURES_SETUP docker_images TIMEOUT 2400 COST 1000)

@@ -1,9 +1,4 @@
 enf_test(documents.secret_ids PYTHON secret_ids_test.py LABELS integration quick TIMEOUT 180)
-if(SANITIZE)
-  enf_test(documents.documents PYTHON documents_test.py TIMEOUT 900) # without the case that preloads a library
-  enf_test(documents.signing_keys PYTHON signing_keys_test.py LABELS integration TIMEOUT 300) # the same
-  return()
-endif()
 enf_test(documents.documents PYTHON documents_test.py TIMEOUT 900 ENV ENFILADE_AHEAD_LIBRARY=$<TARGET_FILE:ahead>)
 enf_test(documents.distribution PYTHON distribution_test.py TIMEOUT 360 ENV ${SHIFT})
 enf_test(documents.expiry PYTHON expiry_test.py TIMEOUT 360 ENV ${SHIFT})

@@ -13,7 +13,7 @@ from story import story
 
 SECRET = "the secret of load"
 TOO_LONG = 256 * 1024 + 1
-AHEAD = os.environ.get("ENFILADE_AHEAD_LIBRARY")  # none under a sanitizer, whose library must be loaded first
+AHEAD = os.environ["ENFILADE_AHEAD_LIBRARY"]
 
 
 @story
@@ -234,7 +234,6 @@ class DocumentsTest(unittest.TestCase):
             self.w.localnet("stop", "n1")
             self.w.localnet("start", "n1")
 
-    @unittest.skipUnless(AHEAD, "needs a library in a node")
     def step_6_a_status_that_came_after_the_challenge(self):
         """The client fetches it from that node, since the next ones ask for it."""
         (self.w.net / "nodes/n1/documents/status.note").write_bytes(self.people.sign(self.newer_status(1), "status"))
@@ -242,7 +241,6 @@ class DocumentsTest(unittest.TestCase):
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
         self.assertEqual(report["failures"], [])
 
-    @unittest.skipUnless(AHEAD, "needs a library in a node")
     def step_6_a_roster_that_nobody_has(self):
         """Who names it is left out, and said; its alternate takes its place."""
         done, report = self.walk_with_n1_ahead({"ENFILADE_AHEAD": str((1 << 64) - 1)})

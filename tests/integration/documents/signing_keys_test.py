@@ -162,7 +162,6 @@ class SigningKeys(unittest.TestCase):
                          answers=self.prompts("root-a") + self.prompts("root-b"))
         until(lambda: self.w.enfilade("open", "unlock").code == 0, 30, "the halt is lifted")
 
-    @unittest.skipUnless("ENFILADE_SHIFT" in os.environ, "a build with a sanitizer cannot shift the clock")
     def test_renew_uses_a_directory_with_two_keys_of_one_token_and_two_ssh_keys(self):
         keys, served = self.home("renewal"), self.w.dir / "served-later"
         shutil.copytree(self.w.served, served)

@@ -1,9 +1,9 @@
 # Histories of concurrent commands under faults.
-enf_test(history.checker PYTHON checker_test.py LABELS integration quick)
+enf_test(history.checker PYTHON checker_test.py UNSANITIZED LABELS integration quick)
 if(LONG)
   set(rounds 20)
 else()
   set(rounds 1)
 endif()
 enf_test(history.history PYTHON history_test.py ARGS -k this_release TIMEOUT 3600 ENV ${SHIFT} ENFILADE_ROUNDS=${rounds})
-enf_test(history.history.control PYTHON history_test.py ARGS -k release_0_3 TIMEOUT 1800)
+enf_test(history.history.control PYTHON history_test.py ARGS -k release_0_3 UNSANITIZED TIMEOUT 1800)

@@ -1,9 +1,6 @@
-enf_test(ledger.mirror PYTHON mirror_test.py LABELS integration optimised TIMEOUT 900)
+enf_test(ledger.mirror PYTHON mirror_test.py LABELS integration threads TIMEOUT 900)
 if(BUILDS) # needs the mutants that tests/run builds
   enf_test(ledger.fork PYTHON fork_test.py TIMEOUT 900 ENV ENFILADE_BUILDS=${BUILDS})
-endif()
-if(SANITIZE)
-  return()
 endif()
 enf_test(ledger.firewall PYTHON firewall_test.py TIMEOUT 300)
 enf_test(ledger.majority PYTHON majority_test.py TIMEOUT 600)

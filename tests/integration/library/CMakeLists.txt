@@ -11,14 +11,15 @@ target_link_libraries(library_libuv PRIVATE PkgConfig::UV)
 set(env ENFILADE_HOSTS=${CMAKE_CURRENT_BINARY_DIR} ${LIBRARY} ${SHIFT})
 enf_test(library.embedded PYTHON embedded_test.py TIMEOUT 600 ENV ${env})
 enf_test(library.embedded.quick PYTHON embedded_test.py ARGS Requests Changes.test_nothing_changes Examples.test_libuv_follows_the_generations
-         LABELS integration quick TIMEOUT 300 ENV ${env})
+         LABELS integration quick excerpt TIMEOUT 300 ENV ${env})
 if(LONG)
-  enf_test(library.soak PYTHON soak_test.py ARGS 3600 TIMEOUT 4200 ENV ${env})
+  enf_test(library.soak PYTHON soak_test.py UNSANITIZED ARGS 3600 TIMEOUT 4200 ENV ${env})
 endif()
 enf_test(library.many PYTHON many_test.py TIMEOUT 300 ENV ${LIBRARY})
 enf_test(library.names PYTHON names_test.py TIMEOUT 300 ENV ${LIBRARY})
 enf_test(library.old_image PYTHON old_image_test.py TIMEOUT 180 ENV ${LIBRARY} ${SHIFT})
 enf_test(library.embed PYTHON embed_test.py TIMEOUT 360 ENV ${LIBRARY})
 enf_test(library.deadline PYTHON deadline_test.py TIMEOUT 360 ENV ${LIBRARY} ${SHIFT})
-# This test changes the machine's core_pattern while it runs.
-enf_test(library.leak PYTHON leak_test.py TIMEOUT 540 ENV ${LIBRARY} PROPERTIES RESOURCE_LOCK core_pattern)
+# This test changes the machine's core_pattern while it runs, and aborts the programs to search their core dumps.
+enf_test(library.leak PYTHON leak_test.py UNSANITIZED TIMEOUT 540 ENV ${LIBRARY} ENFILADE_EXPECTED_CRASH=SIGABRT
+         PROPERTIES RESOURCE_LOCK core_pattern)

@@ -1,7 +1,4 @@
 enf_test(lifecycle.roster PYTHON roster_test.py TIMEOUT 900)
-if(SANITIZE)
-  return()
-endif()
 enf_test(lifecycle.procedures PYTHON procedures_test.py TIMEOUT 900)
 enf_test(lifecycle.interrupted PYTHON interrupted_test.py ARGS $<IF:$<BOOL:${LONG}>,1,7> TIMEOUT 900)
 foreach(case Replacing Policies Statuses RostersAndRoots)

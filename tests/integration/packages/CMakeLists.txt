@@ -1,6 +1,4 @@
-add_test(NAME packages.pages COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_pages ${CMAKE_BINARY_DIR})
-set_tests_properties(packages.pages PROPERTIES LABELS "manual;quick")
+enf_test(packages.pages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_pages ARGS ${CMAKE_BINARY_DIR} UNSANITIZED LABELS manual quick)
 if(LONG)
-  add_test(NAME packages.hosts COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/run)
-  set_tests_properties(packages.hosts PROPERTIES LABELS machine TIMEOUT 7200 COST 2000)
+  enf_test(packages.hosts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run UNSANITIZED LABELS machine TIMEOUT 7200 PROPERTIES COST 2000)
 endif()

@@ -1,4 +1,2 @@
 enf_test(signed_builds.tpm PYTHON tpm_test.py TIMEOUT 900)
-if(NOT SANITIZE)
-  enf_test(signed_builds.page PYTHON page_test.py TIMEOUT 900)
-endif()
+enf_test(signed_builds.page PYTHON page_test.py TIMEOUT 900)

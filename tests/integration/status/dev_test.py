@@ -112,7 +112,6 @@ class Dev(unittest.TestCase):
         config = json.loads(self.sh("enfilade dev start --json one").stdout)["config"]
         self.assertEqual(self.sh('enfilade secret get db --config "$1"', config).stdout, "1")
 
-    @unittest.skipUnless((world.SHIMS / "libshift.so").exists() and "ASAN_OPTIONS" not in os.environ, "it preloads a library")
     def test_it_starts_again_after_its_status_has_expired(self):
         self.within("dev", "printf sesame | enfilade secret put db; enfilade dev stop \"$HOME/dev\"")
         self.env |= {"LD_PRELOAD": str(world.SHIMS / "libshift.so"), "ENFILADE_SHIFT_S": str(400 * 86400)}
