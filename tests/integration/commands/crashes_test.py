@@ -39,6 +39,7 @@ def crash_on_a_machine():
     """A machine has its own process ids, and reaps its orphans."""
     machines.isolate()
     host = machines.Site().add("c1", 10)
+    host.run("apt-get install ./enfilade-node.deb")
     host.run("enfilade network found example.net --name c1 --address 10.0.0.10:7600 --region west --operator alice")
     host.run("node=$(cat /run/enfilade-node.pid); kill -ABRT $node; tail --pid $node -s 0.05 -f /dev/null")
 
