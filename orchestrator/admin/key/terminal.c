@@ -1,15 +1,20 @@
 /* terminal: reads lines byte by byte, so that no answer or PIN remains in a buffer. */
 #include "orchestrator/admin/key/terminal.h"
+#include "common/base/prefix.h"
+#include <ctype.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <strings.h>
 #include <termios.h>
 #include <unistd.h>
 
 #define SECRET_LINE_MAX 1024u /* the longest passphrase that OpenSSL reads */
+#define NEXT_LINE_MS 500      /* the wait for a second line, because a paste can arrive in pieces */
+#define PASTE_END_MS 2000     /* a paste of several lines has ended after this much silence */
 
 bool terminal_is_there(void)
 {
@@ -29,6 +34,41 @@ static ssize_t read_line(int fd, uint8_t *ret, size_t max)
     return -1;
 }
 
+static bool begins_pem(struct bytes line)
+{
+    return bytes_start_with(line, "-----BEGIN ") && memmem(line.p, line.len, "-----END ", 9) == NULL;
+}
+
+/* Returns whether more than white space follows the line. It reads all of that, so that the shell gets none of it. */
+static bool discard_further_lines(int fd, struct bytes line)
+{
+    struct termios before;
+    if (tcgetattr(fd, &before) != 0)
+        return false;
+
+    /* In canonical mode, a last line without a newline could not be read. A signal would leave echo off. */
+    struct termios raw = before;
+    raw.c_lflag &= ~(tcflag_t)(ICANON | ECHO | ISIG);
+    raw.c_cc[VMIN] = 1;
+    (void)tcsetattr(fd, TCSANOW, &raw);
+
+    struct pollfd input = {.fd = fd, .events = POLLIN};
+    bool has_more = begins_pem(line);
+    uint8_t c;
+    while (poll(&input, 1, has_more ? PASTE_END_MS : NEXT_LINE_MS) == 1 && read(fd, &c, 1) == 1)
+        has_more = has_more || !isspace(c);
+    (void)tcsetattr(fd, TCSAFLUSH, &before);
+
+    if (has_more)
+        (void)fputs("enfilade: this prompt takes one line, but got several. All of them were discarded\n", stderr);
+    return has_more;
+}
+
+static bool is_yes(const char *answer)
+{
+    return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
+}
+
 bool terminal_ask(const char *question, char *ret, size_t ret_size)
 {
     (void)fflush(stdout);
@@ -38,15 +78,17 @@ bool terminal_ask(const char *question, char *ret, size_t ret_size)
 
     ssize_t len = read_line(STDIN_FILENO, (uint8_t *)ret, ret_size);
     ret[len > 0 ? len : 0] = '\0';
-    return len >= 0;
+    if (len < 0)
+        return false;
+    if (is_yes(ret)) /* it is complete, so the command need not wait */
+        return true;
+    return !discard_further_lines(STDIN_FILENO, bytes_str(ret));
 }
 
 bool terminal_confirm(const char *question)
 {
     char answer[8];
-    if (!terminal_ask(question, answer, sizeof(answer)))
-        return false;
-    return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
+    return terminal_ask(question, answer, sizeof(answer)) && is_yes(answer);
 }
 
 static void on_interrupt(int number)
@@ -79,6 +121,8 @@ static ssize_t read_unseen(int fd, const struct termios *before, struct bytes pr
     (void)sigaction(SIGINT, &interrupt, &was);
     if (tcsetattr(fd, TCSAFLUSH, &unseen) == 0 && prompt_and_wait(fd, prompt))
         len = read_line(fd, ret, SECRET_LINE_MAX);
+    if (len >= 0 && discard_further_lines(fd, BYTES(ret, (size_t)len)))
+        len = -1;
 
     (void)tcsetattr(fd, TCSAFLUSH, before);
     (void)sigaction(SIGINT, &was, NULL);

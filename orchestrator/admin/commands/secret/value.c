@@ -3,8 +3,10 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/minmax.h"
+#include "orchestrator/admin/commands/secret/import/dialects.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/archive.h"
+#include "orchestrator/fields/fields.h"
 #include "orchestrator/walk/payload_download.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -29,7 +31,9 @@ static int prompt(const char *name, struct value *v, struct err *err)
 {
     int rc = terminal_secret("Value for ", name, &v->head);
     if (rc != 0)
-        return err_set(err, rc, "no value was typed, so nothing was stored");
+        return err_set(err, rc,
+                       "no value of one line was typed, so nothing was stored. Give a value of several lines with "
+                       "--from FILE, or on stdin");
 
     v->len = secret_len(v->head);
     if (v->len > TYPED_MAX)
@@ -176,9 +180,26 @@ static void warn(const char *what, const char *advice)
                   what, advice);
 }
 
+static void warn_of_line(size_t line, const char *difference)
+{
+    (void)fprintf(stderr, "enfilade: warning: if you use the fields of this dotenv file: line %zu %s\n", line,
+                  difference);
+}
+
+static bool is_dotenv(struct bytes text)
+{
+    struct fields all;
+    return fields_init(&all, text, NULL) == 0 && all.kind == FIELD_DOTENV &&
+           fields_next(&all, &(struct field){.line = 0});
+}
+
 void value_warn(const struct value *v)
 {
     const uint8_t *p = secret_borrow(v->head).p;
+    if (is_dotenv(BYTES(p, v->len)) && dialects_compare(BYTES(p, v->len), warn_of_line) > 0)
+        (void)fputs("enfilade: note: if a field needs another value, write out that value, and put the file again\n",
+                    stderr);
+
     if (v->len > SHORT_MAX || v->archive != NULL)
         return;
 

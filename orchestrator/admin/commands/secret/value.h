@@ -31,7 +31,8 @@ MUST_CHECK int value_write(void *arg, struct bytes chunk, struct err *err);
 MUST_CHECK int value_finish(struct value *v, struct err *err);
 /* Prepares the value to be sealed again. Returns false for a large value or a directory, which are not kept. */
 bool value_rewind(struct value *v);
-/* Prints a warning if a short text has bytes that an editor or `echo` has probably added. */
+/* Prints a warning if a short text has bytes that an editor or `echo` has probably added, and for each line of a dotenv
+ * file that other programs read differently. */
 void value_warn(const struct value *v);
 void value_close(struct value *v);
 

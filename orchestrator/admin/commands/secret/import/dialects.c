@@ -116,19 +116,19 @@ static const struct value_rule {
     bool (*applies)(const struct written_value *v);
     const char *difference;
 } value_rules[] = {
-    {has_reference_in_braces, "has ${...}, which Compose or python-dotenv replaces by a variable. Import does not"},
-    {has_bare_reference, "has $NAME or $$, which Compose replaces outside single quotes. Import does not"},
+    {has_reference_in_braces, "has ${...}, which Compose or python-dotenv replaces by a variable. Enfilade does not"},
+    {has_bare_reference, "has $NAME or $$, which Compose replaces outside single quotes. Enfilade does not"},
     {has_disputed_escape, "has an escape other than \\n and \\r, on which Compose, python-dotenv and npm's dotenv "
-                          "disagree. Import decodes \\t, \\\", \\\\ and \\$, and keeps the others"},
+                          "disagree. Enfilade decodes \\t, \\\", \\\\ and \\$, and keeps the others"},
     {has_escape_in_single_quotes,
-     "has \\\\ or \\' in single quotes, which python-dotenv or Compose reads as an escape. Import does not"},
-    {has_windows_line_end, "begins a value with Windows line ends, whose CR Compose keeps. Import drops it"},
-    {has_unquoted_hash, "has # outside quotes, where npm's dotenv ends the value. Import keeps all of it"},
+     "has \\\\ or \\' in single quotes, which python-dotenv or Compose reads as an escape. Enfilade does not"},
+    {has_windows_line_end, "begins a value with Windows line ends, whose CR Compose keeps. Enfilade drops it"},
+    {has_unquoted_hash, "has # outside quotes, where npm's dotenv ends the value. Enfilade keeps all of it"},
     {has_disputed_comment,
-     "has a comment after a tab or an empty value, which Compose takes into the value. Import does not"},
-    {begins_with_backtick, "has a value that begins with `, which is a quote for npm's dotenv. Import keeps it"},
+     "has a comment after a tab or an empty value, which Compose takes into the value. Enfilade does not"},
+    {begins_with_backtick, "has a value that begins with `, which is a quote for npm's dotenv. Enfilade keeps it"},
     {has_unusual_space_at_an_end, "has a value that begins or ends with an invisible character, such as a no-break "
-                                  "space, which Compose, python-dotenv or npm's dotenv drops. Import keeps it"},
+                                  "space, which Compose, python-dotenv or npm's dotenv drops. Enfilade keeps it"},
 };
 
 /* `rest` is the text that follows the entry. */
@@ -201,12 +201,12 @@ static const struct line_rule {
     bool (*applies)(const struct line *line);
     const char *difference;
 } line_rules[] = {
-    {has_mark_before_key, "begins with a byte order mark, which python-dotenv takes into the key. Import drops it"},
+    {has_mark_before_key, "begins with a byte order mark, which python-dotenv takes into the key. Enfilade drops it"},
     {is_not_utf8,
-     "is not UTF-8, so python-dotenv refuses the file and npm's dotenv changes it. Import keeps its bytes"},
+     "is not UTF-8, so python-dotenv refuses the file and npm's dotenv changes it. Enfilade keeps its bytes"},
     {ends_with_lone_cr, "ends with CR alone, which is no line end for Compose, and LF for python-dotenv and npm's "
-                        "dotenv. Import keeps it in quotes, and otherwise ends the line"},
-    {has_unicode_separator, "has U+2028 or U+2029, which can end a line for npm's dotenv. It does not for import"},
+                        "dotenv. Enfilade keeps it in quotes, and otherwise ends the line"},
+    {has_unicode_separator, "has U+2028 or U+2029, which can end a line for npm's dotenv. It does not for Enfilade"},
 };
 
 /* The text is not empty. As in orchestrator/fields, a line ends with LF, CR or both. */
