@@ -93,6 +93,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     TRY(cli_value(choose_output(a->out_fd, &to.fd, err), err));
     if (has_field)
         return open_field(&to, operands.at[0]);
+    a->call.key_operation.opens_public_key = true; /* walk_call prints a note */
     return walk_call_run(&a->call, operands.at[0], NULL, write_piece, &to);
 }
 

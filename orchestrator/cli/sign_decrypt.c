@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <openssl/evp.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define PIECE_LEN 65536
@@ -26,6 +27,13 @@ struct work {
 
 /* ---- the input */
 
+/* An empty pipe usually means that the command before it has failed. Services and CI jobs have /dev/null as stdin. */
+static bool may_be_empty(int fd)
+{
+    struct stat st;
+    return fstat(fd, &st) == 0 && (S_ISREG(st.st_mode) || (S_ISCHR(st.st_mode) && fd != STDIN_FILENO));
+}
+
 /* Feeds the input into the hash or, if that is NULL, into w->input. */
 static int consume_input(struct work *w, int fd, EVP_MD_CTX *hash, struct err *err)
 {
@@ -41,6 +49,12 @@ static int consume_input(struct work *w, int fd, EVP_MD_CTX *hash, struct err *e
         if (!buf_ok(&w->input))
             return err_set(err, ERR_USAGE, "--in: too long for a JWE of at most %u KiB", SECRET_MAX / 1024);
     }
+
+    const bool is_empty = buf_ok(&w->message) && w->message.len == 0;
+    if (hash != NULL && is_empty && !may_be_empty(fd))
+        return err_set(err, ERR_USAGE,
+                       "the input is empty, so nothing was signed: check the command that should print it, or name a "
+                       "file with --in");
     return 0;
 }
 

@@ -75,6 +75,18 @@ int key_operation_check(const struct key_operation *u, const struct document *en
     return read_input(u, e->key.type, &input, ret_len, err);
 }
 
+int key_operation_check_open(const struct key_operation *u, const struct document *envelope, const char *name,
+                             struct err *err)
+{
+    const enum key_use use = envelope->envelope.key.use;
+    if (use == KEY_USE_NONE || u->opens_public_key)
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "'%s' is a key that stays in an HSM, so it has no value to open. Use it with `enfilade %s`, whose "
+                   "--public prints its public key, or with the library's calls for keys",
+                   name, context_use_name(use));
+}
+
 int key_operation_chain(const struct key_operation *u, const struct document *envelope, struct document *chain,
                         struct document **ret, struct err *err)
 {

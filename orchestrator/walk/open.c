@@ -619,6 +619,8 @@ int open_walk_chains(struct enf *e, const struct open_order *o, struct gather_re
 int open_find_payload(struct enf *e, const struct open_order *o, const struct document *envelope,
                       struct payload_source *ret, struct err *err)
 {
+    TRY(key_operation_check_open(&o->key_operation, envelope, config_secret_name(&o->wanted), err));
+
     e->doing = "reading the payload";
     const struct payload_download from = {e->config, e->depot, e->loop, &e->until_ms, o->progress};
     TRY(announce_length(payload_plain_len(envelope->envelope.payload_len), o->begin, o->arg, err));

@@ -183,8 +183,8 @@ class Library(Case):
             self.assertEqual(ask("decrypt", b"mail", *token_keys.counted((w.dir / "message.jwe").read_bytes())),
                              (0, (w.dir / "message").read_bytes()))
             self.assertEqual(ask("decrypt", b"mail", *token_keys.counted((w.dir / "empty.jwe").read_bytes())), (0, b""))
-            for request in (ask("public_key", b"mail", 2), ask("unseal", b"mail")):
-                self.assertEqual(request, (0, (w.dir / "mail.der").read_bytes()))
+            self.assertEqual(ask("public_key", b"mail", 2), (0, (w.dir / "mail.der").read_bytes()))
+            self.assertEqual(ask("unseal", b"mail"), (usage, None))
             self.assertEqual(ask("public_key", b"mail", 1), (usage, None))
             self.assertEqual(ask("sign", b"tls", *token_keys.counted(bytes(31))), (usage, None))
 

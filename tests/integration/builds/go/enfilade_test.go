@@ -432,10 +432,20 @@ func TestANewGenerationIsAnnounced(t *testing.T) { // the last one: it changes t
 	}
 }
 
+func TestAKeyIsNoSecret(t *testing.T) {
+	client := open(t, "KEYS")
+	_, err := client.Unseal(background, "sign", patiently)
+	is(t, err, enfilade.ErrUsage)
+	_, err = client.UnsealMany(background, []string{"unlock", "decrypt"}, patiently)
+	if failure := is(t, err, enfilade.ErrUsage); failure.Secret != "decrypt" {
+		t.Errorf("%v is about %q", err, failure.Secret)
+	}
+}
+
 func TestSeveralSecrets(t *testing.T) {
-	client := open(t, "KEYS") // the name of a key opens to its public key
-	secrets, err := client.UnsealMany(background, []string{"sign", "unlock", "sign"}, patiently)
-	if err != nil || len(secrets) != 2 || secrets["sign"].Length != 91 {
+	client := open(t, "MORE")
+	secrets, err := client.UnsealMany(background, []string{"long", "unlock", "long"}, patiently)
+	if err != nil || len(secrets) != 2 || secrets["long"].Length != 8192 {
 		t.Fatal(secrets, err)
 	}
 	got := ""
