@@ -1,4 +1,5 @@
 """A secret that stays in the library's locked memory."""
+import contextlib
 import ctypes
 import dataclasses
 import weakref
@@ -27,6 +28,12 @@ class Secret:
         if memory is None:
             raise ValueError("this secret is closed")
         return memoryview(memory).cast("B").toreadonly()
+
+    def text(self) -> str:
+        """Decodes the value as UTF-8, or raises ValueError. The str is a copy, which is not locked and is never wiped."""
+        with self.data as data, contextlib.suppress(UnicodeDecodeError):  # that exception holds the value, and could be logged
+            return str(data, "utf-8")
+        raise ValueError("this secret is not text in UTF-8: use its `data`")
 
     @property
     def version(self) -> int:

@@ -167,6 +167,15 @@ class Python(installation.Installed):
             self.assertEqual(self.client.unseal_to("unlock", file).length, 11)
         self.assertEqual((self.tmp / "out").read_bytes(), b"buffered, " + SECRET)
 
+    def test_a_secret_as_text(self):
+        with enfilade.Client(self.with_secrets(words="p\u00e4ss \n".encode(), binary=b"hunter2\xff")) as client:
+            with client.unseal("words") as secret:
+                self.assertEqual(secret.text(), "p\u00e4ss \n")
+            self.assertRaisesRegex(ValueError, "closed", secret.text)
+            with client.unseal("binary") as secret, self.assertRaisesRegex(ValueError, "not text") as caught:
+                secret.text()
+        self.assertNotIn("hunter2", repr((caught.exception, caught.exception.__context__)))
+
     def test_keys_that_stay_in_the_hsm(self):
         config, publics = self.keys()
         digest, jwe = hashlib.sha256(b"a release").digest(), installation.jwe_for(publics["decrypt"], b"for the HSM")
@@ -179,6 +188,8 @@ class Python(installation.Installed):
             blocking = client.sign("sign", digest), client.decrypt("decrypt", jwe), client.public_key("sign", enfilade.Key.SIGN)
             self.assertRaises(enfilade.UsageError, client.sign, "sign", b"short")
             self.assertRaises(TypeError, client.sign, "sign", 32)
+            self.assertRaisesRegex(enfilade.UsageError, "'sign' is a key", client.unseal, "sign")
+            self.assertRaisesRegex(enfilade.UsageError, "'decrypt' is a key", client.unseal_many, ["unlock", "decrypt"])
             publics["ed25519"].verify(client.sign("ed25519", b"a release"), b"a release")
             for pss, scheme in ((False, padding.PKCS1v15()), (True, padding.PSS(padding.MGF1(hashes.SHA256()), len(digest)))):
                 publics["rsa2048"].verify(client.sign("rsa2048", digest, pss=pss), b"a release", scheme, hashes.SHA256())
