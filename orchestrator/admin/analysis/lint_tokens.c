@@ -7,6 +7,7 @@
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "common/factors/own_secrets.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/cli/description.h"
 #include <ctype.h>
@@ -197,6 +198,62 @@ static bool is_not_a_ca(const struct factor *leaf, const void *arg)
     return leaf->type != &device_ca_factor;
 }
 
+/* If the pattern admits any caller, it admits one whose name is a part of the pattern, with a letter for the star. */
+static bool admits_caller(const struct own_secrets_terms *own, const char *pattern)
+{
+    for (const char *part = pattern; *part != '\0'; part++) {
+        char name[NAME_MAX_LEN + 1] = "", secret[2 * OWN_SECRETS_TEXT_MAX];
+        for (size_t i = 0; i < NAME_MAX_LEN && part[i] != '\0'; i++) {
+            name[i] = part[i];
+            if (name[i] == '*')
+                name[i] = 'a';
+
+            (void)snprintf(secret, sizeof(secret), "%s%s/a", own->prefix, name);
+            if (name_ok(bytes_str(name)) &&
+                token_rule_accepts(own->token->token->at, own_secrets_caller(own, secret).text))
+                return true;
+        }
+    }
+    return false;
+}
+
+static void report_own_subject(const struct own_secrets_terms *own, struct diagnostics *r)
+{
+    const struct token_texts *patterns = &own->token->token->at[0].patterns;
+    for (size_t i = 0; i < patterns->count; i++)
+        if (admits_caller(own, patterns->at[i]))
+            return;
+    diagnostics_warn(r, TOPIC_FACTORS, "own-subject", own->subject,
+                     "no caller can meet own_secrets: its subject %s, with a name for the *, matches none of the "
+                     "token's subjects, such as %s",
+                     own->subject, patterns->at[0]);
+}
+
+/* Of the factors that need a device, only `own` counts as met. */
+static bool is_met_with_token(const struct factor *leaf, const void *own)
+{
+    if (own_secrets_of(leaf) != NULL)
+        return leaf->terms == own;
+    return factors_strength(leaf).needs < NEEDS_CERTIFICATE;
+}
+
+static bool is_met_without_token(const struct factor *leaf, const void *own)
+{
+    return is_met_with_token(leaf, own) && (evidence_of(leaf) == NULL || evidence_of(leaf)->subject != OF_CALLER);
+}
+
+/* A missing subject is taken for a mistake if nothing else asks the bearer of a token to be enrolled. */
+static void report_own_secrets(const struct own_secrets_terms *own, struct diagnostics *r)
+{
+    if (own->token != NULL)
+        report_own_subject(own, r);
+    else if (lint_stage_is_passable(r->stage, is_met_with_token, own) &&
+             !lint_stage_is_passable(r->stage, is_met_without_token, own))
+        diagnostics_warn(r, TOPIC_FACTORS, "own-subject", "",
+                         "own_secrets has no `subject`, so only an enrolled workload can meet it, and no pod or job "
+                         "with just a token: add the token's subject, with a * for the caller's name");
+}
+
 void lint_tokens(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     bool has_token = false;
@@ -206,6 +263,8 @@ void lint_tokens(const struct policy_context *s, const struct policy_template *t
         bool has_spiffe = false;
         for (size_t i = 0; i < count; i++) {
             has_spiffe |= device_name_is_spiffe(leaves[i]);
+            if (own_secrets_of(leaves[i]) != NULL)
+                report_own_secrets(leaves[i]->terms, r);
             if (evidence_of(leaves[i]) == NULL || evidence_of(leaves[i])->subject != OF_CALLER)
                 continue;
             has_token = true;

@@ -99,6 +99,24 @@ class Policies(unittest.TestCase):
         for issuer in ("https://confidentialcomputing.googleapis.com", "https://token.actions.githubusercontent.com"):
             self.assertIn("token-claims", lint(token(issuer=issuer)))
 
+    def test_lint_finds_own_secrets_that_no_token_meets(self):
+        shop = "system:serviceaccount:shop:"
+        for admitted, subject, warns in ((shop + "*", shop + "*", False), (shop + "web", shop + "*", False), (shop + "app-*", shop + "*", False),
+                                         (shop + "*", shop + "app-*", False), (shop + "a*-b", shop + "*", False),
+                                         ("repo:shop/web:*", "repo:shop/*:main", False), (shop + "*", "system:serviceaccount:*:web", False),
+                                         (shop + "*", "system:serviceaccount:shpo:*", True), (shop + "*", "system:serviceaccount:shop*", True),
+                                         (shop + "*", "system:serviceaccount:*", True), (shop + "*", "*", True), (shop + "Web", shop + "*", True),
+                                         ("repo:shop/*:main", "repo:shop/*:mian", True)):
+            self.assertEqual("own-subject" in lint({"all": [token(admitted), own(subject)]}), warns, (admitted, subject))
+
+    def test_lint_finds_own_secrets_without_the_subject_of_its_token(self):
+        plain, enrolled = {"own_secrets": {"prefix": "shop/"}}, {"device": "enrolled"}
+        for factors in ({"all": [token(), plain]}, {"all": [{"any": [token(), token("repo:shop/api:*")]}, plain]},
+                        {"any": [{"all": [token(), own()]}, {"all": [token("repo:shop/api:*"), plain]}]}):
+            self.assertIn("has no `subject`", lint(factors).get("own-subject", ""), factors)
+        for factors in (plain, {"all": [token(), enrolled, plain]}, {"any": [{"all": [token(), own()]}, {"all": [enrolled, plain]}]}):
+            self.assertNotIn("own-subject", lint(factors), factors)
+
     def test_lint_asks_for_a_confidential_vm_and_distrusts_claims_that_a_pod_chooses(self):
         for models, warns in (([], True), (["GCP_*"], True), (["GCP_AMD_SEV", "GCP_SHIELDED_VM"], True), (["GCP_AMD_SEV*", "GCP_INTEL_TDX"], False)):
             claims = [{"path": ["hwmodel"], "values": models}] if models else None
