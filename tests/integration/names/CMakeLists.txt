@@ -2,6 +2,7 @@
 enf_test(names.commands PYTHON commands_test.py LABELS integration quick TIMEOUT 300)
 enf_test(names.import PYTHON import_test.py TIMEOUT 300 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(names.dotenv PYTHON dotenv_test.py TIMEOUT 300 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(names.values PYTHON values_test.py TIMEOUT 300)
 enf_test(names.costs PYTHON costs_test.py TIMEOUT 900)
 enf_test(names.races PYTHON races_test.py TIMEOUT 600)
 enf_test(names.undo PYTHON undo_test.py TIMEOUT 300)
