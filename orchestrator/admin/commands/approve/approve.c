@@ -7,6 +7,7 @@
 #include "orchestrator/admin/commands/approve/display.h"
 #include "orchestrator/admin/commands/approve/standing.h"
 #include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/cli/warnings.h"
 #include <stdlib.h>
@@ -331,6 +332,17 @@ static int read_options(struct approve_run *d, struct err *err)
     return 0;
 }
 
+/* The cached roster may be so old that it lacks the HSM nodes. After a failure, those that it has may still answer. */
+static void update_cache(const struct approve_run *d, struct err *ret_failure)
+{
+    const struct remote_source source = {
+        .config = cli_config(d->config_path), .opened_key = &d->user_key, .is_quiet = true, .is_selective = true};
+    struct remote *r = NULL;
+    if (remote_open(&source, &r, ret_failure) == 0 && remote_sync(r, ret_failure) == 0)
+        ret_failure->code = 0;
+    remote_close(r);
+}
+
 static int open_inbox(struct approve_run *d, struct err *err)
 {
     struct board_client *r = &d->client;
@@ -341,6 +353,14 @@ static int open_inbox(struct approve_run *d, struct err *err)
         d->key_source.key = d->config->key;
     TRY(user_key_open_source(&d->key_source, &d->user_key, err));
 
+    struct err failure = {0};
+    if (d->config->is_connected) {
+        update_cache(d, &failure);
+        config_free(d->config); /* it may pin another root now */
+        d->config = NULL;
+        TRY(config_load(cli_config(d->config_path), &d->config, err));
+    }
+
     r->config = d->config;
     r->user_key = &d->user_key;
     if (loop_new(&r->loop) != 0)
@@ -348,7 +368,10 @@ static int open_inbox(struct approve_run *d, struct err *err)
 
     TRY(depot_open(d->config, r->loop, true, &r->depot, err));
     depot_save_no_envelopes(r->depot);
-    return refresh(d, false, err);
+    const int rc = refresh(d, false, err);
+    if (rc != 0 && r->count == 0 && failure.code != 0)
+        return err_set(err, failure.code, "%s", failure.text);
+    return rc;
 }
 
 static int with_inbox(struct approve_run *d, struct operands operands, action act, struct err *err)
