@@ -12,6 +12,7 @@
 #define ID_TEXT_LEN (2 * ENVELOPE_ID_LEN)
 #define HASH_ID_PREFIX "revoked."
 #define POLICY_ID_PREFIX HASH_ID_PREFIX "removed."
+#define MEMBER_ID_PREFIX HASH_ID_PREFIX "key."
 
 /* ---- rows */
 
@@ -156,6 +157,26 @@ bool revoked_is_removed_policy(const struct document *status, struct bytes polic
 {
     return status != NULL && status_find_entry(&status->status, DOCUMENT_POLICY, policy) == NULL &&
            revoked_check_policy(status, policy) == ERR_REVOKED;
+}
+
+void revoked_member_id(const uint8_t key[ED25519_PUBLIC_LEN], name_text ret)
+{
+    make_id(MEMBER_ID_PREFIX, BYTES(key, ED25519_PUBLIC_LEN), ret);
+}
+
+bool revoked_is_member_id(const char *id)
+{
+    return revoked_is_hash_id(id) && bytes_start_with(bytes_str(id), MEMBER_ID_PREFIX);
+}
+
+int revoked_check_member(const struct document *status, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    if (status == NULL || status->status.level < LEVEL_REVOKED_MEMBERS)
+        return 0;
+
+    name_text id;
+    revoked_member_id(key, id);
+    return revoked_check_device(status, bytes_str(id), NULL);
 }
 
 bool status_halts(const struct document *status, struct bytes node, struct bytes policy)

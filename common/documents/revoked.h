@@ -48,6 +48,13 @@ MUST_CHECK int revoked_check_policy(const struct document *status,
 /* Returns whether the status has such a row and no longer names the policy. */
 bool revoked_is_removed_policy(const struct document *status, struct bytes policy);
 
+/* From level 6 on, so is the revocation of a team's member. Its id is "revoked.key." and the first 52 hex digits of the
+ * SHA-256 of the key. */
+void revoked_member_id(const uint8_t key[ED25519_PUBLIC_LEN], name_text ret);
+bool revoked_is_member_id(const char *id);
+/* Errors: ERR_REVOKED, ERR_DOCUMENTS. */
+MUST_CHECK int revoked_check_member(const struct document *status, const uint8_t key[ED25519_PUBLIC_LEN]);
+
 /* Either callback may be NULL. A result other than 0 stops the iteration and is returned. */
 struct revoked_visits {
     int (*device)(void *arg, const char *id);

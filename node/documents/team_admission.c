@@ -1,7 +1,9 @@
 /* team_admission: compares a document with the root's owners, and with what is stored of its secret. */
 #include "node/documents/team_admission.h"
 #include "common/base/cleanup.h"
+#include "common/base/mutant.h"
 #include "common/documents/recovery.h"
+#include "common/documents/revoked.h"
 #include "common/documents/schema.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_archive.h"
@@ -32,6 +34,18 @@ static int check_name(const struct node *n, const struct document *d, const char
     if (owner == NULL || memcmp(owner->key.public, team_signature_of(d).team, ED25519_PUBLIC_LEN) != 0)
         return err_set(err, ERR_REVOKED, "the root no longer gives the name %s to this owner", name);
     return 0;
+}
+
+/* Another node may have stored a replica before the revocation, and all nodes must end with the same versions. */
+static int check_revoked(const struct node *n, const struct document *d, bool is_replica, struct err *err)
+{
+    if (is_replica || mutant("REVOKED_MEMBER"))
+        return 0;
+
+    const int rc = revoked_check_member(shelf_last_status(n->shelf), team_signature_of(d).key);
+    if (rc == ERR_REVOKED)
+        return err_set(err, rc, "the key that signed it is revoked as a member; another holder must sign");
+    return rc != 0 ? err_set(err, rc, "this node lacks a part of the status") : 0;
 }
 
 static bool take_record(void *ret, const struct envelope_record *c)
@@ -117,6 +131,7 @@ int team_admission_check_envelope(const struct node *n, struct store_txn *t, con
                                   bool is_replica, struct err *err)
 {
     const struct envelope *e = &envelope->envelope;
+    TRY(check_revoked(n, envelope, is_replica, err));
     if (envelope->signed_by.role != TEAM_FIRST_KEY && !is_replica)
         TRY(check_name(n, envelope, e->secret_name, err));
     if (envelope->signed_by.role != TEAM_WRITER)
@@ -226,6 +241,8 @@ static int check_new_owner(const struct node *n, const struct document *record, 
 int team_admission_check_record(const struct node *n, struct store_txn *t, const struct document *previous,
                                 const struct document *record, bool is_replica, struct err *err)
 {
+    TRY(check_revoked(n, record, is_replica, err));
+
     /* A record need not state its secret's name. */
     const struct owner_record *o = &record->record;
     char name[SECRET_NAME_MAX + 1];

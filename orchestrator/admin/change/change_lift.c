@@ -147,6 +147,12 @@ static int check_clock_reset(const struct document *status, const struct change_
     return 0;
 }
 
+static bool revokes_member(const struct document *status, const char *id)
+{
+    return status->status.level >= LEVEL_REVOKED_MEMBERS && revoked_is_member_id(id) &&
+           revoked_check_device(status, bytes_str(id), NULL) == ERR_REVOKED;
+}
+
 static int check_liftable(const struct document *status, const struct change_edit *lift, struct err *err)
 {
     if (lift->kind == CHANGE_RESET_CLOCK)
@@ -161,8 +167,8 @@ static int check_liftable(const struct document *status, const struct change_edi
         is_there = status_revokes(status, REVOKED_NODE, bytes_str(lift->name));
     } else if (lift->kind == CHANGE_LIFT_DEVICE) {
         what = "revoked workload";
-        /* A revoked key or build may be stored like a workload, and the signers would not know what they lift. */
-        is_there = change_drop_is_allowed(status, lift->name);
+        /* A revoked approver or build may be stored like a workload, and the signers would not know what they lift. */
+        is_there = change_drop_is_allowed(status, lift->name) || revokes_member(status, lift->name);
     } else if (lift->kind == CHANGE_LIFT_WITHDRAWAL) {
         what = "withdrawal";
         is_there = change_find_withdrawal(status, lift->name) != NULL;

@@ -4,6 +4,8 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/documents/delta.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/base/words.h"
@@ -390,7 +392,10 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
 
         /* A plan also revokes each node that it removes, and mention_document has named those already. */
         for (const struct change_edit *e = phase->edits; e < phase->edits + phase->edit_count; e++)
-            if (e->kind != CHANGE_REVOKE_NODE || phase->document_count == 0 || roster_find(roster, bytes_str(e->name)))
+            if (e->kind == CHANGE_LIFT_DEVICE && revoked_is_member_id(e->name))
+                mention(&s, "lift the revocation of member", members_name_of(c->base_root, e->name));
+            else if (e->kind != CHANGE_REVOKE_NODE || phase->document_count == 0 ||
+                     roster_find(roster, bytes_str(e->name)))
                 mention(&s, verbs[e->kind], e->name);
     }
 

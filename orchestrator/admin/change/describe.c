@@ -15,6 +15,7 @@
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/join/roster_entry.h"
+#include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_secret.h"
 #include "orchestrator/cli/description.h"
 #include <assert.h>
@@ -350,7 +351,13 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
         change_words_add(w, WORDS_WEAKER,
                          "Whoever has the keys of %s can use its shares again while a roster lists it.", e->name);
     }
-    if (e->kind == CHANGE_LIFT_DEVICE) {
+    if (e->kind == CHANGE_LIFT_DEVICE && revoked_is_member_id(e->name)) {
+        const char *name = members_name_of(c->base_root, e->name);
+        change_words_add(w, WORDS_CHANGES, "Lift the revocation of member %s. All other revocations stay.", name);
+        change_words_add(
+            w, WORDS_WEAKER,
+            "Whoever has the key of %s can publish versions again, even those that were refused meanwhile.", name);
+    } else if (e->kind == CHANGE_LIFT_DEVICE) {
         change_words_add(w, WORDS_CHANGES, "Lift the revocation of workload %s. All other revocations stay.", e->name);
         change_words_add(w, WORDS_WEAKER, "Whoever has the keys of workload %s can open its secrets again.", e->name);
     }
@@ -369,6 +376,7 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
         change_words_add(w, WORDS_WEAKER,
                          "Each node trusts its own clock once, even if that was set back. Whatever has expired since "
                          "the time that it shows is valid again.");
+        change_words_add(w, WORDS_WEAKER, "Quotas that have already been used may start again at zero.");
     }
     if (e->kind == CHANGE_LIFT_HALT) {
         change_words_add(w, WORDS_CHANGES, "Lift the halt of %s, as listed in status %" PRIu64 " of %s.", e->name,

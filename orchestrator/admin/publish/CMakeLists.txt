@@ -8,6 +8,8 @@ target_sources(enf_admin PRIVATE
   issuing.c
   keyring.c
   level_check.c
+  lift_report.c
+  members.c
   next_inventory.c
   next_revocations.c
   next_version.c

@@ -12,6 +12,7 @@
 #include "orchestrator/admin/publish/capacity.h"
 #include "orchestrator/admin/publish/hold_back.h"
 #include "orchestrator/admin/publish/issued_archive.h"
+#include "orchestrator/admin/publish/lift_report.h"
 #include "orchestrator/admin/publish/next_revocations.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/base/words.h"
@@ -578,6 +579,8 @@ static int revoke_all(struct revoking *r, const struct document *last, struct do
         TRY(withdraw(r, &c->withdrawals[i]));
     for (size_t i = 0; i < c->revoke_device_count; i++)
         TRY(revoke_device(r, c->revoke_devices[i]));
+    for (size_t i = 0; i < c->revoke_member_count; i++)
+        TRY(next_revocations_device(&r->next, c->revoke_members[i]));
     for (const struct part_row *row; (row = part_row_next(PART_DEVICES, &rows)) != NULL;) {
         device_unpack(row, &one);
         TRY(revoke_device(r, one.id));
@@ -648,7 +651,7 @@ static int needs_level(const struct status_entry *e, unsigned level, struct err 
 bool renew_stops_something(const struct renew_changes *c)
 {
     return c->halt_network || c->withdraw_older || c->revoke_rows.len > 0 || c->withdrawal_count > 0 ||
-           c->revoke_node_count + c->revoke_device_count + c->revoke_hash_count > 0 ||
+           c->revoke_node_count + c->revoke_device_count + c->revoke_hash_count + c->revoke_member_count > 0 ||
            c->halt_node_count + c->halt_policy_count + c->removed_policy_count > 0;
 }
 
@@ -795,6 +798,15 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
     return check_room(&d->status, before, f.full, err);
 }
 
+static void list_lifts(const struct shelf *s, const struct renew_changes *c, const struct document *last,
+                       const struct document *next)
+{
+    lift_report_print(s, last, next);
+    for (size_t i = 0; i < c->merged_count; i++)
+        if (is_other(c->merged[i], last))
+            lift_report_print(s, c->merged[i], next);
+}
+
 int renew_status(const struct loader *l, const struct renew_changes *changes, uint64_t now_ms, uint64_t span_ms,
                  struct buf *ret_text, struct err *err)
 {
@@ -818,6 +830,8 @@ int renew_status(const struct loader *l, const struct renew_changes *changes, ui
         rc = document_write(&d, ret_text, err);
     if (rc == 0)
         active_versions_save(l, &d);
+    if (rc == 0 && changes->lists_lifts)
+        list_lifts(s, changes, last, &d);
 
     shelf_preload_parts(s, d.parts);
     parts_unref(d.parts);

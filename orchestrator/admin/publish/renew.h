@@ -16,6 +16,8 @@ struct renew_changes {
     struct bytes revoke_rows;                           /* more devices, packed by device_pack; only their ids matter */
     struct revocation revoke_hashes[RENEW_CHANGES_MAX]; /* approvers, standing approvals */
     size_t revoke_hash_count;
+    name_text revoke_members[RENEW_CHANGES_MAX]; /* revoked_member_id */
+    size_t revoke_member_count;
     bool halt_network;
     /* Withdraws the earlier generations of each envelope on the shelf or in the directory `envelopes`. */
     bool withdraw_older;
@@ -39,6 +41,7 @@ struct renew_changes {
     const struct row_set *dropped_devices;             /* more of those, by id; may be NULL */
     const char *lifted_withdrawals[RENEW_CHANGES_MAX]; /* withdrawals; see revoked_names_withdrawal */
     size_t lifted_withdrawal_count;
+    bool lists_lifts; /* prints all that it lifts on stderr */
 
     /* Compacting drops the revocations of devices that the inventory does not list, and the withdrawals of envelopes
      * that have expired according to `expired`, which may be NULL. It also moves the rows of a long text into parts. It

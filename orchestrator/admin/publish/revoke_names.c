@@ -7,10 +7,12 @@
 #include "common/evidence/pcr_signature.h"
 #include "common/factors/approvals.h"
 #include "common/factors/evidence.h"
+#include "orchestrator/admin/publish/members.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/walk/pcr_signature_file.h"
 #include "proto/level.h"
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 
 static int add(struct renew_changes *c, enum revoked_kind kind, const uint8_t hash[HASH_LEN], struct err *err)
@@ -189,7 +191,41 @@ static int add_pcrs(struct renew_changes *c, const char *text, struct err *err)
     return 0;
 }
 
+/* ---- members of teams */
+
+static int add_member(struct renew_changes *c, const struct shelf *s, const char *text, struct err *err)
+{
+    if (c->revoke_member_count == RENEW_CHANGES_MAX)
+        return err_set(err, ERR_USAGE, "more than %d names at once", RENEW_CHANGES_MAX);
+    if (shelf_level(s) < LEVEL_REVOKED_MEMBERS)
+        return err_set(err, ERR_VERSION,
+                       "a member can be revoked only in a network of level %u; remove its key with `enfilade plan`",
+                       LEVEL_REVOKED_MEMBERS);
+
+    TRY(members_find_id(shelf_root(s), text, c->revoke_members[c->revoke_member_count], err));
+    c->revoke_member_count++;
+    return 0;
+}
+
 /* ---- all kinds */
+
+static const char *complete_name(const struct shelf *s, enum revoke_kind kind, const char *name,
+                                 char memory[NOTE_NAME_MAX + 2])
+{
+    const bool is_in_policy = kind == REVOKE_APPROVER || kind == REVOKE_SIGNER;
+    if (!is_in_policy || shelf_root(s) == NULL || revoke_names_is_known(s, kind, name))
+        return name;
+
+    (void)snprintf(memory, NOTE_NAME_MAX + 2, "%s/%s", shelf_root(s)->network, name);
+    return revoke_names_is_known(s, kind, memory) ? memory : name;
+}
+
+bool revoke_names_is_key(const struct shelf *s, enum revoke_kind kind, const char *name)
+{
+    char memory[NOTE_NAME_MAX + 2];
+    const bool is_person = kind == REVOKE_APPROVER || kind == REVOKE_SIGNER || kind == REVOKE_MEMBER;
+    return is_person && revoke_names_is_known(s, kind, complete_name(s, kind, name, memory));
+}
 
 int revoke_names_add(const struct shelf *s, enum revoke_kind kind, const char *name, struct renew_changes *changes,
                      struct err *err)
@@ -198,19 +234,22 @@ int revoke_names_add(const struct shelf *s, enum revoke_kind kind, const char *n
     if (concerns_builds && shelf_level(s) < LEVEL_BUILDS)
         return err_set(err, ERR_VERSION, "builds can be revoked only in a network of level %u", LEVEL_BUILDS);
 
+    char memory[NOTE_NAME_MAX + 2];
     switch (kind) {
     case REVOKE_WORKLOAD:
         return add_name(changes->revoke_devices, &changes->revoke_device_count, name, err);
     case REVOKE_NODE:
         return add_name(changes->revoke_nodes, &changes->revoke_node_count, name, err);
     case REVOKE_APPROVER:
-        return add_approver(changes, s, name, err);
+        return add_approver(changes, s, complete_name(s, kind, name, memory), err);
     case REVOKE_SIGNER:
-        return add_signer(changes, s, name, err);
+        return add_signer(changes, s, complete_name(s, kind, name, memory), err);
     case REVOKE_BUILD:
         return add_build(changes, s, name, err);
     case REVOKE_STANDING:
         return add_standing(changes, name, err);
+    case REVOKE_MEMBER:
+        return add_member(changes, s, name, err);
     default:
         return add_pcrs(changes, name, err);
     }
@@ -239,6 +278,8 @@ bool revoke_names_is_known(const struct shelf *s, enum revoke_kind kind, const c
         return signer.found != NULL;
     case REVOKE_BUILD:
         return add_build(&unused, s, name, &ignored) == 0;
+    case REVOKE_MEMBER:
+        return members_find_id(shelf_root(s), name, unused.revoke_members[0], &ignored) != ERR_NOT_FOUND;
     default:
         return false;
     }

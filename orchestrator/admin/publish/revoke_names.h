@@ -12,6 +12,7 @@ enum revoke_kind {
     REVOKE_BUILD,    /* NAME@VERSION */
     REVOKE_STANDING, /* the hash of a standing approval */
     REVOKE_PCR11,    /* a value in hex, or a file from `systemd-measure sign` */
+    REVOKE_MEMBER,   /* a holder or writer of a team: its name or its whole key */
     REVOKE_KIND_COUNT
 };
 
@@ -23,5 +24,7 @@ MUST_CHECK int revoke_names_add(const struct shelf *s, enum revoke_kind kind, co
 /* Returns whether a document has this name for something of this kind. No document lists standing approvals or values
  * of PCR 11. */
 bool revoke_names_is_known(const struct shelf *s, enum revoke_kind kind, const char *name);
+/* The same only for people's keys, whose names may be given without the network's, as in the network file. */
+bool revoke_names_is_key(const struct shelf *s, enum revoke_kind kind, const char *name);
 
 #endif

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/remote/remote_clock.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/warnings.h"
 #include <inttypes.h>
 
 #define OUTPUT_MAX ((size_t)1 << 20)
@@ -153,6 +154,11 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
     TRY(check_signer(j, err));
     TRY(check_majority(j, err));
     TRY(publish(j, err));
+
+    for (const struct emergency_target *t = j->targets; t < j->targets + j->count; t++)
+        if (t->also != NULL)
+            warnings_add("%.70s was revoked only as %s. If its key was stolen, also run `enfilade revoke --%s %.70s`",
+                         t->name, t->kind, t->also, t->name);
 
     buf_init(&out, OUTPUT_MAX);
     if (json)

@@ -21,7 +21,8 @@ struct emergency_target {
     const char *kind;   /* such as "workload" */
     const char *name;   /* NULL for the whole network */
     const char *option; /* of `document status`, which has the same effect */
-    char undo[256];     /* a sentence that says how the effect is undone, or that it cannot be */
+    char undo[512];     /* a sentence that says how the effect is undone, or that it cannot be */
+    const char *also;   /* the option for another meaning of the name, which is not affected; or NULL */
 };
 
 struct emergency {

@@ -1,6 +1,7 @@
 /* revoke: `enfilade revoke`, which finds out what each name is, and revokes it. */
 #include "orchestrator/admin/commands/emergency/emergency.h"
 #include "orchestrator/admin/publish/revoke_names.h"
+#include "proto/level.h"
 
 struct arguments {
     struct emergency_options common;
@@ -20,9 +21,31 @@ static const struct {
     [REVOKE_BUILD] = {"build", "build", "revoke-build", "sign a higher version"},
     [REVOKE_STANDING] = {"standing approval", "standing", "revoke-standing", "give a new one"},
     [REVOKE_PCR11] = {"value of PCR 11", "pcr11", "revoke-pcr11", "build and sign a new image"},
+    [REVOKE_MEMBER] = {"member", "member", "revoke-member", NULL},
 };
 
+typedef bool (*has_meaning)(const struct shelf *s, enum revoke_kind kind, const char *name);
+
 /* Only the root role can undo a revocation, so a name with two meanings is never guessed. */
+static int find_only_kind(const struct shelf *s, const char *name, has_meaning has, enum revoke_kind *io_kind,
+                          struct err *err)
+{
+    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++) {
+        if (!has(s, kind, name))
+            continue;
+        if (*io_kind != REVOKE_KIND_COUNT)
+            return err_set(err, ERR_USAGE, "nothing was revoked, because '%.70s' has two meanings: add --%s or --%s",
+                           name, kinds[*io_kind].flag, kinds[kind].flag);
+        *io_kind = kind;
+    }
+    return 0;
+}
+
+static bool had_meaning(const struct shelf *s, enum revoke_kind kind, const char *name)
+{
+    return kind != REVOKE_MEMBER && revoke_names_is_known(s, kind, name);
+}
+
 static int find_kind(const struct arguments *a, const struct shelf *s, const char *name, enum revoke_kind *ret,
                      struct err *err)
 {
@@ -30,22 +53,29 @@ static int find_kind(const struct arguments *a, const struct shelf *s, const cha
         if (a->is_kind[*ret])
             return 0;
 
-    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++) {
-        if (!revoke_names_is_known(s, kind, name))
-            continue;
-        if (*ret != REVOKE_KIND_COUNT)
-            return err_set(err, ERR_USAGE, "nothing was revoked, because '%.70s' has two meanings: add --%s or --%s",
-                           name, kinds[*ret].flag, kinds[kind].flag);
-        *ret = kind;
-    }
+    /* Scripts rely on what a name meant in release 0.5, which knew neither members nor short names. */
+    TRY(find_only_kind(s, name, had_meaning, ret, err));
+    if (*ret == REVOKE_KIND_COUNT)
+        TRY(find_only_kind(s, name, revoke_names_is_key, ret, err));
 
     if (*ret != REVOKE_KIND_COUNT)
         return 0;
-    return err_set(err, ERR_NOT_FOUND,
-                   "nothing was revoked, because no workload, node, approver, signer or build has the name '%.70s'. "
-                   "`enfilade device list` and `enfilade network status` show the names. A hash needs --standing or "
-                   "--pcr11, and the key of a holder or an owner is replaced with `enfilade plan`",
-                   name);
+    return err_set(
+        err, ERR_NOT_FOUND,
+        "nothing was revoked, because no workload, node, member, approver, signer or build has the name '%.70s'. "
+        "`enfilade device list` and `enfilade network status` show the names. A hash needs --standing or "
+        "--pcr11, and an administrator's key is replaced with `enfilade plan`",
+        name);
+}
+
+static const char *find_other_meaning(const struct shelf *s, enum revoke_kind kind, const char *name)
+{
+    for (enum revoke_kind other = 0; other < REVOKE_KIND_COUNT; other++) {
+        const bool is_one_a_member = (kind == REVOKE_MEMBER) != (other == REVOKE_MEMBER);
+        if (is_one_a_member && shelf_level(s) >= LEVEL_REVOKED_MEMBERS && revoke_names_is_key(s, other, name))
+            return kinds[other].flag;
+    }
+    return NULL;
 }
 
 static int resolve(const void *arguments, const struct shelf *s, const char *name, struct renew_changes *changes,
@@ -56,8 +86,15 @@ static int resolve(const void *arguments, const struct shelf *s, const char *nam
     TRY(find_kind(a, s, name, &kind, err));
     changes->are_devices_checked = !a->is_kind[REVOKE_WORKLOAD];
     *ret = (struct emergency_target){.kind = kinds[kind].word, .name = name, .option = kinds[kind].option};
+    ret->also = find_other_meaning(s, kind, name);
 
-    if (kinds[kind].remedy == NULL)
+    if (kind == REVOKE_MEMBER)
+        (void)snprintf(
+            ret->undo, sizeof(ret->undo),
+            "Its stored versions, logins and other signatures count until its key is removed with `enfilade "
+            "plan`. The root holders can undo this with `enfilade plan --lift-revocation member/%.250s --sign`.",
+            name);
+    else if (kinds[kind].remedy == NULL)
         (void)snprintf(ret->undo, sizeof(ret->undo),
                        "The root holders can undo this with `enfilade plan --lift-revocation %s%.70s --sign`.",
                        kind == REVOKE_WORKLOAD ? "workload/" : "", name);
@@ -83,6 +120,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_FLAG(struct arguments, is_kind[REVOKE_WORKLOAD], "workload", "NAME is a workload."),
     OPTION_FLAG(struct arguments, is_kind[REVOKE_NODE], "node", "NAME is a node."),
+    OPTION_FLAG(struct arguments, is_kind[REVOKE_MEMBER], "member",
+                "NAME is a holder or writer of a team, or its whole key."),
     OPTION_FLAG(struct arguments, is_kind[REVOKE_APPROVER], "approver", "NAME is an approver in a policy."),
     OPTION_FLAG(struct arguments, is_kind[REVOKE_SIGNER], "signer",
                 "NAME is a signer of builds or issuer keys, or its whole key."),
@@ -100,8 +139,8 @@ const struct command command_revoke = {
     COMMAND_OPTIONS(struct arguments, options),
     .description = "The nodes refuse what is revoked at once, even if secrets then no longer open. The command needs "
                    "the status key, and can be repeated. It finds out what NAME is, unless that is a hash or has two "
-                   "meanings.\n\n"
-                   "The root holders can undo the revocation of a workload or a node with `enfilade plan "
+                   "meanings. Without --member, NAME means a member only if it has no other meaning.\n\n"
+                   "The root holders can undo the revocation of a workload, a node or a member with `enfilade plan "
                    "--lift-revocation`. Other revocations cannot be lifted one by one. A revocation does not take back "
                    "a secret that was already opened, so replace those.",
     .example = "enfilade revoke web-1",

@@ -18,6 +18,7 @@
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/publish/document_files.h"
 #include "orchestrator/admin/publish/fault_tolerance.h"
+#include "orchestrator/admin/publish/lift_report.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
@@ -381,12 +382,15 @@ static struct document *find_before(const struct document *d, const char *out, c
     return old;
 }
 
-/* The text has only hashes of its parts, so the signer is shown the rows that changed. */
-static void say_changes(const struct document *d, const char *in, const char *out, const char *config)
+/* The text has only hashes of its parts, so the signer is shown the rows that changed. `s` may be NULL. */
+static void say_changes(const struct document *d, const struct shelf *s, const char *in, const char *out,
+                        const char *config)
 {
     struct err why = {0};
     struct document *old = find_before(d, out, config);
     parts_search_near(d->parts, in);
+    if (d->type == DOCUMENT_STATUS)
+        lift_report_print(s, s != NULL ? shelf_last_status(s) : old, d);
 
     if (old != NULL && (d->parts != NULL || old->parts != NULL)) {
         fprintf(stderr, "enfilade: since version %" PRIu64 ":\n", old->version);
@@ -405,6 +409,7 @@ struct signing {
     bool is_offline, no_publish, allows_outage;
     struct buf file, note;
     struct document *document;
+    const struct shelf *shelf; /* NULL without a connected configuration */
 };
 
 static int sign_by(struct signing *g, const struct ed25519_signer *signer, const char *name, struct err *err)
@@ -417,7 +422,7 @@ static int sign_by(struct signing *g, const struct ed25519_signer *signer, const
     if (d->type == DOCUMENT_POLICY)
         TRY(fit_network(d, g->in, g->config, err));
     if (d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS)
-        say_changes(d, g->in, g->out, g->config);
+        say_changes(d, g->shelf, g->in, g->out, g->config);
 
     TRY(document_files_copy_parts(NULL, d->text, g->in, g->out, err));
     TRY(file_write(g->out, buf_view(&g->note), 0644, err));
@@ -462,6 +467,7 @@ static int sign_and_publish(struct signing *g, struct loader *l, struct err *err
     if (g->document->type == DOCUMENT_ROSTER && roster != NULL)
         TRY(remote_rosters_check_log_keys(l->remote, roster, g->document, err));
 
+    g->shelf = l->shelf;
     TRY(sign_by(g, &key->signer, name, err));
     if (l->remote == NULL || g->no_publish)
         return 0;

@@ -330,6 +330,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     c->halt_node_count = copy_list(c->halt_nodes, &g->halt_nodes);
     c->halt_policy_count = copy_list(c->halt_policies, &g->halt_policies);
     c->lifted_withdrawal_count = copy_list(c->lifted_withdrawals, &g->lifted);
+    c->lists_lifts = c->lift_halts || c->lift_revocations || c->lifted_withdrawal_count > 0;
 
     if (g->level != NULL)
         TRY(cli_value(text_u64(g->level, "--level", LEVEL_FIRST, LEVEL_NEWEST, &level, err), err));
@@ -358,6 +359,8 @@ static const struct command_option options[] = {
     OPTION_LIST(struct given, revoked[REVOKE_WORKLOAD], "revoke-device", "ID", "Revoke a workload."),
     OPTION_TEXT(struct given, table, "revoke-devices", "TABLE",
                 "Revoke any number of workloads: one id per line, or rows of `enfilade device list`."),
+    OPTION_LIST(struct given, revoked[REVOKE_MEMBER], "revoke-member", "NAME|KEY",
+                "Revoke a holder or writer of a team."),
     OPTION_LIST(struct given, revoked[REVOKE_APPROVER], "revoke-approver", "NAME", "Revoke an approver."),
     OPTION_LIST(struct given, revoked[REVOKE_STANDING], "revoke-standing", "HASH",
                 "Revoke a standing approval. `enfilade approve show` prints the hash."),
@@ -414,7 +417,7 @@ const struct command command_document_status = {
              "appears neither in the documents nor in the last status is refused. Revocations and halts carry over. A "
              "policy whose document is missing stays listed until it is halted.\n\n"
              "The --lift options and --compact also need the threshold of the root role: give --root-key, or use "
-             "`enfilade document sign` afterwards.\n\n"
+             "`enfilade document sign` afterwards. Both commands list what is lifted.\n\n"
              "A new version that would close a secret or break a quorum is held back: the status names the previous "
              "one, and a message explains why. Revocations, halts and withdrawals are still included, and the exit "
              "code is 0.\n\n" USER_KEY_HELP,

@@ -16,6 +16,7 @@
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/publish/capacity.h"
+#include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/diagnostics.h"
@@ -49,20 +50,38 @@ static int name_withdrawal(const struct document *status, const char *name, stru
     return 0;
 }
 
-/* A plain name that has both meanings is the node's, as it was before workloads could be lifted. */
-static int name_revocation(const struct document *status, const char *what, struct change_edit *edit, struct err *err)
+/* The status stores a member's revocation like a workload's. */
+static int name_member(const struct shelf *s, const char *name, struct change_edit *edit, struct err *err)
 {
+    edit->kind = CHANGE_LIFT_DEVICE;
+    TRY(members_find_id(shelf_root(s), name, edit->name, err));
+    if (revoked_check_device(shelf_last_status(s), bytes_str(edit->name), NULL) == 0)
+        return err_set(err, ERR_NOT_FOUND, "the member '%.70s' is not revoked", name);
+    return 0;
+}
+
+/* A plain name that has both meanings is the node's, as it was before workloads could be lifted. */
+static int name_revocation(const struct shelf *s, const char *what, struct change_edit *edit, struct err *err)
+{
+    const struct document *status = shelf_last_status(s);
     const char *slash = strchr(what, '/');
     const struct bytes kind = BYTES(what, slash != NULL ? (size_t)(slash - what) : 0);
+    if (bytes_is(kind, "member"))
+        return name_member(s, slash + 1, edit, err);
     if (slash != NULL && !bytes_is(kind, "node") && !bytes_is(kind, "workload"))
-        return err_set(err, ERR_USAGE, "--lift-revocation: give NAME, node/NAME or workload/NAME");
+        return err_set(err, ERR_USAGE, "--lift-revocation: give NAME, node/NAME, workload/NAME or member/NAME");
     if (slash != NULL)
         words_copy(edit->name, sizeof(edit->name), slash + 1);
 
-    const bool is_only_workload = !status_revokes(status, REVOKED_NODE, bytes_str(what)) &&
-                                  status_revokes(status, REVOKED_DEVICE, bytes_str(what));
-    if (slash != NULL ? bytes_is(kind, "workload") : is_only_workload)
+    const bool is_node = slash != NULL ? bytes_is(kind, "node") : status_revokes(status, REVOKED_NODE, bytes_str(what));
+    if (is_node)
+        return 0;
+
+    name_text id;
+    if (slash != NULL || status_revokes(status, REVOKED_DEVICE, bytes_str(what)))
         edit->kind = CHANGE_LIFT_DEVICE;
+    else if (members_find_id(shelf_root(s), what, id, NULL) != ERR_NOT_FOUND)
+        return name_member(s, what, edit, err);
     return 0;
 }
 
@@ -82,7 +101,7 @@ static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, s
         edits[i] = (struct change_edit){.kind = kind};
         words_copy(edits[i].name, sizeof(edits[i].name), lifts->at[i]);
         if (kind == CHANGE_LIFT_REVOCATION)
-            TRY(name_revocation(status, lifts->at[i], &edits[i], err));
+            TRY(name_revocation(d->base, lifts->at[i], &edits[i], err));
         if (kind == CHANGE_LIFT_WITHDRAWAL)
             TRY(name_withdrawal(status, lifts->at[i], &edits[i], err));
     }
@@ -483,8 +502,8 @@ static const struct command_option options[] = {
     OPTION_LIST(struct invocation, lifts, "lift-halt", "WHAT",
                 "Lift the halt of network, node/NAME or policy/NAME, without a FILE. Can be repeated."),
     OPTION_LIST(struct invocation, returning, "lift-revocation", "NAME",
-                "Let a removed or revoked node or workload come back, without a FILE. NAME may be written as node/NAME "
-                "or workload/NAME. Can be repeated."),
+                "Let a removed or revoked node or workload come back, or a revoked member of a team, without a FILE. "
+                "NAME may be written as node/NAME, workload/NAME or member/NAME. Can be repeated."),
     OPTION_FLAG(struct invocation, may_lose_log, "lose-log",
                 "Let a node come back even though its log may start over or fork."),
     OPTION_LIST(struct invocation, reopened, "lift-withdrawal", "NAME",

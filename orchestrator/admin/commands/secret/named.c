@@ -1,6 +1,7 @@
 /* named: what the subcommands of `enfilade secret` share. */
 #include "orchestrator/admin/commands/secret/named.h"
 #include "common/base/minmax.h"
+#include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
@@ -55,6 +56,12 @@ int named_own(const struct remote *r, const char *name, struct named *ret, struc
     *ret = make(r, name, team_of_key(root, name, key));
     if (!team_find_signer(root, ret->owner, name, key, &ret->by))
         return err_set(err, ERR_REVOKED, "your key has been removed from the team of '%s'", name);
+    if (revoked_check_member(shelf_last_status(r->shelf), key) == ERR_REVOKED)
+        return err_set(
+            err, ERR_REVOKED,
+            "your key has been revoked, so it cannot change '%s'. The administrators can replace it, or undo "
+            "that with `enfilade plan --lift-revocation`",
+            name);
     return 0;
 }
 

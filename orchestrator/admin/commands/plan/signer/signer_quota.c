@@ -19,14 +19,14 @@ static void search_owner(void *arg, struct document *d)
 }
 
 /* Policies go on listing a former owner, so that its secrets open. A request has no name, so a key that has left one of
- * its teams cannot make any. */
+ * its teams cannot make any. Neither can a revoked one, because a request has the effect of a record. */
 bool signer_quota_is_owner(const struct shelf *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     const struct document *root = shelf_root(s);
     struct owner_search search = {.key = key};
     shelf_each(s, search_owner, &search);
 
-    if (team_find_removal(root, key, "", key) != NULL)
+    if (team_find_removal(root, key, "", key) != NULL || revoked_check_member(shelf_last_status(s), key) == ERR_REVOKED)
         return false;
     return search.is_in_a_root ? team_has_member(&root->root, key, key, TEAM_HOLDER) : search.is_in_a_policy;
 }

@@ -1,0 +1,23 @@
+/* survey_members: says what each revoked member can still do. */
+#include "orchestrator/admin/commands/status/survey_members.h"
+#include "orchestrator/admin/commands/status/findings.h"
+#include "orchestrator/admin/publish/members.h"
+
+void survey_members_find(struct survey *s)
+{
+    const struct note_key *key;
+    for (size_t at = 0; (key = members_next_revoked(shelf_root(s->remote->shelf), s->status, &at)) != NULL;) {
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "the member %s is revoked and cannot put or remove secrets, but its stored versions, logins and "
+                     "other signatures still count; remove its key with `enfilade plan`",
+                     key->name);
+
+        /* Nodes copy whatever another node has stored. */
+        for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+            if (n->state != SURVEY_REVOKED && members_has_name(key, n->entry->operator_))
+                findings_add(s, SURVEY_WARNING, NULL,
+                             "the revoked member %s operates %s, and can still store versions through that node; "
+                             "revoke it too, unless only the key was stolen",
+                             key->name, n->entry->name);
+    }
+}
