@@ -50,7 +50,7 @@
  *       StatusGet.without_secrets = 2, TokenPublicGet.only_workers, TokenPublic.workers;
  *       a status's device ids that begin with `revoked.removed.`, a change's `remove-policy` and `same-policy`;
  *       a change's `inventory-parts`, `old-rows`, `new-rows` and `drop-devices`; ids that begin with `dropped.`
- *   6   release 0.6
+ *   6   release 0.6: a status's device ids that begin with `revoked.key.`, also in a change's `lift-device`
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -114,5 +114,7 @@
 #define LEVEL_CHANGE_ROWS 5u    /* a change carries rows of the inventory instead of its parts */
 #define LEVEL_DROPPED_KEYS 5u   /* the inventory may keep only the key and the name of a revoked workload */
 #define LEVEL_TCB 5u            /* policies may have the rules that follow the vendors' firmware updates */
+
+#define LEVEL_REVOKED_MEMBERS 6u /* the status may revoke a team's member */
 
 #endif

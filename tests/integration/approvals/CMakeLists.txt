@@ -8,3 +8,4 @@ if(BUILDS)
 endif()
 enf_test(approvals.approvals.quick PYTHON approvals_test.py LABELS integration quick excerpt TIMEOUT 300 ENV ${SHIFT} ${LIBRARY}
          ARGS --key-files-only two_people_approve one_says_no restart a_watcher_is_told a_release_train another_session forged_signature)
+enf_test(approvals.first_command PYTHON first_command_test.py TIMEOUT 300)

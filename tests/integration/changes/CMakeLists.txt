@@ -12,3 +12,4 @@ enf_test(changes.many_policies PYTHON many_policies_test.py TIMEOUT 1800 ENV COU
 if(LONG)
   enf_test(changes.many_policies_full PYTHON many_policies_test.py TIMEOUT 3600 ENV ENFILADE_FULL_SIZE=1 COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 endif()
+enf_test(changes.lift_all PYTHON lift_all_test.py TIMEOUT 300)

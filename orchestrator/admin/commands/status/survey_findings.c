@@ -18,6 +18,7 @@
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_builds.h"
 #include "orchestrator/admin/commands/status/survey_clock.h"
+#include "orchestrator/admin/commands/status/survey_members.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/commands/status/survey_workloads.h"
 #include "orchestrator/admin/join/join_device.h"
@@ -529,6 +530,7 @@ int survey_findings_take(struct survey *s, struct err *err)
         find_link_faults(s, &s->nodes[i]);
     find_policy_gaps(s);
     survey_builds_find(s);
+    survey_members_find(s);
     find_missing_certificates(s);
     find_change_faults(s);
     find_low_capacity(s);
