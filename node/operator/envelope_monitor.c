@@ -5,6 +5,7 @@
 #include "common/base/log.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_archive.h"
+#include "common/documents/team_lines.h"
 #include "node/documents/record_store.h"
 #include "node/operator/envelope_scan.h"
 #include "node/operator/margins.h"
@@ -46,6 +47,15 @@ static bool receives_renewals(const struct node_config *c)
            access(path, F_OK) == 0;
 }
 
+/* A writer renews nothing, so this keeps one more envelope of a version. It shows who has chosen the version's rules.
+ */
+static bool is_from_writer(struct store_txn *t, const struct envelope_record *record)
+{
+    static const char line[] = "\n" SIGNED_BY_LINE "writer ";
+    struct bytes note;
+    return envelope_store_note(t, record->hash, &note) == 0 && memmem(note.p, note.len, line, sizeof(line) - 1) != NULL;
+}
+
 static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const struct envelope_record *record,
                                            enum envelope_rank rank)
 {
@@ -55,7 +65,7 @@ static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const
 
     const bool has_expired = record->expires_ms <= r->summary.now_ms &&
                              r->steady_ms >= node_steady_needed_ms(record->expires_ms - record->issued_ms);
-    if (rank == ENVELOPE_RANK_RENEWED && has_expired)
+    if (rank == ENVELOPE_RANK_RENEWED && has_expired && !is_from_writer(t, record))
         return ENVELOPE_SCAN_DELETE;
 
     if (rank != ENVELOPE_RANK_RENEWED && record_store_is_current(t, r->status, record)) {
