@@ -15,14 +15,15 @@
 #include <unistd.h>
 
 #define OUTPUT_MAX ((size_t)16 * 1024 * 1024)
-#define WORDS_MAX 20
+#define WORDS_MAX 21
 
 DEFINE_CLEANUP_POINTER(json_t, json_decref)
 
 struct command {
     const char *name, *config, *owner_key, *policy, *operation, *weakest, *expires;
     bool json, allows_outage, is_rotation;
-    json_t *rows; /* the current versions, and then the removed ones, newest first */
+    json_t *rows;  /* the current versions, and then the removed ones, newest first */
+    json_t *rules; /* of `secret put --dry-run` */
     struct wrapping_key_id id;
     struct secret *value;
 };
@@ -57,7 +58,7 @@ static const char *find_enfilade(char room[PATH_MAX])
     return "enfilade";
 }
 
-/* Returns as key_command does. */
+/* Returns as key_command does. Without input, the program shares our stdin, so that it can ask a question. */
 static int run(const struct command *c, struct words w, struct bytes input, struct buf *output, struct err *err)
 {
     char room[PATH_MAX];
@@ -66,14 +67,25 @@ static int run(const struct command *c, struct words w, struct bytes input, stru
     add_option(&w, "--config", c->config);
     add_option(&w, "--key", c->owner_key);
 
-    int rc = subprocess_capture((struct subprocess_options){.words = w.at, .has_input_pipe = true, .input = input},
-                                output, &status, err);
+    const struct subprocess_options options = {.words = w.at, .has_input_pipe = input.len > 0, .input = input};
+    int rc = subprocess_capture(options, output, &status, err);
 
     if (rc != 0)
         return err_wrap(err, rc, "`enfilade`, which must be installed too");
     if (!WIFEXITED(status))
         return err_set(err, ERR_IO, "`enfilade secret %s` did not finish", w.at[2]);
     return WEXITSTATUS(status);
+}
+
+/* *ret stays NULL if the output is no JSON. */
+static int run_for_json(const struct command *c, struct words w, json_t **ret, struct err *err)
+{
+    CLEANUP(buf_done) struct buf output;
+    buf_init(&output, OUTPUT_MAX);
+    TRY(run(c, w, BYTES_NONE, &output, err));
+    if (output.len > 0)
+        *ret = json_loadb((const char *)output.p, output.len, 0, NULL);
+    return 0;
 }
 
 /* ---- the previous key */
@@ -91,31 +103,40 @@ static int list(struct command *c, bool is_of_removed, struct err *err)
     if (is_of_removed)
         w.at[w.count++] = "--removed";
 
-    CLEANUP(buf_done) struct buf output;
-    buf_init(&output, OUTPUT_MAX);
-    TRY(run(c, w, BYTES_NONE, &output, err));
-
     CLEANUP_POINTER(json_decref) json_t *listing = NULL;
-    if (output.len > 0)
-        listing = json_loadb((const char *)output.p, output.len, 0, NULL);
+    TRY(run_for_json(c, w, &listing, err));
     if (json_array_extend(c->rows, json_object_get(listing, is_of_removed ? "removed" : "secrets")) != 0)
         return err_set(err, ERR_CONFIG, "`enfilade secret list` printed no list: install the same release of both");
     return 0;
 }
 
-/* NAME/ID is a new secret and so inherits nothing, but it must not be easier to open than NAME. */
-static int inherit(struct command *c, const json_t *previous, struct err *err)
+static struct words put_words(const struct command *c, const char *name)
 {
-    if (json_object_get(previous, "weakest") == NULL)
-        return err_set(err, ERR_CONFIG, "`enfilade` is older than enfilade-bridge: install the same release of both");
-    if (is_given(c->policy) && !str_equal(c->policy, text_of(previous, "policy")))
-        return 0;
+    struct words w = {{"enfilade", "secret", "put", name}, 4};
+    add_option(&w, "--policy", c->policy);
+    add_option(&w, "--operation", c->operation);
+    add_option(&w, "--weakest", c->weakest);
+    add_option(&w, "--expires", c->expires);
+    if (c->allows_outage)
+        w.at[w.count++] = "--allow-outage";
+    if (c->json)
+        w.at[w.count++] = "--json";
+    return w;
+}
 
-    c->policy = text_of(previous, "policy");
-    if (!is_given(c->operation))
-        c->operation = text_of(previous, "operation");
-    if (!is_given(c->weakest))
-        c->weakest = text_of(previous, "weakest");
+/* NAME/ID is a new secret and so inherits nothing, but it must not be easier to open than NAME. So `secret put` decides
+ * which rules NAME may inherit, and both get those. */
+static int inherit(struct command *c, struct err *err)
+{
+    struct words w = put_words(c, c->name);
+    w.at[w.count++] = "--dry-run";
+    TRY(run_for_json(c, w, &c->rules, err));
+
+    c->policy = text_of(c->rules, "policy");
+    c->operation = text_of(c->rules, "operation");
+    c->weakest = text_of(c->rules, "weakest");
+    if (!is_given(c->policy))
+        return err_set(err, ERR_CONFIG, "`enfilade secret put` printed no rules: install the same release of both");
     return 0;
 }
 
@@ -151,27 +172,16 @@ static int examine(struct command *c, struct err *err)
             "the secret '%s' exists and is not a key with a secret %s/ID, so nothing was stored. Choose "
             "another name. If a program has used it as a key, keep it, and see KEYS in `man enfilade-bridge`",
             c->name, c->name);
-    return inherit(c, previous, err);
+    return inherit(c, err);
 }
 
 /* ---- the new key */
 
 static int put(const struct command *c, const char *name, struct err *err)
 {
-    struct words w = {{"enfilade", "secret", "put", name}, 4};
     struct buf output;
-
-    add_option(&w, "--policy", c->policy);
-    add_option(&w, "--operation", c->operation);
-    add_option(&w, "--weakest", c->weakest);
-    add_option(&w, "--expires", c->expires);
-    if (c->allows_outage)
-        w.at[w.count++] = "--allow-outage";
-    if (c->json)
-        w.at[w.count++] = "--json";
-
     buf_init(&output, OUTPUT_MAX);
-    int rc = run(c, w, secret_borrow(c->value), &output, err);
+    int rc = run(c, put_words(c, name), secret_borrow(c->value), &output, err);
     if (rc == 0 && !c->json && output.len > 0)
         (void)fwrite(output.p, 1, output.len, stdout);
     buf_done(&output);
@@ -238,5 +248,6 @@ int key_command(int argc, char **argv, struct err *err)
 
     secret_free(c.value);
     json_decref(c.rows);
+    json_decref(c.rules);
     return rc;
 }

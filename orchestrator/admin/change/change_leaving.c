@@ -1,7 +1,6 @@
 /* change_leaving: compares the roster with the last roster of each complete change. */
 #include "orchestrator/admin/change/change_leaving.h"
 #include "common/admission/impact.h"
-#include "orchestrator/admin/change/change_pending.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,17 +15,13 @@ static void mark_removed(const struct change *c, const struct document *roster, 
     }
 }
 
-int change_leaving_find(struct remote *r, const struct document *roster, bool *ret_is_leaving, struct err *err)
+void change_leaving_find(const struct change_pending *pending, const struct document *roster, bool *ret_is_leaving)
 {
-    struct change_pending pending = {.count = 0};
-    int rc = change_pending_read(r, r->shelf, &pending, err);
-    for (size_t i = 0; rc == 0 && i < pending.count; i++) {
-        const enum change_state state = pending.at[i].progress.state;
+    for (size_t i = 0; i < pending->count; i++) {
+        const enum change_state state = pending->at[i].progress.state;
         if (state == CHANGE_READY || state == CHANGE_APPLYING)
-            mark_removed(pending.at[i].change, roster, ret_is_leaving);
+            mark_removed(pending->at[i].change, roster, ret_is_leaving);
     }
-    change_pending_done(&pending);
-    return rc;
 }
 
 /* Two syncs that give the same sum have seen the same pending items. */
@@ -56,11 +51,14 @@ int change_leaving_check(struct remote *r, const struct document *roster, const 
     bool *is_leaving = calloc(roster->roster.count + 1, sizeof(*is_leaving));
     struct impact_node *nodes = calloc(roster->roster.count + 1, sizeof(*nodes));
     bool stays_open = true;
-    if (is_leaving != NULL && nodes != NULL && change_leaving_find(r, roster, is_leaving, NULL) == 0) {
+    struct change_pending pending = {.count = 0};
+    if (is_leaving != NULL && nodes != NULL && change_pending_read(r, r->shelf, &pending, NULL) == 0) {
+        change_leaving_find(&pending, roster, is_leaving);
         for (size_t i = 0; i < roster->roster.count; i++)
             nodes[i].serves = remote_find(r, roster->roster.nodes[i].name) != NULL && !is_leaving[i];
         stays_open = impact_margin(&(struct impact_state){roster, shelf_last_status(r->shelf), nodes}, envelope) >= 0;
     }
+    change_pending_done(&pending);
     free(is_leaving);
     free(nodes);
 

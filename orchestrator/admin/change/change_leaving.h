@@ -2,13 +2,12 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_LEAVING_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_LEAVING_H
 
+#include "orchestrator/admin/change/change_pending.h"
 #include "orchestrator/admin/remote/remote.h"
 
-/* Sets ret_is_leaving[i] for each node of `roster` that a pending change with all its signatures removes. Call
- * remote_sync before it. A change that still lacks signatures does not count, because any owner can propose one.
- * Errors: those of change_pending_read. */
-MUST_CHECK int change_leaving_find(struct remote *r, const struct document *roster, bool *ret_is_leaving,
-                                   struct err *err);
+/* Sets ret_is_leaving[i] for each node of `roster` that a pending change with all its signatures removes. A
+ * change that still lacks signatures does not count, because any owner can propose one. */
+void change_leaving_find(const struct change_pending *pending, const struct document *roster, bool *ret_is_leaving);
 
 /* Call this after publishing an envelope that was sealed for `roster`, with the earlier result of change_leaving_find.
  * A change may have been signed in between, and the signer may have checked the secrets before this one arrived.

@@ -123,7 +123,7 @@ class Members(unittest.TestCase):
         w.put("frank", "shop/late", "kept")
         w.put("frank", "shop/spared", "spared")
         w.plan_removal("frank")
-        w.put("frank", "shop/late", "late")
+        w.put("frank", "shop/late", "late", "--allow-outage")
         w.on("frank", "secret", "rm", "shop/spared", "--yes")
 
         # This copy of the workload has the old root with Frank's late envelope and record, as a server of his would supply them.
@@ -182,7 +182,7 @@ class Members(unittest.TestCase):
         w.drop("ci")
         w.team.update(holders=["ivan"])
         w.plan("alice")
-        w.put("heidi", "shop/too-late", "value")
+        w.put("heidi", "shop/too-late", "value", "--allow-outage")
         w.sign("alice", "bob")
         w.settle()
         until(lambda: "set aside" not in w.on("alice", "network", "status", code=None).out, 20, "the status asks no holder to adopt it")
@@ -236,7 +236,7 @@ class Powers(unittest.TestCase):
         w.put("ci", "shop/db", "by ci")
 
         w.plan_removal("frank")
-        w.put("frank", "shop/db", "late")
+        w.put("frank", "shop/db", "late", "--allow-outage")
         w.on("carol", "recover", "export", "copies")
         w.sign("alice", "bob")
         w.settle()

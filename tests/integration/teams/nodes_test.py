@@ -41,7 +41,7 @@ class Removal(unittest.TestCase):
         w.on("heidi", "secret", "withdraw", "shop/spared", "--before", 2)
         w.plan_removal("frank")
 
-        w.put("frank", "shop/late", LARGE)
+        w.put("frank", "shop/late", LARGE, "--allow-outage")
         w.on("frank", "secret", "rm", "shop/spared", "--yes")
         envelope = w.envelope("shop/huge")
         huge = [w.copy_of(envelope, "frank", generation=HUGE), w.removal_of(envelope, "frank", HUGE + 1)]

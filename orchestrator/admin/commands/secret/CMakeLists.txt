@@ -4,8 +4,10 @@ target_sources(enfilade-admin PRIVATE
   edit.c
   edit_publish.c
   fence.c
+  inherited.c
   listing.c
   named.c
+  own_removal.c
   put.c
   put_plan.c
   put_version.c

@@ -18,6 +18,33 @@ int adopt_each_set_aside(struct remote *r, const uint8_t *owner, const uint8_t *
     return remote_batches_fetch(r, list.at, list.count, visit, arg, err);
 }
 
+static int keep_highest(void *highest, struct document *d, struct err *err)
+{
+    struct secret_version *v = highest;
+    (void)err;
+    if (d->type == DOCUMENT_ENVELOPE && d->version > v->generation)
+        *v = secret_version_of(d);
+    return 0;
+}
+
+int adopt_find_set_aside(struct remote *r, const struct named *n, const struct remote_secret *held, uint64_t *ret,
+                         struct err *err)
+{
+    struct secret_version highest = {0};
+    if (held->current == NULL)
+        TRY(adopt_each_set_aside(r, n->owner, n->id, keep_highest, &highest, err));
+
+    /* For a moment after a removal, a node still lists such a version with the others. */
+    if (held->current == NULL && held->list.count > 0) {
+        struct remote_envelope newest = held->list.at[0];
+        newest.is_set_aside = true;
+        TRY(remote_batches_fetch(r, &newest, 1, keep_highest, &highest, err));
+    }
+
+    *ret = secret_state_is_closed(&held->state, highest) ? 0 : highest.generation;
+    return 0;
+}
+
 static int keep(void *ret, struct document *d, struct err *err)
 {
     (void)err;

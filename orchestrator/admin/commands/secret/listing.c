@@ -21,7 +21,7 @@
 #include <string.h>
 
 #define OUTPUT_MAX ((size_t)1024 * 1024 * 1024)
-#define SET_ASIDE_MAX 256u
+#define SET_ASIDE_LISTED 256u /* by `list`; `history` has no limit */
 
 struct row {
     char name[SECRET_NAME_MAX + 1];
@@ -49,7 +49,7 @@ struct listing {
     const struct remote_envelopes *list; /* while the rows are collected */
     struct row *rows;                    /* first `count` readable versions, and then `closed_count` others */
     size_t count, closed_count, max;
-    struct document *set_aside[SET_ASIDE_MAX]; /* the first versions and records that need a holder */
+    struct document **set_aside; /* versions and records whose signer has left the team */
     size_t set_aside_count;
 };
 
@@ -182,24 +182,33 @@ static int fetch_rows(struct listing *l, const uint8_t *owner, struct remote_env
     return fetch_current(l, owner, held, err);
 }
 
-static bool needs_holder(const struct listing *l, const struct document *d)
+/* `history` has every version. Otherwise only what still needs a holder is shown. */
+static bool is_shown(const struct listing *l, const struct document *d)
 {
     if (d->type == DOCUMENT_RECORD)
         return l->name != NULL && d->version > l->secret.highest;
+
+    if (l->name != NULL)
+        return true;
 
     const struct envelope *e = &d->envelope;
     for (size_t i = 0; i < l->count; i++)
         if (memcmp(l->rows[i].id, e->id, sizeof(e->id)) == 0 && l->rows[i].version >= d->version)
             return false;
-    return is_listed(l, e, e->secret_name);
+    return l->set_aside_count < SET_ASIDE_LISTED && is_listed(l, e, e->secret_name);
 }
 
 static int add_set_aside(void *arg, struct document *d, struct err *err)
 {
     struct listing *l = arg;
-    (void)err;
-    if (l->set_aside_count < SET_ASIDE_MAX && needs_holder(l, d))
-        l->set_aside[l->set_aside_count++] = document_ref(d);
+    if (!is_shown(l, d))
+        return 0;
+
+    struct document **larger = realloc(l->set_aside, (l->set_aside_count + 1) * sizeof(struct document *));
+    if (larger == NULL)
+        return err_nomem(err);
+    l->set_aside = larger;
+    l->set_aside[l->set_aside_count++] = document_ref(d);
     return 0;
 }
 
@@ -339,6 +348,8 @@ static void write_set_aside_json(const struct listing *l, struct json *j)
         json_text(j, "type", document_type_name(d->type));
         json_number(j, "version", d->version);
         json_text(j, "signer", signer_of(l, d));
+        if (d->type == DOCUMENT_ENVELOPE)
+            json_text(j, "policy", d->envelope.policy_name);
         json_text(j, "issued", issued);
         json_close(j, '}');
     }
@@ -359,9 +370,10 @@ static void write_set_aside(const struct listing *l, const struct document *d, s
                    issued, name);
     else
         buf_printf(out,
-                   "their version %" PRIu64 " of %s, dated %s, is set aside. A holder can put a new value, or run "
+                   "their version %" PRIu64
+                   " of %s, dated %s, is set aside. It has policy %s. A holder can put a new value, or run "
                    "`enfilade secret restore %s --adopt %" PRIu64 "`.\n",
-                   d->version, name, issued, name, d->version);
+                   d->version, name, issued, d->envelope.policy_name, name, d->version);
 }
 
 static int write_access(const struct listing *l, struct json *j, struct buf *out, struct err *err)
@@ -535,6 +547,7 @@ static int print_listing(struct listing *l, struct err *err)
 
     for (size_t i = 0; i < l->set_aside_count; i++)
         document_unref(l->set_aside[i]);
+    free(l->set_aside);
     free(l->rows);
     remote_secret_done(&l->secret);
     remote_close(l->remote);
@@ -599,7 +612,7 @@ static const struct command_option history_options[] = {NAMED_ROWS(struct listin
 
 static const char history_description[] =
     "Removed and withdrawn versions follow, with the time until which they can be restored. Numbers may have gaps. In "
-    "JSON, each version has its `signer`, and `set_aside` lists up to 256 versions and records whose signer has left "
+    "JSON, each version has its `signer`, and `set_aside` lists the versions and records whose signer has left "
     "the team.";
 static const char history_exit_codes[] =
     "0 done, 1 internal, 2 usage or no such secret, 3 the nodes do not know your key, 4 too few nodes answer.";

@@ -19,7 +19,7 @@ struct named_options {
     OPTION_CONFIG(type, o.config), OPTION_JSON(type, o.json)
 #define NAMED_OUTAGE_ROW(type, flag) \
     OPTION_FLAG(type, flag, "allow-outage", "Sign for a team even if workloads before release 0.5, which trust only " \
-                "its first key, can then no longer open the secret.")
+                "its first key, can then no longer open the secret, or if a pending change removes your key.")
 /* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
 

@@ -15,7 +15,7 @@ enum { EXIT_STORED = 6, EXIT_UNKNOWN = 7 };
 struct put_command {
     struct named_options options;
     const char *from, *expires, *if_version, *key_reference, *random;
-    bool if_absent, is_text;
+    bool if_absent, is_text, is_dry_run;
     uint64_t random_len;        /* from random */
     struct token_key token_key; /* from key_reference */
     struct put put;
@@ -32,7 +32,9 @@ static int require_new_name(struct put *p, struct err *err)
             "; to keep it, add --if-absent",
             p->name, held->current->version);
 
-    if (held->count == 0 && shelf_level(p->remote->shelf) >= LEVEL_OWNER_RECORDS)
+    if (held->count > 0)
+        return put_version_check_set_aside(p, held, err);
+    if (shelf_level(p->remote->shelf) >= LEVEL_OWNER_RECORDS)
         p->condition = PUT_IF_VERSION; /* with 0, so that only one of two such commands succeeds */
     return 0;
 }
@@ -60,8 +62,13 @@ static int store(struct put_command *c, struct err *err)
     if (c->random != NULL && p->condition == PUT_ALWAYS)
         TRY(require_new_name(p, err));
     TRY(put_version_check_condition(p, err));
+    TRY(put_version_check_rules(p, err));
 
     uint64_t planned_ms = clock_system_monotonic_ms();
+    TRY(inherited_confirm(&p->notice.needs_answer, err));
+    if (c->is_dry_run)
+        return 0;
+
     TRY(get_value(c, err));
     if (clock_system_monotonic_ms() - planned_ms > PLAN_FRESH_MS)
         TRY(put_version_plan(p, err));
@@ -97,6 +104,18 @@ static void write_json(const struct put *p, struct buf *out)
     json_close(&j, ']');
 
     named_report_missing(p->remote, "the new version", &j);
+    json_close(&j, '}');
+}
+
+static void write_rules(const struct put *p, struct buf *out)
+{
+    const struct policy *policy = &p->plan.policy->policy;
+    struct json j;
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    json_text(&j, "policy", policy->name);
+    json_text(&j, "operation", p->plan.operation);
+    json_text(&j, "weakest", policy->templates[0].name[0] != '\0' ? p->plan.stages[0].template : "");
     json_close(&j, '}');
 }
 
@@ -219,7 +238,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct buf out;
     buf_init(&out, OUTPUT_MAX);
     int rc = store(c, err);
-    if (rc == 0) {
+    if (rc == 0 && c->is_dry_run) {
+        write_rules(p, &out);
+    } else if (rc == 0) {
         if (c->options.json)
             write_json(p, &out);
         else
@@ -238,7 +259,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         write_kept(p, c->options.json, &out);
 
     int exit_code = rc == 0 || is_kept ? cli_print(&out) : fail(p, c->options.json, err);
-    if (rc == 0 && exit_code != EXIT_DONE) /* only the output has failed */
+    if (rc == 0 && exit_code != EXIT_DONE && !c->is_dry_run) /* only the output has failed */
         exit_code = EXIT_STORED;
 
     buf_done(&out);
@@ -269,6 +290,9 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct put_command, if_absent, "if-absent",
                 "Like --if-version 0, but succeed without storing anything if the secret exists. It warns if that has "
                 "another --policy, --operation or --weakest than you give."),
+    OPTION_FLAG(
+        struct put_command, is_dry_run, "dry-run",
+        "Read and store no value. Print the policy, operation and weakest template that it would get, as JSON."),
     NAMED_OUTAGE_ROW(struct put_command, put.allows_outage),
     NAMED_ROWS(struct put_command, options),
 };
@@ -278,7 +302,9 @@ static const char description[] =
     "ends with a newline, begins with a byte order mark or is only white space. If stdin is a terminal, the command "
     "asks for one line and does not show it. It chooses nodes that satisfy the policy, with spares, and returns when "
     "they have the new version. Older versions stay readable until you withdraw them. A new version keeps the policy, "
-    "operation and weakest template of the previous one, unless you give others.\n"
+    "operation and weakest template of the previous one, unless you give others. If only a writer has chosen one of "
+    "them, a holder must give it. If another member has chosen it, and you have not put this name since, the "
+    "command warns, and on a terminal it asks.\n"
     "\n"
     "Two commands that run at once get different version numbers, and the higher one is current. A policy is used only "
     "if you or another holder of the prefix has signed its current version. A writer can store no version with weaker "
@@ -290,7 +316,7 @@ static const char description[] =
     "needs the configuration that `enfilade connect` writes.";
 static const char exit_codes[] =
     "0 stored, or it exists with --if-absent. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, old "
-    "workloads need --allow-outage, or "
+    "workloads or a pending removal of your key need --allow-outage, or "
     "the secret is not as --if-version, --if-absent or --random requires, 4 too few nodes answer, 5 integrity. 6 "
     "stored, but too few nodes are up to open it, or a change removes nodes that it needs. 7 unknown: too few nodes "
     "confirmed it, but it may take effect.";

@@ -4,7 +4,6 @@
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/change_leaving.h"
-#include "orchestrator/admin/change/change_pending.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/base/words.h"
@@ -139,7 +138,8 @@ static int probe_nodes(struct remote *r, struct put_plan *plan, struct err *err)
     if (plan->is_up == NULL || plan->has_failed_token == NULL || plan->is_leaving == NULL)
         return err_nomem(err);
 
-    TRY(change_leaving_find(r, plan->roster, plan->is_leaving, err));
+    TRY(own_removal_read(r, &plan->pending, err));
+    change_leaving_find(&plan->pending, plan->roster, plan->is_leaving);
 
     (void)remote_ask_all(r, &status_get, MESSAGE_STATUS, REMOTE_WAIT_MAJORITY);
     for (size_t i = 0; i < roster->count; i++) {
@@ -274,11 +274,17 @@ static int inherit(const struct remote *r, struct put_plan *plan, struct put_cho
         plan->warning = "this version keeps the rules of the one that you rolled back to, and a later one had others";
 
     bool has_templates = policy != NULL && policy->policy.templates[0].name[0] != '\0';
+    const char *only = NULL;
+    plan->inherits[PUT_RULE_POLICY] = c->policy == NULL && find_only_policy(r, plan, &only, NULL) == ERR_USAGE;
+    plan->inherits[PUT_RULE_OPERATION] = c->operation == NULL && policy != NULL && policy->policy.operation_count > 1;
+
     c->policy = previous->policy_name;
     if (c->operation == NULL)
         c->operation = previous->operation;
-    if (c->weakest == NULL && has_templates && previous->sharings[0].template[0] != '\0')
+    if (c->weakest == NULL && has_templates && previous->sharings[0].template[0] != '\0') {
         c->weakest = previous->sharings[0].template;
+        plan->inherits[PUT_RULE_WEAKEST] = policy->policy.template_count > 1;
+    }
     return 0;
 }
 
@@ -335,5 +341,6 @@ void put_plan_done(struct put_plan *plan)
     free(plan->has_failed_token);
     free(plan->is_leaving);
     remote_secret_done(&plan->held);
+    change_pending_done(&plan->pending);
     memset(plan, 0, sizeof(*plan));
 }

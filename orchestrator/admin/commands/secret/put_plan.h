@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_PUT_PLAN_H
 
 #include "orchestrator/admin/analysis/members.h"
-#include "orchestrator/admin/commands/secret/named.h"
+#include "orchestrator/admin/commands/secret/own_removal.h"
 #include "orchestrator/admin/commands/secret/token_key.h"
 
 struct put_choices { /* from the options; NULL: as in the previous version, or else the default */
@@ -12,12 +12,16 @@ struct put_choices { /* from the options; NULL: as in the previous version, or e
     const struct token_key *token_key; /* NULL: the version is a value */
 };
 
+enum put_rule { PUT_RULE_POLICY, PUT_RULE_OPERATION, PUT_RULE_WEAKEST, PUT_RULES };
+
 struct put_plan { /* a zeroed one is empty */
     struct named secret;
     struct document *policy, *roster, *status; /* references */
     bool *is_up, *has_failed_token; /* for each node of the roster; a node that was slow to answer has neither */
     bool *is_leaving;               /* likewise: a signed change removes it */
     struct remote_secret held;      /* from remote_secret_get_latest */
+    struct change_pending pending;  /* from own_removal_read */
+    bool inherits[PUT_RULES];       /* the rule is that of held.latest, and there are others to choose from */
     const char *warning;            /* how the rules of the new version and of an earlier one differ; or NULL */
     name_text operation;
     struct seal_stage stages[STAGES_ALL_MAX];

@@ -4,6 +4,7 @@
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/change/change_leaving.h"
+#include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_payload.h"
@@ -24,10 +25,23 @@ static int sync_and_plan(struct put *p, struct err *err)
 
 int put_version_plan(struct put *p, struct err *err)
 {
+    p->are_rules_checked = false;
     put_plan_ask_early(p->remote, p->name);
     int rc = sync_and_plan(p, err);
     remote_early_forget(p->remote);
     return rc;
+}
+
+int put_version_check_set_aside(struct put *p, const struct remote_secret *held, struct err *err)
+{
+    TRY(adopt_find_set_aside(p->remote, &p->plan.secret, held, &p->set_aside, err));
+    if (p->set_aside == 0 || p->set_aside == p->expected)
+        return 0;
+    return err_set(err, ERR_STALE,
+                   "'%s' has a version that is set aside, because its signer has left the team, and data may depend on "
+                   "it. A holder keeps it with `enfilade secret restore %s --adopt %" PRIu64 "`. To replace it, use "
+                   "`enfilade secret put` with --if-version %" PRIu64,
+                   p->name, p->name, p->set_aside, p->set_aside);
 }
 
 /* An earlier attempt of this command may have become current, and then takes the place of the expected version. */
@@ -37,7 +51,9 @@ static int check_condition(struct put *p, const struct remote_secret *held, stru
     const bool is_expected = current > 0 && (current == p->expected || current == p->unconfirmed);
     if (p->condition == PUT_ALWAYS || is_expected)
         return 0;
-    if (p->expected == 0 && held->count == 0)
+
+    TRY(put_version_check_set_aside(p, held, err));
+    if (p->set_aside > 0 || (p->expected == 0 && held->count == 0))
         return 0;
 
     if (p->condition == PUT_IF_ABSENT && current > 0)
@@ -58,9 +74,19 @@ int put_version_check_condition(struct put *p, struct err *err)
     return check_condition(p, &p->plan.held, err);
 }
 
+int put_version_check_rules(struct put *p, struct err *err)
+{
+    TRY(own_removal_check(p->remote, &p->plan.pending, p->plan.secret.owner, p->name, p->allows_outage, err));
+    if (!p->are_rules_checked)
+        TRY(inherited_check(p->remote, &p->plan, &p->notice, err));
+    p->are_rules_checked = true;
+    return 0;
+}
+
 int put_version_check_value(struct put *p, struct err *err)
 {
     const struct bytes head = BYTES(secret_borrow(p->value.head).p, p->value.len);
+    TRY(put_version_check_rules(p, err));
     TRY(access_subjects_check_name(&p->plan.policy->policy, p->name, err));
     TRY(named_check_outage(p->remote, &p->plan.secret, p->plan.held.current, p->allows_outage, err));
     return bridge_keys_check_put(p->remote, p->name, &p->plan.held, head, &p->bridge_key, err);
@@ -221,6 +247,8 @@ static int attempt(struct put *p, struct err *err)
     TRY(put_version_check_condition(p, err));
     if (p->unconfirmed == 0) /* otherwise it has passed, and would now find its own key in the way */
         TRY(put_version_check_value(p, err));
+    TRY(put_version_check_rules(p, err)); /* every attempt has a new plan, which may inherit other rules */
+    TRY(inherited_confirm(&p->notice.needs_answer, err));
 
     TRY(reserve(p, err));
     TRY(put_version_seal(p, err));

@@ -5,7 +5,7 @@
 #include "orchestrator/admin/analysis/secret_tolerance.h"
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/fence.h"
-#include "orchestrator/admin/commands/secret/put_plan.h"
+#include "orchestrator/admin/commands/secret/inherited.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
 
 #define PUT_LIFETIME "3650d"
@@ -23,6 +23,7 @@ struct put {
     enum put_condition condition;
     uint64_t expected; /* the version that must be current, or 0 */
     bool is_quiet, allows_outage;
+    struct inherited_notice notice;
     struct value value; /* it may be opened after put_version_plan */
 
     /* The results. */
@@ -39,6 +40,8 @@ struct put {
 
     /* Private. */
     struct fence fence;
+    uint64_t set_aside;     /* from put_version_check_set_aside */
+    bool are_rules_checked; /* for this plan */
     struct bridge_keys_put bridge_key;
     size_t copy_count; /* of a payload outside the envelope; otherwise 0 */
 };
@@ -48,7 +51,12 @@ struct put {
 MUST_CHECK int put_version_plan(struct put *p, struct err *err);
 /* ERR_STALE if the plan shows that the condition does not hold. */
 MUST_CHECK int put_version_check_condition(struct put *p, struct err *err);
-/* ERR_USAGE if storing the value would lose a key of the bridge, and the errors of remote_old_workloads_check. */
+/* ERR_STALE if the secret has no current version, but one that is set aside and that `expected` does not name. */
+MUST_CHECK int put_version_check_set_aside(struct put *p, const struct remote_secret *held, struct err *err);
+/* Makes the checks that need no value: own_removal_check and inherited_check. */
+MUST_CHECK int put_version_check_rules(struct put *p, struct err *err);
+/* Calls put_version_check_rules. Also ERR_USAGE if storing the value would lose a key of the bridge, and the errors of
+ * remote_old_workloads_check. */
 MUST_CHECK int put_version_check_value(struct put *p, struct err *err);
 /* Makes those checks, reserves a number, seals and publishes. It tries again while other commands are in the way. */
 MUST_CHECK int put_version_store(struct put *p, struct err *err);

@@ -329,8 +329,8 @@ static const char description[] =
     "innermost key as the file spells it. In an error, stored is `no` or `some`.";
 static const char exit_codes[] =
     "0 every entry is stored, kept or skipped. Nothing was stored: 1 internal, 2 usage or a bad entry, 3 a name or the "
-    "policy is not yours, or a secret was removed or has other rules, 4 too few nodes answer, 5 integrity. 6 it "
-    "stopped after it may have stored some entries.";
+    "policy is not yours, your key is being removed, or a secret was removed, is set aside or has other rules, 4 too "
+    "few nodes answer, 5 integrity. 6 it stopped after it may have stored some entries.";
 
 const struct command command_secret_import = {
     .operands = "PREFIX [FILE]",

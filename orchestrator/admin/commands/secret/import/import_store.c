@@ -94,21 +94,28 @@ static int find_kept(struct import *im, struct err *err)
     return rc;
 }
 
+static bool is_listed(const struct remote_envelopes *list, const struct import_item *item)
+{
+    return list->count > 0 && bsearch(item->id, list->at, list->count, sizeof(*list->at), compare_id) != NULL;
+}
+
 static int find_used_names(struct import *im, struct err *err)
 {
     struct remote *r = im->settings.remote;
-    struct remote_envelopes list;
+    struct remote_envelopes list, set_aside = {.count = 0};
     bool has_any = false;
     int rc = remote_envelopes_list_prefix(r, im->owner, im->prefix, true, &list, err);
+    if (rc == 0)
+        rc = remote_envelopes_list_set_aside(r, im->owner, NULL, &set_aside, err);
     if (rc == 0) {
         for (struct import_item *item = im->items; item < im->items + im->entries->count; item++) {
-            item->is_alone =
-                remote_envelopes_record(&list, im->owner, item->id) != NULL ||
-                (list.count > 0 && bsearch(item->id, list.at, list.count, sizeof(*list.at), compare_id) != NULL);
+            item->is_alone = remote_envelopes_record(&list, im->owner, item->id) != NULL || is_listed(&list, item) ||
+                             is_listed(&set_aside, item);
             has_any = has_any || item->is_alone;
         }
     }
     remote_envelopes_done(&list);
+    remote_envelopes_done(&set_aside);
     TRY(rc);
 
     if (has_any && !im->replaces)
@@ -120,6 +127,7 @@ static int find_used_names(struct import *im, struct err *err)
 static int plan_alone(const struct import *im, struct import_item *item, struct put *p, struct err *err)
 {
     const struct remote_secret *held = &p->plan.held;
+    p->notice = item->notice;
     TRY(load(p, item, err));
     TRY(put_version_plan(p, err));
 
@@ -133,6 +141,8 @@ static int plan_alone(const struct import *im, struct import_item *item, struct 
         return 0;
     }
 
+    if (!im->replaces)
+        TRY(put_version_check_set_aside(p, held, err));
     if (held->count > 0 && !im->replaces)
         return err_set(err, ERR_STALE,
                        "this secret was removed. Restore it, or store the file's values with --replace");
@@ -141,11 +151,13 @@ static int plan_alone(const struct import *im, struct import_item *item, struct 
 }
 
 /* `shared` has the plan for all new secrets, once one of them has been checked. */
-static int check_item(const struct import *im, struct import_item *item, struct put *shared, struct err *err)
+static int check_item(struct import *im, struct import_item *item, struct put *shared, struct err *err)
 {
     if (item->is_alone) {
         struct put p = im->settings;
         int rc = plan_alone(im, item, &p, err);
+        im->needs_answer |= p.notice.needs_answer;
+        memcpy(item->notice.hash, p.notice.hash, HASH_LEN);
         put_version_done(&p);
         if (rc != 0)
             return err_wrap(err, rc, "%s", item->entry->name);
@@ -349,6 +361,8 @@ static int store_group(struct import *im, struct group *g, struct err *err)
 
 int import_store_all(struct import *im, struct err *err)
 {
+    TRY(inherited_confirm(&im->needs_answer, err));
+
     struct import_item *const end = im->items + im->entries->count;
     for (struct import_item *next = im->items; next < end;) {
         struct group g = {.count = 0};

@@ -15,6 +15,7 @@ struct import_item {
 
     /* Private. */
     uint8_t id[ENVELOPE_ID_LEN];
+    struct inherited_notice notice;
     bool is_alone;   /* the name has been used, so it is stored like a single `put` */
     bool is_scarce;  /* it is kept, but no majority has it yet */
     bool may_differ; /* one of its versions has other rules than the options name */
@@ -37,13 +38,15 @@ struct import {
     uint8_t owner[ED25519_PUBLIC_LEN];
     size_t total;
     uint64_t progress_ms;
+    bool needs_answer; /* one question covers the warnings about all items */
 };
 
 /* Syncs the remote, sets each item's action, and checks that it can be carried out. It stores nothing. Errors:
  * ERR_STALE unless `replaces` is set, if a secret is removed or has other rules than the choices name; and those of
  * put_version_plan and put_version_check_value. */
 MUST_CHECK int import_store_check(struct import *im, struct err *err);
-/* Carries out the actions. An item that another command has created meanwhile becomes IMPORT_KEEP. */
+/* Calls inherited_confirm, and carries out the actions. An item that another command has created meanwhile becomes
+ * IMPORT_KEEP. */
 MUST_CHECK int import_store_all(struct import *im, struct err *err);
 void import_store_done(struct import *im);
 
