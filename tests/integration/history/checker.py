@@ -4,7 +4,10 @@
 A read may return the result of a write that began before the read ended, unless an acknowledged write replaced that result before the
 read began. A write replaces those that ended before it began, and a put also replaces the puts with lower versions. A write that failed
 with an unknown outcome may take effect at any time, but the writes after it replace it like any other. A write that was reported as not
-done has no effect. So an acknowledged value is never lost, replaced by an older one, or brought back unless its owner asked for that."""
+done has no effect. So an acknowledged value is never lost, replaced by an older one, or brought back unless its owner asked for that.
+
+In a team, a put that overlaps the plan of its signer's removal counts as one with an unknown outcome. A value opens only under the policy
+that its signer gave or was shown. If there is none, that of the signer's previous put of the name counts."""
 import dataclasses
 import math
 
@@ -15,7 +18,7 @@ OK, NOT_DONE, UNKNOWN = "ok", "not done", "unknown"
 
 @dataclasses.dataclass(eq=False)
 class Operation:
-    kind: str  # one of WRITES, "get", "get-version", "reseal" or "publish"
+    kind: str  # one of WRITES, "get", "get-version", "reseal", "publish", or the "plan" that removes its `signer`
     name: str
     start: float
     end: float = math.inf
@@ -24,16 +27,18 @@ class Operation:
     version: int = 0  # of an acknowledged put, or the one that a command named
     expects: str | None = None  # of a put with --if-version: the value of that version, or ABSENT for 0
     said: str = ""
+    signer: str = ""  # in a team
+    policy: str = ""  # the one that a put gave or was shown, or under which a read opened the value
 
     def __str__(self):
         condition = f" if {self.expects}" if self.expects else ""
         return (f"{self.start:7.2f} to {self.end:7.2f}  {self.kind} {self.name} {self.value} v{self.version}{condition}: "
-                f"{self.outcome} {self.said}")
+                f"{self.outcome} {self.signer} {self.policy} {self.said}")
 
 
 @dataclasses.dataclass
 class Violation:
-    kind: str  # lost, older, resurrected, invented, or condition
+    kind: str  # lost, older, resurrected, invented, exposed, or condition
     operation: Operation
 
     def __str__(self):
@@ -90,6 +95,19 @@ class Register:
             return "invented"
         return "resurrected" if possible == {ABSENT} else "older"
 
+    def judge_policy(self, get):
+        put = next((one for one in self.puts if one.value == get.value), None)
+        if not get.policy or not put:
+            return None
+
+        accepted = set()
+        own = [one for one in self.puts if one.signer == put.signer and one.policy and one.start <= put.start]
+        for one in sorted(own, key=lambda one: -one.start):
+            accepted.add(one.policy)
+            if one.outcome == OK or one is put:
+                break
+        return None if get.policy in accepted else "exposed"
+
     def judge_get_version(self, get):
         """A version keeps its value, and only a removal makes it unreadable."""
         put = next(one for one in self.puts if one.version == get.version)
@@ -120,7 +138,7 @@ class Register:
         if operation.outcome != OK:
             return None
         if operation.kind == "get":
-            return self.judge_get(operation)
+            return self.judge_get(operation) or self.judge_policy(operation)
         if operation.kind == "get-version":
             return self.judge_get_version(operation)
         if operation.kind != "put":
@@ -130,8 +148,14 @@ class Register:
         return self.judge_condition(operation) if operation.expects else None
 
 
+def may_be_taken_back(put, history):
+    plans = [one for one in history if one.kind == "plan" and one.signer == put.signer]
+    return put.kind == "put" and put.outcome == OK and any(put.start < plan.end and plan.start < put.end for plan in plans)
+
+
 def check(history):
     """Returns the violations in a list of operations."""
+    history = [dataclasses.replace(one, outcome=UNKNOWN) if may_be_taken_back(one, history) else one for one in history]
     violations = []
     for name in sorted({one.name for one in history}):
         register = Register([one for one in history if one.name == name])

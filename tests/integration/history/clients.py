@@ -42,10 +42,13 @@ class Client:
         del given["operations"]
         self.config.write_text(yaml.safe_dump(given, width=1000, sort_keys=False))
 
+    def run(self, *arguments, **how):
+        return self.owner.run(*arguments, **how)
+
     def record(self, operation, *arguments, stdin=b""):
         """Runs `enfilade …`, and returns its result."""
         self.history.operations.append(operation)
-        done = self.owner.run(*arguments, code=None, stdin=stdin)
+        done = self.run(*arguments, code=None, stdin=stdin)
         operation.end, operation.said = self.history.now(), done.err.strip()[-300:]
         assert 0 <= done.code and done.code != 1, f"{operation}: exit code {done.code}"
         is_not_done = done.code in NOT_DONE_CODES or re.search(r'"stored": ?"no"', done.err)

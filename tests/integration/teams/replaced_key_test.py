@@ -1,0 +1,114 @@
+#!/usr/bin/python3
+# replaced_key_test: the removal of a member's key takes back no put, and a version that it sets aside is not overlooked.
+import hashlib
+import json
+import time
+import unittest
+
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
+
+import logins
+from teams import Teamed
+from world import until
+
+NODES = ("c1", "n1", "n2", "n3", "n4")
+
+
+class Team(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.w = Teamed("replaced", tpm=False)
+        cls.addClassCleanup(cls.w.close)
+
+    def error(self, who, name, *options):
+        error = json.loads(self.w.put(who, name, "refused", *options, "--json", code=3).err)
+        self.assertEqual(error["stored"], "no")
+        return error["text"]
+
+
+class Pending(Team):
+    def ask(self, node, who, *question):
+        with logins.Line(self.w, node) as line:
+            line.log_in(load_pem_private_key(next(self.w.home(who).rglob("key.pem")).read_bytes(), None))
+            return line.get(*question)
+
+    def test_only_a_removal_that_a_role_has_posted_stops_its_key(self):
+        w = self.w
+        w.put("ci", "shop/db", "first")
+        w.plan_removal("ci")
+        for options in ((), ("--if-version", 1), ("--random", 32, "--if-version", 1)):
+            self.assertIn(w.planned, self.error("ci", "shop/db", *options))
+        self.assertIn(w.planned, w.on("ci", "secret", "import", "shop/", stdin=b"NEW=1\n", code=3).err)
+        w.put("ci", "shop/db", "kept out", "--if-absent")
+        self.assertEqual(w.get("shop/db"), "first")
+        w.put("heidi", "shop/db", "by heidi")
+        self.assertEqual(w.on("ci", "secret", "import", "shop/", "--allow-outage", stdin=b"A=1\nB=2\n").err.count(w.planned), 1)
+
+        # The same change, as an owner without a role has posted it, and as only two nodes have it from an administrator.
+        topic = f"change/{w.planned}"
+        (body,) = [one["body"] for one in self.ask("n1", "alice", "ItemsGet", {"prefix": topic, "with_bodies": 1}, "Items")["items"]]
+        item = {"topic": topic, "body": body, "expires_ms": int(time.time() + 3600) * 1000}
+        w.kill("c1", ["signer"])  # it would copy the items
+        for node in NODES:
+            self.ask(node, "alice", "ItemDelete", {"topic": topic, "hash": hashlib.sha256(body).digest()}, "Posted")
+            self.assertEqual(self.ask(node, "alice" if node in ("n1", "n2") else "heidi", "ItemPut", {"item": item}, "Posted")["code"], 0)
+        self.assertIn(w.planned, w.on("ci", "change", "list").out)
+        self.assertEqual(w.put("ci", "shop/db", "second").err, "")
+
+        w.sign("bob")
+        self.assertIn(w.planned, self.error("ci", "shop/db"))
+        w.on("alice", "change", "cancel", w.planned)
+        self.assertEqual(w.put("ci", "shop/db", "third").err, "")
+
+        w.plan_removal("frank")
+        self.assertIn(w.planned, w.on("frank", "secret", "rollback", "shop/db", 1, code=3).err)
+        self.assertIn(w.planned, w.on("frank", "secret", "rm", "shop/db", "--yes").err)
+
+
+class SetAside(Team):
+    """Each name has one version, which CI's old key has put on a client that knew nothing of its removal."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        w = cls.w
+        w.connect("ci-2")
+        w.team["writers"].append("ci-2")
+        w.change("alice", "bob", "heidi", planner="alice")
+        w.plan_removal("ci")
+        for name in ("shop/key", "shop/replaced", "shop/hidden"):
+            w.put("ci", name, "data key", "--allow-outage")
+        w.sign("alice", "bob")
+        w.settle()
+        until(lambda: cls.set_aside("shop/hidden"), 10, "the nodes have set the versions aside")
+
+    @classmethod
+    def set_aside(cls, name):
+        done = cls.w.on("heidi", "secret", "history", name, "--json", code=None)
+        return done.code == 0 and [row["version"] for row in json.loads(done.out).get("set_aside", [])]
+
+    def test_a_name_with_such_a_version_is_not_new(self):
+        w = self.w
+        for options in (("--random", 32, "--if-absent"), ("--random", 32), ("--if-absent",), ("--if-version", 0)):
+            self.assertIn("--adopt 1", self.error("ci-2", "shop/key", *options))
+        self.assertIn("--adopt 1", w.on("ci-2", "secret", "import", "shop/", stdin=b"A=1\nKEY=2\n", code=3).err)
+        w.on("web-1", "secret", "get", "shop/a", code=2)
+
+        w.on("heidi", "secret", "restore", "shop/key", "--adopt", 1)
+        w.put("ci-2", "shop/key", "", "--random", 32, "--if-absent")
+        self.assertEqual(w.get("shop/key"), "data key")
+
+    def test_a_condition_that_names_it_replaces_it(self):
+        self.w.put("ci-2", "shop/replaced", "", "--random", 32, "--text", "--if-version", 1)
+        self.assertEqual(len(self.w.get("shop/replaced")), 32)
+
+    def test_history_lists_it_after_a_later_put(self):
+        w = self.w
+        w.put("ci-2", "shop/hidden", "later")
+        self.assertEqual(self.set_aside("shop/hidden"), [1])
+        w.on("heidi", "secret", "restore", "shop/hidden", "--adopt", 1)
+        self.assertEqual((w.get("shop/hidden"), w.on("web-1", "secret", "get", "shop/hidden", "--version", 1).out), ("later", "data key"))
+
+
+if __name__ == "__main__":
+    unittest.main()
