@@ -89,7 +89,8 @@ static int check_no_weaker(const struct node *n, struct store_txn *t, const stru
     return 0;
 }
 
-/* The newest version counts beside the current one, because the secret may have been removed or rolled back. */
+/* The newest version counts if the secret was removed, or if it is about to become current. It does not if a holder has
+ * rolled it back, because no version could match two policies. */
 static int compare_with_secret(const struct node *n, struct store_txn *t, const struct document *d, bool is_replica,
                                struct err *err)
 {
@@ -107,7 +108,8 @@ static int compare_with_secret(const struct node *n, struct store_txn *t, const 
     if (newest.generation == 0 && secret.state.number != 0 && !is_replica)
         return err_set(err, ERR_POLICY, "the secret was removed and deleted, so a holder must put it first");
 
-    if (newest.generation != 0)
+    const struct secret_version v = {newest.generation, newest.origin != 0 ? newest.origin : newest.generation};
+    if (newest.generation != 0 && (secret.best.generation == 0 || secret_state_prefers(&secret.state, v, secret.best)))
         TRY(check_no_weaker(n, t, e, newest.hash, err));
     if (secret.best.generation != 0)
         TRY(check_no_weaker(n, t, e, secret.hash, err));
