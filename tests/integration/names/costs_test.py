@@ -63,7 +63,7 @@ class Costs(unittest.TestCase):
             self.w.localnet("start", node)
             self.net.wait_until_caught_up()
             self.assertEqual(self.listed("few/")[0], few)
-        self.assertEqual(self.releases(), {5})
+        self.assertEqual(self.releases(), {6})
         self.net.person("status").run("document", "status", "--level", "4")
 
     def forget(self):
