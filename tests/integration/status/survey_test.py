@@ -74,8 +74,11 @@ class Healthy(Case):
                 watch.kill()
 
 
-class Partitioned(Case):
-    def test_an_isolated_node_does_not_close_secrets(self):
+@story
+class Failures(Case):
+    """The network recovers from each partition. The damage from step 6 on stays."""
+
+    def step_1_an_isolated_node_does_not_close_secrets(self):
         with self.s.unplugged("peers", "n4"):
             report = self.s.await_report(lambda r: r["nodes"]["n4"]["mirrors_connected"] == 0 and
                                          r["nodes"]["n1"]["mirrors_connected"] == 2, "n4 is isolated")
@@ -87,7 +90,7 @@ class Partitioned(Case):
             self.assertNotIn("cannot be opened", text)
             self.assertIn("shop/cards, owned by year.example/owner/shop, tolerates no further node failure", text)
 
-    def test_a_firewalled_first_stage_is_an_outage(self):
+    def step_2_a_firewalled_first_stage_is_an_outage(self):
         with self.s.unplugged("workloads", "n1", "n2"):
             self.assertEqual(self.w.enfilade("open", "unlock").code, 4)
             self.assertEqual(self.w.enfilade("network", "status").code, 0, "the view of this host alone")
@@ -97,7 +100,7 @@ class Partitioned(Case):
             self.assertRegex(self.watcher.run("network", "status", "--envelopes", code=4).out,
                              r"unlock \(\w+\), owned by year.example/owner/dba, cannot be opened: stage gate needs 1 of its 2 members and has 0")
 
-    def test_a_node_that_missed_a_status_lags(self):
+    def step_3_a_node_that_missed_a_status_lags(self):
         direct = replicas.Replicas(self.w)
         with self.s.unplugged("peers", "c1"):
             version = direct.version("c1", "status")
@@ -109,7 +112,7 @@ class Partitioned(Case):
             self.assertEqual((report["code"], report["nodes"]["c1"]["documents_state"]), (4, "behind"))
             self.assertIn(f"c1 lags behind: it has status {version} instead of {version + 2}", findings(report))
 
-    def test_without_a_majority_it_still_reports(self):
+    def step_4_without_a_majority_it_still_reports(self):
         with self.s.unplugged("workloads", "n1", "n3", "c1"):
             report = self.s.report()
             self.assertEqual((report["code"], report["has_majority"], len(report["secrets"])), (4, False, 3))
@@ -118,10 +121,7 @@ class Partitioned(Case):
             self.assertEqual((report["code"], report["state"]), (4, "outage"))
             self.assertIn("The secrets could not be listed", self.watcher.run("network", "status", code=4).out)
 
-
-@story
-class Damaged(Case):
-    def step_1_a_port_that_drops_everything_delays_the_report_only_once(self):
+    def step_5_a_port_that_drops_everything_delays_the_report_only_once(self):
         self.w.localnet("kill", "c1")
         with socket.create_server((self.w.address("c1"), world.PORT)):
             done = connected.assert_awaits_no_timeout(lambda: self.s.watcher.run("network", "status", code=4))
@@ -129,7 +129,7 @@ class Damaged(Case):
         self.w.localnet("start", "c1", env=self.s.environment("c1"))
         self.s.await_health()
 
-    def step_2_the_worst_of_many_secrets_is_found(self):
+    def step_6_the_worst_of_many_secrets_is_found(self):
         direct = replicas.Replicas(self.w)
         notes = [direct.envelope(number) for number in range(1100)]
         fragile = direct.text.replace("need: 1", "need: 2", 1)
@@ -143,13 +143,13 @@ class Damaged(Case):
         self.assertRegex(text, r"each of .* and \d{3,} more, owned by")
         self.assertLess(text.count("\n"), 60, text)
 
-    def step_3_a_halted_policy_closes_its_secrets(self):
+    def step_7_a_halted_policy_closes_its_secrets(self):
         self.s.net.person("status").run("document", "status", "--halt-policy", "plain")
         report = self.s.report()
         self.assertEqual(report["state"], "outage")
         self.assertIn("halted", report["secrets"][0]["reason"])
 
-    def step_4_two_texts_of_one_status_are_a_disagreement(self):
+    def step_8_two_texts_of_one_status_are_a_disagreement(self):
         direct = replicas.Replicas(self.w)
         (self.w.dir / "unplug-c1").write_text("peers")
         text = direct.next_text("n1", "status")
