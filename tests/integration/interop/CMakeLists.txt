@@ -2,5 +2,5 @@
 enf_test(interop.strangers PYTHON strangers_test.py TIMEOUT 1800)
 enf_test(interop.python_walk PYTHON python_walk_test.py TIMEOUT 600)
 enf_test(interop.receipts PYTHON receipts_test.py TIMEOUT 900 ENV ENFILADE_RECEIPTS=$<TARGET_FILE:receipts>)
-enf_test(interop.protocol_page PYTHON protocol_page_test.py TIMEOUT 180)
+enf_test(interop.protocol_page PYTHON protocol_page_test.py UNSANITIZED TIMEOUT 60)
 enf_test(interop.reference_client PYTHON reference_client_test.py)

@@ -1,10 +1,8 @@
 #!/usr/bin/python3
-# protocol_page_test: PROTOCOL.md is enough to write a client, and its tables match the code.
+# protocol_page_test: the tables of PROTOCOL.md match the code.
 import re
-import sys
 import unittest
 
-import load
 import world
 
 PAGE = (world.TOP / "proto/PROTOCOL.md").read_text()
@@ -43,28 +41,6 @@ class Tables(unittest.TestCase):
 
     def test_exporter_label(self):
         self.assertIn(re.search(r'EXPORTER_LABEL (".*")', source("common/walk/context.h"))[1], PAGE)
-
-
-class Client(unittest.TestCase):
-    def walk(self, w, operation, config):
-        text, device = w.config(config).read_text(), w.net / "devices/web-1"
-        envelope = re.search(r"envelope: ([0-9a-f]{32})", text)[1]
-        owner = re.search(r"^owner: (\w+)", (w.net / f"config/envelope-{envelope}.note").read_text(), re.M)[1]
-        return world.execute([sys.executable, "-I", world.TOP / "tests/vectors/python/page_client.py", "--network", "quickstart.example",
-                              "--root-hash", re.search(r"root_hash: (\w+)", text)[1], "--server", f"{w.address('c1')}:{world.PORT}",
-                              "--certificate", device / "device.pem", "--key", device / "device.key",
-                              "--operation", operation, "--envelope", envelope, "--owner", owner])
-
-    def test_it_opens_a_secret_and_understands_a_refusal(self):
-        w = world.World("page", start=False)
-        self.addCleanup(w.close)
-        load.add_operation(w, ["device: enrolled"])
-        w.localnet("start")
-        done = world.patiently(lambda: self.walk(w, "load", "load"), lambda done: "quorum" in done.err)
-        self.assertEqual((done.code, done.out), (0, "the secret of load"), done.err)
-        done = self.walk(w, "unlock-db", "client")  # asks for a TPM, which this client lacks
-        self.assertEqual((done.code, done.out), (3, ""), done.err)
-        self.assertIn("denied: evidence", done.err)
 
 
 if __name__ == "__main__":

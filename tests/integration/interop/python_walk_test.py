@@ -1,8 +1,11 @@
 #!/usr/bin/python3
-# python_walk_test: the Python program, which shares no code with ours, walks a whole chain against running nodes, and gets the secret.
-"""Negative control: both the program and the nodes refuse a link with one flipped bit."""
+# python_walk_test: two Python clients, which share no code with ours, walk a whole chain against running nodes, and get the secret.
+"""Negative control: both the reference client and the nodes refuse a link with one flipped bit."""
+import re
+import sys
 import unittest
 
+import load
 import world
 from enfilade_ref import client
 from enfilade_ref.refuse import Refused
@@ -55,8 +58,10 @@ def shown_with_a_flip(part):
 class PythonWalkTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = world.World("python")
+        cls.w = world.World("python", start=False)
         cls.addClassCleanup(cls.w.close)
+        load.add_operation(cls.w, ["device: enrolled"])
+        cls.w.localnet("start")
         cls.secret = (cls.w.dir / "secret.sha256").read_text().strip()
 
     def releases(self):
@@ -67,6 +72,16 @@ class PythonWalkTest(unittest.TestCase):
         said = []
         plain, _ = Walker(self.w.config(), session).walk("unlock-db", said.append)
         return sha256(plain).hex(), said
+
+    def page_walk(self, operation, config):
+        w = self.w
+        text, device = w.config(config).read_text(), w.net / "devices/web-1"
+        envelope = re.search(r"envelope: ([0-9a-f]{32})", text)[1]
+        owner = re.search(r"^owner: (\w+)", (w.net / f"config/envelope-{envelope}.note").read_text(), re.M)[1]
+        return world.execute([sys.executable, "-I", world.TOP / "tests/vectors/python/page_client.py", "--network", "quickstart.example",
+                              "--root-hash", re.search(r"root_hash: (\w+)", text)[1], "--server", f"{w.address('c1')}:{world.PORT}",
+                              "--certificate", device / "device.pem", "--key", device / "device.key",
+                              "--operation", operation, "--envelope", envelope, "--owner", owner])
 
     def step_1_the_program_walks(self):
         out, before = self.w.tmp / "secret", self.releases()
@@ -96,6 +111,13 @@ class PythonWalkTest(unittest.TestCase):
                 self.assertRaisesRegex((Refused, client.Denied), f"denies: ({REFUSED})", self.walk, shown_with_a_flip(part))
                 after = self.releases()
                 self.assertEqual(sum(after.values()) - sum(before.values()), 1, "the first door only")
+
+    def step_5_a_client_written_from_the_protocol_page_opens_a_secret_and_understands_a_refusal(self):
+        done = world.patiently(lambda: self.page_walk("load", "load"), lambda done: "quorum" in done.err)
+        self.assertEqual((done.code, done.out), (0, "the secret of load"), done.err)
+        done = self.page_walk("unlock-db", "client")  # asks for a TPM, which this client lacks
+        self.assertEqual((done.code, done.out), (3, ""), done.err)
+        self.assertIn("denied: evidence", done.err)
 
 
 if __name__ == "__main__":
