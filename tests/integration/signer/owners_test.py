@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # owners_test: whatever the owner dba stores, removes or proposes within its quota, the commands of the others work.
-"""The cases share one network of level 3, in which `secret rm` goes through the signer service."""
+"""The cases of each class share a network of level 3, in which `secret rm` goes through the signer service."""
 import contextlib
 import hashlib
 import itertools
@@ -64,7 +64,7 @@ class Case(unittest.TestCase):
         return error_name(line.get("ItemDelete", {"topic": topic, "hash": hashlib.sha256(body).digest()}, "Posted")["code"])
 
 
-class Items(Case):
+class Quotas(Case):
     def setUp(self):
         self.delete_all()
 
@@ -155,9 +155,7 @@ class Items(Case):
         self.assertEqual(self.delete(owner, "request/join"), "identity")
         self.assertIn("request/join", self.net.items("request/"))
 
-
-class Collateral(Case):
-    def test_an_owner_leaves_space_for_the_others(self):
+    def test_an_owner_leaves_space_for_the_collateral_of_others(self):
         """Anybody can make the certificates of a product that this release does not know, under a root of their own."""
         ca, chips = pki.Ca("nobody"), itertools.count(1)
 
