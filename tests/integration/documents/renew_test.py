@@ -81,16 +81,8 @@ class Renew(unittest.TestCase):
         self.assertRegex(done.err, f"envelope.* {wording.CANNOT_BE_RENEWED}: policy plain .* does not list the envelope's owner")
         self.assertEqual((done.code, self.version("status")), (4, before + 1), done.err)
 
-    def test_a_lifted_halt_stays_known(self):
-        """Renewals by the status key alone take the place of the status that the root role signed: who missed that one needs it."""
-        self.hold("status")
-        lifted = (self.w.net / "config/status.note").read_bytes()
-        self.w.jump(2 * DAY)
-        self.assertEqual(self.renew().code, 0)
-        self.assertEqual((self.w.net / "config/status-step.note").read_bytes(), lifted)
-
     def test_who_was_away_while_a_halt_was_lifted(self):
-        """Every status after the lifted one has the status key's signature alone, and was renewed by the timer."""
+        """Every status after the lifted one has the status key's signature alone, and was renewed by the timer. n3 needs the lifted one."""
         self.hold("status")
         sign = ("document", "status", "--config", self.operator, "--key", self.keys / "status.pem", "--name", "year.example/status", "--out",
                 self.w.net / "config/status.note")
@@ -99,9 +91,13 @@ class Renew(unittest.TestCase):
         self.w.spread()
         self.w.localnet("stop", "n3")
         self.w.run(*sign, "--lift-halts", "--root-key", self.w.net / "keys/root-a.pem", "--root-key", self.w.net / "keys/root-b.pem")
+        lifted = (self.w.net / "config/status.note").read_bytes()
         for _ in range(2):
             self.w.jump(2 * DAY)
-            self.assertIn("renewed status", self.renew().err)
+            done = self.renew()
+            self.assertEqual(done.code, 0, done.err)
+            self.assertIn("renewed status", done.err)
+            self.assertEqual((self.w.net / "config/status-step.note").read_bytes(), lifted)
         self.w.localnet("start", "n3")
         self.w.spread()
         until(lambda: self.w.enfilade("open", "unlock").out == "open sesame", 10, "n3 opens its stage")
