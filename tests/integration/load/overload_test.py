@@ -51,7 +51,7 @@ class Overload(unittest.TestCase):
             (self.folder / name).unlink()
         world.until(lambda: self.w.status()["n3"]["left_out"] == [], 10, "nothing is left out any more")
 
-    def test_losses_are_told_beforehand(self):
+    def test_a_node_that_refuses_everybody_says_why_and_the_signers_were_warned(self):
         bears_none = "policy plain tolerates no node failure: a confirmed entry needs 2 of its node's mirrors and has 2"
         self.assertIn(bears_none, self.w.init_result.err)
         sign = ["document", "sign", "--key", self.w.net / "keys/status.pem", "--name", "other", self.w.net / "config/policy-plain.note",
@@ -59,7 +59,6 @@ class Overload(unittest.TestCase):
         self.assertIn(bears_none, self.w.run(*sign, "--config", self.w.config()).err)
         self.assertIn("tolerates one node failure with 4 or more nodes", self.w.run(*sign).err)
 
-    def test_a_node_that_refuses_everybody_says_why(self):
         self.w.localnet("start")
         self.status_says(f"the network tolerates 0 {wording.MORE_FAILURES}", 0)
         self.w.localnet("stop", "n1")
