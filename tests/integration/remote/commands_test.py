@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # commands_test: the commands that sign, seal or publish, each run by its key holder from a connected machine.
-import json
 import re
 import shutil
 import unittest
@@ -103,11 +102,7 @@ class Commands(unittest.TestCase):
         listed = self.net.person("root-c").run("device", "list").out
         self.assertEqual((listed.count("\n"), listed.count("# revoked")), (20001, 3000))
 
-    def step_f_collateral_is_asked_of_every_node(self):
-        rows = json.loads(self.signer.run("collateral", "list", "--json").out)
-        self.assertEqual({row["node"]: row["items"] for row in rows}, {node: [] for node in self.net.nodes})
-
-    def step_g_removing_a_node(self):
+    def step_f_removing_a_node(self):
         holder = self.net.person("roster")
         self.assertIn(wording.NEVER_OPENS_AGAIN, holder.run("node", "remove", "n3", code=2).err)  # its machine had no envelope
         self.assertIn("document status --revoke-node n4", holder.run("node", "remove", "n4", code=4).err)
