@@ -199,6 +199,25 @@ bool team_has_member(const struct root *root, const uint8_t *team, const uint8_t
     return false;
 }
 
+size_t team_count_needed_lines(const struct root *root)
+{
+    const struct note_key *members[TEAM_MEMBERS_MAX];
+    size_t count = root->team_line_count;
+    for (size_t i = 0; i < root->owner_count; i++)
+        count += team_members(root, &root->owners[i], TEAM_HOLDER, members) +
+                 team_members(root, &root->owners[i], TEAM_WRITER, members);
+    return count;
+}
+
+void team_users_name(const char *prefix, bool is_of_former_owner, name_text ret)
+{
+    uint8_t hash[HASH_LEN];
+    char hex[HASH_LEN + 1];
+    sha256(bytes_str(prefix), hash);
+    hex_encode(BYTES(hash, HASH_LEN / 2), hex);
+    (void)snprintf(ret, sizeof(name_text), "%s%s", is_of_former_owner ? TEAM_ANY_FORMER_OWNER : "present/", hex);
+}
+
 /* ---- removals */
 
 static bool holds_name(const struct document *root, const uint8_t *team, const char *name, const uint8_t *key)

@@ -64,6 +64,14 @@ size_t team_members(const struct root *root, const struct root_owner *owner, enu
 bool team_has_member(const struct root *root, const uint8_t *team, const uint8_t key[ED25519_PUBLIC_LEN],
                      enum team_role role);
 
+/* Returns the root's lines about teams, and one more for each member, because that is what a removal takes. */
+size_t team_count_needed_lines(const struct root *root);
+
+/* Writes the name under which nodes remember who has opened the secrets of this prefix (HealthGet.users_of). The
+ * secrets that a former owner has put have another name, and TEAM_ANY_FORMER_OWNER covers those of all prefixes. */
+#define TEAM_ANY_FORMER_OWNER "former/"
+void team_users_name(const char *prefix, bool is_of_former_owner, name_text ret);
+
 /* ---- removals */
 
 /* Returns the removal that decides about this key's documents for the name, or NULL if they all count. That is the

@@ -5,7 +5,7 @@
 #include "common/documents/document.h"
 #include "orchestrator/cli/json.h"
 
-#define DIAGNOSTICS_OUTPUT_MAX ((size_t)64 << 20)
+#define DIAGNOSTICS_OUTPUT_MAX ((size_t)1 << 30)
 
 /* X(NAME, its word in JSON, its heading or NULL), in the order of the output. */
 #define TOPIC_TABLE(X)                                                                                                 \

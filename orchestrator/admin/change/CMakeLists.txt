@@ -29,6 +29,7 @@ target_sources(enf_admin PRIVATE
   describe_certificates.c
   describe_former.c
   describe_key.c
+  describe_leaver.c
   describe_owners.c
   describe_policy.c
   describe_root.c

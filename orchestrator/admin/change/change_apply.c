@@ -313,7 +313,7 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
     if ((skips & CHANGE_SKIP_REPAIR) == 0)
         TRY(change_repair_check_phase(r, s->change, a.phase, err));
     if ((skips & (CHANGE_SKIP_REPAIR | CHANGE_SKIP_GUARD)) == 0)
-        TRY(change_guard_check_phase(r, s->change, a.phase, err));
+        TRY(change_guard_check_phase(r, s, a.phase, err));
 
     const struct change_phase *phase = &s->change->phases[a.phase];
     struct buf *signed_notes = calloc(phase->document_count + 1, sizeof(*signed_notes));

@@ -58,8 +58,9 @@ static void add_edits(const struct change_phase *phase, struct status *s)
     }
 }
 
-int change_guard_ask(const struct change *c, size_t first, size_t end, const struct guard_question *q,
-                     struct guard_report *ret, struct err *err)
+/* If `signatures` is NULL, all owners are expected to sign. */
+static int ask(const struct change *c, const struct change_signatures *signatures, size_t first, size_t end,
+               const struct guard_question *q, struct guard_report *ret, struct err *err)
 {
     const struct document *live = shelf_last_status(q->documents->shelf);
     struct document status = *live;
@@ -72,9 +73,15 @@ int change_guard_ask(const struct change *c, size_t first, size_t end, const str
     size_t policy_count = 0;
     for (size_t i = 0; i < end - first; i++) {
         const struct change_phase *phase = &c->phases[first + i];
-        for (size_t k = 0; k < phase->document_count; k++)
-            if (phase->documents[k].next->type == DOCUMENT_POLICY)
-                s->policies[policy_count++] = phase->documents[k].next;
+        for (const struct change_document *d = phase->documents; d < phase->documents + phase->document_count; d++) {
+            if (d->next->type != DOCUMENT_POLICY)
+                continue;
+            const struct document *policy =
+                signatures != NULL ? change_signatures_policy(signatures, &phase->root->root, d, &memory) : d->next;
+            if (policy == NULL)
+                return err_nomem(err);
+            s->policies[policy_count++] = policy;
+        }
 
         if (q->counts_stops)
             add_edits(phase, &status.status);
@@ -89,6 +96,12 @@ int change_guard_ask(const struct change *c, size_t first, size_t end, const str
     whole.phase_count = end - first;
     whole.is_untrusted = true;
     return guard_check(&whole, ret, err);
+}
+
+int change_guard_ask(const struct change *c, size_t first, size_t end, const struct guard_question *q,
+                     struct guard_report *ret, struct err *err)
+{
+    return ask(c, NULL, first, end, q, ret, err);
 }
 
 /* ---- the list */
@@ -280,8 +293,17 @@ static bool locks_out_all(const struct change *c, size_t phase)
     return before->admits_enrolled_keys && !next->admits_enrolled_keys && next->device_ca_count == 0;
 }
 
-int change_guard_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err)
+static const char *advice_for(const struct change_signatures *s, const struct holding *h)
 {
+    for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++)
+        if (n->threshold == 0)
+            return "Have their holder sign the change too, or have";
+    return h->is_outage ? "Bring back the nodes that are down, or have" : "Have";
+}
+
+int change_guard_check_phase(struct remote *r, const struct change_signatures *s, size_t phase, struct err *err)
+{
+    const struct change *c = s->change;
     if (locks_out_all(c, phase))
         return err_set(err, ERR_BUSY,
                        "waiting, because no workload could connect without `admit_enrolled_keys` or a device CA. Plan "
@@ -296,7 +318,7 @@ int change_guard_check_phase(struct remote *r, const struct change *c, size_t ph
     struct guard_report report;
     struct holding h = {.change = c};
     struct guard_question q = {.documents = &live, .is_quiet = true, .on_version = hold_if_not_allowed, .arg = &h};
-    int rc = change_guard_ask(c, phase, phase + 1, &q, &report, err);
+    int rc = ask(c, s, phase, phase + 1, &q, &report, err);
     if (rc == 0 && report.unknown.code != 0)
         rc = err_set(err, ERR_BUSY,
                      "waiting, because the secrets could not be checked: %.400s. `enfilade change apply --" GUARD_OPTION
@@ -307,7 +329,7 @@ int change_guard_check_phase(struct remote *r, const struct change *c, size_t ph
                      "waiting, because step %zu would close versions that the change does not list: %zu, such as %s. %s"
                      " the owners store those secrets again and withdraw the older versions. To accept the loss, run "
                      "`enfilade change apply --" GUARD_OPTION "`",
-                     phase + 1, h.count, h.first, h.is_outage ? "Bring back the nodes that are down, or have" : "Have");
+                     phase + 1, h.count, h.first, advice_for(s, &h));
 
     guard_report_done(&report);
     loader_close(&live);

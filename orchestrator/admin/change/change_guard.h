@@ -9,7 +9,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_GUARD_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_GUARD_H
 
-#include "orchestrator/admin/change/change.h"
+#include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/guard/guard.h"
 
 /* Calls guard_check for the phases from `first` up to, but not including, `end`. The caller sets q->documents, and may
@@ -43,6 +43,7 @@ bool change_guard_must_check(const struct change *c, size_t phase);
 
 /* Call this before applying a phase. ERR_BUSY: it would close a version that the change does not allow, or the secrets
  * could not be checked. The message says what to do. */
-MUST_CHECK int change_guard_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err);
+MUST_CHECK int change_guard_check_phase(struct remote *r, const struct change_signatures *s, size_t phase,
+                                        struct err *err);
 
 #endif

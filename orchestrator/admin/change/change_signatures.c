@@ -100,6 +100,23 @@ static int add_role(struct change_signatures *s, const struct document *root, en
     return add_need(s, what, who, document, err);
 }
 
+/* Prefixes with one first key share their policies. Whoever has left one of those teams must not be needed for its
+ * policy, so a prefix that only such people hold may sign, but need not. The guard protects its secrets. */
+static bool is_held_by_leavers(const struct root *root, const struct root_owner *owner)
+{
+    const struct note_key *holders[TEAM_MEMBERS_MAX];
+    const size_t count = team_members(root, owner, TEAM_HOLDER, holders);
+    size_t leaver_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        bool has_left = false;
+        for (const struct team_line *line = root->team_lines; line < root->team_lines + root->team_line_count; line++)
+            has_left |= line->role == TEAM_REMOVED && change_keys_include(&owner->key, 1, line->team) &&
+                        change_keys_include(&line->key, 1, holders[i]->public) && change_team_exists(root, line);
+        leaver_count += has_left;
+    }
+    return leaver_count == count;
+}
+
 static int add_holders(struct change_signatures *s, const struct root *root, const struct root_owner *owner,
                        size_t document, struct err *err)
 {
@@ -113,26 +130,32 @@ static int add_holders(struct change_signatures *s, const struct root *root, con
 
     for (size_t i = 0; i < count; i++)
         who.keys[i] = *holders[i];
-    return add_need(s, count > 1 ? "holder" : "owner", &who, document, err);
+    if (document == NO_DOCUMENT || !is_held_by_leavers(root, owner))
+        return add_need(s, count > 1 ? "holder" : "owner", &who, document, err);
+
+    who.threshold = 0;
+    return add_need(s, "optional, for their own secrets", &who, document, err);
 }
 
-/* Each team of the owner's key signs with one of its holders. For any other prefix, or without one, the key signs. */
-static int add_owner(struct change_signatures *s, const struct root *root, struct note_key *owner, size_t document,
+/* Each team of the owner's key signs with one of its holders. For any other prefix, or without one, the key signs,
+ * unless it was removed, because nodes would then ignore its signature. */
+static int add_owner(struct change_signatures *s, const struct document *root, struct note_key *owner, size_t document,
                      struct err *err)
 {
     size_t prefix_count = 0, team_count = 0;
-    for (size_t i = 0; i < root->owner_count; i++) {
-        const struct root_owner *o = &root->owners[i];
+    for (size_t i = 0; i < root->root.owner_count; i++) {
+        const struct root_owner *o = &root->root.owners[i];
         if (!change_keys_include(&o->key, 1, owner->public))
             continue;
         prefix_count++;
-        if (!change_team_has_lines(root, o->key.public, o->prefix))
+        if (!change_team_has_lines(&root->root, o->key.public, o->prefix) && !is_held_by_leavers(&root->root, o))
             continue;
         team_count++;
-        TRY(add_holders(s, root, o, document, err));
+        TRY(add_holders(s, &root->root, o, document, err));
     }
 
-    if (team_count > 0 && team_count == prefix_count)
+    const bool has_ended = prefix_count == 0 && team_find_removal(root, owner->public, "", owner->public) != NULL;
+    if (has_ended || (team_count > 0 && team_count == prefix_count))
         return 0;
     return add_need(s, "owner", &(struct role_keys){1, owner, 1}, document, err);
 }
@@ -217,7 +240,7 @@ static int add_needs_of(struct change_signatures *s, const struct change_phase *
         if (d->before != NULL && d->before->version == d->next->version)
             return 0;
         for (size_t i = 0; i < d->next->policy.owner_count; i++)
-            TRY(add_owner(s, &phase->root->root, &d->next->policy.owners[i], number, err));
+            TRY(add_owner(s, phase->root, &d->next->policy.owners[i], number, err));
         return 0;
     case DOCUMENT_STATUS:
     case DOCUMENT_ENVELOPE:
@@ -459,6 +482,44 @@ void change_signatures_write_missing(const struct change_signatures *s, struct b
     }
 }
 
+static bool has_holder_signed(const struct change_signatures *s, const struct root *root, const struct root_owner *o)
+{
+    const struct note_key *holders[TEAM_MEMBERS_MAX];
+    const size_t count = team_members(root, o, TEAM_HOLDER, holders);
+    for (size_t i = 0; i < count; i++)
+        if (change_signatures_has(s, holders[i]->public))
+            return true;
+    return false;
+}
+
+const struct document *change_signatures_policy(const struct change_signatures *s, const struct root *root,
+                                                const struct change_document *d, struct arena *memory)
+{
+    const struct policy *planned = &d->next->policy;
+    if (d->before != NULL && d->before->version == d->next->version)
+        return d->next;
+
+    struct document *copy = arena_alloc(memory, 1, sizeof(*copy));
+    struct team_line *holders = arena_alloc(memory, planned->holder_count + 1, sizeof(*holders));
+    bool *owner_signed = arena_alloc(memory, planned->owner_count + 1, sizeof(*owner_signed));
+    if (copy == NULL || holders == NULL || owner_signed == NULL)
+        return NULL;
+
+    /* The planned policy has a holder for each prefix, which is enough for the secrets that have a name. */
+    size_t count = 0;
+    for (const struct team_line *h = planned->holders; h < planned->holders + planned->holder_count; h++)
+        if (has_holder_signed(s, root, secret_name_owner(root->owners, root->owner_count, h->prefix)))
+            holders[count++] = *h;
+    for (size_t i = 0; i < planned->owner_count; i++)
+        owner_signed[i] = planned->owner_signed[i] && change_signatures_has(s, planned->owners[i].public);
+
+    *copy = *d->next;
+    copy->policy.holders = holders;
+    copy->policy.holder_count = count;
+    copy->policy.owner_signed = owner_signed;
+    return copy;
+}
+
 const char *change_key_name(const char *network, const struct note_key *key)
 {
     size_t len = strlen(network);
@@ -472,9 +533,12 @@ static bool may_cancel(const struct change_signatures *s, const uint8_t key[ED25
 {
     const struct change *c = s->change;
     const struct root *before = &c->base_root->root, *after = &c->phases[c->phase_count - 1].root->root;
-    bool may = find_signer(s, key) != NULL;
     if (change_team_removes(before, after, key))
         return false;
+
+    bool may = false;
+    for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++)
+        may |= n->threshold > 0 && change_keys_include(n->keys, n->count, key);
 
     /* A key that loses a role may not cancel, or a stolen key could prevent its own replacement. The same holds for an
      * owner's key. */

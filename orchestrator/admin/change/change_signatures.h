@@ -21,7 +21,7 @@ struct change_need { /* `threshold` of these keys must sign; borrowed from the c
     char what[32];   /* "root role", "new root role", "owner", "holder" */
     const struct note_key *keys;
     size_t count;
-    unsigned threshold;
+    unsigned threshold;               /* 0 if their signature is optional */
     bool signs[CHANGE_DOCUMENTS_MAX]; /* the documents that they sign; with none, they only approve the change */
 };
 
@@ -64,6 +64,10 @@ unsigned change_signatures_lacking(const struct change_signatures *s, const stru
 bool change_signatures_are_complete(const struct change_signatures *s);
 /* Appends who has yet to sign, as in "1 of alice, bob (root role); dave (roster role)". */
 void change_signatures_write_missing(const struct change_signatures *s, struct buf *out);
+/* Returns a policy of the change without the owners' signatures that were optional and are missing. `root` is that of
+ * its phase. The result borrows from the change and from `memory`, and is NULL if that runs out. */
+const struct document *change_signatures_policy(const struct change_signatures *s, const struct root *root,
+                                                const struct change_document *d, struct arena *memory);
 
 /* Appends a signed cancellation to `out`. A role holder or one of the change's signers may sign it, unless the change
  * takes a role from that key. Without that exception, a stolen key could prevent its own replacement. ERR_USAGE: this

@@ -27,6 +27,14 @@ bool change_team_has_lines(const struct root *root, const uint8_t team[ED25519_P
     return false;
 }
 
+bool change_team_exists(const struct root *root, const struct team_line *line)
+{
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (team_line_is_of(line, root->owners[i].key.public, root->owners[i].prefix))
+            return true;
+    return false;
+}
+
 /* ---- the root */
 
 static bool has_same_grant(const struct team_line *a, const struct team_line *b)

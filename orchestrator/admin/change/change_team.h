@@ -12,6 +12,8 @@ uint64_t change_team_root_version(const struct root *before, uint64_t before_ver
 bool change_team_removes(const struct root *before, const struct root *next, const uint8_t *key);
 /* Returns whether the root has grants or removals for this prefix. */
 bool change_team_has_lines(const struct root *root, const uint8_t team[ED25519_PUBLIC_LEN], const char *prefix);
+/* Returns whether the line's team still has its prefix. */
+bool change_team_exists(const struct root *root, const struct team_line *line);
 
 /* Checks that `next` only appends lines, whose grants are still to be signed. ERR_FORMAT. */
 MUST_CHECK int change_team_check_root(const struct root *before, const struct root *next, unsigned level,

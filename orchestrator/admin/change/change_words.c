@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SECTION_MAX ((size_t)16 << 20)
+#define SECTION_MAX ((size_t)1 << 30) /* A removal names every secret that the leaver has changed. */
 
 static const struct {
     const char *key, *heading, *if_empty;

@@ -18,7 +18,7 @@
 
 #define KEY_TEXT_LEN 44u /* the base64 at the end of a key's text */
 #define RECENT_DAYS 30u
-#define NAMES_SHOWN 8u
+#define NAMES_MAX ((size_t)256 << 20) /* bytes */
 
 struct leaver {
     const struct change *change;
@@ -29,7 +29,7 @@ struct leaver {
 };
 
 struct names { /* zeroed, it is empty */
-    struct description text;
+    struct buf text;
     char last[SECRET_NAME_MAX + 1];
     size_t count;
 };
@@ -40,17 +40,21 @@ static void names_add(struct names *n, const char *name)
     if (str_equal(n->last, name))
         return;
 
+    if (n->count == 0)
+        buf_init(&n->text, NAMES_MAX);
     words_copy(n->last, sizeof(n->last), name);
-    if (n->count++ < NAMES_SHOWN)
-        description_add(&n->text, ", ", "%s", name);
+    buf_printf(&n->text, "%s%s", n->count++ > 0 ? ", " : "", name);
 }
 
-static struct description names_describe(const struct names *n)
+static const char *names_text(struct names *n)
 {
-    struct description text = n->text;
-    if (n->count > NAMES_SHOWN)
-        description_add(&text, " ", "and %zu more", n->count - NAMES_SHOWN);
-    return text;
+    const char *text = n->count > 0 ? buf_cstr(&n->text) : "";
+    return text != NULL ? text : "more than can be listed";
+}
+
+static void names_done(struct names *n)
+{
+    buf_done(&n->text);
 }
 
 /* ---- what the leaver has done */
@@ -78,8 +82,8 @@ static void describe_actions(const struct leaver *k, struct remote *r)
     struct err why = {.code = 0};
     if (remote_actions_each(r, &q, add_action, names, &why) != 0) {
         change_words_add(k->words, WORDS_SECRETS,
-                         "What %s has done lately is unknown: %s. Administrators and holders see it with `enfilade "
-                         "change show`.",
+                         "Administrators and holders also see in `enfilade change show` what the logs have about %s "
+                         "(here, %s).",
                          k->name, why.text);
         return;
     }
@@ -89,7 +93,8 @@ static void describe_actions(const struct leaver *k, struct remote *r)
         count += names[i].count;
         if (names[i].count > 0)
             change_words_add(k->words, WORDS_SECRETS, "In the last %u days, %s has %s %s.", RECENT_DAYS, k->name,
-                             verbs[i].verb, names_describe(&names[i]).text);
+                             verbs[i].verb, names_text(&names[i]));
+        names_done(&names[i]);
     }
     if (count == 0)
         change_words_add(k->words, WORDS_SECRETS, "In the last %u days, %s has changed no secret.", RECENT_DAYS,
@@ -103,12 +108,26 @@ struct comparison {
     size_t kept_count, version_count;
 };
 
+static void comparison_done(struct comparison *c)
+{
+    names_done(&c->policies);
+    names_done(&c->records);
+    names_done(&c->on_one_node);
+    names_done(&c->omitted);
+}
+
 static void compare(const struct leaver *k, const struct leaver_document *d, struct comparison *c)
 {
     if (!shelf_team_is_kept(k->list, d->hash)) {
-        names_add(&c->omitted, d->name);
+        if (change_leaver_should_keep(d))
+            names_add(&c->omitted, d->name);
         return;
     }
+
+    if (!change_leaver_should_keep(d))
+        change_words_add(k->words, WORDS_WARNINGS,
+                         "The change keeps the shorter lifetime that %s has given to %s. Plan it again to undo that.",
+                         k->name, d->name);
 
     c->kept_count++;
     if (d->kind == LEAVER_POLICY)
@@ -122,25 +141,23 @@ static void compare(const struct leaver *k, const struct leaver_document *d, str
         names_add(&c->on_one_node, d->name);
 }
 
-static void describe_comparison(const struct leaver *k, const struct comparison *c)
+static void describe_comparison(const struct leaver *k, struct comparison *c)
 {
-    struct description kept = {""};
-    description_add(&kept, "", "%zu version%s of secrets", c->version_count, description_plural(c->version_count));
-    if (c->policies.count > 0)
-        description_add(&kept, "; ", "the signature on policy %s", names_describe(&c->policies).text);
-    if (c->records.count > 0)
-        description_add(&kept, "; ", "the last removal, restore or rollback of %s", names_describe(&c->records).text);
-    change_words_add(k->words, WORDS_SECRETS, "Nodes refuse whatever %s has signed or will sign, except: %s.", k->name,
-                     kept.text);
+    change_words_add(k->words, WORDS_SECRETS,
+                     "Nodes refuse whatever %s has signed or will sign, except: %zu version%s of secrets%s%s%s%s.",
+                     k->name, c->version_count, description_plural(c->version_count),
+                     c->policies.count > 0 ? "; the signature on policy " : "", names_text(&c->policies),
+                     c->records.count > 0 ? "; the last removal, restore or rollback of " : "",
+                     names_text(&c->records));
 
     if (c->omitted.count > 0)
         change_words_add(k->words, WORDS_SECRETS,
                          "The change does not keep what %s has signed for %s. Nodes set that aside, and a holder can "
                          "adopt a value.",
-                         k->name, names_describe(&c->omitted).text);
+                         k->name, names_text(&c->omitted));
     if (c->on_one_node.count > 0)
         change_words_add(k->words, WORDS_WEAKER, "The change keeps versions by %s that only one node has, of %s.",
-                         k->name, names_describe(&c->on_one_node).text);
+                         k->name, names_text(&c->on_one_node));
     if (c->kept_count < k->list->removal.count)
         change_words_add(k->words, WORDS_WEAKER,
                          "The change keeps %zu documents that no node has now. %s could publish those later.",
@@ -161,7 +178,9 @@ static void describe_kept(const struct leaver *k, struct remote *r)
         return;
     }
 
-    struct comparison c = {.kept_count = 0};
+    describe_leaver(&found, k->name, k->words);
+
+    CLEANUP(comparison_done) struct comparison c = {.kept_count = 0};
     for (size_t i = 0; i < found.count; i++)
         compare(k, &found.at[i], &c);
     describe_comparison(k, &c);
@@ -176,7 +195,7 @@ static void describe_kept(const struct leaver *k, struct remote *r)
 static void describe_granted(const struct leaver *k)
 {
     const struct root *root = &k->root->root;
-    struct names granted = {.count = 0};
+    CLEANUP(names_done) struct names granted = {.count = 0};
     for (const struct team_line *line = root->team_lines; line < k->line; line++) {
         const bool is_by_leaver = line->has_grant && change_keys_include(&k->line->key, 1, line->granter);
         if (is_by_leaver && team_line_is_of(line, k->line->team, k->line->prefix) &&
@@ -185,8 +204,10 @@ static void describe_granted(const struct leaver *k)
     }
 
     if (granted.count > 0)
-        change_words_add(k->words, WORDS_ACCESS, "The members whom %s has added stay: %s.", k->name,
-                         names_describe(&granted).text);
+        change_words_add(
+            k->words, WORDS_ACCESS,
+            "The members whom %s has added stay: %s. To remove one, delete that name in the network file too.", k->name,
+            names_text(&granted));
 }
 
 /* The first key stays in `owners` as the team's identifier. Any other mention gives the leaver a say. */

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/publish/capacity.h"
 #include "common/base/macros.h"
 #include "common/documents/revoked.h"
+#include "common/documents/team.h"
 #include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -47,6 +48,21 @@ static const char *remedy_for_revocations(const struct document *status)
     return "have the root role sign `enfilade document status --compact`, and " LIFT_NODES;
 }
 
+static void warn_of_members(const struct document *root, capacity_warn warn, void *arg)
+{
+    const size_t count = root != NULL ? team_count_needed_lines(&root->root) : 0;
+    if (!capacity_is_low(count, ROOT_TEAM_LINES_MAX))
+        return;
+
+    char text[ERR_TEXT_MAX];
+    (void)snprintf(text, sizeof(text),
+                   "the root's list of members needs %zu of at most %u lines, and `plan` adds no member beyond that. "
+                   "Each new key takes two lines for ever, so replace keys less often, and put new teams into another "
+                   "network",
+                   count, ROOT_TEAM_LINES_MAX);
+    warn(arg, text);
+}
+
 void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
 {
     const struct document *status = shelf_last_status(s), *roster = shelf_roster(s);
@@ -78,10 +94,14 @@ void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
                        counts[i].limit, counts[i].what, counts[i].remedy);
         warn(arg, text);
     }
+    warn_of_members(shelf_root(s), warn, arg);
 }
 
-void capacity_warn_of_root(const struct document *next, capacity_warn warn, void *arg)
+void capacity_warn_of_root(const struct document *before, const struct document *next, capacity_warn warn, void *arg)
 {
+    if (!capacity_is_low(team_count_needed_lines(&before->root), ROOT_TEAM_LINES_MAX))
+        warn_of_members(next, warn, arg);
+
     char text[ERR_TEXT_MAX];
     if (!capacity_is_low(next->version, SHELF_ROOTS_UNPAGED) || next->version > SHELF_ROOTS_UNPAGED + 1)
         return;

@@ -11,8 +11,9 @@ typedef void (*capacity_warn)(void *arg, const char *text);
 /* Calls `warn` for each such count, with a text that says what to do. */
 void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg);
 /* Releases before 0.4 can follow only a limited number of roots. This calls `warn` if the next root is one of the last
- * that they can follow, or the first that they cannot. */
-void capacity_warn_of_root(const struct document *next, capacity_warn warn, void *arg);
+ * that they can follow, or the first that they cannot. It also warns if that root makes the list of members three
+ * quarters full. */
+void capacity_warn_of_root(const struct document *before, const struct document *next, capacity_warn warn, void *arg);
 
 size_t capacity_policies_max(unsigned level); /* that a status may name */
 size_t capacity_count_policies(const struct status *s);

@@ -97,6 +97,26 @@ static bool has_name(char *const *names, size_t count, const char *name)
     return false;
 }
 
+static bool has_same_names(char *const *a, size_t a_count, char *const *b, size_t b_count)
+{
+    bool is_same = a_count == b_count;
+    for (size_t i = 0; is_same && i < a_count; i++)
+        is_same = has_name(b, b_count, a[i]);
+    return is_same;
+}
+
+const struct file_owner *network_file_find_sharer(const struct network_file *f, const struct file_owner *o)
+{
+    for (const struct file_owner *other = f->owners; other < f->owners + f->owners_count; other++) {
+        if (!network_file_is_same_owner(other, o))
+            continue;
+        if (!has_same_names(other->members, other->member_count, o->members, o->member_count) ||
+            !has_same_names(other->writers, other->writers_count, o->writers, o->writers_count))
+            return other;
+    }
+    return NULL;
+}
+
 /* `word` is an item of `for`. */
 static bool names_owner(const struct file_owner *o, const char *word)
 {

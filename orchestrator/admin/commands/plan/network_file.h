@@ -95,6 +95,8 @@ bool network_file_has_workload(const struct network_file *f, const char *name);
 bool network_file_is_for_prefix(const struct file_member *workload, const struct file_owner *o);
 /* These take all prefixes with the same first key as one owner. */
 bool network_file_is_same_owner(const struct file_owner *a, const struct file_owner *b);
+/* Returns a prefix that has the same first key but other members, or NULL. */
+const struct file_owner *network_file_find_sharer(const struct network_file *f, const struct file_owner *o);
 bool network_file_has_several_owners(const struct network_file *f);
 /* Does the workload's `for` name one of this owner's prefixes or holders? */
 bool network_file_is_for(const struct network_file *f, const struct file_member *workload, const struct file_owner *o);

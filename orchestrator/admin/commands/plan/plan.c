@@ -269,7 +269,7 @@ static int check_capacity(const struct shelf *live, const struct change *c, stru
     for (size_t i = 0; c != NULL && i < c->document_count; i++) {
         const struct change_document *d = &c->documents[i];
         if (d->next->type == DOCUMENT_ROOT)
-            capacity_warn_of_root(d->next, print_warning, NULL);
+            capacity_warn_of_root(d->before, d->next, print_warning, NULL);
         if (d->next->type == DOCUMENT_ROSTER)
             TRY(capacity_check_roster(live, d->next, err));
     }

@@ -132,6 +132,8 @@ static bool is_workload_of(const struct planning *p, const struct file_member *w
 {
     if (revoked_check_device(p->status, bytes_str(w->name), NULL) == ERR_REVOKED)
         return false;
+    if (network_file_find_sharer(p->file, owner) != NULL)
+        return network_file_is_for_prefix(w, owner);
     return !network_file_has_several_owners(p->file) || network_file_is_for(p->file, w, owner);
 }
 
@@ -174,7 +176,7 @@ static int find_groups(const struct planning *p, const struct file_owner *owner,
 
     if (ret->count > 0)
         return 0;
-    if (!network_file_has_several_owners(p->file))
+    if (!network_file_has_several_owners(p->file) && network_file_find_sharer(p->file, owner) == NULL)
         return err_set(why, ERR_NOT_FOUND, "the file lists no workload. Enrol one");
     return err_set(why, ERR_NOT_FOUND,
                    "the file has several owners, and does not say which workloads are this one's. Add `for: [%s]` to "

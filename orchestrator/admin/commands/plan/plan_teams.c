@@ -62,24 +62,102 @@ static int append(struct building *b, const struct root_owner *o, enum team_role
 /* ---- first keys */
 
 /* A prefix keeps its first key as long as one of its holders stays. Otherwise a new owner takes it over. */
-static struct note_key first_key(const struct building *b, const struct file_owner *wanted)
+static const struct note_key *find_kept_key(const struct building *b, const struct file_owner *wanted)
 {
-    const struct network_file *f = b->plan->file;
     const struct root_owner *old = find_prefix(b->before, wanted->parsed_prefix);
     for (size_t i = 0; old != NULL && i < wanted->member_count; i++)
-        if (is_member(b->before, old, TEAM_HOLDER, network_file_key(f, wanted->members[i])->public))
-            return old->key;
-    return *network_file_key(f, wanted->members[0]);
+        if (is_member(b->before, old, TEAM_HOLDER, network_file_key(b->plan->file, wanted->members[i])->public))
+            return &old->key;
+    return NULL;
 }
 
+/* A team that has ended counts too, because its policies may still be in force. */
+static bool identifies_owner(const struct root *root, const uint8_t *key)
+{
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (change_keys_include(&root->owners[i].key, 1, key))
+            return true;
+    for (size_t i = 0; i < root->team_line_count; i++)
+        if (memcmp(root->team_lines[i].team, key, ED25519_PUBLIC_LEN) == 0)
+            return true;
+    return false;
+}
+
+/* Policies name their owners only by first keys, so two prefixes with the same one share their policies. */
+static const struct note_key *choose_key(const struct building *b, const struct file_owner *wanted)
+{
+    for (size_t i = 0; i < wanted->member_count; i++) {
+        const struct note_key *key = network_file_key(b->plan->file, wanted->members[i]);
+        if (!identifies_owner(b->next, key->public))
+            return key;
+    }
+    return network_file_key(b->plan->file, wanted->members[0]);
+}
+
+/* Messages and first policies call an owner after its first holder, so the holder of this key becomes that. */
+static void set_owner(struct building *b, size_t index, const struct note_key *key)
+{
+    struct file_owner *wanted = &b->plan->file->owners[index];
+    b->next->owners[index].key = *key;
+    words_copy(b->next->owners[index].prefix, sizeof(b->next->owners[index].prefix), wanted->parsed_prefix);
+    memcpy(wanted->team, key->public, sizeof(wanted->team));
+
+    for (size_t i = 1; i < wanted->holders_count; i++) {
+        char *name = wanted->holders[i];
+        if (!lists_key(b->plan->file, &name, 1, key->public))
+            continue;
+        memmove(&wanted->holders[1], &wanted->holders[0], i * sizeof(name));
+        wanted->holders[0] = name;
+    }
+}
+
+/* Those who have the least choice choose first. */
 static void set_owners(struct building *b)
 {
-    struct network_file *f = b->plan->file;
+    const struct network_file *f = b->plan->file;
+    b->next->owner_count = f->owners_count;
     for (size_t i = 0; i < f->owners_count; i++) {
-        struct root_owner *o = &b->next->owners[b->next->owner_count++];
-        o->key = first_key(b, &f->owners[i]);
-        words_copy(o->prefix, sizeof(o->prefix), f->owners[i].parsed_prefix);
-        memcpy(f->owners[i].team, o->key.public, sizeof(f->owners[i].team));
+        const struct note_key *kept = find_kept_key(b, &f->owners[i]);
+        if (kept != NULL)
+            set_owner(b, i, kept);
+    }
+
+    for (size_t count = 1; count <= TEAM_MEMBERS_MAX; count++)
+        for (size_t i = 0; i < f->owners_count; i++)
+            if (f->owners[i].member_count == count && b->next->owners[i].key.name[0] == '\0')
+                set_owner(b, i, choose_key(b, &f->owners[i]));
+}
+
+static bool is_new_team(const struct building *b, const struct root_owner *o)
+{
+    const struct root_owner *old = find_prefix(b->before, o->prefix);
+    if (old == NULL || !change_keys_include(&old->key, 1, o->key.public))
+        return true;
+    return change_team_has_lines(b->next, o->key.public, o->prefix) &&
+           !change_team_has_lines(b->before, o->key.public, o->prefix);
+}
+
+static bool has_several_members(const struct file_owner *o)
+{
+    return o->member_count + o->writers_count > 1;
+}
+
+/* A sole owner of several prefixes is no team, and shares policies with nobody. */
+static void warn_of_shared_key(const struct building *b, size_t index)
+{
+    const struct network_file *f = b->plan->file;
+    const struct file_owner *o = &f->owners[index];
+    for (const struct file_owner *other = f->owners; other < f->owners + f->owners_count; other++) {
+        if (other == o || !network_file_is_same_owner(o, other))
+            continue;
+        if (!has_several_members(o) && !has_several_members(other))
+            continue;
+
+        (void)fprintf(stderr,
+                      "enfilade: warning: '%s' and '%s' will share their policies, because the key %s identifies both. "
+                      "A new prefix stays apart if one of its holders has a key that identifies no other owner\n",
+                      o->parsed_prefix, other->parsed_prefix, b->next->owners[index].key.name);
+        return;
     }
 }
 
@@ -124,23 +202,8 @@ static int grant(struct building *b, const struct root_owner *o, enum team_role 
     return append(b, o, role, known != NULL ? known : key);
 }
 
-static void count_member(void *count, const struct root_owner *owner, const struct note_key *key)
+static int check_level(const struct building *b)
 {
-    (void)owner;
-    (void)key;
-    ++*(size_t *)count;
-}
-
-/* The root must keep room for the removal of every member. */
-static int check_new_grants(const struct building *b)
-{
-    size_t line_count = b->next->team_line_count;
-    plan_root_each_member(b->next, count_member, &line_count);
-    if (line_count > ROOT_TEAM_LINES_MAX)
-        return err_set(b->err, ERR_FULL,
-                       "a root has at most %u grants and removals, and keeps room to remove every member",
-                       ROOT_TEAM_LINES_MAX);
-
     if (shelf_level(b->plan->live->shelf) < LEVEL_TEAMS)
         return err_set(b->err, ERR_USAGE,
                        "several keys for one prefix need a network of level %u; upgrade all nodes, and run `enfilade "
@@ -162,7 +225,7 @@ static int add_grants(struct building *b)
 
     if (b->next->team_line_count == b->before->team_line_count)
         return 0;
-    return check_new_grants(b);
+    return check_level(b);
 }
 
 /* ---- removals */
@@ -208,9 +271,11 @@ static int fill_list(struct planning *p, const struct leaver_documents *found, s
     if (list->kept == NULL)
         return err_nomem(err);
 
-    for (size_t i = 0; i < count; i++)
-        if (i == 0 || !hash_equal(found->at[i].hash, found->at[i - 1].hash))
+    for (size_t i = 0; i < found->count && list->count < count; i++) {
+        const bool is_repeat = i > 0 && hash_equal(found->at[i].hash, found->at[i - 1].hash);
+        if (!is_repeat && change_leaver_should_keep(&found->at[i]))
             memcpy(list->kept[list->count++], found->at[i].hash, HASH_LEN);
+    }
     qsort(list->kept, list->count, HASH_LEN, compare_hashes);
     return 0;
 }
@@ -239,6 +304,17 @@ static int write_list(struct building *b, struct team_line *removal)
     return 0;
 }
 
+/* The root must keep room for the removal of every member. A removal itself takes none of the rest. */
+static int check_room(const struct building *b)
+{
+    const size_t count = team_count_needed_lines(b->next);
+    if (count > ROOT_TEAM_LINES_MAX && count > team_count_needed_lines(b->before))
+        return err_set(b->err, ERR_FULL,
+                       "a root has at most %u grants and removals, and keeps room to remove every member",
+                       ROOT_TEAM_LINES_MAX);
+    return 0;
+}
+
 static int add_removals(struct building *b)
 {
     const size_t first = b->next->team_line_count;
@@ -246,6 +322,7 @@ static int add_removals(struct building *b)
         TRY(remove_leavers(b, &b->before->owners[i], TEAM_HOLDER));
         TRY(remove_leavers(b, &b->before->owners[i], TEAM_WRITER));
     }
+    TRY(check_room(b));
 
     b->plan->removals = arena_alloc(&b->plan->memory, b->next->team_line_count - first + 1, sizeof(struct buf));
     if (b->plan->removals == NULL)
@@ -281,6 +358,9 @@ int plan_teams(struct planning *p, struct root *next, bool *differs, struct err 
     TRY(add_grants(&b));
     TRY(add_removals(&b));
     TRY(check_nesting(&b));
+    for (size_t i = 0; i < next->owner_count; i++)
+        if (is_new_team(&b, &next->owners[i]))
+            warn_of_shared_key(&b, i);
 
     *differs |= !has_same_owners(b.before, next);
     return 0;

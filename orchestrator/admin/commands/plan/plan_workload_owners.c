@@ -63,6 +63,7 @@ static struct description place_of(const struct owned *o)
 struct checking { /* one owner */
     const struct planning *plan;
     const char *holder;
+    bool is_shared; /* several teams have its key, so it is unknown whose policy each one is */
     struct owned policies[SHELF_POLICIES_MAX];
     size_t count;
 };
@@ -85,6 +86,10 @@ static void check_admitted(const struct checking *c, const struct file_member *w
     description_add(&text, "", "%s will not be admitted to the secrets of %s, because", w->name, c->holder);
     if (c->count == 0)
         description_add(&text, " ", "that owner has no policy");
+    else if (c->is_shared)
+        description_add(&text, " ",
+                        "no policy lists it. Several teams have that first key, so write a policy for this workload's "
+                        "team with `enfilade policy new`, and have the team put with --policy");
     else
         description_add(&text, " ",
                         "no policy of that owner lists it. Add its name to " KEY " in %s. If it runs other "
@@ -164,12 +169,38 @@ static void mark_owned(const struct network_file *f, const struct file_owner *ow
     }
 }
 
+/* Returns whether `for` names this prefix in each of the owner's workloads that the policy admits. */
+static bool serves_only(const struct network_file *f, const struct document *policy, const struct file_owner *o)
+{
+    for (const struct file_member *w = f->workloads; w < f->workloads + f->workloads_count; w++)
+        if (!network_file_is_for_prefix(w, o) && network_file_is_for(f, w, o) &&
+            policy_devices_admission(policy, w->name) == DEVICE_ADMITTED)
+            return false;
+    return true;
+}
+
+static void check_teams_apart(const struct checking *c, const struct file_owner *owner, const struct owned *policy)
+{
+    const struct network_file *f = c->plan->file;
+    for (const struct file_owner *o = f->owners; o < f->owners + f->owners_count; o++)
+        if (network_file_is_same_owner(o, owner) && serves_only(f, policy->policy, o))
+            return;
+
+    plan_not_applied(c->plan,
+                     "policy %s admits workloads whose `for` names different teams, so each can open the other team's "
+                     "secrets. Write a policy for each team, and put the secrets again with --policy",
+                     policy->policy->name);
+}
+
 static void check_owner(const struct planning *p, const struct file_owner *owner)
 {
     const struct network_file *f = p->file;
     const bool is_only_owner = !network_file_has_several_owners(f), has_key = uses_key(f);
     struct checking c = {.plan = p, .holder = owner->members[0]};
     c.count = list_policies(p, owner->team, c.policies);
+    c.is_shared = network_file_find_sharer(f, owner) != NULL;
+    for (size_t i = 0; c.is_shared && i < c.count; i++)
+        check_teams_apart(&c, owner, &c.policies[i]);
 
     uint8_t marks[NETWORK_FILE_WORKLOADS_MAX] = {0};
     mark_owned(f, owner, marks);

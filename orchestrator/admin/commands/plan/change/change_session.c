@@ -257,7 +257,7 @@ static void write_signers(const struct change_signatures *s, struct buf *out)
     buf_str(out, "\nWho must sign\n");
     for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++) {
         buf_printf(out, "  %s: ", n->what);
-        if (n->count > 1)
+        if (n->count > 1 && n->threshold > 0)
             buf_printf(out, "%u of ", n->threshold);
         for (size_t i = 0; i < n->count; i++) {
             buf_str(out, i > 0 ? ", " : "");
