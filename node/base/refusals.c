@@ -204,8 +204,11 @@ static struct last_grant *note_tag(const struct node *n, struct bytes identity, 
     return g;
 }
 
-static void note_user(const struct node *n, const struct refusal_party *p)
+void refusals_note_user(const struct node *n, const struct refusal_party *p)
 {
+    if (n->refusals == NULL)
+        return;
+
     struct last_grant *g = note_tag(n, p->identity, p->policy, p->stage);
     n->refusals->is_unsaved |= g->level != p->level;
     g->level = (uint8_t)p->level;
@@ -222,7 +225,7 @@ void refusals_note_grant(const struct node *n, const struct refusal_party *p)
     if (n->refusals == NULL)
         return;
 
-    note_user(n, p);
+    refusals_note_user(n, p);
     if (p->key_hash == NULL) { /* a guest that passes ends the hint */
         (void)note_tag(n, BYTES_NONE, p->policy, p->stage);
         return;

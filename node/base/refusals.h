@@ -34,6 +34,8 @@ void refusals_close(struct node *n); /* after the store's thread has stopped */
 void refusals_tick(const struct node *n);
 
 void refusals_note_grant(const struct node *n, const struct refusal_party *p);
+/* Notes only a row for refusals_write_users. The party's `policy` may be any name. */
+void refusals_note_user(const struct node *n, const struct refusal_party *p);
 /* `cause` must not name the workload. A party without an identity is reported as an unverified hint. */
 void refusals_note_denial(const struct node *n, const struct refusal_party *p, const char *cause);
 /* The certificate is valid, but its workload is revoked or no longer enrolled. */

@@ -1,9 +1,12 @@
 /* visit_outcome: tells node/base/refusals.h whom a visit has granted or refused. */
 #include "common/base/macros.h"
+#include "common/documents/secret_name.h"
+#include "common/documents/team.h"
 #include "node/base/refusals.h"
 #include "node/release/peer.h"
 #include "node/release/visit_inside.h"
 #include <stdio.h>
+#include <string.h>
 
 /* A certificate with a SPIFFE id gets a new key every few hours, and a guest gets one for every walk. */
 static struct refusal_party party_of(const struct visit *v)
@@ -21,12 +24,36 @@ static struct refusal_party party_of(const struct visit *v)
     return p;
 }
 
+/* A workload that pins a prefix's former owner goes on opening that owner's secrets, and only the nodes see that. */
+static void note_owner(const struct visit *v, const struct envelope *e, struct refusal_party p)
+{
+    const struct root *root = &shelf_root(v->node->shelf)->root;
+    const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, e->secret_name);
+    if (owner == NULL)
+        return;
+
+    name_text name;
+    const bool is_former = memcmp(owner->key.public, e->owner, sizeof(e->owner)) != 0;
+    team_users_name(owner->prefix, is_former, name);
+    p.policy = name;
+    p.stage = 0;
+    p.level = 0;
+    refusals_note_user(v->node, &p);
+
+    p.policy = TEAM_ANY_FORMER_OWNER;
+    if (is_former)
+        refusals_note_user(v->node, &p);
+}
+
 void visit_outcome_note_grant(const struct visit *v)
 {
     struct refusal_party p = party_of(v);
     p.level = v->peer.level;
     p.is_enrolled = p.key_hash != NULL && v->device != NULL;
     refusals_note_grant(v->node, &p);
+    for (size_t i = 0; i < v->secret_count; i++)
+        if (v->envelopes[i]->envelope.secret_name[0] != '\0')
+            note_owner(v, &v->envelopes[i]->envelope, p);
     collateral_recovery_add(&v->node->recovery, &v->platform, v->now_ms);
 }
 

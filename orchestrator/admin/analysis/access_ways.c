@@ -25,6 +25,7 @@ static bool has_or_appoints(const struct access_question *q, enum role role)
 
 struct shares {
     unsigned own, others; /* a member that has left the roster is in neither */
+    unsigned known;       /* the own ones, and those that a former member has kept */
 };
 
 static bool lists_node(const struct roster *roster, const char *name)
@@ -52,19 +53,22 @@ static const char *holder_of(const struct access *a, const char *member)
 static struct shares count_shares(const struct access_question *q, const struct envelope_stage *stage)
 {
     const struct roster *roster = q->access->network->roster;
-    struct shares count = {0, 0};
+    struct shares count = {0, 0, 0};
     if (roster == NULL)
         return count;
 
     for (size_t k = 0; k < stage->count; k++) {
         const char *holder = holder_of(q->access, stage->members[k].node);
+        bool is_known = access_has_former_share(q->access, q->group, &stage->members[k]);
         for (size_t i = 0; i < roster->count; i++) {
             if (!str_equal(holder, roster->nodes[i].name))
                 continue;
             const bool is_own = access_group_has_name(q->group, roster->nodes[i].operator_);
             count.own += is_own;
             count.others += !is_own;
+            is_known |= is_own;
         }
+        count.known += is_known;
     }
     return count;
 }
@@ -72,7 +76,7 @@ static struct shares count_shares(const struct access_question *q, const struct 
 bool access_ways_has_member(const struct access_question *q)
 {
     for (size_t i = 0; i < q->envelope->stage_count; i++)
-        if (count_shares(q, &q->envelope->stages[i]).own > 0)
+        if (count_shares(q, &q->envelope->stages[i]).known > 0)
             return true;
     return false;
 }
@@ -178,7 +182,7 @@ static bool opens_sharing(const struct access_question *q, const struct envelope
 
     bool uses_shares = false;
     for (size_t i = 0; i < sharing->stage_count; i++) {
-        if (count_shares(q, &sharing->stages[i]).own >= sharing->stages[i].need)
+        if (count_shares(q, &sharing->stages[i]).known >= sharing->stages[i].need)
             uses_shares = true;
         else if (t == NULL || i >= t->stage_count || !access_passes_stage(q->access, &t->stages[i], powers))
             return false;

@@ -576,7 +576,8 @@ const struct command command_enroll = {
         "and polls less often, down to once in two minutes.\n"
         "\n"
         "The first run needs the INVITATION that `enfilade invite` prints, and --name. On an enrolled machine the "
-        "command updates the root, the owners and the servers in client.yaml, and needs no arguments. If client.yaml "
+        "command updates the root, the owners and the servers in client.yaml, and needs no arguments. It names each "
+        "owner that changes, and on a terminal it asks before it replaces one. If client.yaml "
         "has `host`, it belongs to an image and stays as it is. With an INVITATION, the machine also forgets the "
         "documents of a restored copy of the network.",
     .notes = "With --json, the request and the result are one line each.",

@@ -4,14 +4,17 @@
 #include "common/base/macros.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/commands/enroll/enrollee.h"
+#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/documents/depot.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #define INSTALLED_STATE "/var/lib/enfilade-agent" /* the only directory to which the agent's unit may write */
@@ -133,6 +136,51 @@ int enrollee_check_enrolled(struct enrollee *e, const struct remote *r, struct e
     return rc;
 }
 
+/* ---- owners that change */
+
+/* Returns whether the workload stops trusting an owner for this prefix. */
+static bool report_owner(const struct client_config *c, const struct root *root, const char *prefix)
+{
+    const struct root_owner *was = secret_name_owner(c->owners, c->owner_count, prefix);
+    const struct root_owner *is = secret_name_owner(root->owners, root->owner_count, prefix);
+    if (was != NULL && is != NULL && memcmp(was->key.public, is->key.public, ED25519_PUBLIC_LEN) == 0)
+        return false;
+
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, CONFIG_EDIT_MAX);
+    const struct root_owner *both[] = {was, is};
+    for (size_t i = 0; i < COUNT_OF(both); i++) {
+        buf_str(&text, i == 0 ? "from " : " to ");
+        if (both[i] != NULL)
+            note_key_text(&both[i]->key, &text);
+        else
+            buf_str(&text, "nobody");
+    }
+
+    (void)fprintf(stderr, "enfilade: the owner of the names %s* changes %.*s\n", prefix, PRINTF_BYTES(buf_view(&text)));
+    return was != NULL;
+}
+
+/* Only the pinned owners keep the root role from supplying values, so none of them changes in silence. */
+static int confirm_owners(const struct client_config *c, const struct root *root, struct err *err)
+{
+    bool replaces_owner = false;
+    for (size_t i = 0; i < root->owner_count; i++)
+        replaces_owner |= report_owner(c, root, root->owners[i].prefix);
+    for (size_t i = 0; i < c->owner_count; i++) {
+        const struct root_owner *is = secret_name_owner(root->owners, root->owner_count, c->owners[i].prefix);
+        if (is == NULL || !str_equal(is->prefix, c->owners[i].prefix))
+            replaces_owner |= report_owner(c, root, c->owners[i].prefix);
+    }
+    if (!replaces_owner)
+        return 0;
+
+    (void)fprintf(stderr, "enfilade: for those names, this workload will open only what the new owner has put\n");
+    if (terminal_is_there() && !terminal_confirm("Have you compared the new key with its holder, and trust it? [y/N] "))
+        return err_set(err, ERR_USAGE, "client.yaml was not changed, so this workload keeps its owners");
+    return 0;
+}
+
 /* ---- client.yaml */
 
 static void set_owners(const struct root *root, struct buf *text)
@@ -246,6 +294,7 @@ int enrollee_write_config(const struct enrollee *e, const struct remote *r, stru
         return 0;
 
     if (e->config != NULL) {
+        TRY(confirm_owners(e->config, &root->root, err));
         TRY(config_edit_read(e->config_path.text, &text, err));
     } else {
         buf_init(&text, CONFIG_EDIT_MAX);

@@ -28,6 +28,7 @@ struct row {
     name_text policy, operation, weakest; /* weakest is empty if the policy has no templates */
     const char *sealing;
     char signer[NOTE_NAME_MAX + 1];
+    char first_signer[NOTE_NAME_MAX + 1]; /* of the earliest stored copy of this version */
     enum recovery_state recovery;
     uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
     char bridge_key[BRIDGE_KEY_ID_LEN + 1];
@@ -98,6 +99,7 @@ static int add_row(void *arg, struct document *d, struct err *err)
     words_copy(row->name, sizeof(row->name), name);
     words_copy(row->policy, sizeof(row->policy), e->policy_name);
     words_copy(row->signer, sizeof(row->signer), e->repairs.signer);
+    words_copy(row->first_signer, sizeof(row->first_signer), e->repairs.signer);
     row->sealing = post_quantum_sealing(e);
     const struct document *policy = shelf_policy_in_force(l->remote->shelf, bytes_str(e->policy_name));
     row->recovery = recovery_state_on(e, policy);
@@ -138,6 +140,8 @@ static void sort_and_drop_repeats(struct listing *l)
         const struct row *row = &l->rows[i], *before = kept > 0 ? &l->rows[kept - 1] : NULL;
         bool is_repeat = before != NULL && compare_secrets(before, row) == 0 &&
                          (before->version == row->version || (before->is_current && row->is_current));
+        if (is_repeat && before->version == row->version)
+            memcpy(l->rows[kept - 1].first_signer, row->signer, sizeof(row->signer));
         if (is_repeat)
             continue;
 
@@ -318,6 +322,7 @@ static void write_row(const struct listing *l, const struct row *row, struct jso
     json_text(j, "issued", issued);
     json_text(j, "expires", expires);
     json_text(j, "signer", row->signer);
+    json_text(j, "first_signer", row->first_signer);
     json_flag(j, "unverified", row->is_unverified);
     json_hex(j, "owner", BYTES_OF(row->owner));
     json_hex(j, "envelope", BYTES_OF(row->id));
@@ -430,6 +435,8 @@ static void write_signer(const struct listing *l, const struct row *row, struct 
     if (l->name != NULL && has_teams(l))
         buf_printf(out, "Version %" PRIu64 " of %s is signed by %s, and dated %s.\n", row->version, row->name,
                    row->signer, issued);
+    if (l->name != NULL && !str_equal(row->first_signer, row->signer))
+        buf_printf(out, "That is a renewal of what %s had signed.\n", row->first_signer);
 }
 
 static void write_closed(const struct listing *l, struct buf *out)

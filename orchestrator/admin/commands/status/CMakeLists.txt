@@ -17,6 +17,7 @@ target_sources(enfilade-admin PRIVATE
   survey_picture.c
   survey_signer.c
   survey_take.c
+  survey_teams.c
   survey_text.c
   survey_workloads.c
 )

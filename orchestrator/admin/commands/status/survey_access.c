@@ -79,6 +79,9 @@ static struct description summary_of(const struct survey *s)
         description_add(&text, "", "Without a valid status, it is not known who can read or destroy secrets.");
     else
         description_add(&text, "", ACCESS_NOBODY "%s.", scope);
+
+    if (s->network.root != NULL && s->network.root->root.team_line_count > 0)
+        description_add(&text, " ", ACCESS_WITHIN_TEAM);
     return text;
 }
 

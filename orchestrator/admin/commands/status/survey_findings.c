@@ -20,6 +20,7 @@
 #include "orchestrator/admin/commands/status/survey_clock.h"
 #include "orchestrator/admin/commands/status/survey_members.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
+#include "orchestrator/admin/commands/status/survey_teams.h"
 #include "orchestrator/admin/commands/status/survey_workloads.h"
 #include "orchestrator/admin/join/join_device.h"
 #include "orchestrator/admin/publish/capacity.h"
@@ -538,6 +539,7 @@ int survey_findings_take(struct survey *s, struct err *err)
     find_waiting_repairs(s);
     find_exposures(s);
     survey_access_find(s);
+    survey_teams_find(s);
 
     findings_share_lines(s);
     return 0;

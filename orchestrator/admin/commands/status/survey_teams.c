@@ -1,0 +1,170 @@
+/* survey_teams: compares the stored secrets with the root's owners, and with the times of their deletion. */
+#include "orchestrator/admin/commands/status/survey_teams.h"
+#include "common/base/cleanup.h"
+#include "common/base/clock.h"
+#include "common/documents/secret_name.h"
+#include "common/documents/team.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/commands/status/findings.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/remote/remote_old_workloads.h"
+#include "proto/level.h"
+#include <string.h>
+
+#define WEEK_MS (7 * DAY_MS)
+
+/* ---- former owners */
+
+struct name_list { /* A long list is spread over several warnings. */
+    struct survey *survey;
+    const char *prefix, *statement, *advice;
+    struct description names;
+};
+
+static void flush_names(struct name_list *l)
+{
+    if (l->names.text[0] != '\0')
+        findings_add(l->survey, SURVEY_WARNING, NULL, "the names %s* have a new owner, but %s: %s. %s", l->prefix,
+                     l->statement, l->names.text, l->advice);
+    l->names.text[0] = '\0';
+}
+
+static void add_name(void *list, const char *name)
+{
+    struct name_list *l = list;
+    if (strlen(l->names.text) > sizeof(l->names.text) - (size_t)2 * SECRET_NAME_MAX)
+        flush_names(l);
+    description_add(&l->names, ", ", "%s", name);
+}
+
+/* A secret that the new owner has removed again has a record. */
+static bool was_put(const struct survey *s, const struct remote_envelopes *all, const struct root_owner *owner,
+                    const char *name)
+{
+    uint8_t id[ENVELOPE_ID_LEN];
+    secret_name_id(s->remote->network, owner->key.public, name, id);
+    for (size_t i = 0; i < all->count; i++)
+        if (memcmp(all->at[i].id, id, sizeof(id)) == 0 && change_keys_include(&owner->key, 1, all->at[i].owner))
+            return true;
+    return remote_envelopes_record(all, owner->key.public, id) != NULL;
+}
+
+/* Returns whether a former owner has a secret under this prefix. */
+static bool find_former_secrets(struct survey *s, const struct remote_envelopes *all, const struct root_owner *owner)
+{
+    const struct root *root = &shelf_root(s->remote->shelf)->root;
+    struct name_list missing = {
+        s,
+        owner->prefix,
+        "only the former owner has a value for these secrets",
+        "A workload cannot open them after `enfilade enroll`, so have the new owner put them first",
+        {""}};
+    bool has_any = false;
+    for (size_t i = 0; i < s->secret_count; i++) {
+        const struct envelope *e = &s->secrets[i].envelope->envelope;
+        if (e->secret_name[0] == '\0' || secret_name_owner(owner, 1, e->secret_name) == NULL)
+            continue;
+        if (change_keys_include(&owner->key, 1, e->owner) ||
+            secret_name_owner(root->owners, root->owner_count, e->secret_name) != owner)
+            continue;
+
+        has_any = true;
+        if (!was_put(s, all, owner, e->secret_name))
+            add_name(&missing, e->secret_name);
+    }
+    flush_names(&missing);
+    return has_any;
+}
+
+static void find_former_owners(struct survey *s, const struct remote_envelopes *all)
+{
+    /* A large network's secrets are not all examined. */
+    const bool asks_all =
+        s->secret_total > s->secret_count && remote_old_workloads_has_former_owner(s->remote, s->now_ms - WEEK_MS);
+
+    const struct root *root = &shelf_root(s->remote->shelf)->root;
+    for (size_t i = 0; i < root->owner_count; i++) {
+        if (!find_former_secrets(s, all, &root->owners[i]) && !asks_all)
+            continue;
+
+        struct name_list l = {s,
+                              root->owners[i].prefix,
+                              "these workloads still open the former owner's values",
+                              "Run `enfilade enroll` there, and restart the programs that open them",
+                              {""}};
+        struct err why = {.code = 0};
+        if (remote_old_workloads_each_of_former_owner(s->remote, l.prefix, add_name, &l, &why) != 0)
+            findings_add(s, SURVEY_OK, NULL, "it is unknown who opens the former owner's values of %s*: %s", l.prefix,
+                         why.text);
+        flush_names(&l);
+    }
+}
+
+/* ---- removed secrets */
+
+static const char *signer_of(const struct document *root, const struct document *record)
+{
+    const uint8_t *key = team_signature_of(record).key;
+    for (size_t i = 0; i < root->root.owner_count; i++)
+        if (change_keys_include(&root->root.owners[i].key, 1, key))
+            return change_key_name(root->network, &root->root.owners[i].key);
+    for (size_t i = 0; i < root->root.team_line_count; i++)
+        if (change_keys_include(&root->root.team_lines[i].key, 1, key))
+            return change_key_name(root->network, &root->root.team_lines[i].key);
+    return "its owner";
+}
+
+static void note_deletion(struct survey *s, const struct document *record, uint64_t delete_ms, bool is_whole)
+{
+    const char *name = record->record.secret_name[0] != '\0' ? record->record.secret_name : record->name;
+    char time[CLOCK_TEXT_LEN + 1];
+    clock_text(delete_ms, time);
+    findings_add(s, SURVEY_OK, NULL,
+                 "the nodes will delete %s%s, which %s has removed, at %s. Until then, a holder can run `enfilade "
+                 "secret restore %s`",
+                 is_whole ? "" : "versions of ", name, signer_of(shelf_root(s->remote->shelf), record), time, name);
+}
+
+static void find_deletions(struct survey *s, const struct remote_envelopes *all)
+{
+    size_t omitted_count = 0;
+    for (size_t i = 0; i < all->count;) {
+        const struct remote_envelope *first = &all->at[i];
+        uint64_t delete_ms = UINT64_MAX;
+        bool is_whole = true;
+        for (; i < all->count && remote_batches_is_same_secret(first, &all->at[i]); i++) {
+            is_whole &= all->at[i].access != SECRET_READABLE;
+            if (all->at[i].access != SECRET_READABLE && all->at[i].delete_ms != 0 && all->at[i].delete_ms < delete_ms)
+                delete_ms = all->at[i].delete_ms;
+        }
+
+        const struct document *record = remote_envelopes_record(all, first->owner, first->id);
+        if (record == NULL || record->record.destroys || delete_ms > s->now_ms + WEEK_MS)
+            continue;
+        if (s->finding_count < SURVEY_FINDINGS_MAX / 2)
+            note_deletion(s, record, delete_ms, is_whole);
+        else
+            omitted_count++;
+    }
+
+    if (omitted_count > 0)
+        findings_add(s, SURVEY_OK, NULL,
+                     "the nodes will delete %zu more within a week; see `enfilade secret list --removed --all`",
+                     omitted_count);
+}
+
+void survey_teams_find(struct survey *s)
+{
+    if (s->sync_error.code != 0 || s->secrets_error.code != 0 || shelf_level(s->remote->shelf) < LEVEL_OWNER_RECORDS)
+        return;
+
+    CLEANUP(remote_envelopes_done) struct remote_envelopes all = {0};
+    struct err why = {.code = 0};
+    if (remote_envelopes_list_all(s->remote, NULL, NULL, &all, NULL, &why) != 0) {
+        findings_add(s, SURVEY_OK, NULL, "the removed secrets could not be listed: %s", why.text);
+        return;
+    }
+
+    find_former_owners(s, &all);
+    find_deletions(s, &all);
+}
