@@ -79,7 +79,11 @@ int access_open(const struct access_network *n, const struct document *policy, s
     *ret = (struct access){.network = n, .policy = &policy->policy};
     for (size_t i = 0; i < ret->policy->stage_count; i++)
         find_usable_names(ret, i);
-    return access_people_open(n->root, n->roster, policy, &ret->people, err);
+    TRY(access_people_open(n->root, n->roster, policy, &ret->people, err));
+
+    for (size_t i = 0; i < n->former_count; i++)
+        access_people_add_name(&ret->people, n->former[i].operator_);
+    return 0;
 }
 
 void access_close(struct access *a)
@@ -101,6 +105,14 @@ bool access_has_holder(const struct access *a, const struct access_group *g, con
             return true;
     }
     return access_group_has_key(g, owner) && team_find_removal(root, owner, name != NULL ? name : "", owner) == NULL;
+}
+
+bool access_has_former_share(const struct access *a, const struct access_group *g, const struct envelope_member *m)
+{
+    for (size_t i = 0; i < a->network->former_count; i++)
+        if (a->network->former[i].member == m && access_group_has_name(g, a->network->former[i].operator_))
+            return true;
+    return false;
 }
 
 /* ---- one factor */

@@ -9,12 +9,19 @@
 #include "common/documents/row_set.h"
 #include "orchestrator/admin/analysis/access_people.h"
 
+struct access_former_share { /* A node that has handed over its share or has left the roster keeps that share. */
+    const struct envelope_member *member; /* of the effective envelope, in the same slot */
+    name_text node, operator_;
+};
+
 struct access_network { /* the caller sets the first four members; they are borrowed, and NULL if unknown */
     const struct document *root, *inventory, *status;
     const struct roster *roster;
     const struct roster *before_repairs; /* NULL, or the roster with the nodes that a change removes after a repair */
-    struct row_set ids;                  /* of the inventory's parts; names in a missing part count as unused */
-    bool has_ids;                        /* they are indexed on first use */
+    const struct access_former_share *former; /* optional, and only for one envelope */
+    size_t former_count;
+    struct row_set ids; /* of the inventory's parts; names in a missing part count as unused */
+    bool has_ids;       /* they are indexed on first use */
 };
 
 void access_network_open(struct access_network *n);
@@ -55,6 +62,7 @@ bool access_passes(const struct access *a, const struct policy_template *t, stru
 /* Returns whether the group has a present holder of this owner's secret, or with a name of NULL of any of them. */
 bool access_has_holder(const struct access *a, const struct access_group *g, const uint8_t owner[ED25519_PUBLIC_LEN],
                        const char *name);
+bool access_has_former_share(const struct access *a, const struct access_group *g, const struct envelope_member *m);
 /* Counts the keys that the group has, and that the status does not revoke. */
 unsigned access_count_signers(const struct access *a, const struct access_group *g, const struct note_key *keys,
                               size_t count);

@@ -127,6 +127,11 @@ int access_people_open(const struct document *root, const struct roster *roster,
     return 0;
 }
 
+void access_people_add_name(struct access_people *p, const char *name)
+{
+    add(p, name, NULL);
+}
+
 void access_people_close(struct access_people *p)
 {
     free(p->at);

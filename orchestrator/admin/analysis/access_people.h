@@ -33,6 +33,7 @@ struct access_group { /* people who act together */
  * access_people_close also after an error. Errors: ERR_NOMEM, ERR_FULL. */
 MUST_CHECK int access_people_open(const struct document *root, const struct roster *roster,
                                   const struct document *policy, struct access_people *ret, struct err *err);
+void access_people_add_name(struct access_people *p, const char *name); /* borrowed */
 void access_people_close(struct access_people *p);
 
 /* These functions treat a NULL group as empty. */

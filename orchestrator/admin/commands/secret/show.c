@@ -1,19 +1,27 @@
 /* show: writes the members of a secret, the workloads that can open it, and the groups of people who could. */
 #include "orchestrator/admin/commands/secret/show.h"
+#include "common/admission/holders.h"
 #include "common/base/cleanup.h"
 #include "common/documents/payload_holders.h"
+#include "common/documents/repair.h"
+#include "common/documents/secret_name.h"
 #include "common/factors/evidence.h"
 #include "orchestrator/admin/analysis/access_findings.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/secret_tolerance.h"
+#include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/secret/closed.h"
+#include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
+#include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
+#include <stdio.h>
 
 #define WORKLOADS_LISTED 4096u /* in JSON */
 #define BUILDS_MAX 16u
+#define FORMER_SHARES_MAX ((size_t)1 << 20) /* bytes */
 
 struct showing {
     const struct document *envelope, *roster;
@@ -47,6 +55,13 @@ static const char *name_of(const struct access_group *g, size_t index)
     return g->people->at[g->persons[index]].name;
 }
 
+static bool is_of_team(const struct showing *s)
+{
+    const struct root *root = &s->access.network->root->root;
+    const struct root_owner *o = secret_name_owner(root->owners, root->owner_count, s->envelope->envelope.secret_name);
+    return o != NULL && change_team_has_lines(root, s->envelope->envelope.owner, o->prefix);
+}
+
 /* ---- text */
 
 static void write_members(const struct showing *s, struct buf *out)
@@ -67,6 +82,11 @@ static void write_members(const struct showing *s, struct buf *out)
         }
         buf_str(out, "\n");
     }
+
+    const struct access_network *n = s->access.network;
+    for (size_t i = 0; i < n->former_count; i++)
+        buf_printf(out, "  The former member %s (%s) still has a valid share.\n", n->former[i].node,
+                   n->former[i].operator_);
 
     if (s->tolerance.nodes.margin < 0) /* write_text has said why */
         return;
@@ -153,6 +173,8 @@ static void write_text(const struct showing *s, struct buf *out)
             buf_printf(out, "  %s, %s\n", s->unnamed->holder, s->unnamed->how);
         write_groups(&s->groups[effect], out);
     }
+    if (is_of_team(s))
+        buf_str(out, "\n" ACCESS_WITHIN_TEAM "\n");
 }
 
 /* ---- JSON */
@@ -243,6 +265,9 @@ static void write_json(const struct showing *s, struct json *j)
     if (s->closed.why[0] != '\0')
         json_text(j, "closed", s->closed.why);
 
+    if (is_of_team(s))
+        json_text(j, "within_team", ACCESS_WITHIN_TEAM);
+
     write_members_json(s, j);
     secret_tolerance_write_json(&s->tolerance, j);
     write_workloads_json(s, j);
@@ -257,6 +282,51 @@ static void write_json(const struct showing *s, struct json *j)
         json_close(j, ']');
     }
     json_close(j, '}');
+}
+
+/* ---- former members */
+
+struct former_search {
+    const struct showing *showing;
+    struct past_nodes *past;
+    size_t stage;
+    struct buf found;
+};
+
+static int add_if_former(void *arg, size_t stage, const struct envelope_member *m)
+{
+    struct former_search *f = arg;
+    const struct envelope_member *now = holders_in_slot(&f->showing->envelope->envelope.stages[stage], m->slot);
+    const struct roster_node *listed = roster_find(f->showing->roster, bytes_str(m->node));
+    if (stage != f->stage || now == NULL || (listed != NULL && str_equal(now->node, m->node)))
+        return 0;
+
+    struct access_former_share share = {.member = now};
+    const struct past_node *past = listed == NULL ? past_nodes_find(f->past, m->node) : NULL;
+    words_copy(share.node, sizeof(share.node), m->node);
+    (void)snprintf(share.operator_, sizeof(share.operator_), "the operator of %.40s", m->node);
+    if (listed != NULL || past != NULL)
+        words_copy(share.operator_, sizeof(share.operator_), listed != NULL ? listed->operator_ : past->operator_);
+
+    buf_put(&f->found, BYTES(&share, sizeof(share)));
+    return buf_ok(&f->found) ? 0 : ERR_NOMEM;
+}
+
+/* Initialises ret_shares with an array of struct access_former_share. */
+static int find_former(struct remote *r, const struct showing *s, struct buf *ret_shares, struct err *err)
+{
+    struct remote_rosters rosters = {.first = NULL};
+    struct former_search f = {.showing = s, .past = remote_rosters_past(&rosters, r)};
+    buf_init(&f.found, FORMER_SHARES_MAX);
+
+    int rc = 0;
+    for (; rc == 0 && f.stage < s->envelope->envelope.stage_count; f.stage++)
+        rc = repair_each_holder(s->envelope, f.stage, add_if_former, &f);
+    remote_rosters_done(&rosters);
+    *ret_shares = f.found;
+    if (rc != 0)
+        return err_nomem(err);
+    return 0;
 }
 
 /* ---- the analysis */
@@ -302,10 +372,15 @@ int show_write(struct remote *r, struct document *envelope, struct json *j, stru
                        name);
     TRY(closed_check(&survey, envelope, &s.closed, err));
 
+    CLEANUP(buf_done) struct buf former = {0};
+    TRY(find_former(r, &s, &former, err));
+
     struct access_network n = {.root = shelf_root(r->shelf),
                                .inventory = shelf_inventory(r->shelf),
                                .status = shelf_last_status(r->shelf),
-                               .roster = &s.roster->roster};
+                               .roster = &s.roster->roster,
+                               .former = (const void *)former.p,
+                               .former_count = former.len / sizeof(*n.former)};
     access_network_open(&n);
     const int rc = analyse(&s, &n, policy, err);
     if (rc == 0 && j != NULL)
