@@ -156,7 +156,9 @@ class Leaving(unittest.TestCase):
         self.assertEqual([finding["text"] for finding in report["findings"] if "backed up" not in finding["text"]], [])
         self.assertEqual((report["has_majority"], report["changes"], {secret["bears"] for secret in report["secrets"]}), (True, [], {1}))
         _, powers = self.net.do("heidi", "secret show shop/db").out.split("\n\n", 1)  # the versions name their signers
-        self.assertNotRegex(powers, rf"(?<!policy )\b({'|'.join((self.person, *self.hosts))})\b")
+        shares = r"(?m)^.*(?:still has a valid share\.|by using the shares in their nodes)$"
+        self.assertNotRegex(re.sub(shares, "", powers), rf"(?<!policy )\b({'|'.join((self.person, *self.hosts))})\b")
+        self.assertEqual(self.person in "".join(re.findall(shares, powers)), bool(self.hosts), "a former operator keeps the shares")
         self.assertNotEqual(self.misuse(self.person, "enfilade secret list --all"), 0)
         self.net.do("dave" if self.hosts else "carol", "audit verify", seconds=90)
 
