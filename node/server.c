@@ -174,6 +174,7 @@ static void on_tick(uv_timer_t *timer)
         envelope_monitor_tick(&s->envelope_monitor, &s->node, s->visits.mesh);
     expiry_monitor_tick(&s->expiry_monitor, &s->node);
     closed_secrets_tick(&s->closed, &s->node);
+    store_monitor_tick(&s->store_monitor, &s->node);
     if (s->node.config->metrics_listen != NULL)
         backup_monitor_tick(&s->backup_monitor, &s->node);
     refusals_tick(&s->node);

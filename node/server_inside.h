@@ -13,6 +13,7 @@
 #include "node/documents/updater.h"
 #include "node/metrics/metrics.h"
 #include "node/operator/envelope_monitor.h"
+#include "node/operator/store_monitor.h"
 #include "node/release/session.h"
 #include "node/release/sweep.h"
 #include "node/replication/mesh.h"
@@ -35,6 +36,7 @@ struct server {
     struct metrics metrics;
     struct token_monitor token_monitor;
     struct backup_monitor backup_monitor;
+    struct store_monitor store_monitor;
     struct witnessing witnessing;
     uv_tcp_t listener[NODE_LISTEN_MAX]; /* of the configuration's addresses */
     bool serves[NODE_LISTEN_MAX];

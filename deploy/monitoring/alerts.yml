@@ -271,6 +271,18 @@ groups:
             If you need them, raise `limits.store_gib` or export the logs. See monitoring.md#disk-space.
           runbook: reference/metrics.md#enfiladestorefilling
 
+      - alert: EnfiladeStoreCannotPrune
+        expr: enfilade_store_cannot_prune == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The store of {{ $labels.instance }} is half full, and has nothing old enough to prune"
+          description: >-
+            The store is half full, and next to none of its entries are old enough to prune. It may fill before they are.
+          action: >-
+            Look for a workload that opens secrets too often, or give the store more space. See monitoring.md#disk-space.
+          runbook: reference/metrics.md#enfiladestorecannotprune
+
       - alert: EnfiladeStoreNearlyFull
         expr: enfilade_store_used_bytes / enfilade_store_limit_bytes > 0.83
         for: 15m
@@ -280,7 +292,8 @@ groups:
           description: >-
             The store is 83 % full. At seven eighths, the node stops mirroring.
           action: >-
-            The node logs whether the limit is `limits.store_gib` or the disk. Raise it and restart the node, or shorten `retention_days`.
+            `enfilade network status` says whether the limit is `limits.store_gib` or the disk. Raise it, or shorten `retention_days`. See
+            monitoring.md#disk-space.
           runbook: reference/metrics.md#enfiladestorenearlyfull
 
       - alert: EnfiladeNoSigner
@@ -297,13 +310,13 @@ groups:
           runbook: reference/metrics.md#enfiladenosigner
 
       - alert: EnfiladeRenewSoon
-        expr: enfilade_endings{within=~"14d|3d"} > 0
+        expr: enfilade_endings{within=~"14d|3d"} > 0 or enfilade_secret_endings > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has a document, certificate or collateral that expires within {{ $labels.within }}"
+          summary: "{{ $labels.instance }} has a document, secret, certificate or collateral to renew ({{ $labels.within }})"
           description: >-
-            A document, a certificate, collateral or a set of issuer keys expires within 14 days.
+            A document, a certificate, collateral or a set of issuer keys expires within 14 days, or a version of a secret has expired.
           action: >-
             `enfilade network status` names it. For the status, start the signer. For another document, have the holders sign the proposed
             renewal (changes.md#renew-the-documents). Owners renew or remove their own secrets. For collateral, read `journalctl -u enfilade-collateral`. For
@@ -311,14 +324,14 @@ groups:
           runbook: reference/metrics.md#enfiladerenewsoon
 
       - alert: EnfiladeRenewNow
-        expr: enfilade_endings{within=~"1d|over"} > 0
+        expr: enfilade_endings{within=~"1d|over"} > 0 unless enfilade_endings == enfilade_secret_endings
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has a document, certificate or collateral that expires within a day or has expired"
           description: >-
-            Something expires within a day or has expired, or collateral or issuer keys are missing. Nothing is released without a valid
-            status, root, roster and inventory.
+            Something other than a secret expires within a day or has expired, or collateral or issuer keys are missing. Nothing is released
+            without a valid status, root, roster and inventory.
           action: >-
             `enfilade network status` names it. Renew it as reference/metrics.md#enfiladerenewsoon says.
           runbook: reference/metrics.md#enfiladerenewnow

@@ -18,8 +18,10 @@
 #include "node/token/ask.h"
 
 /* X(name): counters shown by `enfilade network status` */
-#define NODE_COUNTERS(X)                                                                                               \
+#define NODE_COUNTERS(X) NODE_EVENTS(X) NODE_STORE_STATE(X)
+#define NODE_EVENTS(X)                                                                                                 \
     X(connections) X(refused) X(begins) X(challenges) X(releases) X(reissues) X(denials) X(busy) X(documents) X(guests)
+#define NODE_STORE_STATE(X) X(store_percent) X(store_limited_by_disk) X(store_overfull) X(store_cannot_prune)
 struct node_counters {
 #define NODE_COUNTER(name) uint64_t name;
     NODE_COUNTERS(NODE_COUNTER)
@@ -43,6 +45,9 @@ struct node {
     struct collateral_missing missing;
     struct collateral_recovery recovery;
     struct store *store;
+    /* The store's largest limit of the last three to six days, in bytes. Pruning goes by it, so that nothing is deleted
+     * because another program fills the disk for a while. */
+    uint64_t lasting_store_limit;
     size_t closed_count; /* published secrets that cannot be opened (node/documents/closed_secrets.h) */
     /* Describes the stored envelopes (node/documents/envelope_summary.h). It is NULL until they have been counted. */
     const struct envelope_summary *envelope_summary;

@@ -8,6 +8,11 @@
 
 #define TILE (UINT64_C(1) << MIRROR_NODE_LEVEL)
 
+bool retention_is_default(uint64_t retention_days, bool is_store_new, unsigned level)
+{
+    return retention_days == 0 && (is_store_new || level >= RETENTION_DEFAULT_LEVEL);
+}
+
 unsigned retention_percent(const struct store_fill *fill)
 {
     return fill->used < fill->limit ? (unsigned)(100 * fill->used / fill->limit) : 100;
@@ -184,4 +189,31 @@ int retention_next(struct store *s, struct bytes author, uint64_t keep_ms, uint6
     record_done(&l.record);
     store_abort(l.log.txn);
     return rc;
+}
+
+static void count_log(struct look *l, uint64_t age_ms, uint64_t now_ms, struct retention_count *io)
+{
+    const struct mirror_record *r = &l->record;
+    const uint64_t low = r->low.size;
+    uint64_t confirmed = r->confirmed.head.size, first_young = 0;
+    if (l->log.author.len > 0 && r->covered.head.size < confirmed)
+        confirmed = r->covered.head.size;
+    if (confirmed <= low || retention_minimum(low, confirmed, age_ms, now_ms, read_time, l, &first_young) != 0)
+        return;
+
+    io->all += confirmed - low;
+    io->old += first_young - low;
+}
+
+void retention_count_add(struct store *s, struct bytes author, uint64_t age_ms, uint64_t now_ms,
+                         struct retention_count *io)
+{
+    struct look l = {.log.author = author};
+    if (store_begin(s, false, &l.log.txn, NULL) != 0)
+        return;
+
+    if (record_get(l.log.txn, author, &l.record, NULL) == 0)
+        count_log(&l, age_ms, now_ms, io);
+    record_done(&l.record);
+    store_abort(l.log.txn);
 }

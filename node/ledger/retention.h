@@ -26,6 +26,8 @@
 #define RETENTION_LONG_DAYS 400u   /* a yearly audit finds its year */
 #define RETENTION_SHORT_PERCENT 80u
 #define RETENTION_SHORT_DAYS 90u
+#define RETENTION_WARN_PERCENT 50u
+bool retention_is_default(uint64_t retention_days, bool is_store_new, unsigned level);
 unsigned retention_percent(const struct store_fill *fill);
 uint64_t retention_default_ms(const struct store_fill *fill); /* a keep_ms */
 /* Returns true if a copy may begin with this snapshot. If the roster sets no retention (retention_days is 0), a peer
@@ -61,5 +63,12 @@ struct retention_next {
  * its size. ERR_INTEGRITY, ERR_STORAGE, ERR_NOMEM. */
 MUST_CHECK int retention_next(struct store *s, struct bytes author, uint64_t keep_ms, uint64_t now_ms,
                               struct retention_said *io, struct retention_next *ret, struct err *err);
+
+struct retention_count {
+    uint64_t all, old; /* entries; the old ones are confirmed, and are counted in whole tiles */
+};
+/* Adds the entries of author's log (empty: own). What cannot be read does not count. */
+void retention_count_add(struct store *s, struct bytes author, uint64_t age_ms, uint64_t now_ms,
+                         struct retention_count *io);
 
 #endif

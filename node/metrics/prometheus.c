@@ -156,25 +156,49 @@ static void write_refusals(const struct msg_health *health, struct buf *out)
         (double)unverified);
 }
 
+struct ending_counts {
+    uint64_t all[EXPIRY_OVER + 1], secrets[EXPIRY_OVER + 1];
+};
+
 static void count_expiring(void *arg, const struct expiry_item *i, enum expiry_step step)
 {
-    uint64_t *count = arg;
+    struct ending_counts *counts = arg;
     bool is_many = str_equal(i->type, EXPIRY_COLLATERAL_MORE) || str_equal(i->type, EXPIRY_ENVELOPE_MORE);
-    count[step] += is_many ? i->version : 1;
+    const uint64_t count = is_many ? i->version : 1;
+    counts->all[step] += count;
+    if (str_equal(i->type, "envelope") || str_equal(i->type, EXPIRY_ENVELOPE_MORE))
+        counts->secrets[step] += count;
 }
 
 static void write_endings(const struct metrics_sources *w, struct buf *out)
 {
     static const char *const steps[] = {
         [EXPIRY_DAYS_14] = "14d", [EXPIRY_DAYS_3] = "3d", [EXPIRY_DAY_1] = "1d", [EXPIRY_OVER] = "over"};
-    uint64_t count[COUNT_OF(steps)] = {0};
-    expiry_monitor_each(w->expiry_monitor, w->node, count_expiring, count);
+    struct ending_counts counts = {{0}, {0}};
+    expiry_monitor_each(w->expiry_monitor, w->node, count_expiring, &counts);
 
     struct family f = gauge(out, "endings",
                             "Documents, certificates, collateral and issuer keys that expire within 14d, 3d or 1d. "
                             "Expired and missing ones count as over.");
     for (size_t i = EXPIRY_DAYS_14; i < COUNT_OF(steps); i++)
-        put_by(f, "within", steps[i], (double)count[i]);
+        put_by(f, "within", steps[i], (double)counts.all[i]);
+
+    f = gauge(out, "secret_endings", "The versions of secrets among those endings.");
+    for (size_t i = EXPIRY_DAYS_14; i < COUNT_OF(steps); i++)
+        put_by(f, "within", steps[i], (double)counts.secrets[i]);
+}
+
+static void write_store(const struct node *n, struct buf *out)
+{
+    struct store_fill fill;
+    if (store_fill(n->store, &fill, NULL) != 0)
+        return;
+
+    put(gauge(out, "store_used_bytes", "Space that the store uses."), (double)fill.used);
+    put(gauge(out, "store_limit_bytes", "The maximum size of the store, limited by store_gib and by the disk."),
+        (double)fill.limit);
+    put(gauge(out, "store_cannot_prune", "1 if the store is half full and has next to nothing old enough to prune."),
+        (double)n->counters.store_cannot_prune);
 }
 
 /* ---- role hsm */
@@ -209,17 +233,6 @@ static void write_token(const struct metrics_sources *w, struct buf *out)
     struct family f = counter(out, "token_restarts_total", "Restarts of tokend and its workers.");
     put_by(f, "process", "tokend", (double)a.tokend_restarts);
     put_by(f, "process", "worker", (double)a.worker_restarts);
-}
-
-static void write_store(struct store *s, struct buf *out)
-{
-    struct store_fill fill;
-    if (store_fill(s, &fill, NULL) != 0)
-        return;
-
-    put(gauge(out, "store_used_bytes", "Space that the store uses."), (double)fill.used);
-    put(gauge(out, "store_limit_bytes", "The maximum size of the store, limited by store_gib and by the disk."),
-        (double)fill.limit);
 }
 
 static void write_peers(const struct msg_audit *a, struct buf *out)
@@ -284,10 +297,10 @@ int prometheus_write(const struct metrics_sources *w, struct buf *out)
     write_backups(w->node, w->backup_monitor, out);
     write_refusals(&health->message.health, out);
     write_endings(w, out);
+    write_store(w->node, out);
     if (w->node->config->hsm) {
         write_visits(w->visits, out);
         write_token(w, out);
-        write_store(w->node->store, out);
     }
     if (w->visits->mesh != NULL)
         write_ledger(w->visits->mesh, &health->losses, out);

@@ -4,6 +4,7 @@
  * again a little later; when it is, the log is pruned. The salts of own entries go before them: what is gone stays
  * closed. */
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "node/replication/inside.h"
 #include "node/replication/scrub.h"
 #include "node/store/salts.h"
@@ -15,7 +16,6 @@
 
 #define PRUNE_FIRST_MS 5000u
 #define PRUNE_EVERY_MS (3600u * 1000u)
-#define FILL_WARN_PERCENT 50u
 
 struct pruning { /* while a job or an append is under way, it owns this */
     struct worker_job worker;
@@ -24,6 +24,7 @@ struct pruning { /* while a job or an append is under way, it owns this */
     bool own;
     bool is_default; /* keep_ms follows from how full the store is, at each step anew */
     uint64_t keep_ms, now_ms;
+    uint64_t lasting_limit; /* of the store, in bytes */
     struct retention_said said;
     struct retention_next next;
     struct log_append append;
@@ -38,8 +39,7 @@ void prune_done(struct mesh *m)
 
 static bool has_default(const struct mesh *m, const struct document *roster)
 {
-    return roster->roster.retention_days == 0 &&
-           (m->is_store_new || shelf_level(m->node->shelf) >= RETENTION_DEFAULT_LEVEL);
+    return retention_is_default(roster->roster.retention_days, m->is_store_new, shelf_level(m->node->shelf));
 }
 
 static void prune_run(struct worker_job *worker)
@@ -50,8 +50,10 @@ static void prune_run(struct worker_job *worker)
     uint64_t erased = 0;
     struct store_fill fill;
     int rc = p->is_default ? store_fill(s, &fill, &p->err) : 0;
-    if (rc == 0 && p->is_default)
+    if (rc == 0 && p->is_default) {
+        fill.limit = max_u64(fill.limit, p->lasting_limit);
         p->keep_ms = retention_default_ms(&fill);
+    }
     if (rc == 0)
         rc = retention_next(s, author, p->keep_ms, p->now_ms, &p->said, &p->next, &p->err);
     if (rc == 0 && p->next.step == RETENTION_REMOVE && p->own)
@@ -147,6 +149,7 @@ static void start(struct mesh *m, const struct document *roster, uint64_t now_ms
                           .is_default = has_default(m, roster),
                           .keep_ms = roster->roster.retention_days * RETENTION_DAY_MS,
                           .now_ms = now_ms,
+                          .lasting_limit = m->node->lasting_store_limit,
                           .said = o->said};
     memcpy(p->name, o->name, sizeof(p->name));
     memcpy(p->policy, roster->hash, HASH_LEN);
@@ -161,7 +164,7 @@ static void warn_if_filling(struct mesh *m, const struct document *roster)
     char then[160] = "Near the limit this node stops mirroring, unless the roster's retention_days allows pruning";
     m->fill_at = mesh_now(m) + PRUNE_EVERY_MS;
     m->is_store_new = store_is_new(m->node->store);
-    if (store_fill(m->node->store, &fill, NULL) != 0 || retention_percent(&fill) < FILL_WARN_PERCENT)
+    if (store_fill(m->node->store, &fill, NULL) != 0 || retention_percent(&fill) < RETENTION_WARN_PERCENT)
         return;
     m->fill_at = mesh_now(m) + RETENTION_DAY_MS;
     if (has_default(m, roster))

@@ -435,7 +435,8 @@ int store_fill(struct store *s, struct store_fill *ret, struct err *err)
         return storage_error(s, rc, "its free pages", err);
     if (fstatvfs(s->folder, &fs) != 0)
         return err_errno(err, ERR_STORAGE, s->path);
-    uint64_t disk = room.file + (uint64_t)fs.f_bavail * fs.f_frsize;
+    const uint64_t left = (uint64_t)fs.f_bavail * fs.f_frsize, reserve = 2 * (uint64_t)STORE_FREE_MIN;
+    uint64_t disk = room.file + (left > reserve ? left - reserve : 0);
     *ret = (struct store_fill){.used = room.map - room.free - room.kept,
                                .limit = disk < room.map ? disk : room.map,
                                .is_disk = disk < room.map};

@@ -78,7 +78,7 @@ MUST_CHECK int store_begin_nested(struct store_txn *t, struct store_txn **ret, s
  * the own log, denials and documents. */
 MUST_CHECK int store_check_reserve(struct store_txn *t, struct err *err);
 struct store_fill {
-    uint64_t used, limit; /* bytes. limit: the map, or what the disk leaves of it */
+    uint64_t used, limit; /* bytes. limit: the map, or what the disk leaves of it until mirroring stops */
     bool is_disk;         /* the disk sets the limit */
 };
 /* By the last commit; any thread of the process that writes. ERR_STORAGE. */

@@ -263,6 +263,11 @@ class Monitoring(unittest.TestCase):
         self.replays.is_quiet(but({"store_used_bytes": "10000+10x20", "store_limit_bytes": "100000x20"}))  # a young store grows fast
         self.replays.fires(but({"store_used_bytes": "60000+1x20", "store_limit_bytes": "100000x20"}), "StoreFilling")
         self.replays.fires(but({"store_used_bytes": "84000x20", "store_limit_bytes": "100000x20"}), "StoreNearlyFull")
+        self.replays.fires(but({"store_cannot_prune": "1x20"}), "StoreCannotPrune")
+        expired_secret = but({'endings{within="over"}': "1x20", 'secret_endings{within="over"}': "1x20"})
+        self.replays.fires(expired_secret, "RenewSoon")
+        self.replays.add(expired_secret, {'ALERTS{severity="critical"}': []})
+        self.replays.fires(expired_secret | {'endings{within="over"}': "2x20"}, "RenewNow")
         self.replays.fires(but({"uptime_seconds": "10 70 " * 10 + "10"}), "NodeRestarting")
         self.replays.fires(but({'peers{state="frozen"}': "1x20"}), "Fork")
 
