@@ -201,6 +201,16 @@ static bool by_shares(const struct access_question *q)
     return false;
 }
 
+/* An owner who has stronger templates to choose from, and seals for one that needs a single node, accepts this. */
+static bool by_single_share(const struct access_question *q)
+{
+    if (q->envelope == NULL || q->access->policy->template_count < 2)
+        return false;
+
+    const struct envelope_sharing *weakest = &q->envelope->sharings[0];
+    return weakest->stage_count == 1 && weakest->stages[0].need == 1 && opens_sharing(q, weakest) && by_shares(q);
+}
+
 static bool by_recovery(const struct access_question *q)
 {
     const struct policy_recovery *all = &q->access->policy->recovery;
@@ -272,6 +282,16 @@ static bool by_erasing_own_stage(const struct access_question *q)
     return p->recovery.count == 0 && by_erasing(q);
 }
 
+static bool by_erasing_token_key(const struct access_question *q)
+{
+    const struct envelope *e = q->envelope;
+    if (e == NULL || e->key.use == KEY_USE_NONE)
+        return false;
+
+    const struct envelope_stage *last = &e->stages[e->stage_count - 1];
+    return last->count == 1 && count_shares(q, last).own == 1;
+}
+
 /* Below level 4, nodes may run release 0.3, which deletes what the status withdraws. */
 static bool by_withdrawal(const struct access_question *q)
 {
@@ -310,6 +330,8 @@ static const struct access_way ways[] = {
      by_root},
     {"builds", ACCESS_READS, NULL, "by signing code of their own that a workload then runs",
      "Raise the `threshold` of `builds`", by_build},
+    {"shares", ACCESS_READS, NULL, "by using the share in their node",
+     "Its weakest template needs only one node, and `secret put --weakest` leaves that out", by_single_share},
     {"shares", ACCESS_READS, NULL, "by using the shares in their nodes",
      "Add nodes of other operators, and store the secrets again", by_shares},
     {"recovery", ACCESS_READS, NULL, "by using their recovery keys",
@@ -321,6 +343,8 @@ static const struct access_way ways[] = {
      by_appointed_roster},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
      "The policy reserves a stage for them, so more nodes would not prevent that", by_erasing_own_stage},
+    {"erase", ACCESS_DESTROYS, NULL, "by erasing a token key in their node",
+     "Such a key is in one HSM by design, so more nodes would not prevent that", by_erasing_token_key},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
      "Add nodes of other operators or recovery keys, and store the secrets again", by_erasing},
     {"withdraw", ACCESS_DESTROYS, NULL, "by withdrawing it with a status key", "Raise the network's level to 4",
@@ -340,7 +364,13 @@ const struct access_way *access_ways_find(const struct access_question *q, enum 
 
 bool access_ways_is_intended(const struct access_way *way)
 {
-    return way->is_open == by_erasing_own_stage;
+    static bool (*const intended[])(const struct access_question *q) = {
+        by_issuer,   by_verifier,          by_pcr11_key,         by_own_keys,    by_build,
+        by_recovery, by_erasing_own_stage, by_erasing_token_key, by_single_share};
+    for (size_t i = 0; i < COUNT_OF(intended); i++)
+        if (way->is_open == intended[i])
+            return true;
+    return false;
 }
 
 const char *access_ways_effect_name(enum access_effect effect)

@@ -29,7 +29,7 @@ struct access_way {
 
 /* Returns the first way that is open to the group, or NULL. For an empty group, that is a way with a `holder`. */
 const struct access_way *access_ways_find(const struct access_question *q, enum access_effect effect);
-/* Returns whether the policy itself grants this power, so that there is nothing to repair. */
+/* Returns whether the policy itself names who has this power, so that there is nothing to repair. */
 bool access_ways_is_intended(const struct access_way *way);
 const char *access_ways_effect_name(enum access_effect effect); /* "read", "read_later", "destroy" or "halt" */
 /* Returns whether the group includes the operator of one of the envelope's members. */

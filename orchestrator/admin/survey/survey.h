@@ -19,10 +19,10 @@
 #define SURVEY_TEXT_MAX 512u
 
 enum survey_state {
-    SURVEY_OK,
+    SURVEY_OK,       /* a finding of this state is a note, which asks nobody to act */
     SURVEY_WARNING,  /* everything works, but somebody should act */
     SURVEY_DEGRADED, /* a node or a document is not in order */
-    SURVEY_OUTAGE,   /* a secret cannot be opened */
+    SURVEY_OUTAGE,   /* a secret that has not expired cannot be opened */
 };
 
 enum survey_node_state {
@@ -64,7 +64,9 @@ struct survey_secret {
     const struct envelope_sharing *sharing; /* the template that tolerates the most failures */
     char name[SECRET_NAME_MAX + 1];         /* without a name of its own: its operation and id */
     char owner[NOTE_NAME_MAX + 1];
-    int margin; /* further node failures that it tolerates; negative if it cannot be opened */
+    int margin;                  /* further node failures that it tolerates; negative if it cannot be opened */
+    bool has_expired;            /* its margin is negative then, but its owner chose the date, so that is no outage */
+    bool has_spares_but_for_key; /* its margin is 0 only because its token key is in one node */
     size_t lost_count;
     bool is_large;                            /* the nodes store its value apart from the envelope */
     unsigned copy_count, intended_copy_count; /* of such a value */
@@ -100,7 +102,7 @@ struct survey {
     size_t node_count;
     char signer[SURVEY_TEXT_MAX]; /* who has the lease at a majority, or "" */
 
-    struct survey_secret *secrets; /* the worst first */
+    struct survey_secret *secrets; /* the worst first, and the expired ones last */
     size_t secret_count, secret_total;
     struct err secrets_error; /* the list may be incomplete */
 

@@ -138,7 +138,7 @@ struct survey_payloads_summary survey_payloads_summarize(const struct survey *s)
     struct survey_payloads_summary sum = {.count = 0};
     for (size_t i = 0; i < s->secret_count; i++) {
         const struct survey_secret *secret = &s->secrets[i];
-        if (!secret->is_large)
+        if (!secret->is_large || secret->has_expired)
             continue;
 
         if (sum.count == 0 || secret->copy_count < sum.least_copy_count)

@@ -17,7 +17,7 @@
 
 /* ---- one stage */
 
-static const struct policy_stage *rules_of(const struct survey_secret *secret, size_t index)
+const struct policy_stage *survey_secrets_rules(const struct survey_secret *secret, size_t index)
 {
     const struct policy_template *t =
         secret->policy != NULL ? policy_template(&secret->policy->policy, secret->sharing->template) : NULL;
@@ -58,7 +58,7 @@ static int descending(const void *a, const void *b)
 struct survey_stage survey_secrets_stage(const struct survey *s, const struct survey_secret *secret, size_t index)
 {
     const struct envelope_stage *stage = &secret->sharing->stages[index];
-    const struct policy_stage *rules = rules_of(secret, index);
+    const struct policy_stage *rules = survey_secrets_rules(secret, index);
     struct survey_stage result = {.serving_count = 0};
     enum audit_level audit = rules != NULL ? rules->audit : AUDIT_LOCAL;
     int spare_mirrors[SLOT_MAX];
@@ -95,6 +95,7 @@ static void evaluate_sharing(const struct survey *s, struct survey_secret *secre
 {
     secret->margin = INT_MAX;
     secret->lost_count = 0;
+    secret->has_spares_but_for_key = false;
     for (size_t i = 0; i < secret->sharing->stage_count; i++) {
         const struct envelope_stage *stage = &secret->sharing->stages[i];
         struct survey_stage state = survey_secrets_stage(s, secret, i);
@@ -102,6 +103,9 @@ static void evaluate_sharing(const struct survey *s, struct survey_secret *secre
         if (state.margin >= secret->margin)
             continue;
 
+        const bool holds_key =
+            secret->envelope->envelope.key.use != KEY_USE_NONE && i + 1 == secret->sharing->stage_count;
+        secret->has_spares_but_for_key = holds_key && stage->count == 1 && state.margin == 0;
         secret->margin = state.margin;
         if (state.margin < 0 && state.closure != NULL)
             (void)snprintf(secret->why, sizeof(secret->why), "nobody can pass policy %s: %.*s",
@@ -127,7 +131,7 @@ static int check_documents(const struct survey *s, const struct survey_secret *s
         return err_set(err, ERR_POLICY, "its policy %s is not active", policy);
     if (secret->policy->expires_ms <= s->now_ms)
         return err_set(err, ERR_EXPIRED, "its policy %s has expired", policy);
-    if (secret->envelope->expires_ms <= s->now_ms)
+    if (secret->has_expired)
         return err_set(err, ERR_EXPIRED, "its envelope has expired");
     if (secret->margin < 0) /* its stages have already given a cause */
         return 0;
@@ -167,6 +171,7 @@ static void evaluate(const struct survey *s, struct survey_secret *secret)
     }
 
     struct err why = {0};
+    secret->has_expired = secret->envelope->expires_ms <= s->now_ms;
     if (check_documents(s, secret, &why) == 0)
         return;
 
@@ -211,6 +216,11 @@ bool survey_secrets_is_at_risk(const struct survey_secret *secret)
 {
     return secret->margin <= 0 || secret->lost_count > 0 || secret->copy_count < secret->intended_copy_count ||
            holders_have_unverified(&secret->envelope->envelope);
+}
+
+bool survey_secrets_is_closed(const struct survey_secret *secret)
+{
+    return secret->margin < 0 && !secret->has_expired;
 }
 
 /* ---- choosing and fetching the envelopes */
@@ -344,6 +354,8 @@ static void fetch(struct survey *s)
 static int worst_first(const void *x, const void *y)
 {
     const struct survey_secret *a = x, *b = y;
+    if (a->has_expired != b->has_expired)
+        return a->has_expired ? 1 : -1;
     if (a->margin != b->margin)
         return a->margin < b->margin ? -1 : 1;
     if ((a->lost_count > 0) != (b->lost_count > 0))

@@ -12,6 +12,7 @@ MUST_CHECK int survey_secrets_examine(struct survey *s, struct survey_secret *se
 
 /* Returns true if the secret cannot be opened, tolerates no failure, has lost a member, or has an unverified share. */
 bool survey_secrets_is_at_risk(const struct survey_secret *secret);
+bool survey_secrets_is_closed(const struct survey_secret *secret); /* it has not expired, but cannot be opened */
 
 struct survey_stage {            /* one stage of survey_secret.sharing */
     const char *fault[SLOT_MAX]; /* for each member: NULL if it serves this stage, else a few words */
@@ -22,5 +23,7 @@ struct survey_stage {            /* one stage of survey_secret.sharing */
     const struct msg_closure *closure; /* NULL, or why a member that works lets nobody pass */
 };
 struct survey_stage survey_secrets_stage(const struct survey *s, const struct survey_secret *secret, size_t index);
+/* Returns what the current policy asks at that stage, or NULL. */
+const struct policy_stage *survey_secrets_rules(const struct survey_secret *secret, size_t index);
 
 #endif

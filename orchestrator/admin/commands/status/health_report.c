@@ -119,8 +119,31 @@ uint64_t health_report_backup_ms(const struct msg_status *s)
     return health_report_counter(s, "backup_time_ms");
 }
 
+struct description health_report_store_warning(const struct msg_status *s)
+{
+    struct description text = {""};
+    const bool is_overfull = health_report_counter(s, "store_overfull") != 0;
+    if (!is_overfull && health_report_counter(s, "store_cannot_prune") == 0)
+        return text;
+
+    const bool is_disk = health_report_counter(s, "store_limited_by_disk") != 0;
+    description_add(&text, "", "has a store that is %" PRIu64 " %% full, %s. %s",
+                    health_report_counter(s, "store_percent"),
+                    is_overfull ? "which is more than pruning would leave" : "with nothing old enough to prune",
+                    is_disk ? "Free space on its disk, or enlarge it"
+                            : "Raise `limits.store_gib` in its node.yaml, and restart it");
+    if (bytes_is(s->role, "hsm"))
+        description_add(&text, ". ",
+                        "To find a workload that causes many entries, an auditor runs `enfilade audit report --since "
+                        "1h --out walks.html`");
+    return text;
+}
+
 void health_report_print_node(const struct msg_status *s, const struct msg_health *h)
 {
+    const struct description store = health_report_store_warning(s);
+    if (store.text[0] != '\0')
+        printf("%-14s %s\n", "", store.text);
     if (health_report_closed_secrets(s) > 0)
         printf("%-14s published secrets that cannot be opened: %" PRIu64
                "; its diagnostic log lists them with their owners and the reasons\n",

@@ -4,6 +4,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_HEALTH_REPORT_H
 
 #include "orchestrator/admin/survey/obstacle.h"
+#include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
 #include "proto/message.h"
 
@@ -23,6 +24,8 @@ void health_report_print(const struct health_report *sum);
 void health_report_done(struct health_report *sum);
 
 /* These report one node, as lines below its row or as members of its JSON object. */
+/* Returns a text that continues the node's name, or an empty one if the store needs no attention. */
+struct description health_report_store_warning(const struct msg_status *s);
 void health_report_print_node(const struct msg_status *s, const struct msg_health *h);
 void health_report_print_endings(const struct msg_endings *m);
 /* endings and health may be NULL. */

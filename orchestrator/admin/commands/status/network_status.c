@@ -134,6 +134,11 @@ static int show_local(const struct client_config *c, const struct survey_options
         return err_set(err, ERR_USAGE, "network status: --watch can be combined only with --config");
     if (o->json && o->without.count > 0 && !o->envelopes)
         return err_set(err, ERR_USAGE, "network status: with --json, --without needs --envelopes");
+    if (c->node_count == 0)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "network status: no node was asked, because %s is not connected and lists no `nodes`; run this "
+                       "on a node's host or a key holder's machine, or test this workload with `enfilade secret get`",
+                       o->config);
 
     if (o->watch)
         return network_watch(c);
@@ -178,7 +183,7 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct survey_options, watch, "watch", "Refresh the report every two seconds."),
     OPTION_FLAG(struct survey_options, envelopes, "envelopes",
                 "List only the secrets, each with the number of further node failures that it tolerates. The exit code "
-                "is 4 if one cannot be opened."),
+                "is 4 if one that has not expired cannot be opened."),
     OPTION_LIST(struct survey_options, without, "without", "NODE",
                 "For the secrets and the status signer, treat this node as lost too. Can be repeated."),
     OPTION_CONFIG(struct survey_options, config),
@@ -189,7 +194,8 @@ const struct command command_network_status = {
     .operands_max = OPERANDS_ANY, /* earlier releases ignored operands */
     COMMAND_OPTIONS(struct survey_options, options),
     .description = "With a connected client.yaml, the command reports on the whole network. With any other, it reports "
-                   "on the nodes of this host, whose control sockets the file lists under `nodes`.",
+                   "on the nodes of this host, whose control sockets the file lists under `nodes`. If it lists none, "
+                   "as on a workload, the exit code is 4.",
     .notes = "The report on the whole network needs level 3. A node counts as serving if its port for workloads "
              "answers this machine and the node reports no obstacle. The report shows nodes that lag or disagree, the "
              "status signer, pending changes, expiries, and each secret at risk with its owner. The exit code is 0 if "

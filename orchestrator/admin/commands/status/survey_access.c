@@ -61,6 +61,14 @@ static const struct access_finding *first_unintended(const struct access_finding
     return all->has_more ? &all->at[0] : NULL; /* one that did not fit may be unintended */
 }
 
+static bool can_anybody_read(const struct access_findings *all)
+{
+    for (size_t i = 0; i < all->count; i++)
+        if (all->at[i].way->effect != ACCESS_DESTROYS)
+            return true;
+    return false;
+}
+
 static struct description summary_of(const struct survey *s)
 {
     struct description names = {""}, text = {""};
@@ -72,6 +80,10 @@ static struct description summary_of(const struct survey *s)
     if (first_unintended(&s->access) != NULL)
         description_add(&text, "", "A single person can read or destroy another's secret: %s%s.", names.text,
                         s->access.has_more ? " and others" : "");
+    else if (can_anybody_read(&s->access))
+        description_add(&text, "",
+                        "A single person can read or destroy another's secret, as the policies intend: %s%s.",
+                        names.text, scope);
     else if (s->access.count > 0)
         description_add(&text, "", "No single person can read another's secret%s, but %s can destroy one.", scope,
                         names.text);
@@ -103,7 +115,8 @@ void survey_access_write(const struct survey *s, struct buf *out)
 void survey_access_write_html(const struct survey *s, struct buf *out)
 {
     const bool is_safe = s->access.count == 0 && s->status != NULL;
-    buf_printf(out, "<div class=\"verdict %s\"><p><b>%s</b> ", is_safe ? "good" : "warn",
+    const bool is_intended = s->status != NULL && first_unintended(&s->access) == NULL;
+    buf_printf(out, "<div class=\"verdict %s\"><p><b>%s</b> ", is_intended ? "good" : "warn",
                is_safe ? "&check; Access" : "Access");
     html_text(out, summary_of(s).text);
     buf_str(out, s->access.count > 0 ? "</p><ul>\n" : "</p>");
@@ -128,6 +141,7 @@ void survey_access_write_json(const struct survey *s, struct json *j)
         json_text(j, "who", f->who);
         json_text(j, "can", access_ways_effect_name(f->way->effect));
         json_text(j, "way", f->way->code);
+        json_flag(j, "intended", access_ways_is_intended(f->way));
         json_text(j, "policy", f->first_policy);
         json_number(j, "policy_count", f->policy_count);
         json_text(j, "text", access_findings_describe(f).text);

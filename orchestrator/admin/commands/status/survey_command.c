@@ -12,6 +12,7 @@
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/remote/remote_config.h"
+#include "orchestrator/admin/survey/survey_secrets.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -106,7 +107,7 @@ static int print_secrets(const struct survey *s, bool json, struct err *err)
     if (survey_signer_describe_loss(s, loss))
         (void)fprintf(stderr, "enfilade: warning: %s\n", loss);
 
-    bool is_failure = s->secrets_error.code != 0 || (s->secret_count > 0 && s->secrets[0].margin < 0);
+    bool is_failure = s->secrets_error.code != 0 || (s->secret_count > 0 && survey_secrets_is_closed(&s->secrets[0]));
     return exit_code == EXIT_DONE && is_failure ? EXIT_UNAVAILABLE : exit_code;
 }
 

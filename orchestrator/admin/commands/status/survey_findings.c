@@ -28,6 +28,7 @@
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
+#include "orchestrator/admin/survey/survey_secrets.h"
 #include "proto/level.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -40,6 +41,11 @@ const char *survey_findings_state_name(enum survey_state state)
 {
     static const char *const names[] = {"ok", "warning", "degraded", "outage"};
     return names[state];
+}
+
+const char *survey_findings_label(const struct survey_finding *f)
+{
+    return f->state == SURVEY_OK ? "note" : survey_findings_state_name(f->state);
 }
 
 struct expiry_item survey_findings_expiry_item(const struct survey_expiry *e)
@@ -69,7 +75,8 @@ void survey_findings_write_progress(const struct survey *s, const struct pending
 /* The nodes' faults are the cause if a secret is closed, and so they are listed as part of the outage. */
 static enum survey_state state_of_cause(const struct survey *s, const struct survey_node *n)
 {
-    const bool is_outage = s->secret_count > 0 && s->secrets[0].margin < 0 && s->secrets[0].lost_count > 0;
+    const bool is_outage =
+        s->secret_count > 0 && survey_secrets_is_closed(&s->secrets[0]) && s->secrets[0].lost_count > 0;
     return is_outage && (n->entry->roles & NODE_HSM) != 0 ? SURVEY_OUTAGE : SURVEY_DEGRADED;
 }
 
@@ -97,6 +104,16 @@ static void find_cosigning_fault(struct survey *s, const struct survey_node *n)
     }
 }
 
+static void find_filling_store(struct survey *s, const struct survey_node *n)
+{
+    if (n->status == NULL)
+        return;
+
+    const struct description warning = health_report_store_warning(&n->status->status);
+    if (warning.text[0] != '\0')
+        findings_add(s, SURVEY_WARNING, n, "%s %s", n->entry->name, warning.text);
+}
+
 static void find_node_faults(struct survey *s, const struct survey_node *n)
 {
     static const char *const verbs[] = {[SURVEY_UNCONFIRMED] = "refuses some workloads",
@@ -117,6 +134,7 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
         findings_add(s, SURVEY_DEGRADED, n, "%s %s: it has %s", name,
                      n->documents == SURVEY_BEHIND ? "lags behind" : "disagrees with the other nodes", n->difference);
     survey_clock_find(s, n);
+    find_filling_store(s, n);
 
     const struct msg_health *h = n->health != NULL ? &n->health->health : NULL;
     if (h != NULL && h->left_out.count > 0)
@@ -193,7 +211,7 @@ static uint64_t closed_at_nodes(const struct survey *s)
 static size_t count_closed_alike(const struct survey *s, size_t first)
 {
     size_t count = 0;
-    for (size_t i = 0; i < s->secret_count && s->secrets[i].margin < 0; i++) {
+    for (size_t i = 0; i < s->secret_count && survey_secrets_is_closed(&s->secrets[i]); i++) {
         if (!str_equal(s->secrets[i].why, s->secrets[first].why))
             continue;
         if (i < first)
@@ -224,13 +242,18 @@ static void find_closed_secrets(struct survey *s, size_t closed)
 
 static void find_secret_faults(struct survey *s)
 {
-    size_t closed = 0, fragile = 0, incomplete = 0, unverified = 0;
+    size_t closed = 0, keys = 0, fragile = 0, incomplete = 0, unverified = 0;
     const bool is_cut = s->secret_total > s->secret_count;
     for (const struct survey_secret *secret = s->secrets; secret != NULL && secret < s->secrets + s->secret_count;
          secret++) {
+        if (secret->has_expired) /* it is reported with the expiries */
+            continue;
+
+        const bool is_key = secret->margin == 0 && secret->has_spares_but_for_key;
         closed += secret->margin < 0;
-        fragile += secret->margin == 0;
-        incomplete += secret->margin > 0 && secret->lost_count > 0;
+        keys += is_key;
+        fragile += secret->margin == 0 && !is_key;
+        incomplete += (secret->margin > 0 || is_key) && secret->lost_count > 0;
         unverified += holders_have_unverified(&secret->envelope->envelope);
         if (secret->has_two_values)
             findings_add(s, SURVEY_DEGRADED, NULL,
@@ -250,6 +273,9 @@ static void find_secret_faults(struct survey *s)
     if (fragile > 0)
         findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s no further node failure", lead, fragile,
                      fragile == 1 ? " tolerates" : "s tolerate");
+    if (keys > 0)
+        findings_add(s, SURVEY_OK, NULL, "%s%zu token key%s in a single node's HSM, and %s only while that node serves",
+                     lead, keys, keys == 1 ? " is" : "s are each", keys == 1 ? "works" : "work");
     if (incomplete > 0)
         findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s lost a member", lead, incomplete,
                      incomplete == 1 ? " has" : "s have");
@@ -398,7 +424,10 @@ static void find_document_faults(struct survey *s)
         char words[EXPIRY_MESSAGE_MAX];
         const struct survey_secret *secret = secret_of(s, &item);
         write_expiry(s, &item, words);
-        if (secret != NULL)
+        if (secret != NULL && secret->has_expired && secret->envelope->envelope.secret_name[0] != '\0')
+            findings_add(s, SURVEY_WARNING, NULL, "%s of owner %s: %s, or remove it with `enfilade secret rm %s`",
+                         secret->name, secret->owner, words, secret->name);
+        else if (secret != NULL)
             findings_add(s, SURVEY_WARNING, NULL, "%s of owner %s: %s", secret->name, secret->owner, words);
         else if (s->expiries[i].step != EXPIRY_FAR && !is_halted_policy(s, &item))
             findings_add(s, SURVEY_WARNING, NULL, "%s", words);

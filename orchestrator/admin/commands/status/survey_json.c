@@ -84,6 +84,7 @@ static void put_secrets(const struct survey *s, const char *key, struct json *j)
         json_number(j, "lacks", secret->margin < 0 ? (uint64_t)-secret->margin : 0);
         json_text(j, "reason", secret->why);
         json_flag(j, "at_risk", survey_secrets_is_at_risk(secret));
+        json_flag(j, "expired", secret->has_expired);
         json_flag(j, "exposed", exposure_report_has(&exposed, BYTES_OF(e->owner), BYTES_OF(e->id)));
         json_flag(j, "large", secret->is_large);
         if (secret->is_large)

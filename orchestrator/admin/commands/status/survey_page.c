@@ -35,7 +35,7 @@ static void put_verdict(const struct survey *s, struct buf *out)
         if (f->line == NULL)
             continue;
         buf_printf(out, "<li><span class=\"badge %s\">%s</span><span>",
-                   f->state == SURVEY_WARNING ? "dim" : state_class(f->state), survey_findings_state_name(f->state));
+                   f->state <= SURVEY_WARNING ? "dim" : state_class(f->state), survey_findings_label(f));
         html_text(out, f->line);
         buf_str(out, "</span></li>\n");
     }

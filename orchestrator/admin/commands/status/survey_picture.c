@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
+#include "orchestrator/cli/description.h"
 #include <string.h>
 
 #define POLICIES_SHOWN 64u
@@ -55,13 +56,39 @@ static void put_member(const struct survey *s, const char *node, const char *fau
     buf_str(out, "</small></li>");
 }
 
+static void put_factor(const struct factor *f, struct buf *out)
+{
+    while (f->child_count == 1)
+        f = &f->children[0];
+
+    struct description text = {""};
+    if (f->kind == FACTOR_LEAF)
+        description_add_factor(&text, "", f);
+    else if (f->kind == FACTOR_AT_LEAST)
+        description_add(&text, "", "at least %u of", f->at_least);
+    else
+        description_add(&text, "", "%s of", f->kind == FACTOR_ALL ? "all" : "any");
+
+    buf_printf(out, "<div class=\"%s\">", f->kind == FACTOR_LEAF ? "factor" : "factors");
+    html_text(out, text.text);
+    for (size_t i = 0; i < f->child_count; i++)
+        put_factor(&f->children[i], out);
+    buf_str(out, "</div>");
+}
+
 static void put_stage(const struct survey *s, const struct survey_secret *secret, size_t index, struct buf *out)
 {
     const struct envelope_stage *stage = &secret->sharing->stages[index];
     const struct survey_stage state = survey_secrets_stage(s, secret, index);
     buf_printf(out, "<div class=\"stage %s\"><p><b>", survey_picture_margin_class(state.margin));
     html_text(out, stage->name);
-    buf_printf(out, "</b> <small>needs %u of %zu</small></p><ul>", stage->need, stage->count);
+    buf_printf(out, "</b> <small>needs %u of %zu</small></p>", stage->need, stage->count);
+
+    const struct policy_stage *rules = survey_secrets_rules(secret, index);
+    if (rules != NULL)
+        put_factor(&rules->factors, out);
+
+    buf_str(out, "<ul>");
     for (size_t i = 0; i < stage->count; i++)
         put_member(s, stage->members[i].node, state.fault[i], out);
 
@@ -94,7 +121,38 @@ static void put_workloads(const struct survey *s, const struct survey_secret *se
     buf_str(out, "</div>\n");
 }
 
-/* Draws the policy's worst secret, which is the first, and marks all its secrets as drawn. */
+/* Without this, a template with approvers would look like the only way to open the secret. */
+static void put_other_templates(const struct survey *s, const struct survey_secret *secret, struct buf *out)
+{
+    const struct envelope *e = &secret->envelope->envelope;
+    for (const struct envelope_sharing *other = e->sharings; other < e->sharings + e->sharing_count; other++) {
+        if (other == secret->sharing)
+            continue;
+
+        struct survey_secret alternative = *secret;
+        alternative.sharing = other;
+        buf_str(out, "<p class=\"dim\">Or template <b>");
+        html_text(out, other->template);
+        buf_str(out, "</b></p><div class=\"walk\">");
+        for (size_t i = 0; i < other->stage_count; i++)
+            put_stage(s, &alternative, i, out);
+        buf_str(out, "</div>");
+    }
+}
+
+static bool has_same_rules(const struct survey_secret *a, const struct survey_secret *b)
+{
+    const struct envelope *x = &a->envelope->envelope, *y = &b->envelope->envelope;
+    if (!str_equal(x->policy_name, y->policy_name) || x->sharing_count != y->sharing_count)
+        return false;
+
+    for (size_t i = 0; i < x->sharing_count; i++)
+        if (!str_equal(x->sharings[i].template, y->sharings[i].template))
+            return false;
+    return true;
+}
+
+/* Draws the worst secret with these rules, which is the first, and marks all of them as drawn. */
 static void put_policy(const struct survey *s, size_t first, bool *is_drawn, struct buf *out)
 {
     const struct survey_secret *secret = &s->secrets[first];
@@ -115,7 +173,7 @@ static void put_policy(const struct survey *s, size_t first, bool *is_drawn, str
     buf_printf(out, "<div class=\"end %s\">", class);
     size_t count = 0, other_count = 0;
     for (size_t i = first; i < s->secret_count; i++) {
-        if (!str_equal(secret->envelope->envelope.policy_name, s->secrets[i].envelope->envelope.policy_name))
+        if (!has_same_rules(secret, &s->secrets[i]))
             continue;
 
         is_drawn[i] = true;
@@ -133,8 +191,9 @@ static void put_policy(const struct survey *s, size_t first, bool *is_drawn, str
     if (count > NAMES_SHOWN)
         buf_printf(out, "<small>and %zu more</small>", count - NAMES_SHOWN);
     buf_str(out, "</div></div>");
+    put_other_templates(s, secret, out);
     if (other_count > 0)
-        buf_printf(out, "<p class=\"dim\">Secrets of this policy with other members or a larger margin: %zu.</p>",
+        buf_printf(out, "<p class=\"dim\">Secrets of this policy with other members or another margin: %zu.</p>",
                    other_count);
     buf_str(out, "</figure>\n");
 }

@@ -68,6 +68,9 @@ static int take_expiries(struct survey *s, struct err *err)
     if (s->status != NULL)
         for (size_t i = 0; i < s->status->status.document_count; i++)
             add_document(s, shelf_find_hash(shelf, DOCUMENT_POLICY, s->status->status.documents[i].hash));
+    for (size_t i = 0; i < s->secret_count; i++)
+        if (s->secrets[i].has_expired)
+            add_document(s, s->secrets[i].envelope);
 
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
         if (n->endings == NULL)

@@ -48,17 +48,23 @@ void survey_text_time_left(uint64_t expires_ms, uint64_t now_ms, struct buf *out
 
 void survey_text_verdict(const struct survey *s, struct buf *out)
 {
-    size_t serving = 0, closed = 0;
+    size_t serving = 0, closed = 0, expired = 0;
     for (size_t i = 0; i < s->node_count; i++)
         serving += s->nodes[i].state == SURVEY_SERVING;
-    for (size_t i = 0; i < s->secret_count; i++)
-        closed += s->secrets[i].margin < 0;
+    for (size_t i = 0; i < s->secret_count; i++) {
+        closed += survey_secrets_is_closed(&s->secrets[i]);
+        expired += s->secrets[i].has_expired;
+    }
+
     buf_printf(out, "%zu of %zu nodes serve. ", serving, s->node_count);
     if (s->secret_count == 0) {
         buf_str(out, s->secrets_error.code != 0 ? "The secrets could not be listed." : "There are no secrets yet.");
     } else if (closed > 0) {
         buf_printf(out, "%s%zu of %zu secrets cannot be opened.", s->secret_total > s->secret_count ? "At least " : "",
-                   closed, s->secret_total);
+                   closed + expired, s->secret_total);
+    } else if (expired > 0) {
+        buf_printf(out, "%zu of %zu secrets %s expired.%s", expired, s->secret_total, expired == 1 ? "has" : "have",
+                   expired < s->secret_total ? " The rest can be opened." : "");
     } else {
         if (s->secret_total == 1)
             buf_str(out, "The secret can be opened, and it ");
@@ -254,7 +260,7 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
     buf_str(out, s->finding_count > 0 ? "\nFindings:\n" : "");
     for (size_t i = 0; i < s->finding_count; i++)
         if (s->findings[i].line != NULL)
-            buf_printf(out, "  %-8s  %s\n", survey_findings_state_name(s->findings[i].state), s->findings[i].line);
+            buf_printf(out, "  %-8s  %s\n", survey_findings_label(&s->findings[i]), s->findings[i].line);
 
     buf_printf(out, "\n%s: ", survey_findings_state_name(s->state));
     survey_text_verdict(s, out);

@@ -15,7 +15,7 @@ static bool needs_own_finding(const struct survey *s, const struct msg_closure *
 {
     bool is_used = s->secret_total > s->secret_count && c->awaits_enrolment == 0;
     for (size_t i = 0; i < s->secret_count; i++) {
-        if (!bytes_is(c->policy, s->secrets[i].envelope->envelope.policy_name))
+        if (s->secrets[i].has_expired || !bytes_is(c->policy, s->secrets[i].envelope->envelope.policy_name))
             continue;
         if (s->secrets[i].margin < 0)
             return false;
