@@ -16,6 +16,7 @@ import unittest
 
 from fake_evidence import every, pki
 import pace
+import verdicts
 import world
 
 TEST_BIN = world.BIN.parent / "test-bin"
@@ -106,6 +107,8 @@ class PageTest(unittest.TestCase):
         assert count == 1, text
         file.write_text(text)
         enfilade("plan", "network.yaml")
+        for first_policy in cls.dev.glob("net/**/policy-default.note"):  # it has one signature, and the nodes would report that they skip it
+            first_policy.unlink()
         for key in ("root-a", "root-b", *ADMINISTRATORS.values()):
             enfilade("change", "sign", "--yes", "--key", cls.dev / f"net/keys/{key}.pem")
 
@@ -130,7 +133,9 @@ class PageTest(unittest.TestCase):
         self.image = self.machine("ci") / "tree/etc/enfilade"
         self.image.parent.mkdir(parents=True)
         self.follow(commands("platforms.md", "1."))
-        self.address = next(node["address"] for node in self.nodes() if node["node"] == "c1")
+        report = json.loads(self.status())
+        self.earlier_complaints = verdicts.complaints(report)
+        self.address = next(node["address"] for node in report["nodes"] if node["node"] == "c1")
 
     def program(self, name, text):
         """Puts a shell script in place of a program that the page calls, such as a cloud's client."""
@@ -185,8 +190,15 @@ class PageTest(unittest.TestCase):
             self.words |= {word: found[0]} if found else {}
         return result
 
+    def status(self):
+        return self.on("frank", "enfilade network status --json", code=None).out
+
     def nodes(self):
-        return json.loads(self.on("frank", "enfilade network status --json", code=None).out)["nodes"]
+        return json.loads(self.status())["nodes"]
+
+    def assert_ok(self):
+        """Checks that this test has given `network status` nothing to warn of."""
+        verdicts.await_ok(self.status, self.earlier_complaints)
 
     def settle(self):
         def agree():
@@ -222,6 +234,7 @@ class PageTest(unittest.TestCase):
         if takes_samples:
             self.follow(self.shared_step(2))
         self.follow([*self.factor_steps, *self.shared_step(3), *steps[end:], *self.shared_step(4, workload)])
+        self.assert_ok()
 
     def update(self, workload, factor_commands):
         """The machine is refused until Frank has written the factor with these commands and published it."""

@@ -4,7 +4,10 @@
 
 Each page has its own namespaces and a fresh development network in `demo`, unless it starts a network itself. Without arguments, all pages
 run, and only the output of those that fail is shown. A PAGE is a name such as `secrets`, or a file; its output is shown for comparison with
-the page. Blocks with another mark, such as "sh host", need real hosts; other tests run many of them."""
+the page. Blocks with another mark, such as "sh host", need real hosts; other tests run many of them.
+
+At the end of a page, `network status` must say `ok`, unless the page has stopped its network."""
+import json
 import os
 import pathlib
 import re
@@ -17,11 +20,19 @@ import time
 
 import installed
 import only_case
+import verdicts
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 MANUAL = TOP / "deploy/manual"
 BUILD = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")).resolve().parent
 PAGE_TIMEOUT_S = 300
+# A node learns of another node's grant within 15 seconds.
+LAST_STATUS = """for _ in $(seq 60); do
+    if enfilade network status --all | grep '^ok: '; then break; fi
+    sleep 1
+done
+enfilade network status --all --json >"$HOME/../status.json" || :
+"""
 UNSHARE = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]), "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
 
@@ -66,7 +77,8 @@ def script(page):
     setup = [f"trap {shlex.quote(report)} ERR", "ip link set lo up"]
     if not re.search(r"enfilade dev start", text):
         setup += ["exports=$(enfilade dev start demo 2>../start.log || { cat ../start.log >&2; false; })", 'eval "$exports"']
-    return "; ".join(setup) + text + "\n"  # the first line is the page's title
+    last = "" if "enfilade dev stop" in text else LAST_STATUS
+    return "; ".join(setup) + text + "\n" + last  # the first line is the page's title
 
 
 def environment(prefix, home):
@@ -92,7 +104,9 @@ def run(page, prefix):
         command = ["timeout", "--verbose", "--signal=KILL", str(PAGE_TIMEOUT_S), *UNSHARE, "bash", "-euo", "pipefail", scratch / page.name]
         done = subprocess.run(command, cwd=scratch / "work", env=environment(prefix, scratch / "home"), stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
-    return done.returncode == 0, done.stdout
+        report = scratch / "status.json"
+        complaints = verdicts.complaints(json.loads(report.read_text())) if report.exists() else []
+    return done.returncode == 0 and not complaints, done.stdout + "".join(f"network status warns: {text}\n" for text in complaints)
 
 
 def main(names):

@@ -77,6 +77,7 @@ class Kubernetes(PodsPageTest):
         for name in ("web", "mail"):
             self.add_application(name)
             self.check_sidecar(name, self.pod(name))
+        self.assert_ok()
         self.assertIn("own_secrets", self.refusal("mail", "shop/web/db"))
 
         self.on("web", "enfilade device evidence --config /etc/enfilade/client.yaml --out evidence")

@@ -15,6 +15,7 @@ from fake_evidence import every, pki
 import machines
 import platform_page
 import setup_page
+import verdicts
 import wording
 from setup_page import ROW, VALUE, blocks_of
 from story import story
@@ -147,6 +148,12 @@ class TwoCompanies(unittest.TestCase):
         self.assertRegex(said, r"destroy it\n  acme alone, .*\n  bolt alone, ")
         for company in HOSTS:
             self.assertRegex(said, rf"{company} needs 1 of \w+ \({company}, \w+\), \w+ \({company}, \w+\)\n")
+
+        for host in (*HOSTS["acme"], *HOSTS["bolt"]):
+            net.do(host, "node backup keys")
+        for hosts in HOSTS.values():
+            net.do(hosts[0], "node backup --data-only data")
+        verdicts.await_ok(lambda: net.do("bolt", "network status --json", code=None).out)
 
     def step_2_no_role_is_one_companys(self):
         net, before = self.net, self.net.documents()
