@@ -52,7 +52,8 @@ class Verdict(unittest.TestCase):
         def agree():
             report, opened = t.report(), t.opened()
             self.last = f"opened: {opened}\n{t.errors}\nstatus: {report['state']}, {report['open']}\n{report['text']}"
-            is_exact = report["open"] - unknowable == opened and (report["state"] == "outage") == (report["open"] != set(SECRETS))
+            expired = {secret["name"] for secret in report["secrets"] if secret["expired"]}
+            is_exact = report["open"] - unknowable == opened and (report["state"] == "outage") == (report["open"] | expired != set(SECRETS))
             is_told = all(re.search(TOLD[secret], report["text"]) for secret in unknowable & report["open"])
             has_finding = not set(report["text"].splitlines()) <= self.usual_findings  # without a signer, it is never `ok`
             return is_exact and is_told and (has_finding or not has_failure) and [opened]
