@@ -9,6 +9,7 @@
 
 EXPORTED const char *__asan_default_options(void);
 EXPORTED const char *__tsan_default_options(void);
+EXPORTED const char *__tsan_default_suppressions(void);
 EXPORTED int __lsan_is_turned_off(void);
 
 /* Short allocation traces save a third of the time, and the same faults are detected. Set
@@ -22,6 +23,12 @@ const char *__asan_default_options(void)
 const char *__tsan_default_options(void)
 {
     return "abort_on_error=1:halt_on_error=1";
+}
+
+/* nng is not instrumented, so its atomic reference counts are invisible, and the end of a dialer looks like a race. */
+const char *__tsan_default_suppressions(void)
+{
+    return "race_top:pthread_mutex_destroy\n";
 }
 
 /* The leak check needs /proc and traces the process, which fails if strace or a debugger does so already. */
