@@ -25,10 +25,11 @@ const char *__tsan_default_options(void)
     return "abort_on_error=1:halt_on_error=1";
 }
 
-/* nng is not instrumented, so its atomic reference counts are invisible, and the end of a dialer looks like a race. */
+/* nng is not instrumented, so its atomic reference counts are invisible, and the end of a dialer looks like a race.
+ * libuv closes a socket with a bare system call, so a directory that gets the same descriptor looks like one too. */
 const char *__tsan_default_suppressions(void)
 {
-    return "race_top:pthread_mutex_destroy\n";
+    return "race_top:pthread_mutex_destroy\nrace_top:closedir\n";
 }
 
 /* The leak check needs /proc and traces the process, which fails if strace or a debugger does so already. */
