@@ -11,8 +11,7 @@
 #define ACCESS_WITHIN_TEAM                                                                                             \
     "Within a team, a member who chooses a name's policy can read what a script puts there without --policy, if that " \
     "policy admits a machine of theirs. A holder can also remove a secret, which the nodes delete unless another "     \
-    "holder "                                                                                                          \
-    "restores it in time."
+    "holder restores it in time."
 
 /* ---- what one person can do to somebody else's secret */
 

@@ -96,6 +96,7 @@ static int add_envelope(void *arg, struct document *d, struct err *err)
     struct leaver_version *v = &s->found->versions[row];
     *v = (struct leaver_version){.issued_ms = d->issued_ms, .expires_ms = d->expires_ms};
     words_copy(v->name, sizeof(v->name), name_of(d));
+    words_copy(v->policy, sizeof(v->policy), d->envelope.policy_name);
 
     const bool is_on_one_node = row < list->count && list->at[row].holder_count == 1;
     const struct leaver_document found = {.kind = row == first ? LEAVER_NEWEST_VERSION : LEAVER_OLDER_VERSION,

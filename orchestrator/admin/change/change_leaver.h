@@ -23,6 +23,7 @@ struct leaver_version { /* an envelope of the team, by any member */
     char name[SECRET_NAME_MAX + 1];
     uint64_t issued_ms, expires_ms;
     enum leaver_deed deed;
+    name_text policy;
 };
 
 struct leaver_document {

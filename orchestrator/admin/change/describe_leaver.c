@@ -88,6 +88,18 @@ static uint64_t earlier_days(const struct work *k)
     return max_u64(span_ms / DAY_MS, 1);
 }
 
+/* Another member's put inherits the policy, so that choice outlasts the leaver's value. */
+static bool has_chosen_policy(const struct work *k)
+{
+    if (!matters(k, k->latest))
+        return false;
+
+    size_t first = k->latest;
+    while (first + 1 < k->count && str_equal(k->versions[first + 1].policy, k->versions[first].policy))
+        first++;
+    return is_value_of_leaver(k, first);
+}
+
 static struct description undo_of(const struct work *k, enum leaver_deed deed)
 {
     struct description text = {""};
@@ -98,6 +110,11 @@ static struct description undo_of(const struct work *k, enum leaver_deed deed)
                                                                         : k->versions[k->latest].deed == deed);
     if (deed == LEAVER_SHORTENED)
         description_add(&text, "", "The removal undoes that.");
+    else if (!is_in_use && deed == LEAVER_PUT && has_chosen_policy(k))
+        description_add(
+            &text, "",
+            "Later versions have kept the policy %s. To choose another, run `enfilade secret put %s --policy POLICY`",
+            k->versions[k->latest].policy, k->name);
     else if (!is_in_use)
         description_add(&text, "", "That is no longer current.");
     else if (deed == LEAVER_RENEWED)

@@ -106,6 +106,31 @@ class NewOwners(Case):
         self.assertEqual((refused.code != 0, "keeps room to remove every member" in refused.err), (True, True), refused.err)
 
 
+class Takeover(Case):
+    def test_status_names_the_workloads_until_they_switch(self):
+        w = self.w
+        for name in ("shop/db", "shop/key"):
+            w.put("heidi", name, "former")
+        w.connect("ivan")
+        for who in ("frank", "heidi", "ci"):
+            w.drop(who)
+        w.team.update(holders=["ivan"])
+        w.change("alice", "bob", "ivan")
+
+        w.put("ivan", "shop/db", "new")
+        self.assertEqual(w.get("shop/db"), "former")
+        self.assertRegex("".join(self.warnings("still open the former owner's values")), r"^the names shop/\* .*: web-1\. ")
+        self.assertRegex("".join(self.warnings("only the former owner has a value")), r": shop/key\. ")
+
+        self.assertRegex(self.enroll_again().err, r"owner of the names shop/\* changes from \S*frank\S* to \S*ivan")
+        w.on("web-1", "secret", "get", "shop/key", code=2)
+        self.assertEqual(len(self.warnings("only the former owner has a value")), 1)
+
+        w.put("ivan", "shop/key", "new")
+        self.assertEqual((w.get("shop/db"), w.get("shop/key")), ("new", "new"))
+        self.assertEqual(self.warnings("former owner"), [])
+
+
 class SharedKey(Case):
     """Frank also owns lab/, and has no other key for it than that of shop/."""
 

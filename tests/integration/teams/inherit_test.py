@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # inherit_test: no member of a team chooses, unnoticed, the policy, operation or template of another member's value.
+import copy
 import json
 import time
 import unittest
@@ -103,6 +104,20 @@ class Inheritance(unittest.TestCase):
             return all("renewed envelopes from the store" in w.log(node) for node in ("c1", "n1", "n2", "n3", "n4"))
         until(have_swept, 15, "the nodes have deleted the envelopes that were renewed and have expired")
         self.assert_refused("shop/renewed", asks_for=["--policy"])
+
+    def test_a_removal_names_the_policy_that_the_leaver_has_chosen(self):
+        w = self.w
+        for name, policy in (("shop/moved", "staging"), ("shop/stayed", "frank")):
+            w.put("heidi", name, "first", "--policy", "frank")
+            w.put("frank", name, "junk", "--policy", policy)
+            w.put("ci", name, "rotated")
+
+        self.addCleanup(setattr, w, "described", copy.deepcopy(w.described))
+        w.drop("frank")
+        lines = "\n".join(json.loads(w.plan("c1").out)["secrets"])
+        w.on("alice", "change", "cancel", w.planned)
+        self.assertIn("frank has put version 2 of shop/moved. Later versions have kept the policy staging.", lines)
+        self.assertIn("frank has put version 2 of shop/stayed. That is no longer current.", lines)
 
     def test_another_holders_choice_is_inherited_with_one_warning(self):
         w = self.w

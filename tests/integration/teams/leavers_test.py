@@ -75,6 +75,7 @@ class Leavers(unittest.TestCase):
         self.assertIn("frank has shortened the lifetime of version 1 of shop/short. The removal undoes that.", self.planned)
         until(lambda: self.current("shop/short") == self.original, 20, "Heidi's own copy counts again")
         self.assertEqual(self.w.get("shop/short"), "first")
+        self.assertNotIn("--adopt", self.w.on("heidi", "secret", "history", "shop/short").out)
         until(lambda: not [row for row in self.status()["findings"] if "set aside" in row["text"]], 20, "no holder needs to act")
 
     def test_status_lists_what_is_deleted_within_a_week(self):

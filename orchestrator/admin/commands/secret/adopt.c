@@ -5,6 +5,7 @@
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/cli/warnings.h"
 #include "orchestrator/documents/depot.h"
 #include <inttypes.h>
 
@@ -90,6 +91,11 @@ int adopt_version(struct edit_job *j, struct err *err)
     TRY(signing_add_by(&note, &r->key->signer, who.keys->name, err));
     TRY(repair_record_copy_lines(d->note, &note, err));
     TRY(remote_publish_note(r, buf_view(&note), err));
+
+    /* The nodes now delete the leaver's copy, so `put` will take these rules for the holder's own choice. */
+    warnings_add("you have also adopted this version's policy %s and operation %s, which a later put may inherit. "
+                 "`enfilade secret show %s` says who can open it",
+                 d->envelope.policy_name, d->envelope.operation, j->edit.name);
 
     TRY(remote_secret_get(r, j->secret.owner, j->secret.id, &j->held, NULL, err));
     j->state = j->held.state;

@@ -186,20 +186,20 @@ static int fetch_rows(struct listing *l, const uint8_t *owner, struct remote_env
     return fetch_current(l, owner, held, err);
 }
 
-/* `history` has every version. Otherwise only what still needs a holder is shown. */
+/* `history` has every version of which no other copy counts. Otherwise only what still needs a holder is shown. */
 static bool is_shown(const struct listing *l, const struct document *d)
 {
     if (d->type == DOCUMENT_RECORD)
         return l->name != NULL && d->version > l->secret.highest;
 
-    if (l->name != NULL)
-        return true;
-
     const struct envelope *e = &d->envelope;
-    for (size_t i = 0; i < l->count; i++)
-        if (memcmp(l->rows[i].id, e->id, sizeof(e->id)) == 0 && l->rows[i].version >= d->version)
+    for (const struct row *row = l->rows; row < l->rows + l->count; row++) {
+        const bool is_copy = row->version == d->version && row->expires_ms > now_ms();
+        const bool replaces_it = l->name != NULL ? is_copy : row->version >= d->version;
+        if (replaces_it && memcmp(row->id, e->id, sizeof(e->id)) == 0)
             return false;
-    return l->set_aside_count < SET_ASIDE_LISTED && is_listed(l, e, e->secret_name);
+    }
+    return l->name != NULL || (l->set_aside_count < SET_ASIDE_LISTED && is_listed(l, e, e->secret_name));
 }
 
 static int add_set_aside(void *arg, struct document *d, struct err *err)
