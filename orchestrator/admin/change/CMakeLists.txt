@@ -34,6 +34,7 @@ target_sources(enf_admin PRIVATE
   describe_policy.c
   describe_root.c
   describe_teams.c
+  own_removal.c
   restore_losses.c
   restore_merge.c
   restore_plan.c

@@ -200,6 +200,9 @@ static int check_and_send(const struct sending *p, struct bytes *texts, struct e
 
     for (size_t i = 0; i < p->count; i++)
         texts[i] = p->notes[i].note;
+    if (p->options->check != NULL)
+        TRY(p->options->check(p->documents->remote, texts, p->count, p->options->allows_outage, err));
+
     const struct remote_batch batch = {.notes = texts,
                                        .count = p->count,
                                        .parts_shelf = p->documents->shelf,

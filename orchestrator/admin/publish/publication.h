@@ -9,7 +9,12 @@ struct publication_note {
     const char *source; /* its file, which is named in errors and has its parts next to it */
 };
 
+/* A check that needs the pending changes, which this library cannot read. */
+typedef int (*publication_check)(struct remote *r, const struct bytes *notes, size_t count, bool allows_outage,
+                                 struct err *err);
+
 struct publication_options {
+    publication_check check; /* may be NULL */
     bool allows_outage;
     bool is_checked; /* the caller has run guard_check */
     bool is_quiet;

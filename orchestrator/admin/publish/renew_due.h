@@ -5,10 +5,12 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_RENEW_DUE_H
 
 #include "orchestrator/admin/publish/keyring.h"
+#include "orchestrator/admin/publish/publication.h"
 
 struct renewal { /* the counts begin at zero */
     struct loader *documents;
     const struct keyring *ring;
+    publication_check check; /* for renew_envelopes */
     size_t renewed_count;
     size_t urgent_count; /* documents that expire soon and could not be renewed */
     int urgent_code;     /* of the last of them */

@@ -26,6 +26,7 @@ struct renewing {
     size_t failed_count;
 
     struct remote *remote; /* if set, renewed envelopes are published in batches, and no file is written */
+    publication_check check;
     struct buf batch[BATCH_MAX];
     size_t batch_count;
 };
@@ -41,6 +42,9 @@ static int publish_batch(struct renewing *r, struct err *err)
     struct bytes notes[BATCH_MAX];
     for (size_t i = 0; i < r->batch_count; i++)
         notes[i] = buf_view(&r->batch[i]);
+
+    if (r->check != NULL && r->batch_count > 0)
+        (void)r->check(r->remote, notes, r->batch_count, true, &(struct err){0});
 
     const struct remote_batch batch = {.notes = notes, .count = r->batch_count};
     int rc = batch.count > 0 ? remote_publish(r->remote, &batch, NULL, err) : 0;
@@ -137,10 +141,10 @@ bool renew_envelopes_exist(const struct loader *l)
     return l->remote != NULL || path_exists(l->directory, "envelopes");
 }
 
-int renew_envelopes(const struct loader *l, const struct keyring *keys, uint64_t now_ms,
+int renew_envelopes(const struct loader *l, const struct keyring *keys, publication_check check, uint64_t now_ms,
                     struct renew_envelopes_counts *ret, struct err *err)
 {
-    struct renewing r = {.shelf = l->shelf, .keys = keys, .now_ms = now_ms, .remote = l->remote};
+    struct renewing r = {.shelf = l->shelf, .keys = keys, .now_ms = now_ms, .remote = l->remote, .check = check};
     const struct path directory = path_in(l->directory, "envelopes");
     int lock = -1;
     if (l->remote != NULL)

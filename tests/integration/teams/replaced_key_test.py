@@ -8,6 +8,7 @@ import unittest
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 import logins
+from founded import Administered
 from teams import Teamed
 from world import until
 
@@ -65,6 +66,66 @@ class Pending(Team):
         self.assertIn(w.planned, w.on("frank", "secret", "rm", "shop/db", "--yes").err)
 
 
+class OtherCommands(Team):
+    """Frank's removal is pending, and he signs versions without `put`."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.w.put("frank", "shop/db", "first")
+        cls.w.plan_removal("frank")
+        cls.key = next(cls.w.home("frank").rglob("key.pem"))
+
+    def versions(self, name="shop/db"):
+        return json.loads(self.w.on("heidi", "secret", "history", name, "--json").out)["versions"]
+
+    def assert_needs_option(self, who, *command):
+        before = self.versions()
+        refused = self.w.on(who, *command, code=3)
+        self.assertIn(self.w.planned, refused.out + refused.err)
+        self.assertEqual(self.versions(), before)
+        self.assertIn(self.w.planned, self.w.on(who, *command, "--allow-outage").err)
+        self.assertNotEqual(self.versions(), before)
+
+    def test_document_renew(self):
+        self.assert_needs_option("frank", "document", "renew", f"envelope-{self.versions()[0]['envelope']}", "--expires", "5000d")
+
+    def test_reseal(self):
+        self.assert_needs_option("web-1", "reseal", "--owner-key", self.key, "--out", "published", "--all", "--publish")
+
+    def test_network_publish(self):
+        self.w.on("web-1", "reseal", "--owner-key", self.key, "--out", "resealed", "--all")
+        self.assert_needs_option("frank", "network", "publish", self.w.home("web-1") / f"resealed/envelope-{self.versions()[0]['envelope']}.note")
+
+    def test_seal(self):
+        stages = json.loads(self.w.on("heidi", "secret", "show", "shop/db", "--json").out)["stages"]
+        command = ["seal", "--operation", "open", "--policy", "frank", "--new", "--in", "-"]
+        command += [f"--stage={stage['name']}:1:{','.join(stage['members'])}" for stage in stages]
+        self.assertIn(self.w.planned, self.w.on("frank", *command, stdin=b"value", code=3).err)
+        self.assertIn("published", self.w.on("frank", *command, "--allow-outage", stdin=b"value").err)
+
+    def test_the_routine_renewal_warns(self):
+        self.w.put("frank", "shop/short", "value", "--expires", "12s", "--allow-outage")
+        before = self.versions("shop/short")
+        until(lambda: self.w.planned in self.w.on("frank", "renew", code=None).err, 12, "the version is due")
+        self.assertGreater(self.versions("shop/short")[0]["expires"], before[0]["expires"])
+        self.w.on("heidi", "secret", "rm", "shop/short", "--yes")
+
+
+class SoleOwner(unittest.TestCase):
+    def test_a_pending_takeover_stops_the_key_too(self):
+        with Administered("sole", tpm=False) as w:
+            for value in (b"first", b"second"):
+                w.on("frank", "secret", "put", "shop/db", stdin=value)
+            w.connect("ivan")
+            w.described["owners"] = [{"prefix": "shop/", "holder": "ivan"}]
+            w.described["removed"] = ["key/" + next(row["key"] for row in w.described["holders"] if row["name"] == "frank")]
+            w.describe("holders", "frank")
+            w.plan("c1")
+            for command in (("put", "shop/db"), ("rollback", "shop/db", 1)):
+                self.assertIn(w.planned, w.on("frank", "secret", *command, stdin=b"third", code=3).err)
+
+
 class SetAside(Team):
     """Each name has one version, which CI's old key has put on a client that knew nothing of its removal."""
 
@@ -94,7 +155,7 @@ class SetAside(Team):
         self.assertIn("--adopt 1", w.on("ci-2", "secret", "import", "shop/", stdin=b"A=1\nKEY=2\n", code=3).err)
         w.on("web-1", "secret", "get", "shop/a", code=2)
 
-        w.on("heidi", "secret", "restore", "shop/key", "--adopt", 1)
+        self.assertIn("also adopted this version's policy frank", w.on("heidi", "secret", "restore", "shop/key", "--adopt", 1).err)
         w.put("ci-2", "shop/key", "", "--random", 32, "--if-absent")
         self.assertEqual(w.get("shop/key"), "data key")
 

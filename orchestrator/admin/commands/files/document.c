@@ -11,6 +11,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/policy_location.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/files/connected_signing.h"
 #include "orchestrator/admin/commands/files/parts_diff.h"
 #include "orchestrator/admin/guard/guard_report.h"
@@ -471,8 +472,9 @@ static int sign_and_publish(struct signing *g, struct loader *l, struct err *err
     TRY(sign_by(g, &key->signer, name, err));
     if (l->remote == NULL || g->no_publish)
         return 0;
-    return connected_signing_publish(l, &(struct publication_note){buf_view(&g->note), g->out},
-                                     &(struct publication_options){.allows_outage = g->allows_outage}, err);
+    return connected_signing_publish(
+        l, &(struct publication_note){buf_view(&g->note), g->out},
+        &(struct publication_options){.check = own_removal_check_notes, .allows_outage = g->allows_outage}, err);
 }
 
 static int sign_file(struct signing *g, struct err *err)
@@ -522,7 +524,7 @@ static const struct command_option sign_options[] = {
     OPTION_FLAG(struct signing, no_publish, "no-publish",
                 "Only sign. `enfilade network publish` can then send several documents together."),
     OPTION_FLAG(struct signing, allows_outage, GUARD_OPTION,
-                "Publish even if that closes a secret or breaks a quorum."),
+                "Publish even if that closes a secret or breaks a quorum, or if a pending change removes your key."),
     LOADER_OFFLINE_ROW(struct signing, is_offline),
     OPTION_CONFIG(struct signing, config),
 };

@@ -4,6 +4,7 @@
 #include "common/documents/repair_record.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/document_files.h"
@@ -77,8 +78,9 @@ static int default_out(const struct arguments *g, const struct document *d, char
 static int publish_next(const struct arguments *g, struct loader *l, struct bytes note, const char *out,
                         struct err *err)
 {
-    TRY(publication_send(l, &(struct publication_note){note, g->file}, 1,
-                         &(struct publication_options){.allows_outage = g->allows_outage}, err));
+    TRY(publication_send(
+        l, &(struct publication_note){note, g->file}, 1,
+        &(struct publication_options){.check = own_removal_check_notes, .allows_outage = g->allows_outage}, err));
     if (g->out == NULL && g->is_cached)
         return 0;
 
@@ -369,8 +371,9 @@ static const struct command_option options[] = {
         struct arguments, network, "network", "DIR",
         "In place of FILE and all other options: in a network made by `network init`, renew and publish every document "
         "that is past half of its lifetime, the status, and config/envelopes. Running nodes pick them up."),
-    OPTION_FLAG(struct arguments, allows_outage, "allow-outage",
-                "Publish it even if some workloads can then no longer open a secret."),
+    OPTION_FLAG(
+        struct arguments, allows_outage, "allow-outage",
+        "Publish it even if some workloads can then no longer open a secret, or if a pending change removes your key."),
     LOADER_OFFLINE_ROW(struct arguments, is_offline),
     OPTION_CONFIG(struct arguments, config),
 };

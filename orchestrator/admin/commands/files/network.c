@@ -3,6 +3,7 @@
 #include "common/documents/policy_owners.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/guard/guard.h"
 #include "orchestrator/admin/guard/guard_root.h"
@@ -192,7 +193,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     const size_t count = operands.count;
     struct publication p = {.allows_outage = a->allows_outage};
     if (!path_exists(operands.at[0], "config") && loader_is_connected(cli_config(a->config), NULL)) {
-        const struct publication_options how = {.allows_outage = a->allows_outage};
+        const struct publication_options how = {.check = own_removal_check_notes, .allows_outage = a->allows_outage};
         return publication_send_files(cli_config(a->config), a->key, operands.at, count, &how, err);
     }
 
@@ -218,7 +219,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_FLAG(struct arguments, allows_outage, GUARD_OPTION,
-                "Publish even if that closes a secret or breaks a quorum."),
+                "Publish even if that closes a secret or breaks a quorum, or if a pending change removes your key."),
     OPTION_TEXT(struct arguments, key, "key", "KEY", "With a connected configuration: another key to log in with."),
     OPTION_CONFIG(struct arguments, config),
 };

@@ -1,6 +1,7 @@
 /* renew_command: `enfilade renew` renews expiring documents with the keys on this host. */
 #include "common/base/minmax.h"
 #include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/renew_due.h"
 #include "orchestrator/cli/cli.h"
@@ -18,7 +19,7 @@ struct arguments {
 
 static int renew_loaded(const struct arguments *a, struct loader *l, const struct keyring *ring, struct err *err)
 {
-    struct renewal r = {.documents = l, .ring = ring};
+    struct renewal r = {.documents = l, .ring = ring, .check = own_removal_check_notes};
     TRY(renew_due_documents(&r, err));
     TRY(renew_due_status(&r, a->status_ms, err));
     TRY(renew_due_envelopes(&r, err));

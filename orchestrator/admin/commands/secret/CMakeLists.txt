@@ -7,7 +7,6 @@ target_sources(enfilade-admin PRIVATE
   inherited.c
   listing.c
   named.c
-  own_removal.c
   put.c
   put_plan.c
   put_version.c

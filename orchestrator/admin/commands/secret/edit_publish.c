@@ -4,8 +4,8 @@
 #include "common/base/minmax.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/secret/fence.h"
-#include "orchestrator/admin/commands/secret/own_removal.h"
 #include "orchestrator/admin/commands/secret/status_withdrawal.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
 #include "orchestrator/admin/remote/remote_publish.h"
@@ -58,21 +58,6 @@ static int draft(const struct edit_job *j, uint64_t number, struct document *ret
     return 0;
 }
 
-/* A command that closes versions only warns, because closing a leaked value for a while is better than not at all. */
-static int check_own_removal(const struct edit_job *j, struct err *err)
-{
-    if (shelf_root(j->remote->shelf)->root.team_line_count == 0)
-        return 0;
-
-    const bool only_warns = j->allows_outage || closes(&j->edit) || j->edit.kind == EDIT_DESTROY;
-    struct change_pending pending;
-    int rc = own_removal_read(j->remote, &pending, err);
-    if (rc == 0)
-        rc = own_removal_check(j->remote, &pending, j->secret.owner, j->edit.name, only_warns, err);
-    change_pending_done(&pending);
-    return rc;
-}
-
 int edit_publish_connect(struct edit_job *j, struct err *err)
 {
     TRY(named_check_name(j->edit.name, err));
@@ -85,7 +70,10 @@ int edit_publish_connect(struct edit_job *j, struct err *err)
     if (j->secret.by.role == TEAM_WRITER)
         return err_set(err, ERR_POLICY, "your key is a writer of '%s', and may only put new values; ask a holder",
                        j->edit.name);
-    return check_own_removal(j, err);
+
+    /* A command that closes versions only warns: closing a leaked value for a while is better than not at all. */
+    const bool only_warns = j->allows_outage || closes(&j->edit) || j->edit.kind == EDIT_DESTROY;
+    return own_removal_check_name(j->remote, j->secret.owner, j->edit.name, only_warns, err);
 }
 
 /* After a takeover, workloads may still open the former owner's secret of this name. */

@@ -3,7 +3,8 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_PUT_PLAN_H
 
 #include "orchestrator/admin/analysis/members.h"
-#include "orchestrator/admin/commands/secret/own_removal.h"
+#include "orchestrator/admin/change/own_removal.h"
+#include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/token_key.h"
 
 struct put_choices { /* from the options; NULL: as in the previous version, or else the default */

@@ -5,6 +5,7 @@
 #include "common/base/macros.h"
 #include "common/documents/recovery.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/secret/reseal/reseal_number.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/remote/remote_payload.h"
@@ -207,12 +208,17 @@ static int check_signer(const struct making *m, struct err *err)
     if (!team_is_holder(root_of(m), old->envelope.owner, old->envelope.secret_name, key))
         return err_set(err, ERR_POLICY, "your key is not a holder of this secret");
 
-    const bool is_first_key = memcmp(key, old->envelope.owner, ED25519_PUBLIC_LEN) == 0;
-    if (is_first_key || old->signed_by.role != TEAM_FIRST_KEY || !m->terms->publishes)
+    if (!m->terms->publishes || shelf_level(depot_shelf(m->e->depot)) < LEVEL_TEAMS)
         return 0;
     TRY(open_remote(m, err));
-    TRY(remote_sync(*m->terms->remote, err));
-    return remote_old_workloads_check(*m->terms->remote, old->envelope.policy_name, m->terms->allows_outage, err);
+    struct remote *r = *m->terms->remote;
+    TRY(remote_sync(r, err));
+    TRY(own_removal_check_name(r, old->envelope.owner, old->envelope.secret_name, m->terms->allows_outage, err));
+
+    const bool is_first_key = memcmp(key, old->envelope.owner, ED25519_PUBLIC_LEN) == 0;
+    if (is_first_key || old->signed_by.role != TEAM_FIRST_KEY)
+        return 0;
+    return remote_old_workloads_check(r, old->envelope.policy_name, m->terms->allows_outage, err);
 }
 
 static bool has_origins(const struct making *m)

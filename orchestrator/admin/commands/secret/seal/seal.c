@@ -6,6 +6,7 @@
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/secret/seal/seal_connected.h"
 #include "orchestrator/admin/commands/secret/seal/self_measure.h"
 #include "orchestrator/admin/commands/secret/seal/stage_options.h"
@@ -69,7 +70,7 @@ struct given {
     const char *operation, *policy, *owner_key, *in, *out, *payload, *id, *generation, *expires, *config, *weakest;
     const char *use, *public_key, *replaces;
     struct cli_list stages, documents, pcrs, attestations;
-    bool json, self, is_new, is_offline;
+    bool json, self, is_new, is_offline, allows_outage;
 };
 
 /* A holder replaces an envelope of the team. seal_target_find reports a file that cannot be read. */
@@ -298,6 +299,8 @@ static int seal_out(const struct given *g)
     int rc = loader_open(&source, &shelf, &err);
     if (rc == 0)
         rc = seal_given(g, &shelf, &w, &note, &err);
+    if (rc == 0 && shelf.remote != NULL)
+        rc = own_removal_check_name(shelf.remote, w.team, "", g->allows_outage, &err);
     if (rc == 0 && g->out != NULL)
         rc = file_write(g->out, buf_view(&note), 0644, &err);
 
@@ -385,6 +388,7 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct given, expires, "expires", "SPAN", "How long the envelope can be opened (default: 365d)."),
     OPTION_LIST(struct given, documents, "documents", "FILE",
                 "In place of --config, once for each document: the root first, then the roster and status."),
+    OPTION_FLAG(struct given, allows_outage, "allow-outage", "Publish even if a pending change removes your key."),
     ATTESTATION_ROW(struct given, attestations),
     LOADER_OFFLINE_ROW(struct given, is_offline),
     OPTION_CONFIG(struct given, config),

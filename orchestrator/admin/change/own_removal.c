@@ -1,11 +1,16 @@
 /* own_removal: looks for the key in the last root of each open change, and asks every node who has posted it. */
-#include "orchestrator/admin/commands/secret/own_removal.h"
+#include "orchestrator/admin/change/own_removal.h"
+#include "common/base/cleanup.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/cli/warnings.h"
+#include "proto/level.h"
+#include <stdio.h>
 #include <string.h>
 
 #define TAKEN_BACK "the pending change %s removes your key from the team, and will take back what this key signs now"
+
+DEFINE_CLEANUP_POINTER(struct document, document_unref)
 
 static const struct document *last_root(const struct change *c)
 {
@@ -73,6 +78,41 @@ int own_removal_check(const struct remote *r, const struct change_pending *pendi
             return err_set(err, ERR_POLICY, TAKEN_BACK ". Use another member's key, or add --allow-outage", c->id);
         warnings_add(TAKEN_BACK, c->id);
         has_warned = true;
+    }
+    return 0;
+}
+
+int own_removal_check_name(struct remote *r, const uint8_t *team, const char *name, bool allows_outage, struct err *err)
+{
+    if (shelf_level(r->shelf) < LEVEL_TEAMS)
+        return 0;
+
+    CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
+    TRY(own_removal_read(r, &pending, err));
+    return own_removal_check(r, &pending, team, name, allows_outage, err);
+}
+
+int own_removal_check_notes(struct remote *r, const struct bytes *notes, size_t count, bool allows_outage,
+                            struct err *err)
+{
+    if (r->key == NULL || shelf_level(r->shelf) < LEVEL_TEAMS)
+        return 0;
+
+    CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
+    bool has_read = false;
+    for (size_t i = 0; i < count; i++) {
+        CLEANUP_POINTER(document_unref) struct document *d = NULL;
+        if (document_parse_note(notes[i], "", &d, NULL) != 0 || !document_type_info(d->type)->is_of_secret)
+            continue;
+
+        const struct team_signature s = team_signature_of(d);
+        if (memcmp(s.key, r->key->signer.public, ED25519_PUBLIC_LEN) != 0)
+            continue;
+
+        if (!has_read)
+            TRY(own_removal_read(r, &pending, err));
+        has_read = true;
+        TRY(own_removal_check(r, &pending, s.team, s.name, allows_outage, err));
     }
     return 0;
 }
