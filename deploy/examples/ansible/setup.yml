@@ -75,9 +75,12 @@
 - <<: *play
   hosts: owners
   tasks:
-    - name: Store the secrets
+    - name: Store the secrets      # `plan` names the first policy after its owner
       when: item.key.startswith(prefix)
-      command: {cmd: "enfilade secret put {{ item.key }} --if-absent --json", stdin: "{{ item.value }}", stdin_add_newline: false}
+      command:
+        cmd: enfilade secret put {{ item.key }} --policy {{ policy | default(inventory_hostname) }} --if-absent --json
+        stdin: "{{ item.value }}"
+        stdin_add_newline: false
       loop: "{{ secrets | dict2items }}"
       no_log: true
       register: put
