@@ -54,7 +54,6 @@ int readiness_check(const struct metrics_sources *w, struct err *err)
     if (!*w->is_listening && !is_broken)
         return err_set(err, ERR_UNAVAILABLE, "starting: %s", w->waits_for);
 
-    if (n->config->hsm)
-        TRY(health_refusal(n, w->visits->mesh, &w->sweep->disk, err));
+    TRY(health_refusal(n, w->visits->mesh, &w->sweep->disk, err));
     return check_documents(w, err);
 }

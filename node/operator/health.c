@@ -6,8 +6,22 @@
 #include "node/operator/margins.h"
 #include "node/sync/sync.h"
 
+int health_store_fault(const struct node *n, const struct err *disk, struct err *err)
+{
+    TRY(store_damage(n->store, err));
+    const struct err *broken = n->log != NULL ? node_log_broken(n->log) : NULL;
+    if (broken == NULL)
+        broken = disk;
+    if (broken->code != 0)
+        return err_set(err, broken->code, "%s", broken->text);
+    return 0;
+}
+
 int health_refusal(const struct node *n, const struct mesh *mesh, const struct err *disk, struct err *err)
 {
+    if (!n->config->hsm)
+        return health_store_fault(n, disk, err);
+
     uint64_t now_ms;
     TRY(node_now(n, &now_ms, err));
     if (sync_holds_back_workloads(n->sync)) {
@@ -25,12 +39,7 @@ int health_refusal(const struct node *n, const struct mesh *mesh, const struct e
     if (status_revokes(status, REVOKED_NODE, bytes_str(n->config->name)))
         return err_set(err, ERR_REVOKED, "this node is revoked by the status document");
 
-    TRY(store_damage(n->store, err));
-    const struct err *broken = n->log != NULL ? node_log_broken(n->log) : NULL;
-    if (broken == NULL)
-        broken = disk;
-    if (broken->code != 0)
-        return err_set(err, broken->code, "%s", broken->text);
+    TRY(health_store_fault(n, disk, err));
 
     enum audit_level weakest = audit_levels_weakest(mesh != NULL ? mesh_audit_levels(mesh) : 0);
     if (weakest == AUDIT_LOCAL)

@@ -10,8 +10,10 @@
 
 #define HEALTH_PEERS_MAX 1000u
 
+/* Returns why the store is damaged or cannot be written, or 0. `disk` is its last write error, or has code 0. */
+MUST_CHECK int health_store_fault(const struct node *n, const struct err *disk, struct err *err);
 /* Returns the reason why this node refuses every workload at the moment, or 0. The token's state is not checked
- * here. mesh may be NULL. `disk` is the store's last write error, with code 0 if there was none. */
+ * here, and on a configuration server only the store is. mesh may be NULL. */
 MUST_CHECK int health_refusal(const struct node *n, const struct mesh *mesh, const struct err *disk, struct err *err);
 
 struct health {

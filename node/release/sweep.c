@@ -8,6 +8,13 @@ static struct sweep *sweep_of(struct worker_job *job)
     return (struct sweep *)((char *)job - offsetof(struct sweep, job));
 }
 
+/* The row is deleted again, but the commit still has pages to write. If it fails, store_check_writes reports that. */
+static int probe_disk(struct store_txn *t)
+{
+    TRY(store_put(t, STORE_META, bytes_str("room"), bytes_str("?"), false, NULL));
+    return store_delete(t, STORE_META, bytes_str("room"));
+}
+
 static void sweep_run(struct worker_job *job)
 {
     struct sweep *s = sweep_of(job);
@@ -29,12 +36,16 @@ static void sweep_run(struct worker_job *job)
     if (rc == 0)
         rc = device_grants_sweep(t, s->now_ms, &holders_deleted);
 
+    const bool is_probe = s->idle_ticks == SWEEP_PROBE_TICKS;
+    if (rc == 0 && is_probe)
+        rc = probe_disk(t);
+
     if (store_is_dead(t))
         (void)err_set(&s->found, ERR_STORAGE, "%s/store: it is damaged or full: check the disk, and restart the node",
                       s->node->config->state);
 
     struct err err;
-    if (rc != 0 || grants_deleted + quotas_deleted + holders_deleted == 0)
+    if (rc != 0 || (grants_deleted + quotas_deleted + holders_deleted == 0 && !is_probe))
         store_abort(t);
     else
         rc = store_commit(t, &err);
@@ -70,12 +81,14 @@ void sweep_tick(struct sweep *s)
             "%s/store: the disk has not answered for %u s: check it; the node continues when the disk responds",
             s->node->config->state, s->late_ticks);
 
-    if (s->is_running || s->node->log == NULL)
+    if (s->is_running || (s->node->log == NULL && s->node->config->hsm))
         return;
 
     s->job = (struct worker_job){.run = sweep_run, .done = sweep_done};
     /* Use the log's time and not the clock's, so that a clock that runs ahead for a while cannot delete a live
      * grant. */
-    s->now_ms = node_log_last_time(s->node->log);
+    const uint64_t now_ms = s->node->log != NULL ? node_log_last_time(s->node->log) : 0;
+    s->idle_ticks = now_ms == s->now_ms ? s->idle_ticks % SWEEP_PROBE_TICKS + 1 : 0;
+    s->now_ms = now_ms;
     s->is_running = worker_submit(s->node->store_thread, &s->job) == 0;
 }
