@@ -89,24 +89,21 @@ static bool is_stored(void *arg, const struct document *d)
     return is_there;
 }
 
-static bool has_hash(struct bytes note, const uint8_t hash[HASH_LEN])
+static int find_intact(struct node *n, struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN],
+                       struct bytes *ret)
 {
-    struct bytes text;
-    uint8_t actual[HASH_LEN];
-    if (note_text(note, &text, NULL) != 0)
-        return false;
-    sha256(text, actual);
-    return hash_equal(actual, hash);
+    const int rc = stored_notes_find_intact(t, type, hash, ret);
+    n->has_found_damage |= rc == ERR_INTEGRITY;
+    return rc;
 }
 
 /* A damaged document is treated as absent. */
 static struct bytes copy_note(void *arg, enum document_type type, const uint8_t hash[HASH_LEN], struct arena *memory)
 {
-    const struct node *n = arg;
+    struct node *n = arg;
     struct store_txn *t = NULL;
     struct bytes note = BYTES_NONE;
-    bool is_found = store_begin(n->store, false, &t, NULL) == 0 && stored_notes_find(t, type, hash, &note) == 0 &&
-                    has_hash(note, hash);
+    bool is_found = store_begin(n->store, false, &t, NULL) == 0 && find_intact(n, t, type, hash, &note) == 0;
     uint8_t *copy = is_found ? arena_alloc(memory, note.len, 1) : NULL;
     note = copy != NULL ? BYTES(memcpy(copy, note.p, note.len), note.len) : BYTES_NONE;
     store_abort(t);
@@ -116,20 +113,20 @@ static struct bytes copy_note(void *arg, enum document_type type, const uint8_t 
 /* ---- loading */
 
 /* A document whose signers have lost their role is treated as absent. */
-static int load(const struct node *n, struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN])
+static int load(struct node *n, struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN])
 {
     struct bytes note;
     if (shelf_find_hash(n->shelf, type, hash) != NULL)
         return 0;
 
-    int rc = stored_notes_find(t, type, hash, &note);
+    int rc = find_intact(n, t, type, hash, &note);
     if (rc == 0)
         rc = shelf_restore_archived(n->shelf, note, NULL);
     return rc == ERR_FULL || rc == ERR_NOMEM || rc == ERR_STORAGE ? rc : 0;
 }
 
 /* Loads the first envelope of the same secret at or after this position, if there is one. */
-static int load_next(const struct node *n, struct store_txn *t, struct envelope_record from, uint64_t generation,
+static int load_next(struct node *n, struct store_txn *t, struct envelope_record from, uint64_t generation,
                      uint64_t issued_ms)
 {
     struct envelope_record c;
@@ -147,7 +144,7 @@ static int load_next(const struct node *n, struct store_txn *t, struct envelope_
     return load(n, t, DOCUMENT_ENVELOPE, c.hash);
 }
 
-static int load_current(const struct node *n, struct store_txn *t, const struct envelope_record *newest)
+static int load_current(struct node *n, struct store_txn *t, const struct envelope_record *newest)
 {
     struct shelf_secret secret = {.issued_ms = 0};
     TRY(secret_state_read(NULL, shelf_find_record(n->shelf, newest->owner, newest->id), newest->owner, newest->id,
@@ -160,7 +157,7 @@ static int load_current(const struct node *n, struct store_txn *t, const struct 
 }
 
 /* Loads each owner's newest generation, and also the current one or the one that the name asks for. */
-static void load_by_name(const struct node *n, struct store_txn *t, struct bytes name)
+static void load_by_name(struct node *n, struct store_txn *t, struct bytes name)
 {
     struct envelope_record from = {.generation = UINT64_MAX, .issued_ms = UINT64_MAX}, c;
     uint64_t generation = 0;
@@ -183,10 +180,10 @@ static void load_by_name(const struct node *n, struct store_txn *t, struct bytes
 }
 
 /* Loads the newest generation first, so that an older one is never on the shelf without it. */
-static void load_envelope(const struct node *n, struct store_txn *t, const uint8_t hash[HASH_LEN])
+static void load_envelope(struct node *n, struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
     struct bytes note, text;
-    if (envelope_store_note(t, hash, &note) != 0 || note_text(note, &text, NULL) != 0)
+    if (find_intact(n, t, DOCUMENT_ENVELOPE, hash, &note) != 0 || note_text(note, &text, NULL) != 0)
         return;
 
     struct document *d = NULL;
@@ -208,7 +205,7 @@ static void load_records(const struct node *n, struct store_txn *t, struct bytes
 
 static void load_missing(void *arg, enum document_type type, struct bytes name, const uint8_t *hash)
 {
-    const struct node *n = arg;
+    struct node *n = arg;
     struct store_txn *t = NULL;
     if (store_begin(n->store, false, &t, NULL) != 0)
         return;
@@ -252,7 +249,7 @@ static int check_new(const struct node *n, struct store_txn *t, const struct doc
 
 /* Loads the stored envelopes that the new one must be compared with: the newest of all, the newest of the same
  * generation, and the one with the same time of issue. Renewals of one generation differ only in their dates. */
-static int load_comparable(const struct node *n, struct store_txn *t, const struct document *d)
+static int load_comparable(struct node *n, struct store_txn *t, const struct document *d)
 {
     TRY(load_next(n, t, envelope_record_of(d), UINT64_MAX, UINT64_MAX));
     TRY(load_next(n, t, envelope_record_of(d), d->version, UINT64_MAX));
@@ -261,7 +258,7 @@ static int load_comparable(const struct node *n, struct store_txn *t, const stru
 
 static int admit(void *arg, const struct document *d, bool is_replica, struct err *err)
 {
-    const struct node *n = arg;
+    struct node *n = arg;
     struct store_txn *t = NULL;
     struct err why = {.code = 0};
     int rc = store_begin(n->store, false, &t, &why);

@@ -374,13 +374,43 @@ bool papers_has_stored_envelope(const struct papers *p, const struct note_item *
     return has;
 }
 
-bool papers_is_stored(const struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
+static int check_stored(const struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
 {
     struct store_txn *t = NULL;
     struct bytes note;
-    bool is_stored = store_begin(p->node->store, false, &t, NULL) == 0 && stored_notes_find(t, type, hash, &note) == 0;
+    TRY(store_begin(p->node->store, false, &t, NULL));
+    const int rc = stored_notes_find_intact(t, type, hash, &note);
     store_abort(t);
-    return is_stored;
+    return rc;
+}
+
+bool papers_is_stored(const struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
+{
+    return check_stored(p, type, hash) == 0;
+}
+
+/* Checks the row of the roster, the inventory or the status that is in force, or of a baseline. */
+static bool is_row_damaged(const struct papers *p, enum document_type type, bool is_baseline)
+{
+    char key[32];
+    (void)snprintf(key, sizeof(key), "%s/%s", document_type_name(type), is_baseline ? "step" : "");
+
+    struct store_txn *t = NULL;
+    struct bytes note;
+    const bool is_damaged = store_begin(p->node->store, false, &t, NULL) == 0 &&
+                            store_get(t, STORE_DOCUMENTS, bytes_str(key), &note) == 0 &&
+                            stored_notes_is_damaged(bytes_str(key), note);
+    store_abort(t);
+    return is_damaged;
+}
+
+void papers_mend(struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
+{
+    struct document *d = shelf_find_hash(p->node->shelf, type, hash), *baseline = shelf_baseline(p->node->shelf, type);
+    if (d != NULL && (check_stored(p, type, hash) == ERR_INTEGRITY || is_row_damaged(p, type, false)))
+        add_unwritten(p, d);
+    else if (baseline != NULL && hash_equal(baseline->hash, hash) && is_row_damaged(p, type, true))
+        add_unwritten(p, baseline);
 }
 
 bool papers_has_repairs(const struct papers *p, const uint8_t hash[HASH_LEN], const uint8_t digest[HASH_LEN])
@@ -398,13 +428,28 @@ bool papers_has_repairs(const struct papers *p, const uint8_t hash[HASH_LEN], co
 /* Where a document comes from: stored ones were accepted before, and only offered ones are stored. */
 enum origin { STORED, PINNED, OFFERED };
 
+/* A document that is kept by its hash replaces only its own damaged copy. */
+static void resolve_damage(struct papers *p, const struct document *d)
+{
+    unsigned *count = &p->damaged_counts[d->type];
+    if (*count == 0)
+        return;
+
+    if (!is_kept_by_hash(d->type))
+        *count = 0;
+    else if (check_stored(p, d->type, d->hash) == ERR_INTEGRITY)
+        (*count)--;
+    if (*count == 0)
+        skipped_resolve(&p->of_store, d->type);
+}
+
 static void took(struct papers *p, const struct document *d, enum origin origin)
 {
     struct document *mine = shelf_find_hash(p->node->shelf, d->type, d->hash);
     p->node->counters.documents++;
     skipped_resolve(&p->of_peers, d->type);
-    if (origin == OFFERED && !is_kept_by_hash(d->type)) /* it takes the place of the damaged one */
-        skipped_resolve(&p->of_store, d->type);
+    if (origin == OFFERED)
+        resolve_damage(p, d);
     p->trust_changed = p->trust_changed || is_trust(d->type);
     p->team_changes += d->type == DOCUMENT_ROOT || d->type == DOCUMENT_REMOVAL;
 
@@ -539,11 +584,14 @@ static bool on_stored(void *arg, struct bytes key, struct bytes value)
 static void say_unread(struct papers *p, enum document_type type, int code, const char *why)
 {
     char words[ERR_TEXT_MAX];
-    (void)snprintf(words, sizeof(words),
-                   "a stored %s is %s and was skipped; this node lacks its content until a newer one arrives: %.600s",
-                   document_type_name(type), code == ERR_FULL ? "over the limit" : "damaged", why);
+    (void)snprintf(
+        words, sizeof(words),
+        "a stored %s is %s and was skipped; this node lacks its content until it has fetched it again: %.600s",
+        document_type_name(type), code == ERR_FULL ? "over the limit" : "damaged", why);
     log_line(code == ERR_FULL ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, "%s", words);
     skipped_add(&p->of_store, type, words);
+    p->damaged_counts[type]++;
+    p->node->has_found_damage |= code != ERR_FULL;
 }
 
 static size_t max_loaded(enum document_type type)
@@ -640,6 +688,7 @@ static void restore_all(struct papers *p, enum document_type type, struct notes 
             rc = restore_one(p, item->text, &why);
         if (rc != 0 && !is_outlived(p->node, item, rc))
             say_unread(p, type, rc, why.text);
+        p->node->has_found_damage |= rc == ERR_SIGNATURE; /* an altered envelope looks like an outlived one */
 
         if (!is_kept_by_hash(item->claim.type) || item->claim.type == DOCUMENT_ENVELOPE || rc != ERR_STALE)
             item->claim.type = DOCUMENT_NONE; /* stays on the disk */

@@ -26,8 +26,9 @@ struct papers {
     /* The documents that were refused: from the store at startup, from the directory when it was last read, and from
      * peers, for lack of space or because their status contradicts this node's. */
     struct skipped of_store, of_folder, of_peers;
-    struct err mistake;     /* the directory's first error at startup, for the caller to report; or code 0 */
-    unsigned damaged_parts; /* a bit for each type of which the store lacks a part */
+    struct err mistake; /* the directory's first error at startup, for the caller to report; or code 0 */
+    unsigned damaged_counts[DOCUMENT_TYPE_COUNT]; /* of the documents in of_store that were not fetched again yet */
+    unsigned damaged_parts;                       /* a bit for each type of which the store lacks a part */
 
     struct updater_parts *gatherer; /* set by updater.c and used by the intakes; or NULL */
     struct intake *intakes;         /* intake.c's queue, of which only the first is running */
@@ -51,10 +52,12 @@ void papers_keep_past(struct papers *p, struct document *d);
 /* Returns true for an envelope that is in the store while the shelf holds only some envelopes. It need not be verified
  * again. */
 bool papers_has_stored_envelope(const struct papers *p, const struct note_item *item);
-/* Returns true if an envelope, record, policy or roster with this hash is on disk. */
+/* Returns true if an envelope, record, policy or roster with this hash is on disk, and is not damaged. */
 bool papers_is_stored(const struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN]);
 /* Returns true if the stored envelope with this hash has repair records with this digest. */
 bool papers_has_repairs(const struct papers *p, const uint8_t hash[HASH_LEN], const uint8_t digest[HASH_LEN]);
+/* If the shelf has this document and its stored copy is damaged, the next papers_flush stores it again. */
+void papers_mend(struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN]);
 
 /* Logs and stores the accepted documents that are not on disk yet. A failed write is retried by the next call. Call it
  * on the loop, about once a second and after each accepted document. With the role hsm, it does nothing until the log

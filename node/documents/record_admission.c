@@ -133,6 +133,15 @@ static int check_next(const struct node *n, struct store_txn *t, const struct do
     return record_admission_check_space(n, t, record, record->record.owner, err);
 }
 
+/* The secret's state shows that the node has accepted this very record, so a copy may replace the damaged note. */
+static bool replaces_damaged(struct store_txn *t, const struct document *record)
+{
+    struct stored_state s;
+    struct bytes note;
+    return record_store_state(t, record->record.owner, record->record.id, &s) == 0 &&
+           hash_equal(s.hash, record->hash) && record_store_note(t, record->hash, &note) == ERR_NOT_FOUND;
+}
+
 int record_admission_check(const struct node *n, struct store_txn *t, const struct document *record, bool is_replica,
                            struct err *err)
 {
@@ -143,6 +152,9 @@ int record_admission_check(const struct node *n, struct store_txn *t, const stru
     TRY(secret_state_check_number(record->version, clock_now_ms(&n->clock), err));
 
     const struct document *previous = shelf_find_record(n->shelf, o->owner, o->id);
+    if (previous == NULL && replaces_damaged(t, record))
+        return 0;
+
     int rc = 0;
     if (previous == NULL)
         rc = record_store_newest(t, o->owner, o->id, &stored);

@@ -161,7 +161,8 @@ size_t record_store_notes_of(struct store_txn *t, const uint8_t id[ENVELOPE_ID_L
     return store_scan(t, STORE_DOCUMENTS, BYTES_OF_VALUE(s.from), on_note, &s) == 0 ? s.count : 0;
 }
 
-/* The note that was there loses its row in the feed, unless the other slot has it too. */
+/* The note that was there loses its row in the feed, unless the other slot has it too. A damaged one is
+ * replaced like any other. */
 static int put_slot(struct store_txn *t, const struct document *record, uint8_t slot, struct err *err)
 {
     const struct owner_record *o = &record->record;
@@ -169,13 +170,13 @@ static int put_slot(struct store_txn *t, const struct document *record, uint8_t 
     struct bytes old = BYTES_NONE, kept;
     uint8_t old_hash[HASH_LEN];
     int rc = read_slot(t, key, &old, old_hash);
-    if (rc != 0 && rc != ERR_NOT_FOUND)
+    if (store_is_dead(t))
         return rc;
 
     TRY(envelope_store_count(t, o->owner, record->note.len, old.len, err));
     TRY(store_put(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), record->note, false, err));
 
-    if (old.len == 0 || record_store_note(t, old_hash, &kept) != ERR_NOT_FOUND)
+    if (rc != 0 || record_store_note(t, old_hash, &kept) != ERR_NOT_FOUND)
         return 0;
     TRY(late_arrivals_forget(t, old_hash));
     return feed_store_delete(t, old_hash);

@@ -19,12 +19,17 @@ struct search {
     struct bytes suffix, note;
 };
 
+static bool ends_with(struct bytes key, struct bytes suffix)
+{
+    return key.len >= suffix.len && memcmp(key.p + key.len - suffix.len, suffix.p, suffix.len) == 0;
+}
+
 static bool on_key(void *arg, struct bytes key, struct bytes value)
 {
     struct search *s = arg;
     if (!bytes_start_with(key, s->prefix))
         return false;
-    if (key.len >= s->suffix.len && memcmp(key.p + key.len - s->suffix.len, s->suffix.p, s->suffix.len) == 0)
+    if (ends_with(key, s->suffix))
         s->note = value;
     return s->note.len == 0;
 }
@@ -140,6 +145,48 @@ int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_
         break;
     }
     return ERR_NOT_FOUND;
+}
+
+/* ---- damage */
+
+static int hash_note(struct bytes note, uint8_t ret[HASH_LEN])
+{
+    struct bytes text;
+    TRY(note_text(note, &text, NULL));
+    sha256(text, ret);
+    return 0;
+}
+
+int stored_notes_find_intact(struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN],
+                             struct bytes *ret)
+{
+    uint8_t actual[HASH_LEN];
+    TRY(stored_notes_find(t, type, hash, ret));
+    return hash_note(*ret, actual) == 0 && hash_equal(actual, hash) ? 0 : ERR_INTEGRITY;
+}
+
+bool stored_notes_is_damaged(struct bytes key, struct bytes value)
+{
+    uint8_t hash[HASH_LEN];
+    if (bytes_start_with(key, "part/")) {
+        sha256(value, hash);
+        return !ends_with(key, BYTES_OF(hash));
+    }
+
+    const uint8_t *slash = memchr(key.p, '/', key.len);
+    const enum document_type type = document_type_from(BYTES(key.p, slash != NULL ? (size_t)(slash - key.p) : 0));
+    const bool is_past = bytes_start_with(key, PAST_ROOT_PREFIX) || bytes_start_with(key, ROSTER_HISTORY_PREFIX);
+    if (type == DOCUMENT_NONE && !is_past)
+        return false;
+    if (hash_note(value, hash) != 0)
+        return true;
+    if (is_past)
+        return !ends_with(key, BYTES_OF(hash));
+
+    char hex[2 * HASH_LEN + 1];
+    hex_encode(BYTES_OF(hash), hex);
+    const bool names_hash = type == DOCUMENT_ENVELOPE || type == DOCUMENT_POLICY || type == DOCUMENT_REMOVAL;
+    return names_hash && !ends_with(key, bytes_str(hex));
 }
 
 /* ---- a store that an older release has written to */

@@ -258,6 +258,8 @@ static bool ask_for_batch(struct follower *f, size_t end)
     size_t count = 0, i = f->page.next;
     for (; i < end && count < FETCH_WANTS_MAX; i++) {
         struct feed_item *item = &f->page.items.at[i];
+        if (f->retry.is_running)
+            papers_mend(f->host->papers, item->row.type, item->row.hash);
         if (!feed_items_wants(&f->page.items, i, f->host->papers))
             continue;
 
@@ -519,6 +521,13 @@ void follower_tick(struct follower *f)
         start_dialing(f);
     else
         ask_for_page(f);
+}
+
+void follower_read_again(struct follower *f)
+{
+    f->done.len = 0;
+    f->retry.has_gap = true;
+    f->retry.at_ms = now_ms(f);
 }
 
 void follower_wake(struct follower *f)

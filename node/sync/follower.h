@@ -73,6 +73,8 @@ void follower_tick(struct follower *f);                  /* ten times a second, 
 bool follower_has_same_status(const struct follower *f); /* false without a connection */
 /* The other node has shown that it is up, so a pause after a failure ends early. */
 void follower_wake(struct follower *f);
+/* Soon reads the feed from its start, and replaces the stored documents that are damaged or missing. */
+void follower_read_again(struct follower *f);
 /* Closes the connection and frees all memory. A later tick continues where it stopped. */
 void follower_stop(struct follower *f);
 

@@ -16,6 +16,7 @@
 #define STALLED_MS 10000u     /* the start stops waiting for nodes that have brought nothing new for this long */
 #define ALONE_MS 30000u       /* a configuration server that reaches no other node waits this long */
 #define SAVE_MS 5000u         /* between writes of the cursors */
+#define REREAD_MS 10000u      /* at least, between two readings of the feeds that damage causes */
 #define FOLLOW_BACK_MS 10000u /* see sync_answer_feed */
 
 struct peer {
@@ -55,7 +56,7 @@ struct sync {
     uint64_t accepted_count, progress_ms;
 
     bool is_saving;
-    uint64_t save_ms;
+    uint64_t save_ms, reread_ms;
 };
 
 /* ---- which nodes */
@@ -397,6 +398,18 @@ static void tick_followers(struct sync *s)
     }
 }
 
+static void reread_after_damage(struct sync *s)
+{
+    const uint64_t now_ms = clock_monotonic_ms(&s->node->clock);
+    if (!s->node->has_found_damage || now_ms < s->reread_ms)
+        return;
+
+    s->node->has_found_damage = false;
+    s->reread_ms = now_ms + REREAD_MS;
+    for (size_t i = 0; i < s->peer_count; i++)
+        follower_read_again(&s->peers[i]->follower);
+}
+
 void sync_tick(struct sync *s, const struct leaf *l, bool is_listening)
 {
     if (s->is_stopped)
@@ -408,6 +421,7 @@ void sync_tick(struct sync *s, const struct leaf *l, bool is_listening)
         begin_listening(s);
 
     feed_server_tick(s->server);
+    reread_after_damage(s);
     tick_followers(s);
     update_state(s, knows_peers);
 
