@@ -10,13 +10,22 @@ enum data_export_kind {
     DATA_EXPORT_TEXT = 't',        /* a signed note, or a part of an inventory or status */
     DATA_EXPORT_COLLATERAL = 'c',  /* a packed Pieces message */
     DATA_EXPORT_CATCHING_UP = 'w', /* empty: the node has not yet copied the other nodes' documents into this store */
+    DATA_EXPORT_DAMAGED = 'd',     /* empty: a stored document is damaged, and was left out */
+    DATA_EXPORT_SET_ASIDE = 'a',   /* an envelope that does not count, because its signer has left the team */
 };
 #define DATA_EXPORT_HEAD_LEN 9u
 #define DATA_EXPORT_ROW_MAX ((size_t)4 * NOTE_MAX)
 
 /* Files in the node's state directory. The first has the keys in the host's last key backup (backup_keys.h). */
 #define DATA_EXPORT_KEYS_FILE "backed-up-keys"
-/* The others hold one decimal number. These two are about the backup of the data, in ms since the epoch. */
+/* A copy of it outlasts that directory. Its path is that of the identity certificate with this suffix. */
+#define DATA_EXPORT_KEYS_SUFFIX ".backed-up"
+#define DATA_EXPORT_NO_TOKEN "no token\n" /* a further line in both, if the backup has no key of the HSM */
+/* It asks the node to fetch damaged and missing documents again. The node deletes it. */
+#define DATA_EXPORT_REFETCH_FILE "fetch-again"
+/* The others hold one decimal number. This one is 1 if the data is backed up on the store's own file system. */
+#define DATA_EXPORT_LOCAL_FILE "backup-is-local"
+/* These two are about the backup of the data, in ms since the epoch. */
 #define DATA_EXPORT_BACKUP_FILE "last-backup" /* the time of the last complete run */
 #define DATA_EXPORT_FAULT_FILE "backup-fault" /* the time of the last run if it left the backup incomplete, or 0 */
 /* The floor of a restore (restore_floor.h). It exists until the backups are imported, and the node serves nobody

@@ -1,21 +1,26 @@
-/* backup_state: reads three short files. */
+/* backup_state: reads a few short files. */
 #include "node/base/backup_state.h"
 #include "common/base/file.h"
 #include "common/base/yaml.h"
 #include "node/base/state_file.h"
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define RECORDING_LEVEL 5u /* from this level on, all hosts run a release that records its backups */
 
 void backup_state_read(const struct node_config *config, struct backup_state *ret)
 {
     *ret = (struct backup_state){.data_ms = state_file_number(config, DATA_EXPORT_BACKUP_FILE),
-                                 .fault_ms = state_file_number(config, DATA_EXPORT_FAULT_FILE)};
+                                 .fault_ms = state_file_number(config, DATA_EXPORT_FAULT_FILE),
+                                 .is_local = state_file_number(config, DATA_EXPORT_LOCAL_FILE) != 0};
 
     char path[PATH_MAX];
     if (config->state == NULL || file_join(config->state, DATA_EXPORT_KEYS_FILE, path, sizeof(path), NULL) != 0)
         return;
+    if (access(path, F_OK) != 0)
+        (void)snprintf(path, sizeof(path), "%s" DATA_EXPORT_KEYS_SUFFIX, config->identity);
 
     struct buf text;
     if (file_read(path, sizeof(ret->keys), &text, NULL) == 0 && text.len > 0) {
@@ -23,6 +28,11 @@ void backup_state_read(const struct node_config *config, struct backup_state *re
         ret->keys_len = text.len;
     }
     buf_done(&text);
+}
+
+bool backup_state_lacks_token(const struct backup_state *state)
+{
+    return memmem(state->keys, state->keys_len, DATA_EXPORT_NO_TOKEN, strlen(DATA_EXPORT_NO_TOKEN)) != NULL;
 }
 
 enum backup_keys backup_state_keys(const struct backup_state *state, const struct node *n)

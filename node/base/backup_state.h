@@ -7,6 +7,7 @@
 
 struct backup_state {
     uint64_t data_ms, fault_ms; /* see data_export.h; 0 if there is none */
+    bool is_local;
     uint8_t keys[BACKUP_KEYS_MAX];
     size_t keys_len;
 };
@@ -21,5 +22,6 @@ enum backup_keys {
 void backup_state_read(const struct node_config *config, struct backup_state *ret);
 /* Were the keys that the roster lists for this node backed up? Call it on the loop. */
 enum backup_keys backup_state_keys(const struct backup_state *state, const struct node *n);
+bool backup_state_lacks_token(const struct backup_state *state); /* the HSM's keys need the vendor's backup */
 
 #endif

@@ -6,13 +6,15 @@
 
 struct backup_monitor { /* zero it */
     struct worker_job job;
-    const struct node_config *config;
+    struct node *node;
     bool is_running, is_known;
+    bool was_asked_to_refetch;        /* the job's */
     uint64_t next_ms;                 /* monotonic */
     struct backup_state state, found; /* the second is the job's */
 };
 
-/* Call it about every second. It reads the files on the store's thread. */
-void backup_monitor_tick(struct backup_monitor *m, const struct node *n);
+/* Call it about every second. It reads the files on the store's thread. It also tells the node if a backup has found
+ * damage. */
+void backup_monitor_tick(struct backup_monitor *m, struct node *n);
 
 #endif

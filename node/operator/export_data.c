@@ -6,6 +6,8 @@
 #include "common/base/prefix.h"
 #include "common/documents/data_export.h"
 #include "node/collateral/collateral_store.h"
+#include "node/documents/set_aside.h"
+#include "node/documents/stored_notes.h"
 #include "node/sync/sync_state.h"
 #include <limits.h>
 #include <string.h>
@@ -50,9 +52,24 @@ static bool on_row(void *arg, struct bytes key, struct bytes value)
     const struct bytes pieces = collateral_store_pieces(key, value);
     if (pieces.len > 0)
         put_row(&p->out, DATA_EXPORT_COLLATERAL, pieces);
+    else if (stored_notes_is_damaged(key, value))
+        put_row(&p->out, DATA_EXPORT_DAMAGED, BYTES_NONE);
     else if (is_text(value))
         put_row(&p->out, DATA_EXPORT_TEXT, value);
     return true;
+}
+
+static int write_portion(struct portion *p, int rc, struct err *err)
+{
+    if (rc != 0)
+        return err_set(err, rc, "the stored documents cannot be read: %s", err_advice_text(rc));
+    if (!buf_ok(&p->out))
+        return err_nomem(err);
+
+    if (io_write_all(STDOUT_FILENO, buf_view(&p->out)) != 0)
+        return err_set(err, ERR_IO, "the data cannot be written to standard output");
+    p->out.len = 0;
+    return 0;
 }
 
 static int export_portion(struct store *store, struct portion *p, struct err *err)
@@ -66,15 +83,24 @@ static int export_portion(struct store *store, struct portion *p, struct err *er
     TRY(store_begin(store, false, &t, err));
     int rc = store_scan(t, STORE_DOCUMENTS, BYTES(from, from_len), on_row, p);
     store_abort(t);
-    if (rc != 0)
-        return err_set(err, rc, "the stored documents cannot be read: %s", err_advice_text(rc));
-    if (!buf_ok(&p->out))
-        return err_nomem(err);
+    return write_portion(p, rc, err);
+}
 
-    if (io_write_all(STDOUT_FILENO, buf_view(&p->out)) != 0)
-        return err_set(err, ERR_IO, "the data cannot be written to standard output");
-    p->out.len = 0;
-    return 0;
+static int export_set_aside(struct store *store, struct portion *p, struct err *err)
+{
+    for (struct set_aside_cursor c = set_aside_begin(NULL, NULL);;) {
+        struct store_txn *t = NULL;
+        struct bytes note;
+        TRY(store_begin(store, false, &t, err));
+        const int rc = set_aside_next(t, &c);
+        if (rc == 0 && c.row.type == DOCUMENT_ENVELOPE && set_aside_note(t, c.row.hash, &note) == 0)
+            put_row(&p->out, DATA_EXPORT_SET_ASIDE, note);
+        store_abort(t);
+
+        if (rc != 0) /* the store of an earlier release may lack the table */
+            return store_damage(store, err);
+        TRY(write_portion(p, 0, err));
+    }
 }
 
 int export_data(const struct node_config *config, struct err *err)
@@ -92,6 +118,8 @@ int export_data(const struct node_config *config, struct err *err)
     int rc = export_portion(node.store, &portion, err);
     while (rc == 0 && portion.next_key_len > 0)
         rc = export_portion(node.store, &portion, err);
+    if (rc == 0)
+        rc = export_set_aside(node.store, &portion, err);
 
     buf_done(&portion.out);
     store_close(node.store);

@@ -67,6 +67,9 @@ static void finish(struct query *q)
         {bytes_str("backup_time_ms"), backups.data_ms},
         {bytes_str("backup_fault_ms"), backups.fault_ms},
         {bytes_str("keys_unsaved"), backup_state_keys(&backups, n) == BACKUP_KEYS_UNSAVED},
+        {bytes_str("keys_left_to_vendor"), backup_state_lacks_token(&backups)},
+        {bytes_str("backup_is_local"), backups.is_local},
+        {bytes_str("store_fault"), health_store_fault(n, &q->disk, NULL) != 0},
     };
 
     uint8_t root[HASH_LEN] = {0};
@@ -89,7 +92,7 @@ static void finish(struct query *q)
         node_log_head(n->log, &m.status.tree_size, root);
         m.status.root_hash = BYTES_OF(root);
     }
-    if (n->config->hsm && health_refusal(n, mesh, &q->disk, &refusal) != 0)
+    if (health_refusal(n, mesh, &q->disk, &refusal) != 0)
         m.status.refuses = bytes_str(refusal.text);
 
     q->reply(q->arg, &m, NULL);

@@ -87,7 +87,7 @@
       changed_when: put.rc == 0 and (put.stdout | from_json).changed
 
 - <<: *play
-  hosts: server
+  hosts: server:nodes[1]
   tasks:
     - name: Schedule the backups to /mnt/enfilade
       when: enfilade_dir is not defined

@@ -187,11 +187,12 @@ static int check(struct checking *c, const char *directory, const char *scratch,
     if (!has_documents)
         buf_printf(&damage->faults, "the documents cannot be restored from these backups alone: %s\n", why.text);
 
-    /* The first pass verifies nothing, so it also finds the secrets whose policy is lost. */
+    /* The first pass verifies nothing, so it also finds the secrets whose policy is lost. The merged roots
+     * in the directory show which holders may sign a removal. */
     CLEANUP(envelope_index_done) struct envelope_index index = {.is_quiet = true};
     struct loader files = {.shelf = NULL};
     (void)snprintf(files.directory, sizeof(files.directory), "%s", scratch);
-    TRY(envelope_index_add(&index, &files, 0, err));
+    TRY(envelope_index_add(&index, &files, ENVELOPE_INDEX_DIRECTORY, err));
     TRY(envelope_index_each(&index, NULL, NULL, add_expected, c, err));
     if (has_documents)
         TRY(envelope_index_each(&index, c->merged.state.shelf, NULL, add_if_it_opens, c, err));
@@ -312,6 +313,7 @@ int backup_check_require(const char *directory, enum backup_use use, bool is_all
 
     /* Record what the planner has accepted. Each host compares its own copy of the backups with that. */
     const struct path accepted = path_in(directory, ACCEPTED_FILE);
+    buf_put(&report, buf_view(&damage.set_aside));
     if (report.len > 0)
         return backup_directory_write(accepted.text, buf_view(&report), err);
     (void)remove(accepted.text);

@@ -1,5 +1,6 @@
 /* backup_damage: compares each backup with its own list, and then looks for what it lacks in the others. */
 #include "orchestrator/admin/loader/backup_damage.h"
+#include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
@@ -14,7 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LEVEL_WITH_LISTS 5u /* every release that can run such a network writes a list of files */
+#define SET_ASIDE_MAX ((size_t)1 << 24) /* bytes */
+#define LEVEL_WITH_LISTS 5u             /* every release that can run such a network writes a list of files */
 
 static const struct subdirectory {
     const char *prefix, *type;
@@ -33,6 +35,8 @@ struct search {
     const char *links;
     size_t link_count;
     bool has_unfinished; /* a backup is from a node that had not caught up */
+    uint64_t failed_ms;  /* the latest time at which the last run of a backup failed, or 0 */
+    uint64_t working_ms; /* the date of the newest backup whose last run did not fail, or 0 */
     /* These describe the backup that is being read. */
     const struct subdirectory *subdirectory;
     bool is_backup;     /* as opposed to a holder's cache, whose files are named differently */
@@ -158,7 +162,7 @@ static void add_time(struct backup_damage *d, uint64_t saved_ms)
     d->saved_ms = max_u64(saved_ms, d->saved_ms);
 }
 
-static void compare_with_list(struct search *s, struct backup_list list, const char *name)
+static void compare_with_list(struct search *s, struct backup_list list, const char *name, bool has_failed)
 {
     struct backup_damage *d = s->result;
     const size_t len_before = d->lost.len;
@@ -173,6 +177,8 @@ static void compare_with_list(struct search *s, struct backup_list list, const c
         add_time(d, list.saved_ms);
     else
         s->has_unfinished = true;
+    if (list.has_caught_up && !has_failed)
+        s->working_ms = max_u64(s->working_ms, list.saved_ms);
 }
 
 static void add_list_fault(struct backup_damage *d, const char *name, const char *fault)
@@ -198,6 +204,23 @@ static void check_without_list(struct search *s, const char *backup, const char 
     }
 }
 
+static void add_set_aside(struct backup_damage *d, const char *backup)
+{
+    struct buf text;
+    (void)!file_read(path_in(backup, BACKUP_SET_ASIDE).text, SET_ASIDE_MAX, &text, NULL);
+
+    struct cursor rest = {buf_view(&text)};
+    for (struct bytes version; cursor_line(&rest, &version) == 0;) {
+        char line[ERR_TEXT_MAX];
+        (void)snprintf(line, sizeof(line),
+                       "%.*s is set aside, and is lost in a restore unless a holder has adopted it\n",
+                       PRINTF_BYTES(version));
+        if (d->set_aside.len == 0 || memmem(d->set_aside.p, d->set_aside.len, line, strlen(line)) == NULL)
+            buf_str(&d->set_aside, line);
+    }
+    buf_done(&text);
+}
+
 static int check_backup(void *arg, const char *backup, const char *name, struct err *err)
 {
     struct search *s = arg;
@@ -206,6 +229,12 @@ static int check_backup(void *arg, const char *backup, const char *name, struct 
         return 0;
 
     const char *shown = str_equal(name, ".") ? "the backup" : name;
+    const uint64_t failed_ms = backup_directory_read_time(path_in(backup, BACKUP_FAILED).text);
+    s->failed_ms = max_u64(s->failed_ms, failed_ms);
+    if (failed_ms > 0)
+        buf_printf(&s->result->notices, "the last run that wrote %s failed, so it may lack newer values\n", shown);
+    add_set_aside(s->result, backup);
+
     struct buf text;
     struct backup_list list;
     if (file_read(path_in(backup, BACKUP_LIST).text, BACKUP_LIST_MAX, &text, NULL) != 0 ||
@@ -214,7 +243,7 @@ static int check_backup(void *arg, const char *backup, const char *name, struct 
     else if (list.saved_ms < backup_directory_read_time(path_in(backup, BACKUP_LISTED).text))
         add_list_fault(s->result, shown, "outdated");
     else
-        compare_with_list(s, list, shown);
+        compare_with_list(s, list, shown, failed_ms > 0);
     buf_done(&text);
     return 0;
 }
@@ -263,7 +292,8 @@ int backup_damage_find(const char *directory, const char *links, struct backup_d
 {
     *ret = (struct backup_damage){.saved_ms = 0};
     struct search s = {.result = ret, .links = links};
-    struct buf *const buffers[] = {&ret->lost, &ret->faults, &ret->notices, &ret->intact, &s.intact, &s.damaged};
+    struct buf *const buffers[] = {&ret->lost,   &ret->faults, &ret->notices, &ret->set_aside,
+                                   &ret->intact, &s.intact,    &s.damaged};
     for (size_t i = 0; i < COUNT_OF(buffers); i++)
         buf_init(buffers[i], 2 * BACKUP_LIST_MAX);
 
@@ -274,7 +304,11 @@ int backup_damage_find(const char *directory, const char *links, struct backup_d
         buf_str(&ret->faults,
                 "no backup is from a node that had caught up, so any secret may be lost or have an older value\n");
         ret->may_go_back = true;
+    } else if (s.failed_ms > s.working_ms + DAY_MS) {
+        buf_str(&ret->faults,
+                "the last backup failed, and no other is recent, so any secret may have an older value\n");
     }
+    buf_put(&ret->notices, buf_view(&ret->set_aside));
     if (ret->saved_ms == 0 && ret->faults.len == 0)
         buf_str(&ret->notices, "no backup there has a list of its files, so missing ones cannot be noticed\n");
 
@@ -296,5 +330,6 @@ void backup_damage_done(struct backup_damage *d)
     buf_done(&d->lost);
     buf_done(&d->faults);
     buf_done(&d->notices);
+    buf_done(&d->set_aside);
     buf_done(&d->intact);
 }

@@ -10,6 +10,8 @@
  *   root-hash             the root that the node pins
  *   contents              the files that the backup must have (backup_list.h); earlier releases wrote none
  *   listed-at             the time in `contents`, so that a lost or outdated list is noticed
+ *   failed-at             the time of the last run, if that could not show that the backup has the current values
+ *   set-aside             a line for each version that the node has set aside, and that a restore loses
  *   as-of                 a time up to which the backup is complete; written last
  *
  * A holder's cache has the same layout with fewer files, so it serves as a backup too. The directory may be on storage
@@ -28,6 +30,8 @@
 #define BACKUP_ROOT_HASH "root-hash"
 #define BACKUP_LIST "contents"
 #define BACKUP_LISTED "listed-at"
+#define BACKUP_FAILED "failed-at"
+#define BACKUP_SET_ASIDE "set-aside"
 #define BACKUP_AS_OF "as-of"
 
 /* A result other than 0 ends the iteration, and is returned. */

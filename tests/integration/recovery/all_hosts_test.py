@@ -64,7 +64,7 @@ class AllHosts(unittest.TestCase):
         large, old_large = self.put_large("shop/large"), self.put_large("shop/newer")
         net.do("frank", "secret put shop/removed", stdin=b"removed")
         net.do("frank", "secret rm shop/removed --yes", seconds=90)
-        self.follow(timer.replace("# on c1", "# on c1, n1"))
+        self.follow(timer)
         self.assertRegex(net.do("carol", "network status", code=None).out, r"Last backup: \d+ minutes? ago")
         [drill] = blocks_of("Test the backups", "nodes")
         for name, key in self.operator_keys.items():

@@ -85,7 +85,8 @@ class Damage(Case):
         return json.loads(self.w.on("carol", "network", "status", "--json", code=None).out)
 
     def warnings(self, status=None):
-        return "\n".join(one["text"] for one in (status or self.status())["findings"] if re.search("backup|backed up", one["text"]))
+        return "\n".join(one["text"] for one in (status or self.status())["findings"]
+                         if one["state"] == "warning" and re.search("backup|backed up", one["text"]))
 
     def await_metric(self, node, line):
         def is_shown():

@@ -41,7 +41,7 @@ class Setup(unittest.TestCase):
 
     def test_a_further_step_schedules_the_backups(self):
         """The machines have no systemd. packages/cases/setup.sh starts the timer, and recovery/all_hosts_test.py runs its command."""
-        self.assertEqual(self.net.later, [("c1", "systemctl enable --now enfilade-backup.timer")])
+        self.assertEqual(self.net.later, [(host, "systemctl enable --now enfilade-backup.timer") for host in ("c1", "n2")])
         self.net["c1"].run("test -e /usr/local/lib/systemd/system/enfilade-backup.timer")
 
     def test_every_role_that_could_give_a_secret_away_needs_two_administrators(self):

@@ -1,6 +1,9 @@
 # verdict_test: injects failures alone and in pairs, and compares the verdict of `network status` with what workloads really open.
 """ENFILADE_LONG=ON runs every case, and ENFILADE_SHARD=2/3 a third of them. Otherwise ENFILADE_SEED chooses a sample. Each case prints its name,
-and ENFILADE_CASE=token_lost:n1+stopped:n3 runs that one."""
+and ENFILADE_CASE=token_lost:n1+stopped:n3 runs that one.
+
+The class Backups breaks the configuration server and the signer of setup.md's network. Wherever the status and `node backup --check` then call
+the backups good, it loses all hosts and restores them. ENFILADE_PAIRS=30 runs each of its failures alone, and so many pairs."""
 import contextlib
 import itertools
 import os
@@ -10,6 +13,7 @@ import time
 import unittest
 
 from troubled import HSM, NOTICE_S, SECRETS, Troubled
+from troubled_hosts import TroubledHosts
 import world
 
 # A pair begins in this order and ends in the reverse one, so the documents change while all nodes work.
@@ -22,20 +26,39 @@ TOLD = {"db/first": r"policy first|certificate of 1 workload \(web-1\)", "db/tok
 OF_NODES = ("mirror_behind", "log_forked", "copies_damaged", "log_damaged", "store_damaged", "token_lost", "token_hung", "disk_low", "disk_full",
             "disk_failing", "disk_hung", "clock_wrong", "cut_from_peers", "cut_from_workloads", "frozen", "stopped")
 KINDS = (*OF_DOCUMENTS, *OF_WORKLOADS, *OF_NODES)
+OF_SERVER = ("store_damaged", "disk_full", "disk_failing", "disk_hung", "clock_wrong", "cut_from_workloads", "frozen", "stopped")
+# The class Backups injects these, in this order. n2 is the second host with a backup.
+OF_HOSTS = ("page_damaged", "disk_full", "disk_failing", "disk_hung", "cut_from_peers", "cut_from_workloads", "store_damaged", "frozen", "stopped")
+OF_SIGNER = ("signer_stopped", "signer_frozen")
 SAMPLE_SIZE = 3
 COSTLY = "mirror_behind"  # it is left out of the sample
 
 
 def all_cases(rng):
     pairs = [*itertools.combinations(KINDS, 2), *((kind, kind) for kind in OF_NODES)]
-    return [tuple(zip(kinds, rng.sample(HSM, 2))) for kinds in [*((kind,) for kind in KINDS), *pairs]]
+    cases = [tuple(zip(kinds, rng.sample(HSM, 2))) for kinds in [*((kind,) for kind in KINDS), *pairs]]
+    cases += [((kind, "c1"),) for kind in OF_SERVER]
+    return cases + [((first, rng.choice(HSM)), (kind, "c1")) for first in KINDS for kind in OF_SERVER]
 
 
-def chosen_cases():
+def all_host_cases():
+    """-> the single failures, and the pairs"""
+    ours = [(kind, "c1") for kind in (*OF_HOSTS, *OF_SIGNER)]
+    pairs = [*itertools.combinations(ours, 2), *itertools.product(ours, itertools.product(OF_HOSTS, ("n1", "n2")))]
+    order = (*OF_HOSTS, *OF_SIGNER)
+    return [(one,) for one in ours], [tuple(sorted(pair, key=lambda one: order.index(one[0]))) for pair in pairs]
+
+
+def chosen_cases(of_hosts=False):
     if "ENFILADE_CASE" in os.environ:
         return [tuple(tuple(one.split(":")) for one in case.split("+")) for case in os.environ["ENFILADE_CASE"].split()]
     rng = random.Random(int(os.environ.get("ENFILADE_SEED", "1")))
-    cases = all_cases(rng)
+    singles, pairs = all_host_cases()
+    if of_hosts and "ENFILADE_PAIRS" in os.environ:
+        return singles + rng.sample(pairs, int(os.environ["ENFILADE_PAIRS"]))
+    if of_hosts and os.environ.get("ENFILADE_LONG") != "ON":
+        return [rng.choice(singles), rng.choice(pairs)]
+    cases = singles + pairs if of_hosts else all_cases(rng)
     if os.environ.get("ENFILADE_LONG") != "ON":
         return rng.sample([case for case in cases if COSTLY not in dict(case)], SAMPLE_SIZE)
     shard, count = map(int, os.environ.get("ENFILADE_SHARD", "1/1").split("/"))
@@ -93,6 +116,42 @@ class Verdict(unittest.TestCase):
                         opened = self.run_case(t, case)
                         is_usable = True
                     result = f"{len(opened)} of {len(SECRETS)} open" if is_usable else "FAILED"
+                    print(f"{name}: {result}, {time.monotonic() - began:.0f} s", flush=True)
+
+
+class Backups(unittest.TestCase):
+    def run_case(self, t, case):
+        """-> whether the backups were called good. If so, the network has been restored from them."""
+        for kind, node in case:
+            getattr(t, kind)(node)
+        t.change_secrets()
+        has_saved = [t.save(node).code == 0 for node in ("c1", "n2")[:len(case)]]  # with a single failure, no second backup hides it
+
+        def is_told(report):
+            return all(re.search(r"signer" if kind in OF_SIGNER else rf"\b{node}\b", report["text"]) for kind, node in case
+                       if (kind, node) != ("page_damaged", "n1"))  # nothing reads that page
+        t.await_report(is_told, "the status names each failure")
+        report = t.await_report(lambda report: (report["state"] == "outage") == bool(t.wrong_secrets()), "the verdict agrees with the workload")
+
+        is_good = t.check().code == 0 and (any(has_saved) or not re.search("backup|backed up", report["text"]))
+        self.assertTrue(is_good or not any(has_saved), "a run succeeded, but the check does not")
+        if is_good:
+            t.restore()
+            self.assertEqual(t.wrong_secrets(), set())
+            t.begin_round()
+        return is_good
+
+    def test_good_backups_restore_the_current_values(self):
+        cases = chosen_cases(of_hosts=True)
+        while cases:
+            with TroubledHosts("verdict") as t:
+                is_restored = True
+                while cases and is_restored:
+                    case, began, is_restored, result = cases.pop(0), time.monotonic(), False, "FAILED"
+                    name = "+".join(map(":".join, case))
+                    with self.subTest(name):
+                        is_restored = self.run_case(t, case)
+                        result = "restored" if is_restored else "the backups are called bad"
                     print(f"{name}: {result}, {time.monotonic() - began:.0f} s", flush=True)
 
 

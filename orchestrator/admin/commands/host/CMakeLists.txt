@@ -4,6 +4,7 @@ target_sources(enfilade-admin PRIVATE
   backup_drill.c
   certify_command.c
   consent.c
+  data_compare.c
   data_import.c
   data_save.c
   describe.c

@@ -1,6 +1,7 @@
 /* backup: `node backup` and `node move` save everything that another host needs to become this node.
  *
  * Only a move includes the store, because any other copy of it is outdated by the next log entry. */
+#include "orchestrator/admin/commands/host/backup.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
@@ -24,6 +25,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define UNFINISHED "unfinished" /* marks the directory as this command's, and is renamed to BACKUP_SUMS */
@@ -167,19 +169,39 @@ static void tell_node(const struct host *h, const char *file, struct bytes text)
         (void)fprintf(stderr, "enfilade: warning: the node will not report this backup: %s\n", why.text);
 }
 
-static void tell_node_time(const struct host *h, const char *file, uint64_t time_ms)
+static void tell_node_number(const struct host *h, const char *file, uint64_t number)
 {
     char digits[24];
-    (void)snprintf(digits, sizeof(digits), "%" PRIu64, time_ms);
+    (void)snprintf(digits, sizeof(digits), "%" PRIu64, number);
     tell_node(h, file, bytes_str(digits));
+}
+
+void backup_record_keys(const struct host *h, struct bytes text)
+{
+    tell_node(h, DATA_EXPORT_KEYS_FILE, text);
+
+    char copy[sizeof(h->identity.text) + sizeof(DATA_EXPORT_KEYS_SUFFIX)];
+    (void)snprintf(copy, sizeof(copy), "%s" DATA_EXPORT_KEYS_SUFFIX, h->identity.text);
+    (void)!file_write(copy, text, 0644, NULL); /* a container may have its configuration read-only */
 }
 
 static void tell_node_keys(const struct host *h, const char *backup)
 {
-    struct buf text;
-    if (file_read(path_in(backup, BACKUP_KEYS).text, BACKUP_KEYS_MAX, &text, NULL) == 0)
-        tell_node(h, DATA_EXPORT_KEYS_FILE, buf_view(&text));
-    buf_done(&text);
+    const bool lacks_token = h->is_hsm && !path_exists(backup, "tokens.tar");
+    if (lacks_token)
+        (void)fprintf(stderr,
+                      "enfilade: warning: this backup holds none of the keys in the HSM of %s; back them up with the "
+                      "vendor's tool\n",
+                      h->name);
+
+    CLEANUP(buf_done) struct buf saved = {0};
+    if (file_read(path_in(backup, BACKUP_KEYS).text, BACKUP_KEYS_MAX, &saved, NULL) != 0)
+        return;
+
+    char text[BACKUP_KEYS_MAX + sizeof(DATA_EXPORT_NO_TOKEN)];
+    (void)snprintf(text, sizeof(text), "%.*s%s", PRINTF_BYTES(buf_view(&saved)),
+                   lacks_token ? DATA_EXPORT_NO_TOKEN : "");
+    backup_record_keys(h, bytes_str(text));
 }
 
 static int save(struct host *h, const char *config, const char *to, struct err *err)
@@ -228,6 +250,14 @@ static int save_data_only(struct host *h, const char *to, struct data_saved *ret
     return 0;
 }
 
+static bool is_beside_store(const struct host *h, const char *to)
+{
+    struct stat target, store;
+    if (stat(path_in(h->state.text, "store").text, &store) != 0 || stat(to, &target) != 0)
+        return false;
+    return target.st_dev == store.st_dev;
+}
+
 static int backup_data_only(struct host *h, struct err *err)
 {
     const struct path to = path_in(h->command->word, h->name);
@@ -238,9 +268,17 @@ static int backup_data_only(struct host *h, struct err *err)
                       to.text, saved.repaired_count);
 
     const uint64_t time_ms = data_save_time_ms(h);
-    tell_node_time(h, DATA_EXPORT_FAULT_FILE, rc != 0 || saved.lacks_payload ? time_ms : 0);
+    tell_node_number(h, DATA_EXPORT_FAULT_FILE, rc != 0 || saved.lacks_payload ? time_ms : 0);
     TRY(rc);
-    tell_node_time(h, DATA_EXPORT_BACKUP_FILE, time_ms);
+    tell_node_number(h, DATA_EXPORT_BACKUP_FILE, time_ms);
+
+    const bool is_local = is_beside_store(h, to.text);
+    tell_node_number(h, DATA_EXPORT_LOCAL_FILE, is_local);
+    if (is_local)
+        (void)fprintf(stderr,
+                      "enfilade: warning: %s is on the same file system as the store of %s, so both would be lost "
+                      "together; mount other storage there\n",
+                      h->command->word, h->name);
 
     const struct node_command_result result = {
         .node = h->name, .state = "saved", .file = to.text, .add_json = add_counts, .arg = &saved};
@@ -366,15 +404,17 @@ static int run_backup(void *arguments, struct operands operands, struct err *err
 static const struct command_option backup_options[] = {
     OPTION_FLAG(struct node_command, is_data_only, "data-only",
                 "Save only the data, and no key or PIN, in DIR/NAME. DIR may be shared with other nodes. Each run adds "
-                "what is new, and repairs what is damaged. The exit code is 4 if the backup may lack something."),
+                "what is new, and repairs what is damaged. The exit code is 4 if the backup may lack something: "
+                "if the node's store is damaged, cannot be written or lacks what the other nodes have, or if no "
+                "majority of them answers. Such a run deletes nothing."),
     OPTION_FLAG(
         struct node_command, checks, "check",
         "Save nothing, and check DIR, which is a backup of either form or a directory of backups. This works on "
         "any machine, without root or a network, and changes nothing. It counts the secrets that would come "
         "back if all nodes had their keys, and names the others. Saved keys are compared with the node's "
         "present ones, as far as this machine knows them, and on the node's host so is the PIN. A data backup that is "
-        "older than a day gets a notice. The exit code is 5 if the keys are outdated, or if no backup "
-        "in DIR has an intact copy of some file."),
+        "older than a day gets a notice. The exit code is 5 if the keys are outdated, if no backup "
+        "in DIR has an intact copy of some file, or if the last run failed and no other backup is recent."),
     HOST_ROWS,
 };
 

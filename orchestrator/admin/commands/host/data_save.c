@@ -15,6 +15,7 @@
 #include "common/documents/parts.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/commands/host/data_compare.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/admin/loader/backup_list.h"
@@ -32,7 +33,10 @@
 #define KEEP_MS (DATA_SAVE_KEEP_DAYS * DAY_MS)
 #define UPTIME_MS (3 * DAY_MS) /* so much of KEEP_MS must also have passed by the monotonic clock */
 #define UPTIME_SUFFIX ".uptime"
+#define ATTEMPTS 3u /* a node may be a moment behind the others */
+#define ATTEMPT_PAUSE_S 1u
 #define PROGRESS_MS 1000u
+#define REFETCH_ADVICE "The node now fetches it again. If this error stays, empty its store (nodes.md#empty-a-store)"
 #define HEX_LEN ((size_t)2 * HASH_LEN)
 
 static const char *const subdirectories[] = {
@@ -42,13 +46,16 @@ struct saving {
     const struct host *host;
     const char *to;
     struct data_saved *result;
-    struct buf current; /* the SHA-256 of the name of each file whose content the node has */
-    struct buf entries; /* the same files, as lines of the list */
-    struct buf unsaved; /* the ids of the secrets with a file that could not be written */
+    struct buf current;   /* the SHA-256 of the name of each file whose content the node has */
+    struct buf entries;   /* the same files, as lines of the list */
+    struct buf unsaved;   /* the ids of the secrets with a file that could not be written */
+    struct buf set_aside; /* the text of BACKUP_SET_ASIDE */
+    struct data_compare network;
     struct err write_error;
     struct remote *remote;
     struct err remote_error;
-    bool is_catching_up, has_caught_up;
+    bool is_catching_up, is_damaged;
+    struct err doubt;                  /* why the store may lack the network's current values; code 0 if it has them */
     uint64_t status_ms, status_end_ms; /* when the newest status was issued, and when it expires */
     uint64_t progress_ms;              /* when the next line is due */
     unsigned level;
@@ -252,16 +259,28 @@ static void save_text(struct saving *s, struct bytes text)
 
     struct backup_entry entry = {.type = "document"};
     backup_entry_describe(&entry, text);
+    data_compare_add(&s->network, document_type_from(bytes_str(entry.type)), entry.version, text);
     if (loader_has_type(text, DOCUMENT_ENVELOPE))
         save_envelope(s, entry, text);
     else
         save_file(s, loader_has_type(text, DOCUMENT_RECORD) ? BACKUP_RECORDS "/" : "", ".note", entry, text);
 }
 
+static void note_set_aside(struct saving *s, struct bytes note)
+{
+    struct backup_entry entry = {.version = 0};
+    backup_entry_describe(&entry, note);
+    buf_printf(&s->set_aside, "version %" PRIu64 " of %s\n", entry.version, entry.name);
+}
+
 static void save_row(struct saving *s, uint8_t kind, struct bytes row)
 {
     if (kind == DATA_EXPORT_CATCHING_UP)
         s->is_catching_up = true;
+    else if (kind == DATA_EXPORT_DAMAGED)
+        s->is_damaged = true;
+    else if (kind == DATA_EXPORT_SET_ASIDE)
+        note_set_aside(s, row);
     else if (kind == DATA_EXPORT_COLLATERAL)
         save_file(s, BACKUP_COLLATERAL "/", "", (struct backup_entry){.type = BACKUP_TYPE_COLLATERAL}, row);
     else if (kind == DATA_EXPORT_TEXT)
@@ -308,18 +327,86 @@ static int save_store(struct saving *s, const char *config, struct err *err)
     const struct user_command c = {
         .words = {cli_program("enfilade-node", program), "export-data", "--config", path.text}};
 
-    const bool says_so = host_command_has_caught_up(h);
     save_text(s, h->loaded.pinned_root->note); /* the store lacks it */
     if (path_exists(h->state.text, "store/data.mdb"))
         TRY(user_run_reading(&h->node_user, &c, save_rows, s, err));
 
-    s->has_caught_up = s->status_ms > 0 && (!s->is_catching_up || says_so || s->level < LEVEL_ONLINE);
-    if (!s->has_caught_up)
-        (void)err_set(&s->result->incomplete, ERR_UNAVAILABLE, "%s has not yet caught up with the other nodes",
-                      h->name);
-
-    if (!buf_ok(&s->current) || !buf_ok(&s->entries) || !buf_ok(&s->unsaved))
+    if (!buf_ok(&s->current) || !buf_ok(&s->entries) || !buf_ok(&s->unsaved) || !buf_ok(&s->set_aside))
         return err_nomem(err);
+    return 0;
+}
+
+/* ---- whether the store has the network's current values */
+
+/* Returns NULL if the node does not answer. */
+static struct message *ask_status(const struct host *h)
+{
+    const struct message question = {.type = MESSAGE_STATUS_GET, .status_get.without_secrets = STATUS_WITHOUT_SECRETS};
+    struct message *m = NULL;
+    (void)!control_ask(path_in(h->state.text, "control").text, &question, MESSAGE_STATUS, &m, &(struct err){0});
+    return m;
+}
+
+static uint64_t counter_of(const struct message *status, const char *name)
+{
+    for (size_t i = 0; status != NULL && i < status->status.counters.count; i++)
+        if (bytes_is(status->status.counters.at[i].name, name))
+            return status->status.counters.at[i].value;
+    return 0;
+}
+
+/* A node whose writes fail keeps new documents only in memory. */
+static int check_disk(const struct host *h, struct err *err)
+{
+    struct message *m = ask_status(h);
+    int rc = 0;
+    if (m != NULL && counter_of(m, "store_fault") != 0)
+        rc =
+            err_set(err, ERR_STORAGE, "the store of %s does not work (%.*s)", h->name, PRINTF_BYTES(m->status.refuses));
+    message_free(m);
+    return rc;
+}
+
+/* `unasked` is why the other nodes could not be asked. Only the regular backup fails for that, because keys are also
+ * saved from a stopped node, and after the loss of a majority. */
+static int check_store(struct saving *s, bool has_caught_up, const struct err *unasked, struct err *err)
+{
+    const struct host *h = s->host;
+    TRY(check_disk(h, err));
+    if (s->is_damaged)
+        return err_set(err, ERR_INTEGRITY, "the store of %s has a damaged document. " REFETCH_ADVICE, h->name);
+    if (s->status_ms == 0 || (s->is_catching_up && !has_caught_up && s->level >= LEVEL_ONLINE))
+        return err_set(err, ERR_UNAVAILABLE, "%s has not yet caught up with the other nodes", h->name);
+
+    if (!h->is_connected || (unasked->code != 0 && !h->command->is_data_only))
+        return 0;
+    if (unasked->code != 0)
+        return err_set(err, ERR_UNAVAILABLE, "it cannot be compared with the other nodes (%.500s)", unasked->text);
+
+    struct err why = {0};
+    if (data_compare_finish(&s->network, s->remote, &why) != 0)
+        return err_set(err, why.code, "%.200s, which the store of %s lacks. " REFETCH_ADVICE, why.text, h->name);
+    return 0;
+}
+
+static int save_and_check_store(struct saving *s, const char *config, struct err *err)
+{
+    s->current.len = s->entries.len = s->unsaved.len = s->set_aside.len = 0;
+    s->is_damaged = s->is_catching_up = false;
+    s->write_error = s->doubt = (struct err){0};
+    s->result->envelope_count = s->result->payload_count = 0;
+    s->result->lacks_payload = false;
+    s->result->incomplete = (struct err){0};
+
+    const bool has_caught_up = host_command_has_caught_up(s->host);
+    const bool compares = s->host->is_connected && (has_caught_up || s->host->command->is_data_only);
+    struct err unasked = {.code = compares ? 0 : ERR_UNAVAILABLE};
+    if (compares && open_remote(s, &unasked) == 0)
+        (void)!data_compare_begin(&s->network, s->remote, &unasked);
+
+    TRY(save_store(s, config, err));
+    if (check_store(s, has_caught_up, &unasked, &s->doubt) != 0)
+        s->result->incomplete = s->doubt;
     return 0;
 }
 
@@ -474,31 +561,30 @@ static int prepare(const struct saving *s, struct err *err)
 
 uint64_t data_save_time_ms(const struct host *h)
 {
-    const struct message question = {.type = MESSAGE_STATUS_GET, .status_get.without_secrets = STATUS_WITHOUT_SECRETS};
-    struct message *m = NULL;
-    if (control_ask(path_in(h->state.text, "control").text, &question, MESSAGE_STATUS, &m, &(struct err){0}) != 0)
-        return now_ms();
-
-    uint64_t time_ms = now_ms();
-    for (size_t i = 0; i < m->status.counters.count; i++)
-        if (bytes_is(m->status.counters.at[i].name, "believed_time_ms"))
-            time_ms = m->status.counters.at[i].value;
+    struct message *m = ask_status(h);
+    const uint64_t time_ms = counter_of(m, "believed_time_ms");
     message_free(m);
-    return time_ms;
+    return time_ms != 0 ? time_ms : now_ms();
 }
 
-/* A node that has not caught up knows less than the backup, and must not replace its list. */
+/* A store that is in doubt may know less than the backup, and must not replace its list. */
 static int write_list(const struct saving *s, struct err *err)
 {
-    if (!s->has_caught_up && (path_exists(s->to, BACKUP_LIST) || path_exists(s->to, BACKUP_AS_OF)))
+    if (s->doubt.code != 0 && (path_exists(s->to, BACKUP_LIST) || path_exists(s->to, BACKUP_AS_OF)))
         return 0;
 
-    const struct backup_list list = {data_save_time_ms(s->host), s->has_caught_up, {buf_view(&s->entries)}};
+    const struct backup_list list = {data_save_time_ms(s->host), s->doubt.code == 0, {buf_view(&s->entries)}};
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, BACKUP_LIST_MAX);
     backup_list_write(&list, &text);
     if (!buf_ok(&text))
         return err_nomem(err);
+
+    const struct path set_aside = path_in(s->to, BACKUP_SET_ASIDE);
+    if (s->set_aside.len > 0)
+        TRY(backup_directory_write(set_aside.text, buf_view(&s->set_aside), err));
+    else
+        (void)unlink(set_aside.text);
 
     TRY(backup_directory_write(path_in(s->to, BACKUP_LIST).text, buf_view(&text), err));
     return backup_directory_write_time(path_in(s->to, BACKUP_LISTED).text, list.saved_ms, err);
@@ -506,27 +592,39 @@ static int write_list(const struct saving *s, struct err *err)
 
 static int save_once(struct saving *s, const char *config, struct err *err)
 {
-    s->current.len = s->entries.len = s->unsaved.len = 0;
-    s->result->envelope_count = s->result->payload_count = 0;
-    s->result->lacks_payload = false;
-    s->result->incomplete = (struct err){0};
-    s->write_error = (struct err){0};
+    TRY(save_and_check_store(s, config, err));
+    for (unsigned i = 1; i < ATTEMPTS && s->doubt.code == ERR_STALE; i++) {
+        (void)sleep(ATTEMPT_PAUSE_S);
+        TRY(save_and_check_store(s, config, err));
+    }
 
-    TRY(save_store(s, config, err));
-    if (s->has_caught_up)
-        TRY(delete_old_files(s, err));
-    return 0;
+    if (s->doubt.code == ERR_STALE || s->is_damaged)
+        (void)!user_write(&s->host->node_user, path_in(s->host->state.text, DATA_EXPORT_REFETCH_FILE).text,
+                          bytes_str("\n"), NULL);
+    return s->doubt.code == 0 ? delete_old_files(s, err) : 0;
+}
+
+/* The backup itself says that it is behind, because the node that would report this is gone when it is restored. */
+static int save_and_mark(struct saving *s, const char *config, struct err *err)
+{
+    const struct path mark = path_in(s->to, BACKUP_FAILED);
+    const int rc = save_once(s, config, err);
+    if (rc == 0 && s->doubt.code == 0)
+        (void)unlink(mark.text);
+    else
+        (void)!backup_directory_write_time(mark.text, data_save_time_ms(s->host), NULL);
+    return rc;
 }
 
 static int save(struct saving *s, const char *config, struct err *err)
 {
     TRY(prepare(s, err));
-    TRY(save_once(s, config, err));
+    TRY(save_and_mark(s, config, err));
 
     /* If the disk was full, the deletions may have made room for a second attempt. */
     const bool may_have_lacked_room = s->write_error.code != 0 || s->result->incomplete.code != 0;
     if (may_have_lacked_room && s->result->deleted_count > 0)
-        TRY(save_once(s, config, err));
+        TRY(save_and_mark(s, config, err));
 
     TRY(write_list(s, err));
     if (s->write_error.code != 0)
@@ -545,10 +643,13 @@ int data_save(const struct host *h, const char *config, const char *to, struct d
     buf_init(&s.current, FILES_MAX * HASH_LEN);
     buf_init(&s.entries, BACKUP_LIST_MAX);
     buf_init(&s.unsaved, BACKUP_LIST_MAX);
+    buf_init(&s.set_aside, BACKUP_LIST_MAX);
 
     int rc = save(&s, config, err);
 
+    data_compare_done(&s.network);
     remote_close(s.remote);
+    buf_done(&s.set_aside);
     buf_done(&s.current);
     buf_done(&s.entries);
     buf_done(&s.unsaved);

@@ -15,7 +15,9 @@ struct data_saved {
 };
 
 /* The node may be running or stopped. `config` names its configuration in `etc`, and h->loaded has its documents.
- * Large values that it does not hold are fetched from other nodes. ERR_CONFIG if `to` has another network's backup. */
+ * Large values that it does not hold are fetched from other nodes. If its store is damaged, cannot be written or
+ * lacks what the others have, the run adds files, but deletes none and leaves the backup's date. ERR_CONFIG if `to` has
+ * another network's backup. */
 MUST_CHECK int data_save(const struct host *h, const char *config, const char *to, struct data_saved *ret,
                          struct err *err);
 /* Returns the time by which a backup is dated. If the running node has seen a jump of the clock that has not settled,

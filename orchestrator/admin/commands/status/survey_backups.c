@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/macros.h"
+#include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "proto/level.h"
 
@@ -41,16 +42,33 @@ static bool is_dated_ahead(const struct survey *s, const struct msg_status *stat
     return health_report_backup_ms(status) > s->now_ms + CLOCK_SKEW_MS;
 }
 
+static bool is_local(const struct survey *s, const struct msg_status *status)
+{
+    return health_report_counter(status, "backup_is_local") != 0 &&
+           health_report_backup_ms(status) + DAY_MS > s->now_ms;
+}
+
+static bool lacks_token(const struct survey *s, const struct msg_status *status)
+{
+    return health_report_counter(status, "keys_left_to_vendor") != 0 && !has_unsaved_keys(s, status);
+}
+
 static const struct {
+    enum survey_state state;
     bool (*applies)(const struct survey *s, const struct msg_status *status);
     const char *before, *after; /* the names of the nodes */
 } node_warnings[] = {
-    {has_recent_fault, "the data backup of ",
+    {SURVEY_WARNING, has_recent_fault, "the data backup of ",
      " is damaged or incomplete, and the last run could not repair it; read `journalctl -u enfilade-backup` there"},
-    {is_dated_ahead, "the data backup of ",
+    {SURVEY_WARNING, is_dated_ahead, "the data backup of ",
      " does not count, because it is dated in the future; once the clocks are right, run `systemctl start "
      "enfilade-backup` there"},
-    {has_unsaved_keys, "the present keys of ", " were never backed up; run `enfilade node backup` on each such host"},
+    {SURVEY_WARNING, has_unsaved_keys, "the present keys of ",
+     " were never backed up; run `enfilade node backup` on each such host"},
+    {SURVEY_OK, is_local, "the data backup of ",
+     " is on the same file system as the store, so both would be lost together"},
+    {SURVEY_OK, lacks_token, "the key backup of ",
+     " holds none of the HSM's keys, which only the vendor's tool can save"},
 };
 
 static size_t write_names(const struct survey *s, size_t warning, struct buf *out)
@@ -81,12 +99,12 @@ static const char *data_warning(const struct survey *s)
     return NULL;
 }
 
-void survey_backups_each_warning(const struct survey *s, void (*warn)(void *arg, const char *text), void *arg)
+void survey_backups_find(struct survey *s)
 {
     if (s->is_development)
         return;
     if (data_warning(s) != NULL)
-        warn(arg, data_warning(s));
+        findings_add(s, SURVEY_WARNING, NULL, "%s", data_warning(s));
 
     for (size_t i = 0; i < COUNT_OF(node_warnings); i++) {
         struct buf line;
@@ -97,7 +115,7 @@ void survey_backups_each_warning(const struct survey *s, void (*warn)(void *arg,
 
         const char *text = buf_cstr(&line);
         if (count > 0 && text != NULL)
-            warn(arg, text);
+            findings_add(s, node_warnings[i].state, NULL, "%s", text);
         buf_done(&line);
     }
 }

@@ -6,6 +6,6 @@
 
 /* Returns the time of the newest backup that a node reports, or 0. */
 uint64_t survey_backups_newest(const struct survey *s, const char **ret_node);
-void survey_backups_each_warning(const struct survey *s, void (*warn)(void *arg, const char *text), void *arg);
+void survey_backups_find(struct survey *s); /* adds its findings */
 
 #endif

@@ -18,6 +18,7 @@ systemd-run --unit tpm swtpm socket --tpm2 --tpmstate dir=/run/tpm --flags not-n
     --server type=unixio,path=/run/tpm/socket --ctrl type=unixio,path=/run/tpm/socket.ctrl
 S
 on c1 <<<'mkdir -p /mnt/enfilade'
+on n2 <<<'mkdir -p /mnt/enfilade'
 : >"$work/said"
 
 last_said() { # PATTERN

@@ -1,0 +1,203 @@
+#!/usr/bin/python3
+# backups_test: a backup from a store that is stale, damaged or unwritable fails, and the status says what is wrong with stores and backups.
+"""The cases share the network of setup.md, and each repairs what it has broken."""
+import contextlib
+import http.client
+import os
+import re
+import struct
+import subprocess
+import tempfile
+import unittest
+
+from troubled import METRICS_PORT
+from troubled_hosts import PAGE_LEN, TroubledHosts
+import world
+from world import until
+
+UNAVAILABLE, INCOMPLETE = 4, 5
+
+
+class Backups(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.t = t = TroubledHosts("backups")
+        cls.w = t.w
+        cls.addClassCleanup(t.w.close)
+        for node in ("c1", "n4"):
+            with open(t.w.etc(node) / "node.yaml", "a", encoding="utf-8") as config:
+                config.write(f"metrics_listen: {t.w.address(node)}:{METRICS_PORT}\n")
+            t.restart(node)
+
+    def setUp(self):
+        self.assert_recovers()
+
+    def assert_recovers(self):
+        until(lambda: self.t.save("c1").code == 0, 30, "the backup succeeds")
+        self.t.await_report(lambda report: report["state"] == "ok", "all is well")
+        self.assertEqual(self.t.check().code, 0)
+
+    def http(self, node, path):
+        with contextlib.closing(http.client.HTTPConnection(self.w.address(node), METRICS_PORT)) as connection:
+            connection.request("GET", path)
+            answer = connection.getresponse()
+            return answer.status, answer.read().decode()
+
+    def assert_backup_fails(self, reason):
+        t, backup = self.t, self.t.shared / "c1"
+
+        def kept():
+            return [path.read_bytes() for path in (backup / "contents", self.w.state("c1") / "last-backup")], sorted(backup.glob("deleted/*"))
+
+        before, done = kept(), t.save("c1")
+        self.assertEqual(done.code, UNAVAILABLE, done.err)
+        self.assertIn(reason, done.err)
+        self.assertEqual(kept(), before, "the backup keeps its date, and marks no file for deletion")
+        self.assertEqual(t.check().code, INCOMPLETE)
+
+    def assert_saved(self, note):
+        self.assertIn(note, [path.read_bytes() for path in self.t.shared.glob("c1/*/*.note")])
+
+    def test_a_full_disk_fails_the_backup(self):
+        self.addCleanup(self.t.disks["c1"].set)
+        self.t.disk_full("c1")
+        self.t.change_secrets()
+        self.assert_backup_fails("free some space")
+        self.assertRegex(self.t.report()["text"], r"c1 .*free some space")
+        self.assertEqual(self.w.on("c1", "plan", "--restore", self.t.shared, code=None).code, INCOMPLETE)
+
+        self.t.disks["c1"].set()
+        self.assert_recovers()
+        self.assert_saved(self.t.newest_note("n1", "envelopes", "shop/db"))
+        self.t.put("shop/gone")
+
+    def test_a_node_that_is_cut_off_fails_the_backup(self):
+        self.addCleanup((self.w.dir / "unplug-c1").unlink)
+        self.t.cut_from_peers("c1")
+        self.assert_backup_fails("cannot be compared with the other nodes")
+
+    def test_a_node_that_has_missed_a_put_fails_the_backup(self):
+        """The node cannot reach its peers, but the command can."""
+        t, plug = self.t, self.w.dir / "unplug-c1"
+        self.w.node("c1", "stop")
+        t.put("shop/db")
+        t.cut_from_peers("c1")
+        self.addCleanup(plug.unlink)
+        self.w.node("c1", "start", code=None)
+        done = world.execute([world.BIN / "enfilade", "node", "backup", "--data-only", t.shared, "--dir", self.w.etc("c1")],
+                             self.w.env_of("c1") | {"ENFILADE_UNPLUG": "/nonexistent"})
+        self.assertEqual(done.code, UNAVAILABLE, done.err)
+        self.assertRegex(done.err, "the other nodes have (version|status)")
+
+    def test_io_errors_count_on_idle_nodes(self):
+        for node in ("c1", "n4"):
+            self.addCleanup(self.t.disks[node].set)
+            self.t.disk_failing(node)
+        for node in ("c1", "n4"):
+            until(lambda node=node: self.http(node, "/readyz")[0] == 503, 20, f"{node} is not ready")
+            self.assertIn("\nenfilade_ready 0\n", self.http(node, "/metrics")[1])
+            self.assertRegex(self.t.report()["text"], rf"{node} .*Input/output error")
+        self.assert_backup_fails("Input/output error")
+
+    def test_a_running_node_stores_damaged_documents_again(self):
+        t = self.t
+        t.put("shop/db")
+        note = t.newest_note("c1", "envelopes", "shop/db")
+        self.assert_recovers()
+        current = [max((path.read_bytes() for path in t.shared.glob("c1/*.note") if path.read_text().startswith(f"enfilade: {kind}/")), key=len)
+                   for kind in ("inventory", "roster", "policy")]
+        for text in (note, *current):
+            t.damage_note("c1", text, 0, bytes(100))
+        self.assert_backup_fails("damaged document")
+        self.assert_recovers()
+        self.assert_saved(note)
+
+    def test_a_starting_node_fetches_damaged_documents_again(self):
+        t = self.t
+        t.put("shop/db")
+        note = t.newest_note("c1", "envelopes", "shop/db")
+        self.w.node("c1", "stop")
+        t.damage_note("c1", note, PAGE_LEN, bytes(PAGE_LEN))
+        self.w.node("c1", "start")
+        self.assertIn("damaged", self.w.log("c1"))
+        until(lambda: note in t.store("c1").read_bytes(), 20, "c1 has the envelope again, without a backup's help")
+        self.assert_recovers()
+
+    def test_an_altered_record_is_fetched_again(self):
+        t = self.t
+        self.w.on("frank", "secret", "rm", "shop/gone", "--yes")
+        self.addCleanup(t.put, "shop/gone")
+        note = t.newest_note("c1", "records", "shop/gone")
+        self.w.node("c1", "stop")
+        t.damage_note("c1", note, note.index(b"shop/gone"), b"shop/gonf")
+        self.w.node("c1", "start")
+        self.assert_backup_fails("the other nodes have record")
+        self.assert_recovers()
+        self.assert_saved(note)
+
+    def test_no_zero_page_is_left_out_in_silence(self):
+        copy = self.w.dir / "copy"
+        edited = self.w.etc("c1") / "copy.yaml"
+        edited.write_text(re.sub("(?m)^state:.*", f"state: {copy}", (self.w.etc("c1") / "node.yaml").read_text()))
+        copy.mkdir(0o700)
+        (copy / "store").mkdir(0o700)
+        self.w.node("c1", "stop")
+        content = self.t.store("c1").read_bytes()
+        self.w.node("c1", "start")
+
+        def export(data):
+            """-> the rows, or None if the program reports damage"""
+            (copy / "store/data.mdb").write_bytes(data)
+            done = subprocess.run([world.BIN / "enfilade-node", "export-data", "--config", edited], capture_output=True, check=False)
+            self.assertGreaterEqual(done.returncode, 0)
+            rows, rest = set(), done.stdout
+            while rest and done.returncode == 0:
+                end = 9 + struct.unpack(">Q", rest[1:9])[0]
+                rows.add(rest[:1] + rest[9:end])
+                rest = rest[end:]
+            return rows if done.returncode == 0 and b"d" not in rows else None
+
+        whole, reported_count = export(content), 0
+        self.assertGreater(len(whole), 5)
+        for start in range(2 * PAGE_LEN, len(content), PAGE_LEN):
+            rows = export(content[:start] + bytes(PAGE_LEN) + content[start + PAGE_LEN:])
+            reported_count += rows is None
+            self.assertTrue(rows in (None, whole), f"page {start // PAGE_LEN}")
+        self.assertGreater(reported_count, 0)
+
+    def test_an_emptied_node_remembers_its_key_backup(self):
+        self.w.node("c1", "stop")
+        self.w.state("c1").rename(self.w.dir / "aside")
+        self.w.node("c1", "start")
+        self.assertNotIn("never backed up", self.t.await_report(lambda report: report["state"] in ("ok", "warning"), "c1 has caught up")["text"])
+
+    def test_a_backup_beside_the_store_is_listed(self):
+        self.assertIn("same file system", self.t.save("c1").err)
+        report = self.t.report()
+        self.assertEqual(report["state"], "ok")
+        self.assertIn("backup of c1 is on the same file system", report["notes"])
+
+        others = [path for path in ("/dev/shm", "/tmp", "/var/tmp") if os.stat(path).st_dev != self.w.dir.stat().st_dev]
+        if not others:
+            self.skipTest("this machine has no other file system")
+        with tempfile.TemporaryDirectory(dir=others[0]) as other:
+            self.assertNotIn("same file system", self.w.node("c1", "backup", "--data-only", other).err)
+        self.assertNotIn("same file system", self.t.report()["notes"])
+
+    def test_a_key_backup_without_keys_is_listed(self):
+        """Without `softhsm_conf`, the command takes the token for a hardware HSM."""
+        config = self.w.etc("n2") / "tokend.yaml"
+        text = config.read_text()
+        self.addCleanup(config.write_text, text)
+        config.write_text("".join(line for line in text.splitlines(True) if not line.startswith("softhsm_conf:")))
+        self.assertIn("holds none of the keys", self.w.node("n2", "backup", "hardware").err)
+        report = self.t.report()
+        self.assertEqual(report["state"], "ok")
+        self.assertIn("key backup of n2 holds none", report["notes"])
+
+        config.write_text(text)
+        self.assertNotIn("holds none", self.w.node("n2", "backup", "software").err + self.t.report()["notes"])
+
+
+if __name__ == "__main__":
+    unittest.main()
