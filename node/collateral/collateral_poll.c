@@ -241,8 +241,9 @@ void collateral_poll_tick(struct collateral_poll *r, const struct leaf *l)
         return;
     }
 
-    const struct roster_node *server =
-        updater_plan_server(n->shelf, n->config->name, UPDATER_STATUS_VALID, 0, r->tried);
+    /* A configuration server asks HSM nodes too, because it may be the only one and have lost its store. */
+    const enum updater_plan_status reach = n->config->hsm ? UPDATER_STATUS_VALID : UPDATER_STATUS_EXPIRED;
+    const struct roster_node *server = updater_plan_server(n->shelf, n->config->name, reach, 0, r->tried);
     if (server == NULL)
         end_round(r);
     else if (call(r, l, server) != 0)
