@@ -141,11 +141,13 @@ class Damage(Case):
                 with open(w.clock, "r+b") as clock:
                     clock.write(f"{jump_s} {w.ahead_s}".encode().ljust(32))
                 try:
-                    self.save_data("c1")
+                    w.node("c1", "backup", "--data-only", self.shared, code=4)  # no node can be asked
                 finally:
                     w.jump(0)
                 until(lambda: self.status()["state"] != "outage", 10, "the nodes have seen that the clock is back")
-                self.assertAlmostEqual(self.check(self.shared)["saved_ms"] / 1000, time.time() + w.ahead_s, delta=600)
+                self.assertAlmostEqual(self.check(self.shared, INCOMPLETE)["saved_ms"] / 1000, time.time() + w.ahead_s, delta=600)
+                self.assertAlmostEqual(int((w.state("c1") / "backup-fault").read_text()) / 1000, time.time() + w.ahead_s, delta=600)
+                until(lambda: w.node("c1", "backup", "--data-only", self.shared, code=None).code == 0, 30, "the nodes answer again")
                 self.assertEqual(self.warnings(), "")
 
         recorded = w.state("c1") / "last-backup"  # as after a jump that has settled

@@ -153,7 +153,8 @@ class Leaving(unittest.TestCase):
 
         self.assert_values()
         report = until(settled_report, 20, "exactly these nodes serve, all are connected, and the signer is active")
-        self.assertEqual([finding["text"] for finding in report["findings"] if "backed up" not in finding["text"]], [])
+        faults = [finding["text"] for finding in report["findings"] if finding["state"] != "ok"]
+        self.assertEqual([text for text in faults if "backed up" not in text], [])
         self.assertEqual((report["has_majority"], report["changes"], {secret["bears"] for secret in report["secrets"]}), (True, [], {1}))
         _, powers = self.net.do("heidi", "secret show shop/db").out.split("\n\n", 1)  # the versions name their signers
         shares = r"(?m)^.*(?:still has a valid share\.|by using the shares in their nodes)$"

@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import os
 import re
+import shutil
 import struct
 import subprocess
 import tempfile
@@ -164,6 +165,19 @@ class Backups(unittest.TestCase):
             reported_count += rows is None
             self.assertTrue(rows in (None, whole), f"page {start // PAGE_LEN}")
         self.assertGreater(reported_count, 0)
+
+    def test_a_failed_first_run_does_not_spoil_the_other_backup(self):
+        t = self.t
+        self.addCleanup(shutil.rmtree, t.shared / "n2")
+        self.w.node("n2", "stop")
+        content = t.store("n2").read_bytes()
+        t.store_damaged("n2")
+        done = t.save("n2")
+        t.overwrite("n2", 0, content)
+        self.w.node("n2", "start")
+        self.assertNotEqual(done.code, 0)
+        self.assertEqual(t.check().code, 0)
+        until(lambda: t.save("n2").code == 0, 30, "the next run succeeds")
 
     def test_an_emptied_node_remembers_its_key_backup(self):
         self.w.node("c1", "stop")

@@ -45,6 +45,7 @@ def all_host_cases():
     """-> the single failures, and the pairs"""
     ours = [(kind, "c1") for kind in (*OF_HOSTS, *OF_SIGNER)]
     pairs = [*itertools.combinations(ours, 2), *itertools.product(ours, itertools.product(OF_HOSTS, ("n1", "n2")))]
+    pairs = [(a, b) for a, b in pairs if a[1] != b[1] or a[0][:4] != b[0][:4]]  # a second fault of one disk or link replaces the first
     order = (*OF_HOSTS, *OF_SIGNER)
     return [(one,) for one in ours], [tuple(sorted(pair, key=lambda one: order.index(one[0]))) for pair in pairs]
 

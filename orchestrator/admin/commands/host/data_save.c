@@ -613,6 +613,12 @@ static int save_and_mark(struct saving *s, const char *config, struct err *err)
         (void)unlink(mark.text);
     else
         (void)!backup_directory_write_time(mark.text, data_save_time_ms(s->host), NULL);
+
+    /* If the first run left no list, a restore would take that for a loss, and refuse the other hosts' backups too. */
+    if (rc != 0) {
+        s->doubt.code = rc;
+        (void)write_list(s, &(struct err){0});
+    }
     return rc;
 }
 
