@@ -22,6 +22,7 @@ struct collateral_poll {
     const struct node *node;
     uv_loop_t *loop;
     bool is_calling;
+    bool is_refilling;          /* a configuration server that started without items, until a round has brought some */
     uint64_t next_ms;           /* monotonic time of the next round */
     uint64_t needless_revision; /* the last shelf_revision at which no policy needed collateral */
     size_t tried;               /* servers in this round */
@@ -217,6 +218,13 @@ static void note_missing(void *arg, const struct expiry_item *i, enum expiry_ste
         *(enum updater_plan_status *)arg = UPDATER_STATUS_EXPIRED;
 }
 
+/* The only configuration server may have lost its store, and its backups need the items. */
+static bool asks_hsm_nodes(const struct collateral_poll *r)
+{
+    const struct node *n = r->node;
+    return r->is_refilling && !n->is_catching_up && shelf_level(n->shelf) >= LEVEL_ONLINE;
+}
+
 static void end_round(struct collateral_poll *r)
 {
     const struct node *n = r->node;
@@ -225,6 +233,8 @@ static void end_round(struct collateral_poll *r)
     (void)!n->rng.fill(n->rng.arg, (uint8_t *)&jitter, sizeof(jitter));
     collateral_expiry_each(n->shelf, n->stock, clock_now_ms(&n->clock), note_missing, &urgency);
 
+    if (asks_hsm_nodes(r) && collateral_set_count(n->stock) > 0)
+        r->is_refilling = false;
     r->tried = 0;
     r->next_ms = clock_monotonic_ms(&r->node->clock) + updater_plan_pause_ms(urgency, jitter);
 }
@@ -241,8 +251,7 @@ void collateral_poll_tick(struct collateral_poll *r, const struct leaf *l)
         return;
     }
 
-    /* A configuration server asks HSM nodes too, because it may be the only one and have lost its store. */
-    const enum updater_plan_status reach = n->config->hsm ? UPDATER_STATUS_VALID : UPDATER_STATUS_EXPIRED;
+    const enum updater_plan_status reach = asks_hsm_nodes(r) ? UPDATER_STATUS_EXPIRED : UPDATER_STATUS_VALID;
     const struct roster_node *server = updater_plan_server(n->shelf, n->config->name, reach, 0, r->tried);
     if (server == NULL)
         end_round(r);
@@ -256,6 +265,7 @@ int collateral_poll_new(struct collateral_batch_queue *to, uv_loop_t *loop, stru
     if (r == NULL)
         return ERR_NOMEM;
     *r = (struct collateral_poll){.to = to, .node = to->node, .loop = loop};
+    r->is_refilling = !to->node->config->hsm && collateral_set_count(to->node->stock) == 0;
     *ret = r;
     return 0;
 }
