@@ -63,8 +63,8 @@ class Backups(unittest.TestCase):
         self.addCleanup(self.t.disks["c1"].set)
         self.t.disk_full("c1")
         self.t.change_secrets()
-        self.assert_backup_fails("free some space")
-        self.assertRegex(self.t.report()["text"], r"c1 .*free some space")
+        self.assert_backup_fails("the store of c1 does not work")
+        self.assertRegex(self.t.report()["text"], r"c1 .*of disk are free")
         self.assertEqual(self.w.on("c1", "plan", "--restore", self.t.shared, code=None).code, INCOMPLETE)
 
         self.t.disks["c1"].set()
@@ -183,7 +183,7 @@ class Backups(unittest.TestCase):
         self.w.node("c1", "stop")
         self.w.state("c1").rename(self.w.dir / "aside")
         self.w.node("c1", "start")
-        self.assertNotIn("never backed up", self.t.await_report(lambda report: report["state"] in ("ok", "warning"), "c1 has caught up")["text"])
+        self.assertNotIn("keys of c1", self.t.await_report(lambda report: report["state"] in ("ok", "warning"), "c1 has caught up")["text"])
 
     def test_a_backup_beside_the_store_is_listed(self):
         self.assertIn("same file system", self.t.save("c1").err)
@@ -207,7 +207,7 @@ class Backups(unittest.TestCase):
         self.assertIn("holds none of the keys", self.w.node("n2", "backup", "hardware").err)
         report = self.t.report()
         self.assertEqual(report["state"], "ok")
-        self.assertIn("key backup of n2 holds none", report["notes"])
+        self.assertIn("of n2 holds none", report["notes"])
 
         config.write_text(text)
         self.assertNotIn("holds none", self.w.node("n2", "backup", "software").err + self.t.report()["notes"])
