@@ -175,18 +175,17 @@ static void on_tick(uv_timer_t *timer)
     expiry_monitor_tick(&s->expiry_monitor, &s->node);
     closed_secrets_tick(&s->closed, &s->node);
     store_monitor_tick(&s->store_monitor, &s->node);
-    if (s->node.config->metrics_listen != NULL)
-        backup_monitor_tick(&s->backup_monitor, &s->node);
+    backup_monitor_tick(&s->backup_monitor, &s->node);
     refusals_tick(&s->node);
     updater_tick(s->updater, s->leaf);
     payloads_tick(&s->node, s->leaf);
     collateral_poll_tick(s->collateral_poll, s->leaf);
     if (s->ticks % TICKS_PER_MINUTE == 0)
         session_log_suppressed(&s->host);
+    if (s->opened || !s->node.config->hsm) /* before that the store thread may be loading for long */
+        sweep_tick(&s->sweep);
     if (s->node.log == NULL)
         return;
-    if (s->opened) /* before that the store thread may be loading for long */
-        sweep_tick(&s->sweep);
     if (s->listening) {
         session_check_listeners(&s->host);
         session_renew_nonces(&s->host);

@@ -66,8 +66,9 @@ struct node {
     struct refusals *refusals;         /* refusals.h; may be NULL */
     struct closures *closures;         /* node/documents/closures.h; may be NULL */
 
-    bool is_catching_up; /* it has not yet compared its documents with those of enough other nodes */
-    bool is_repairing;   /* node/repair works on one request at a time */
+    bool is_catching_up;   /* it has not yet compared its documents with those of enough other nodes */
+    bool is_repairing;     /* node/repair works on one request at a time */
+    bool has_found_damage; /* in a stored document; node/sync clears it, and fetches that again */
     struct node_keys keys;
     struct past_peers past_peers;
     uint64_t started_ms;

@@ -66,7 +66,7 @@ class Upgrade(Case):
             status = self.status()
             nodes = {row["node"]: (row["state"], row.get("level"), row.get("network_level")) for row in status["nodes"]}
             shown = nodes, [change["id"] for change in status["changes"]], status["signer"], status["secret_count"]
-            texts = "\n".join(finding["text"] for finding in status["findings"])
+            texts = "\n".join(finding["text"] for finding in status["findings"] if finding["state"] != "ok")
             print("status:", shown, texts, flush=True)
             return shown == wanted and re.fullmatch(findings, texts)
         until(is_true, 60, f"the status shows {wanted}")

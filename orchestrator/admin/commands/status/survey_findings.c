@@ -125,9 +125,10 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
     const char *name = n->entry->name;
     const bool is_cause = n->state == SURVEY_UNREACHABLE || (n->state == SURVEY_REFUSING && !lacks_only_mirrors(s, n));
     const enum survey_state state = is_cause ? state_of_cause(s, n) : SURVEY_DEGRADED;
+    const bool only_stores = n->state == SURVEY_REFUSING && (n->entry->roles & NODE_HSM) == 0;
     if (n->state != SURVEY_SERVING)
-        findings_add(s, n->state >= SURVEY_REVOKED ? SURVEY_WARNING : state, n, "%s %s: %s", name, verbs[n->state],
-                     n->why);
+        findings_add(s, n->state >= SURVEY_REVOKED ? SURVEY_WARNING : state, n, "%s %s: %s", name,
+                     only_stores ? "is not ready" : verbs[n->state], n->why);
 
     find_cosigning_fault(s, n);
     if (n->documents >= SURVEY_BEHIND)
@@ -564,7 +565,7 @@ int survey_findings_take(struct survey *s, struct err *err)
     find_missing_certificates(s);
     find_change_faults(s);
     find_low_capacity(s);
-    survey_backups_each_warning(s, add_warning, s);
+    survey_backups_find(s);
     find_waiting_repairs(s);
     find_exposures(s);
     survey_access_find(s);
