@@ -404,7 +404,7 @@ static bool is_row_damaged(const struct papers *p, enum document_type type, bool
     return is_damaged;
 }
 
-void papers_mend(struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
+void papers_store_again(struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
 {
     struct document *d = shelf_find_hash(p->node->shelf, type, hash), *baseline = shelf_baseline(p->node->shelf, type);
     if (d != NULL && (check_stored(p, type, hash) == ERR_INTEGRITY || is_row_damaged(p, type, false)))

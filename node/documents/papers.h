@@ -57,7 +57,7 @@ bool papers_is_stored(const struct papers *p, enum document_type type, const uin
 /* Returns true if the stored envelope with this hash has repair records with this digest. */
 bool papers_has_repairs(const struct papers *p, const uint8_t hash[HASH_LEN], const uint8_t digest[HASH_LEN]);
 /* If the shelf has this document and its stored copy is damaged, the next papers_flush stores it again. */
-void papers_mend(struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN]);
+void papers_store_again(struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN]);
 
 /* Logs and stores the accepted documents that are not on disk yet. A failed write is retried by the next call. Call it
  * on the loop, about once a second and after each accepted document. With the role hsm, it does nothing until the log

@@ -259,7 +259,7 @@ static bool ask_for_batch(struct follower *f, size_t end)
     for (; i < end && count < FETCH_WANTS_MAX; i++) {
         struct feed_item *item = &f->page.items.at[i];
         if (f->retry.is_running)
-            papers_mend(f->host->papers, item->row.type, item->row.hash);
+            papers_store_again(f->host->papers, item->row.type, item->row.hash);
         if (!feed_items_wants(&f->page.items, i, f->host->papers))
             continue;
 

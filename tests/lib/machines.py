@@ -11,7 +11,7 @@ import sys
 import tempfile
 
 import shutdown
-from world import BIN, PATIENCE, SHIMS, TOP, Result, is_alive, until
+from world import PATIENCE, SHIMS, TOP, Result, install, is_alive, until
 
 DISK = ("var/lib", "var/log", "var/cache", "root", "home")  # /etc is an overlay
 BOOT = rf"""
@@ -149,12 +149,8 @@ class Site:
         self.top = pathlib.Path(os.environ["ENFILADE_ISOLATED"])
         subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=0755", "tmpfs", self.top], check=True)
         self.programs, self.machines, self.cables, self.ahead_s = self.top / "programs", {}, itertools.count(), 0
-        subprocess.run(["cmake", "--install", BIN.resolve().parent, "--prefix", "/usr/local"], env={**os.environ, "DESTDIR": str(self.top)},
-                       stdout=subprocess.DEVNULL, check=True)
+        install("/usr/local", self.top)
         (self.top / "usr/local").rename(self.programs)
-        for installed in self.programs.glob("*bin/enfilade*") if BIN.name == "daemons-bin" else ():  # its programs are of two builds
-            if (BIN / installed.name).exists():
-                shutil.copy(BIN / installed.name, installed)
         shutil.copy(TOP / "deploy/examples/tpm", self.programs / "bin")
         shutil.copy(SHIMS / "libshift.so", self.programs)
         (self.programs / "sbin/apt-get").write_text(APT_GET)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+__attribute__((visibility("default"))) const char *__lsan_default_suppressions(void);
 void __lsan_do_leak_check(void);
 void __lsan_ignore_object(const void *object);
 void __lsan_register_root_region(const void *start, size_t len);
@@ -28,6 +29,12 @@ static void *allocate(size_t len, const char *file, int line)
 __attribute__((constructor)) static void ignore_leak_of_softhsm(void)
 {
     (void)CRYPTO_set_mem_functions(allocate, NULL, NULL);
+}
+
+/* What a PKCS#11 module has kept in its own variables is unreachable once the module is unloaded. */
+const char *__lsan_default_suppressions(void)
+{
+    return "leak:<unknown module>\n";
 }
 
 /* OpenSSL's exit handler has not run, so its random generators are still in the secure heap, with pointers to

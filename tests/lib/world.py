@@ -107,6 +107,15 @@ def read_line(process, seconds=10, errors=False):
     return line.removesuffix(b"\n").decode("utf-8", "replace")
 
 
+def install(prefix, destination=""):
+    """Installs the product below destination. Its libraries are never sanitized, and its programs are those of BIN."""
+    subprocess.run(["cmake", "--install", PLAIN_BUILD, "--prefix", prefix], env={**os.environ, "DESTDIR": str(destination)},
+                   stdout=subprocess.DEVNULL, check=True)
+    for installed in pathlib.Path(f"{destination}{prefix}").glob("*bin/enfilade*") if IS_SANITIZED else ():
+        if (BIN / installed.name).exists():
+            shutil.copy(BIN / installed.name, installed)
+
+
 # ---- subnets
 
 def claim_subnet():

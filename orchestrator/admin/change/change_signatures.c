@@ -109,9 +109,11 @@ static bool is_held_by_leavers(const struct root *root, const struct root_owner 
     size_t leaver_count = 0;
     for (size_t i = 0; i < count; i++) {
         bool has_left = false;
-        for (const struct team_line *line = root->team_lines; line < root->team_lines + root->team_line_count; line++)
+        for (size_t k = 0; k < root->team_line_count; k++) {
+            const struct team_line *line = &root->team_lines[k];
             has_left |= line->role == TEAM_REMOVED && change_keys_include(&owner->key, 1, line->team) &&
                         change_keys_include(&line->key, 1, holders[i]->public) && change_team_exists(root, line);
+        }
         leaver_count += has_left;
     }
     return leaver_count == count;
@@ -507,9 +509,11 @@ const struct document *change_signatures_policy(const struct change_signatures *
 
     /* The planned policy has a holder for each prefix, which is enough for the secrets that have a name. */
     size_t count = 0;
-    for (const struct team_line *h = planned->holders; h < planned->holders + planned->holder_count; h++)
+    for (size_t i = 0; i < planned->holder_count; i++) {
+        const struct team_line *h = &planned->holders[i];
         if (has_holder_signed(s, root, secret_name_owner(root->owners, root->owner_count, h->prefix)))
             holders[count++] = *h;
+    }
     for (size_t i = 0; i < planned->owner_count; i++)
         owner_signed[i] = planned->owner_signed[i] && change_signatures_has(s, planned->owners[i].public);
 

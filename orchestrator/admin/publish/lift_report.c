@@ -91,7 +91,8 @@ static int report_all(struct report *r, const struct document *last)
     for (size_t i = 0; i < s->halt_count; i++)
         report_halt(r->next, &s->halts[i]);
 
-    for (const struct revocation *v = s->revocations; v < s->revocations + s->revocation_count; v++) {
+    for (size_t i = 0; i < s->revocation_count; i++) {
+        const struct revocation *v = &s->revocations[i];
         if (v->kind == REVOKED_DEVICE)
             TRY(report_device(r, v->id));
         else if (v->kind == REVOKED_NODE && !status_revokes(r->next, v->kind, bytes_str(v->id)))

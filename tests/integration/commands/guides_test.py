@@ -21,10 +21,10 @@ import time
 import installed
 import only_case
 import verdicts
+import world
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 MANUAL = TOP / "deploy/manual"
-BUILD = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")).resolve().parent
 PAGE_TIMEOUT_S = 300
 # A node learns of another node's grant within 15 seconds.
 LAST_STATUS = """for _ in $(seq 60); do
@@ -38,9 +38,9 @@ UNSHARE = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]), "--mo
 
 def make_prefix(prefix):
     """Lays out what `cmake --install` would. That command writes into the build directory, and fails unless everything is built."""
-    library = BUILD / "orchestrator"
+    library = world.PLAIN_BUILD / "orchestrator"
     links = {
-        "bin": [*BUILD.glob("bin/*"), *TOP.glob("deploy/boot/clevis/clevis-*enfilade")],
+        "bin": [*world.BIN.iterdir(), *TOP.glob("deploy/boot/clevis/clevis-*enfilade")],
         "include": [TOP / "orchestrator/enfilade.h"],
         "lib": library.glob("libenfilade.*"),
         "lib/pkcs11": library.glob("pkcs11/*.so"),

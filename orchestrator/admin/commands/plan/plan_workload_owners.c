@@ -172,10 +172,12 @@ static void mark_owned(const struct network_file *f, const struct file_owner *ow
 /* Returns whether `for` names this prefix in each of the owner's workloads that the policy admits. */
 static bool serves_only(const struct network_file *f, const struct document *policy, const struct file_owner *o)
 {
-    for (const struct file_member *w = f->workloads; w < f->workloads + f->workloads_count; w++)
+    for (size_t i = 0; i < f->workloads_count; i++) {
+        const struct file_member *w = &f->workloads[i];
         if (!network_file_is_for_prefix(w, o) && network_file_is_for(f, w, o) &&
             policy_devices_admission(policy, w->name) == DEVICE_ADMITTED)
             return false;
+    }
     return true;
 }
 

@@ -193,7 +193,8 @@ static bool is_shown(const struct listing *l, const struct document *d)
         return l->name != NULL && d->version > l->secret.highest;
 
     const struct envelope *e = &d->envelope;
-    for (const struct row *row = l->rows; row < l->rows + l->count; row++) {
+    for (size_t i = 0; i < l->count; i++) {
+        const struct row *row = &l->rows[i];
         const bool is_copy = row->version == d->version && row->expires_ms > now_ms();
         const bool replaces_it = l->name != NULL ? is_copy : row->version >= d->version;
         if (replaces_it && memcmp(row->id, e->id, sizeof(e->id)) == 0)
