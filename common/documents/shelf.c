@@ -148,6 +148,39 @@ void shelf_free(struct shelf *s)
     free(s);
 }
 
+static void row_copy(struct row *to, const struct row *from)
+{
+    for (size_t i = 0; i < from->count; i++)
+        shelf_row_append(to, document_ref(from->at[i]));
+}
+
+static struct document *ref_if_any(struct document *d)
+{
+    return d != NULL ? document_ref(d) : NULL;
+}
+
+int shelf_copy(const struct shelf *s, struct shelf **ret)
+{
+    struct shelf *copy = NULL;
+    TRY(shelf_new(s->network, s->root_hash, &copy));
+    copy->needs_whole = s->needs_whole;
+    copy->archive = s->archive;
+    copy->archive.recall = NULL; /* it would load into s */
+
+    row_copy(&copy->roots, &s->roots);
+    row_copy(&copy->removals, &s->removals);
+    row_copy(&copy->policies, &s->policies);
+    for (size_t i = 0; i < IN_FORCE_COUNT; i++) {
+        copy->in_force[i] = ref_if_any(s->in_force[i]);
+        copy->last[i] = ref_if_any(s->last[i]);
+        copy->baseline[i] = ref_if_any(s->baseline[i]);
+        copy->incomplete[i] = ref_if_any(s->incomplete[i]);
+    }
+
+    *ret = copy;
+    return 0;
+}
+
 /* ---- finding */
 
 struct document *shelf_root(const struct shelf *s)

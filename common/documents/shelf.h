@@ -24,6 +24,8 @@ struct shelf;
 /* root_hash pins the first root (NULL: the first offered root is taken, for `network init` only). */
 MUST_CHECK int shelf_new(const char *network, const uint8_t root_hash[HASH_LEN], struct shelf **ret);
 void shelf_free(struct shelf *s);
+/* Makes a shelf with the network's documents of s, on which offers can be tried without any effect on s. ERR_NOMEM. */
+MUST_CHECK int shelf_copy(const struct shelf *s, struct shelf **ret);
 
 enum shelf_outcome { SHELF_ACCEPTED, SHELF_KNOWN };
 /* Errors: document_open's, ERR_EXPIRED (also not yet valid; a root may have expired, shelf_fresh tells), ERR_STALE
@@ -49,6 +51,9 @@ struct shelf_judges {
     /* The caller sets this for a document that another node stores. An envelope, or a policy that is older than the
      * newest of its name, is then accepted even if it has expired or nothing names it. Neither opens anything new. */
     bool is_replica;
+    /* The caller may set this to the version of the root that was current when this document arrived together with
+     * newer roots. Their root roles may then have signed an inventory too, as if it had arrived between them. */
+    uint64_t first_root;
 };
 /* Who would judge this note now? False: nobody needs to, a document with this hash is held, or a newer one. */
 bool shelf_judges(const struct shelf *s, const struct document_claim *claim, const uint8_t hash[HASH_LEN],

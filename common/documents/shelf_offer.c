@@ -11,7 +11,7 @@
  *              └── is older than the one in force, or has expired: refused
  *
  *   in force, older or expired, and signed by the root role too ──▶ BASELINE
- *   a new root ──▶ what its role holders did not sign leaves every place but LAST
+ *   a new root ──▶ what its role holders did not sign leaves every place but LAST, and a node's past inventory BASELINE
  *
  *   IN FORCE    The one that programs use. Its version is the floor for the next.
  *   LAST        The one that was in force last. What it revokes, halts or withdraws binds the next one, even if its
@@ -47,9 +47,10 @@ struct offer {
     struct bytes note;
     const char *source;
     uint64_t now_ms;
-    bool restore;     /* this program has accepted it before, so time does not count */
-    bool is_recalled; /* it is restored from the archive */
-    bool is_replica;  /* see struct shelf_judges */
+    bool restore;        /* this program has accepted it before, so time does not count */
+    bool is_recalled;    /* it is restored from the archive */
+    bool is_replica;     /* see struct shelf_judges */
+    uint64_t first_root; /* likewise */
     struct document_claim claim;
     struct document *taken;  /* set on acceptance, borrowed from the shelf */
     struct document *known;  /* set when it is there already */
@@ -201,6 +202,15 @@ static void leave_unless_signed(struct document **place, const struct root *root
         forget(place);
 }
 
+/* Nobody signs an inventory's baseline again for a new root role, and a node that is away still needs it. One that is
+ * not ahead of the inventory in force decides nothing here. */
+static bool is_kept_for_others(const struct shelf *s, const struct document *baseline)
+{
+    const struct document *held = shelf_inventory(s);
+    const bool is_inventory = baseline != NULL && baseline->type == DOCUMENT_INVENTORY;
+    return shelf_has_store(s) && is_inventory && held != NULL && baseline->version <= held->version;
+}
+
 /* What the role's holders under the new root did not sign is dropped, and its version is no floor any more. So a stolen
  * key cannot use up the version numbers for ever. LAST stays, so that replacing a key lifts no revocation. */
 static void judge_again(struct shelf *s, const struct document *root)
@@ -211,7 +221,8 @@ static void judge_again(struct shelf *s, const struct document *root)
         leave_unless_signed(&s->waiting[i], &root->root, roles[i]);
         leave_unless_signed(&s->incomplete[i], &root->root, roles[i]);
         leave_unless_signed(&s->baseline[i], &root->root, roles[i]);
-        leave_unless_signed(&s->baseline[i], &root->root, ROLE_ROOT);
+        if (!is_kept_for_others(s, s->baseline[i]))
+            leave_unless_signed(&s->baseline[i], &root->root, ROLE_ROOT);
     }
 
     for (size_t i = s->policies.count; i-- > 0;)
@@ -315,9 +326,16 @@ static int offer_removal(struct offer *o)
 
 /* ---- roster, inventory, status: the diagram above */
 
-static bool is_signed_by_root(const struct shelf *s, const struct document *d)
+/* For an inventory, the earlier roots from the version first_root on count too, unless that is 0. */
+static bool is_signed_by_root(const struct shelf *s, const struct document *d, uint64_t first_root)
 {
-    return document_check_role(d->note, &shelf_root(s)->root, ROLE_ROOT, NULL) == 0;
+    if (d->type != DOCUMENT_INVENTORY || first_root == 0)
+        first_root = shelf_root(s)->version;
+
+    for (size_t i = s->roots.count; i-- > 0 && s->roots.at[i]->version >= first_root;)
+        if (document_check_role(d->note, &s->roots.at[i]->root, ROLE_ROOT, NULL) == 0)
+            return true;
+    return false;
 }
 
 /* Returns what d must follow from: `have`, unless a baseline lies between the version in force and d. */
@@ -346,7 +364,7 @@ static int check_log_keys(const struct offer *o, const struct document *d, struc
         return 0;
 
     int rc = past_nodes_check_log_keys(&last->roster, &d->roster, &past, err);
-    return rc == ERR_EQUIVOCATION && is_signed_by_root(o->s, d) ? 0 : rc;
+    return rc == ERR_EQUIVOCATION && is_signed_by_root(o->s, d, 0) ? 0 : rc;
 }
 
 /* The quorums of two consecutive rosters must overlap, or a log could have two confirmed histories. A program that has
@@ -362,13 +380,17 @@ static int check_roster(const struct offer *o, const struct document *held, cons
 }
 
 /* A device's id is not given to another device, since policies name ids. A revoked device stays listed with its key, so
- * that it cannot return under another id. That binds the inventory's new holders too, so LAST decides on it. */
+ * that it cannot return under another id. That binds the inventory's new holders too, so LAST decides on it.
+ * Across a gap in the versions, the root role may have dropped the id in between, and so its signatures decide. */
 static int check_inventory(const struct shelf *s, const struct document *held, const struct document *last,
                            const struct document *d, struct err *err)
 {
     const struct document *status = s->last[IN_FORCE_STATUS];
-    if (held != NULL)
-        TRY(succession_inventory(held, d, err));
+    if (held != NULL) {
+        int rc = succession_inventory(held, d, err);
+        const bool has_gap = d->version > held->version + 1;
+        TRY(rc == ERR_EQUIVOCATION && has_gap ? ERR_THRESHOLD : rc);
+    }
 
     if (last == NULL || status == NULL)
         return 0;
@@ -396,7 +418,7 @@ static int check_succession(const struct offer *o, const struct document *d)
     if (rc == 0 && checks_clock)
         rc = succession_clock(last, d, &why);
 
-    if (rc == ERR_THRESHOLD && is_signed_by_root(s, d))
+    if (rc == ERR_THRESHOLD && is_signed_by_root(s, d, o->first_root))
         return 0;
     if (rc != 0)
         return err_set(o->err, rc, "%s: %s", o->source, why.text);
@@ -414,13 +436,15 @@ static bool keep_newest(struct document **place, struct document *d)
 }
 
 /* Returns whether d has become the BASELINE. A node hands its baseline on, so it needs all parts of it. */
-static bool keep_baseline(struct shelf *s, struct document *d)
+static bool keep_baseline(const struct offer *o, struct document *d)
 {
+    struct shelf *s = o->s;
     if (d->type == DOCUMENT_ROSTER)
         return false;
 
     const bool lacks_parts = s->needs_whole && !parts_is_complete(d->parts);
-    return !lacks_parts && is_signed_by_root(s, d) && keep_newest(&s->baseline[shelf_slot(d->type)], d);
+    const uint64_t first_root = is_from_store(o) ? 1 : o->first_root; /* see is_kept_for_others */
+    return !lacks_parts && is_signed_by_root(s, d, first_root) && keep_newest(&s->baseline[shelf_slot(d->type)], d);
 }
 
 /* A node enforces every row, so it accepts no document with a missing part. This runs after check_succession, so that a
@@ -460,6 +484,7 @@ static bool take_waiting(struct offer *o, enum document_type type)
     struct document **place = &o->s->waiting[shelf_slot(type)], *waiting = *place;
     struct offer again = *o;
     again.err = NULL;
+    again.first_root = 0; /* it has arrived earlier */
     *place = NULL;
 
     bool taken = waiting != NULL && put_in_force(&again, waiting) == 0;
@@ -477,7 +502,7 @@ static int offer_expired(struct offer *o, struct document *d)
     quiet.err = NULL;
 
     const bool has_expired = d->expires_ms <= o->now_ms; /* and is not merely from the future */
-    const bool is_baseline = has_expired && check_succession(&quiet, d) == 0 && keep_baseline(o->s, d);
+    const bool is_baseline = has_expired && check_succession(&quiet, d) == 0 && keep_baseline(o, d);
     if (!is_baseline || !take_waiting(o, d->type))
         return ERR_EXPIRED;
 
@@ -506,7 +531,7 @@ static int put_in_force(struct offer *o, struct document *d)
     struct document **place = &o->s->in_force[slot], **last = &o->s->last[slot];
     const struct document *held = *place;
     if (held != NULL && d->version < held->version && !mutant("ROLLBACK")) {
-        (void)keep_baseline(o->s, d); /* other programs may still need it */
+        (void)keep_baseline(o, d); /* other programs may still need it */
         return stale(o, held->version);
     }
 
@@ -534,7 +559,7 @@ static int put_in_force(struct offer *o, struct document *d)
     shelf_repair_refresh(o->s, previous, d);
     document_unref(previous);
 
-    (void)keep_baseline(o->s, d);
+    (void)keep_baseline(o, d);
     return 0;
 }
 
@@ -1018,6 +1043,7 @@ int shelf_offer_opened(struct shelf *s, struct document *d, const struct shelf_j
     struct offer o = {.s = s, .note = d->note, .source = source, .now_ms = now_ms, .err = err};
     o.opened = d;
     o.is_replica = j->is_replica;
+    o.first_root = j->first_root;
     o.by = (struct document_trust){.root = j->root, .policy = policy};
 
     o.claim = (struct document_claim){.type = d->type, .version = d->version};

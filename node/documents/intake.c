@@ -26,6 +26,7 @@ struct intake {
     bool is_past_root;                    /* It is only kept for old invitations. */
     const struct document *opened_by;     /* one of judges' policies */
     struct err read_err, open_err, first; /* first: what is told */
+    uint64_t first_root;                  /* for shelf_judges */
     unsigned accepted;
     intake_done done;                                  /* NULL: detached */
     void (*refused)(void *arg, const struct err *err); /* or NULL */
@@ -72,6 +73,20 @@ static void note_error(struct intake *i, const struct err *err)
 
 static void open_next(struct intake *i);
 
+static struct shelf *shelf_of(const struct intake *i)
+{
+    return i->notes.trial != NULL ? i->notes.trial : i->node->shelf;
+}
+
+static void offer_on_trial(struct intake *i, const char *source)
+{
+    enum shelf_outcome outcome;
+    const struct document *d = NULL;
+    if (shelf_offer_opened(i->notes.trial, i->opened, &i->judges, i->opened_by, source, node_believed_ms(i->node),
+                           &outcome, &d, &i->open_err) == ERR_STALE)
+        i->open_err = (struct err){.code = 0};
+}
+
 static void open_run(struct worker_job *job)
 {
     struct intake *i = (struct intake *)job;
@@ -87,6 +102,8 @@ static void shelve(struct intake *i, bool cancelled)
     const bool is_verified = i->open_err.code == 0 && !cancelled;
     if (is_verified && (i->is_past_roster || i->is_past_root))
         papers_keep_past(i->papers, i->opened);
+    else if (is_verified && i->notes.trial != NULL)
+        offer_on_trial(i, item->source);
     else if (is_verified)
         i->accepted += papers_shelve(i->papers, i->opened, &i->judges, i->opened_by, item->source, &i->open_err);
     if (i->open_err.code != 0)
@@ -138,7 +155,7 @@ static void open_done(struct worker_job *job, bool cancelled)
     }
 
     struct updater_parts *gatherer = i->papers->gatherer;
-    if (!cancelled && i->open_err.code == 0 && gatherer != NULL) {
+    if (!cancelled && i->open_err.code == 0 && gatherer != NULL && i->notes.trial == NULL) {
         if (updater_parts_gather(gatherer, i->opened, on_gathered, i))
             return;
     }
@@ -149,14 +166,14 @@ static void open_done(struct worker_job *job, bool cancelled)
 /* Returns true if the shelf has exactly this note, with the same signatures. */
 static bool is_held(const struct intake *i, const struct note_item *item)
 {
-    const struct document *d = shelf_find_hash(i->node->shelf, item->claim.type, item->hash);
+    const struct document *d = shelf_find_hash(shelf_of(i), item->claim.type, item->hash);
     return d != NULL && bytes_equal(d->note, item->text);
 }
 
 /* Returns false if the note need not be opened, because this node has it or a newer one. */
 static bool choose_judges(struct intake *i, const struct note_item *item)
 {
-    const struct shelf *shelf = i->node->shelf;
+    const struct shelf *shelf = shelf_of(i);
     const struct document *roster = shelf_roster(shelf);
     i->is_past_roster = i->notes.are_replicas && item->claim.type == DOCUMENT_ROSTER && roster != NULL &&
                         item->claim.version < roster->version;
@@ -175,6 +192,7 @@ static bool choose_judges(struct intake *i, const struct note_item *item)
     if (!shelf_judges(shelf, &item->claim, item->hash, &i->judges))
         return false;
     i->judges.is_replica = i->notes.are_replicas;
+    i->judges.first_root = i->first_root;
     return true;
 }
 
@@ -221,6 +239,7 @@ static void read_done(struct worker_job *job, bool cancelled)
     if (i->read_err.code != 0 && i->notes.wrong_count == 0)
         note_error(i, &i->read_err);
 
+    i->first_root = shelf_root(i->node->shelf)->version;
     if (cancelled)
         finish(i);
     else

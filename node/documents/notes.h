@@ -7,6 +7,8 @@
 
 #include "common/documents/folder.h"
 
+struct shelf;
+
 #define NOTES_RESERVED 256u /* in a folder, for what the whole network depends on */
 #define NOTES_MAX (FOLDER_FILES_MAX + NOTES_RESERVED)
 #define NOTES_WRONG_MAX 256u
@@ -23,7 +25,8 @@ struct notes {
     size_t count, size;
     struct err *wrong; /* what could not be read or is no document: the first NOTES_WRONG_MAX */
     size_t wrong_count;
-    bool are_replicas; /* Another node stores them, so old versions are wanted too (node/sync). */
+    bool are_replicas;   /* Another node stores them, so old versions are wanted too (node/sync). */
+    struct shelf *trial; /* If set, an intake offers them to this copy of the node's shelf, and stores nothing. */
 };
 
 /* Copies both. ERR_FULL (more than NOTES_MAX), ERR_NOMEM. */

@@ -87,7 +87,8 @@ bool updater_plan_is_ahead(const struct shelf *s, const struct document *status)
 size_t updater_plan_wants(const struct shelf *s, const struct document *status, struct fetch_want ret[FETCH_WANTS_MAX])
 {
     size_t found = 0;
-    for (size_t i = 0; i < status->status.document_count && found < FETCH_WANTS_MAX - 1; i++) {
+    bool lacks_root = false;
+    for (size_t i = 0; i < status->status.document_count && found < FETCH_WANTS_MAX - 2; i++) {
         const struct status_entry *e = &status->status.documents[i];
         if (!is_missing(s, e))
             continue;
@@ -97,6 +98,11 @@ size_t updater_plan_wants(const struct shelf *s, const struct document *status, 
         if (e->type == DOCUMENT_ROOT)
             root_pages_name(s, ret[found].name);
         memcpy(ret[found++].hash, e->hash, HASH_LEN);
+
+        /* The baseline must come together with the roots, which may remove those who have signed it. */
+        lacks_root = lacks_root || e->type == DOCUMENT_ROOT;
+        if (lacks_root && e->type == DOCUMENT_INVENTORY)
+            ret[found++] = (struct fetch_want){.type = e->type, .name = SHELF_BASELINE};
     }
 
     if (found > 0)

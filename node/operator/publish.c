@@ -2,10 +2,14 @@
  *
  *   sort the documents, ──┬── offer one ──┬── wait until all that were ── reply
  *   parse their parts     │   (intake)    │   accepted are on the disk
- *   (worker)              └───────◄───────┘   (timer) */
+ *   (worker)              └───────◄───────┘   (timer)
+ *
+ * A *step* is a status that a status key publishes together with documents that it names. The network's documents of
+ * such a message are first offered to a copy of the shelf, and none is stored unless that copy accepts the step. */
 #include "node/operator/publish.h"
 #include "common/admission/enrolled_keys.h"
 #include "common/base/cleanup.h"
+#include "common/documents/schema.h"
 #include "common/documents/shelf_parts.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/intake.h"
@@ -36,8 +40,12 @@ struct publication {
     uv_timer_t timer;
     struct session_host *host;
     const struct msg_publish *message;
+    const struct caller *who;
     const char *source;
     bool are_replicas;
+    struct document *step;    /* the unverified status of a step, or NULL */
+    struct shelf *trial;      /* the copy, while the step is tried */
+    struct err refusal;       /* why the step is not stored; or code 0 */
     struct notes notes;       /* sorted; the source of each is its position in the message */
     struct outcome *outcomes; /* in the order of the message */
     struct msg_posted *posted;
@@ -58,6 +66,7 @@ static void publication_free(struct publication *p)
         parts_unref(p->outcomes[i].parts);
         document_unref(p->outcomes[i].of_secret);
     }
+    document_unref(p->step);
     notes_done(&p->notes);
     free(p->outcomes);
     free(p->posted);
@@ -74,6 +83,35 @@ static void parse_parts(const struct publication *p, struct parts *parts)
         for (size_t i = 0; i < p->count && !parts_is_complete(parts); i++)
             if (parts_is_text(p->message->notes.at[i].text))
                 (void)!parts_add(parts, p->message->notes.at[i].text, p->source, &ignored);
+}
+
+/* A key that replaces a lost status key has its role only from a root in the same message. */
+static bool makes_status_key(const struct publication *p, const struct note_item *item)
+{
+    CLEANUP_POINTER(document_unref) struct document *root = NULL;
+    if (item->claim.type != DOCUMENT_ROOT || document_parse_note(item->text, p->source, &root, NULL) != 0)
+        return false;
+
+    const struct role_keys *role = &root->root.role[ROLE_STATUS];
+    for (size_t i = 0; i < role->count; i++)
+        if (memcmp(role->keys[i].public, p->who->key, ED25519_PUBLIC_LEN) == 0)
+            return true;
+    return false;
+}
+
+/* Anybody else's status is judged alone, so that a bad note beside it cannot hold back a revocation. */
+static void find_step(struct publication *p)
+{
+    const struct note_item *status = NULL;
+    bool is_status_key = (p->who->rights & LOGIN_STATUS) != 0;
+    for (size_t i = 0; i < p->notes.count && p->who->has_key; i++) {
+        is_status_key = is_status_key || makes_status_key(p, &p->notes.at[i]);
+        if (p->notes.at[i].claim.type == DOCUMENT_STATUS)
+            status = &p->notes.at[i];
+    }
+
+    if (is_status_key && status != NULL && status != p->notes.at)
+        (void)!document_parse_note(status->text, p->source, &p->step, NULL);
 }
 
 static void sort_notes(struct worker_job *job)
@@ -108,6 +146,7 @@ static void sort_notes(struct worker_job *job)
             parse_parts(p, o->parts);
         }
     }
+    find_step(p);
 }
 
 /* ---- waiting for the disk */
@@ -179,6 +218,57 @@ static void on_timer(uv_timer_t *timer)
         finish(p);
 }
 
+/* ---- steps */
+
+static bool is_in_step(const struct publication *p, const struct note_item *item)
+{
+    const struct document_claim *claim = &item->claim;
+    const struct status_entry *e = status_find_entry(&p->step->status, claim->type, bytes_str(claim->name));
+    return claim->type == DOCUMENT_REMOVAL || hash_equal(item->hash, e != NULL ? e->hash : p->step->hash);
+}
+
+/* Returns why the copy has refused this document of the step, or code 0. */
+static struct err result_of_trial(const struct publication *p, const struct note_item *item)
+{
+    struct err why = outcome_of(p, item)->err;
+    const struct document *incomplete = shelf_incomplete(p->trial, item->claim.type);
+    if (incomplete != NULL && hash_equal(incomplete->hash, item->hash)) /* the other parts may still come */
+        return (struct err){.code = 0};
+    if (item->claim.type != DOCUMENT_STATUS || shelf_find_hash(p->trial, DOCUMENT_STATUS, item->hash) != NULL)
+        return why;
+
+    /* A baseline is sent to nodes that have missed it, however old it is. */
+    const bool is_old = why.code == 0 || why.code == ERR_EXPIRED;
+    if (is_old && document_check_role(item->text, &shelf_root(p->trial)->root, ROLE_ROOT, NULL) == 0)
+        return (struct err){.code = 0};
+    if (why.code == 0)
+        explain_superseded(p->trial, &item->claim, &why);
+    return why;
+}
+
+/* Goes on to the next document. After the trial, this still keeps a status from being stored without its documents. */
+static void advance(struct publication *p)
+{
+    const struct note_item *item = &p->notes.at[p->offered_count++];
+    if (p->step == NULL || p->refusal.code != 0 || !is_in_step(p, item))
+        return;
+
+    const struct err why = p->trial != NULL ? result_of_trial(p, item) : outcome_of(p, item)->err;
+    if (why.code != 0)
+        (void)err_set(&p->refusal, why.code, "the earlier status stays, because the new %s is refused: %.600s",
+                      document_type_name(item->claim.type), why.text);
+}
+
+static void end_trial(struct publication *p)
+{
+    shelf_free(p->trial);
+    p->trial = NULL;
+    p->offered_count = 0;
+    for (size_t i = 0; i < p->notes.count; i++)
+        if (document_type_info(p->notes.at[i].claim.type)->is_of_network)
+            outcome_of(p, &p->notes.at[i])->err = (struct err){.code = 0};
+}
+
 /* ---- offering */
 
 static void offer_next(struct publication *p);
@@ -189,7 +279,7 @@ static void on_offered(void *arg, unsigned accepted, const struct err *err)
     (void)accepted;
     if (err != NULL)
         outcome_of(p, &p->notes.at[p->offered_count])->err = *err;
-    p->offered_count++;
+    advance(p);
     offer_next(p);
 }
 
@@ -199,12 +289,12 @@ static int offer(struct publication *p, struct bytes text)
         return ERR_BUSY;
 
     struct intake *intake = NULL;
-    if (!p->are_replicas)
+    if (!p->are_replicas && p->trial == NULL)
         return intake_offer(p->host->papers, &(struct msg_note){text}, 1, p->source, on_offered, p, &intake);
 
-    CLEANUP(notes_done) struct notes replica = {.are_replicas = true};
-    TRY(notes_add(&replica, text, p->source));
-    return intake_notes(p->host->papers, &replica, NULL, on_offered, p, &intake);
+    CLEANUP(notes_done) struct notes notes = {.are_replicas = p->are_replicas, .trial = p->trial};
+    TRY(notes_add(&notes, text, p->source));
+    return intake_notes(p->host->papers, &notes, NULL, on_offered, p, &intake);
 }
 
 static bool is_stored(const struct node *n, const uint8_t hash[HASH_LEN])
@@ -236,26 +326,41 @@ static int check_level(const struct publication *p, const struct note_item *item
     return 0;
 }
 
+/* Returns true if an intake has the document, and will call on_offered. */
+static bool start_offer(struct publication *p, const struct note_item *item)
+{
+    const struct node *n = p->host->papers->node;
+    struct outcome *o = outcome_of(p, item);
+    const bool is_of_network = document_type_info(item->claim.type)->is_of_network;
+    if (p->trial != NULL && !is_of_network)
+        return false;
+    if (p->refusal.code != 0 && is_of_network)
+        o->err = p->refusal;
+
+    if (o->err.code != 0 || check_level(p, item, &o->err) != 0)
+        return false;
+    if (o->of_secret != NULL && publish_check_before(p->host->papers->node, o->of_secret, &o->err) != 0)
+        return false;
+
+    o->is_new = p->are_replicas && item->claim.type == DOCUMENT_ENVELOPE && !is_stored(n, item->hash);
+    shelf_preload_parts(p->trial != NULL ? p->trial : n->shelf, o->parts);
+    int rc = offer(p, item->text);
+    if (rc != 0)
+        (void)err_set(&o->err, rc, "the node is too busy to verify this document, or is stopping");
+    return rc == 0;
+}
+
 static void offer_next(struct publication *p)
 {
-    struct papers *papers = p->host->papers;
-    for (; p->offered_count < p->notes.count; p->offered_count++) {
-        const struct note_item *item = &p->notes.at[p->offered_count];
-        struct outcome *o = outcome_of(p, item);
-        if (o->err.code != 0 || check_level(p, item, &o->err) != 0)
-            continue;
-        if (o->of_secret != NULL && publish_check_before(papers->node, o->of_secret, &o->err) != 0)
-            continue;
-
-        o->is_new = p->are_replicas && item->claim.type == DOCUMENT_ENVELOPE && !is_stored(papers->node, item->hash);
-        shelf_preload_parts(papers->node->shelf, o->parts);
-        int rc = offer(p, item->text);
-        if (rc == 0)
+    while (p->offered_count < p->notes.count || p->trial != NULL) {
+        if (p->offered_count == p->notes.count)
+            end_trial(p);
+        if (start_offer(p, &p->notes.at[p->offered_count]))
             return;
-        (void)err_set(&o->err, rc, "the node is too busy to verify this document, or is stopping");
+        advance(p);
     }
 
-    if (!papers->node->draining)
+    if (!p->host->papers->node->draining)
         p->host->papers_changed(p->host->arg);
     p->deadline_ms = uv_now(p->host->loop) + DISK_DEADLINE_MS;
     (void)uv_timer_start(&p->timer, on_timer, 0, DISK_POLL_MS);
@@ -270,6 +375,8 @@ static void on_sorted(struct worker_job *job, bool cancelled)
     if (cancelled)
         for (size_t i = 0; i < p->count; i++)
             (void)err_set(&p->outcomes[i].err, ERR_BUSY, "the node is stopping");
+    if (p->step != NULL && shelf_copy(p->host->papers->node->shelf, &p->trial) != 0)
+        (void)err_nomem(&p->refusal);
     offer_next(p);
 }
 
@@ -283,6 +390,7 @@ int publish_start(struct session_host *host, const struct msg_publish *m, const 
     *p = (struct publication){.job = {.run = sort_notes, .done = on_sorted},
                               .host = host,
                               .message = m,
+                              .who = who,
                               .source = who->address_text,
                               .are_replicas = (who->rights & CALLER_LOCAL) != 0,
                               .outcomes = calloc(m->notes.count + 1, sizeof(*p->outcomes)),

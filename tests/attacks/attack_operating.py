@@ -224,14 +224,16 @@ def device_id_for_another_tpm(t):
     """Not even with the root role's signatures. The node says so, where the alert EnfiladeDocumentsLeftOut looks."""
     t.w.localnet("start")
 
-    def inventory(step, ek, ak):
+    def inventory(step, ek, ak, signers=("inventory", "root-a", "root-b")):
         held = t.held("inventory")
         device = f"  - {{id: web-2, key: {'c' * 64}, ak: {ak * 64}, ek: {ek * 64}}}\n".encode()
-        return t.people.sign(versioned(held.text, held["version"] + step) + device, "inventory", "root-a", "root-b")
+        return t.people.sign(versioned(held.text, held["version"] + step) + device, *signers)
     enrolled = inventory(1, "a", "b")
     must(t.offer("n1", enrolled, ask="inventory") == enrolled, "the device cannot be enrolled")
     for ek, ak in ("db", "ad", "de"):
         must(t.offer("n1", inventory(2, ek, ak), ask="inventory") == enrolled, f"a TPM with EK {ek}… and AK {ak}… takes the id over")
+    after_a_gap = inventory(3, "d", "e", ("inventory", "root-a"))
+    must(t.offer("n1", after_a_gap, ask="inventory") == enrolled, "after a missed version, a TPM takes the id over without the root role")
     (t.w.net / "nodes/n1/documents/inventory.note").write_bytes(inventory(2, "d", "e"))
     said = "workload web-2 differs from the one with this id in version"
     worlds.until(lambda: said in json.dumps(t.w.status()["n1"].get("left_out")), 10, "n1 tells the operator")
