@@ -89,6 +89,7 @@ struct member { /* one node, indexed by the core's number; a number never change
     uint64_t state_asked_ms; /* when the last one was due */
     uint64_t fault;          /* as in its last PeerState */
     uint64_t owes_since_ms;  /* when it was sent the first segment that it has not cosigned; 0: none */
+    bool lacks_pruned;       /* the next entries that it needs of this node's log are gone here */
     uint64_t redial_at_ms;   /* its connection is not replaced for that reason again before this time */
 
     int64_t bytes_left, requests_left; /* in thousandths; below zero: answers were larger than what was left */

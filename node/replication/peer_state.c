@@ -82,6 +82,9 @@ const char *peer_state_obstacle(const struct mesh *m, const struct member *o)
         return "it cannot write to its store";
     if (o->fault != 0)
         return "it reports a fault";
+    if (o->lacks_pruned)
+        return "it has missed entries that were pruned or lost in a restore. If that lasts, stop it, move "
+               "/var/lib/enfilade-node aside, and start it again";
 
     const bool is_overdue = o->owes_since_ms != 0 && mesh_now(m) - o->owes_since_ms > MESH_CONFIRM_MAX_MS;
     return is_overdue ? "it is catching up, or its token, disk or clock has a fault" : NULL;

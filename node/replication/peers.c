@@ -278,6 +278,7 @@ static void on_session(struct mesh_call *c, struct message *answer)
     o->hello_wait_ms = 0;
     o->fault = 0;
     o->owes_since_ms = 0;
+    o->lacks_pruned = false;
     o->state_asked_ms = mesh_now(m);
     gossip_connected(m->gossip, c->peer, mesh_now(m));
 }

@@ -61,8 +61,10 @@ static void on_segment_answer(struct mesh_call *c, struct message *answer)
         m->members[c->peer]->told = m->members[c->peer]->told_ms = 0;
     bool is_deferred =
         c->is_spare && s->size == c->head.size && (s->result == GOSSIP_STORED || s->result == GOSSIP_KNOWN);
-    if (cosigned || is_deferred)
+    if (cosigned || is_deferred) {
         m->members[c->peer]->owes_since_ms = 0;
+        m->members[c->peer]->lacks_pruned = false;
+    }
     uint64_t confirmed = gossip_confirmed(m->gossip)->size;
     gossip_answered(m->gossip, c->number, (enum gossip_result)s->result, s->size, cosigned, s->retry_after_ms,
                     mesh_now(m));
@@ -86,6 +88,7 @@ static void send_read(struct mesh_job *j, struct mesh_call *c)
 {
     struct mesh *m = j->mesh;
     if (j->err.code != 0 && j->pruned && !m->stopping) { /* nothing is wrong with the connection */
+        m->members[c->peer]->lacks_pruned |= c->author == MESH_ME;
         gossip_answered(m->gossip, c->number, GOSSIP_UNKNOWN, 0, false, 0, mesh_now(m));
         free(c);
         mesh_leave(m);
