@@ -252,6 +252,11 @@ static int put_row(struct store_txn *t, const struct row *r, struct err *err)
 /* Any owner can name any key as a guest, so a host whose quota is used up must not block the guests of others. */
 static int put_guest_row(struct store_txn *t, const struct caller *who, struct row *r, struct err *err)
 {
+    /* As the author of the change that invites it, a guest would end its own invitation and those of the others. */
+    struct row old;
+    if (find_row(t, r->key, &old) == 0 && !bytes_equal(old.author, r->author))
+        return 0;
+
     int rc = put_row(t, r, err);
     while (rc == ERR_QUOTA) {
         struct host_search s = {.reader = who->key, .account.pool = ITEM_POOL_ANONYMOUS, .after = &r->account};
