@@ -50,7 +50,8 @@
  *       StatusGet.without_secrets = 2, TokenPublicGet.only_workers, TokenPublic.workers;
  *       a status's device ids that begin with `revoked.removed.`, a change's `remove-policy` and `same-policy`;
  *       a change's `inventory-parts`, `old-rows`, `new-rows` and `drop-devices`; ids that begin with `dropped.`
- *   6   release 0.6: a status's device ids that begin with `revoked.key.`, also in a change's `lift-device`
+ *   6   release 0.6: a status's device ids that begin with `revoked.key.`, also in a change's `lift-device`;
+ *       ViewGet.signer_state, View.signers
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -116,5 +117,6 @@
 #define LEVEL_TCB 5u            /* policies may have the rules that follow the vendors' firmware updates */
 
 #define LEVEL_REVOKED_MEMBERS 6u /* the status may revoke a team's member */
+#define LEVEL_SIGNERS 6u /* of a connection: a signer service says what it is, and a node lists those that it sees */
 
 #endif

@@ -295,9 +295,11 @@ DEFINE(logged_in, U(logged_in, rights))
 DEFINE(login_get, B(login_get, key_hash, HASH_MAX))
 DEFINE(view_get, SINCE(LEVEL_MANY_POLICIES, view_get, is_selective, U64, 0, NULL),
        SINCE(LEVEL_MANY_POLICIES, view_get, policies, LIST, 64, &shape_health_line),
-       SINCE(LEVEL_MANY_POLICIES, view_get, containing, STRING, DETAIL_MAX, NULL))
+       SINCE(LEVEL_MANY_POLICIES, view_get, containing, STRING, DETAIL_MAX, NULL),
+       SINCE(LEVEL_SIGNERS, view_get, signer_state, TEXT, TEXT_MAX, NULL))
+DEFINE(signer, T(signer, name), U(signer, level), T(signer, fault))
 DEFINE(view, L(view, documents, document_version, 2052), U(view, is_catching_up), U(view, time_ms),
-       B(view, items_digest, HASH_MAX), S(view, signer, WORD_MAX))
+       B(view, items_digest, HASH_MAX), S(view, signer, WORD_MAX), SINCE(LEVEL_SIGNERS, view, signers, LIST, 16, &shape_signer))
 DEFINE(publish, L(publish, notes, note, 2048))
 DEFINE(published, L(published, outcomes, posted, 2048))
 DEFINE(secrets_get, B(secrets_get, owner, KEY_MAX), B(secrets_get, id, ID_MAX), B(secrets_get, after, CURSOR_MAX),

@@ -239,7 +239,8 @@ static void read_done(struct worker_job *job, bool cancelled)
     if (i->read_err.code != 0 && i->notes.wrong_count == 0)
         note_error(i, &i->read_err);
 
-    i->first_root = shelf_root(i->node->shelf)->version;
+    /* `node start` puts the roots that the node has missed into its directory, ahead of the other documents. */
+    i->first_root = i->node->is_catching_up ? i->papers->stored_root : shelf_root(i->node->shelf)->version;
     if (cancelled)
         finish(i);
     else

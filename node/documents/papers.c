@@ -859,6 +859,7 @@ int papers_load(struct papers *p, struct err *err)
     TRY(load_pinned_root(p, err));
     if (n->store != NULL)
         TRY(load_stored(p, err));
+    p->stored_root = shelf_root(n->shelf)->version;
     if (n->config->documents != NULL)
         TRY(load_folder(p, err));
     return 0;

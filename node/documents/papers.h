@@ -20,6 +20,7 @@ struct papers {
     struct document *unwritten[PAPERS_UNWRITTEN_MAX]; /* accepted, but their write has not begun */
     size_t unwritten_count, writing;                  /* `writing` counts those that are being written */
     uint64_t written_count;                           /* since the start */
+    uint64_t stored_root; /* the version of the newest root that the store had at the start */
     bool trust_changed;
     uint64_t team_changes, swept_team_changes; /* the roots and lists so far, and those that team_sweep.h has applied */
 

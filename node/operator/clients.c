@@ -10,6 +10,8 @@
 #include "common/base/macros.h"
 #include "node/operator/access.h"
 #include "node/release/peer.h"
+#include "proto/level.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -25,6 +27,8 @@
 #define STRANGER_CONNECTIONS_MAX (4 * ADDRESS_CONNECTIONS_MAX)
 #define KEY_REQUESTS_PER_MINUTE 6000u
 #define STRANGER_REQUESTS_PER_MINUTE 1200u
+#define SIGNERS_MAX 16u
+#define SIGNER_POLLS 6u    /* more ViewGets than a command sends */
 #define ACCOUNT_ID_LEN 16u /* an address, or the first bytes of a hash */
 
 static const struct pool_limits {
@@ -69,6 +73,8 @@ struct client {
     uint64_t since_ms; /* when its last request arrived */
     uint64_t busy_until_ms;
     unsigned too_early_count;
+    unsigned poll_count;    /* from SIGNER_POLLS on, it counts as a signer service */
+    char signer_fault[256]; /* why that cannot renew the status, or "" */
     struct client *next, *previous;
 };
 
@@ -220,6 +226,39 @@ static void client_free(struct client *c)
     finish_stop(all);
 }
 
+/* ---- signer services */
+
+/* An older one does not say what it is, and as a standby it only polls. */
+static void notice_signer(struct client *c, const struct message *m)
+{
+    if ((c->caller.rights & LOGIN_STATUS) == 0)
+        return;
+
+    const struct bytes state = m->type == MESSAGE_VIEW_GET ? m->view_get.signer_state : BYTES_NONE;
+    if (state.len > 0 || m->type == MESSAGE_LEASE)
+        c->poll_count = SIGNER_POLLS;
+    else if (m->type == MESSAGE_VIEW_GET && tls_level(conn_tls(c->conn)) < LEVEL_SIGNERS)
+        c->poll_count++;
+    if (state.len > 0)
+        (void)snprintf(c->signer_fault, sizeof(c->signer_fault), "%.*s", bytes_is(state, "ok") ? 0 : (int)state.len,
+                       (const char *)state.p);
+}
+
+static size_t list_signers(const struct clients *all, struct msg_signer ret[SIGNERS_MAX])
+{
+    const struct role_keys *role = &shelf_root(all->context.node->shelf)->root.role[ROLE_STATUS];
+    size_t count = 0;
+    for (const struct client *c = all->first; c != NULL; c = c->next) {
+        if (c->conn == NULL || c->poll_count < SIGNER_POLLS)
+            continue;
+        for (size_t i = 0; i < role->count && count < SIGNERS_MAX; i++)
+            if (memcmp(role->keys[i].public, c->caller.key, ED25519_PUBLIC_LEN) == 0)
+                ret[count++] = (struct msg_signer){bytes_str(role->keys[i].name), tls_level(conn_tls(c->conn)),
+                                                   bytes_str(c->signer_fault)};
+    }
+    return count;
+}
+
 /* ---- requests */
 
 static void send_answer(struct client *c, const struct message *m)
@@ -237,6 +276,14 @@ static void send_answer(struct client *c, const struct message *m)
 
     conn_pause(c->conn, false);
     conn_deadline(c->conn, IDLE_MS, "idle");
+}
+
+static void send_view(struct client *c, struct message m)
+{
+    struct msg_signer signers[SIGNERS_MAX];
+    m.view.signers.at = signers;
+    m.view.signers.count = c->poll_count < SIGNER_POLLS ? list_signers(c->all, signers) : 0;
+    send_answer(c, &m);
 }
 
 /* Older programs on the control socket do not expect Busy. */
@@ -272,6 +319,8 @@ static void on_answer(void *arg, const struct message *answer, const struct err 
         client_free(c);
     else if (err != NULL)
         send_error(c, err->code);
+    else if (answer->type == MESSAGE_VIEW)
+        send_view(c, *answer);
     else
         send_answer(c, answer);
 
@@ -305,6 +354,7 @@ static int identify(struct client *c)
 static void work(struct client *c)
 {
     struct err err = {.code = identify(c)};
+    notice_signer(c, c->request);
     c->state = WORKING;
     if (c->account != NULL)
         c->account->working_count++;

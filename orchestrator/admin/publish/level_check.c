@@ -114,3 +114,27 @@ int level_check_nodes(const struct client_config *config, const struct shelf *s,
     free(all);
     return rc;
 }
+
+int level_check_signer(const struct msg_signer *signer, uint64_t level, struct err *err)
+{
+    if (signer->level < level && signer->level < LEVEL_NEWEST)
+        return err_set(err, ERR_VERSION,
+                       "the signer %.*s still runs release 0.%llu; upgrade its host, and run `systemctl restart "
+                       "enfilade-signer` there",
+                       PRINTF_BYTES(signer->name), (unsigned long long)signer->level);
+    if (signer->fault.len > 0)
+        return err_set(err, ERR_VERSION, "the signer %.*s reports a fault: %.*s", PRINTF_BYTES(signer->name),
+                       PRINTF_BYTES(signer->fault));
+    return 0;
+}
+
+int level_check_signers(const struct remote *r, unsigned level, struct err *err)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        const struct message *m = r->nodes[i]->view;
+        for (size_t k = 0; m != NULL && k < m->view.signers.count; k++)
+            if (level_check_signer(&m->view.signers.at[k], level, err) != 0)
+                return err_wrap(err, ERR_VERSION, "level %u is refused", level);
+    }
+    return 0;
+}

@@ -1,8 +1,9 @@
-/* level_check: asks the roster's nodes whether they support the level of the next status. */
+/* level_check: asks the roster's nodes whether they and the signer services support the level of the next status. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_LEVEL_CHECK_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_LEVEL_CHECK_H
 
 #include "orchestrator/admin/publish/renew.h"
+#include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/base/config.h"
 
 /* Call this before a status with these changes is signed. It blocks for at most 20 s and needs no device
@@ -15,5 +16,10 @@
  * ERR_VERSION names the older nodes, and ERR_UNAVAILABLE those that did not answer. ERR_USAGE: the level would fall. */
 MUST_CHECK int level_check_nodes(const struct client_config *config, const struct shelf *s,
                                  const struct renew_changes *changes, struct err *err);
+
+/* ERR_VERSION: this signer service runs a release below that level, or cannot renew the status. */
+MUST_CHECK int level_check_signer(const struct msg_signer *signer, uint64_t level, struct err *err);
+/* The same for every signer service that a node has listed at the last remote_sync. */
+MUST_CHECK int level_check_signers(const struct remote *r, unsigned level, struct err *err);
 
 #endif

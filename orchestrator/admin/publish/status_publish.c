@@ -7,6 +7,7 @@
 #include "common/base/minmax.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
+#include "orchestrator/admin/publish/level_check.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_cache.h"
@@ -198,6 +199,8 @@ static int write_and_sign(struct attempt *a, struct err *err)
     struct renew_changes changes = q->changes != NULL ? *q->changes : (struct renew_changes){.is_renewal = true};
     const char *name = NULL;
     TRY(find_name(a, root, &name, err));
+    if (changes.level > shelf_level(a->remote->shelf))
+        TRY(level_check_signers(a->remote, changes.level, err));
 
     int rc = remote_reserve_status(a->remote, root->version, highest_version(a, root) + 1, &changes.version, err);
     a->may_repeat = rc == ERR_STALE;

@@ -67,6 +67,7 @@ struct remote {
     uint64_t change_count; /* grows whenever the documents change */
 
     struct clock_watch watch; /* a service that signs statuses keeps it current; zero otherwise */
+    char signer_state[256];   /* likewise; the nodes pass it on (ViewGet.signer_state) */
 
     struct remote_private *private; /* private to this directory */
 };

@@ -53,8 +53,9 @@ bool remote_policies_are_partial(const struct shelf *s)
 struct message remote_policies_view_get(struct remote *r)
 {
     struct remote_selection *s = &r->private->selection;
-    return (struct message){.type = MESSAGE_VIEW_GET,
-                            .view_get = {s->is_selective, {s->lines, s->count}, bytes_str(s->containing)}};
+    return (struct message){
+        .type = MESSAGE_VIEW_GET,
+        .view_get = {s->is_selective, {s->lines, s->count}, bytes_str(s->containing), bytes_str(r->signer_state)}};
 }
 
 /* ---- the cache */

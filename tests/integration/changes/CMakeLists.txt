@@ -13,3 +13,6 @@ if(LONG)
   enf_test(changes.many_policies_full PYTHON many_policies_test.py TIMEOUT 3600 ENV ENFILADE_FULL_SIZE=1 COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 endif()
 enf_test(changes.lift_all PYTHON lift_all_test.py TIMEOUT 300)
+enf_test(changes.away PYTHON away_test.py TIMEOUT 1800 ENV ENFILADE_LONG=${LONG} ${SHIFT})
+enf_test(changes.old_program PYTHON old_program_test.py TIMEOUT 3600 ENV ENFILADE_LONG=${LONG}) # may have to build release 0.5
+enf_test(changes.refused PYTHON refused_test.py TIMEOUT 1800 ENV ${SHIFT}) # and release 0.4

@@ -562,6 +562,7 @@ int survey_findings_take(struct survey *s, struct err *err)
     find_policy_gaps(s);
     survey_builds_find(s);
     survey_members_find(s);
+    survey_signer_find(s);
     find_missing_certificates(s);
     find_change_faults(s);
     find_low_capacity(s);

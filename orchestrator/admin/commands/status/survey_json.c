@@ -5,6 +5,7 @@
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
+#include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
@@ -149,6 +150,7 @@ void survey_json_write(const struct survey *s, struct buf *out)
     json_number(&j, "network_level", shelf_level(s->remote->shelf));
     json_flag(&j, "has_majority", s->sync_error.code == 0);
     json_text(&j, "signer", s->signer);
+    survey_signer_write_json(s, &j);
 
     const char *backup_node = NULL;
     json_number(&j, "last_backup_ms", survey_backups_newest(s, &backup_node));

@@ -1,7 +1,83 @@
-/* survey_signer: knows a signer's host by the name of its key, which a host makes as NETWORK/NODE. */
+/* survey_signer: collects the signers from the nodes' Views. A host names its status key NETWORK/NODE. */
 #include "orchestrator/admin/commands/status/survey_signer.h"
+#include "common/base/macros.h"
+#include "common/base/minmax.h"
+#include "orchestrator/admin/commands/status/findings.h"
+#include "orchestrator/admin/publish/level_check.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
+#include <inttypes.h>
 #include <string.h>
+
+#define SIGNERS_MAX 32u
+
+struct signers {
+    const struct msg_signer *at[SIGNERS_MAX];
+    size_t count;
+};
+
+static void add_once(struct signers *l, const struct msg_signer *signer)
+{
+    for (size_t i = 0; i < l->count; i++)
+        if (bytes_equal(l->at[i]->name, signer->name) && l->at[i]->level == signer->level)
+            return;
+    if (l->count < SIGNERS_MAX)
+        l->at[l->count++] = signer;
+}
+
+static struct signers list_signers(const struct survey *s)
+{
+    struct signers l = {.count = 0};
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        for (size_t i = 0; n->view != NULL && i < n->view->view.signers.count; i++)
+            add_once(&l, &n->view->view.signers.at[i]);
+    return l;
+}
+
+/* While some node still waits for its upgrade, the signer's host may be that one. */
+void survey_signer_find(struct survey *s)
+{
+    uint64_t level = UINT64_MAX;
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        if (n->health != NULL)
+            level = min_u64(level, n->health->health.level);
+
+    const struct signers l = list_signers(s);
+    for (size_t i = 0; i < l.count; i++) {
+        struct err why = {.code = 0};
+        if (level_check_signer(l.at[i], level, &why) != 0)
+            findings_add(s, SURVEY_WARNING, NULL, "%s", why.text);
+    }
+}
+
+void survey_signer_write(const struct survey *s, struct buf *out)
+{
+    const struct signers l = list_signers(s);
+    for (size_t i = 0; i < l.count; i++)
+        if (bytes_is(l.at[i]->name, s->signer))
+            buf_printf(out, " (release 0.%" PRIu64 ")", l.at[i]->level);
+    for (size_t i = 0; i < l.count; i++)
+        if (!bytes_is(l.at[i]->name, s->signer))
+            buf_printf(out, "; standby: %.*s (release 0.%" PRIu64 ")", PRINTF_BYTES(l.at[i]->name), l.at[i]->level);
+}
+
+void survey_signer_write_json(const struct survey *s, struct json *j)
+{
+    const struct signers l = list_signers(s);
+    json_open(j, "signers", '[');
+    for (size_t i = 0; i < l.count; i++) {
+        char release[24];
+        (void)snprintf(release, sizeof(release), "0.%" PRIu64, l.at[i]->level);
+        json_open(j, NULL, '{');
+        json_bytes(j, "name", l.at[i]->name);
+        json_text(j, "release", release);
+        json_flag(j, "is_active", bytes_is(l.at[i]->name, s->signer));
+        json_bytes(j, "fault", l.at[i]->fault);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
+/* ---- without the active signer's host */
 
 static const struct survey_node *host_of(const struct survey *s, const char *key_name)
 {
@@ -9,7 +85,7 @@ static const struct survey_node *host_of(const struct survey *s, const char *key
     return slash != NULL ? survey_nodes_find(s, slash + 1) : NULL;
 }
 
-/* A standby does not show itself to the nodes, so only its key is known. */
+/* Older nodes list no standby, so this goes by the keys. */
 static bool may_have_standby(const struct survey *s)
 {
     const struct role_keys *role = &shelf_root(s->remote->shelf)->root.role[ROLE_STATUS];

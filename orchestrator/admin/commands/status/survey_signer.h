@@ -1,10 +1,17 @@
-/* survey_signer: says what happens if `--without` names the host of the active status signer. */
+/* survey_signer: reports the signer services, and what happens without the host of the active one. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_SIGNER_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_SIGNER_H
 
 #include "orchestrator/admin/survey/survey.h"
+#include "orchestrator/cli/json.h"
 
-/* Returns false if it does not name that host. */
+/* Warns of each signer that is older than all nodes, or cannot renew the status. */
+void survey_signer_find(struct survey *s);
+/* Continues the line that names the active signer with its release, and with the standbys. */
+void survey_signer_write(const struct survey *s, struct buf *out);
+void survey_signer_write_json(const struct survey *s, struct json *j);
+
+/* Returns false if `--without` does not name the active signer's host. */
 bool survey_signer_describe_loss(const struct survey *s, char ret_text[SURVEY_TEXT_MAX]);
 
 #endif

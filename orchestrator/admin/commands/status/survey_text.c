@@ -5,6 +5,7 @@
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
+#include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
@@ -248,6 +249,7 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
     buf_str(out, "\nStatus signer: ");
     const char *no_signer = s->sync_error.code != 0 ? "unknown" : "none";
     buf_printable(out, bytes_str(s->signer[0] != '\0' ? s->signer : no_signer));
+    survey_signer_write(s, out);
     buf_str(out, "\n");
 
     put_backup(s, out);

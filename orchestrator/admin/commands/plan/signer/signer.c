@@ -263,9 +263,23 @@ static void select_policies(struct signer *s)
         remote_policies_select_all(r);
 }
 
+/* A failed renewal stops counting when somebody else has renewed the status. */
+static void update_report(struct signer *s)
+{
+    const struct logged *renewal = &s->tasks[TASK_RENEWAL].failure;
+    const bool has_failed = renewal->code != 0 && renewal->code != ERR_BUSY && renewal->code != ERR_STALE;
+    const char *text = "ok";
+    if (s->state.code == ERR_CLOCK)
+        text = s->state.text;
+    else if (has_failed && is_status_due(s, shelf_status(s->remote->shelf)))
+        text = renewal->text;
+    (void)snprintf(s->remote->signer_state, sizeof(s->remote->signer_state), "%.255s", text);
+}
+
 static void poll_once(struct signer *s)
 {
     struct err err = {.code = 0};
+    update_report(s);
     if (sync_by_trusted_clock(s->remote, &err) != 0) {
         s->lease.next_request_ms = 0;
         set_state(s, err.code, "not signing: ", err.text);
