@@ -92,6 +92,24 @@ static int put_claim(struct remote *r, const struct change *c, const struct chan
     return remote_items_put(r, &(struct msg_item){.topic = bytes_str(topic), .body = buf_view(&note)}, err);
 }
 
+/* The claims of a phase that fails again and again would otherwise use up the status key's quota of items. */
+static void delete_earlier_claims(struct remote *r, const struct change *c, const struct change_claim *newest)
+{
+    char topic[TOPIC_SIZE];
+    topic_of(c, topic);
+    CLEANUP(remote_items_done) struct remote_items items;
+    struct err ignored = {.code = 0};
+    if (remote_items_list(r, topic, true, &items, &ignored) != 0)
+        return;
+
+    for (size_t i = 0; i < items.count; i++) {
+        struct change_claim claim;
+        const bool is_same_phase = change_claim_open(c, items.at[i].body, &claim) == 0 && claim.phase == newest->phase;
+        if (is_same_phase && claim.status_version < newest->status_version)
+            (void)!remote_items_delete(r, topic, items.at[i].hash, &ignored);
+    }
+}
+
 int change_claim_take(struct remote *r, const struct change_signatures *s, size_t phase, uint64_t status_version,
                       struct err *err)
 {
@@ -115,11 +133,15 @@ int change_claim_take(struct remote *r, const struct change_signatures *s, size_
     /* Posting it with a status key keeps its author from deleting a change that others may have to finish. */
     if (phase == 0)
         TRY(change_pending_post(r, s, err));
-    TRY(put_claim(r, s->change, &(struct change_claim){phase + 1, status_version, clock_system_now_ms()}, err));
+    const struct change_claim claim = {phase + 1, status_version, clock_system_now_ms()};
+    TRY(put_claim(r, s->change, &claim, err));
 
     /* If the reservation still holds, every later signer will read the claim and finish this change first. */
     rc = remote_reserve_again(r, err);
     if (rc == ERR_BUSY)
         return err_set(err, ERR_STALE, "another signer was faster");
-    return rc;
+    TRY(rc);
+
+    delete_earlier_claims(r, s->change, &claim);
+    return 0;
 }

@@ -341,6 +341,11 @@ static int check_cancelled(struct change_session *s, const char *id, struct err 
     TRY(change_session_choose(s, id, err));
     TRY(change_claim_find(r, &s->pending, &claimed, err));
     const enum change_state state = s->chosen->progress.state;
+    if (claimed == s->chosen && state == CHANGE_CANCELLED && claimed->result[0] != '\0')
+        return err_set(err, ERR_BUSY,
+                       "the cancellation is recorded, and takes effect %u minutes after the signer's last attempt at "
+                       "change %s, unless that succeeds. Run this command again then",
+                       CHANGE_CLAIM_HOLD_MS / 60000u, id);
     if (claimed == s->chosen || state == CHANGE_APPLYING || state == CHANGE_APPLIED)
         return too_late(id, err);
     return 0;

@@ -110,6 +110,11 @@ static int apply_next(struct signer_changes *c, struct remote *r, const struct c
     TRY(change_claim_find(r, pending, &claimed, err));
     c->is_resting = clock_system_monotonic_ms() < c->next_check_ms;
 
+    /* Each further attempt would renew the claim, so that the cancellation would never take effect. */
+    if (claimed != NULL && claimed->progress.state == CHANGE_CANCELLED && claimed->result[0] != '\0')
+        return err_set(err, ERR_BUSY, "change %s has failed and was cancelled; other changes wait for up to %u minutes",
+                       claimed->change->id, CHANGE_CLAIM_HOLD_MS / 60000u);
+
     for (size_t n = 0; n < 2 * pending->count; n++) {
         const struct pending_change *p = &pending->at[n % pending->count];
         struct change_progress progress = p == claimed ? change_progress_of(&p->signatures, r->shelf) : p->progress;
