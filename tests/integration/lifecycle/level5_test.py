@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# level5_test: a network that release 0.4 set up with its defaults is upgraded as upgrading.md says, and raised to level 5.
+# level5_test: a network that release 0.4 set up with its defaults is upgraded as upgrading.md says, and raised to the newest level.
 import json
 import os
 import re
@@ -14,6 +14,7 @@ from connected_upgrade import NODES, VALUES, Case, store_secrets
 from story import story
 from world import until
 
+LEVEL = 6
 PAUSE_S = 1.5  # between two openings, because quotes of a software TPM cost much CPU time
 
 # Who runs which command in a script that was written for release 0.4. NAME is a new secret.
@@ -74,7 +75,7 @@ class Upgrade(Case):
     def install(self, programs, *nodes):
         for node in nodes:
             self.restart(node, programs)
-            self.levels[node] = 5 if programs == self.new else 4
+            self.levels[node] = LEVEL if programs == self.new else 4
             self.assert_status(4, [self.w.planned])
 
     def back_up_data(self):
@@ -98,13 +99,13 @@ class Upgrade(Case):
         w = self.w
         with self.workloads_opening(PAUSE_S):
             self.install(self.new, "n1", "c1", "n2", "n3")
-            self.assertIn(f"{wording.OLDER_RELEASE_RUNS} n4", self.raise_level(5, code=3).err)
+            self.assertIn(f"{wording.OLDER_RELEASE_RUNS} n4", self.raise_level(LEVEL, code=3).err)
             self.install(self.new, "n4")
             w.on("frank", "secret", "put", "shop/before", stdin=b"upgraded")
             self.back_up_data()
             self.install(self.old, "n1", "c1")
 
-        self.assertRegex(self.raise_level(5, code=3).err, f"{wording.OLDER_RELEASE_RUNS} (c1 n1|n1 c1)")
+        self.assertRegex(self.raise_level(LEVEL, code=3).err, f"{wording.OLDER_RELEASE_RUNS} (c1 n1|n1 c1)")
         with self.old_commands():
             self.assertEqual(w.on("web-1", "secret", "get", "shop/before").out, "upgraded")
             w.on("frank", "secret", "put", "shop/before", stdin=b"downgraded")
@@ -114,9 +115,9 @@ class Upgrade(Case):
         w = self.w
         with self.workloads_opening(PAUSE_S):
             self.install(self.new, "n1", "c1")
-            self.raise_level(5)
+            self.raise_level(LEVEL)
         self.assertTrue(os.path.samefile(f"/proc/{w.pid('c1', 'signer')}/exe", self.new / "enfilade-admin"))
-        self.assert_status(5, [w.planned], ".*c1, n1, n2, n3, n4 .*node backup.*")
+        self.assert_status(LEVEL, [w.planned], ".*c1, n1, n2, n3, n4 .*node backup.*")
         self.assert_both_releases_open(VALUES | {"shop/before": "downgraded"})
 
         w.sign("bob")
@@ -129,7 +130,7 @@ class Upgrade(Case):
             self.w.node(node, "backup", "keys")
         self.back_up_data()
         self.assert_backup_has(3)
-        self.assert_status(5, [])
+        self.assert_status(LEVEL, [])
 
     def step_5_old_commands_sign_what_new_ones_plan_and_the_reverse(self):
         w, file = self.w, self.w.dir / "lift.change"

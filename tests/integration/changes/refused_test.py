@@ -1,0 +1,158 @@
+#!/usr/bin/python3
+# refused_test: a change that the nodes refuse fails alone, and the status names the signer that is to blame.
+"""A signer of release 0.4 leaves out the signatures that a new holder needs, so the nodes refuse its root."""
+import json
+import os
+import re
+import signal
+import subprocess
+import unittest
+from unittest import mock
+
+from cryptography.hazmat.primitives import serialization
+
+import founded
+import kinds
+import logins
+import releases
+import world
+from changes import VALUE
+from enfilade_ref import note
+from founded import DOMAIN, OWNER
+from root_chain import RootChain, hash_of
+from signed_directly import key_of
+from story import story
+from world import until
+
+NODES = ("n1", "n2", "n3", "n4", "c1")
+
+
+@story
+class Refused(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.old, cls.older = releases.programs("0.5"), releases.programs("0.4")
+        with mock.patch.object(founded, "BIN", cls.old), mock.patch.object(world, "BIN", cls.old):
+            w = cls.w = kinds.network("refused")
+            cls.addClassCleanup(w.close)
+            cls.spare, cls.standby = kinds.new_workload(w), kinds.new_node(w, "c", "--status-key")
+        for node in (*NODES, cls.standby):
+            w.node(node, "stop")
+            w.node(node, "start")
+        w.kill(cls.standby, ["signer"])
+        cls.status_key = serialization.load_pem_private_key((w.etc("c1") / "keys/status.pem").read_bytes(), None)
+
+    def start_signer(self, host, programs, **env):
+        w, etc = self.w, self.w.etc(host)
+        if w.running(host, "signer"):
+            os.kill(w.pid(host, "signer"), signal.SIGTERM)  # it gives up its lease
+            until(lambda: not w.running(host, "signer"), 30, "the signer stops")
+        with open(etc / "enfilade-signer.log", "w", encoding="utf-8") as log:
+            process = subprocess.Popen([programs / "enfilade", "signer", "--config", etc / "operator.yaml", "--key", etc / "keys/status.pem"],
+                                       env=w.env_of(host) | env, stderr=log)
+        self.addClassCleanup(process.wait)
+        self.addClassCleanup(process.kill)
+        (etc / "enfilade-signer.pid").write_text(str(process.pid))
+
+    def warns(self, pattern):
+        return any(re.search(pattern, finding["text"]) for finding in kinds.status(self.w)["findings"])
+
+    def add_holder_in_vain(self):
+        w = self.w
+        self.start_signer("c1", self.older)
+        w.described["owners"][0]["holders"].append(kinds.new_person(w))
+        w.plan("c1")
+        for who in ("alice", "bob", OWNER):
+            w.on(who, "change", "sign", w.planned, "--wait", "0")
+        return until(lambda: json.loads(w.on("carol", "change", "show", w.planned, "--json").out)["report"], 60, "the signer reports")
+
+    def step_1_secrets_open_and_the_change_shows_the_reason(self):
+        report = self.add_holder_in_vain()
+        self.assertEqual(kinds.read_secret(self.w), VALUE)
+        self.assertRegex(report, "the new root is refused: .*sign")
+
+    def step_2_revoke_and_halt_get_through(self):
+        w = self.w
+        w.on("c1", "revoke", self.spare)
+        w.describe("workloads", self.spare)
+        w.on("c1", "halt", f"node/{self.standby}")
+        self.assertEqual(w.on(self.spare, "secret", "get", "shop/db", "--json", code=None).error, "revoked")
+        self.assertEqual(kinds.read_secret(w), VALUE)
+
+    def step_3_the_status_names_the_old_signer_and_the_level_waits_for_it(self):
+        self.assertTrue(self.warns(f"{DOMAIN}/c1 still runs release 0.4.*systemctl restart"))
+        self.assertIn(f"{DOMAIN}/c1 (release 0.4)", self.w.on("carol", "network", "status", code=None).out)
+        self.assertIn("release 0.4", self.w.on("c1", "document", "status", "--level", "6", code=3).err)
+
+    def step_4_a_restart_of_the_signer_finishes_the_change_and_leaves_one_claim(self):
+        w = self.w
+        self.start_signer("c1", world.BIN)
+        w.settle()
+        self.assertEqual(kinds.read_secret(w), VALUE)
+        self.assertFalse(self.warns("the signer"))
+        self.assertEqual(kinds.status(w)["signers"], [{"name": f"{DOMAIN}/c1", "release": "0.6", "is_active": True, "fault": ""}])
+        with self.line(self.status_key) as line:
+            until(lambda: len(line.get("ItemsGet", {"prefix": f"change/{w.planned}/progress"}, "Items")["items"]) == 1, 10, "one claim is left")
+
+    def step_5_an_old_standby_and_one_with_a_wrong_clock_hold_the_level_back(self):
+        w, clock = self.w, self.w.dir / "standby-clock"
+        clock.write_bytes(b"150 0".ljust(32))
+        shifted = {"LD_PRELOAD": os.environ.get("ENFILADE_SHIFT", str(world.SHIMS / "libshift.so")), "ENFILADE_SHIFT_FILE": str(clock)}
+        for programs, env, fault in ((self.old, {}, "still runs release 0.5"), (world.BIN, shifted, "reports a fault: .*clock")):
+            self.start_signer(self.standby, programs, **env)
+            until(lambda: self.warns(f"{DOMAIN}/{self.standby} {fault}"), 30, "the status warns")
+            self.assertRegex(w.on("c1", "document", "status", "--level", "6", code=3).err, fault)
+        w.kill(self.standby, ["signer"])
+
+    def step_6_a_failed_change_can_be_cancelled(self):
+        w = self.w
+        self.add_holder_in_vain()
+        self.assertIn("cancellation is recorded", w.on("alice", "change", "cancel", w.planned, code=4).err)
+        self.start_signer("c1", world.BIN)
+        until(lambda: "has failed and was cancelled" in w.log("c1", "signer"), 30, "the signer leaves the change alone")
+        self.assertEqual(json.loads(w.on("carol", "change", "show", w.planned, "--json").out)["state"], "cancelled")
+        w.on("c1", "document", "status", "--level", "6")
+        self.assertEqual(kinds.read_secret(w), VALUE)
+
+    def line(self, key):
+        line = logins.Line(self.w, "n1")
+        line.log_in(key)
+        return line
+
+    def bad_step(self, line):
+        """A good root, a roster with too few signatures, and a status that names both."""
+        def newest(type_):
+            return line.get("GetDocuments", {"wants": [{"type": type_}]}, "Documents")["notes"][-1]["text"].decode()
+
+        def next_version(type_, name, key, edit=str):
+            text = re.sub(r"(?m)^version: (\d+)$", lambda found: f"version: {int(found[1]) + 1}", newest(type_).partition("\n\n")[0] + "\n")
+            return note.sign(edit(text).encode(), (key, note.Key(f"{DOMAIN}/{name}", logins.public(key)))).decode()
+
+        def name_both(text):
+            for type_, document in (("root", root), ("roster", roster)):
+                version = re.search(r"(?m)^version: (\d+)$", document)[1]
+                text, count = re.subn(rf"(type: {type_}\n +version: )\d+(\n +hash: \"?)\w+", rf"\g<1>{version}\g<2>{hash_of(document)}", text)
+                self.assertEqual(count, 1)
+            return text
+
+        chain = RootChain(newest("root"), [(f"{DOMAIN}/{who}", key_of(self.w, who)) for who in ("alice", "bob")])
+        chain.renew(1)
+        root = chain.notes[chain.version] + re.search(r"— enfilade:grant .*\n", newest("root"))[0]
+        roster = next_version("roster", "alice", key_of(self.w, "alice"))
+        return root, roster, next_version("status", "c1", self.status_key, name_both)
+
+    def step_7_a_good_document_is_not_stored_beside_a_refused_one(self):
+        with self.line(self.status_key) as line:
+            until(lambda: not self.warns("lags behind"), 30, "n1 has the status")
+            before = line.versions()
+            self.assertEqual(line.publish(*self.bad_step(line)), ["threshold"] * 3)
+            self.assertEqual(line.versions(), before)
+
+    def step_8_anybody_elses_status_is_accepted_and_nothing_opens_under_older_documents(self):
+        with self.line(key_of(self.w, "carol")) as line:
+            self.assertEqual(line.publish(*self.bad_step(line)), ["ok", "threshold", "ok"])
+        until(lambda: self.warns("the roster document held is version"), 30, "the nodes refuse workloads")
+
+
+if __name__ == "__main__":
+    unittest.main()
