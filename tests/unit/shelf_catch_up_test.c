@@ -156,7 +156,8 @@ static void a_baseline_takes_no_id_over(void **state)
     assert_int_equal(offer(net.inventory_text, inventory_keys), 0);
     assert_int_equal(offer(two, inventory_keys | KEYS_ROOT), ERR_EXPIRED);
     assert_null(shelf_baseline(shelf, DOCUMENT_INVENTORY));
-    assert_int_equal(offer(three, inventory_keys), ERR_EQUIVOCATION);
+    assert_int_equal(offer(three, inventory_keys), ERR_THRESHOLD);
+    assert_int_equal(offer(three, inventory_keys | KEYS_ROOT), 0); /* version 2 may have dropped the id */
     free(two);
     free(three);
 }

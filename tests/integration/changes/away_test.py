@@ -45,7 +45,7 @@ class Away(unittest.TestCase):
             self.assert_serves(w)
 
     def test_a_reused_name_and_two_new_status_keys(self):
-        self.miss([("reuse_name", "replace_administrator"), ("add_standby", "replace_status_key")])
+        self.miss([("reuse_name", "add_workload"), ("add_standby", "replace_status_key")])
 
     def test_kinds(self):
         rng = kinds.generator()

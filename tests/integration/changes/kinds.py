@@ -216,7 +216,7 @@ def remove_holder(w):
     w.described["owners"][0]["holders"].append(name)
     change(w, OWNER)
     yield
-    w.on(name, "secret", "put", f"shop/{name}", stdin=VALUE.encode())
+    w.on(name, "secret", "put", f"shop/{name}", "--policy", "frank", stdin=VALUE.encode())
     w.described["owners"][0]["holders"].remove(name)
     remove(w, "holders", name)
     change(w)
