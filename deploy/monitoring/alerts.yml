@@ -36,9 +36,9 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses all workloads; /readyz gives the reason"
+          summary: "{{ $labels.instance }} is not ready; /readyz gives the reason"
           description: >-
-            The node runs, but refuses every workload.
+            The node runs, but refuses every workload. A configuration server is also not ready if its store is full, failing or damaged.
           action: >-
             `curl 127.0.0.1:7800/readyz` prints an error and the reason. Look it up in reference/errors.md. Restarting the node does not
             help.
