@@ -331,6 +331,8 @@ static bool is_signed_by_root(const struct shelf *s, const struct document *d, u
 {
     if (d->type != DOCUMENT_INVENTORY || first_root == 0)
         first_root = shelf_root(s)->version;
+    if (mutant("FORMER_ROOT_ROLE"))
+        first_root = 1;
 
     for (size_t i = s->roots.count; i-- > 0 && s->roots.at[i]->version >= first_root;)
         if (document_check_role(d->note, &s->roots.at[i]->root, ROLE_ROOT, NULL) == 0)
@@ -389,7 +391,9 @@ static int check_inventory(const struct shelf *s, const struct document *held, c
     if (held != NULL) {
         int rc = succession_inventory(held, d, err);
         const bool has_gap = d->version > held->version + 1;
-        TRY(rc == ERR_EQUIVOCATION && has_gap ? ERR_THRESHOLD : rc);
+        if (rc == ERR_EQUIVOCATION && has_gap)
+            rc = mutant("GAP_NEEDS_ROOT") ? 0 : ERR_THRESHOLD;
+        TRY(rc);
     }
 
     if (last == NULL || status == NULL)

@@ -219,7 +219,7 @@ def halt_resume_and_the_old_halt_again(t):
     begin(s, "n1")
 
 
-@case("62", SAME_DEVICE="takes the id over")
+@case("62", SAME_DEVICE="takes the id over", GAP_NEEDS_ROOT="without the root role", FORMER_ROOT_ROLE="a former root role")
 def device_id_for_another_tpm(t):
     """Not even with the root role's signatures. The node says so, where the alert EnfiladeDocumentsLeftOut looks."""
     t.w.localnet("start")
@@ -241,6 +241,15 @@ def device_id_for_another_tpm(t):
     again = t.w.enfilade("device", "enroll", "local", "--id", "web-1", "--out", t.w.tmp / "web-1", "--ca-cert", t.w.net / "ca/device-ca.pem",
                          "--ca-key", t.w.net / "ca/device-ca.key", "--inventory", t.w.served / "inventory.note", config=None)
     must(again.code == 3 and "choose another id" in again.err, f"enrolled again: exit {again.code}: {again.err}")
+
+    vkey = t.w.run("document", "key", "--name", f"{t.w.domain}/root/d", t.w.net / "keys/root-d.pem").out.strip()
+    replaced = (note.vkey_text(t.people.signer("root-b")[1]), vkey)
+    root = t.people.sign(versioned(edited(t.held("root").text, replaced), 2), "root-a", "root-b", "root-d")
+    t.offer("n1", root)
+    by_former = inventory(3, "d", "e")
+    must(t.offer("n1", root, by_former, ask="inventory") == enrolled, "a former root role gives the id to another TPM")
+    by_current = inventory(3, "d", "e", ("inventory", "root-a", "root-d"))
+    must(t.offer("n1", by_current, ask="inventory") == by_current, "the root role cannot reuse the id after a missed version")
 
 
 @case("64", LINKS="generations are mixed")
