@@ -75,6 +75,10 @@ class Suite(unittest.TestCase):
         self.add("walk.a", "false")
         self.assertEqual(self.run_suite("ci")[:2], (1, ["walk.a", "walk.a"]))
 
+    def test_a_test_that_fails_and_is_then_skipped_fails(self):
+        self.add("walk.a", f"{FAILS_ONCE}; exit 77")
+        self.assertEqual(self.run_suite("ci")[:2], (1, ["walk.a", "walk.a"]))
+
     def test_crashes_attacks_and_histories_get_no_second_attempt(self):
         self.add("walk.a", CRASHES_ONCE)
         self.add("attack.b", FAILS_ONCE)
