@@ -44,6 +44,7 @@ class Suite(unittest.TestCase):
         (self.top / "fixed").touch()
         code, ran, output = self.run_suite("all", "--resume")
         self.assertEqual((code, ran), (0, ["fuzz.b"]))
+        self.assertRegex(output, r"\nflaky .*: fuzz\.b\n")
         self.assertIn("All 3 tests are done.", output)
         self.assertEqual(self.run_suite("all")[:2], (0, ["fuzz.b", "sim.c", "walk.a"]))
 
