@@ -45,7 +45,7 @@ class Suite(unittest.TestCase):
         code, ran, output = self.run_suite("all", "--resume")
         self.assertEqual((code, ran), (0, ["fuzz.b"]))
         self.assertRegex(output, r"\nflaky .*: fuzz\.b\n")
-        self.assertIn("All 3 tests are done.", output)
+        self.assertIn("All 3 tests are done, but 1 of them could not run on this machine.", output)
         self.assertEqual(self.run_suite("all")[:2], (0, ["fuzz.b", "sim.c", "walk.a"]))
 
     def test_a_part_reports_what_is_left(self):
