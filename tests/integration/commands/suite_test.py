@@ -66,6 +66,13 @@ class Suite(unittest.TestCase):
         self.add_three()
         self.assertEqual(self.run_suite("only", "--only", "no such test")[:2], (2, []))
 
+    def test_wrong_usage_is_refused_before_anything_is_built(self):
+        for options, reason in ((["--only"], "needs a value"), (["--only", "--all"], "needs a value"), (["--only", "("], "no regular expression"),
+                                (["--all", "--part", "mian"], "invalid choice"), (["--list", "--ci"], "only with --long")):
+            done = subprocess.run([TESTS / "run", *options], capture_output=True, text=True, check=False, timeout=30)
+            self.assertEqual(done.returncode, 2, done.stderr)
+            self.assertIn(reason, done.stderr)
+
     def test_a_test_that_passes_alone_is_listed_as_flaky(self):
         self.add("walk.a", FAILS_ONCE)
         code, ran, output = self.run_suite("ci")
