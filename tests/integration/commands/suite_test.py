@@ -95,6 +95,12 @@ class Suite(unittest.TestCase):
         self.assertEqual((code, ran), (1, ["asan.history.c", "attack.b", "walk.a"]))
         self.assertIn("\n0 passed, 3 failed", output)
 
+    def test_a_report_is_noticed_although_the_test_then_hangs(self):
+        self.add("walk.a", "test -e hung || { touch hung; echo ERROR: AddressSanitizer >$ENFILADE_REPORTS/report; exec sleep 60; }")
+        with open(self.top / "gcc/CTestTestfile.cmake", "a", encoding="utf-8") as file:
+            file.write("set_tests_properties(walk.a PROPERTIES TIMEOUT 8)\n")
+        self.assertEqual(self.run_suite("ci")[:2], (1, ["walk.a"]))
+
     def test_eight_turns_run_every_test_and_say_what_they_left_out(self):
         always = {"lint.a", "models.a", "asan.unit.a", "unit.optimised_only", "fuzz.corpus", "attack.a", "walk.a", "released"}
         in_turn = {"unit.a", "asan.walk.a", "tsan.walk.a", "fuzz.a", "debian13", "docker.images", "docker.walk", "attack.mutants", "setup.drills.a"}
