@@ -1,6 +1,7 @@
 """suite_test: how tests/suite chooses, repeats and resumes tests, shown with small ctest projects."""
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -96,10 +97,12 @@ class Suite(unittest.TestCase):
         self.assertIn("\n0 passed, 3 failed", output)
 
     def test_a_report_is_noticed_although_the_test_then_hangs(self):
-        self.add("walk.a", "test -e hung || { touch hung; echo ERROR: AddressSanitizer >$ENFILADE_REPORTS/report; exec sleep 60; }")
+        self.add("walk.a", "test -L hung || { ln -s $ENFILADE_REPORTS hung; echo ERROR: AddressSanitizer >hung/report; exec sleep 60; }")
         with open(self.top / "gcc/CTestTestfile.cmake", "a", encoding="utf-8") as file:
             file.write("set_tests_properties(walk.a PROPERTIES TIMEOUT 8)\n")
-        self.assertEqual(self.run_suite("ci")[:2], (1, ["walk.a"]))
+        code, ran, _ = self.run_suite("ci")
+        shutil.rmtree((self.top / "hung").readlink())  # ctest has killed tests/measure
+        self.assertEqual((code, ran), (1, ["walk.a"]))
 
     def test_eight_turns_run_every_test_and_say_what_they_left_out(self):
         always = {"lint.a", "models.a", "asan.unit.a", "unit.optimised_only", "fuzz.corpus", "attack.a", "walk.a", "released"}
