@@ -168,7 +168,7 @@ class Site:
 
     def close(self):
         shutdown.stop_daemons("/")  # `isolate` has made a namespace in which all processes are the test's
-        shutdown.report_dead_workers(self.top / "disks")
+        shutdown.report_logged_crashes(self.top / "disks")
 
     def add(self, name, number):
         self.machines[name] = Machine(self, name, number)

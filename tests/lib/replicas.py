@@ -36,6 +36,7 @@ class Replicas:
 
     def publish(self, node, *notes):
         with self.line(node) as line:
+            line.wait_s = 120  # A sanitized node needs long for so many signatures.
             for at in range(0, len(notes), 500):
                 outcomes = line.publish(*notes[at:at + 500])
                 assert set(outcomes) == {"ok"}, f"{node}: {outcomes}"

@@ -10,6 +10,7 @@ import signal
 IS_ORDERLY = "ENFILADE_SANITIZE" in os.environ or "ENFILADE_COVERAGE" in os.environ
 LIMIT_S = 120
 CRASH_SIGNALS = ("SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV", "SIGSYS", "SIGTRAP")
+has_damaged_store = False  # A test sets this when it overwrites a store on purpose.
 
 
 def end(process):
@@ -69,11 +70,13 @@ def stop_daemons(directory):
     stop([pid for pid, name in parents.items() if name == "enfilade-tokend"])
 
 
-def report_dead_workers(directory):
-    """Passes on the crashes that tokend's logs mention. Without the kernel's process events, tests/measure cannot see those."""
+def report_logged_crashes(directory):
+    """Passes on the crashes that tests/measure may not see. It sees a worker's only with the kernel's process events, and a node turns
+    a crash inside LMDB into an exit code."""
     expected = os.environ.get("ENFILADE_EXPECTED_CRASH", "").split(",")
     numbers = "|".join(str(int(signal.Signals[name])) for name in CRASH_SIGNALS if name not in expected)
-    logs = [pathlib.Path(parent, name) for parent, _, names in os.walk(directory) for name in names if name.endswith("tokend.log")]
-    lines = [line for log in logs for line in re.findall(rf"worker \d+ died \(signal (?:{numbers})\)", log.read_text(errors="replace"))]
+    logs = [pathlib.Path(parent, name) for parent, _, names in os.walk(directory) for name in names if name.endswith(("tokend.log", "node.log"))]
+    crash = rf"worker \d+ died \(signal (?:{numbers})\)" + ("" if has_damaged_store else "|reading it crashed")
+    lines = [line for log in logs for line in re.findall(crash, log.read_text(errors="replace"))]
     if lines and "ENFILADE_REPORTS" in os.environ:
-        pathlib.Path(os.environ["ENFILADE_REPORTS"], f"workers.{os.urandom(4).hex()}").write_text("\n".join(lines))
+        pathlib.Path(os.environ["ENFILADE_REPORTS"], f"logged.{os.urandom(4).hex()}").write_text("\n".join(lines))

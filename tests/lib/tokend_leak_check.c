@@ -1,12 +1,12 @@
 /* tokend_leak_check: looks for leaks in tokend's commands and workers, which leave through _exit.
  *
  * Only a build with AddressSanitizer links this file into enfilade-tokend, with the linker option --wrap=_exit. */
+#include <dlfcn.h>
 #include <openssl/crypto.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-__attribute__((visibility("default"))) const char *__lsan_default_suppressions(void);
 void __lsan_do_leak_check(void);
 void __lsan_ignore_object(const void *object);
 void __lsan_register_root_region(const void *start, size_t len);
@@ -31,10 +31,11 @@ __attribute__((constructor)) static void ignore_leak_of_softhsm(void)
     (void)CRYPTO_set_mem_functions(allocate, NULL, NULL);
 }
 
-/* What a PKCS#11 module has kept in its own variables is unreachable once the module is unloaded. */
-const char *__lsan_default_suppressions(void)
+/* What a PKCS#11 module has kept in its own variables would be unreachable if the module were unloaded. */
+__attribute__((visibility("default"))) int dlclose(void *handle)
 {
-    return "leak:<unknown module>\n";
+    (void)handle;
+    return 0;
 }
 
 /* OpenSSL's exit handler has not run, so its random generators are still in the secure heap, with pointers to

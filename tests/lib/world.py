@@ -330,7 +330,7 @@ class World:
         shutdown.stop_daemons(self.dir)
         if (self.net / "nodes").is_dir():
             self.localnet("kill")
-        shutdown.report_dead_workers(self.dir)
+        shutdown.report_logged_crashes(self.dir)
         if (self.dir / "tpm").is_dir():
             self.tool("deploy/examples/tpm", "stop", self.dir / "tpm")
         self.claim.close()

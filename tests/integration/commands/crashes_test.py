@@ -25,7 +25,10 @@ def open_after_fault(victim, fault):
     with testnet.Network("crashes", mirrors=False) as w:
         w.localnet("start", env={"LD_PRELOAD": str(world.SHIMS / "libplanted_faults.so")})
         assert w.enfilade("open", "unlock").out == testnet.SECRET
-        if fault != "none":
+        if fault == "store":
+            os.truncate(w.state("n1") / "store/data.mdb", 8192)
+            world.until(lambda: w.enfilade("open", "unlock") and not world.is_alive(w.pid("n1")), 30, "the node has read its store")
+        elif fault != "none":
             pid = w.pid("n1") if victim == "node" else w.token_pids("n1")[1]
             os.kill(pid, SIGNALS.get(fault) or signal.Signals[fault])
             world.until(lambda: not is_pending(pid) if fault == "leak" else not world.is_alive(pid), 10, "the fault has happened")
@@ -58,6 +61,9 @@ class Crashes(unittest.TestCase):
         said = self.run_test("node", "SIGABRT")
         self.assertIn(OPENED, said)
         self.assertRegex(said, r"CRASH: enfilade-node \(process \d+\) died of SIGABRT")
+
+    def test_a_node_crashes_inside_lmdb(self):
+        self.assertIn("CRASH: reading it crashed", self.run_test("node", "store"))
 
     def test_a_worker_dies(self):
         said = self.run_test("worker", "SIGSEGV")

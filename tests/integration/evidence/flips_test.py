@@ -2,6 +2,7 @@
 
     flips_test.py PROGRAM STRIDE [PART...]     every STRIDE-th bit; 1 is all of them
 """
+import os
 import random
 import re
 import sys
@@ -34,7 +35,7 @@ def main(program, stride, *only):
     cases = cases or [(name, folder({**made(name), **({"intermediate.pem": None} if name == "tpm2" else {})}), NOW) for name in every.FORMATS]
 
     # The first bit of each part is drawn before the selection, so that a part that runs alone gets the same changes.
-    seeded = random.Random(12)
+    seeded = random.Random(int(os.environ.get("ENFILADE_SEED", "1")))
     parts = [(f"{name}/{path.name}", path, at, seeded.randrange(int(stride))) for name, place, at in cases for path in sorted(place.iterdir())
              if not re.fullmatch(OTHERS, path.name) and (not only or path.name in only)]
 

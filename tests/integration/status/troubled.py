@@ -24,6 +24,7 @@ import copies
 import failing
 from fake_evidence import amd, every, jwt, pki
 from platform_page import ATTESTER, TEST_BIN, Attesting
+import shutdown
 import testnet
 import world
 
@@ -275,6 +276,7 @@ class Troubled:
     @contextlib.contextmanager
     def store_damaged(self, node):
         """While the node runs, all but LMDB's two meta pages become zero."""
+        shutdown.has_damaged_store = True
         with open(self.w.state(node) / "store/data.mdb", "r+b") as file:
             os.pwrite(file.fileno(), bytes(os.fstat(file.fileno()).st_size - 8192), 8192)
         yield

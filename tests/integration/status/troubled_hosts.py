@@ -7,6 +7,7 @@ import shutil
 
 import failing
 from founded import Administered
+import shutdown
 from troubled import SHIMS
 import world
 from world import until
@@ -139,6 +140,7 @@ class TroubledHosts:
         (self.w.dir / f"unplug-{node}").write_text("workloads")
 
     def overwrite(self, node, offset, data):
+        shutdown.has_damaged_store = True
         with open(self.store(node), "r+b") as file:
             os.pwrite(file.fileno(), data, offset)
 
@@ -155,6 +157,7 @@ class TroubledHosts:
         return max(notes, key=lambda note: int(re.search(rb"\n(?:generation|number): (\d+)", note)[1]))
 
     def damage_note(self, node, note, offset, data):
+        shutdown.has_damaged_store = True
         """Free pages may have further copies of the note, so it damages all."""
         content, start = self.store(node).read_bytes(), -1
         assert note in content, f"{node} does not store this note"
