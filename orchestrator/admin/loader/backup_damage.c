@@ -162,6 +162,13 @@ static void add_time(struct backup_damage *d, uint64_t saved_ms)
     d->saved_ms = max_u64(saved_ms, d->saved_ms);
 }
 
+/* Nobody could compare such a copy with a majority, and it may be of the very store whose backups have failed. */
+static bool is_of_survivor(const char *name)
+{
+    const char *suffix = strrchr(name, '.');
+    return suffix != NULL && str_equal(suffix, BACKUP_SURVIVOR_SUFFIX);
+}
+
 static void compare_with_list(struct search *s, struct backup_list list, const char *name, bool has_failed)
 {
     struct backup_damage *d = s->result;
@@ -177,7 +184,7 @@ static void compare_with_list(struct search *s, struct backup_list list, const c
         add_time(d, list.saved_ms);
     else
         s->has_unfinished = true;
-    if (list.has_caught_up && !has_failed)
+    if (list.has_caught_up && !has_failed && !is_of_survivor(name))
         s->working_ms = max_u64(s->working_ms, list.saved_ms);
 }
 

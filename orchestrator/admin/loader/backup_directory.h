@@ -33,6 +33,7 @@
 #define BACKUP_FAILED "failed-at"
 #define BACKUP_SET_ASIDE "set-aside"
 #define BACKUP_AS_OF "as-of"
+#define BACKUP_SURVIVOR_SUFFIX ".survivor" /* of the copy that `network restore` makes of a surviving node's store */
 
 /* A result other than 0 ends the iteration, and is returned. */
 typedef int (*backup_directory_visit)(void *arg, const char *path, const char *name, struct err *err);

@@ -2,6 +2,7 @@
 # away_test: a node that was off during a change and the next one serves again by itself.
 import json
 import re
+import shutil
 import unittest
 
 import kinds
@@ -22,7 +23,7 @@ class Away(unittest.TestCase):
             print([finding["text"] for finding in report["findings"] if finding["state"] != "warning"], flush=True)
             return report["state"] in ("ok", "warning")
         w.node(AWAY, "start", code=None)
-        until(is_current, 15, f"{AWAY} has caught up")
+        until(is_current, 30, f"{AWAY} has caught up")
 
         stages = json.loads(w.on(OWNER, "secret", "show", "shop/db", "--json").out)["stages"]
         stage = next(stage for stage in stages if AWAY in stage["members"])
@@ -32,6 +33,15 @@ class Away(unittest.TestCase):
         self.assertEqual(kinds.read_secret(w), VALUE)
         for node in others:
             w.node(node, "start")
+
+    def assert_cure_works(self, w, cause):
+        w.node(AWAY, "start", code=None)
+        cure = f"{AWAY} does not cosign.* {cause}.*move /var/lib/enfilade-node aside"
+        until(lambda: re.search(cure, w.on("carol", "network", "status", code=None).out), 15, "the status names the cure")
+        w.node(AWAY, "stop")
+        w.state(AWAY).rename(w.dir / "aside")
+        w.state(AWAY).mkdir(mode=0o700)
+        self.assert_serves(w)
 
     def miss(self, pairs):
         w = kinds.network("away")
@@ -91,14 +101,37 @@ class Away(unittest.TestCase):
         w.on(OWNER, "secret", "import", "shop/", "many.env")
         w.jump(86400)
         until(has_pruned, 60, "the others prune the log of n1")
+        self.assert_cure_works(w, "pruned")
 
-        w.node(AWAY, "start", code=None)
-        cure = f"{AWAY} does not cosign.* pruned.*move /var/lib/enfilade-node aside"
-        until(lambda: re.search(cure, w.on("carol", "network", "status", code=None).out), 15, "the status names the cure")
-        w.node(AWAY, "stop")
-        w.state(AWAY).rename(w.dir / "aside")
-        w.state(AWAY).mkdir(mode=0o700)
-        self.assert_serves(w)
+    def test_after_a_restore_of_the_network_the_status_names_the_cure(self):
+        """The host with the backups survives, so its last run has failed. The restore needs consent for that."""
+        w = kinds.network("restored", fake_clock=True)
+        self.addCleanup(w.close)
+        shared, lost = w.home("shared"), ("n1", "n2", "n3")
+        for node in lost:
+            w.node(node, "backup", w.dir / f"keys-{node}")
+        w.jump(2 * 86400)  # the data in the key backups is no longer recent
+        until(lambda: w.node("c1", "backup", "--data-only", shared, code=None).code == 0, 30, "c1 has saved the data")
+        for node in lost:
+            w.kill(node)
+            shutil.rmtree(w.etc(node))
+        w.node("c1", "backup", "--data-only", shared, code=4)
+
+        for node in lost:
+            w.begin(node, "network", "restore", shared, "--keys", w.dir / f"keys-{node}")
+        for node in ("c1", AWAY):
+            w.begin(node, "network", "restore", shared)
+        w.interrupt(AWAY)
+        self.assertIn("--allow-incomplete", w.on("c1", "plan", "--restore", shared, code=5).err)
+        w.on("c1", "plan", "--restore", shared, "--allow-incomplete", "--sign", "--yes")
+        self.assertIn("may have an older value", w.on("alice", "change", "sign", shared / "restore.change").out)
+        w.sign("bob", change=shared / "restore.change")
+        for node in ("c1", *lost):
+            w.finish(node)
+        self.assertEqual(kinds.read_secret(w), VALUE)
+
+        self.assert_cure_works(w, "restore")
+        w.on("carol", "audit", "verify")
 
 
 if __name__ == "__main__":

@@ -111,7 +111,7 @@ static int share_store(const struct host *h, const char *backups, struct err *er
     struct data_saved saved;
     if (!path_exists(h->state.text, "store"))
         return 0;
-    return data_save(h, "node.yaml", named_for_node(h, backups, ".survivor").text, &saved, err);
+    return data_save(h, "node.yaml", named_for_node(h, backups, BACKUP_SURVIVOR_SUFFIX).text, &saved, err);
 }
 
 /* This is also how an interrupted restore continues. By then the other nodes may be serving, and the backups may have
