@@ -33,7 +33,7 @@ class Refused(unittest.TestCase):
     def setUpClass(cls):
         cls.old, cls.older = releases.programs("0.5"), releases.programs("0.4")
         with mock.patch.object(founded, "BIN", cls.old), mock.patch.object(world, "BIN", cls.old):
-            w = cls.w = kinds.network("refused")
+            w = cls.w = kinds.network("refused", fake_clock=True)
             cls.addClassCleanup(w.close)
             cls.spare, cls.standby = kinds.new_workload(w), kinds.new_node(w, "c", "--status-key")
         for node in (*NODES, cls.standby):
@@ -42,13 +42,13 @@ class Refused(unittest.TestCase):
         w.kill(cls.standby, ["signer"])
         cls.status_key = serialization.load_pem_private_key((w.etc("c1") / "keys/status.pem").read_bytes(), None)
 
-    def start_signer(self, host, programs, **env):
+    def start_signer(self, host, programs, *options, key="keys/status.pem", **env):
         w, etc = self.w, self.w.etc(host)
         if w.running(host, "signer"):
             os.kill(w.pid(host, "signer"), signal.SIGTERM)  # it gives up its lease
             until(lambda: not w.running(host, "signer"), 30, "the signer stops")
         with open(etc / "enfilade-signer.log", "w", encoding="utf-8") as log:
-            process = subprocess.Popen([programs / "enfilade", "signer", "--config", etc / "operator.yaml", "--key", etc / "keys/status.pem"],
+            process = subprocess.Popen([programs / "enfilade", "signer", "--config", etc / "operator.yaml", "--key", etc / key, *options],
                                        env=w.env_of(host) | env, stderr=log)
         self.addClassCleanup(process.wait)
         self.addClassCleanup(process.kill)
@@ -104,13 +104,40 @@ class Refused(unittest.TestCase):
             self.assertRegex(w.on("c1", "document", "status", "--level", "6", code=3).err, fault)
         w.kill(self.standby, ["signer"])
 
-    def step_6_a_failed_change_can_be_cancelled(self):
+    def step_6_a_signer_whose_renewal_fails_holds_the_level_back(self):
+        """Its key is in an agent that forgets it."""
+        w, env = self.w, {"SSH_AUTH_SOCK": str(self.w.dir / "agent")}
+        agent = subprocess.Popen(["ssh-agent", "-D", "-a", env["SSH_AUTH_SOCK"]], stdout=subprocess.DEVNULL)
+        self.addCleanup(agent.wait)
+        self.addCleanup(agent.terminate)
+        until((w.dir / "agent").exists, 10, "the agent listens")
+        private = self.status_key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.OpenSSH, serialization.NoEncryption())
+        subprocess.run(["ssh-add", "-q", "-"], input=private, env=w.env | env, check=True)
+        (w.etc("c1") / "status.pub").write_bytes(subprocess.check_output(["ssh-add", "-L"], env=w.env | env))
+
+        self.start_signer("c1", world.BIN, "--status", "4m", key="status.pub", **env)
+        until(lambda: "active as" in w.log("c1", "signer") and not self.warns("the signer"), 30, "the signer works")
+        subprocess.run(["ssh-add", "-q", "-D"], env=w.env | env, check=True)
+        fault = f"{DOMAIN}/c1 reports a fault: cannot renew the status: .*agent"
+        until(lambda: w.jump(5) or self.warns(fault), 30, "the status warns")
+        self.assertRegex(w.on("c1", "document", "status", "--level", "6", code=3).err, fault)
+
+        w.on("c1", "document", "status")
+        self.start_signer("c1", world.BIN)
+        until(lambda: not self.warns("the signer"), 30, "the warning ends")
+
+    def step_7_a_failed_change_can_be_cancelled(self):
         w = self.w
         self.add_holder_in_vain()
         self.assertIn("cancellation is recorded", w.on("alice", "change", "cancel", w.planned, code=4).err)
         self.start_signer("c1", world.BIN)
         until(lambda: "has failed and was cancelled" in w.log("c1", "signer"), 30, "the signer leaves the change alone")
         self.assertEqual(json.loads(w.on("carol", "change", "show", w.planned, "--json").out)["state"], "cancelled")
+
+        w.jump(601)
+        self.assertIn("is cancelled", w.on("alice", "change", "cancel", w.planned).out)
+        w.describe("holders", w.described["owners"][0]["holders"].pop())
+        kinds.new_workload(w)  # the next change no longer waits
         w.on("c1", "document", "status", "--level", "6")
         self.assertEqual(kinds.read_secret(w), VALUE)
 
@@ -141,14 +168,14 @@ class Refused(unittest.TestCase):
         roster = next_version("roster", "alice", key_of(self.w, "alice"))
         return root, roster, next_version("status", "c1", self.status_key, name_both)
 
-    def step_7_a_good_document_is_not_stored_beside_a_refused_one(self):
+    def step_8_a_good_document_is_not_stored_beside_a_refused_one(self):
         with self.line(self.status_key) as line:
             until(lambda: not self.warns("lags behind"), 30, "n1 has the status")
             before = line.versions()
             self.assertEqual(line.publish(*self.bad_step(line)), ["threshold"] * 3)
             self.assertEqual(line.versions(), before)
 
-    def step_8_anybody_elses_status_is_accepted_and_nothing_opens_under_older_documents(self):
+    def step_9_anybody_elses_status_is_accepted_and_nothing_opens_under_older_documents(self):
         with self.line(key_of(self.w, "carol")) as line:
             self.assertEqual(line.publish(*self.bad_step(line)), ["ok", "threshold", "ok"])
         until(lambda: self.warns("the roster document held is version"), 30, "the nodes refuse workloads")
