@@ -65,6 +65,7 @@ class Backups(unittest.TestCase):
         self.t.change_secrets()
         self.assert_backup_fails("the store of c1 does not work")
         self.assertRegex(self.t.report()["text"], r"c1 .*store: only 0 MiB")
+        self.assertRegex(self.w.on("c1", "network", "status", "--local", code=UNAVAILABLE).out, "is not ready: .*only 0 MiB")
         self.assertEqual(self.w.on("c1", "plan", "--restore", self.t.shared, code=None).code, INCOMPLETE)
 
         self.t.disks["c1"].set()

@@ -117,8 +117,12 @@ class Intended(unittest.TestCase):
         self.assertEqual(["10.0.0.0/8" in stage for stage in drawn["tiers"]], [False, True], "each template is drawn")
 
     def step_6_a_workload_that_asks_no_node_does_not_exit_with_0(self):
-        for node in NODES:
+        for node in NODES[2:]:
             self.w.kill(node)
+        self.assertNotIn("standby", self.status(code=4), "without a majority, nobody knows which signer is active")
+        for node in NODES[:2]:
+            self.w.kill(node)
+        self.assertNotIn("backup.timer", self.status(code=4), "no node has said anything about backups")
         for options in ((), ("--json",), ("--watch",), ("--envelopes",), ("--all",)):
             with self.subTest(options):
                 self.w.on("web-1", "network", "status", *options, code=4, seconds=10)

@@ -30,7 +30,8 @@ static void print_row(const struct msg_status *s)
     if (s->ledger.len > 0 && !bytes_is(s->ledger, "ready"))
         printf("%-14s ledger %.*s\n", "", PRINTF_BYTES(s->ledger));
     if (s->refuses.len > 0)
-        printf("%-14s refuses every workload: %.*s\n", "", PRINTF_BYTES(s->refuses));
+        printf("%-14s %s: %.*s\n", "", bytes_is(s->role, "config") ? "is not ready" : "refuses every workload",
+               PRINTF_BYTES(s->refuses));
 }
 
 static void put_failure(struct json *j, const char *node, const struct err *err)

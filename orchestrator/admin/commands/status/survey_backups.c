@@ -87,6 +87,14 @@ static size_t write_names(const struct survey *s, size_t warning, struct buf *ou
     return count;
 }
 
+static bool has_any_report(const struct survey *s)
+{
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        if (n->status != NULL)
+            return true;
+    return false;
+}
+
 /* Below that level, the node with the timer may be of a release that reports no backups. */
 static const char *data_warning(const struct survey *s)
 {
@@ -101,7 +109,7 @@ static const char *data_warning(const struct survey *s)
 
 void survey_backups_find(struct survey *s)
 {
-    if (s->is_development)
+    if (s->is_development || !has_any_report(s))
         return;
     if (data_warning(s) != NULL)
         findings_add(s, SURVEY_WARNING, NULL, "%s", data_warning(s));

@@ -55,9 +55,11 @@ void survey_signer_write(const struct survey *s, struct buf *out)
     for (size_t i = 0; i < l.count; i++)
         if (bytes_is(l.at[i]->name, s->signer))
             buf_printf(out, " (release 0.%" PRIu64 ")", l.at[i]->level);
+
+    const char *state = s->signer[0] != '\0' ? "standby" : "connected";
     for (size_t i = 0; i < l.count; i++)
         if (!bytes_is(l.at[i]->name, s->signer))
-            buf_printf(out, "; standby: %.*s (release 0.%" PRIu64 ")", PRINTF_BYTES(l.at[i]->name), l.at[i]->level);
+            buf_printf(out, "; %s: %.*s (release 0.%" PRIu64 ")", state, PRINTF_BYTES(l.at[i]->name), l.at[i]->level);
 }
 
 void survey_signer_write_json(const struct survey *s, struct json *j)
