@@ -358,7 +358,7 @@ groups:
         annotations:
           summary: "The data backup of {{ $labels.instance }} is damaged or incomplete"
           description: >-
-            The last backup of the data on this host could not write or repair a file.
+            The last backup of the data on this host could not write or repair a file, or could not confirm that it has the current values.
           action: >-
             `journalctl -u enfilade-backup` names the cause, such as a full disk. Fix it, and run `systemctl start enfilade-backup`.
             `enfilade node backup --check` names the secrets concerned.
