@@ -21,10 +21,10 @@ class Init(unittest.TestCase):
 
     def test_a_new_network_has_the_newest_level_and_accepts_scripts_of_earlier_releases(self):
         self.init("new")
-        self.assertEqual(self.level("new"), 5)
-        for level in (2, 3, 4):
+        self.assertEqual(self.level("new"), 6)
+        for level in (2, 3, 4, 5):
             self.w.run("document", "status", "--network", "new", "--level", level)
-            self.assertEqual(self.level("new"), 5)
+            self.assertEqual(self.level("new"), 6)
         self.assertIn("cannot be lowered", self.w.run("document", "status", "--network", "new", "--level", 1, code=2).err)
 
     def test_the_root_names_each_owner_with_a_prefix(self):
