@@ -124,7 +124,7 @@ class Away(unittest.TestCase):
         w.interrupt(AWAY)
         self.assertIn("--allow-incomplete", w.on("c1", "plan", "--restore", shared, code=5).err)
         w.on("c1", "plan", "--restore", shared, "--allow-incomplete", "--sign", "--yes")
-        self.assertIn("may have an older value", w.on("alice", "change", "sign", shared / "restore.change").out)
+        self.assertIn("The backups are incomplete: the last backup failed", w.on("alice", "change", "sign", shared / "restore.change").out)
         w.sign("bob", change=shared / "restore.change")
         for node in ("c1", *lost):
             w.finish(node)
