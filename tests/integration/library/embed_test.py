@@ -154,7 +154,8 @@ class EmbedTest(unittest.TestCase):
             flags = subprocess.run(["pkg-config", "--cflags", "--libs", "enfilade"], check=True, capture_output=True, text=True,
                                    env={**os.environ, "PKG_CONFIG_PATH": str(pc.parent)}).stdout.split()
             program = pathlib.Path(folder) / "workload"
-            subprocess.run(["cc", "-Wall", "-Wextra", "-Werror", str(EXAMPLE), *flags, "-o", str(program)], check=True)
+            compiler = ["clang", "-fsanitize=address,undefined"] if world.IS_SANITIZED else ["cc"]
+            subprocess.run([*compiler, "-Wall", "-Wextra", "-Werror", str(EXAMPLE), *flags, "-o", str(program)], check=True)
             said = subprocess.run([str(program), str(self.w.config()), "unlock-db"], capture_output=True, text=True, timeout=120,
                                   env={**os.environ, "LD_LIBRARY_PATH": str(pc.parent.parent)})
         self.assertEqual((said.returncode, said.stderr, said.stdout.count("opened ")), (0, "", 2), said.stdout)

@@ -328,7 +328,9 @@ class Hosts(Case):
         self.assertEqual(self.host("threads"), ["0 wrong"])
 
     def test_pthread_cancel_in_an_observer(self):
-        self.assertEqual(self.host("cancelled"), ["cancelled ok"])
+        """A cancelled thread leaves ASan's marks on its stack, which ASan takes for an overflow when it removes the thread's signal stack."""
+        options = os.environ.get("ASAN_OPTIONS", "") + ":use_sigaltstack=0"
+        self.assertEqual(self.host("cancelled", ASAN_OPTIONS=options), ["cancelled ok"])
 
     def test_longjmp_out_of_an_observer(self):
         self.assertEqual(self.host("jumped"), ["ok"])

@@ -4,7 +4,7 @@ enf_test(load.many_envelopes PYTHON many_envelopes_test.py ARGS $<IF:$<BOOL:${LO
          TIMEOUT 1800 ENV ${SHIFT})
 enf_test(load.many_envelopes_commands PYTHON many_envelopes_commands_test.py TIMEOUT 1800 ENV ${SHIFT})
 enf_test(load.owner_quota PYTHON owner_quota_test.py TIMEOUT 1800 ENV ${SHIFT})
-enf_test(load.visit_costs PYTHON visit_costs_test.py TIMEOUT 600)
+enf_test(load.visit_costs PYTHON visit_costs_test.py UNSANITIZED TIMEOUT 600)
 enf_test(load.open_costs PYTHON open_costs_test.py TIMEOUT 600
          ENV ${SHIFT} ENFILADE_TALLY_LIBRARY=$<TARGET_FILE:count_handshakes> ENFILADE_WALKER=$<TARGET_FILE:warm_walks>)
 enf_test(load.many_replicas PYTHON many_replicas_test.py TIMEOUT 900
