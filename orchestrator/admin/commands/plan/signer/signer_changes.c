@@ -99,6 +99,11 @@ static int apply_phase(struct signer_changes *c, struct remote *r, const struct 
     return rc;
 }
 
+static bool has_failed_and_is_cancelled(const struct pending_change *p)
+{
+    return p->progress.state == CHANGE_CANCELLED && p->result[0] != '\0';
+}
+
 /* Tries a claimed change alone, and otherwise those that are half applied before those that are ready. A change that
  * fails or waits does not hold up the others. Returns the first error. */
 static int apply_next(struct signer_changes *c, struct remote *r, const struct change_pending *pending, bool is_active,
@@ -110,13 +115,13 @@ static int apply_next(struct signer_changes *c, struct remote *r, const struct c
     TRY(change_claim_find(r, pending, &claimed, err));
     c->is_resting = clock_system_monotonic_ms() < c->next_check_ms;
 
-    /* Each further attempt would renew the claim, so that the cancellation would never take effect. */
-    if (claimed != NULL && claimed->progress.state == CHANGE_CANCELLED && claimed->result[0] != '\0')
-        return err_set(err, ERR_BUSY, "change %s has failed and was cancelled; other changes wait for up to %u minutes",
-                       claimed->change->id, CHANGE_CLAIM_HOLD_MS / 60000u);
-
     for (size_t n = 0; n < 2 * pending->count; n++) {
         const struct pending_change *p = &pending->at[n % pending->count];
+        if (has_failed_and_is_cancelled(p) && p == claimed) /* each further attempt would renew the claim */
+            return err_set(err, ERR_BUSY,
+                           "change %s has failed and was cancelled; other changes wait for up to %u minutes",
+                           p->change->id, CHANGE_CLAIM_HOLD_MS / 60000u);
+
         struct change_progress progress = p == claimed ? change_progress_of(&p->signatures, r->shelf) : p->progress;
         struct err later = {.code = 0};
         if (progress.state != order[n / pending->count] || (claimed != NULL && p != claimed))
