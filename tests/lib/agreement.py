@@ -5,10 +5,11 @@ from world import Late, until
 
 
 def disagreements(report, has_signer):
-    """Takes the output of `network status --json`. Nodes that are off or revoked do not count."""
+    """Takes the output of `network status --json`. Nodes that are off or revoked do not count, and a lease may need the latter."""
     found = [f"{node['node']} is {node['documents_state']}: {node['documents_difference']}" for node in report["nodes"]
              if node["reachable"] and node["state"] != "revoked" and node["documents_state"] in ("behind", "different")]
-    return found + ["no signer has the lease"] * (has_signer and not report["signer"])
+    needs_lease = has_signer and not any(node["state"] == "revoked" and node["reachable"] for node in report["nodes"])
+    return found + ["no signer has the lease"] * (needs_lease and not report["signer"])
 
 
 def wait(network_status, has_signer):

@@ -46,13 +46,22 @@ def stop(pids):
                 raise AssertionError(f"process {pid} did not stop within {LIMIT_S} s of SIGTERM")
 
 
+def sees_same_directory(process, directory):
+    """Several tests unpack an archive at the same path, each in its own mount namespace."""
+    try:
+        return os.path.samefile(f"{process}/root{directory}", directory)
+    except PermissionError:  # Only root has such namespaces.
+        return True
+
+
 def our_programs(directory):
     """Returns {pid: (name, parent)} for those whose command line names the directory."""
     found = {}
     for process in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             name, parent = re.match(r"\d+ \((.*)\) \S (\d+)", (process / "stat").read_text(errors="replace"), re.S).groups()
-            if name.startswith("enfilade") and os.fsencode(directory) in (process / "cmdline").read_bytes():
+            names_it = name.startswith("enfilade") and os.fsencode(directory) in (process / "cmdline").read_bytes()
+            if names_it and sees_same_directory(process, directory):
                 found[int(process.name)] = name, int(parent)
     return found
 
