@@ -776,8 +776,9 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
         lift(&d->status, &c->lifted[i]);
     for (size_t i = 0; i < c->lifted_node_count; i++)
         lift_node(&d->status, c->lifted_nodes[i]);
-    if (c->lift_revocations && c->level == LEVEL_NEWEST) /* a stolen key may have named a level that does not exist */
-        d->status.level = LEVEL_NEWEST;
+    const bool is_unknown_level = d->status.level > LEVEL_NEWEST; /* a stolen key may have named it */
+    if (c->lift_revocations && is_unknown_level && c->level >= LEVEL_FLOOR)
+        d->status.level = c->level;
 
     if (last != NULL) {
         if (cannot_wait(c))

@@ -383,7 +383,7 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct given, changes.lift_halts, "lift-halts", "Remove all halts."),
     OPTION_FLAG(struct given, changes.lift_revocations, "lift-revocations",
                 "Remove all revocations. In a connected network, also drop the entries for documents that the nodes do "
-                "not have, and with --level 5 correct a level that does not exist. Only a thief of the status key "
+                "not have, and with --level correct a level that does not exist. Only a thief of the status key "
                 "would sign either."),
     OPTION_LIST(struct given, lifted, "lift-withdrawal", "NAME",
                 "Remove the withdrawal of a secret, of an envelope's id, or with '*' of all."),
