@@ -40,7 +40,6 @@ class Network(machines.Site):
         self.invitation = self.change = self.opened = ""
         self.printed = {}  # by machine and command
         self.follow_page()
-        self.await_agreement("alice")
 
     def follow_page(self):
         for name, line in steps():
@@ -51,6 +50,7 @@ class Network(machines.Site):
                 self.files += 1
             else:
                 self.follow(self.machines.get(name) or self.add(name, ADDRESSES.get(name, 100 + len(self.machines))), line)
+        self.await_agreement("alice")
 
     def follow(self, machine, line):
         self.commands.append(line)
