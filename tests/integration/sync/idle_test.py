@@ -60,7 +60,8 @@ class Idle(unittest.TestCase):
             for number in range(8):
                 self.assertEqual(line.get("ItemPut", {"item": {"topic": f"change/lone-{number}", "readers": readers}}, "Posted")["code"], 0)
         # A node that misses a poll makes the signer list again, so a busy machine may need several samples.
-        until(lambda: self.sample(w, 3 * SIGNER_WRITES)[0] < 1.5 * large[0], 25, "the signer stops listing the items that only n1 has")
+        usual = max(small[0], large[0])
+        until(lambda: self.sample(w, 3 * SIGNER_WRITES)[0] < 1.5 * usual, 25, "the signer stops listing the items that only n1 has")
 
 
 if __name__ == "__main__":

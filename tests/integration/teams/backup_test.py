@@ -25,7 +25,7 @@ class Backup(unittest.TestCase):
             self.assertEqual(check()["secrets"], 1)
 
         w.plan_removal("frank")
-        w.put("frank", "shop/late", "late")
+        w.put("frank", "shop/late", "late", "--allow-outage")
         w.sign("alice", "bob")
         w.settle()
         until(lambda: w.listed("c1", set_aside=1), 20, "c1 has set the version aside")

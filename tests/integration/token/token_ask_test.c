@@ -122,10 +122,21 @@ static void test_killed_workers(void **state)
     assert_true(l.kills >= 2);
 }
 
+static bool are_replaced(const pid_t *before, size_t before_count)
+{
+    pid_t after[8];
+    const size_t count = token_world_workers(&world, after, 8);
+    unsigned kept = 0;
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < before_count; k++)
+            kept += after[i] == before[k];
+    return count >= 2 && kept < 2;
+}
+
 static void test_recycling(void **state)
 {
     (void)state;
-    pid_t before[8], after[8];
+    pid_t before[8];
     struct world_request r;
     int fd = case_dial("");
     token_world_request(&world, &r);
@@ -138,12 +149,9 @@ static void test_recycling(void **state)
         assert_int_equal(reply->type, MESSAGE_TOKEN_PUBLIC);
         message_free(reply);
     }
-    size_t m = token_world_workers(&world, after, 8);
-    unsigned kept = 0;
-    for (size_t i = 0; i < m; i++)
-        for (size_t k = 0; k < n; k++)
-            kept += after[i] == before[k];
-    assert_true(m >= 2 && kept < 2);
+    for (unsigned i = 0; i < 3000 && !are_replaced(before, n); i++) /* a sanitized worker first looks for leaks */
+        uv_sleep(10);
+    assert_true(are_replaced(before, n));
     (void)close(fd);
 }
 

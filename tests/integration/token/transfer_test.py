@@ -429,6 +429,7 @@ class Rules(Tokens):
     # ---- where the shares are afterwards
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can read the memory of a tokend")
+    @unittest.skipIf(world.IS_SANITIZED, "this checks wiping, and a sanitizer maps terabytes")
     def test_no_share_is_left_in_memory_files_or_traffic(self):
         successor = Party("n9")
         r = self.rebuilding(successor=successor)
