@@ -20,9 +20,17 @@ HSM_NODES = ("n1", "n2", "n3", "n4")
 
 
 class TwoPrefixes(TeamNodes):
+    """Frank begins as the sole owner of both, because a new team would get Heidi's key as its first key."""
+
     def connect_holders(self):
         super().connect_holders()
-        self.described["owners"].append({"prefix": "hr/", "holder": "frank"})
+        self.later_team = self.team
+        self.described["owners"] = [{"prefix": prefix, "holder": "frank"} for prefix in ("shop/", "hr/")]
+
+    def first_change(self):
+        super().first_change()
+        self.described["owners"][0] = self.later_team
+        self.change("frank", "alice", "bob", planner="alice")
 
 
 def row(note, number_key):
