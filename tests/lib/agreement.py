@@ -8,7 +8,7 @@ def disagreements(report, has_signer):
     """Takes the output of `network status --json`. Nodes that are off or revoked do not count, and a lease may need the latter."""
     found = [f"{node['node']} is {node['documents_state']}: {node['documents_difference']}" for node in report["nodes"]
              if node["reachable"] and node["state"] != "revoked" and node["documents_state"] in ("behind", "different")]
-    needs_lease = has_signer and not any(node["state"] == "revoked" and node["reachable"] for node in report["nodes"])
+    needs_lease = has_signer and not any(node["state"] == "revoked" for node in report["nodes"])
     return found + ["no signer has the lease"] * (needs_lease and not report["signer"])
 
 
