@@ -6,7 +6,9 @@ endforeach()
 if(BUILDS) # these need the mutants that tests/run builds
   enf_test(attack.skip PYTHON attack_skip.py LABELS attack TIMEOUT 360 ENV ${env})
   enf_test(attack.operating PYTHON attack_operating.py LABELS attack TIMEOUT 600 ENV ${env} ${SHIFT})
-  enf_test(attack.mutants PYTHON attack_mutants.py UNSANITIZED LABELS attack TIMEOUT 900 ENV ${env} PROPERTIES COST 400)
+  # Without the defence ORDER, an attack crashes the node.
+  enf_test(attack.mutants PYTHON attack_mutants.py UNSANITIZED LABELS attack TIMEOUT 900 ENV ${env} ENFILADE_EXPECTED_CRASH=SIGSEGV
+           PROPERTIES COST 400)
 endif()
 enf_test(attack.access PYTHON attack_access.py LABELS attack TIMEOUT 300)
 enf_test(attack.batch PYTHON attack_batch.py LABELS attack TIMEOUT 300 ENV ${env})
