@@ -7,6 +7,8 @@ import re
 import select
 import signal
 
+import wording
+
 IS_ORDERLY = "ENFILADE_SANITIZE" in os.environ or "ENFILADE_COVERAGE" in os.environ
 LIMIT_S = 120
 CRASH_SIGNALS = ("SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV", "SIGSYS", "SIGTRAP")
@@ -85,7 +87,7 @@ def report_logged_crashes(directory):
     expected = os.environ.get("ENFILADE_EXPECTED_CRASH", "").split(",")
     numbers = "|".join(str(int(signal.Signals[name])) for name in CRASH_SIGNALS if name not in expected)
     logs = [pathlib.Path(parent, name) for parent, _, names in os.walk(directory) for name in names if name.endswith(("tokend.log", "node.log"))]
-    crash = rf"worker \d+ died \(signal (?:{numbers})\)" + ("" if has_damaged_store else "|reading it crashed")
+    crash = rf"worker \d+ died \(signal (?:{numbers})\)" + ("" if has_damaged_store else f"|{wording.STORE_CRASHED}")
     lines = [line for log in logs for line in re.findall(crash, log.read_text(errors="replace"))]
     if lines and "ENFILADE_REPORTS" in os.environ:
         pathlib.Path(os.environ["ENFILADE_REPORTS"], f"logged.{os.urandom(4).hex()}").write_text("\n".join(lines))

@@ -119,6 +119,10 @@ class Linking(installation.Installed):
             must(*installation.GIT, "archive", "-o", sources / "tar", releases.COMMITS[release], "common", "proto", "orchestrator",
                  "deploy/examples/workload.c")
             must("tar", "-xf", "tar", cwd=sources)
+            if (sources / "proto/message_structs.cmake").exists():  # From 0.5 on, CMake generates a header.
+                (sources / "generate.cmake").write_text("cmake_minimum_required(VERSION 3.18)\ninclude(proto/message_structs.cmake)\n"
+                                                        "enf_message_structs(proto/enfilade.proto proto/message_structs.h)\n")
+                must("cmake", "-P", "generate.cmake", cwd=sources)
         return sources
 
     def library_of(self, release, name, version_script=None, edit=("", "")):

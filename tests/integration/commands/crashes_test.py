@@ -9,6 +9,7 @@ import unittest
 
 import machines
 import testnet
+import wording
 import world
 
 CRASHED = 70
@@ -63,7 +64,7 @@ class Crashes(unittest.TestCase):
         self.assertRegex(said, r"CRASH: enfilade-node \(process \d+\) died of SIGABRT")
 
     def test_a_node_crashes_inside_lmdb(self):
-        self.assertIn("CRASH: reading it crashed", self.run_test("node", "store"))
+        self.assertIn(f"CRASH: {wording.STORE_CRASHED}", self.run_test("node", "store"))
 
     def test_a_worker_dies(self):
         said = self.run_test("worker", "SIGSEGV")
