@@ -8,7 +8,7 @@
 #include <string.h>
 
 void __lsan_do_leak_check(void);
-void __lsan_ignore_object(const void *object);
+void __lsan_ignore_object(void *object);
 void __lsan_register_root_region(const void *start, size_t len);
 _Noreturn void __real__exit(int status);
 __attribute__((visibility("hidden"))) _Noreturn void __wrap__exit(int status);
