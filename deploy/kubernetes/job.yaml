@@ -37,7 +37,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: enfilade
-          image: registry.example/enfilade:0.6
+          image: registry.example/enfilade:0.7
           args:
             - run
             - --write-to=/run/enfilade/secrets

@@ -36,7 +36,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: enfilade
-          image: registry.example/enfilade:0.6
+          image: registry.example/enfilade:0.7
           restartPolicy: Always
           args:
             - run
