@@ -10,7 +10,7 @@ all:
       vars: {ansible_become: true}
       hosts:
         n1: {address: "10.0.0.11:7600", region: west, operator: alice}
-        n2: {address: "10.0.0.12:7600", region: east, operator: bob}
+        n2: {address: "10.0.0.12:7600", region: east, operator: bob, standby_signer: true}
         n3: {address: "10.0.0.13:7600", region: north, operator: carol}
         n4: {address: "10.0.0.14:7600", region: south, operator: frank}
     administrators:

@@ -20,6 +20,7 @@
     - name: Let nodes, people and workloads ask to join
       command: >-
         {% if 'nodes' in group_names %} enfilade node join {{ inventory_hostname }} {{ invitation }} {{ place }} --wait 0 {{ options }}
+        {{ '--status-key' if standby_signer | default(false) else '' }}
         {% elif 'workloads' in group_names %} {{ enroll }} --wait 0
         {% else %} enfilade connect {{ invitation }} --name {{ inventory_hostname }} --json {% endif %}
       register: request

@@ -86,7 +86,7 @@ class Setup(unittest.TestCase):
 
     def test_each_signer_reads_at_most_60_lines_with_every_key_and_fingerprint(self):
         compared = re.findall(r"(?:key|fingerprint): (\S+)\}", self.net.described)
-        self.assertEqual(len(compared), 12)
+        self.assertEqual(len(compared), 13)
         shown = {name: text for (name, line), text in self.net.printed.items() if re.match("enfilade (plan|change sign) ", line)}
         self.assertEqual(set(shown), {"c1", "alice", "bob", "frank"})
         for name, text in shown.items():
@@ -104,7 +104,7 @@ class Setup(unittest.TestCase):
         exported = self.net.do("carol", "plan --export").out
         for role in ("root", "roster", "inventory", "policy"):
             self.assertIn(f"{role}: {{threshold: 2, holders: [alice, bob, carol]}}", exported)
-        self.assertIn("status: {threshold: 1, holders: [c1]}", exported)
+        self.assertIn("status: {threshold: 1, holders: [c1, n2]}", exported)
 
     def test_each_step_can_be_repeated_without_effect(self):
         for name, line in setup_page.steps():
@@ -128,6 +128,14 @@ class Setup(unittest.TestCase):
         self.assertEqual(len({digest for _, digest, _ in keys}), len(keys), keys)
         self.assertEqual([path for _, _, path in keys if "founding" in path], [])
 
+    def test_only_root_can_read_the_standby_key(self):
+        read = "cat /etc/enfilade/keys/status.pem"
+        self.assertIn("PRIVATE KEY", self.net["n2"].run(read).out)
+        for program in ("enfilade-node", "enfilade-tokend"):
+            self.net["n2"].run(f"pgrep -u {program} -f '{program} run'")
+            refused = self.net["n2"].run(f"setpriv --reuid {program} --regid enfilade --init-groups {read}", code=1)
+            self.assertIn("Permission denied", refused.err)
+
     def test_a_new_value_and_a_new_secret_take_one_command_each(self):
         self.net.do("frank", "secret put shop/mail", stdin=b"one")
         self.assertEqual(self.net.opens(name="shop/mail").out, "one")
@@ -135,7 +143,7 @@ class Setup(unittest.TestCase):
         self.assertEqual(self.net.opens(name="shop/mail").out, "two")
 
     def test_the_network_can_be_checked_from_anywhere(self):
-        for name in ("carol", "frank", "c1", "n3"):
+        for name in ("carol", "frank", "c1", "n2", "n3"):
             with self.subTest(name):
                 shown = self.net.do(name, "network status").out
                 for node in setup_page.ADDRESSES:

@@ -15,8 +15,8 @@ static int check_options(const struct node_command *o, struct err *err)
         return err_set(err, ERR_USAGE, "--root-hash and --out cannot be combined with an INVITATION");
     if (o->role != NULL && !str_equal(o->role, "hsm") && !str_equal(o->role, "config"))
         return err_set(err, ERR_USAGE, "--role must be hsm or config");
-    if (o->status_key && (o->invitation == NULL || !bytes_is(bytes_str(o->role), "config")))
-        return err_set(err, ERR_USAGE, "--status-key needs an INVITATION and --role config");
+    if (o->status_key && o->invitation == NULL)
+        return err_set(err, ERR_USAGE, "--status-key needs an INVITATION");
     return cli_value(text_name(o->word, "the node's name", err), err);
 }
 
@@ -143,7 +143,7 @@ static const struct command_option options[] = {
     HOST_LABEL_ROWS,
     OPTION_TEXT(struct node_command, role, "role", "ROLE", "hsm (the default), or config for a configuration server."),
     OPTION_FLAG(struct node_command, status_key, "status-key",
-                "For a configuration server: also generate a status key, and run a standby signer."),
+                "Also generate a status key that only root can read, and run a standby signer."),
     OPTION_TEXT(struct node_command, vendor, "vendor", "NAME", "The vendor of the HSM. The default is softhsm."),
     OPTION_FLAG(struct node_command, post_quantum, "post-quantum",
                 "Also generate a key for post-quantum sealing. This needs OpenSSL 3.5 or later."),
