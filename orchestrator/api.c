@@ -44,6 +44,33 @@ static int open_handle(const char *config_path, struct enf **ret, struct err *er
     return 0;
 }
 
+struct opening {
+    const char *config_path;
+    struct enf **ret;
+    struct err *err;
+    int rc;
+};
+
+static void *run_opening(void *arg)
+{
+    struct opening *o = arg;
+    o->rc = open_handle(o->config_path, o->ret, o->err);
+    return NULL;
+}
+
+/* Reading documents and keys clears OpenSSL's error queue, and fetches algorithms from its default library context.
+ * Both are per thread, and the caller's belong to the program. If no thread can be started, requests will say so. */
+static int open_on_own_thread(const char *config_path, struct enf **ret, struct err *err)
+{
+    struct opening o = {.config_path = config_path, .ret = ret, .err = err};
+    pthread_t thread;
+    if (!process_start_thread(run_opening, &o, &thread))
+        return open_handle(config_path, ret, err);
+
+    (void)pthread_join(thread, NULL);
+    return o.rc;
+}
+
 int enf_open(const char *config_path, struct enf **ret)
 {
     int state;
@@ -51,7 +78,7 @@ int enf_open(const char *config_path, struct enf **ret)
     if (config_path == NULL || ret == NULL)
         return err_set(&early, ERR_USAGE, "enf_open: an argument is NULL");
     (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &state);
-    int rc = open_handle(config_path, ret, &early);
+    int rc = open_on_own_thread(config_path, ret, &early);
     (void)pthread_setcancelstate(state, NULL);
     if (rc != 0 && early.code == 0)
         err_set(&early, rc, "%s", err_advice_text(rc));

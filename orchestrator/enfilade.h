@@ -25,17 +25,23 @@
  *
  * The library's threads. A `struct enf` starts one thread for each walk that runs at the same time as others, up to
  * 64, and keeps them until enf_close. Each starts a second one when a policy requires evidence, and a short-lived
- * third one to resolve a host name. These threads block all signals, so a closed connection raises no SIGPIPE, and
- * they never call your code. A thread that hangs in a driver is abandoned. Each walk's thread opens its own
- * connections, and reads the documents and the device's key again. If your program has lost access to those files,
- * its requests wait for one another. An attester of kind `command` runs as a child process. If your program reaps all
- * children, the library cannot see its exit code, and sends whatever it wrote.
+ * third one to resolve a host name. enf_open reads its files on a short-lived thread too. These threads block all
+ * signals, so a closed connection raises no SIGPIPE, and they never call your code. A thread that hangs in a driver is
+ * abandoned. Each walk's thread opens its own connections, and reads the documents and the device's key again. If your
+ * program has lost access to those files, its requests wait for one another. An attester of kind `command` runs as a
+ * child process. If your program reaps all children, the library cannot see its exit code, and sends whatever it wrote.
  *
  * The process. It should be allowed to lock 8 MiB (ulimit -l, LimitMEMLOCK=). 64 KiB is enough for short secrets. A
  * successful enf_open permanently disables core dumps and ptrace. enf_setup changes both of these. If descriptor 0, 1
  * or 2 is closed, it is opened on /dev/null so that no connection gets its number. Reading from 0 and writing to 1 and
  * 2 then still fail. If an attester is configured and TSS2_LOG is unset, it is set to "all+NONE", because tpm2-tss
- * would otherwise write to stderr.
+ * would otherwise write to stderr. ENFILADE_ALLOW_SWAP=1 in the environment has the effect of ENF_ALLOW_SWAP.
+ *
+ * OpenSSL. The library puts no limit on your own use of it, and leaves your threads' error queues alone. It uses the
+ * default library context, so configure that before enf_open. Values, shares and data keys are in the library's own
+ * locked memory, or opening fails. What OpenSSL holds is wiped after use, but is neither locked nor omitted from core
+ * dumps: the device's private key, the key pair of a walk, which decrypts its shares, TLS keys, random generators, and
+ * the working copies of a hash, key derivation or decryption. See ENF_ALLOW_SECURE_HEAP.
  *
  * fork. Handles and requests belong to the parent. In a child, calls on them return ENF_ERR_USAGE, and closing or
  * freeing them does nothing. The child must call enf_open itself, which fails only if a walk, or a check of a
@@ -73,8 +79,11 @@ ENF_API int enf_version(void);
 /* ---- The process. Since 0.2 */
 
 #define ENF_ALLOW_DEBUGGERS 1u  /* keep ptrace and /proc/PID, but still disable core dumps */
-#define ENF_ALLOW_CORE_DUMPS 2u /* keep core dumps too; they omit secrets, but not your copies of them */
+#define ENF_ALLOW_CORE_DUMPS 2u /* keep core dumps too; they omit secrets, but not your copies or OpenSSL's keys */
 #define ENF_ALLOW_SWAP 4u       /* continue if memory cannot be locked; secrets may then be written to swap */
+/* Keep secrets in OpenSSL's secure heap, and start it unless you have. That also locks OpenSSL's private keys and
+ * random generators. Your own use of OpenSSL then shares that heap, and fails when it is full. Since 0.7. */
+#define ENF_ALLOW_SECURE_HEAP 8u
 
 /* Optional. Call it before the first enf_open, or it fails with ENF_ERR_USAGE. enf_error(NULL) says why it failed.
  *

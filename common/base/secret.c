@@ -1,24 +1,24 @@
 /* secret: locked, undumpable, wiped memory. */
 #include "common/base/secret.h"
+#include "common/base/locked_heap.h"
 #include "common/base/mutant.h"
 #include <errno.h>
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
-#define HEAP_MIN 32u
 #define HEAP_SPARE (384u * 1024u) /* what a walk needs */
 #define APART_MIN 4096u
 #define SMALL_HEAP_ITEM_MAX 1000u
 #define KIB 1024u
 #define MIB (1024u * 1024u)
-#define OR_SWAP ", or accept that secrets may be swapped out (--allow-swap, or ENF_ALLOW_SWAP in a program)"
 
 struct secret {
     uint32_t len;
@@ -26,34 +26,28 @@ struct secret {
     uint8_t bytes[];
 };
 
+static const struct locked_heap *_Atomic chosen;
 static _Atomic size_t heap_bytes;
 static _Atomic pid_t locked_in; /* the process in which the heap is locked */
 static atomic_bool swaps;
 
-/* Where the memory cannot be locked there is a heap all the same, which can be swapped out. */
-static void make_heap(void)
+void secret_choose_heap(const struct locked_heap *wanted)
 {
-    if (CRYPTO_secure_malloc_initialized() /* by the program that we are part of: its choice */
-        || CRYPTO_secure_malloc_init(heap_bytes, HEAP_MIN) == 1)
-        locked_in = getpid();
+    const struct locked_heap *none = NULL;
+    (void)atomic_compare_exchange_strong(&chosen, &none, wanted);
 }
 
-/* OpenSSL does not say where its heap is, but it says of any address whether it is inside. */
-static bool lock_heap(void)
+static const struct locked_heap *heap(void)
 {
-    size_t page = (size_t)sysconf(_SC_PAGESIZE);
-    uint8_t *inside = OPENSSL_secure_malloc(1);
-    bool ok = inside != NULL && CRYPTO_secure_allocated(inside);
-    if (ok) {
-        uint8_t *from = inside - (uintptr_t)inside % page, *to = from + page;
-        while (CRYPTO_secure_allocated(from - page))
-            from -= page;
-        while (CRYPTO_secure_allocated(to))
-            to += page;
-        ok = mlock2(from, (size_t)(to - from), MLOCK_ONFAULT) == 0;
-    }
-    OPENSSL_secure_free(inside);
-    return ok;
+    const struct locked_heap *h = chosen;
+    return h != NULL ? h : &locked_heap_openssl;
+}
+
+static void make_heap(void)
+{
+    secret_choose_heap(&locked_heap_openssl);
+    if (heap()->start(heap_bytes))
+        locked_in = getpid();
 }
 
 static bool can_lock(size_t bytes)
@@ -90,16 +84,18 @@ int secret_heap(size_t bytes, bool may_swap, struct err *err)
     if (heap_bytes == 0)
         (void)atomic_compare_exchange_strong(&heap_bytes, &none, bytes != 0 ? bytes : heap_that_fits());
     (void)pthread_once(&once, make_heap);
-    if (locked_in != getpid() && lock_heap())
+    if (locked_in != getpid() && heap()->lock())
         locked_in = getpid();
-    if (locked_in == getpid() || (swaps && CRYPTO_secure_malloc_initialized()))
+    if (locked_in == getpid() || (swaps && heap()->is_started()))
         return 0;
     bool is_small = 2 * heap_bytes < MIB;
+    char or_swap[128] = "";
+    if (bytes == 0)
+        (void)snprintf(or_swap, sizeof(or_swap), SECRET_OR_SWAP, secret_swap_option());
     return err_set(err, ERR_INTERNAL,
                    "cannot lock %zu bytes of memory for secrets: raise the limit of locked memory "
                    "(LimitMEMLOCK= in systemd, ulimit -l) to at least %zu %s%s",
-                   (size_t)heap_bytes, 2 * heap_bytes / (is_small ? KIB : MIB), is_small ? "KiB" : "MiB",
-                   bytes == 0 ? OR_SWAP : "");
+                   (size_t)heap_bytes, 2 * heap_bytes / (is_small ? KIB : MIB), is_small ? "KiB" : "MiB", or_swap);
 }
 
 size_t secret_heap_size(void)
@@ -107,12 +103,27 @@ size_t secret_heap_size(void)
     return heap_bytes;
 }
 
+const char *secret_swap_option(void)
+{
+    return heap()->swap_option;
+}
+
+void *secret_scratch_new(size_t bytes)
+{
+    return heap()->alloc(bytes);
+}
+
+void secret_scratch_free(void *p, size_t bytes)
+{
+    heap()->free(p, bytes);
+}
+
 int secret_fault(size_t len, struct err *err)
 {
     return err_set(err, ERR_NOMEM,
                    "no locked memory is left for %zu bytes of a secret: raise the limit of locked memory "
-                   "(LimitMEMLOCK= in systemd, ulimit -l) to 8 MiB" OR_SWAP,
-                   len);
+                   "(LimitMEMLOCK= in systemd, ulimit -l) to 8 MiB" SECRET_OR_SWAP,
+                   len, secret_swap_option());
 }
 
 /* Gramine has no prctl. It has no ptrace and no core dumps either, and the host cannot read an enclave's memory. */
@@ -159,7 +170,7 @@ static int new_in_own_pages(size_t len, struct secret **ret_secret)
 
 static int new_in_heap(size_t len, struct secret **ret_secret)
 {
-    struct secret *s = OPENSSL_secure_zalloc(sizeof(*s) + len);
+    struct secret *s = heap()->alloc(sizeof(*s) + len);
     if (s == NULL)
         return ERR_NOMEM;
     s->len = (uint32_t)len;
@@ -173,11 +184,11 @@ int secret_new_apart(size_t len, struct secret **ret_secret)
         return secret_new(len, ret_secret);
     if (new_in_own_pages(len, ret_secret) == 0)
         return 0;
-    /* the heap rounds up to a power of two */
-    return CRYPTO_secure_used() + 2 * len + HEAP_SPARE <= heap_bytes ? new_in_heap(len, ret_secret) : ERR_NOMEM;
+    /* OpenSSL's heap rounds up to a power of two */
+    return heap()->used_bytes() + 2 * len + HEAP_SPARE <= heap_bytes ? new_in_heap(len, ret_secret) : ERR_NOMEM;
 }
 
-/* A small heap is kept free for keys, which OpenSSL can put nowhere else. */
+/* A small heap is kept free for keys, which are too short for pages of their own. */
 int secret_new(size_t len, struct secret **ret_secret)
 {
     bool is_heap_small = heap_bytes != 0 && heap_bytes < HEAP_SPARE;
@@ -224,7 +235,7 @@ void secret_free(struct secret *s)
         wipe(s, bytes);
         (void)munmap(s, bytes);
     } else {
-        OPENSSL_secure_clear_free(s, bytes);
+        heap()->free(s, bytes);
     }
 }
 

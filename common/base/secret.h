@@ -1,6 +1,6 @@
 /* secret: memory for keys, shares, tags and secrets: locked, excluded from dumps, wiped on free.
  *
- * Backed by OpenSSL's secure heap (mlock, MADV_DONTDUMP, guard pages). There is no print; equality is constant time;
+ * Backed by one of the heaps of locked_heap.h (mlock, MADV_DONTDUMP). There is no print; equality is constant time;
  * secret_borrow() is the one door to the bytes, so that a review can grep for it. */
 #ifndef ENFILADE_BASE_SECRET_H
 #define ENFILADE_BASE_SECRET_H
@@ -18,6 +18,9 @@ struct secret; /* opaque: owns its bytes */
 MUST_CHECK int secret_setup(struct err *err);
 /* The same for a process that only opens secrets, which can do with a smaller heap. */
 MUST_CHECK int secret_setup_workload(struct err *err);
+/* The first choice holds. Without one before secret_heap, the heap is OpenSSL's. */
+struct locked_heap;
+void secret_choose_heap(const struct locked_heap *wanted);
 /* From now on, the process continues if memory cannot be locked. Only its user may ask for that. */
 void secret_allow_swap(void);
 /* The first call makes the heap. `bytes` is a power of two, or 0 for the usual size if that can be locked, and
@@ -40,6 +43,12 @@ MUST_CHECK int secret_random(size_t len, struct secret **ret_secret);      /* RA
 void secret_free(struct secret *s);                                        /* wipes; NULL is fine */
 /* Reports that secret_new or secret_new_apart has failed for this length. Returns ERR_NOMEM. */
 int secret_fault(size_t len, struct err *err);
+/* The end of a message about locked memory. Its argument is secret_swap_option(). */
+#define SECRET_OR_SWAP ", or accept that secrets may be swapped out (%s)"
+const char *secret_swap_option(void);
+/* A block of the heap for working on secrets, or NULL. Freeing wipes, and also accepts a result of OPENSSL_malloc. */
+void *secret_scratch_new(size_t bytes);
+void secret_scratch_free(void *p, size_t bytes);
 size_t secret_len(const struct secret *s);
 struct bytes secret_borrow(const struct secret *s); /* a view; must not outlive s */
 uint8_t *secret_write(struct secret *s);            /* the same door, for filling it */

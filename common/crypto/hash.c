@@ -3,6 +3,7 @@
  * A hash that cannot be computed (no memory, no provider) has no safe value to go on with, so it ends the process. */
 #include "common/crypto/hash.h"
 #include "common/base/abort_unless.h"
+#include "common/base/secret.h"
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <pthread.h>
@@ -11,7 +12,7 @@
 #define PREFIX "enfilade/v1/"
 #define FIELDS_MAX 255
 #define INLINE_CAP                                                                                                     \
-    1024 /* holds every context of the protocol that has secret fields, so those stay in the secure heap */
+    1024 /* holds every context of the protocol that has secret fields, so those stay in the locked heap */
 
 static EVP_MD *md256, *md512; /* fetched once; live as long as the process */
 static pthread_once_t fetched = PTHREAD_ONCE_INIT;
@@ -55,7 +56,7 @@ struct th {
     uint8_t *p;
 };
 
-/* The first block comes from the secure heap; only fields that are large, and so public, make it move out. */
+/* The first block comes from the locked heap; only fields that are large, and so public, make it move out. */
 static void reserve(struct th *t, size_t more)
 {
     ABORT_UNLESS(more <= SIZE_MAX / 4 && t->len <= SIZE_MAX / 4);
@@ -65,7 +66,7 @@ static void reserve(struct th *t, size_t more)
     uint8_t *p = OPENSSL_malloc(cap);
     ABORT_UNLESS(p != NULL);
     memcpy(p, t->p, t->len);
-    OPENSSL_secure_clear_free(t->p, t->cap);
+    secret_scratch_free(t->p, t->cap);
     t->p = p;
     t->cap = cap;
 }
@@ -84,8 +85,8 @@ struct th *th_begin(const char *label)
     ABORT_UNLESS(label_len <= 255);
     struct th *t = OPENSSL_zalloc(sizeof(*t));
     ABORT_UNLESS(t != NULL);
-    t->p = OPENSSL_secure_malloc(INLINE_CAP);
-    if (t->p == NULL) /* the secure heap is full: wiped all the same */
+    t->p = secret_scratch_new(INLINE_CAP);
+    if (t->p == NULL) /* the locked heap is full: wiped all the same */
         t->p = OPENSSL_malloc(INLINE_CAP);
     ABORT_UNLESS(t->p != NULL);
     t->cap = INLINE_CAP;
@@ -125,7 +126,7 @@ static void finish(struct th *t, EVP_MD **md, uint8_t *ret)
 {
     t->p[t->count_at] = (uint8_t)t->count;
     digest(md, BYTES(t->p, t->len), ret);
-    OPENSSL_secure_clear_free(t->p, t->cap);
+    secret_scratch_free(t->p, t->cap);
     OPENSSL_free(t);
 }
 

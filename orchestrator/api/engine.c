@@ -6,7 +6,6 @@
 #include "orchestrator/api/process.h"
 #include "orchestrator/api/schedule.h"
 #include "orchestrator/base/loop.h"
-#include <signal.h>
 #include <string.h>
 
 #define CLOSE_MS (OPEN_CLOSE_MS + 150)
@@ -129,19 +128,13 @@ static void on_notice(void *arg, const struct enf_notice *notice)
         queue_report_notice(g, notice);
 }
 
-/* Signals belong to the program's own threads. */
 static bool start_engine(struct queue *q, struct enf *e)
 {
     struct engine *g = &q->engines[q->engine_count];
-    sigset_t all, before;
     *g = (struct engine){.queue = q, .e = e};
     notices_observe(&e->notices, on_notice, g); /* it has none yet, so the observer is not called under the lock */
 
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    bool is_started = pthread_create(&g->thread, NULL, thread_main, g) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-
+    bool is_started = process_start_thread(thread_main, g, &g->thread);
     q->engine_count += is_started;
     q->thread_count += is_started;
     return is_started;

@@ -407,9 +407,8 @@ static int on_begin(void *arg, uint64_t plain_len)
     if (secret_new_apart((size_t)plain_len, &o->secret->secret) != 0)
         return err_set(&t->refused, ERR_NOMEM,
                        "no locked memory is left for a secret of %llu bytes: free other secrets, or raise the limit "
-                       "(LimitMEMLOCK= in systemd, ulimit -l, or enf_setup for short secrets), or accept that secrets "
-                       "may be swapped out (--allow-swap, or ENF_ALLOW_SWAP in a program)",
-                       (unsigned long long)plain_len);
+                       "(LimitMEMLOCK= in systemd, ulimit -l, or enf_setup for short secrets)" SECRET_OR_SWAP,
+                       (unsigned long long)plain_len, secret_swap_option());
     return 0;
 }
 

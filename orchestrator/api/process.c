@@ -1,8 +1,10 @@
 /* process: applies the host program's choices, detects unsafe forks, and sets the environment for tpm2-tss. */
 #include "orchestrator/api/process.h"
+#include "common/base/locked_heap.h"
 #include "common/base/minmax.h"
 #include "orchestrator/enfilade.h"
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +13,7 @@
 #define LOCKED_MIN (512u * 1024u) /* two chunks of payload, and the keys of a walk */
 #define LOCKED_MAX (1024u * 1024u * 1024u)
 #define WALKS_MAX 8u /* more would queue for the TPM */
-#define ALLOW_ALL (ENF_ALLOW_DEBUGGERS | ENF_ALLOW_CORE_DUMPS | ENF_ALLOW_SWAP)
+#define ALLOW_ALL (ENF_ALLOW_DEBUGGERS | ENF_ALLOW_CORE_DUMPS | ENF_ALLOW_SWAP | ENF_ALLOW_SECURE_HEAP)
 
 static atomic_uint allowed, at_work;
 static _Atomic size_t locked; /* 0: as much as fits */
@@ -44,6 +46,12 @@ static void watch_forks(void)
     (void)pthread_atfork(NULL, NULL, on_child);
 }
 
+static bool may_swap(void)
+{
+    const char *word = secure_getenv("ENFILADE_ALLOW_SWAP");
+    return (allowed & ENF_ALLOW_SWAP) != 0 || (word != NULL && str_equal(word, "1"));
+}
+
 int process_prepare(struct err *err)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
@@ -54,7 +62,19 @@ int process_prepare(struct err *err)
                        "request is running, or exec");
 
     has_begun = true;
-    return secret_heap(locked, (allowed & ENF_ALLOW_SWAP) != 0, err);
+    secret_choose_heap((allowed & ENF_ALLOW_SECURE_HEAP) != 0 ? &locked_heap_openssl : &locked_heap_private);
+    return secret_heap(locked, may_swap(), err);
+}
+
+/* Signals belong to the program's own threads. */
+bool process_start_thread(void *(*run)(void *arg), void *arg, pthread_t *ret_thread)
+{
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    bool is_started = pthread_create(ret_thread, NULL, run, arg) == 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return is_started;
 }
 
 size_t process_walks_max(void)

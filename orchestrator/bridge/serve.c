@@ -187,7 +187,8 @@ int serve(bool is_kms, int argc, char **argv, struct err *err)
     log_setup("enfilade-bridge", b.options.json, LOG_LEVEL_INFO);
     json_set_alloc_funcs(wiped_heap_alloc, wiped_heap_free); /* for libenfilade's threads too */
 
-    int rc = b.options.allows_swap ? enf_setup(ENF_ALLOW_SWAP, 0) : 0;
+    /* The library shares the secure heap with us, because two heaps would exceed the usual limit of locked memory. */
+    int rc = enf_setup(ENF_ALLOW_SECURE_HEAP | (b.options.allows_swap ? ENF_ALLOW_SWAP : 0), 0);
     if (rc == 0)
         rc = enf_open(b.options.config, &b.e);
     if (rc != 0)

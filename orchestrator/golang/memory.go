@@ -115,11 +115,16 @@ func lockPages(start *byte, size int) error {
 	return nil
 }
 
+// maySwap follows the C library, which also reads this variable. The caller holds the lock of pages.
+func maySwap() bool {
+	return pages.maySwap || os.Getenv("ENFILADE_ALLOW_SWAP") == "1"
+}
+
 func protect(page uintptr) error {
 	if code, err := C.advise_page(C.uintptr_t(page), C.size_t(pageSize), C.MADV_DONTDUMP); code != 0 {
 		return err
 	}
-	if code, err := C.lock_page(C.uintptr_t(page), C.size_t(pageSize)); code != 0 && !pages.maySwap {
+	if code, err := C.lock_page(C.uintptr_t(page), C.size_t(pageSize)); code != 0 && !maySwap() {
 		return err
 	}
 	return nil
