@@ -1,4 +1,4 @@
-/* approvals: requires approvals from a number of people in a set, not counting the requester. */
+/* approvals: requires approvals from a number of people in a set. */
 #include "common/factors/approvals.h"
 #include "common/base/mutant.h"
 #include "common/factors/leaves.h"
@@ -67,16 +67,22 @@ const struct approver *approver_by_key(const struct approver_set *set, const uin
     return NULL;
 }
 
+static bool lists_devices(const struct approver_set *set)
+{
+    for (size_t i = 0; i < set->count; i++)
+        if (set->people[i].device_count > 0)
+            return true;
+    return false;
+}
+
 bool approver_is_requester(const struct approver_set *set, const struct approver *who, const char *device)
 {
     if (mutant("APPROVAL_REQUESTER"))
         return false;
 
     /* A workload without an id could belong to anybody in the set, who could then approve their own request. */
-    if (device[0] == '\0')
-        for (size_t i = 0; i < set->count; i++)
-            if (set->people[i].device_count > 0)
-                return true;
+    if (device[0] == '\0' && lists_devices(set))
+        return true;
 
     for (size_t i = 0; i < who->device_count; i++)
         if (str_equal(who->devices[i], device))
@@ -102,7 +108,9 @@ static int evaluate_approvals(const void *terms, const struct appraise_facts *fa
         count += has_approved(facts, who) && !approver_is_requester(t->set, who, device);
     }
 
-    explanation_expected(ret, "%u of %s, not counting the requester", t->count, t->of);
+    const bool excludes_some = t->set != NULL && lists_devices(t->set);
+    explanation_expected(ret, "%u of %s%s", t->count, t->of,
+                         excludes_some ? ", not counting those whose `devices` list the workload" : "");
     explanation_actual(ret, facts->all_approve ? "%u may approve for this workload" : "%u approved", count);
     return count >= t->count ? 0 : ERR_APPROVALS;
 }

@@ -15,6 +15,7 @@
     X(FAILURE, "failure", "Single points of failure")                                                                  \
     X(LOST, "lost", "The effect of losing one node")                                                                   \
     X(FACTORS, "factors", "Factors")                                                                                   \
+    X(PROMISES, "promises", "Limits of the promises")                                                                  \
     X(UNTESTED, "untested", "No case fails these factors")                                                             \
     X(DRY_RUN, "outlook", NULL)                                                                                        \
     X(WEAKER, "weaker", "Weaker")                                                                                      \

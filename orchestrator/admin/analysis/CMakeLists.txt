@@ -19,6 +19,7 @@ target_sources(enf_admin PRIVATE
   lint_majority.c
   lint_nodes.c
   lint_passable.c
+  lint_promises.c
   lint_quantum.c
   lint_repair.c
   lint_roles.c

@@ -22,6 +22,7 @@ void lint_policy(const struct policy_context *s, const char *source, struct diag
         recovery_findings_lint(&s->policy->policy, r);
         recovery_findings_envelopes(s, r);
         lint_repair(s, r);
+        lint_promises(s, r);
     }
     lint_quantum(s, r);
 }

@@ -9,6 +9,7 @@
 void lint_factors(const struct policy_context *s, struct diagnostics *r); /* what a workload needs to pass */
 void lint_nodes(const struct policy_context *s, struct diagnostics *r);   /* who holds the shares */
 void lint_roles(const struct policy_context *s, struct diagnostics *r);   /* who signs documents */
+void lint_promises(const struct policy_context *s, struct diagnostics *r);
 void lint_quantum(const struct policy_context *s, struct diagnostics *r);
 void lint_quantum_envelopes(const struct policy_context *s, struct diagnostics *r); /* also used by `policy diff` */
 void lint_repair(const struct policy_context *s, struct diagnostics *r);            /* only for `repair: allowed` */

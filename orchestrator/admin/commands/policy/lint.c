@@ -80,7 +80,7 @@ const struct command command_policy_lint = {
     .operands_max = 1,
     COMMAND_OPTIONS(struct arguments, options),
     .description = "Reports the easiest way to pass the policy, who could open a secret alone, the single points of "
-                   "failure, and the effect of losing one node. "
+                   "failure, the effect of losing one node, and the limits of the security promises. "
                    "If envelopes of the policy are known, the command analyses their members. Otherwise it analyses "
                    "the members that a new secret could get. Warnings are marked with an exclamation mark.",
     .notes = POLICY_CONTEXT_HELP,
