@@ -142,6 +142,8 @@ static int parse(struct policy_context *s, struct bytes file, const char *path, 
     struct policy_draft draft;
     char said[USER_TEXT_NOTICE_MAX];
     s->has_assumed_version = policy_draft_read(file, path, &draft, &(struct err){.code = 0}) == 0 && !draft.is_complete;
+    policy_draft_warn_of_start(&draft, path, s->now_ms);
+
     int rc;
     if (s->has_assumed_version)
         rc = policy_draft_document(&draft, path, s->last_version + 1, s->now_ms, ret, err);

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/base/time_zones.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -38,6 +39,7 @@ static int read_head(struct bytes signed_form, bool is_marked, struct policy_dra
     const struct yaml_claim claims[] = {{"enfilade", type, sizeof(type)},
                                         {"network", d->network, sizeof(d->network)},
                                         {"name", d->name, sizeof(d->name)},
+                                        {"issued", d->issued, sizeof(d->issued)},
                                         {"expires", d->end, sizeof(d->end)}};
     TRY(yaml_claims(signed_form, claims, COUNT_OF(claims), err));
 
@@ -75,6 +77,18 @@ int policy_draft_read(struct bytes file, const char *source, struct policy_draft
     if (rc != 0)
         return err_wrap(err, rc == ERR_NOMEM ? rc : ERR_CONFIG, "%s", source);
     return 0;
+}
+
+void policy_draft_warn_of_start(const struct policy_draft *d, const char *source, uint64_t now_ms)
+{
+    uint64_t issued_ms = 0;
+    if (d->issued[0] == '\0' || (clock_parse(d->issued, &issued_ms) == 0 && issued_ms <= now_ms + CLOCK_SKEW_MS))
+        return;
+
+    (void)fprintf(stderr,
+                  "enfilade: warning: %s: `issued` is not a start date. `plan` ignores it, and the policy applies as "
+                  "soon as the change is signed. Delete that line, and plan the change when the policy should begin\n",
+                  source);
 }
 
 void policy_draft_done(struct policy_draft *d)

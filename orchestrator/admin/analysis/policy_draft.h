@@ -15,6 +15,7 @@ struct policy_draft {
     char end[64];
     bool has_end;
     bool has_ignored_expiry; /* it has `expires`, but not as an end date */
+    char issued[64];         /* its value, or "" */
     bool is_complete;        /* it has `version`, `issued` and `expires`, so `document sign` takes it too */
 };
 
@@ -26,6 +27,8 @@ MUST_CHECK int policy_draft_read(struct bytes file, const char *source, struct p
  * expires at its end date, or else after ten years. Errors: ERR_CONFIG with the draft's line, ERR_NOMEM. */
 MUST_CHECK int policy_draft_document(const struct policy_draft *d, const char *source, uint64_t version,
                                      uint64_t now_ms, struct document **ret, struct err *err);
+/* Warns on stderr unless `issued` is absent or has passed, because its author may take it for a start date. */
+void policy_draft_warn_of_start(const struct policy_draft *d, const char *source, uint64_t now_ms);
 void policy_draft_done(struct policy_draft *d);
 
 /* Appends a draft with the policy's rules and its end date. */

@@ -51,6 +51,7 @@ static int add_draft(struct planning *p, const char *path, const struct policy_d
     WORDS_COPY(draft->path.text, path);
     const uint64_t version = restore_floor_next(p->live->shelf, newest != NULL ? newest->version : 0);
     TRY(policy_draft_document(d, path, version, p->now_ms, &draft->document, err));
+    policy_draft_warn_of_start(d, path, p->now_ms);
     if (d->has_ignored_expiry)
         (void)fprintf(stderr,
                       "enfilade: %s: `expires` is ignored beside `version` or `issued`; delete all three lines, or "
