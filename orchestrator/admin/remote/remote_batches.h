@@ -14,7 +14,7 @@ struct remote_envelope { /* only a claim, until it was fetched */
     enum secret_access access; /* by the verified record and the statuses */
     size_t holder_count;       /* the nodes that listed it */
     bool is_set_aside;         /* from remote_envelopes_list_set_aside; otherwise such a document is not fetched */
-    bool is_record;            /* only in that list */
+    bool is_record;            /* only in that list, and in remote_envelopes_list_claims */
     bool is_sample;            /* it stands for a layout, so it must arrive, and with the listed repair records */
     uint64_t holders;          /* private to this directory */
 };

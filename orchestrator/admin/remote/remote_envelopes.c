@@ -340,15 +340,46 @@ int remote_envelopes_list_all(struct remote *r, const uint8_t *owner, const uint
     return list_secrets(r, request_for(owner, id, true), ret, ret_complete, err);
 }
 
+static bool can_begin_name(const char *prefix)
+{
+    return secret_name_is_valid(prefix) || secret_name_is_prefix(prefix);
+}
+
 int remote_envelopes_list_prefix(struct remote *r, const uint8_t *owner, const char *prefix, bool wants_all,
                                  struct remote_envelopes *ret, struct err *err)
 {
     struct msg_secrets_get request = request_for(owner, NULL, wants_all);
     request.prefix = bytes_str(prefix);
     *ret = (struct remote_envelopes){.count = 0};
-    if (!secret_name_is_valid(prefix) && !secret_name_is_prefix(prefix))
-        return 0; /* no name begins with it */
-    return list_secrets(r, request, ret, NULL, err);
+    return can_begin_name(prefix) ? list_secrets(r, request, ret, NULL, err) : 0;
+}
+
+int remote_envelopes_list_claims(struct remote *r, const uint8_t *owner, const char *prefix,
+                                 struct remote_envelopes *ret, bool *ret_complete, struct err *err)
+{
+    struct msg_secrets_get request = request_for(owner, NULL, true);
+    request.prefix = bytes_str(prefix);
+    *ret = (struct remote_envelopes){.count = 0};
+    return can_begin_name(prefix) ? read_lists(r, &request, ret, ret_complete, err) : 0;
+}
+
+int remote_envelopes_select(struct remote *r, struct remote_envelopes *list, remote_envelopes_filter is_selected,
+                            const void *arg, struct err *err)
+{
+    size_t kept = 0;
+    for (size_t first = 0, end = 0; first < list->count; first = end) {
+        bool is_kept = false;
+        for (; end < list->count && compare_secrets(&list->at[first], &list->at[end]) == 0; end++)
+            is_kept = is_kept || is_selected(arg, &list->at[end]);
+
+        for (size_t i = first; is_kept && i < end; i++)
+            list->at[kept++] = list->at[i];
+    }
+    list->count = kept;
+
+    TRY(fetch_records(r, list, true, err));
+    apply_records(r, &(struct msg_secrets_get){.all_versions = 1}, list);
+    return 0;
 }
 
 int remote_envelopes_list_set_aside(struct remote *r, const uint8_t *owner, const uint8_t *id,

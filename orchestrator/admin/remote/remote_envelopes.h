@@ -33,6 +33,17 @@ MUST_CHECK int remote_envelopes_list_all(struct remote *r, const uint8_t *owner,
 MUST_CHECK int remote_envelopes_list_prefix(struct remote *r, const uint8_t *owner, const char *prefix, bool wants_all,
                                             struct remote_envelopes *ret, struct err *err);
 
+/* These two functions do the work of remote_envelopes_list_all in two steps, for a caller that needs few of the
+ * records. Nodes keep a record for every name that was ever removed.
+ *
+ * The first returns what the nodes claim to have, with an entry for each record, and without `access`. `prefix` may be
+ * "". The second keeps only the secrets that have a selected entry, and fetches and applies their records. */
+MUST_CHECK int remote_envelopes_list_claims(struct remote *r, const uint8_t *owner, const char *prefix,
+                                            struct remote_envelopes *ret, bool *ret_complete, struct err *err);
+typedef bool (*remote_envelopes_filter)(const void *arg, const struct remote_envelope *e);
+MUST_CHECK int remote_envelopes_select(struct remote *r, struct remote_envelopes *list,
+                                       remote_envelopes_filter is_selected, const void *arg, struct err *err);
+
 /* Lists the versions and records that the nodes have set aside, because their signer has left the team. */
 MUST_CHECK int remote_envelopes_list_set_aside(struct remote *r, const uint8_t *owner, const uint8_t *id,
                                                struct remote_envelopes *ret, struct err *err);

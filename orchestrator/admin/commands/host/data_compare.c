@@ -16,7 +16,7 @@ int data_compare_begin(struct data_compare *c, struct remote *r, struct err *err
 
     bool *has_answered = alloc_zeroed(r->count + 1, sizeof(bool));
 
-    const int rc = remote_envelopes_list_all(r, NULL, NULL, &c->listed, has_answered, err);
+    const int rc = remote_envelopes_list_claims(r, NULL, "", &c->listed, has_answered, err);
     for (size_t i = 0; i < r->count; i++)
         c->silent_count += r->nodes[i]->is_voter && !has_answered[i];
     free(has_answered);
@@ -43,6 +43,11 @@ static int compare_hashes(const void *a, const void *b)
 static bool is_saved(const struct data_compare *c, const uint8_t hash[HASH_LEN])
 {
     return bsearch(hash, c->saved.p, c->saved.len / HASH_LEN, HASH_LEN, compare_hashes) != NULL;
+}
+
+static bool is_unsaved(const void *compare, const struct remote_envelope *e)
+{
+    return !is_saved(compare, e->hash);
 }
 
 static int check_document(const struct data_compare *c, const struct document *d, struct err *err)
@@ -90,12 +95,17 @@ static int check_versions(const struct data_compare *c, size_t majority, struct 
     return 0;
 }
 
-int data_compare_finish(struct data_compare *c, const struct remote *r, struct err *err)
+int data_compare_finish(struct data_compare *c, struct remote *r, struct err *err)
 {
     if (!buf_ok(&c->saved) || c->saved.len == 0)
         return err_nomem(err);
 
     qsort(c->saved.p, c->saved.len / HASH_LEN, HASH_LEN, compare_hashes);
+
+    /* Nothing has to be fetched or checked for a secret whose record and versions are all saved. */
+    if (remote_envelopes_select(r, &c->listed, is_unsaved, c, err) != 0)
+        return err_wrap(err, ERR_UNAVAILABLE, "it cannot be compared with the other nodes");
+
     TRY(check_documents(c, r->shelf, err));
     return c->listed.count > 0 ? check_versions(c, r->majority, err) : 0;
 }

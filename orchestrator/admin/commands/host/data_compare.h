@@ -16,8 +16,9 @@ struct data_compare { /* zero it, and call data_compare_done also after a failur
 MUST_CHECK int data_compare_begin(struct data_compare *c, struct remote *r, struct err *err);
 /* Call it for each note that the backup gets. */
 void data_compare_add(struct data_compare *c, enum document_type type, uint64_t version, struct bytes note);
-/* ERR_STALE if the backup lacks a current document, a record or a readable version. ERR_NOMEM. */
-MUST_CHECK int data_compare_finish(struct data_compare *c, const struct remote *r, struct err *err);
+/* ERR_STALE if the backup lacks a current document, a record or a readable version. ERR_UNAVAILABLE if the
+ * nodes do not send a record that decides this. ERR_NOMEM. */
+MUST_CHECK int data_compare_finish(struct data_compare *c, struct remote *r, struct err *err);
 void data_compare_done(struct data_compare *c);
 
 #endif

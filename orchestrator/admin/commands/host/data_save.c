@@ -382,9 +382,10 @@ static int check_store(struct saving *s, bool has_caught_up, const struct err *u
         return err_set(err, ERR_UNAVAILABLE, "it cannot be compared with the other nodes (%.500s)", unasked->text);
 
     struct err why = {0};
-    if (data_compare_finish(&s->network, s->remote, &why) != 0)
-        return err_set(err, why.code, "%.200s, which the store of %s lacks. " REFETCH_ADVICE, why.text, h->name);
-    return 0;
+    const int rc = data_compare_finish(&s->network, s->remote, &why);
+    if (rc == ERR_STALE)
+        return err_set(err, rc, "%.200s, which the store of %s lacks. " REFETCH_ADVICE, why.text, h->name);
+    return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
 }
 
 static int save_and_check_store(struct saving *s, const char *config, struct err *err)

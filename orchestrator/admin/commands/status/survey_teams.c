@@ -37,7 +37,7 @@ static void add_name(void *list, const char *name)
     description_add(&l->names, ", ", "%s", name);
 }
 
-/* A secret that the new owner has removed again has a record. */
+/* A secret that the new owner has removed again is still listed, by its record. */
 static bool was_put(const struct survey *s, const struct remote_envelopes *all, const struct root_owner *owner,
                     const char *name)
 {
@@ -46,7 +46,7 @@ static bool was_put(const struct survey *s, const struct remote_envelopes *all, 
     for (size_t i = 0; i < all->count; i++)
         if (memcmp(all->at[i].id, id, sizeof(id)) == 0 && change_keys_include(&owner->key, 1, all->at[i].owner))
             return true;
-    return remote_envelopes_record(all, owner->key.public, id) != NULL;
+    return false;
 }
 
 /* Returns whether a former owner has a secret under this prefix. */
@@ -153,18 +153,29 @@ static void find_deletions(struct survey *s, const struct remote_envelopes *all)
                      omitted_count);
 }
 
+static bool is_deleted_soon(const void *survey, const struct remote_envelope *e)
+{
+    const struct survey *s = survey;
+    return e->delete_ms != 0 && e->delete_ms <= s->now_ms + WEEK_MS;
+}
+
+static int find_all(struct survey *s, struct err *err)
+{
+    CLEANUP(remote_envelopes_done) struct remote_envelopes all = {0};
+    TRY(remote_envelopes_list_claims(s->remote, NULL, "", &all, NULL, err));
+    find_former_owners(s, &all);
+
+    TRY(remote_envelopes_select(s->remote, &all, is_deleted_soon, s, err));
+    find_deletions(s, &all);
+    return 0;
+}
+
 void survey_teams_find(struct survey *s)
 {
     if (s->sync_error.code != 0 || s->secrets_error.code != 0 || shelf_level(s->remote->shelf) < LEVEL_OWNER_RECORDS)
         return;
 
-    CLEANUP(remote_envelopes_done) struct remote_envelopes all = {0};
     struct err why = {.code = 0};
-    if (remote_envelopes_list_all(s->remote, NULL, NULL, &all, NULL, &why) != 0) {
+    if (find_all(s, &why) != 0)
         findings_add(s, SURVEY_OK, NULL, "the removed secrets could not be listed: %s", why.text);
-        return;
-    }
-
-    find_former_owners(s, &all);
-    find_deletions(s, &all);
 }
