@@ -66,6 +66,21 @@ static void describe_role(const struct document *before, const struct document *
                          new_count >= b->threshold ? ", which is enough to sign without any earlier holder" : "");
 }
 
+/* A change that leaves such a role as it is weakens nothing. `network status` keeps warning of it. */
+static void describe_spare_key(const struct root *before, const struct root *next, struct change_words *w)
+{
+    const struct role_keys *a = &before->role[ROLE_ROOT], *b = &next->role[ROLE_ROOT];
+    bool is_unchanged = a->count == b->count && a->threshold == b->threshold;
+    for (size_t i = 0; i < b->count; i++)
+        is_unchanged &= change_keys_include(a->keys, a->count, b->keys[i].public);
+
+    if (b->count <= b->threshold && !is_unchanged)
+        change_words_add(w, WORDS_WEAKER,
+                         "The root role needs %u of %zu keys, so one lost key would end all changes that it must sign: "
+                         "nobody could replace a key or lift a halt any more.",
+                         b->threshold, b->count);
+}
+
 static void describe_auditors(const struct document *before, const struct document *next, struct change_words *w)
 {
     const struct root *a = &before->root, *b = &next->root;
@@ -163,6 +178,7 @@ void describe_root(const struct document *before, const struct document *next, s
             describe_role(before, next, role, w);
     }
 
+    describe_spare_key(&before->root, &next->root, w);
     describe_auditors(before, next, w);
     describe_owners(before, next, r, w);
     describe_admission(&before->root, &next->root, w);

@@ -33,4 +33,5 @@ target_sources(enf_admin PRIVATE
   remote_state.c
   remote_sync.c
   remote_voters.c
+  remote_withdrawn.c
 )

@@ -1,4 +1,5 @@
 target_sources(enf_admin PRIVATE
+  former_shares.c
   obstacle.c
   survey_nodes.c
   survey_payloads.c

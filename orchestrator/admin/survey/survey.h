@@ -67,6 +67,7 @@ struct survey_secret {
     int margin;                  /* further node failures that it tolerates; negative if it cannot be opened */
     bool has_expired;            /* its margin is negative then, but its owner chose the date, so that is no outage */
     bool has_spares_but_for_key; /* its margin is 0 only because its token key is in one node */
+    bool opens_for_former_operators; /* the shares of people who no longer operate any node are enough */
     size_t lost_count;
     bool is_large;                            /* the nodes store its value apart from the envelope */
     unsigned copy_count, intended_copy_count; /* of such a value */
@@ -104,6 +105,7 @@ struct survey {
 
     struct survey_secret *secrets; /* the worst first, and the expired ones last */
     size_t secret_count, secret_total;
+    size_t withdrawn_count;   /* of further secrets, whose current version a status has withdrawn */
     struct err secrets_error; /* the list may be incomplete */
 
     struct access_network network;

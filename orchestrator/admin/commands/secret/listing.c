@@ -14,6 +14,8 @@
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/show.h"
 #include "orchestrator/admin/remote/remote_listed.h"
+#include "orchestrator/admin/remote/remote_withdrawn.h"
+#include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/seal/payload_file.h"
 #include <inttypes.h>
@@ -52,6 +54,7 @@ struct listing {
     size_t count, closed_count, max;
     struct document **set_aside; /* versions and records whose signer has left the team */
     size_t set_aside_count;
+    size_t blocked_count; /* for `list`: the secrets that it leaves out, because a status has withdrawn them */
 };
 
 /* ---- collecting */
@@ -212,6 +215,22 @@ static int add_set_aside(void *arg, struct document *d, struct err *err)
     return 0;
 }
 
+static int count_if_listed(void *arg, struct document *d, struct err *err)
+{
+    struct listing *l = arg;
+    (void)err;
+    l->blocked_count += is_listed(l, &d->envelope, d->envelope.secret_name);
+    return 0;
+}
+
+static int count_blocked(struct listing *l, const uint8_t *owner, struct err *err)
+{
+    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
+    size_t older_count = 0;
+    TRY(remote_withdrawn_list(l->remote, owner, l->prefix, &list, &older_count, err));
+    return list.count > 0 ? remote_batches_fetch(l->remote, list.at, list.count, count_if_listed, l, err) : 0;
+}
+
 static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *err)
 {
     struct remote_envelopes held = {0};
@@ -222,6 +241,8 @@ static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *
     l->list = NULL;
     if (rc != 0 || l->is_of_removed)
         return rc;
+
+    TRY(count_blocked(l, owner, err));
     return adopt_each_set_aside(l->remote, owner, NULL, add_set_aside, l, err);
 }
 
@@ -407,6 +428,8 @@ static int write_json(const struct listing *l, struct buf *out, struct err *err)
 
     if (l->set_aside_count > 0)
         write_set_aside_json(l, &j);
+    if (l->blocked_count > 0)
+        json_number(&j, "withdrawn_count", l->blocked_count);
 
     const int rc = write_access(l, &j, out, err);
     json_close(&j, '}');
@@ -525,8 +548,11 @@ static int write_table(const struct listing *l, struct buf *out, struct err *err
     write_closed(l, out);
     for (size_t i = 0; i < l->set_aside_count; i++)
         write_set_aside(l, l->set_aside[i], out);
+    if (l->blocked_count > 0)
+        buf_printf(out, "This list leaves out %zu secret%s that a status has withdrawn. Add --removed to see which.\n",
+                   l->blocked_count, description_plural(l->blocked_count));
 
-    if (l->name == NULL && l->count + l->closed_count == 0)
+    if (l->name == NULL && l->count + l->closed_count + l->blocked_count == 0)
         (void)fprintf(stderr, "enfilade: no %s were found\n", l->is_of_removed ? "removed versions" : "secrets");
     return write_access(l, NULL, out, err);
 }
@@ -584,7 +610,8 @@ static const char list_description[] =
     "A STATE is `current`, `older`, `expired` (workloads do not fall back to an older version), or `foreign` if the "
     "root gives the name to another owner. The owner can restore a version that is `removed` or `withdrawn`. Only the "
     "root role can restore one that is `blocked` by the status. In JSON, those three are in the array `removed`, with "
-    "`restorable_until` if the nodes will delete them. `value_of` is the version in which the value was put, which is "
+    "`restorable_until` if the nodes will delete them. Without --removed, `withdrawn_count` counts the secrets whose "
+    "current version is blocked, if there are any. `value_of` is the version in which the value was put, which is "
     "lower after a reseal. `recovery` says whether the version is encrypted to its policy's recovery keys: `current`, "
     "`missing`, `outdated` if other keys still open it, or `none` if it needs none.\n"
     "\n"

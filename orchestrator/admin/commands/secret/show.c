@@ -1,9 +1,7 @@
 /* show: writes the members of a secret, the workloads that can open it, and the groups of people who could. */
 #include "orchestrator/admin/commands/secret/show.h"
-#include "common/admission/holders.h"
 #include "common/base/cleanup.h"
 #include "common/documents/payload_holders.h"
-#include "common/documents/repair.h"
 #include "common/documents/secret_name.h"
 #include "common/factors/evidence.h"
 #include "orchestrator/admin/analysis/access_findings.h"
@@ -13,6 +11,7 @@
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
+#include "orchestrator/admin/survey/former_shares.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
@@ -20,7 +19,6 @@
 
 #define WORKLOADS_LISTED 4096u /* in JSON */
 #define BUILDS_MAX 16u
-#define FORMER_SHARES_MAX ((size_t)1 << 20) /* bytes */
 
 struct showing {
     const struct document *envelope, *roster;
@@ -283,51 +281,6 @@ static void write_json(const struct showing *s, struct json *j)
     json_close(j, '}');
 }
 
-/* ---- former members */
-
-struct former_search {
-    const struct showing *showing;
-    struct past_nodes *past;
-    size_t stage;
-    struct buf found;
-};
-
-static int add_if_former(void *arg, size_t stage, const struct envelope_member *m)
-{
-    struct former_search *f = arg;
-    const struct envelope_member *now = holders_in_slot(&f->showing->envelope->envelope.stages[stage], m->slot);
-    const struct roster_node *listed = roster_find(f->showing->roster, bytes_str(m->node));
-    if (stage != f->stage || now == NULL || (listed != NULL && str_equal(now->node, m->node)))
-        return 0;
-
-    struct access_former_share share = {.member = now};
-    const struct past_node *past = listed == NULL ? past_nodes_find(f->past, m->node) : NULL;
-    WORDS_COPY(share.node, m->node);
-    (void)snprintf(share.operator_, sizeof(share.operator_), "the operator of %.40s", m->node);
-    if (listed != NULL || past != NULL)
-        WORDS_COPY(share.operator_, listed != NULL ? listed->operator_ : past->operator_);
-
-    buf_put(&f->found, BYTES(&share, sizeof(share)));
-    return buf_ok(&f->found) ? 0 : ERR_NOMEM;
-}
-
-/* Initialises ret_shares with an array of struct access_former_share. */
-static int find_former(struct remote *r, const struct showing *s, struct buf *ret_shares, struct err *err)
-{
-    struct remote_rosters rosters = {.first = NULL};
-    struct former_search f = {.showing = s, .past = remote_rosters_past(&rosters, r)};
-    buf_init(&f.found, FORMER_SHARES_MAX);
-
-    int rc = 0;
-    for (; rc == 0 && f.stage < s->envelope->envelope.stage_count; f.stage++)
-        rc = repair_each_holder(s->envelope, f.stage, add_if_former, &f);
-    remote_rosters_done(&rosters);
-    *ret_shares = f.found;
-    if (rc != 0)
-        return err_nomem(err);
-    return 0;
-}
-
 /* ---- the analysis */
 
 static bool serves(const void *survey, const char *node)
@@ -371,8 +324,9 @@ int show_write(struct remote *r, struct document *envelope, struct json *j, stru
                        name);
     closed_check(&survey, envelope, &s.closed);
 
+    CLEANUP(remote_rosters_done) struct remote_rosters rosters = {.first = NULL};
     CLEANUP(buf_done) struct buf former = {0};
-    TRY(find_former(r, &s, &former, err));
+    TRY(former_shares_find(envelope, s.roster, remote_rosters_past(&rosters, r), &former, err));
 
     struct access_network n = {.root = shelf_root(r->shelf),
                                .inventory = shelf_inventory(r->shelf),

@@ -12,6 +12,7 @@ target_sources(enfilade-admin PRIVATE
   survey_command.c
   survey_findings.c
   survey_json.c
+  survey_losses.c
   survey_members.c
   survey_page.c
   survey_picture.c

@@ -1,25 +1,84 @@
 /* survey_access: asks the analysis about each policy in force, and about each secret that the survey has examined. */
 #include "orchestrator/admin/commands/status/survey_access.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/findings.h"
+#include "orchestrator/admin/remote/remote_rosters.h"
+#include "orchestrator/admin/survey/former_shares.h"
 #include <string.h>
 
-static void add_findings(struct survey *s, const struct document *policy, struct access *a)
+#define FORMER_OPERATORS "the former operators" /* no operator has this name, because it has spaces */
+
+static bool operates_node(const struct roster *roster, const char *name)
 {
-    access_findings_add(&s->access, a, NULL);
-    for (size_t i = 0; i < s->secret_count; i++)
-        if (s->secrets[i].policy == policy)
-            access_findings_add(&s->access, a, &s->secrets[i].envelope->envelope);
+    for (size_t i = 0; i < roster->count; i++)
+        if (str_equal(roster->nodes[i].operator_, name))
+            return true;
+    return false;
 }
 
-static int take_policy(struct survey *s, const struct document *policy, struct err *err)
+/* The former members' operators are further people, so a secret with former shares needs an analysis of its own. */
+static int ask_about_each_person(struct survey *s, const struct survey_secret *secret, struct err *err)
 {
-    struct access a;
-    const int rc = access_open(&s->network, policy, &a, err);
+    CLEANUP(access_close) struct access a;
+    TRY(access_open(&s->network, secret->policy, &a, err));
+    access_findings_add(&s->access, &a, &secret->envelope->envelope);
+    return 0;
+}
+
+/* Gives the shares of all who no longer operate a node to one person. That person has no key, so only shares count. */
+static int ask_about_former_operators(struct survey *s, struct survey_secret *secret,
+                                      struct access_former_share *shares, struct err *err)
+{
+    for (size_t i = 0; i < s->network.former_count; i++)
+        if (!operates_node(s->network.roster, shares[i].operator_))
+            WORDS_COPY(shares[i].operator_, FORMER_OPERATORS);
+
+    CLEANUP(access_close) struct access a;
+    TRY(access_open(&s->network, secret->policy, &a, err));
+
+    for (size_t i = 0; i < a.people.count; i++) {
+        const struct access_group group = {.people = &a.people, .persons = {i}, .count = 1};
+        const struct access_question q = {&a, &secret->envelope->envelope, &group};
+        if (str_equal(a.people.at[i].name, FORMER_OPERATORS))
+            secret->opens_for_former_operators = access_ways_find(&q, ACCESS_READS) != NULL;
+    }
+    return 0;
+}
+
+static int take_secret(struct survey *s, const struct access *a, struct survey_secret *secret, struct past_nodes *past,
+                       struct err *err)
+{
+    CLEANUP(buf_done) struct buf former = {0};
+    TRY(former_shares_find(secret->envelope, s->roster, past, &former, err));
+    if (former.len == 0) {
+        access_findings_add(&s->access, a, &secret->envelope->envelope);
+        return 0;
+    }
+
+    struct access_former_share *shares = (void *)former.p;
+    s->network.former = shares;
+    s->network.former_count = former.len / sizeof(*shares);
+
+    int rc = ask_about_each_person(s, secret, err);
     if (rc == 0)
-        add_findings(s, policy, &a);
-    access_close(&a);
+        rc = ask_about_former_operators(s, secret, shares, err);
+
+    s->network.former = NULL;
+    s->network.former_count = 0;
     return rc;
+}
+
+static int take_policy(struct survey *s, const struct document *policy, struct past_nodes *past, struct err *err)
+{
+    CLEANUP(access_close) struct access a;
+    TRY(access_open(&s->network, policy, &a, err));
+
+    access_findings_add(&s->access, &a, NULL);
+    for (size_t i = 0; i < s->secret_count; i++)
+        if (s->secrets[i].policy == policy)
+            TRY(take_secret(s, &a, &s->secrets[i], past, err));
+    return 0;
 }
 
 int survey_access_take(struct survey *s, struct err *err)
@@ -31,11 +90,12 @@ int survey_access_take(struct survey *s, struct err *err)
                                          .roster = &s->roster->roster};
     access_network_open(&s->network);
 
+    CLEANUP(remote_rosters_done) struct remote_rosters rosters = {.first = NULL};
     for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
         const struct status_entry *e = &s->status->status.documents[i];
         const struct document *policy = shelf_policy_in_force(shelf, bytes_str(e->name));
         if (e->type == DOCUMENT_POLICY && policy != NULL)
-            TRY(take_policy(s, policy, err));
+            TRY(take_policy(s, policy, remote_rosters_past(&rosters, s->remote), err));
     }
     return 0;
 }

@@ -104,6 +104,9 @@ static int print_secrets(const struct survey *s, bool json, struct err *err)
         (void)fprintf(stderr, "enfilade: the list may be incomplete: %s\n", s->secrets_error.text);
     if (s->secret_total > s->secret_count)
         (void)fprintf(stderr, "enfilade: these are the %zu worst of %zu secrets\n", s->secret_count, s->secret_total);
+    if (s->withdrawn_count > 0)
+        (void)fprintf(stderr, "enfilade: this list leaves out %zu secret%s that a status has withdrawn\n",
+                      s->withdrawn_count, description_plural(s->withdrawn_count));
 
     char loss[SURVEY_TEXT_MAX];
     if (survey_signer_describe_loss(s, loss))

@@ -19,6 +19,7 @@
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_builds.h"
 #include "orchestrator/admin/commands/status/survey_clock.h"
+#include "orchestrator/admin/commands/status/survey_losses.h"
 #include "orchestrator/admin/commands/status/survey_members.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/commands/status/survey_teams.h"
@@ -601,6 +602,7 @@ void survey_findings_take(struct survey *s)
     find_exposures(s);
     survey_access_find(s);
     survey_teams_find(s);
+    survey_losses_find(s);
 
     findings_share_lines(s);
 }

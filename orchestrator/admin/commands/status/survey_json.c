@@ -163,6 +163,7 @@ void survey_json_write(const struct survey *s, struct buf *out)
 
     json_number(&j, "secret_count", s->secret_total);
     put_secrets(s, "secrets", &j);
+    json_number(&j, "withdrawn_count", s->withdrawn_count);
     survey_access_write_json(s, &j);
 
     json_open(&j, "changes", '[');

@@ -62,7 +62,8 @@ void survey_text_verdict(const struct survey *s, struct buf *out)
 
     buf_printf(out, "%zu of %zu nodes serve. ", serving, s->node_count);
     if (s->secret_count == 0) {
-        buf_str(out, s->secrets_error.code != 0 ? "The secrets could not be listed." : "There are no secrets yet.");
+        const char *none = s->withdrawn_count > 0 ? "No secret can be opened." : "There are no secrets yet.";
+        buf_str(out, s->secrets_error.code != 0 ? "The secrets could not be listed." : none);
     } else if (closed > 0) {
         buf_printf(out, "%s%zu of %zu secrets cannot be opened.", s->secret_total > s->secret_count ? "At least " : "",
                    closed + expired, s->secret_total);
@@ -77,6 +78,10 @@ void survey_text_verdict(const struct survey *s, struct buf *out)
         survey_text_margin(s->secrets[0].margin, out);
         buf_str(out, ".");
     }
+
+    if (s->withdrawn_count > 0)
+        buf_printf(out, " A status has withdrawn %zu %ssecret%s.", s->withdrawn_count,
+                   s->secret_count > 0 ? "other " : "", description_plural(s->withdrawn_count));
 }
 
 static int widen(int width, const char *text)

@@ -1,0 +1,121 @@
+/* survey_losses: each function looks at one way to lose secrets. */
+#include "orchestrator/admin/commands/status/survey_losses.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/commands/status/findings.h"
+#include "orchestrator/admin/remote/remote_withdrawn.h"
+#include "proto/level.h"
+#include <inttypes.h>
+
+#define WITHDRAWN_SHOWN 32u /* each costs the download of its envelope */
+#define WITHDRAWN_LIST "`enfilade secret list --all --removed`"
+
+/* ---- a lost key. The root role can replace the keys of all other roles, but nobody can replace its own. */
+
+static void find_missing_spare_key(struct survey *s)
+{
+    const struct root *root = &shelf_root(s->remote->shelf)->root;
+    const struct role_keys *role = &root->role[ROLE_ROOT];
+    if (role->count > role->threshold || root->is_founding || s->is_development)
+        return;
+
+    findings_add(s, SURVEY_WARNING, NULL,
+                 "the root role needs %u of %zu keys, so one lost key would end all changes that it must sign: nobody "
+                 "could replace a key or lift a halt any more. Add an administrator, so that the role has a spare key",
+                 role->threshold, role->count);
+}
+
+/* ---- former operators */
+
+static void find_former_readers(struct survey *s)
+{
+    struct access_names names = {.count = 0};
+    for (size_t i = 0; i < s->secret_count; i++)
+        if (s->secrets[i].opens_for_former_operators)
+            access_names_add(&names, s->secrets[i].name);
+    if (names.count == 0 || s->is_development)
+        return;
+
+    findings_add(s, SURVEY_WARNING, NULL,
+                 "former operators alone could open %s%zu secret%s with the shares that their nodes had: %s. `enfilade "
+                 "secret show NAME` names them. Have the owners put new values, because a reseal keeps the value",
+                 s->secret_total > s->secret_count ? "at least " : "", names.count, description_plural(names.count),
+                 access_names_describe(&names).text);
+}
+
+/* ---- withdrawals */
+
+/* A withdrawal is only a note if no owner could end the warning by removing the secret: below level 4, that removal is
+ * itself a withdrawal, and an owner may have left. */
+static enum survey_state state_of_withdrawal(const struct survey *s, const uint8_t owner[ED25519_PUBLIC_LEN])
+{
+    const struct root *root = &shelf_root(s->remote->shelf)->root;
+    if (shelf_level(s->remote->shelf) < LEVEL_OWNER_RECORDS)
+        return SURVEY_OK;
+
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (change_keys_include(&root->owners[i].key, 1, owner))
+            return SURVEY_WARNING;
+    return SURVEY_OK;
+}
+
+static int add_withdrawn(void *survey, struct document *d, struct err *err)
+{
+    struct survey *s = survey;
+    const bool has_name = d->envelope.secret_name[0] != '\0';
+    const char *name = has_name ? d->envelope.secret_name : d->name;
+    const enum survey_state state = has_name ? state_of_withdrawal(s, d->envelope.owner) : SURVEY_OK;
+    (void)err;
+
+    struct description advice = {""};
+    if (state == SURVEY_WARNING)
+        description_add(&advice, "", ". If it is no longer needed, its owner runs `enfilade secret rm %s`", name);
+
+    s->withdrawn_count++;
+    findings_add(s, state, NULL,
+                 "%s cannot be opened, because a status has withdrawn its current version %" PRIu64
+                 ". The root role undoes that with `enfilade plan --lift-withdrawal %s`%s",
+                 name, d->version, name, advice.text);
+    return 0;
+}
+
+static void count_further_withdrawn(struct survey *s, const struct remote_envelope *further, size_t count)
+{
+    enum survey_state state = SURVEY_OK;
+    for (size_t i = 0; i < count && state == SURVEY_OK; i++)
+        state = state_of_withdrawal(s, further[i].owner);
+
+    s->withdrawn_count += count;
+    findings_add(s, state, NULL, "a status has withdrawn %zu more secret%s; see " WITHDRAWN_LIST, count,
+                 description_plural(count));
+}
+
+static int find_withdrawn(struct survey *s, struct err *err)
+{
+    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
+    size_t older_count = 0;
+    TRY(remote_withdrawn_list(s->remote, NULL, "", &list, &older_count, err));
+
+    const size_t shown_count = min_size(list.count, WITHDRAWN_SHOWN);
+    if (shown_count > 0)
+        TRY(remote_batches_fetch(s->remote, list.at, shown_count, add_withdrawn, s, err));
+    if (list.count > shown_count)
+        count_further_withdrawn(s, list.at + shown_count, list.count - shown_count);
+
+    if (older_count > 0)
+        findings_add(s, SURVEY_OK, NULL, "a status has withdrawn older versions of %zu secret%s; see " WITHDRAWN_LIST,
+                     older_count, description_plural(older_count));
+    return 0;
+}
+
+void survey_losses_find(struct survey *s)
+{
+    find_missing_spare_key(s);
+    find_former_readers(s);
+
+    struct err why = {.code = 0};
+    if (s->sync_error.code == 0 && s->secrets_error.code == 0 && find_withdrawn(s, &why) != 0)
+        findings_add(s, SURVEY_WARNING, NULL, "it is unknown whether a status has withdrawn secrets: %s", why.text);
+}
