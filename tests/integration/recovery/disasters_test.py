@@ -225,6 +225,42 @@ class Disasters(unittest.TestCase):
         self.assertNotRegex(self.net["bob"].run("cat .config/enfilade/cache/status.note").out, "revoked-approver|level: 9999|name: none")
         case.interrupt("bob")
 
+    # ---- administrators' keys
+
+    def test_administrator_key(self):
+        """Bob's machine is stolen. Later, Alice and Carol lose their keys."""
+        self.add("thief", 160)
+        self.net.carry("bob", ".config", "thief")
+        self.net["bob"].run("rm -r .config")
+        self.net.do("thief", "secret list --all")
+
+        with cases.whole(self.net, "emergencies/administrator-key") as case, Opening(self.net):
+            case.follow(1, 2, 3)
+        self.net.do("thief", "secret list --all", code=3)
+
+        self.net.do("c1", "halt network")
+        self.net.do("bob", "plan --lift-halt network --sign", seconds=90)
+        self.net.sign("carol")
+        self.assert_opens()
+
+        for name in ("alice", "carol"):
+            self.net[name].run("rm -r .config")
+        self.restore_in_place("n3")
+        self.net.do("frank", "secret put shop/new", stdin=b"new", seconds=90)
+        self.assertEqual(self.net.opens(name="shop/new").out, "new")
+        self.net.do("frank", "secret rm shop/new --yes", seconds=90)
+
+        self.net.do("c1", "revoke web-1", seconds=90)
+        self.net.do("c1", "halt network", seconds=90)
+        self.net.do("bob", "plan --lift-revocation web-1 --lift-halt network --sign", seconds=90)
+        self.assertEqual([change["state"] for change in json.loads(self.net.do("bob", "change list --json").out)["changes"]], ["waiting"])
+        self.assertEqual(self.net.opens().code, 3)
+
+    def restore_in_place(self, host):
+        self.net[host].run("enfilade node backup keys && enfilade node stop && "
+                           "rm -rf /etc/enfilade/* /var/lib/enfilade-node/* /var/lib/enfilade-tokend/* && enfilade node restore keys", seconds=90)
+        until(lambda: json.loads(self.net.do("bob", "network status --json", code=None, seconds=90).out)["state"] == "warning", 30, f"{host} serves")
+
     # ---- the cases that leave the network as it was share one
 
     def halt(self):
