@@ -394,6 +394,17 @@ class Lint(Commands):
             with self.subTest(str(wanted)):
                 self.assertEqual(warnings(self.said("policy", "lint", self.file(text), "--strict", code=3 if wanted else 0)), wanted)
 
+    def test_lint_says_who_can_approve_their_own_request(self):
+        text = policy(both(ENROLLED, ASK % 2)) + people("al", "bo", "cy")
+        for listed, others in (((), "al, bo, cy"), (("al",), "bo, cy"), (("al", "bo", "cy"), None)):
+            with self.subTest(listed):
+                edited = text
+                for name in listed:
+                    edited = edited.replace(vkey(name), f"{vkey(name)}, devices: [laptop-{name}]")
+                said = self.call("policy", "lint", self.file(edited)).out
+                self.assertEqual("not counting" in said, bool(listed))
+                self.assertEqual(re.findall(r"can approve their own requests.*: (.*)", said), [others] if others else [])
+
     def test_the_weakest_way_and_what_signing_would_refuse(self):
         text = policy(f"{{at_least: {{count: 2, of: [{tpm(A)}, {NET % '10.0.0.0/8'}, {ENROLLED}]}}}}")
         self.assertIn(f"stage gate: 1 node asks for an address in 10.0.0.0/8; {wording.LISTED_WORKLOAD}\n",

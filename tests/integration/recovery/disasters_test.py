@@ -118,6 +118,63 @@ class Disasters(unittest.TestCase):
         self.assertIn("could start without them", self.net.do("alice", "plan --lift-revocation n3 --dry-run", code=2, seconds=90).err)
         self.assertIn(f"Node n3 {wording.LOG_AT_RISK}", self.net.do("alice", "plan --lift-revocation n3 --lose-log --dry-run", seconds=90).out)
 
+    # ---- a break-in at the nodes
+
+    def replace_n2(self):
+        self.add("n5", 15, "enfilade-node")
+        case = cases.Case(self.net, "emergencies/replace-nodes")
+        case.follow(1, 2, 3, 4)
+        case.repair(5)
+
+    def test_break_in(self):
+        """token/break_in_test.py has the release that no log shows, and the other gaps in the records."""
+        net, hosts = self.net, ("c1", "n1", "n5", "n3", "n4")
+        since = net["alice"].run("TZ=Etc/GMT-14 date +%FT%T%:z").out.strip()
+        net.do("frank", "secret put shop/idle", stdin=b"never opened")
+        self.replace_n2()
+
+        for host in hosts:
+            recipient = net[host].run("age-keygen -o operator.key; age-keygen -y operator.key").out.strip()
+            net.follow_block(blocks_of("Back up", "nodes")[0].replace("RECIPIENT", recipient).replace("c1, n1, n2, n3, n4", host))
+        net.do("c1", "node backup --data-only /mnt/enfilade", seconds=90)
+        identity = "openssl x509 -pubkey -noout </etc/enfilade/identity.pem"
+        old_identities = {net[host].run(identity).out for host in hosts}
+
+        with cases.whole(net, "emergencies/break-in", SINCE=since) as case:
+            case.assert_names(1, "`enfilade node stop`")
+            for host in (*hosts, "n2"):
+                net.do(host, "node stop", seconds=90)
+            case.follow(2)
+            case.follow(2, n2="n5")
+            for host in hosts[1:]:
+                net.carry(host, f"{host}.counts", "alice")
+
+            case.assert_names(3, "[Restore the network](all-hosts.md) on empty hosts")
+            self.restore_on_empty_hosts(hosts)
+            self.assertEqual({net[host].run(identity).out for host in hosts} & old_identities, set())
+
+            self.assertIn("INCOMPLETE: no whole record of n2", case.follow(4, code=1, compare=False))
+            net.carry("n2", "n2.counts", "alice")
+            listed = [line for line in case.follow(4, code=1).splitlines() if re.match("INCOMPLETE|shop/|id ", line)]
+            self.assertRegex("\n".join(sorted(listed)), r"^INCOMPLETE: n5.counts begins only at \S+\nshop/db\nshop/idle \(only repaired\)$")
+            case.follow(5, stdin=b"new value")
+        self.assertEqual(net.opens().out, "new value")
+
+    def restore_on_empty_hosts(self, hosts):
+        net = self.net
+        for host in hosts:
+            packed = net[host].run("tar -c keys.age operator.key | base64").out
+            net[host].power_off()
+            net[host].disk.rename(net.top / f"broken-into-{host}")
+            self.add(host, net[host].number, "enfilade-node")
+            net[host].run("base64 -d | tar -x", stdin=packed.encode())
+
+        restore = cases.Case(net, "emergencies/all-hosts", n2="n5", ADDRESS=lambda name: net[name].address)
+        restore.follow(2, 3, 4, 5)
+        for job in restore.running.values():
+            net.notice(job.wait(seconds=90))
+        self.assert_opens()
+
     # ---- a stolen status key
 
     def report(self):

@@ -3,6 +3,7 @@
 import datetime
 import json
 import os
+import re
 import shutil
 import types
 import unittest
@@ -19,6 +20,7 @@ from world import until
 
 NODES = ("n1", "n2", "n3", "n4")
 NAMES = ("shop/a", "shop/db", "shop/stolen", "shop/gone", "shop/unused")
+USED = ["shop/a", "shop/db", "shop/gone", "shop/stolen"]
 
 
 def now():
@@ -51,9 +53,9 @@ class Homes:
     def run(self, script, code, stdin, seconds):
         w = self.w
         env = w.env_of(self.name) | {"PATH": f"{world.BIN}:{os.environ['PATH']}"}
-        script = script.replace("/var/lib/enfilade-tokend", str(w.etc(self.name)))
+        script = re.sub("/var/lib/enfilade-tokend|/etc/enfilade|/var/log", str(w.etc(self.name)), script)
         done = world.execute(["bash", "-eo", "pipefail", "-c", script], env, seconds, stdin, w.home(self.name))
-        assert done.code == code, done.err
+        assert done.code == code, done.out + done.err
         return done._replace(err="")
 
 
@@ -80,13 +82,22 @@ class BreakIn(unittest.TestCase):
             share = node.release(types.SimpleNamespace(fields=fields), member["slot"], {**member, "encapsulated": b""}, e["operation"], "")
         self.assertEqual(walk.commitment(e["id"], e["generation"], 1, member["slot"], share[:32], share[32:]), member["commitment"])
 
-    def follow_page(self, since, case=None):
-        """Returns the list of secrets. Only with a `case` must it have the page's example."""
-        steps = case or cases.Case(Homes(self.w), "emergencies/break-in")
-        steps.follow(2)
+    def collect(self):
+        """The operators type the page's commands as they stand, and send the files under the names that these give them."""
+        cases.Case(Homes(self.w), "emergencies/break-in", NODE="NODE").follow(2)
         for node in NODES:
-            shutil.copy(self.w.home(node) / f"{node}.counts", self.w.home("alice"))
-        return steps.follow(3, compare=bool(case), SINCE=since).splitlines()
+            [file] = self.w.home(node).glob("*.counts")
+            shutil.copy(file, self.w.home("alice"))
+
+    def listed(self, since, code=0):
+        """Follows the step that lists the secrets. The drill recovery.disasters.break_in follows the whole page."""
+        case = cases.Case(Homes(self.w), "emergencies/break-in")
+        [number] = [number for number, step in case.steps.items() if "lists the secrets" in step.text]
+        return sorted(case.follow(number, code=code, compare=False, SINCE=since).splitlines())
+
+    def follow_page(self, since, code=0):
+        self.collect()
+        return self.listed(since, code)
 
     def warnings(self):
         report = json.loads(self.w.on("alice", "network", "status", "--json", code=None).out)
@@ -106,13 +117,29 @@ class BreakIn(unittest.TestCase):
             return w.on("frank", "audit", "report", "--json", code=None).out
         until(lambda: "shop/a" in audited() and "shop/db" in audited(), 20, "the audit has the honest releases")
         self.assertNotIn("shop/stolen", audited())
-        with cases.whole(Homes(w), "emergencies/break-in") as case:
-            self.assertEqual(self.follow_page(self.since, case), ["shop/a", "shop/db", "shop/gone", "shop/stolen"])
-            case.follow(4, stdin=b"new value")
-        self.assertEqual(self.follow_page("2100-01-01T00:00:00Z"), [])
-        self.assertIn("ALL SECRETS: n1.counts begins only at", "\n".join(self.follow_page("2020-01-01T00:00:00Z")))
-        self.assertRegex("\n".join(self.follow_page("31.12.2026")), "ALL SECRETS: n1.counts (?s:.*)ERROR: ")
+        self.assertEqual(self.follow_page(self.since), USED)
         self.assertEqual(self.warnings(), [])
+
+    def step_1a_the_time_counts_in_its_zone(self):
+        since = datetime.datetime.fromisoformat(self.since)
+        for hours in (23, -23):  # one of them is on another day
+            self.assertEqual(self.listed(since.astimezone(datetime.timezone(datetime.timedelta(hours=hours))).isoformat()), USED)
+
+        self.assertIn("INCOMPLETE: n1.counts begins only at", "\n".join(self.listed("2020-01-01T00:00:00Z", code=1)))
+        for wrong in ("2100-01-01T00:00:00Z", "31.12.2026", "2026-31-12T00:00:00Z", self.since.removesuffix("Z")):
+            self.assertIn("INCOMPLETE: give a past time with its zone", self.listed(wrong, code=1))
+
+    def step_1b_a_missing_or_damaged_file_is_named_and_old_uses_are_left_out(self):
+        file = self.w.home("alice") / "n3.counts"
+        whole = file.read_text()
+        for text in ("", whole.rpartition("end")[0], whole.partition("\n")[2], file.with_stem("n4").read_text()):
+            file.write_text(text)
+            self.assertIn("INCOMPLETE: no whole record of n3", self.listed(self.since, code=1))
+        file.unlink()
+        self.assertIn("INCOMPLETE: no whole record of n3", self.listed(self.since, code=1))
+
+        file.write_text(f"2020-01-01 2020-01-01 {'a' * 32} 1 0 0\n{whole}".replace("\n", "\r\n"))
+        self.assertEqual(self.listed(self.since), USED)
 
     def step_2_signatures_are_counted(self):
         w = self.w
@@ -138,7 +165,7 @@ class BreakIn(unittest.TestCase):
         w.node(node, "stop")
         self.restore(node, "backup", left_behind=before)
         self.assertEqual((self.counts(node), (w.etc(node) / "counts.old").read_bytes()), ([], before))
-        self.assertIn(f"ALL SECRETS: {node}.counts begins only at", "\n".join(self.follow_page(self.since)))
+        self.assertIn(f"INCOMPLETE: {node}.counts begins only at", "\n".join(self.follow_page(self.since, code=1)))
 
     def restore(self, node, directory, left_behind=None):
         w = self.w
@@ -153,7 +180,7 @@ class BreakIn(unittest.TestCase):
         w = self.w
         with open(w.etc("n1") / "counts", "r+b") as record:  # counts_test.py causes this line with a flood
             os.pwrite(record.fileno(), f"{now()[:10]} {now()[:10]} {'*':32} {1:015} {0:015} {0:015}".ljust(127).encode() + b"\n", 128)
-        self.assertIn("ALL SECRETS: n1.counts had no room for some", self.follow_page(self.since))
+        self.assertIn("INCOMPLETE: n1.counts had no room for some secrets", self.follow_page(self.since, code=1))
 
         w.node("n2", "stop")
         (w.etc("n2") / "counts").unlink()
@@ -164,6 +191,10 @@ class BreakIn(unittest.TestCase):
         self.assertEqual(state, "warning")
         self.assertIn("the tokend of n1 has no room", full)
         self.assertIn("the tokend of n2 cannot count its releases", missing)
+
+        (w.etc("n2") / "counts").rmdir()
+        (w.etc("n2") / "counts").write_text("began 2020-01-01T00:00:00Z\n")  # as if it were usable again
+        self.assertRegex("\n".join(self.follow_page(self.since, code=1)), "INCOMPLETE: n2.counts says: .*releases are not counted")
 
 
 if __name__ == "__main__":

@@ -1,0 +1,125 @@
+#!/usr/bin/python3
+# promises_test: the conditions in tests/PROMISES.md agree with the network of setup.md, and with the policies that the guides write.
+import json
+import re
+import subprocess
+import unittest
+
+import machines
+import setup_page
+from setup_page import VALUE
+from story import story
+from world import TOP, until
+
+REPORTED = re.findall(r"`([\w-]+)` \(([^)]+)\)", " ".join(re.findall(r"Lint reports [^|<]*", (TOP / "tests/PROMISES.md").read_text())))
+BACKUP_UNIT = (TOP / "deploy/systemd/enfilade-backup.service").read_text()
+PLACES = "/etc/enfilade /run /var/lib"
+FIND_KEYS = (f"grep -rlsI -D skip -e '^-----BEGIN .*PRIVATE KEY' {PLACES} || :; "
+             rf"find {PLACES} -type f -size +0 \( -name '*pin' -o -name '*.object' \)")
+
+
+def quote(page, pattern):
+    """Returns the first match in a page of the manual."""
+    return re.search(pattern, (TOP / "deploy/manual" / page).read_text(), re.S)[0]
+
+
+def in_backup_unit(command):
+    """The machines have no systemd, so this hides the unit's InaccessiblePaths in a mount namespace, as systemd does."""
+    hidden = " ".join(re.findall(r"(?m)^InaccessiblePaths=(.*)", BACKUP_UNIT)).replace("-/", "/")
+    return f"""touch /tmp/empty; unshare --mount bash -e <<'END'
+for path in {hidden}; do
+    if [ -d $path ]; then mount -t tmpfs -o ro,mode=0 tmpfs $path; elif [ -e $path ]; then mount --bind -o ro /tmp/empty $path; fi
+done
+{command}
+END"""
+
+
+@story
+class Promises(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        subprocess.run("mount -t tmpfs tmpfs /mnt && mkdir /mnt/enfilade", shell=True, check=True)  # all machines inherit it
+        cls.net = setup_page.Network()
+
+    def lint(self, policy, options=""):
+        return {remark["code"] for remark in json.loads(self.net.do("frank", f"policy lint {policy} {options} --json").out)["remarks"]}
+
+    def lint_text(self, text):
+        self.net["frank"].run("cat >draft.yaml", stdin=text.encode())
+        return self.lint("draft.yaml")
+
+    def lint_commands(self, commands):
+        """Runs a guide's commands, the last of which writes a policy."""
+        self.net["frank"].run("mkdir -p policies; rm -f policies/*\n" + commands)
+        return self.lint("policies/*.yaml")
+
+    def lint_examples(self):
+        frank = self.net["frank"]
+        first = self.net["c1"].run("cat policies/frank.yaml").out.replace("name: frank\n", "name: other\n")
+        head = re.split(r"(?m)^(?:apart|stages):", first)[0]
+        found = {"setup.md": self.lint("frank"),
+                 "setup.md with Secure Boot": self.lint_text(re.sub(r"(?m)^ *- \{index: (?!7,).*\n", "", first)),
+                 "policies.md": self.lint_commands(quote("policies.md", r"enfilade policy new .*?records.yaml")),
+                 "policies.md's templates": self.lint_text(head + quote("policies.md", r"\ntemplates:\n[^`]*")),
+                 "approvals.md": self.lint_commands(quote("approvals.md", r"for name in .*?>approvers\n")
+                                                    + quote("approvals.md", r"enfilade policy new .*?backups.yaml"))}
+
+        keys = dict(zip(("ALICE", "BOB", "CAROL"), frank.run("cat approvers").out.split()))
+        found["signing.md"] = self.lint_text(head + re.sub("|".join(keys), lambda name: keys[name[0]], quote("signing.md", r"\napprovers:\n[^`]*")))
+        found["images.md"] = self.lint_commands(quote("images.md", r"cat >factor.yaml.*?web.yaml").replace("CI_KEY", keys["BOB"]))
+        found["kubernetes.md"] = self.lint_commands(quote("platforms/kubernetes.md", r"enfilade policy new .*?\nEND").replace("PUBLISHER", keys["BOB"]))
+
+        lines = frank.run("for name in rita sam tom; do enfilade recover key $name --new --key $name.pem --no-passphrase; done").out
+        found["recovery-keys.md"] = self.lint_text(first + "recovery: {need: 2, keys: [%s]}\n" % ", ".join(re.findall(r"\{name:.*\}", lines)))
+
+        nodes = "".join(f'  - {{name: n{i}, role: hsm, address: "10.0.0.1{i}:7600", region: r{i}, operator: {name}}}\n'
+                        for i, name in enumerate(("alice", "bob", "carol", "carol"), 1))
+        frank.run("cat >spec.yaml", stdin=f"enfilade: spec/v1\nnetwork: example.net\nnodes:\n{nodes}".encode())
+        found["setup.md with three people"] = self.lint("draft.yaml", "--spec spec.yaml")
+
+        member = self.members()["vault"][0]
+        line = self.net.do(member, "node key shop/release --policy frank").out.strip()
+        self.net.do("frank", f"secret put shop/release --token-key '{line}'")
+        return found | {"signing.md's key": self.lint("frank")}
+
+    def members(self):
+        shown = self.net.do("frank", "secret show shop/db").out
+        return {stage: nodes for stage, *nodes in re.findall(r"(gate|vault) needs 1 of (n\d) .*?, (n\d) ", shown)}
+
+    def step_1_the_backup_works_and_sees_no_key(self):
+        for host, key in (("c1", "status.pem"), ("c1", "identity.key"), ("n2", "/run/enfilade/"), ("n2", "/var/lib/enfilade-tokend/")):
+            self.assertIn(key, self.net[host].run(FIND_KEYS).out, "outside the unit")
+
+        for host in ("c1", "n2"):
+            with self.subTest(host):
+                self.assertEqual(self.net[host].run(in_backup_unit(FIND_KEYS)).out, "")
+                self.net[host].run(in_backup_unit(re.search(r"(?m)^ExecStart=(.*)", BACKUP_UNIT)[1]), seconds=90)
+        self.net.do("c1", "node backup --check /mnt/enfilade")
+
+    def step_2_lint_reports_each_stated_condition_and_only_where_it_is_not_met(self):
+        found = self.lint_examples()
+        self.assertEqual({example for _, example in REPORTED}, set(found))
+        self.assertEqual([(code, example) for code, example in REPORTED if code not in found[example]], [])
+
+        only_elsewhere = {code for code, _ in REPORTED} - {code for code, example in REPORTED if example == "setup.md"}
+        self.assertEqual(found["setup.md"] & only_elsewhere, set())
+        self.assertIn("no-person", found["setup.md"])
+
+    def step_3_one_owner_can_remove_a_secret_but_not_destroy_it(self):
+        self.net.do("heidi", "secret rm shop/db --yes", seconds=90)
+        self.assertNotEqual(self.net.opens().code, 0)
+        self.net.do("heidi", "secret destroy shop/db", code=3, seconds=90)
+        self.net.do("frank", "secret restore shop/db", seconds=90)
+        until(lambda: self.net.opens().out == VALUE, 20, "the secret opens again")
+
+    def step_4_one_node_cannot_block_a_walk_but_one_of_each_stage_can(self):
+        members = self.members()
+        self.net.do(members["gate"][0], "node stop")
+        self.assertEqual(self.net.opens().out, VALUE)
+        self.net.do(members["vault"][0], "node stop")
+        self.assertRegex(self.net.do("web-1", "secret get shop/db", code=4, seconds=90).err, "mirror|quorum")
+
+
+if __name__ == "__main__":
+    machines.isolate()
+    unittest.main()
