@@ -15,6 +15,7 @@
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/restore_merge.h"
 #include "orchestrator/admin/join/roster_entry.h"
 #include "orchestrator/admin/loader/backup_directory.h"
@@ -82,24 +83,54 @@ static int add_document(struct planning *p, struct document next, struct err *er
     return 0;
 }
 
-static int add_root(struct planning *p, struct err *err)
-{
-    struct document next = *newest(p, DOCUMENT_ROOT);
-    struct note_key key;
-    if (p->options->status_key != NULL) {
-        if (note_key_parse(p->options->status_key, &key, NULL) != 0)
-            return err_set(err, ERR_USAGE, "--status-key: give a public key as `enfilade document key` prints it");
-        next.root.role[ROLE_STATUS] = (struct role_keys){.threshold = 1, .keys = &key, .count = 1};
-    }
-    return add_document(p, next, err);
-}
-
 static bool is_left_out(const struct planning *p, const char *name)
 {
     for (size_t i = 0; i < p->options->without.count; i++)
         if (str_equal(p->options->without.at[i], name))
             return true;
     return false;
+}
+
+static bool is_revoked(const struct planning *p, const char *name)
+{
+    for (size_t i = 0; i < p->merged.state.status_count; i++)
+        if (status_revokes(p->merged.state.statuses[i], REVOKED_NODE, bytes_str(name)))
+            return true;
+    return false;
+}
+
+static bool stays(const struct planning *p, const char *node)
+{
+    return !is_left_out(p, node) && !is_revoked(p, node);
+}
+
+/* A node's status key leaves with it, unless no key would remain. */
+static void drop_keys_of_lost_nodes(struct planning *p, struct document *root)
+{
+    struct role_keys *role = &root->root.role[ROLE_STATUS];
+    struct role_keys kept = {.threshold = role->threshold,
+                             .keys = alloc_in(&p->memory, role->count, sizeof(*role->keys))};
+    for (size_t i = 0; i < role->count; i++) {
+        const char *host = change_key_name(root->network, &role->keys[i]);
+        if (roster_find(newest(p, DOCUMENT_ROSTER), bytes_str(host)) == NULL || stays(p, host))
+            kept.keys[kept.count++] = role->keys[i];
+    }
+
+    if (kept.count >= kept.threshold)
+        *role = kept;
+}
+
+static int add_root(struct planning *p, struct err *err)
+{
+    struct document next = *newest(p, DOCUMENT_ROOT);
+    struct note_key key;
+    drop_keys_of_lost_nodes(p, &next);
+    if (p->options->status_key != NULL) {
+        if (note_key_parse(p->options->status_key, &key, NULL) != 0)
+            return err_set(err, ERR_USAGE, "--status-key: give a public key as `enfilade document key` prints it");
+        next.root.role[ROLE_STATUS] = (struct role_keys){.threshold = 1, .keys = &key, .count = 1};
+    }
+    return add_document(p, next, err);
 }
 
 static int read_entry(struct planning *p, const char *name, struct roster_node *ret, struct err *err)
@@ -123,14 +154,6 @@ static int read_entry(struct planning *p, const char *name, struct roster_node *
     return 0;
 }
 
-static bool is_revoked(const struct planning *p, const char *name)
-{
-    for (size_t i = 0; i < p->merged.state.status_count; i++)
-        if (status_revokes(p->merged.state.statuses[i], REVOKED_NODE, bytes_str(name)))
-            return true;
-    return false;
-}
-
 /* Every node that stays has taken part, so none of them keeps a log from before the gap. */
 static int add_roster(struct planning *p, struct err *err)
 {
@@ -147,7 +170,7 @@ static int add_roster(struct planning *p, struct err *err)
     next.roster.nodes = alloc_in(&p->memory, before->roster.count, sizeof(*next.roster.nodes));
 
     for (const struct roster_node *n = before->roster.nodes; n < before->roster.nodes + before->roster.count; n++)
-        if (!is_left_out(p, n->name) && !is_revoked(p, n->name))
+        if (stays(p, n->name))
             TRY(read_entry(p, n->name, &next.roster.nodes[next.roster.count++], err));
     TRY(former_nodes_inherit(&before->roster, &next.roster, &p->memory, err));
     return add_document(p, next, err);

@@ -1,4 +1,5 @@
 /* revoke: `enfilade revoke`, which finds out what each name is, and revokes it. */
+#include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/emergency/emergency.h"
 #include "orchestrator/admin/publish/revoke_names.h"
 #include "proto/level.h"
@@ -78,6 +79,16 @@ static const char *find_other_meaning(const struct shelf *s, enum revoke_kind ki
     return NULL;
 }
 
+static bool has_status_key(const struct shelf *s, const char *node)
+{
+    const struct document *root = shelf_root(s);
+    const struct role_keys *role = &root->root.role[ROLE_STATUS];
+    for (size_t i = 0; i < role->count; i++)
+        if (str_equal(change_key_name(root->network, &role->keys[i]), node))
+            return true;
+    return false;
+}
+
 static int resolve(const void *arguments, const struct shelf *s, const char *name, struct renew_changes *changes,
                    struct emergency_target *ret, struct err *err)
 {
@@ -96,8 +107,11 @@ static int resolve(const void *arguments, const struct shelf *s, const char *nam
             name);
     else if (kinds[kind].remedy == NULL)
         (void)snprintf(ret->undo, sizeof(ret->undo),
-                       "The root holders can undo this with `enfilade plan --lift-revocation %s%.70s --sign`.",
-                       kind == REVOKE_WORKLOAD ? "workload/" : "", name);
+                       "The root holders can undo this with `enfilade plan --lift-revocation %s%.70s --sign`.%s",
+                       kind == REVOKE_WORKLOAD ? "workload/" : "", name,
+                       kind == REVOKE_NODE && has_status_key(s, name)
+                           ? " Its status key stays valid until a change removes the node."
+                           : "");
     else
         (void)snprintf(ret->undo, sizeof(ret->undo), "This is permanent. If it was a mistake, %s.", kinds[kind].remedy);
     return revoke_names_add(s, kind, name, changes, err);

@@ -81,3 +81,11 @@ bool plan_drops_policy(const struct planning *p, const struct status_entry *e)
 {
     return e->type == DOCUMENT_POLICY && p->policies != NULL && plan_find_policy(p, e->name) == NULL;
 }
+
+bool plan_removes_node(const struct planning *p, const char *name)
+{
+    for (size_t i = 0; i < p->file->nodes_count; i++)
+        if (str_equal(p->file->nodes[i].name, name))
+            return false;
+    return roster_find(plan_current(p, DOCUMENT_ROSTER), bytes_str(name)) != NULL;
+}

@@ -10,6 +10,8 @@ void plan_root_each_member(const struct root *root, plan_member_visit visit, voi
 void plan_root_each_key(const struct root *root, plan_member_visit visit, void *arg);    /* a key may come again */
 const struct note_key *plan_root_find(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]); /* or NULL */
 bool plan_is_halted(const struct planning *p, const char *kind, const char *name); /* kind: "node" or "policy" */
+/* Does the plan remove the node with this name? A host's status key has the name of its node. */
+bool plan_removes_node(const struct planning *p, const char *name);
 /* Is this entry of the status a policy that has no draft? */
 bool plan_drops_policy(const struct planning *p, const struct status_entry *e);
 

@@ -138,11 +138,20 @@ static void add_name(struct missing *m, enum removal_kind kind, const char *name
     add(m, &(struct file_removal){.kind = kind, .name = name});
 }
 
+/* The item for the node covers its status key. */
+static bool leaves_with_node(const struct planning *p, const struct note_key *key)
+{
+    const struct role_keys *role = &plan_current(p, DOCUMENT_ROOT)->root.role[ROLE_STATUS];
+    const bool is_status_key = change_keys_include(role->keys, role->count, key->public);
+    return is_status_key && plan_removes_node(p, change_key_name(p->file->network, key));
+}
+
 static void add_key(void *arg, const struct root_owner *owner, const struct note_key *key)
 {
     struct missing *m = arg;
     (void)owner;
-    if (plan_root_find(&plan_current(m->plan, DOCUMENT_ROOT)->root, key->public) == key) /* its first place */
+    const bool is_first_place = plan_root_find(&plan_current(m->plan, DOCUMENT_ROOT)->root, key->public) == key;
+    if (is_first_place && !leaves_with_node(m->plan, key))
         add(m, &(struct file_removal){.kind = REMOVAL_KEY, .name = key->name, .key = *key});
 }
 

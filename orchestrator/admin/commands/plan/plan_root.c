@@ -5,6 +5,7 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "proto/level.h"
 #include <string.h>
 
@@ -33,11 +34,42 @@ static void build_keys(struct building *b, char *const *holders, size_t count, c
     *ret = keys;
 }
 
-static void build_people(struct building *b)
+/* A file may go on naming the key after its node has left, and must not bring it back. An administrator's key stays,
+ * even if a node has the same name. */
+static bool is_key_of_removed_node(const struct building *b, const char *holder)
+{
+    const struct planning *p = b->plan;
+    const uint8_t *key = network_file_key(p->file, holder)->public;
+    const struct role_keys *administrators = &b->before->role[ROLE_ROOT], *signers = &b->before->role[ROLE_STATUS];
+    if (change_keys_include(administrators->keys, administrators->count, key))
+        return false;
+
+    const bool has_left = roster_find(plan_current(p, DOCUMENT_ROSTER), bytes_str(holder)) == NULL &&
+                          status_revokes(p->status, REVOKED_NODE, bytes_str(holder));
+    return plan_removes_node(p, holder) || (has_left && !change_keys_include(signers->keys, signers->count, key));
+}
+
+static int choose_signers(const struct building *b, struct file_role *ret, struct err *err)
+{
+    const struct file_role *listed = &b->plan->file->roles.at[ROLE_STATUS];
+    *ret = (struct file_role){.parsed_threshold = listed->parsed_threshold};
+    for (size_t i = 0; i < listed->member_count; i++)
+        if (!is_key_of_removed_node(b, listed->members[i]))
+            ret->members[ret->member_count++] = listed->members[i];
+
+    if (ret->member_count > 0)
+        return 0;
+    return err_set(err, ERR_CONFIG,
+                   "%s: the status key of %s is removed with its node, and no other remains; give the status role to "
+                   "a key from `enfilade node join --status-key`",
+                   b->plan->options->path, listed->members[0]);
+}
+
+static void build_people(struct building *b, const struct file_role *signers)
 {
     const struct network_file *f = b->plan->file;
     for (enum role role = 0; role < ROLE_COUNT; role++) {
-        const struct file_role *wanted = &f->roles.at[role];
+        const struct file_role *wanted = role == ROLE_STATUS ? signers : &f->roles.at[role];
         const struct role_keys *old = &b->before->role[role];
         struct role_keys *next = &b->next.role[role];
         *next = (struct role_keys){.threshold = wanted->parsed_threshold, .count = wanted->member_count};
@@ -138,7 +170,9 @@ int plan_root(struct planning *p, struct err *err)
     b.differs = p->options->renews || current->root.is_founding || f->device_cas_count != b.before->device_ca_count;
 
     b.next.device_cas = alloc_in(&p->memory, f->device_cas_count + 1u, sizeof(*b.next.device_cas));
-    build_people(&b);
+    struct file_role signers;
+    TRY(choose_signers(&b, &signers, err));
+    build_people(&b, &signers);
     for (size_t i = 0; i < f->device_cas_count; i++)
         TRY(build_ca(&b, &f->device_cas[i], err));
 
