@@ -96,6 +96,13 @@ int host_units_start_signer(const struct host *h, struct err *err)
     return start_unit(SIGNER, err);
 }
 
+int host_units_stop_signer(const struct host *h, struct err *err)
+{
+    if (host_units_exist(h))
+        return SYSTEMCTL(err, "stop", SIGNER);
+    return host_background_stop(h, HOST_SIGNER, err);
+}
+
 int host_units_start(struct host *h, bool is_changed, struct err *err)
 {
     if (h->store_lock >= 0)

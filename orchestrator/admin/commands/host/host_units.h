@@ -17,6 +17,7 @@ MUST_CHECK int host_units_stop(struct host *h, struct err *err);
 MUST_CHECK int host_units_start(struct host *h, bool is_changed, struct err *err);
 /* Starts only the signer, if a connected host has a status key. It works without the host's node. */
 MUST_CHECK int host_units_start_signer(const struct host *h, struct err *err);
+MUST_CHECK int host_units_stop_signer(const struct host *h, struct err *err);
 /* Starts `enfilade node wait` unless it is running, also after the next boot. */
 MUST_CHECK int host_units_start_waiting(const struct host *h, struct err *err);
 void host_units_end_waiting(const struct host *h);

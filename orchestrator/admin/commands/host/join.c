@@ -1,6 +1,7 @@
 /* join: `node join` turns an empty host into a node that waits to be added to the roster. */
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
+#include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/commands/host/post_quantum.h"
 #include "orchestrator/admin/commands/host/start.h"
 #include "orchestrator/admin/host/host_config.h"
@@ -95,6 +96,14 @@ static int fetch_documents(struct host *h, struct err *err)
     return host_network_fetch(h, err);
 }
 
+/* A signer may still be running with an earlier key. It is started again with the node. */
+static int add_status_key(const struct host *h, struct err *err)
+{
+    if (!host_has(h, HOST_STATUS_KEY))
+        TRY(host_units_stop_signer(h, err));
+    return host_keys_status_key(h, &(struct note_key){.name = ""}, err);
+}
+
 static int join_run(struct host *h, struct err *err)
 {
     TRY(host_config_check_here(h, err));
@@ -120,7 +129,7 @@ static int join_run(struct host *h, struct err *err)
         TRY(create_token(h, err));
     TRY(host_keys_make(h, err));
     if (h->command->status_key)
-        TRY(host_keys_status_key(h, &(struct note_key){.name = ""}, err));
+        TRY(add_status_key(h, err));
     host_keep_attestation(h);
     if (h->command->post_quantum)
         TRY(post_quantum_add_key(h, err));
