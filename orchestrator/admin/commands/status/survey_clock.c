@@ -32,13 +32,22 @@ static void find_in_silence(struct survey *s, const struct survey_node *n)
                      n->entry->name);
 }
 
+/* Two clocks that are each off by more than half of the limit may refuse each other. */
+static void find_drift(struct survey *s, const struct survey_node *n)
+{
+    const uint64_t time_ms = n->view->view.time_ms;
+    if (distance_ms(time_ms, s->now_ms) > CLOCK_SKEW_MS / 2)
+        findings_add(s, SURVEY_WARNING, n,
+                     "%s has a clock that is more than %u seconds %s this machine's, and the nodes accept %u: "
+                     "synchronise both clocks",
+                     n->entry->name, CLOCK_SKEW_MS / 2000u, time_ms > s->now_ms ? "ahead of" : "behind",
+                     CLOCK_SKEW_MS / 1000u);
+}
+
 /* The difference is rounded to minutes, so that nodes with the same time share a line. */
 static void find_difference(struct survey *s, const struct survey_node *n)
 {
     const uint64_t time_ms = n->view->view.time_ms, difference_ms = distance_ms(time_ms, s->now_ms);
-    if (difference_ms <= CLOCK_SKEW_MS)
-        return;
-
     const char *advice = "this machine cannot tell which is wrong, so compare both with a clock that you trust";
     if (is_shown_by_most(s, time_ms))
         advice = "most nodes have that time, so either this machine's clock is wrong or all of theirs are; compare "
@@ -60,8 +69,10 @@ void survey_clock_find(struct survey *s, const struct survey_node *n)
         findings_add(s, SURVEY_DEGRADED, n,
                      "%s has a clock that jumped in the last five minutes: correct it, or wait if it is right now",
                      n->entry->name);
-    else
+    else if (distance_ms(n->view->view.time_ms, s->now_ms) > CLOCK_SKEW_MS)
         find_difference(s, n);
+    else
+        find_drift(s, n);
 }
 
 void survey_clock_find_documents(struct survey *s)

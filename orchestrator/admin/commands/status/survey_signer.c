@@ -49,6 +49,52 @@ void survey_signer_find(struct survey *s)
     }
 }
 
+static bool is_status_valid(const struct survey *s)
+{
+    return s->status != NULL && s->status->expires_ms > s->now_ms;
+}
+
+void survey_signer_find_absence(struct survey *s)
+{
+    static const char remedy[] =
+        "on a host with a status key, see `systemctl status enfilade-signer`, or start `enfilade signer`";
+    if (s->signer[0] != '\0')
+        return;
+
+    if (is_status_valid(s)) {
+        char end[CLOCK_TEXT_LEN + 1];
+        clock_text(s->status->expires_ms, end);
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "no status signer is active, so changes and withdrawals wait, and all secrets close when the "
+                     "status expires at %s; %s",
+                     end, remedy);
+    } else if (s->status != NULL) {
+        findings_add(s, SURVEY_OUTAGE, NULL, "no status signer is active, so the status has expired; %s", remedy);
+    } else {
+        findings_add(s, SURVEY_WARNING, NULL, "no status signer is active, so changes and withdrawals wait; %s",
+                     remedy);
+    }
+}
+
+void survey_signer_write_verdict(const struct survey *s, struct buf *out)
+{
+    if (s->signer[0] != '\0' || s->sync_error.code != 0 || !is_status_valid(s))
+        return;
+
+    char end[CLOCK_TEXT_LEN + 1];
+    clock_text(s->status->expires_ms, end);
+    buf_printf(out, " Without a signer, all secrets close at %s.", end);
+}
+
+/* Older nodes list no signers, so the keys decide then. */
+static bool is_only_signer(const struct survey *s, const struct signers *l)
+{
+    for (size_t i = 0; i < l->count; i++)
+        if (!bytes_is(l->at[i]->name, s->signer))
+            return false;
+    return l->count > 0 || shelf_root(s->remote->shelf)->root.role[ROLE_STATUS].count == 1;
+}
+
 void survey_signer_write(const struct survey *s, struct buf *out)
 {
     const struct signers l = list_signers(s);
@@ -60,6 +106,9 @@ void survey_signer_write(const struct survey *s, struct buf *out)
     for (size_t i = 0; i < l.count; i++)
         if (!bytes_is(l.at[i]->name, s->signer))
             buf_printf(out, "; %s: %.*s (release 0.%" PRIu64 ")", state, PRINTF_BYTES(l.at[i]->name), l.at[i]->level);
+
+    if (s->signer[0] != '\0' && is_only_signer(s, &l))
+        buf_str(out, "; no standby, so all secrets close within days if this signer stops");
 }
 
 void survey_signer_write_json(const struct survey *s, struct json *j)

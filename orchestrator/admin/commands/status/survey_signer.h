@@ -7,7 +7,11 @@
 
 /* Warns of each signer that is older than all nodes, or cannot renew the status. */
 void survey_signer_find(struct survey *s);
-/* Continues the line that names the active signer with its release, and with the standbys. */
+/* Reports that no signer is active, with the time at which the secrets close. */
+void survey_signer_find_absence(struct survey *s);
+/* Continues the verdict with that time, if no signer is active and the status is still valid. */
+void survey_signer_write_verdict(const struct survey *s, struct buf *out);
+/* Continues the line that names the active signer with its release, and with the standbys or their absence. */
 void survey_signer_write(const struct survey *s, struct buf *out);
 void survey_signer_write_json(const struct survey *s, struct json *j);
 
