@@ -121,6 +121,16 @@ int folder_add(struct folder *f, const char *path, struct err *err)
     return read_claim(file, err);
 }
 
+int folder_add_text(struct folder *f, const char *name, struct bytes text, struct err *err)
+{
+    struct folder_file *file = NULL;
+    TRY(add_file(f, name, &file, err));
+    buf_put(&file->note, text);
+    if (!buf_ok(&file->note))
+        return err_nomem(err);
+    return read_claim(file, err);
+}
+
 struct reading {
     struct folder *folder;
     struct err *err;

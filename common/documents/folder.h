@@ -43,6 +43,8 @@ struct folder {
 MUST_CHECK int folder_read(const char *path, struct folder *ret, struct err *err);
 /* Appends one file. Call folder_sort afterwards. */
 MUST_CHECK int folder_add(struct folder *f, const char *path, struct err *err);
+/* The same for a text that the caller has. Messages call it `name`. */
+MUST_CHECK int folder_add_text(struct folder *f, const char *name, struct bytes text, struct err *err);
 void folder_sort(struct folder *f);
 void folder_done(struct folder *f);
 

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/loader/host_node.h"
+#include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/documents/depot.h"
@@ -110,6 +111,48 @@ static int load_current(struct loader *l, const struct loader_source *source, st
     return 0;
 }
 
+/* ---- in place of a cache that could not be written */
+
+static bool has_outdated_cache(const struct loader *l)
+{
+    return l->remote != NULL && l->remote->cache_error.code != 0;
+}
+
+struct copying {
+    struct loader *loader;
+    struct err *err;
+    int rc;
+};
+
+static void add_held_note(void *arg, struct document *d)
+{
+    struct copying *c = arg;
+    if (c->rc == 0)
+        c->rc = folder_add_text(&c->loader->files, path_in(c->loader->directory, "in-memory").text, d->note, c->err);
+}
+
+static int read_directory(struct loader *l, struct err *err)
+{
+    if (!has_outdated_cache(l))
+        return folder_read(l->directory, &l->files, err);
+
+    struct copying c = {l, err, 0};
+    remote_cache_each(l->remote, add_held_note, &c);
+    return c.rc;
+}
+
+struct lending {
+    const struct shelf *shelf;
+    struct bytes note;
+};
+
+static void lend_parts(void *arg, struct document *d)
+{
+    const struct lending *to = arg;
+    if (d->parts != NULL && bytes_equal(d->note, to->note))
+        shelf_preload_parts(to->shelf, d->parts);
+}
+
 /* ---- LOADER_WITH_EXPIRED */
 
 static int restore_file(struct loader *l, const struct folder_file *file, struct err *err)
@@ -120,8 +163,11 @@ static int restore_file(struct loader *l, const struct folder_file *file, struct
     uint8_t hash[HASH_LEN] = {0};
     char hex[2 * HASH_LEN + 1];
 
-    if (file->claim.type == DOCUMENT_INVENTORY || file->claim.type == DOCUMENT_STATUS)
+    const bool may_have_parts = file->claim.type == DOCUMENT_INVENTORY || file->claim.type == DOCUMENT_STATUS;
+    if (may_have_parts)
         shelf_search_parts_near(l->shelf, file->path);
+    if (may_have_parts && has_outdated_cache(l))
+        remote_cache_each(l->remote, lend_parts, &(struct lending){l->shelf, buf_view(&file->note)});
     int rc = shelf_restore(l->shelf, buf_view(&file->note), file->path, &outcome, &d, &reason);
     if (rc == 0 || rc == ERR_STALE)
         return 0;
@@ -189,7 +235,7 @@ static int load_directory(struct loader *l, const struct loader_source *source, 
     l->files.skips_envelope = source->skips_bad_envelopes ? loader_print_skipped : NULL;
     if (source->extra_directory != NULL)
         TRY(folder_read(source->extra_directory, &l->files, err));
-    TRY(folder_read(l->directory, &l->files, err));
+    TRY(read_directory(l, err));
 
     if (source->requires_pinned_root)
         TRY(restore_pinned_root(l, root_hash, err));
@@ -350,6 +396,7 @@ static int sync_remote(struct loader *l, struct err *err)
     const struct remote_source remote = {.config = source->config,
                                          .key = source->key,
                                          .is_selective = source->is_selective,
+                                         .signs_status = source->signs_status,
                                          .key_name = source->key_name};
     struct err why = {0};
     if (l->remote == NULL) {

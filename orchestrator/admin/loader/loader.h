@@ -73,6 +73,7 @@ struct loader_source {
     bool accepts_minority; /* for commands that sign nothing: a failed sync is only a warning (loader.sync_error) */
     bool is_selective;     /* in LOADER_WITH_EXPIRED; this and key_name are those of struct remote_source */
     const char *key_name;
+    bool signs_status;     /* likewise */
     struct remote *remote; /* in place of `config` and `key`: an open remote, which is borrowed and not synced again */
 };
 

@@ -21,9 +21,10 @@
 /* Give `config` or `invitation`. Unused members are zero. Nothing is borrowed beyond remote_open, except opened_key.
  *
  * The remote logs in with the first of these: opened_key, key, the configuration's key, or a login from the control
- * socket of a node in the configuration's `nodes`. With only an invitation it does not log in, has no cache, and can
- * use only remote_sync (roots and roster) and the items under request/. With an invitation and opened_key
- * it logs in, and can sync, reserve, fetch and publish envelopes, and use items. */
+ * socket of a node in the configuration's `nodes`. An HSM node's host also uses that login if the nodes refuse the
+ * configuration's key, so that its backups and repairs do not depend on its status key. With only an invitation it does
+ * not log in, has no cache, and can use only remote_sync (roots and roster) and the items under request/. With an
+ * invitation and opened_key it logs in, and can sync, reserve, fetch and publish envelopes, and use items. */
 struct remote_source {
     const char *config; /* the path of a connected client.yaml */
     const struct invitation *invitation;
@@ -31,6 +32,7 @@ struct remote_source {
     const struct user_key *opened_key;
     bool is_quiet;        /* no progress and no warnings on stderr */
     bool is_selective;    /* see remote_policies.h */
+    bool signs_status;    /* it logs in only with its key, and works without a writable cache (remote.cache_error) */
     const char *key_name; /* with is_selective: also selects the policies that list a key with this name */
 };
 
@@ -65,6 +67,8 @@ struct remote {
     size_t status_count;
     bool is_ahead;         /* at the last sync no node had statuses[0], so a new status is needed too */
     uint64_t change_count; /* grows whenever the documents change */
+    /* With signs_status: why the cache could not be written, and is therefore older than `shelf`; else code 0. */
+    struct err cache_error;
 
     struct clock_watch watch; /* a service that signs statuses keeps it current; zero otherwise */
     char signer_state[256];   /* likewise; the nodes pass it on (ViewGet.signer_state) */

@@ -10,6 +10,7 @@
 #include "common/documents/folder.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_archive.h"
+#include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_policies.h"
@@ -93,18 +94,19 @@ static void each_file(struct remote *r, const char *directory, visit_file visit,
     (void)closedir(dir);
 }
 
-static void add_cached(struct remote_candidates *candidates, struct bytes note, bool is_unmerged)
+static struct remote_candidate *add_cached(struct remote_candidates *candidates, struct bytes note, bool is_unmerged)
 {
     struct remote_candidate *c = remote_candidates_add(candidates, note, false);
     if (c != NULL && is_unmerged)
         c->is_unmerged = true;
+    return c;
 }
 
 static void add_file(void *candidates, const char *path, const char *name)
 {
     CLEANUP(buf_done) struct buf note = {0};
     if (file_read(path, NOTE_MAX, &note, NULL) == 0)
-        add_cached(candidates, buf_view(&note), bytes_start_with(bytes_str(name), UNMERGED_PREFIX));
+        (void)add_cached(candidates, buf_view(&note), bytes_start_with(bytes_str(name), UNMERGED_PREFIX));
 }
 
 struct holding {
@@ -115,12 +117,24 @@ struct holding {
 static void add_held(void *arg, struct document *d)
 {
     const struct holding *h = arg;
+    if (d->type == DOCUMENT_POLICY && remote_policies_omit(h->remote, bytes_str(d->name)))
+        return;
+
     bool is_unmerged = false;
     for (size_t i = 1; i < h->remote->status_count; i++)
         is_unmerged = is_unmerged || d == h->remote->statuses[i];
 
-    if (d->type != DOCUMENT_POLICY || !remote_policies_omit(h->remote, bytes_str(d->name)))
-        add_cached(h->candidates, d->note, is_unmerged);
+    struct remote_candidate *c = add_cached(h->candidates, d->note, is_unmerged);
+    if (c != NULL && h->remote->cache_error.code != 0)
+        c->parts = d->parts;
+}
+
+void remote_cache_each(const struct remote *r, void (*visit)(void *arg, struct document *d), void *arg)
+{
+    struct remote_state merged = remote_cache_state(r);
+    if (merged.status_count > 1)
+        merged.status_count = 1;
+    remote_state_each(&merged, visit, arg);
 }
 
 /* ---- writing */
@@ -206,6 +220,29 @@ static int write_state(struct remote *r, const char *directory, const struct rem
 int remote_cache_write(const char *directory, const struct remote_state *state, struct err *err)
 {
     return write_state(NULL, directory, state, err);
+}
+
+/* A full disk must not stop a revocation or a renewal. No status depends on the cache for its safety, because a
+ * majority has to confirm the documents and reserve its number. */
+static int write_or_note_error(struct remote *r, const struct remote_state *state, struct err *err)
+{
+    if (!r->private->signs_status)
+        return write_state(r, r->config->documents, state, err);
+
+    r->cache_error = (struct err){0};
+    (void)write_state(r, r->config->documents, state, &r->cache_error);
+    return 0;
+}
+
+int remote_cache_save_parts(const struct remote *r, const struct shelf *next, struct parts *p)
+{
+    const int rc = parts_save(p, r->config->documents, now_ms(), NULL);
+    if (rc == 0 || !r->private->signs_status)
+        return rc;
+
+    TRY(parts_load_all(p, NULL));
+    shelf_preload_parts(next, p);
+    return 0;
 }
 
 /* ---- adopting a state */
@@ -328,7 +365,7 @@ static int rebuild(struct remote *r, struct remote_candidates *candidates, struc
     if (r->private->selection.is_selective)
         shelf_set_partial(state.shelf, DOCUMENT_POLICY);
     if (writes)
-        TRY(write_state(r, rules.cache, &state, err));
+        TRY(write_or_note_error(r, &state, err));
     return adopt(r, &state, err);
 }
 
@@ -349,6 +386,17 @@ int remote_cache_update(struct remote *r, struct remote_candidates *candidates, 
     if (r->config == NULL)
         return rebuild(r, candidates, rules, false, err);
     return rebuild_locked(r, candidates, rules, true, err);
+}
+
+int remote_cache_retry(struct remote *r, struct err *err)
+{
+    CLEANUP(remote_candidates_done) struct remote_candidates none = {.count = 0};
+    if (r->cache_error.code != 0)
+        TRY(remote_cache_update(r, &none, (struct remote_state_rules){.arg = NULL}, err));
+
+    if (r->cache_error.code == 0)
+        return 0;
+    return err_set(err, r->cache_error.code, "it works without its cache, because %s", r->cache_error.text);
 }
 
 /* Adds the roots and rosters that a node has sent in its answer, if it has answered. */

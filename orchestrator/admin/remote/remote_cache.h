@@ -13,6 +13,12 @@ MUST_CHECK int remote_cache_update(struct remote *r, struct remote_candidates *c
 /* The same with the roots and rosters in the nodes' answers to Introduce. Nothing else is taken, because honest nodes
  * send nothing else, and the status of a lying node would then decide who the voters are. */
 MUST_CHECK int remote_cache_take_introductions(struct remote *r, struct err *err);
+/* For rules.complete: saves parts in the cache, or, if the remote works without one, lends them to the next shelf. */
+MUST_CHECK int remote_cache_save_parts(const struct remote *r, const struct shelf *next, struct parts *p);
+/* Writes the cache if remote.cache_error is set. Returns the error that remains. */
+MUST_CHECK int remote_cache_retry(struct remote *r, struct err *err);
+/* Visits the documents that a reader of the cache would find, if the cache could be written. */
+void remote_cache_each(const struct remote *r, void (*visit)(void *arg, struct document *d), void *arg);
 /* Makes the directory hold exactly this state, apart from envelopes and chains. */
 MUST_CHECK int remote_cache_write(const char *directory, const struct remote_state *state, struct err *err);
 

@@ -110,7 +110,7 @@ int remote_connection_prepare_login(struct remote *r, struct err *err)
 
     p->login.type = MESSAGE_LOGIN;
     identity_spki_hash(p->tls_key, key_hash);
-    if (r->key != NULL)
+    if (r->key != NULL && !p->borrows_login)
         return sign_login(r, key_hash, err);
     return borrow_login(r, key_hash, err);
 }
@@ -535,6 +535,14 @@ bool remote_was_busy(const struct remote *r, uint64_t span_ms)
     return busy_count > 0 && free_count < r->majority;
 }
 
+void remote_connection_log_in_again(struct remote *r, bool borrows)
+{
+    r->private->borrows_login = borrows;
+    r->private->login.login.expires_ms = 0;
+    for (size_t i = 0; i < r->count; i++)
+        disconnect(r->nodes[i]->connection);
+}
+
 void remote_use_key(struct remote *r, const struct user_key *key)
 {
     bool is_same = r->key != NULL && memcmp(r->key->signer.public, key->signer.public, ED25519_PUBLIC_LEN) == 0;
@@ -542,9 +550,8 @@ void remote_use_key(struct remote *r, const struct user_key *key)
         return;
 
     r->key = key;
-    r->private->login.login.expires_ms = 0;
-    for (size_t i = 0; i < r->count; i++)
-        disconnect(r->nodes[i]->connection);
+    r->private->may_borrow_login = false;
+    remote_connection_log_in_again(r, false);
 }
 
 struct remote_node *remote_node_new(struct remote *r, const struct roster_node *entry)

@@ -24,6 +24,8 @@ struct remote_round {
 size_t remote_round_run(struct remote *r, const struct remote_round *round);
 /* Makes sure that there is a Login that is valid for a while. Every round does this too. */
 MUST_CHECK int remote_connection_prepare_login(struct remote *r, struct err *err);
+/* Closes all connections. The next Login is that of the host's node if `borrows` is set, and otherwise the key's. */
+void remote_connection_log_in_again(struct remote *r, bool borrows);
 /* Turns the code in a Posted into the node's error. Returns that code. */
 int remote_connection_set_error(struct remote_node *n, const struct msg_posted *posted);
 

@@ -232,7 +232,7 @@ static void fetch_parts_from(struct remote *r, struct remote_node *n, const stru
 }
 
 /* The nodes that list the document are asked first. A baseline is in no View. */
-static int complete_parts(void *remote, const struct document *d)
+static int complete_parts(void *remote, const struct shelf *next, const struct document *d)
 {
     struct remote *r = remote;
     for (unsigned pass = 0; pass < 2; pass++)
@@ -242,15 +242,16 @@ static int complete_parts(void *remote, const struct document *d)
 
     if (r->config == NULL) /* there is no cache */
         return parts_is_complete(d->parts) ? 0 : ERR_DOCUMENTS;
-    return parts_save(d->parts, r->config->documents, now_ms(), NULL);
+    return remote_cache_save_parts(r, next, d->parts);
 }
 
 /* The user may have deleted a damaged part. If no node sends it, the command that needs it reports that. */
 static void refetch_lost_parts(void *remote, struct document *d)
 {
+    struct remote *r = remote;
     const uint8_t *missing[FETCH_WANTS_MAX];
-    if (d->parts != NULL && list_missing(remote, d->parts, missing) > 0)
-        (void)complete_parts(remote, d);
+    if (d->parts != NULL && list_missing(r, d->parts, missing) > 0)
+        (void)complete_parts(r, r->shelf, d);
 }
 
 /* ---- taking the answers */

@@ -93,6 +93,7 @@ static int open_key(struct remote *r, const struct remote_source *source, struct
 
     TRY(user_key_open_shared(key, &r->private->own_key, err));
     r->key = &r->private->own_key;
+    r->private->may_borrow_login = source->key == NULL && !source->signs_status;
     return 0;
 }
 
@@ -124,6 +125,7 @@ static int open_any(struct remote *r, const struct remote_source *source, struct
 {
     struct remote_private *p = r->private;
     p->is_quiet = source->is_quiet;
+    p->signs_status = source->signs_status;
     p->selection.is_selective = source->is_selective;
     if (source->key_name != NULL && name_ok(bytes_str(source->key_name))) /* a key is written as NAME+HASH+KEY */
         (void)snprintf(p->selection.containing, sizeof(p->selection.containing), "%s+", source->key_name);

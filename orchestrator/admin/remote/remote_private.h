@@ -38,6 +38,9 @@ struct remote_private {
     struct remote_selection selection;
     uv_loop_t *loop;
     bool is_quiet;
+    bool signs_status;     /* see struct remote_source */
+    bool may_borrow_login; /* its key is the configuration's, and need not be used */
+    bool borrows_login;    /* the nodes have refused that key */
     bool tolerates_clock;  /* see remote_clock_tolerate */
     bool includes_revoked; /* see remote_voters.h */
 

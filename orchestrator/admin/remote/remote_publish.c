@@ -311,7 +311,7 @@ static int explain(const struct remote *r, const struct remote_outcome *o, struc
     return rc;
 }
 
-static int save_parts(void *publishing, const struct document *d)
+static int save_parts(void *publishing, const struct shelf *next, const struct document *d)
 {
     const struct publishing *p = publishing;
     for (unsigned pass = 0; pass < 2; pass++) {
@@ -319,7 +319,7 @@ static int save_parts(void *publishing, const struct document *d)
         if (d->type == DOCUMENT_STATUS) /* without the baseline, the next status would bring back what it lifts */
             parts_share(d->parts, p->baseline_parts);
     }
-    return parts_save(d->parts, p->remote->config->documents, now_ms(), NULL);
+    return remote_cache_save_parts(p->remote, next, d->parts);
 }
 
 /* A failure is ignored, because the next sync fetches the documents. */

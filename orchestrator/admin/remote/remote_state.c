@@ -175,6 +175,8 @@ static struct document *verify_last_status(const struct building *b, const struc
 static bool has_parts(const struct building *b, const struct remote_candidate *c)
 {
     struct parts *named = NULL;
+    shelf_preload_parts(b->state->shelf, c->parts);
+
     const bool may_fetch = b->rules->complete != NULL && c->is_new;
     const bool names_parts = may_fetch && parts_from_text(c->note, SOURCE, &named, NULL) == 0 && named != NULL;
     if (!names_parts)
@@ -184,7 +186,7 @@ static bool has_parts(const struct building *b, const struct remote_candidate *c
     struct document *d = verify(b, c);
     if (d == NULL)
         d = verify_last_status(b, c);
-    bool is_complete = d != NULL && b->rules->complete(b->rules->arg, d) == 0;
+    bool is_complete = d != NULL && b->rules->complete(b->rules->arg, b->state->shelf, d) == 0;
     document_unref(d);
     return is_complete;
 }

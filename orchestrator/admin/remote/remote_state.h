@@ -16,6 +16,7 @@ struct remote_candidate { /* unverified */
     size_t holder_count; /* the voters whose Views list it */
     bool is_new;         /* it is not from the cache */
     bool is_unmerged;    /* a status that was kept only for the next merge */
+    struct parts *parts; /* borrowed; those that the cache may lack, or NULL */
     uint32_t next;       /* the position of the next one in its bucket */
 };
 
@@ -45,7 +46,7 @@ struct remote_state_rules {
     size_t majority;           /* 0: no node was asked, and holder_count means nothing */
     uint64_t root_version_max; /* of new candidates; 0: any */
     /* Loads the missing parts of a new, verified document. If that fails, the document is ignored. May be NULL. */
-    int (*complete)(void *arg, const struct document *d);
+    int (*complete)(void *arg, const struct shelf *next, const struct document *d);
     void *arg;
 };
 

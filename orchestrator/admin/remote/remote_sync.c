@@ -311,6 +311,26 @@ static int sync_voters(struct remote *r, struct err *err)
     return explain(r, census.confirming, err);
 }
 
+static bool may_borrow_login(const struct remote *r)
+{
+    if (!r->private->may_borrow_login || r->private->borrows_login || r->config->node_count != 1)
+        return false;
+
+    const struct remote_node *own = remote_find(r, r->config->nodes[0].node);
+    return own != NULL && (own->roles & NODE_HSM) != 0;
+}
+
+/* Returns whether the sync has succeeded. The root may not have the host's status key yet, or no longer. */
+static bool sync_as_node(struct remote *r)
+{
+    remote_connection_log_in_again(r, true);
+    if (sync_voters(r, NULL) == 0)
+        return true;
+
+    remote_connection_log_in_again(r, false);
+    return false;
+}
+
 int remote_sync(struct remote *r, struct err *err)
 {
     /* Perhaps only the revoked nodes can tell this machine that their revocations were lifted. */
@@ -320,7 +340,11 @@ int remote_sync(struct remote *r, struct err *err)
         remote_voters_include_revoked(r, false);
     }
 
-    return sync_voters(r, err);
+    struct err why = {0};
+    const int rc = sync_voters(r, &why);
+    if (rc == 0 || (rc == ERR_REFUSED && may_borrow_login(r) && sync_as_node(r)))
+        return 0;
+    return err_set(err, rc, "%s", why.text);
 }
 
 int remote_policies_sync(struct remote *r, struct err *err)

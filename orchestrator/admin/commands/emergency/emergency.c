@@ -176,7 +176,8 @@ int emergency_run(const struct emergency *e, const struct emergency_options *o, 
                                          .key = o->key,
                                          .is_selective = operands.count == 1,
                                          .key_name = operands.at[0], /* it may have a second meaning */
-                                         .accepts_minority = true,   /* check_majority explains it */
+                                         .signs_status = true,
+                                         .accepts_minority = true, /* check_majority explains it */
                                          .skips_bad_envelopes = true};
     struct job j = {.command = e, .changes = {.is_emergency = true}};
     if (!loader_is_connected(source.config, NULL))
@@ -190,6 +191,8 @@ int emergency_run(const struct emergency *e, const struct emergency_options *o, 
     buf_init(&j.holders, ERR_TEXT_MAX / 2);
     buf_init(&j.equivalent, OUTPUT_MAX);
     int result = run(&j, o->json, operands, err);
+    if (j.documents.remote != NULL && j.documents.remote->cache_error.code != 0)
+        warnings_add("this command worked without its cache, because %s", j.documents.remote->cache_error.text);
 
     document_unref(j.result.status);
     buf_done(&j.holders);

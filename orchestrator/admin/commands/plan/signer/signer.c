@@ -10,6 +10,7 @@
 #include "orchestrator/admin/commands/plan/signer/signer_withdrawals.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/status_publish.h"
+#include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/cli/warnings.h"
@@ -30,7 +31,7 @@
 #define FEW_DOCUMENTS 11u /* in the status; loading them all costs less than selecting */
 #define FAILURES_BEFORE_RELEASE 3u
 
-enum task { TASK_RENEWAL, TASK_WITHDRAWALS, TASK_CHANGES, TASK_RESEND, TASK_COUNT };
+enum task { TASK_RENEWAL, TASK_WITHDRAWALS, TASK_CHANGES, TASK_RESEND, TASK_CACHE, TASK_COUNT };
 
 struct logged { /* the last message about one subject */
     char text[ERR_TEXT_MAX];
@@ -122,14 +123,18 @@ static int resend(struct signer *s, bool *ret_has_more, struct err *err)
     return 0;
 }
 
+static int write_cache(struct signer *s, bool *ret_has_more, struct err *err)
+{
+    *ret_has_more = false;
+    return remote_cache_retry(s->remote, err);
+}
+
 static const struct {
     int (*run)(struct signer *s, bool *ret_has_more, struct err *err);
     bool needs_lease;
 } tasks[TASK_COUNT] = {
-    [TASK_RENEWAL] = {renew, true},
-    [TASK_WITHDRAWALS] = {withdraw, true},
-    [TASK_CHANGES] = {apply, false},
-    [TASK_RESEND] = {resend, true},
+    [TASK_RENEWAL] = {renew, true}, [TASK_WITHDRAWALS] = {withdraw, true}, [TASK_CHANGES] = {apply, false},
+    [TASK_RESEND] = {resend, true}, [TASK_CACHE] = {write_cache, false},
 };
 
 /* ---- one poll */
@@ -272,6 +277,8 @@ static void update_report(struct signer *s)
         text = s->state.text;
     else if (has_failed && is_status_due(s, shelf_status(s->remote->shelf)))
         text = renewal->text;
+    else if (s->tasks[TASK_CACHE].failure.code != 0)
+        text = s->tasks[TASK_CACHE].failure.text;
     (void)snprintf(s->remote->signer_state, sizeof(s->remote->signer_state), "%.255s", text);
 }
 
@@ -366,6 +373,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     a->source.config = cli_config(a->source.config);
     a->source.is_quiet = true;
+    a->source.signs_status = true;
 
     warnings_flush();
     log_setup("enfilade-signer", a->json, LOG_LEVEL_INFO);
