@@ -30,6 +30,7 @@ struct remote_source {
     const struct invitation *invitation;
     const char *key; /* a KEY, as user_key_open takes it */
     const struct user_key *opened_key;
+    bool skips_key;       /* logs in through the node although the configuration names a key */
     bool is_quiet;        /* no progress and no warnings on stderr */
     bool is_selective;    /* see remote_policies.h */
     bool signs_status;    /* it logs in only with its key, and works without a writable cache (remote.cache_error) */

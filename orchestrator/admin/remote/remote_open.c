@@ -88,7 +88,7 @@ static int open_key(struct remote *r, const struct remote_source *source, struct
 {
     const char *key = source->key != NULL ? source->key : r->config->key;
     r->key = source->opened_key;
-    if (r->key != NULL || key == NULL)
+    if (r->key != NULL || key == NULL || source->skips_key)
         return 0;
 
     TRY(user_key_open_shared(key, &r->private->own_key, err));

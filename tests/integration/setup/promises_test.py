@@ -87,6 +87,7 @@ class Promises(unittest.TestCase):
         return {stage: nodes for stage, *nodes in re.findall(r"(gate|vault) needs 1 of (n\d) .*?, (n\d) ", shown)}
 
     def step_1_the_backup_works_and_sees_no_key(self):
+        self.net["n2"].run("cp -a /var/lib/enfilade-tokend/tokens /run/enfilade/copy")  # a worker has such a copy only while it starts
         for host, key in (("c1", "status.pem"), ("c1", "identity.key"), ("n2", "/run/enfilade/"), ("n2", "/var/lib/enfilade-tokend/")):
             self.assertIn(key, self.net[host].run(FIND_KEYS).out, "outside the unit")
 

@@ -146,7 +146,8 @@ static int read_from_node(void *arg, uint64_t offset, uint8_t *ret_data, size_t 
 static int open_remote(struct saving *s, struct err *err)
 {
     const struct path config = path_in(s->host->etc.text, "operator.yaml");
-    const struct remote_source source = {.config = config.text, .is_quiet = true};
+    const bool lacks_key = !host_has(s->host, HOST_STATUS_KEY); /* the backup's unit hides it */
+    const struct remote_source source = {.config = config.text, .skips_key = lacks_key, .is_quiet = true};
     const bool is_first_use = s->remote == NULL && s->remote_error.code == 0;
     if (is_first_use && remote_open(&source, &s->remote, &s->remote_error) == 0)
         (void)!remote_sync(s->remote, NULL); /* any node that answers will do */
