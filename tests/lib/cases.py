@@ -25,6 +25,8 @@ STEP = r"(?m)^(\d+)\. (.*\n(?:(?: .*)?\n)*)"
 KEEPS_RUNNING = r"(?m)^enfilade (network restore .*|signer)$"
 ONLY_READS = r"enfilade (network status|secret get) "  # A person repeats these while the nodes settle.
 PRINTED_ROW = r"- \{name: ([\w-]+), (key|fingerprint): (?:KEY|FINGERPRINT)\}"
+# The `options` for a page that replaces n2, if the old node has no status key.
+WITHOUT_STATUS_KEY = {" --status-key": "", "-  - {name: n2, key: …}\n+  - {name: n5, key: KEY}\n": ""}
 
 Step = collections.namedtuple("Step", "text blocks")
 

@@ -58,7 +58,7 @@ class Disasters(unittest.TestCase):
         case = cases.Case(self.net, "emergencies/replace-nodes")
         case.follow(1, n2="n2 n4", compare=False)
         case.follow(2, 3)
-        case.follow(2, 3, **{"n2": "n4", "n5": "n6", "15": "16", "east": "south", "bob": "frank"})
+        case.follow(2, 3, options=cases.WITHOUT_STATUS_KEY, **{"n2": "n4", "n5": "n6", "15": "16", "east": "south", "bob": "frank"})
         case.follow(4)
         self.assert_opens()
         self.assertEqual(case.repair(5, new=("n5", "n6")), {"n1", "n3"})

@@ -6,6 +6,7 @@ import os
 import re
 import unittest
 
+import cases
 import machines
 import setup_page
 import wording
@@ -125,8 +126,9 @@ class Drills(unittest.TestCase):
             self.assertRegex(self.net.do("bob", "plan network.yaml --dry-run").out, "(?i)frank.*audit|audit.*frank")
 
     def test_kill_during_apply(self):
-        """The service is stopped, and `change apply` is killed a little later each time, until it gets through."""
-        self.net["c1"].run("cp /run/enfilade-signer.pid . && kill $(cat enfilade-signer.pid)")
+        """The services are stopped, and `change apply` is killed a little later each time, until it gets through."""
+        for host in ("n2", "c1"):
+            self.net[host].run("cp /run/enfilade-signer.pid . && kill $(cat enfilade-signer.pid)")
         self.net["c1"].run("cat >interrupt.so", stdin=(SHIMS / "libinterrupt.so").read_bytes())
         with Opening(self.net):
             self.plan_replacement()
@@ -143,26 +145,61 @@ class Drills(unittest.TestCase):
             self.assertLessEqual({"2", "3"}, rosters, "it was killed before the first step, and between the two steps")
             self.check_replacement()
 
+    def status(self, options=""):
+        return self.net.do("carol", f"network status {options}", code=None, seconds=90).out
+
+    def await_signers(self, pattern):
+        until(lambda: re.search(f"(?m)^Status signer: {pattern}", self.status()), 20, f"the signers are {pattern}")
+
     def test_lost_signer(self):
-        until(lambda: json.loads(self.net.do("alice", "network status --json", code=None).out).get("signer"), 5, "the new nodes know the signer")
-        warning = self.net.do("alice", "network status --envelopes --without c1").err
+        self.await_signers("example.net/c1 .*; standby: example.net/n2 ")
+        warning = self.net.do("alice", "network status --envelopes --without c1 --without n2", code=None).err
         self.assertRegex(warning, r"c1 runs the only status signer.* all secrets close when the status expires at \d{4}-")
         self.assertNotIn("signer", self.net.do("alice", "network status --envelopes --without n1").err)
-        self.join("c2", 20, "--role config --status-key")
-        described = self.add_row("nodes", "c2").replace("holders:\n", f"holders:\n{self.net.rows['c2', 'key']}\n")
-        self.net.write(described)
+        self.assertIn("c1 runs the active status signer", self.status("--without c1"))
+        for path in ("network.yaml", "policies"):
+            self.net.carry("c1", path, "n2")
+
         with Opening(self.net):
-            self.net.do("c1", "plan network.yaml")
-            self.net.sign("alice", "bob")
-            until(lambda: "c2" in self.statuses(), 20, "c2 serves")
-            self.assertIn("c1 runs the active status signer", self.net.do("alice", "network status --without c1", code=None).out)
-            self.assertIn("c1 runs the only status signer", self.net.do("alice", "network status --without c1 --without c2", code=None).out)
             self.net["c1"].power_off()
-            self.net.do("frank", "secret put shop/old", stdin=b"old")
-            self.net.do("frank", "secret rm shop/old --yes", seconds=60)  # this needs an active signer
-            self.assertEqual(self.net.opens(name="shop/old").out, "")
+            self.await_signers("example.net/n2 .*; no standby")
             self.net.do("frank", "secret put shop/new", stdin=b"new")
             until(lambda: self.net.opens(name="shop/new").out == "new", 5, "a new secret takes effect")
+
+            self.net.add("c2", 20).run("apt-get install enfilade-node")
+            case = cases.Case(self.net, "emergencies/replace-nodes", **{"c1": "n2", "n2": "c1", "n5": "c2", "15": "20", "bob": "alice"})
+            self.assertIn("Its status key stays valid", case.follow(1))
+            case.follow(2, options={"--status-key": "--status-key --role config"})
+            case.follow(3, 4)
+            self.await_signers("example.net/.*; standby: ")
+        self.assertIn("status: {threshold: 1, holders: [n2, c2]}", self.net.do("carol", "plan --export").out)
+
+    def test_removed_signer(self):
+        """An exported file lists the holders of each role. Carol deletes only the node's line."""
+        def remove(node):
+            self.net["carol"].run(f"sed -i '/name: {node}, fingerprint/d; s|^removed: .*|removed: [node/{node}]|' network.yaml")
+
+        self.net.do("carol", "plan --export network.yaml")
+        remove("c1")
+        self.net.do("carol", "plan network.yaml --sign")
+        self.net.sign("bob")
+        self.assertIn("status: {threshold: 1, holders: [n2]}", self.net.do("carol", "plan --export").out)
+        self.assertNotEqual(self.net.do("c1", "halt network", code=None).code, 0)
+        self.assertEqual(self.net.opens().out, VALUE)
+        self.assertRegex(self.net.do("carol", "plan network.yaml").out, f"(?i){wording.NO_CHANGES}", "the file does not bring the key back")
+
+        remove("n2")
+        self.assertIn("no other remains", self.net.do("carol", "plan network.yaml --allow-outage", code=2).err)
+
+        # A node that runs already gets a key. Until the root has it, the host's commands log in through the node.
+        self.net.do("n3", f"node join n3 {self.net.do('n2', 'invite').out.strip()} --address 10.0.0.13:7600 --region north --operator carol --status-key")
+        self.assertIn("shop/db", self.net.do("n3", "secret list").out)
+        self.net.do("n3", "halt network", code=3)
+
+        self.net["n2"].run("kill $(cat /run/enfilade-signer.pid)")
+        self.await_signers("none")
+        end = re.search(r"all secrets close when the status expires at (\d{4}-\S+Z); on a host", self.status())[1]
+        self.assertIn(f"Without a signer, all secrets close at {end}.", self.status().splitlines()[-1])
 
     def pass_days(self, days):
         """The clock jumps, which ends all connections. A jump of more than three days also lets the status expire."""

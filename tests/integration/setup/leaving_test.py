@@ -130,7 +130,7 @@ class Leaving(unittest.TestCase):
             report = self.report()
             states = {node["node"]: node["state"] for node in report["nodes"]}
             are_connected = all(node.get("mirrors_connected") == node.get("mirrors") for node in report["nodes"])
-            return states == dict.fromkeys(nodes, "serving") and are_connected and report["signer"] and report
+            return states == dict.fromkeys(nodes, "serving") and are_connected and report["signer"] and len(report["signers"]) == 2 and report
 
         self.assert_values()
         report = until(settled_report, 20, "exactly these nodes serve, all are connected, and the signer is active")
@@ -185,6 +185,7 @@ class Leaving(unittest.TestCase):
             with self.resisting():
                 case.follow(4)
             self.repair(case, 5)
+        self.keys.append("n2")
         self.attack()
         for node in ("c1", "n1", "n3", "n4", "n5"):  # they have stored the baseline
             self.net[node].run("enfilade node stop; enfilade node start")
@@ -195,8 +196,8 @@ class Leaving(unittest.TestCase):
         self.attack()
         self.assert_values()
         case = cases.Case(self.net, "leaving/administrator", n2="n3", bob="carol", carol="bob")
-        case.follow(1, 2)
-        case.follow(3, options={"[alice, bob, carol]": "[alice, carol, bob]"})
+        case.follow(1, 2, options=cases.WITHOUT_STATUS_KEY)
+        case.follow(3, options=cases.WITHOUT_STATUS_KEY | {"[alice, bob, carol]": "[alice, carol, bob]"})
         with self.resisting():
             case.follow(4)
         self.repair(case, 5)
@@ -238,7 +239,7 @@ class Leaving(unittest.TestCase):
             self.net["heidi"].run(re.search(r"of shop/planted\. Undo: `(.*)`", described)[1] + " --yes")
 
         with cases.whole(self.net, "emergencies/replace-nodes", n2="n4", bob="dave") as case:
-            case.follow(1, 2, 3, 4)
+            case.follow(1, 2, 3, 4, options=cases.WITHOUT_STATUS_KEY)
             self.repair(case, 5)
         self.attack()
         self.assert_unharmed({"c1", "n1", "n2", "n3", "n5"})

@@ -102,6 +102,14 @@ S
 run n2 'enfilade node restore backup'
 admit_again n2
 
+# The restored standby takes over in its confinement. It is then stopped, so that c1 gets the lease after its boot.
+on c1 <<<'systemctl stop enfilade-signer'
+signer_is_active n2
+on n2 <<'S'
+test "$(stat -c %U "/proc/$(systemctl show -P MainPID enfilade-signer)")" = enfilade-signer
+systemctl stop enfilade-signer
+S
+
 # Everything starts after a boot, and the signer works in its confinement.
 for name in c1 n3; do
     power_off $name

@@ -51,6 +51,7 @@ change_network() { # SED-SCRIPT
 make_earlier_packages c1
 follow_page
 opens
+on n2 <<<'systemctl disable --now enfilade-signer' # so that c1 gets the lease back after each restart
 
 # The upgrade needs no edit, and keeps a drop-in, the cached documents and a halt.
 shorten_status c1

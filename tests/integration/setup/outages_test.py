@@ -1,0 +1,170 @@
+#!/usr/bin/python3
+# outages_test: each host of setup.md's network in turn has one fault for five days, and nobody tends the network meanwhile.
+"""Each fault builds its own network, so run one at a time: `outages_test.py Outages.test_dead`.
+
+In each host's turn web-1 must keep opening the secret, and web-2 is revoked on the second day. Afterwards the host is repaired, and the
+administrators lift that revocation."""
+import json
+import subprocess
+import unittest
+
+import machines
+import setup_page
+from setup_page import VALUE
+from world import Late, until
+
+DAY_S = 86400
+WRONG_S = 600
+SIGNERS = ("c1", "n2")
+
+
+class Network(setup_page.Network):
+    """Each machine has a file system and a clock of its own."""
+
+    def __init__(self):
+        self.wrong_s = {}
+        super().__init__()
+
+    def add(self, name, number):
+        disk = self.top / "disks" / name
+        disk.mkdir(parents=True)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=0755,size=8g", "tmpfs", disk], check=True)
+        machine = super().add(name, number)
+        (disk / "var/lib/clock").write_text(f"0 {self.ahead_s}".ljust(64))
+        self.attach_clock(name)
+        return machine
+
+    def attach_clock(self, name):
+        self[name].run("mount --bind /var/lib/clock /usr/local/clock")
+
+    def pass_time(self, seconds):
+        self.ahead_s += seconds
+        for name, machine in self.machines.items():
+            with open(machine.disk / "var/lib/clock", "r+", encoding="ascii") as clock:
+                clock.write(f"{self.wrong_s.get(name, 0)} {self.ahead_s}".ljust(64))
+
+    def set_clock(self, name, wrong_s):
+        self.wrong_s[name] = wrong_s
+        self.pass_time(0)
+
+    def resize(self, name, size):
+        subprocess.run(["mount", "-o", f"remount,size={size}", self[name].disk], check=True)
+
+    def fill(self, name):
+        used = subprocess.run(["df", "--output=used", "-B1", self[name].disk], capture_output=True, text=True, check=True).stdout.split()[1]
+        self.resize(name, int(used) + (1 << 20))
+        self[name].run("cat /dev/zero >filler", code=1)
+
+
+class Outages(unittest.TestCase):
+    def setUp(self):
+        self.net = net = Network()
+        net.enroll(net.add("web-2", 200), f"enfilade enroll {net.invitation} --name web-2 --tcti device:/dev/tpmrm0")
+        net.write(net.described.replace("workloads:\n", f"workloads:\n{net.rows['web-2', 'fingerprint']}\n"))
+        net["c1"].run(r"sed -i 's/\[web-1\]/[web-1, web-2]/' policies/*")
+        net.do("c1", "plan network.yaml")
+        net.sign("bob", "carol", "frank")
+        net.finish_enrolling()
+
+    def report(self):
+        return json.loads(self.net.do("carol", "network status --json", code=None, seconds=90).out)
+
+    def expect(self, condition, what):
+        try:
+            until(condition, 20, what)
+        except Late as late:
+            status = self.net.do("carol", "network status", code=None, seconds=90)
+            self.fail(f"day {self.net.ahead_s // DAY_S}: {late}\n{self.net.opens().err}{status.out}{status.err}")
+
+    def has_fresh_status(self):
+        """It must outlast the next jump."""
+        report = self.report()
+        ends = [row["expires_ms"] for row in report["expiries"] if row["type"] == "status"]
+        return bool(ends) and ends[0] / 1000 > int(self.net["carol"].run("date +%s").out) + 2.5 * DAY_S
+
+    def pass_days(self, days):
+        self.net.pass_time(days * DAY_S)
+        self.expect(self.has_fresh_status, "a signer renews the status")
+        self.expect(lambda: self.net.opens().out == VALUE, "the secret opens")
+
+    def assert_refused(self):
+        refused = self.net.opens("web-2")
+        self.assertEqual((refused.code, refused.out), (3, ""), refused.err)
+        self.assertIn("revoked", refused.err)
+
+    def live_through(self, host, revoking_host):
+        """Returns what `revoke` has said."""
+        self.pass_days(2)
+        revoked = self.net.do(revoking_host, "revoke web-2", code=4, seconds=90)
+        self.assertRegex(revoked.err, rf"\b{host}: .*already enforce it")
+        self.assert_refused()
+        self.pass_days(2)
+        self.pass_days(1)
+        self.assert_refused()
+        self.assertIn(host, [finding["node"] for finding in self.report()["findings"] if finding["state"] == "degraded"])
+        return revoked.err
+
+    def is_in_order(self):
+        report = self.report()
+        are_current = all(node["state"] == "serving" and node["documents_state"] == "current" for node in report["nodes"])
+        return are_current and report["state"] == "warning" and [signer["fault"] for signer in report["signers"]] == ["", ""]
+
+    def recover(self):
+        self.expect(self.is_in_order, "all nodes and both signers work again")
+        self.assert_refused()
+        self.net.do("alice", "plan --lift-revocation web-2 --sign", seconds=90)
+        self.net.sign("bob")
+        self.expect(lambda: self.net.opens("web-2").out == VALUE, "web-2 opens the secret again")
+
+    @staticmethod
+    def other_signer(host):
+        return "n2" if host == "c1" else "c1"
+
+    def test_dead(self):
+        for host in setup_page.ADDRESSES:
+            self.net[host].power_off()
+            self.live_through(host, self.other_signer(host))
+            self.net[host].boot()
+            self.net.attach_clock(host)
+            self.net.do(host, "node start", seconds=90)
+            self.recover()
+        self.net.do("carol", "audit verify", seconds=90)
+
+    def test_full(self):
+        """A signer's host revokes on its own full disk."""
+        for host in setup_page.ADDRESSES:
+            self.net.fill(host)
+            said = self.live_through(host, host if host in SIGNERS else "c1")
+            self.assertEqual("without its cache" in said, host in SIGNERS, said)
+            self.net.resize(host, "8g")
+            self.recover()
+
+        self.net["n2"].run("mount -o remount,bind,ro /var/cache")
+        self.assertRegex(self.net.do("n2", "halt network").err, "without its cache.*Read-only file system")
+        self.assertEqual(self.net.opens().code, 3)
+        self.net.do("carol", "audit verify", seconds=90)
+
+    def check_wrong_clocks(self, wrong_s):
+        self.net.set_clock("c1", wrong_s * 90 // WRONG_S)
+        [drifting] = [finding for finding in self.report()["findings"] if "has a clock" in finding["text"]]
+        self.assertEqual((drifting["node"], drifting["state"]), ("c1", "warning"))
+        self.net.set_clock("c1", 0)
+
+        for host in setup_page.ADDRESSES:
+            self.net.set_clock(host, wrong_s)
+            self.live_through(host, self.other_signer(host))
+            self.net.set_clock(host, 0)
+            self.expect(lambda: self.net.pass_time(WRONG_S) or self.is_in_order(), "the corrected clock is believed")
+            self.recover()
+        self.net.do("carol", "audit verify", seconds=90)
+
+    def test_ahead(self):
+        self.check_wrong_clocks(WRONG_S)
+
+    def test_behind(self):
+        self.check_wrong_clocks(-WRONG_S)
+
+
+if __name__ == "__main__":
+    machines.isolate()
+    unittest.main()
