@@ -301,9 +301,12 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has lost contact with the signer service"
+          summary: >-
+            {{ $labels.instance }} has lost contact with the signer service
+            {{- with printf "time() + enfilade_document_remaining_seconds{type='status',instance=%q}" $labels.instance | query }};
+            without a signer, all secrets close at {{ . | first | value | humanizeTimestamp }}{{ end }}
           description: >-
-            No status signer is active. If all nodes report this, changes wait, and the status expires within three days.
+            No status signer is active. If all nodes report this, changes wait, and all secrets close when the status expires. The alert has that time.
           action: >-
             Run `systemctl status enfilade-signer` on its host. Start it there or on another host. Until then, the holder of a status key
             can renew the status with `enfilade document status`.

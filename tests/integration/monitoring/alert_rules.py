@@ -49,6 +49,13 @@ class Replays:
         self.add(values, {f'group(ALERTS{{alertname="{name}",alertstate="firing",instance="n1"}})': ["{}"]
                           for name in names})
 
+    def says(self, values, alert, summary):
+        """The alert fires with this summary. It must have no other label than its severity."""
+        [rule] = [rule for rule in RULES if rule["alert"] == f"Enfilade{alert}"]
+        expected = {"exp_labels": {"job": "enfilade", "instance": "n1", **rule["labels"]}, "exp_annotations": rule["annotations"] | {"summary": summary}}
+        self.add(values, {})
+        self.tests[-1]["alert_rule_test"] = [{"eval_time": f"{MINUTES}m", "alertname": rule["alert"], "exp_alerts": [expected]}]
+
     def is_quiet(self, values):
         self.add(values, {f'count_over_time(ALERTS{{alertstate="firing"}}[{MINUTES}m])': []})
 

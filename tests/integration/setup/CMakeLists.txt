@@ -1,7 +1,10 @@
 enf_test(setup.setup PYTHON setup_test.py TIMEOUT 400 PROPERTIES SKIP_RETURN_CODE 77)
-foreach(drill dead_node restored_server revocation_in_a_partition two_operators kill_during_apply lost_signer a_year)
+foreach(drill dead_node restored_server revocation_in_a_partition two_operators kill_during_apply lost_signer removed_signer a_year)
   enf_test(setup.drills.${drill} PYTHON drills_test.py ARGS Drills.test_${drill} TIMEOUT 1800 ENV ENFILADE_LONG=${LONG}
            PROPERTIES SKIP_RETURN_CODE 77)
+endforeach()
+foreach(fault dead full ahead behind)
+  enf_test(setup.drills.outages.${fault} PYTHON outages_test.py ARGS Outages.test_${fault} TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 enf_test(setup.two_companies.acme_cheats PYTHON two_companies_test.py ARGS AcmeCheats TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(setup.two_companies.bolt_cheats PYTHON two_companies_test.py ARGS BoltCheats TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
