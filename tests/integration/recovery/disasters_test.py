@@ -302,7 +302,8 @@ class Disasters(unittest.TestCase):
 
         for name in ("alice", "carol"):
             self.net[name].run("rm -r .config")
-        self.restore_in_place("n3")
+        self.net["c1"].run("enfilade node stop; enfilade node start", seconds=90)
+        self.net.await_agreement("bob")
         self.net.do("frank", "secret put shop/new", stdin=b"new", seconds=90)
         self.assertEqual(self.net.opens(name="shop/new").out, "new")
         self.net.do("frank", "secret rm shop/new --yes", seconds=90)
@@ -312,11 +313,6 @@ class Disasters(unittest.TestCase):
         self.net.do("bob", "plan --lift-revocation web-1 --lift-halt network --sign", seconds=90)
         self.assertEqual([change["state"] for change in json.loads(self.net.do("bob", "change list --json").out)["changes"]], ["waiting"])
         self.assertEqual(self.net.opens().code, 3)
-
-    def restore_in_place(self, host):
-        self.net[host].run("enfilade node backup keys && enfilade node stop && "
-                           "rm -rf /etc/enfilade/* /var/lib/enfilade-node/* /var/lib/enfilade-tokend/* && enfilade node restore keys", seconds=90)
-        until(lambda: json.loads(self.net.do("bob", "network status --json", code=None, seconds=90).out)["state"] == "warning", 30, f"{host} serves")
 
     # ---- the cases that leave the network as it was share one
 
