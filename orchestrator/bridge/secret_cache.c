@@ -389,9 +389,16 @@ int secret_cache_start(uv_loop_t *loop, struct enf *e, const struct secret_cache
 
 void secret_cache_clear(struct secret_cache *c)
 {
-    for (size_t i = 0; i < SECRET_CACHE_MAX; i++)
-        if (c->entries[i].state == ENTRY_ENDED)
-            entry_clear(&c->entries[i]);
+    char cancelled[SECRET_NAME_MAX + 1] = "";
+    for (struct entry *n = c->entries; n < c->entries + SECRET_CACHE_MAX; n++) {
+        if (n->state != ENTRY_FREE && n->state != ENTRY_ENDED)
+            memcpy(cancelled, n->name, sizeof(cancelled));
+        entry_clear(n);
+    }
+
+    /* One call makes all waiting callers ask again. It comes last, because they start new walks. */
+    if (cancelled[0] != '\0')
+        c->options.on_walk_ended(c->options.arg, cancelled);
 }
 
 static void on_timer_closed(uv_handle_t *handle)

@@ -19,7 +19,7 @@ struct secret_cache_options {
     uint64_t wait_ms;        /* how long walks are repeated while the nodes are unavailable */
     const char *reason;      /* for approvers; may be NULL */
     /* During this call the source has the walk's result, even if the times above are 0. It is also called when
-     * an outdated value has been dropped. */
+     * an outdated value has been dropped, or walks have been cancelled. Every waiting caller must then ask again. */
     void (*on_walk_ended)(void *arg, const char *name);
     void (*on_retrying)(void *arg); /* a walk has failed, and will be repeated */
     /* Writes the label that the log and errors show for a secret whose envelope was not found. */
@@ -33,7 +33,7 @@ struct secret_cache;
 MUST_CHECK int secret_cache_start(uv_loop_t *loop, struct enf *e, const struct secret_cache_options *options,
                                   struct secret_cache **ret);
 struct secret_source secret_cache_source(struct secret_cache *c);
-/* Wipes all values and forgets all failures. Running walks continue. */
+/* Wipes all values, forgets all failures and cancels all walks, so that no later result rests on an earlier check. */
 void secret_cache_clear(struct secret_cache *c);
 /* Also cancels the walks. The loop frees c, and must do so before e is closed. */
 void secret_cache_stop(struct secret_cache *c);

@@ -26,12 +26,18 @@ class Approvals(unittest.TestCase):
         def pending():
             text = site.w.run("approve", "--key", key, config="client").out
             return text if re.search(r"(?m)^request ", text) else None
+
+        def requests():
+            return set(re.findall(r"(?m)^request (\w+)", pending() or ""))
         with bridge.connect() as impatient:
             impatient.sendall(f'PUT /v1/transit/encrypt/{KEY} HTTP/1.1\r\nContent-Length: 16\r\n\r\n{{"plaintext":""}}'.encode())
             self.assertIn("ticket 4711", world.until(pending, 15, "the approver sees the request"))
         answer = bridge.send("PUT", f"/v1/transit/encrypt/{KEY}", {"plaintext": "aGVsbG8="})
         self.assertEqual(bridge.ask("GET", "/v1/sys/mounts/secret/tune")[0], 200, "other requests do not wait")
-        request, = re.findall(r"(?m)^request (\w+)", pending())
+        before_sighup, = requests()
+
+        bridge.forget()  # The walk that is under way must not deliver the key. The waiting caller gets a new walk.
+        request, = world.until(lambda: requests() - {before_sighup}, 5, "the bridge has begun another walk")
         self.assertEqual(bridge.walks(KEY), 0)
         site.w.run("approve", "yes", request, "--key", key, config="client")
         self.assertEqual((bridge.decrypt(KEY, answer()[1]["data"]["ciphertext"]), bridge.walks(KEY)), (b"hello", 1))
