@@ -452,6 +452,11 @@ class World:
     def address(self, node):
         return f"{self.subnet}.{18 if node == 'c1' else 10 + int(node[1:])}"
 
+    def localhost_ports(self):
+        """Ports for programs that must listen on localhost itself. They belong to the subnet's claim, and Linux hands out only higher ones."""
+        first = 20000 + 16 * int(self.subnet.split(".")[2])
+        return range(first, first + 16)
+
     def state(self, node):
         return self.net / "nodes" / node / "state"
 

@@ -5,7 +5,6 @@ import http.client
 import json
 import pathlib
 import shutil
-import socket
 import subprocess
 import unittest
 
@@ -63,8 +62,7 @@ class Clients(unittest.TestCase):
         cls.token_file = site.home / "token"
         cls.token_file.touch(0o600)
         cls.token_file.write_text(TOKEN)
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            listen = f"localhost:{free.getsockname()[1]}"
+        listen = f"localhost:{site.w.localhost_ports()[0]}"
         cls.bridge = site.start("vault", "--listen", listen, "--token-file", cls.token_file, "--key", "k=shop/k", "--secret", "db=shop/db",
                                 "--hold", "1h30m")
         cls.url = f"http://{cls.bridge.address}"

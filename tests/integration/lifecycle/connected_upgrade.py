@@ -49,8 +49,10 @@ class Case(unittest.TestCase):
     def restart(self, node, programs):
         w = self.w
         w.env |= {"PATH": f"{programs}:{os.environ['PATH']}", "ENFILADE_BIN": str(programs)}
-        with mock.patch.object(founded, "BIN", programs):
+        # The `node stop` of releases before 0.5 sends a SIGCONT last, which can leave a sanitized program hanging in its leak check.
+        with mock.patch.object(founded, "BIN", self.new):
             w.node(node, "stop")
+        with mock.patch.object(founded, "BIN", programs):
             w.node(node, "start")
         self.assertTrue(os.path.samefile(f"/proc/{w.pid(node)}/exe", programs / "enfilade-node"))
 

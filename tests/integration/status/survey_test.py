@@ -80,8 +80,9 @@ class Failures(Case):
 
     def step_1_an_isolated_node_does_not_close_secrets(self):
         with self.s.unplugged("peers", "n4"):
-            report = self.s.await_report(lambda r: r["nodes"]["n4"]["mirrors_connected"] == 0 and
-                                         r["nodes"]["n1"]["mirrors_connected"] == 2, "n4 is isolated")
+            mirrors = {"n1": 2, "n2": 2, "n3": 2, "n4": 0}
+            report = self.s.await_report(lambda r: {node: r["nodes"][node].get("mirrors_connected") for node in mirrors} == mirrors,
+                                         "every node has noticed that n4 is isolated")
             self.assertIn("cannot be opened", self.w.enfilade("network", "status").out, "the view of this host alone")
             self.assertEqual(self.w.enfilade("open", "unlock").out, testnet.SECRET)
             self.assertEqual((report["code"], report["state"], report["nodes"]["n4"]["state"]), (4, "degraded", "refusing"))

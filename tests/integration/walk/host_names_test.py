@@ -14,19 +14,9 @@ def localhost():
     return [f"[{host}]" if ":" in host else host for host in sorted(found)]
 
 
-def free_ports(count):
-    sockets = [socket.socket() for _ in range(count)]
-    for one in sockets:
-        one.bind(("127.0.0.1", 0))
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
-
-
-def entries_by_name():
+def entries_by_name(ports):
     """Each node gets a host name as its address, and a separate numeric address to listen on."""
-    hosts, ports, entries = localhost(), free_ports(8), {}
+    hosts, entries = localhost(), {}
     for i, node in enumerate((*NODES, "c1")):
         port, gossip = ports[2 * i:2 * i + 2]
         entries[node] = {"address": f"localhost:{port}", "listen": f"{hosts[i % len(hosts)]}:{port}"}
@@ -37,8 +27,11 @@ def entries_by_name():
 
 class Names(unittest.TestCase):
     def test_a_network_by_names(self):
-        w = Network("names", entries=entries_by_name(), fake_clock=True)
+        w = Network("names", fake_clock=True, init=False)
         self.addCleanup(w.close)
+        for node, entry in entries_by_name(w.localhost_ports()).items():
+            w.entries[node] |= entry
+        w.init()
         self.assertIn(b"localhost:", (w.net / "config/roster.note").read_bytes())
         w.localnet("start")
         opened = w.enfilade("open", "unlock")  # its policy wants entries that other nodes have confirmed
