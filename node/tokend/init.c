@@ -11,8 +11,10 @@
 #include "node/tokend/leaf.h"
 #include "node/tokend/provision.h"
 #include "node/tokend/softhsm.h"
+#include "node/tokend/token_pkey.h"
 #include "node/tokend/vault.h"
 #include <errno.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -68,12 +70,23 @@ int init_write_public(const struct tokend_config *c, const struct keys *k, const
 }
 
 /* A new certificate of the identity key, as PEM. */
+static int self_sign(const struct tokend_config *c, void *pkey, struct buf *ret_pem, struct err *err)
+{
+    uint64_t now = clock_system_now_ms();
+    CLEANUP(buf_done) struct buf der;
+    buf_init(&der, 8 * 1024);
+    TRY(identity_self_signed(pkey, c->node, now - IDENTITY_BACK_MS, now + IDENTITY_YEARS_MS, &der, err));
+
+    if (identity_cert_to_pem(buf_view(&der), ret_pem) != 0)
+        return err_nomem(err);
+    return 0;
+}
+
 static int certify(const struct tokend_config *c, const struct keys *k, struct buf *ret_pem, struct err *err)
 {
     struct tokend_config mine;
     struct leaf_key *key = NULL;
     struct secret *pin = NULL;
-    uint64_t now = clock_system_now_ms();
 
     TRY(pkcs11_pin(c->pin_file, &pin, err));
     int rc = softhsm_copy(c, &mine, err);
@@ -81,19 +94,11 @@ static int certify(const struct tokend_config *c, const struct keys *k, struct b
         rc = leaf_key_open(&mine, pin, k->public[KEY_IDENTITY], &key, err);
     secret_free(pin);
 
-    CLEANUP(buf_done) struct buf der;
-    buf_init(&der, 8 * 1024);
     if (rc == 0)
-        rc = identity_self_signed(leaf_key_pkey(key), c->node, now - IDENTITY_BACK_MS, now + IDENTITY_YEARS_MS, &der,
-                                  err);
-
+        rc = self_sign(c, leaf_key_pkey(key), ret_pem, err);
     leaf_key_close(key);
     softhsm_drop(c, getpid());
-
-    TRY(rc);
-    if (identity_cert_to_pem(buf_view(&der), ret_pem) != 0)
-        return err_nomem(err);
-    return 0;
+    return rc;
 }
 
 /* The certificate that an interrupted init left, if it is of this key. */
@@ -143,7 +148,7 @@ static int write_files(const struct tokend_config *c, const char *public, const 
     return write_identity(c, &v.keys, identity, err);
 }
 
-int init_open_to_write(const struct tokend_config *c, struct pkcs11 *p, struct err *err)
+static int open_to_write(const struct tokend_config *c, struct pkcs11 *p, struct err *err)
 {
     struct secret *pin = NULL;
     TRY(pkcs11_load(c, p, err));
@@ -153,16 +158,24 @@ int init_open_to_write(const struct tokend_config *c, struct pkcs11 *p, struct e
     return rc;
 }
 
+int init_open_copy(const struct tokend_config *copy, enum pkcs11_token token, struct pkcs11 *p, bool *ret_is_in_copy,
+                   struct err *err)
+{
+    TRY(open_to_write(copy, p, err));
+    return softhsm_holds(copy, BYTES_OF(p->token[token].serial), ret_is_in_copy, err);
+}
+
 static int complete_keys(const struct tokend_config *c, struct err *err)
 {
     if (access(c->pin_file, F_OK) != 0)
         return err_set(err, ERR_CONFIG, "pin_file: write the token's PIN into %s, with mode 0400", c->pin_file);
+    TRY(provision_log_token(c, err));
 
     struct vault v = {.stuck = false};
     struct keys keys;
     int lock = -1;
     TRY(softhsm_lock(c, true, &lock, err));
-    int rc = init_open_to_write(c, &v.p, err);
+    int rc = open_to_write(c, &v.p, err);
     if (rc == 0)
         rc = keys_create(&v.p, err);
 
@@ -196,63 +209,96 @@ int init_run(const struct tokend_config *c, const char *out, bool is_existing, s
 
 /* ---- another mirror or identity key */
 
-/* The old key is destroyed only after the new one has made a valid signature. */
-static int replace_in_token(struct vault *v, enum key key, struct err *err)
-{
-    struct successor s = {.key = key};
-    int rc = keys_successor_create(&v->p, &s, &v->keys, err);
-    if (rc == 0)
-        rc = canary_signature(v, key, err);
+struct replacement {
+    const struct tokend_config *config;
+    enum key key;
+    struct vault vault;
+    struct buf certificate; /* PEM, of a new identity key */
+};
 
-    int finished = keys_successor_finish(&v->p, &s, rc == 0, rc == 0 ? err : NULL);
+/* Uses the keys as a worker would. s: the new key while the old one still exists, or NULL. */
+static int test_keys(struct replacement *job, const struct successor *s, struct err *err)
+{
+    struct vault *v = &job->vault;
+    TRY(keys_load_with(&v->p, s, &v->keys, err));
+    TRY(canary_run(v, err));
+    if (job->key != KEY_IDENTITY)
+        return 0;
+
+    void *pkey = NULL;
+    TRY(canary_signature(v, KEY_IDENTITY, err));
+    TRY(token_pkey_new(v, v->keys.public[KEY_IDENTITY], &pkey, err));
+    int rc = self_sign(job->config, pkey, &job->certificate, err);
+    EVP_PKEY_free(pkey);
+    return rc;
+}
+
+/* After another login, only what the token has stored is left. */
+static int try_successor(struct replacement *job, struct successor *s, struct err *err)
+{
+    struct vault *v = &job->vault;
+    TRY(keys_successor_create(&v->p, s, &v->keys, err));
+    TRY(canary_signature(v, s->key, err));
+
+    TRY(pkcs11_reload(&v->p, err));
+    return test_keys(job, s, err);
+}
+
+static int replace_in_token(struct replacement *job, struct err *err)
+{
+    struct pkcs11 *p = &job->vault.p;
+    struct successor s = {.key = job->key};
+    int rc = try_successor(job, &s, err);
+    int finished = keys_successor_finish(p, &s, rc == 0, rc == 0 ? err : NULL);
     if (rc != 0)
         return err_wrap(err, rc, "the old key is kept, because the token cannot make a new one work");
-    return finished;
+    TRY(finished);
+
+    /* Check that only the new key is left. SoftHSM's session copies would count as further keys. */
+    TRY(pkcs11_reload(p, err));
+    return keys_load(p, &job->vault.keys, err);
 }
 
-/* ret_is_elsewhere: the key is not in SoftHSM's folder. */
-static int replace_key(const struct tokend_config *c, enum key key, struct keys *ret, bool *ret_is_elsewhere,
-                       struct err *err)
+static int replace_in_copy(struct replacement *job, struct err *err)
 {
-    struct vault v = {.stuck = false};
-    int rc = init_open_to_write(c, &v.p, err);
-    bool is_softhsm = v.p.token[key == KEY_MIRROR ? PKCS11_LOG : PKCS11_MAIN].is_softhsm;
-    bool is_copy = is_softhsm && c->softhsm_conf[0] != '\0';
-    *ret_is_elsewhere = c->log_module[0] != '\0' && !is_softhsm;
+    TRY(keys_overwrite(&job->vault.p, job->key, err));
+    return test_keys(job, NULL, err);
+}
 
-    if (rc == 0 && is_copy)
-        rc = keys_overwrite(&v.p, key, err);
+static int replace_key(struct replacement *job, struct err *err)
+{
+    const enum pkcs11_token token = job->key == KEY_MIRROR ? PKCS11_LOG : PKCS11_MAIN;
+    struct pkcs11 *p = &job->vault.p;
+    struct tokend_config copy;
+    TRY(softhsm_copy_beside(job->config, &copy, err));
+
+    bool is_in_copy = false;
+    int rc = init_open_copy(&copy, token, p, &is_in_copy, err);
+    if (rc == 0 && is_in_copy && p->token[token].is_softhsm)
+        rc = replace_in_copy(job, err);
     else if (rc == 0)
-        rc = replace_in_token(&v, key, err);
-    return provision_verify_keys(&v, rc, ret, err);
-}
+        rc = replace_in_token(job, err);
+    pkcs11_unload(p);
 
-static int certify_anew(const struct tokend_config *c, const struct keys *k, struct err *err)
-{
-    CLEANUP(buf_done) struct buf pem;
-    buf_init(&pem, 16 * 1024);
-    TRY(certify(c, k, &pem, err));
-    return file_write(c->identity, buf_view(&pem), 0644, err);
+    if (rc == 0 && is_in_copy)
+        rc = softhsm_exchange(job->config, &copy, err);
+    softhsm_drop_beside(job->config);
+    return rc;
 }
 
 /* public.yaml comes last: while it is not there, the same command may be given again. */
 static int change_key(const struct tokend_config *c, enum key key, const char *public, struct err *err)
 {
-    struct tokend_config copy;
-    struct keys keys;
-    bool is_elsewhere = false;
-
     TRY(provision_check_absent(public, err));
-    TRY(softhsm_copy_beside(c, &copy, err));
-    int rc = replace_key(&copy, key, &keys, &is_elsewhere, err);
-    if (rc == 0 && !is_elsewhere)
-        rc = softhsm_exchange(c, &copy, err);
-    softhsm_drop_beside(c);
 
+    struct replacement job = {.config = c, .key = key};
+    int rc = replace_key(&job, err);
+    if (rc == 0 && key == KEY_IDENTITY)
+        rc = file_write(c->identity, buf_view(&job.certificate), 0644, err);
+    buf_done(&job.certificate);
     TRY(rc);
-    if (key == KEY_IDENTITY)
-        TRY(certify_anew(c, &keys, err));
-    return init_write_public(c, &keys, public, err);
+
+    return init_write_public(c, &job.vault.keys, public, err);
 }
 
 int init_replace(const struct tokend_config *c, enum key key, const char *out, struct err *err)

@@ -10,7 +10,7 @@
  * interruption or an error: it keeps complete keys (provision.h), and writes only the missing files.
  *
  * With is_existing, the tokens and the PIN exist already. Existing keys are used, the others are generated, and nothing
- * is removed.
+ * is removed. Only a log token in SoftHSM may be missing (provision_log_token).
  *
  * Errors: ERR_USAGE (something exists already, and the message names it), ERR_BUSY, ERR_CONFIG, ERR_IO, ERR_TOKEN,
  * ERR_KEYS. */
@@ -19,6 +19,7 @@ MUST_CHECK int init_run(const struct tokend_config *c, const char *out, bool is_
 /* Replaces KEY_MIRROR, or KEY_IDENTITY and its certificate. No tokend may be serving this token. It writes public.yaml
  * to the directory `out`, where that file must not exist yet. The node then needs a roster with the new key.
  *
+ * The old key stays until a new login has passed the self-test with the new one, and the certificate is signed.
  * It can be run again after an interruption. With softhsm_conf, it changes the keys in a copy and then exchanges the
  * token's whole directory (softhsm.h).
  *
@@ -29,7 +30,9 @@ MUST_CHECK int init_replace(const struct tokend_config *c, enum key key, const c
 MUST_CHECK int init_write_public(const struct tokend_config *c, const struct keys *k, const char *path,
                                  struct err *err);
 
-/* Loads the module and logs in, with sessions that may change keys. */
-MUST_CHECK int init_open_to_write(const struct tokend_config *c, struct pkcs11 *p, struct err *err);
+/* Loads the module and logs in, with sessions that may change keys. `copy` is from softhsm_copy or
+ * softhsm_copy_beside. *ret_is_in_copy tells whether this token is in it, so that a change needs softhsm_exchange. */
+MUST_CHECK int init_open_copy(const struct tokend_config *copy, enum pkcs11_token token, struct pkcs11 *p,
+                              bool *ret_is_in_copy, struct err *err);
 
 #endif

@@ -228,9 +228,12 @@ int keys_overwrite(struct pkcs11 *p, enum key key, struct err *err)
 
 /* ---- loading */
 
-static int load_one(struct pkcs11 *p, size_t key, struct keys *keys, struct unmet_rules *unmet, struct err *err)
+static int load_one(struct pkcs11 *p, size_t key, const struct successor *s, struct keys *keys,
+                    struct unmet_rules *unmet, struct err *err)
 {
     struct key_pair k = loaded_pair(p, keys, key);
+    if (s != NULL && s->key == key)
+        k.id = BYTES_OF(s->id);
     return key_pair_load(&k, &keys->private[key], &keys -> is_copy[key], keys -> public[key], unmet, err);
 }
 
@@ -240,8 +243,11 @@ static enum pkcs11_token home(const struct pkcs11 *p, size_t key)
 }
 
 /* A label can hold any bytes, so "kem" followed by a NUL is not "kem". */
-static bool is_ours(const struct pkcs11 *p, enum pkcs11_token token, const struct value *label)
+static bool is_ours(const struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT_CLASS class, const struct value *label)
 {
+    if (class == CKO_SECRET_KEY)
+        return token == PKCS11_MAIN && objects_value_is(label, bytes_str(MLKEM_KEY_LABEL));
+
     for (size_t k = 0; k < KEY_COUNT; k++)
         if (home(p, k) == token && objects_value_is(label, bytes_str(key_rows[k].label)))
             return true;
@@ -268,9 +274,7 @@ static int refuse_foreign(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT_C
     for (CK_ULONG i = 0; i < count; i++) {
         struct value label;
         TRY(objects_read(&p->token[token], at[i], CKA_LABEL, &label, err));
-        if (class == CKO_PRIVATE_KEY && is_ours(p, token, &label))
-            continue;
-        if (class == CKO_SECRET_KEY && token == PKCS11_MAIN && objects_value_is(&label, bytes_str(MLKEM_KEY_LABEL)))
+        if (is_ours(p, token, class, &label))
             continue;
 
         for (size_t k = 0; k < label.len; k++)
@@ -296,7 +300,47 @@ int keys_check_no_foreign(struct pkcs11 *p, struct err *err)
     return 0;
 }
 
+static int list_class(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT_CLASS class, const char *prefix,
+                      struct buf *out, struct err *err)
+{
+    struct template t = {.count = 0};
+    template_number(&t, CKA_CLASS, class);
+    template_flag(&t, CKA_TOKEN, true);
+    CK_OBJECT_HANDLE at[KEY_PAIR_SHARED_MAX];
+    CK_ULONG count = 0;
+    TRY(objects_find(&p->token[token], &t, at, COUNT_OF(at), &count, err));
+
+    for (CK_ULONG i = 0; i < count; i++) {
+        struct value label;
+        TRY(objects_read(&p->token[token], at[i], CKA_LABEL, &label, err));
+        if (!is_ours(p, token, class, &label))
+            continue;
+
+        buf_str(out, prefix);
+        buf_printable(out, BYTES(label.at, label.len));
+        buf_str(out, "\n");
+    }
+    return 0;
+}
+
+int keys_list(struct pkcs11 *p, enum pkcs11_token token, const char *prefix, struct buf *out, struct err *err)
+{
+    TRY(list_class(p, token, CKO_PRIVATE_KEY, prefix, out, err));
+    return list_class(p, token, CKO_SECRET_KEY, prefix, out, err);
+}
+
+int keys_exists(const struct pkcs11 *p, enum key key, bool *ret, struct err *err)
+{
+    const struct key_pair k = key_pair_of(p, key, "");
+    return has_private_key(&k, ret, err);
+}
+
 int keys_load(struct pkcs11 *p, struct keys *ret, struct err *err)
+{
+    return keys_load_with(p, NULL, ret, err);
+}
+
+int keys_load_with(struct pkcs11 *p, const struct successor *s, struct keys *ret, struct err *err)
 {
     struct keys k = {.prefix = ""};
     TRY(keys_check_no_foreign(p, err));
@@ -304,7 +348,7 @@ int keys_load(struct pkcs11 *p, struct keys *ret, struct err *err)
 
     struct unmet_rules unmet[PKCS11_TOKEN_COUNT] = {{.set = 0}, {.set = 0}};
     for (size_t i = 0; i < places_used(&k); i++)
-        TRY(load_one(p, i, &k, &unmet[home(p, i)], err));
+        TRY(load_one(p, i, s, &k, &unmet[home(p, i)], err));
 
     TRY(key_pair_refuse_unmet(&unmet[PKCS11_MAIN], PKCS11_MAIN, err));
     TRY(key_pair_refuse_unmet(&unmet[PKCS11_LOG], PKCS11_LOG, err));
@@ -353,7 +397,7 @@ int keys_successor_create(struct pkcs11 *p, struct successor *s, struct keys *k,
 
     struct unmet_rules unmet = {.set = 0};
     k->prefix = "";
-    TRY(key_pair_load(&pair, &k->private[s->key], &k -> is_copy[s->key], k -> public[s->key], &unmet, err));
+    TRY(load_one(p, s->key, s, k, &unmet, err));
     return key_pair_refuse_unmet(&unmet, home(p, s->key), err);
 }
 
@@ -401,7 +445,7 @@ int keys_trial_load(struct pkcs11 *p, enum key key, struct keys *k, struct err *
 {
     struct unmet_rules unmet = {.set = 0};
     k->prefix = KEYS_TRIAL;
-    TRY(load_one(p, key, k, &unmet, err));
+    TRY(load_one(p, key, NULL, k, &unmet, err));
     return key_pair_refuse_unmet(&unmet, PKCS11_MAIN, err);
 }
 

@@ -54,10 +54,19 @@ struct successor {
 };
 /* Generates the successor of s->key, verifies its attributes and puts it into k. */
 MUST_CHECK int keys_successor_create(struct pkcs11 *p, struct successor *s, struct keys *k, struct err *err);
+/* As keys_load, with the successor in place of the other keys that have its label. s may be NULL. */
+MUST_CHECK int keys_load_with(struct pkcs11 *p, const struct successor *s, struct keys *ret, struct err *err);
 /* Removes all other keys with its label if it works, and otherwise the successor itself. */
 MUST_CHECK int keys_successor_finish(struct pkcs11 *p, const struct successor *s, bool works, struct err *err);
 /* Destroys the key first and generates another. Only for a copy of the token that is discarded after an error. */
 MUST_CHECK int keys_overwrite(struct pkcs11 *p, enum key key, struct err *err);
+
+/* Appends the label of each stored private or secret key that belongs to this node, as a line that begins with
+ * `prefix`. ERR_TOKEN. */
+MUST_CHECK int keys_list(struct pkcs11 *p, enum pkcs11_token token, const char *prefix, struct buf *out,
+                         struct err *err);
+/* Searches the token for the private half of a key that belongs to no set. ERR_TOKEN. */
+MUST_CHECK int keys_exists(const struct pkcs11 *p, enum key key, bool *ret, struct err *err);
 
 /* Returns ERR_KEYS if a token has private or secret keys that are not this node's, unless OTHER_KEYS is waived. */
 MUST_CHECK int keys_check_no_foreign(struct pkcs11 *p, struct err *err);

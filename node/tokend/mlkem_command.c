@@ -16,14 +16,13 @@ static int create(const struct tokend_config *c, struct err *err)
     TRY(softhsm_copy_beside(c, &copy, err));
 
     struct pkcs11 p = {.is_one_token = false};
-    bool is_new = false;
-    int rc = init_open_to_write(&copy, &p, err);
-    bool is_outside_softhsm = c->log_module[0] != '\0' && !p.token[PKCS11_MAIN].is_softhsm;
+    bool is_new = false, is_in_copy = false;
+    int rc = init_open_copy(&copy, PKCS11_MAIN, &p, &is_in_copy, err);
     if (rc == 0)
         rc = mlkem_key_create(&p, &is_new, err);
     pkcs11_unload(&p);
 
-    if (rc == 0 && is_new && !is_outside_softhsm)
+    if (rc == 0 && is_new && is_in_copy)
         rc = softhsm_exchange(c, &copy, err);
     softhsm_drop_beside(c);
     return rc;

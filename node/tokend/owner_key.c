@@ -173,17 +173,14 @@ static int change_in_copy(const struct tokend_config *c, struct key_change *job,
 
     struct tokend_config copy;
     TRY(softhsm_copy_beside(c, &copy, err));
-    int rc = init_open_to_write(&copy, &job->vault.p, err);
-    bool is_outside_softhsm = c->log_module[0] != '\0' && !job->vault.p.token[PKCS11_MAIN].is_softhsm;
+    bool is_in_copy = false;
+    int rc = init_open_copy(&copy, PKCS11_MAIN, &job->vault.p, &is_in_copy, err);
     if (rc == 0)
         rc = change(job, err);
 
     pkcs11_unload(&job->vault.p);
-    if (rc == 0 && has_changed_token(job)) {
+    if (rc == 0 && has_changed_token(job) && is_in_copy)
         rc = softhsm_exchange(c, &copy, err);
-        if (rc == ERR_INTEGRITY && is_outside_softhsm) /* only the log token is in that directory */
-            rc = 0;
-    }
     softhsm_drop_beside(c);
     return rc;
 }

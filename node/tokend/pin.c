@@ -49,8 +49,9 @@ struct change {
     const struct tokend_config *config;
     struct secret *old, *new;
     char new_path[PIN_PATH_MAX];
-    bool is_taken; /* by the first token */
-    bool resumed;  /* the new PIN is that of a change that was cut off */
+    bool is_taken;         /* by the first token */
+    bool resumed;          /* the new PIN is that of a change that was cut off */
+    unsigned copied_count; /* of the changed tokens that are in the private copy */
 };
 
 static int take_pins(struct change *x, struct err *err)
@@ -70,6 +71,18 @@ static CK_RV login(CK_FUNCTION_LIST *call, CK_SESSION_HANDLE s, const struct sec
     return call->C_Login(s, CKU_USER, (CK_UTF8CHAR *)(uintptr_t)text.p, text.len);
 }
 
+/* pin_file has the only copy of the old PIN, so it is replaced only after the new one has worked. */
+static int try_new(const struct change *x, CK_FUNCTION_LIST *call, CK_SESSION_HANDLE s, const char *label,
+                   struct err *err)
+{
+    (void)call->C_Logout(s);
+    int rc = pkcs11_ok(login(call, s, x->new), err, "token %s: C_Login", label);
+    if (rc != 0)
+        return err_wrap(err, rc, "pin_file keeps the old PIN, because a login with the new one in %s failed",
+                        x->new_path);
+    return 0;
+}
+
 static int change_one(struct change *x, CK_FUNCTION_LIST *call, const char *label, struct err *err)
 {
     CK_SLOT_ID slot;
@@ -79,6 +92,11 @@ static int change_one(struct change *x, CK_FUNCTION_LIST *call, const char *labe
     TRY(pkcs11_find(call, label, &slot, err));
     TRY(pkcs11_ok(call->C_GetTokenInfo(slot, &info), err, "token %s: C_GetTokenInfo", label));
     TRY(pkcs11_pin_allowed(info.flags, label, err));
+
+    bool is_copied = false;
+    TRY(softhsm_holds(x->config, BYTES_OF(info.serialNumber), &is_copied, err));
+    x->copied_count += is_copied;
+
     TRY(pkcs11_ok(sessions_open(call, slot, true, &s), err, "token %s: C_OpenSession", label));
     CK_RV rv = login(call, s, x->old);
     if (rv == CKR_PIN_INCORRECT && x->resumed && login(call, s, x->new) == CKR_OK)
@@ -97,7 +115,8 @@ static int change_one(struct change *x, CK_FUNCTION_LIST *call, const char *labe
                        "token %s: its PIN rules reject the new PIN (it accepts %lu to %lu characters): write a "
                        "suitable PIN into %s and run this command again",
                        label, info.ulMinPinLen, info.ulMaxPinLen, x->new_path);
-    return pkcs11_ok(rv, err, "token %s: C_SetPIN", label);
+    TRY(pkcs11_ok(rv, err, "token %s: C_SetPIN", label));
+    return try_new(x, call, s, label, err);
 }
 
 static int change_tokens(struct change *x, struct err *err)
@@ -113,8 +132,8 @@ static int change_tokens(struct change *x, struct err *err)
     if (rc == 0 && is_shared)
         rc = change_one(x, p.token[PKCS11_LOG].call, mine.log_token, err);
     pkcs11_unload(&p);
-    if (rc == 0)
-        rc = softhsm_put_back(x->config, &mine, is_shared && mine.log_module[0] == '\0' ? 2 : 1, err);
+    if (rc == 0 && x->copied_count > 0)
+        rc = softhsm_put_back(x->config, &mine, x->copied_count, err);
     softhsm_drop(x->config, getpid());
     return rc;
 }

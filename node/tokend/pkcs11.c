@@ -20,6 +20,13 @@
 
 #define PIN_LEN_MAX 255
 
+static const struct pkcs11_tracer *tracer; /* NULL, except in probe */
+
+void pkcs11_trace(const struct pkcs11_tracer *with)
+{
+    tracer = with;
+}
+
 void pkcs11_call_done(void)
 {
     sessions_check_signal();
@@ -40,7 +47,8 @@ int pkcs11_ok(CK_RV rv, struct err *err, const char *format, ...)
 
     bool is_unable = rv == CKR_MECHANISM_INVALID || rv == CKR_MECHANISM_PARAM_INVALID ||
                      rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_FUNCTION_NOT_SUPPORTED;
-    return err_set(err, is_unable ? ERR_CONFIG : ERR_TOKEN, "%s: %s (0x%lx)", what, pkcs11_codes_name(rv), rv);
+    return err_set(err, is_unable ? ERR_CONFIG : ERR_TOKEN, "%s: %s (0x%lx)%s", what, pkcs11_codes_name(rv), rv,
+                   tracer != NULL ? tracer->explain(rv) : "");
 }
 
 int pkcs11_environment(const struct tokend_config *c, struct err *err)
@@ -73,7 +81,7 @@ static int load_one(const char *field, const char *path, const char *parameters,
     if (rv != CKR_CRYPTOKI_ALREADY_INITIALIZED) /* two paths may lead to one library */
         TRY(pkcs11_ok(rv, err, "%s %s: C_Initialize", field, path));
 
-    t->call = call;
+    t->call = tracer != NULL ? tracer->wrap(call) : call;
     return 0;
 }
 
@@ -160,6 +168,7 @@ static int open_session(struct partition *t, const char *name, bool write, struc
 
     static const char softhsm[] = "SoftHSM";
     t->is_softhsm = memcmp(info.manufacturerID, softhsm, sizeof(softhsm) - 1) == 0;
+    memcpy(t->serial, info.serialNumber, sizeof(t->serial));
 
     /* CloudHSM has no read-only sessions. */
     bool is_read_only = sessions_open(t->call, t->slot, false, &t->session) == CKR_OK;
@@ -444,4 +453,13 @@ void template_number(struct template *t, CK_ATTRIBUTE_TYPE type, CK_ULONG value)
 void template_bytes(struct template *t, CK_ATTRIBUTE_TYPE type, struct bytes value)
 {
     put(t, type, value.p, value.len);
+}
+
+void template_drop(struct template *t, CK_ATTRIBUTE_TYPE type)
+{
+    CK_ULONG kept = 0;
+    for (CK_ULONG i = 0; i < t->count; i++)
+        if (t->at[i].type != type)
+            t->at[kept++] = t->at[i];
+    t->count = kept;
 }

@@ -15,6 +15,8 @@
 #include "node/tokend/waiver.h"
 #include <p11-kit/pkcs11.h>
 
+#define PKCS11_SERIAL_LEN 16 /* CK_TOKEN_INFO.serialNumber */
+
 enum pkcs11_token { PKCS11_MAIN, PKCS11_LOG, PKCS11_TOKEN_COUNT };
 
 struct partition { /* one token, and the module that leads to it */
@@ -25,6 +27,8 @@ struct partition { /* one token, and the module that leads to it */
     CK_SESSION_HANDLE write_session; /* for creating and removing keys; may be the same session, or 0 */
     unsigned accept;                 /* waiver.h */
     bool is_softhsm;
+    bool refuses_extractable; /* in the template for unwrapping */
+    uint8_t serial[PKCS11_SERIAL_LEN];
 };
 
 struct pkcs11 {
@@ -39,6 +43,13 @@ struct pkcs11 {
 MUST_CHECK int pkcs11_ok(CK_RV rv, struct err *err, const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* Resets the watchdog and acts on a delayed signal (sessions.h). pkcs11_ok does this too. */
 void pkcs11_call_done(void);
+
+/* Lets probe observe the calls into every module that this process loads from now on. */
+struct pkcs11_tracer {
+    CK_FUNCTION_LIST *(*wrap)(CK_FUNCTION_LIST *module);
+    const char *(*explain)(CK_RV rv); /* returns the text that pkcs11_ok appends to its message */
+};
+void pkcs11_trace(const struct pkcs11_tracer *with);
 
 /* Sets SOFTHSM2_CONF if configured; libp11 needs it too. ERR_NOMEM. */
 MUST_CHECK int pkcs11_environment(const struct tokend_config *c, struct err *err);
@@ -100,5 +111,7 @@ struct template
 void template_flag(struct template *t, CK_ATTRIBUTE_TYPE type, bool value);
 void template_number(struct template *t, CK_ATTRIBUTE_TYPE type, CK_ULONG value);    /* classes, types, one mechanism */
 void template_bytes(struct template *t, CK_ATTRIBUTE_TYPE type, struct bytes value); /* borrowed */
+/* Removes the attribute. Nothing may be added afterwards. */
+void template_drop(struct template *t, CK_ATTRIBUTE_TYPE type);
 
 #endif

@@ -1,9 +1,11 @@
 /* probe: tests each profile and each rule on key usage against a token. */
 #include "node/tokend/probe.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/macros.h"
 #include "node/tokend/canary.h"
+#include "node/tokend/probe_trace.h"
 #include "node/tokend/release.h"
 #include "node/tokend/watchdog.h"
 #include <errno.h>
@@ -86,14 +88,27 @@ static unsigned measure(struct vault *v)
 
 /* ---- profiles */
 
+/* Most attempts fail only because they are in the wrong dialect. The one that got furthest shows the real obstacle. */
+static unsigned progress_of(const struct err *why)
+{
+    if (why->code == 0)
+        return 0;
+    if (strstr(why->text, "C_UnwrapKey") != NULL && strstr(why->text, "CKA_VALUE_LEN") != NULL)
+        return 1; /* that attribute was a guess */
+    if (strstr(why->text, PROBE_TRACE_MARK) != NULL)
+        return 4;
+    return strstr(why->text, "C_DeriveKey (ECDH)") != NULL ? 2 : 3;
+}
+
 static void try_tags(struct vault *v, struct probe_profile *p)
 {
     for (unsigned tag = DERIVE_PROFILE_MIN; tag <= DERIVE_TAG_PROFILE_MAX; tag++) {
         struct err why = {0};
         v->p.dialect.tag_profile = tag;
+        const bool is_telling = tag == v->p.dialect.profile || tag == DERIVE_TAG_PROFILE_MAX;
         if (canary_release(v, &why) == 0)
             p->tags |= 1u << tag;
-        else if (p->why.code == 0 && (tag == v->p.dialect.profile || tag == DERIVE_TAG_PROFILE_MAX))
+        else if (is_telling && progress_of(&why) > progress_of(&p->why))
             p->why = why;
     }
 }
@@ -284,23 +299,45 @@ static int try_all(struct trial *t, struct err *err)
     return 0;
 }
 
+/* PKCS#11 pads its texts with spaces. */
+static void put_padded(struct buf *out, const char *before, struct bytes text)
+{
+    while (text.len > 0 && text.p[text.len - 1] <= ' ')
+        text.len--;
+    buf_str(out, before);
+    buf_printable(out, text);
+}
+
+static int read_model(CK_FUNCTION_LIST *call, CK_SLOT_ID slot, char ret[PROBE_MODEL_MAX], struct err *err)
+{
+    CK_TOKEN_INFO info;
+    TRY(pkcs11_ok(call->C_GetTokenInfo(slot, &info), err, "C_GetTokenInfo"));
+
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, PROBE_MODEL_MAX);
+    put_padded(&text, "maker ", BYTES_OF(info.manufacturerID));
+    put_padded(&text, ", model ", BYTES_OF(info.model));
+    buf_printf(&text, ", firmware %u.%u", info.firmwareVersion.major, info.firmwareVersion.minor);
+    if (buf_cstr(&text) == NULL)
+        return err_nomem(err);
+    words_copy(ret, PROBE_MODEL_MAX, buf_cstr(&text));
+    return 0;
+}
+
 static int list_tokens(CK_FUNCTION_LIST *call, struct probe *found, struct err *err)
 {
     struct pkcs11_slots slots;
     TRY(pkcs11_ok(pkcs11_slots_find(call, found->config.token, &slots), err, "C_GetSlotList"));
-    for (size_t i = 0; i < slots.count; i++)
+    for (size_t i = 0; i < slots.count; i++) {
         TRY(pkcs11_ok(pkcs11_slots_uri(call, slots.id[i], found->tokens[i]), err, "C_GetTokenInfo"));
+        TRY(read_model(call, slots.id[i], found->models[i], err));
+    }
     found->token_count = slots.count;
     return 0;
 }
 
-static int try_token(struct trial *t, struct err *err)
+static int log_in_and_try(struct trial *t, struct err *err)
 {
-    if (t->found->token_count != 1)
-        return err_set(err, ERR_USAGE,
-                       "%zu tokens match: select one with --token, or omit --token and --pin-file to list them all",
-                       t->found->token_count);
-
     struct secret *pin = NULL;
     TRY(secret_setup(err));
     TRY(pkcs11_pin(t->found->config.pin_file, &pin, err));
@@ -309,12 +346,27 @@ static int try_token(struct trial *t, struct err *err)
     TRY(rc);
 
     t->found->is_softhsm = t->vault.p.token[PKCS11_MAIN].is_softhsm;
-    const struct partition *token = &t->vault.p.token[PKCS11_MAIN];
-    TRY(pkcs11_ok(token->call->C_GetTokenInfo(token->slot, &t->found->token), err, "C_GetTokenInfo"));
     rc = try_all(t, err);
     int removed = keys_trial_remove_all(&t->vault.p, rc == 0 ? err : NULL);
     TRY(rc);
     return removed;
+}
+
+static int try_token(struct trial *t, struct err *err)
+{
+    struct probe *found = t->found;
+    if (found->token_count != 1)
+        return err_set(err, ERR_USAGE,
+                       "%zu tokens match: select one with --token, or omit --token and --pin-file to list them all",
+                       found->token_count);
+
+    log_info("testing %s", found->models[0]); /* now, because the module may crash or hang */
+    int rc = log_in_and_try(t, err);
+    if (rc != 0) {
+        (void)err_set(&found->failure, rc, "%s", err->text);
+        found->fits = false;
+    }
+    return rc;
 }
 
 static int copy_text(const char *text, char ret[TOKEND_PATH_MAX], struct err *err)
@@ -353,6 +405,7 @@ int probe_run(const struct probe_options *o, struct probe *ret, struct err *err)
     TRY(pkcs11_slots_check_name(c->token, "--token", err));
 
     watchdog_start(CALL_LIMIT_S);
+    pkcs11_trace(&probe_trace);
     TRY(pkcs11_load(c, &t.vault.p, err));
     int rc = list_tokens(t.vault.p.token[PKCS11_MAIN].call, ret, err);
     if (rc == 0 && o->pin_file != NULL)

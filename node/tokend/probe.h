@@ -20,12 +20,14 @@ struct probe_options {
 };
 
 #define PROBE_UNENFORCED_MAX 2
+#define PROBE_MODEL_MAX 256
 
 struct probe {
     char tokens[PKCS11_SLOTS_MAX][PKCS11_SLOTS_URI_MAX];
+    char models[PKCS11_SLOTS_MAX][PROBE_MODEL_MAX]; /* the maker, model and firmware of each */
     size_t token_count;
-    bool is_tried; /* a token was tested, so the members below are valid */
-    CK_TOKEN_INFO token;
+    struct err failure; /* what ended the test of the one token early */
+    bool is_tried;      /* the profiles were tested, so the members below are valid */
     struct probe_profile {
         unsigned tags; /* bit n is set if the profile works with tag_profile n */
         struct dialect dialect;
@@ -41,7 +43,7 @@ struct probe {
 };
 
 /* *ret must be zeroed. The PIN is tried only once. A call into the module that hangs raises SIGALRM. Errors: ERR_USAGE,
- * and those of pkcs11_load and pkcs11_login. */
+ * and those of pkcs11_load and pkcs11_login. After an error, *ret can be reported if it has a failure. */
 MUST_CHECK int probe_run(const struct probe_options *o, struct probe *ret, struct err *err);
 /* Prints to stdout either JSON, or lines for tokend.yaml with the findings as comments. For a report, it first removes
  * the names of tokens from *p. Errors: ERR_IO. */

@@ -1,6 +1,8 @@
 /* probe_report: prints the results of a probe, as text or as JSON. */
 #include "common/base/cleanup.h"
+#include "node/tokend/keys.h"
 #include "node/tokend/probe.h"
+#include "node/tokend/probe_trace.h"
 #include "node/tokend/waiver.h"
 #include <jansson.h>
 #include <stdio.h>
@@ -50,23 +52,29 @@ static void put_configuration(const struct probe *p, struct buf *out)
         buf_printf(out, "accept: [%s]\n", waiver_names(c->accept, names));
 }
 
-/* PKCS#11 pads its texts with spaces. */
-static void put_padded(struct buf *out, const char *before, struct bytes text)
+/* Returns the end of a message from the failed call or check on, or NULL. Names of tokens and files come before it. */
+static const char *find_cause(const char *text)
 {
-    while (text.len > 0 && text.p[text.len - 1] <= ' ')
-        text.len--;
-    buf_str(out, before);
-    buf_printable(out, text);
+    const char *cause = NULL;
+    for (const char *at = strstr(text, "C_"); at != NULL; at = strstr(at + 1, "C_"))
+        if ((at == text || at[-1] == ' ') && strstr(at, " (0x") != NULL)
+            cause = at;
+
+    if (cause == NULL)
+        cause = strstr(text, "key " KEYS_TRIAL);
+    return cause != NULL ? cause : strstr(text, "canary: ");
 }
 
-/* The text of an error can name the token, so a report keeps only the PKCS#11 code in it. */
-static void keep_only_code(struct err *why)
+static void keep_only_cause(struct err *why)
 {
     const struct err whole = *why;
-    const char *code = strstr(whole.text, "CKR_");
-    if (code == NULL)
-        code = err_name(whole.code);
-    (void)err_set(why, whole.code, "%.*s", (int)strcspn(code, " ,:;)"), code);
+    const char *cause = find_cause(whole.text), *code = strstr(whole.text, "CKR_");
+    if (cause != NULL)
+        (void)err_set(why, whole.code, "%s", cause);
+    else if (code != NULL)
+        (void)err_set(why, whole.code, "%.*s", (int)strcspn(code, " ,:;)"), code);
+    else if (whole.code != 0)
+        (void)err_set(why, whole.code, "%s", err_name(whole.code));
 }
 
 static void print_profile(unsigned number, const struct probe_profile *p)
@@ -83,23 +91,43 @@ static void print_profile(unsigned number, const struct probe_profile *p)
             (void)printf(" %u%s", tag, p->tags >> tag > 1 ? " or" : "\n");
 }
 
-static void print_text(const struct probe *p, const char *model, const char *configuration)
+static bool is_tested(const struct probe *p)
+{
+    return p->is_tried || p->failure.code != 0;
+}
+
+static bool refuses_attribute(const struct probe *p)
+{
+    for (unsigned i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
+        if (p->profile[i].tags == 0 && strstr(p->profile[i].why.text, PROBE_TRACE_MARK) != NULL)
+            return true;
+    return p->config.accept != 0;
+}
+
+static void print_list(const struct probe *p)
 {
     for (size_t i = 0; i < p->token_count; i++)
-        (void)printf("# token %s\n", p->tokens[i]);
-    if (!p->is_tried) {
-        (void)puts(p->token_count > 0 ? "# To test one, add --token URI and --pin-file FILE."
-                                      : "# There is no initialised token. Create one with the vendor's tool.");
-        return;
-    }
+        (void)printf("# token %s\n#     %s\n", p->tokens[i], p->models[i]);
+    (void)puts(p->token_count > 0 ? "# To test one, add --token URI and --pin-file FILE."
+                                  : "# There is no initialised token. Create one with the vendor's tool.");
+}
 
-    (void)printf("# Tested by enfilade-tokend " ENFILADE_VERSION ": %s\n", model);
+static void print_test(const struct probe *p, const char *configuration)
+{
+    if (p->token_count > 0)
+        (void)printf("# token %s\n", p->tokens[0]);
+    (void)printf("# Tested by enfilade-tokend " ENFILADE_VERSION ": %s\n", p->models[0]);
+    if (p->failure.code != 0)
+        (void)printf("# The test could not be completed:\n#     %s\n", p->failure.text);
+    if (!p->is_tried)
+        return;
+
     for (unsigned i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
         print_profile(i, &p->profile[i]);
     if (p->has_ed25519)
         (void)puts("# Ed25519 works: the log and mirror keys can be stored in this token.");
     else
-        (void)printf("# No Ed25519: add log_module and log_token for the log and mirror keys.\n#     %s\n",
+        (void)printf("# No Ed25519: `enfilade node join` will keep the log and mirror keys in SoftHSM.\n#     %s\n",
                      p->why_no_ed25519.text);
 
     for (unsigned i = 0; i < WAIVER_COUNT; i++)
@@ -109,7 +137,7 @@ static void print_text(const struct probe *p, const char *model, const char *con
         (void)printf("# Not enforced: the token accepts the attribute %s but allows what it forbids.\n",
                      p->unenforced[i]);
 
-    if (p->fits && p->config.accept == 0)
+    if (p->fits && !refuses_attribute(p))
         (void)puts("# The token supports every attribute that tokend sets.");
     if (configuration != NULL)
         (void)printf("# For tokend.yaml. tag_profile must match the root document (see --tag-profile):\n%s",
@@ -135,11 +163,14 @@ static json_t *profile_json(int number, const struct probe_profile *p)
                      "derivations_per_s", (int)p->per_second, "why", p->tags == 0 ? p->why.text : NULL);
 }
 
-static bool print_json(const struct probe *p, const char *model, const char *configuration)
+static bool print_json(const struct probe *p, const char *configuration)
 {
     json_t *tokens = json_array(), *profiles = json_array(), *lacks = json_array(), *unenforced = json_array();
-    for (size_t i = 0; i < p->token_count; i++)
+    json_t *models = json_array();
+    for (size_t i = 0; i < p->token_count; i++) {
         tokens = append(tokens, json_string(p->tokens[i]));
+        models = append(models, json_string(p->models[i]));
+    }
     if (p->is_tried)
         for (int i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
             profiles = append(profiles, profile_json(i, &p->profile[i]));
@@ -149,11 +180,12 @@ static bool print_json(const struct probe *p, const char *model, const char *con
     for (size_t i = 0; i < p->unenforced_count; i++)
         unenforced = append(unenforced, json_string(p->unenforced[i]));
 
-    json_t *all = json_pack("{s:o, s:o, s:o?, s:o, s:o, s:s?, s:s*, s:s, s:s*}", "tokens", tokens, "profiles", profiles,
-                            "ed25519", p->is_tried ? json_boolean(p->has_ed25519) : NULL, "lacks", lacks,
-                            "not_enforced", unenforced, "configuration", configuration, "why_no_ed25519",
+    json_t *all = json_pack("{s:o, s:o, s:o?, s:o, s:o, s:s?, s:s*, s:s, s:s*, s:o, s:s*}", "tokens", tokens,
+                            "profiles", profiles, "ed25519", p->is_tried ? json_boolean(p->has_ed25519) : NULL, "lacks",
+                            lacks, "not_enforced", unenforced, "configuration", configuration, "why_no_ed25519",
                             p->is_tried && !p->has_ed25519 ? p->why_no_ed25519.text : NULL, "release", ENFILADE_VERSION,
-                            "hsm", p->is_tried ? model : NULL);
+                            "hsm", is_tested(p) ? p->models[0] : NULL, "models", models, "failure",
+                            p->failure.code != 0 ? p->failure.text : NULL);
 
     bool good = json_dumpf(all, stdout, JSON_INDENT(2)) == 0 && puts("") >= 0;
     json_decref(all);
@@ -163,29 +195,27 @@ static bool print_json(const struct probe *p, const char *model, const char *con
 int probe_report(struct probe *p, const struct probe_options *o, bool is_json, struct err *err)
 {
     CLEANUP(buf_done) struct buf text;
-    CLEANUP(buf_done) struct buf hsm;
     buf_init(&text, TEXT_MAX);
-    buf_init(&hsm, TEXT_MAX);
     put_configuration(p, &text);
-    put_padded(&hsm, "maker ", BYTES_OF(p->token.manufacturerID));
-    put_padded(&hsm, ", model ", BYTES_OF(p->token.model));
-    buf_printf(&hsm, ", firmware %u.%u", p->token.firmwareVersion.major, p->token.firmwareVersion.minor);
-    const char *configuration = buf_cstr(&text), *model = buf_cstr(&hsm);
-    bool good = configuration != NULL && model != NULL;
+    const char *configuration = buf_cstr(&text);
+    bool good = configuration != NULL;
 
     if (!p->fits || o->is_report)
         configuration = NULL;
     if (o->is_report) {
         p->token_count = 0;
-        keep_only_code(&p->why_no_ed25519);
+        keep_only_cause(&p->failure);
+        keep_only_cause(&p->why_no_ed25519);
         for (unsigned i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
-            keep_only_code(&p->profile[i].why);
+            keep_only_cause(&p->profile[i].why);
     }
 
     if (good && is_json)
-        good = print_json(p, model, configuration);
+        good = print_json(p, configuration);
+    else if (good && is_tested(p))
+        print_test(p, configuration);
     else if (good)
-        print_text(p, model, configuration);
+        print_list(p);
     if (!good || fflush(stdout) != 0)
         return err_set(err, ERR_IO, "the report cannot be written");
     return 0;

@@ -199,10 +199,17 @@ static int pins_lock(const struct tokend_config *c, const char *path, int *ret_f
 static int create_tokens(const struct tokend_config *c, struct pkcs11 *p, const struct pins *pins, struct err *err)
 {
     TRY(init_token(p->token[PKCS11_MAIN].call, c->token, pins, err));
-    if (!p->is_one_token)
-        TRY(init_token(p->token[PKCS11_LOG].call, c->log_token, pins, err));
-    TRY(pkcs11_login(p, c, pins->pin, true, err));
-    return keys_create(p, err);
+    if (p->is_one_token)
+        return 0;
+    return init_token(p->token[PKCS11_LOG].call, c->log_token, pins, err);
+}
+
+static int create_keys(const struct tokend_config *c, struct vault *v, const struct pins *pins, struct err *err)
+{
+    int rc = pkcs11_login(&v->p, c, pins->pin, true, err);
+    if (rc == 0)
+        rc = keys_create(&v->p, err);
+    return provision_verify_keys(v, rc, &(struct keys){.set = 0}, err);
 }
 
 int provision_verify_keys(struct vault *v, int rc, struct keys *ret, struct err *err)
@@ -231,27 +238,29 @@ static int check_labels_unused(const struct tokend_config *c, struct err *err)
     return rc;
 }
 
-static int create_in_staging(const struct tokend_config *c, const struct pins *pins, struct err *err)
+static int create_in_staging(const struct tokend_config *c, const struct pins *pins, bool with_keys, struct err *err)
 {
     struct tokend_config staging;
     struct vault v = {.stuck = false};
-    struct keys keys;
     TRY(softhsm_staging_create(c, &staging, err));
     TRY(pkcs11_load(&staging, &v.p, err));
 
     int rc = create_tokens(&staging, &v.p, pins, err);
-    TRY(provision_verify_keys(&v, rc, &keys, err));
+    if (rc == 0 && with_keys)
+        rc = create_keys(&staging, &v, pins, err);
+    pkcs11_unload(&v.p);
+    TRY(rc);
 
     sync(); /* SoftHSM does not sync its files */
     return softhsm_staging_mark_complete(c, err);
 }
 
-static int resume(const struct tokend_config *c, const char *path, struct err *err)
+static int resume(const struct tokend_config *c, const char *path, bool with_keys, struct err *err)
 {
     struct pins pins = {NULL, NULL};
     int rc = pins_read(path, &pins, err);
     if (rc == 0 && !softhsm_staging_is_complete(c))
-        rc = create_in_staging(c, &pins, err);
+        rc = create_in_staging(c, &pins, with_keys, err);
     if (rc == 0)
         rc = softhsm_staging_commit(c, err);
     if (rc == 0)
@@ -262,13 +271,8 @@ static int resume(const struct tokend_config *c, const char *path, struct err *e
     return rc;
 }
 
-int provision_tokens(const struct tokend_config *c, struct err *err)
+static int provision(const struct tokend_config *c, bool with_keys, struct err *err)
 {
-    bool has_uri = pkcs11_slots_is_uri(c->token) || pkcs11_slots_is_uri(c->log_token);
-    if (has_uri || c->log_module[0] != '\0' || c->log_pin_file[0] != '\0')
-        return err_set(err, ERR_USAGE,
-                       "a URI, log_module and log_pin_file refer to existing tokens: run init --existing");
-
     char path[TOKEND_PATH_MAX];
     TRY(pins_path(c, path, err));
     TRY(write_softhsm_conf(c, err));
@@ -279,9 +283,35 @@ int provision_tokens(const struct tokend_config *c, struct err *err)
 
     int lock = -1;
     TRY(pins_lock(c, path, &lock, err));
-    int rc = resume(c, path, err);
+    int rc = resume(c, path, with_keys, err);
     (void)close(lock);
     return rc;
+}
+
+int provision_tokens(const struct tokend_config *c, struct err *err)
+{
+    bool has_uri = pkcs11_slots_is_uri(c->token) || pkcs11_slots_is_uri(c->log_token);
+    if (has_uri || c->log_module[0] != '\0' || c->log_pin_file[0] != '\0')
+        return err_set(err, ERR_USAGE,
+                       "a URI, log_module and log_pin_file refer to existing tokens: run init --existing");
+    return provision(c, true, err);
+}
+
+int provision_log_token(const struct tokend_config *c, struct err *err)
+{
+    const bool is_softhsm = strstr(c->log_module, "libsofthsm2") != NULL && c->softhsm_conf[0] != '\0';
+    if (!is_softhsm || c->log_pin_file[0] == '\0' || pkcs11_slots_is_uri(c->log_token))
+        return 0;
+
+    struct tokend_config log = {.dialect = c->dialect};
+    WORDS_COPY(log.module, c->log_module);
+    WORDS_COPY(log.token, c->log_token);
+    WORDS_COPY(log.pin_file, c->log_pin_file);
+    WORDS_COPY(log.softhsm_conf, c->softhsm_conf);
+
+    if (access(log.pin_file, F_OK) != 0)
+        TRY(provision(&log, false, err));
+    return provision_finish(&log, err);
 }
 
 int provision_finish(const struct tokend_config *c, struct err *err)
@@ -289,7 +319,7 @@ int provision_finish(const struct tokend_config *c, struct err *err)
     char path[TOKEND_PATH_MAX];
     TRY(pins_path(c, path, err));
     softhsm_staging_remove(c);
-    if (unlink(path) != 0 && errno != ENOENT)
+    if (access(path, F_OK) == 0 && unlink(path) != 0) /* an operator's own PIN file may be on a read-only disk */
         return err_errno(err, ERR_IO, path);
     return 0;
 }

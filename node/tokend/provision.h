@@ -17,6 +17,9 @@
  * and does not exist. Errors: ERR_USAGE (a token with one of the labels exists), ERR_BUSY (another init is running),
  * ERR_CONFIG, ERR_IO, ERR_TOKEN, ERR_KEYS, ERR_NOMEM. */
 MUST_CHECK int provision_tokens(const struct tokend_config *c, struct err *err);
+/* Creates log_token, without keys, and writes its PIN to log_pin_file. It does nothing if that file exists, or unless
+ * log_module is SoftHSM and softhsm_conf is set. Errors are as above. */
+MUST_CHECK int provision_log_token(const struct tokend_config *c, struct err *err);
 /* Deletes the temporary files, including the security officer's PIN. Call it once pin_file exists. Errors: ERR_IO. */
 MUST_CHECK int provision_finish(const struct tokend_config *c, struct err *err);
 

@@ -163,7 +163,7 @@ static int derive_key(struct vault *v, const struct derivation *d, struct key_ha
     return rc;
 }
 
-static int unwrap(struct vault *v, struct key_handle key, struct bytes sealed, struct key_handle *ret, struct err *err)
+static CK_RV unwrap_once(const struct vault *v, struct key_handle key, struct bytes sealed, CK_OBJECT_HANDLE *ret)
 {
     const struct partition *token = token_of(v);
     struct template t = {.count = 0};
@@ -171,11 +171,27 @@ static int unwrap(struct vault *v, struct key_handle key, struct bytes sealed, s
     if (v->p.dialect.has_unwrap_len)
         template_number(&t, CKA_VALUE_LEN, sealed.len - KEYWRAP_OVERHEAD);
     usage_template(v, &t, USE_EXPORT);
+    if (token->refuses_extractable)
+        template_drop(&t, CKA_EXTRACTABLE);
 
     CK_MECHANISM m = {v->p.dialect.key_wrap, NULL, 0};
+    return token->call->C_UnwrapKey(token->session, &m, key.object, (CK_BYTE *)(uintptr_t)sealed.p, sealed.len, t.at,
+                                    t.count, ret);
+}
+
+static int unwrap(struct vault *v, struct key_handle key, struct bytes sealed, struct key_handle *ret, struct err *err)
+{
+    struct partition *token = &v->p.token[PKCS11_MAIN];
     CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
-    CK_RV rv = token->call->C_UnwrapKey(token->session, &m, key.object, (CK_BYTE *)(uintptr_t)sealed.p, sealed.len,
-                                        t.at, t.count, &made);
+    CK_RV rv = unwrap_once(v, key, sealed, &made);
+
+    /* openCryptoki makes every unwrapped key extractable, and refuses a template that asks for that. */
+    if (rv == CKR_ATTRIBUTE_READ_ONLY && !token->refuses_extractable) {
+        token->refuses_extractable = true;
+        rv = unwrap_once(v, key, sealed, &made);
+        token->refuses_extractable = rv == CKR_OK;
+    }
+
     TRY(pkcs11_ok(rv, err, "the sealed share does not open under this node's seal key: C_UnwrapKey"));
     ret->object = made;
     return 0;

@@ -63,19 +63,16 @@ static int change_in_copy(const struct tokend_config *c, struct rotation *job, s
     struct vault *v = &job->vault;
     TRY(softhsm_copy_beside(c, &copy, err));
 
-    int rc = init_open_to_write(&copy, &v->p, err);
-    bool is_outside_softhsm = c->log_module[0] != '\0' && !v->p.token[PKCS11_MAIN].is_softhsm;
+    bool is_in_copy = false;
+    int rc = init_open_copy(&copy, PKCS11_MAIN, &v->p, &is_in_copy, err);
     if (rc == 0 && job->destroys)
         rc = destroy(job, err);
     else if (rc == 0)
         rc = create(job, err);
     pkcs11_unload(&v->p);
 
-    if (rc == 0 && job->has_changed) {
+    if (rc == 0 && job->has_changed && is_in_copy)
         rc = softhsm_exchange(c, &copy, err);
-        if (rc == ERR_INTEGRITY && is_outside_softhsm) /* only the log token is in that directory */
-            rc = 0;
-    }
     softhsm_drop_beside(c);
     return rc;
 }

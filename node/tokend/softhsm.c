@@ -94,30 +94,43 @@ static int token_folder(const char *conf, char ret[PATH_MAX], struct err *err)
     return rc;
 }
 
+/* A change of the PIN ends by replacing its file, and a lock on the former file excludes nobody. */
+static bool is_replaced(int fd, const char *path)
+{
+    struct stat held, named;
+    return fstat(fd, &held) != 0 || stat(path, &named) != 0 || held.st_ino != named.st_ino;
+}
+
 int softhsm_lock(const struct tokend_config *c, bool change, int *ret_fd, struct err *err)
 {
-    char path[PATH_MAX] = "";
-    const char *folder = path;
-    if (c->softhsm_conf[0] != '\0') {
-        TRY(token_folder(c->softhsm_conf, path, err));
-    } else {
-        (void)snprintf(path, sizeof(path), "%s", c->pin_file);
-        folder = dirname(path);
-    }
-    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    /* Not the PIN's folder, which `enfilade node --dir` has locked while it runs this program. */
+    const bool has_folder = c->softhsm_conf[0] != '\0';
+    char folder[PATH_MAX] = "";
+    const char *path = has_folder ? folder : c->pin_file;
+    if (has_folder)
+        TRY(token_folder(c->softhsm_conf, folder, err));
+
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC | (has_folder ? O_DIRECTORY : 0));
+    if (fd < 0 && !has_folder)
+        return err_set(err, ERR_CONFIG, "pin_file: %s: %s", path, strerror(errno));
     if (fd < 0)
-        return err_errno(err, ERR_IO, folder);
-    if (flock(fd, (change ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0) {
-        int rc = errno == EWOULDBLOCK ? err_set(err, ERR_BUSY,
-                                                "%s: another command is changing the PIN or a key, or tokend is "
-                                                "starting: wait until it has finished, then run this command again",
-                                                folder)
-                                      : err_set(err, ERR_IO, "%s: cannot be locked: %s", folder, strerror(errno));
+        return err_errno(err, ERR_IO, path);
+
+    const bool is_locked = flock(fd, (change ? LOCK_EX : LOCK_SH) | LOCK_NB) == 0;
+    int rc = 0;
+    if (!is_locked && errno != EWOULDBLOCK)
+        rc = err_set(err, ERR_IO, "%s: cannot be locked: %s", path, strerror(errno));
+    else if (!is_locked || is_replaced(fd, path))
+        rc = err_set(err, ERR_BUSY,
+                     "%s: another command is changing the PIN or a key, or tokend is starting: wait until it has "
+                     "finished, then run this command again",
+                     path);
+
+    if (rc == 0)
+        *ret_fd = fd;
+    else
         (void)close(fd);
-        return rc;
-    }
-    *ret_fd = fd;
-    return 0;
+    return rc;
 }
 
 static int copy_file(const char *from, const char *to, struct err *err)
@@ -249,6 +262,7 @@ void softhsm_drop_beside(const struct tokend_config *c)
 struct back {
     unsigned count;                    /* of tokens that were put back, or whose keys changed */
     char from[PATH_MAX], to[PATH_MAX]; /* the last of these */
+    struct bytes serial;               /* of the token that softhsm_holds looks for */
 };
 typedef int (*token_visit)(const char *from, const char *to, struct back *b, struct err *err);
 
@@ -277,6 +291,31 @@ static int each_token(const struct tokend_config *c, const struct tokend_config 
     }
     (void)closedir(d);
     return rc;
+}
+
+static int match_serial(const char *from, const char *to, struct back *b, struct err *err)
+{
+    (void)to;
+    char path[PATH_MAX];
+    struct buf data;
+    TRY(file_join(from, TOKEN_OBJECT, path, sizeof(path), err));
+
+    int rc = file_read(path, SOFTHSM_FILE_MAX, &data, err);
+    if (rc == 0 && data.len > 0 && memmem(data.p, data.len, b->serial.p, b->serial.len) != NULL)
+        b->count++;
+    buf_done(&data);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int softhsm_holds(const struct tokend_config *c, struct bytes serial, bool *ret, struct err *err)
+{
+    /* SoftHSM's serial numbers fill their field. Another module's padding could match that of a label. */
+    const bool is_padded = serial.p[serial.len - 1] <= ' ';
+    struct back b = {.serial = serial};
+    if (c->softhsm_conf[0] != '\0' && !is_padded)
+        TRY(each_token(c, c, match_serial, &b, err));
+    *ret = b.count > 0;
+    return 0;
 }
 
 static int put_back_one(const char *from, const char *to, struct back *b, struct err *err)

@@ -20,10 +20,14 @@
 MUST_CHECK int softhsm_copy(const struct tokend_config *c, struct tokend_config *ret, struct err *err);
 
 /* From here until the descriptor is closed, or the process dies, nobody else changes these tokens or their PIN: two at
- * once would put back what the other had read before. ERR_BUSY: somebody does. Without softhsm_conf the folder of the
- * PIN's file stands for the tokens. change: false for those who only read, of whom there may be several. ERR_CONFIG,
+ * once would put back what the other had read before. ERR_BUSY: somebody does. Without softhsm_conf the PIN's file
+ * stands for the tokens. change: false for those who only read, of whom there may be several. ERR_CONFIG,
  * ERR_IO. */
 MUST_CHECK int softhsm_lock(const struct tokend_config *c, bool change, int *ret_fd, struct err *err);
+
+/* Is the token with this serial number in the folder of softhsm_conf? Only such a token is copied, exchanged and backed
+ * up. A change to any other token takes effect at once. ERR_IO, ERR_CONFIG. */
+MUST_CHECK int softhsm_holds(const struct tokend_config *c, struct bytes serial, bool *ret, struct err *err);
 
 /* Puts what C_SetPIN changed in the copy (each token's token.object) in the place of the original, each file whole and
  * synced before the next. tokens: at least so many must have come back, else ERR_INTEGRITY. ERR_IO, ERR_CONFIG. */

@@ -12,6 +12,7 @@
 #include "node/tokend/pin.h"
 #include "node/tokend/probe.h"
 #include "node/tokend/rotation.h"
+#include "node/tokend/token_query.h"
 #include <assert.h>
 #include <libgen.h>
 #include <signal.h>
@@ -33,6 +34,11 @@ static const char usage[] = SYNOPSIS
     "      already exists and generate only the keys that it lacks. Safe to run again after an interruption.\n"
     "  enfilade-tokend probe MODULE [OPTIONS]\n"
     "      List the tokens of a PKCS#11 module, or test one token and print a configuration for it.\n"
+    "  enfilade-tokend ed25519 --config FILE\n"
+    "      Print yes if the token can hold the log and mirror keys, and no if they need another token.\n"
+    "  enfilade-tokend list --config FILE\n"
+    "      Check the node's keys, and print where each is: in the directory of softhsm_conf, elsewhere in SoftHSM,\n"
+    "      or in an HSM. tokend can keep running.\n"
     "  enfilade-tokend pin --config FILE\n"
     "      Change the PIN. tokend can keep running.\n"
     "  enfilade-tokend mirror --config FILE [--out DIR]\n"
@@ -174,7 +180,8 @@ static int take_arguments(int argc, char **argv, struct arguments *a, struct err
         {"init", init, COUNT_OF(init)},           {"mirror", replace, COUNT_OF(replace)},
         {"identity", replace, COUNT_OF(replace)}, {"key", key, COUNT_OF(key)},
         {"probe", probe, COUNT_OF(probe)},        {"mlkem", init, COUNT_OF(init)},
-        {"consent", consent, COUNT_OF(consent)},
+        {"consent", consent, COUNT_OF(consent)},  {"list", plain, COUNT_OF(plain)},
+        {"ed25519", plain, COUNT_OF(plain)},
     };
 
     a->verb = argv[0];
@@ -241,6 +248,20 @@ static int run_pin(const struct tokend_config *c, struct err *err)
     return 0;
 }
 
+static void on_alarm(int number)
+{
+    static const char text[] = "tokend: the module does not respond; check the connection to the HSM\n";
+    (void)number;
+    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
+    _exit(EXIT_UNAVAILABLE);
+}
+
+static int run_list(const struct tokend_config *c, struct err *err)
+{
+    (void)signal(SIGALRM, on_alarm);
+    return token_query_list(c, err);
+}
+
 /* Runs any command but `run` and `probe`. */
 static int run_command(const struct tokend_config *c, const struct arguments *a, struct err *err)
 {
@@ -260,17 +281,13 @@ static int run_command(const struct tokend_config *c, const struct arguments *a,
         return owner_key_run(c, &a->key, err);
     if (str_equal(a->verb, "consent"))
         return consent_command_run(c, &a->consent, err);
+    if (str_equal(a->verb, "list"))
+        return run_list(c, err);
+    if (str_equal(a->verb, "ed25519"))
+        return token_query_ed25519(c, err);
 
     assert(str_equal(a->verb, "pin"));
     return run_pin(c, err);
-}
-
-static void on_alarm(int number)
-{
-    static const char text[] = "tokend: the module does not respond; check the connection to the HSM\n";
-    (void)number;
-    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
-    _exit(EXIT_UNAVAILABLE);
 }
 
 static _Noreturn void run_probe(struct arguments *a)
@@ -287,6 +304,8 @@ static _Noreturn void run_probe(struct arguments *a)
     int rc = probe_run(&a->probe, &found, &err);
     if (rc == 0)
         rc = probe_report(&found, &a->probe, a->json, &err);
+    else if (found.failure.code != 0) /* the model and the results so far */
+        (void)!probe_report(&found, &a->probe, a->json, NULL);
     if (rc == 0 && found.is_tried && !found.fits)
         rc = err_set(&err, ERR_CONFIG, "no profile works%s: this token cannot hold a node's shares",
                      a->tag_profile != NULL ? " with that tag_profile" : "");

@@ -90,7 +90,7 @@ class Token:
         return execute([BIN / "enfilade-tokend", "probe", self.module, *self.options, *more], self.env)
 
     def configuration(self, tag_profile=1):
-        """What probe prints, and what it asks its reader to add."""
+        """What probe prints, and a log token that the operator has made."""
         done = self.probe("--json", "--tag-profile", tag_profile)
         assert done.code == 0, f"{self.kind}: {done.out}{done.err}"
         self.found = json.loads(done.out)

@@ -77,6 +77,10 @@ class Dialects(Case):
                 self.assertIn("\n" + seal[1], (folder / "new/public.yaml").read_text())
                 self.starts()
 
+    def test_a_token_that_makes_unwrapped_keys_extractable_itself(self):
+        self.make("like-nshield", "unwrap-extractable")
+        self.assertIn("\nprofile: 1\n", self.serves())
+
     def test_ed25519_from_the_mechanism_for_other_curves(self):
         self.make("like-nshield", "azure-ed25519")
         self.assertNotIn("log_module", self.serves())
@@ -137,8 +141,79 @@ class Replacing(Case):
         self.says(0, "another mirror key", "mirror", "--out", token.dir / "mirror")
         self.starts()
 
+    def without(self, lines, *keys):
+        return re.sub(rf"(?m)^({'|'.join(keys)}):.*\n", "", lines)
+
+    def test_softhsm_without_softhsm_conf(self):
+        for kind, key in (("nss", "mirror"), ("softhsm", "identity")):
+            with self.subTest(kind):
+                token = self.make(kind)
+                self.configure(self.without(self.serves(), "softhsm_conf"))
+                self.says(0, f"another {key} key", key, "--out", token.dir / key)
+                self.says(0, "n1=", "consent", "--show")
+
+    def test_a_token_that_is_not_where_softhsm_conf_says(self):
+        """Only the wrapped SoftHSM has the token. The operator has kept the example's line."""
+        token = self.make("like-nshield")
+        (token.dir / "empty").mkdir()
+        (token.dir / "unused.conf").write_text(f"directories.tokendir = {token.dir}/empty\n")
+        token.begin("own-directory")
+        self.configure(self.without(self.serves(), "softhsm_conf") + "softhsm_conf: unused.conf\n")
+        for key in ("identity", "mirror"):
+            self.says(0, f"another {key} key", key, "--out", token.dir / key)
+        self.says(0, "", "rotate", "--out", token.dir / "both")
+        self.says(0, "changed the PIN", "pin")
+        self.starts()
+
+    def test_the_old_key_stays_if_the_node_would_not_start_with_the_new_one(self):
+        token = self.make("like-nshield")
+        self.configure(self.without(self.serves(), "softhsm_conf"))
+        before = self.public_keys()
+        token.begin("no-derive")
+        for key in ("mirror", "identity"):
+            done = execute([TOKEND, key, "--config", self.config, "--out", token.dir / key], token.env)
+            self.assertEqual((done.code, self.public_keys()), (2, before))
+            self.assertIn(wording.OLD_KEY_KEPT, done.err)
+
+    def test_the_old_pin_stays_if_the_new_one_does_not_work(self):
+        self.make("like-nshield", "forgets-pin")
+        self.serves()
+        self.says(4, "keeps the old PIN", "pin")
+        self.starts()
+
 
 class Report(Case):
+    def says_everywhere(self, code, cause):
+        """In the text and in JSON, with and without --report."""
+        for options in ((), ("--json",), ("--report",), ("--report", "--json")):
+            with self.subTest(options=options):
+                done = self.token.probe(*options)
+                self.assertEqual(done.code, code, done.err)
+                self.assertRegex(done.out, cause)
+                self.assertIn("model SoftHSM", done.out)
+                self.assertNotIn("supports every attribute", done.out)
+                if "--report" in options:
+                    self.assertNotRegex(done.out, f"{LABEL.split()[0]}|/")
+        self.assertNotIn("Object", self.token.vendor_tool("--list-objects"), "probe left keys behind")
+
+    def test_the_refused_attribute_is_named(self):
+        """The first attempts fail for another reason, which is the encoding of points."""
+        token = self.make("like-nshield", "der-points", "unwrap-no-verify")
+        self.says_everywhere(0, r"C_UnwrapKey: CKR_ATTRIBUTE_TYPE_INVALID .*\bCKA_VERIFY\b")
+        token.begin("unwrap-no-sign")
+        self.assertRegex(token.probe().out, "C_UnwrapKey: .*CKA_(SIGN|VERIFY)")
+
+    def test_the_model_is_printed_if_no_key_can_be_generated(self):
+        self.make("like-nshield", "no-sensitive")
+        self.token.options.append("--stored-keys")
+        self.says_everywhere(4, "C_GenerateKeyPair: CKR_TEMPLATE_INCONSISTENT .*CKA_SENSITIVE")
+
+    def test_the_model_is_printed_without_a_login(self):
+        token = self.make("like-nshield")
+        token.write_pin("pin", "a wrong one")
+        self.says_everywhere(2, "CKR_PIN_INCORRECT")
+        self.assertIn("model SoftHSM", execute([TOKEND, "probe", token.module], token.env).out)
+
     def test_a_report_names_the_model_and_nothing_of_this_installation(self):
         self.make("like-nshield")
         token, usual = self.token, json.loads(self.token.probe("--json").out)

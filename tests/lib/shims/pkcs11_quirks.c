@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -110,6 +111,8 @@ static bool is_new(CK_OBJECT_HANDLE o)
 
 static CK_RV initialize(void *args)
 {
+    if (has("own-directory"))
+        (void)setenv("SOFTHSM2_CONF", beside("softhsm2.conf"), 1);
     idle_at_start = size_of("idle");
     memset(new_keys, 0, sizeof(new_keys));
     for (struct swap *w = swaps; w < swaps + SWAP_COUNT; w++) {
@@ -149,6 +152,8 @@ static CK_RV set_pin(CK_SESSION_HANDLE s, CK_UTF8CHAR *old, CK_ULONG old_len, CK
 {
     if (has("short-pins") && len > SHORT_PIN_MAX)
         return CKR_PIN_LEN_RANGE;
+    if (has("forgets-pin"))
+        return CKR_OK;
     return inner->C_SetPIN(s, old, old_len, pin, len);
 }
 
@@ -160,6 +165,15 @@ static CK_RV known(const CK_ATTRIBUTE *at, CK_ULONG count)
         if ((a->type == CKA_ALLOWED_MECHANISMS || a->type == CKA_COPYABLE) && has("few-attributes"))
             return CKR_ATTRIBUTE_TYPE_INVALID;
     return reach();
+}
+
+/* Is the attribute in the template, while the quirk that refuses it is on? */
+static bool refuses(const char *quirk, CK_ATTRIBUTE_TYPE type, const CK_ATTRIBUTE *at, CK_ULONG count)
+{
+    for (CK_ULONG i = 0; i < count; i++)
+        if (at[i].type == type)
+            return has(quirk);
+    return false;
 }
 
 static bool is_curve(const CK_ATTRIBUTE *a, const CK_BYTE *der)
@@ -212,6 +226,8 @@ static CK_RV generate(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_ATTRIBUTE *public
 {
     if (m->mechanism == CKM_EC_EDWARDS_KEY_PAIR_GEN && has("no-ed25519"))
         return CKR_MECHANISM_INVALID;
+    if (refuses("no-sensitive", CKA_SENSITIVE, at, count))
+        return CKR_TEMPLATE_INCONSISTENT;
     CHECK(translate_ed25519(m, public));
     CHECK(known(at, count));
     for (const CK_ATTRIBUTE *a = at; a < at + count; a++)
@@ -331,6 +347,15 @@ static CK_RV unwrap(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_OBJECT_HANDLE kek, 
 {
     CK_MECHANISM standard = {CKM_AES_KEY_WRAP, NULL, 0};
     CHECK(m->mechanism == wrap_number() ? known(at, count) : CKR_MECHANISM_INVALID);
+    if (refuses("unwrap-no-verify", CKA_VERIFY, at, count) || refuses("unwrap-no-sign", CKA_SIGN, at, count))
+        return CKR_ATTRIBUTE_TYPE_INVALID;
+    if (refuses("unwrap-extractable", CKA_EXTRACTABLE, at, count))
+        return CKR_ATTRIBUTE_READ_ONLY;
+    if (has("unwrap-extractable") && count < ATTRIBUTES_MAX) { /* SoftHSM's default is false */
+        CK_ATTRIBUTE all[ATTRIBUTES_MAX] = {{CKA_EXTRACTABLE, &yes, 1}};
+        memcpy(all + 1, at, count * sizeof(*at));
+        return inner->C_UnwrapKey(s, &standard, kek, data, len, all, count + 1, ret);
+    }
     if (!has("unwrap-length"))
         return inner->C_UnwrapKey(s, &standard, kek, data, len, at, count, ret);
     CK_ATTRIBUTE others[ATTRIBUTES_MAX]; /* SoftHSM refuses the length */

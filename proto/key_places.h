@@ -1,0 +1,12 @@
+/* key_places: the output of `enfilade-tokend list`, which a key backup keeps. Each line is a place and a key's label.
+ */
+#ifndef ENFILADE_PROTO_KEY_PLACES_H
+#define ENFILADE_PROTO_KEY_PLACES_H
+
+#define KEY_PLACE_CONFIGURED "softhsm_conf " /* in the directory that softhsm_conf names, which a backup saves */
+#define KEY_PLACE_SOFTHSM "softhsm "         /* in SoftHSM, but not in that directory */
+#define KEY_PLACE_HSM "hsm "                 /* in any other module */
+
+#define KEY_PLACES_MAX 65536u /* bytes of the text */
+
+#endif
