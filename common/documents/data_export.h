@@ -21,6 +21,8 @@ enum data_export_kind {
 /* A copy of it outlasts that directory. Its path is that of the identity certificate with this suffix. */
 #define DATA_EXPORT_KEYS_SUFFIX ".backed-up"
 #define DATA_EXPORT_NO_TOKEN "no token\n" /* a further line in both, if the backup has no key of the HSM */
+#define DATA_EXPORT_ALL_SOFTHSM                                                                                        \
+    "all of softhsm\n" /* follows that line, if the backup lacks no key that is in SoftHSM */
 /* It asks the node to fetch damaged and missing documents again. The node deletes it. */
 #define DATA_EXPORT_REFETCH_FILE "fetch-again"
 /* The others hold one decimal number. This one is 1 if the data is backed up on the store's own file system. */

@@ -30,9 +30,14 @@ void backup_state_read(const struct node_config *config, struct backup_state *re
     buf_done(&text);
 }
 
+static bool has_line(const struct backup_state *state, const char *line)
+{
+    return memmem(state->keys, state->keys_len, line, strlen(line)) != NULL;
+}
+
 bool backup_state_lacks_token(const struct backup_state *state)
 {
-    return memmem(state->keys, state->keys_len, DATA_EXPORT_NO_TOKEN, strlen(DATA_EXPORT_NO_TOKEN)) != NULL;
+    return has_line(state, DATA_EXPORT_NO_TOKEN);
 }
 
 enum backup_keys backup_state_keys(const struct backup_state *state, const struct node *n)
@@ -41,5 +46,9 @@ enum backup_keys backup_state_keys(const struct backup_state *state, const struc
     const struct roster_node *listed = roster != NULL ? roster_find(roster, bytes_str(n->config->name)) : NULL;
     if (listed == NULL || shelf_level(n->shelf) < RECORDING_LEVEL)
         return BACKUP_KEYS_UNKNOWN;
+
+    /* Release 0.6 took a SoftHSM token without softhsm_conf for hardware, and saved none of its keys. */
+    if (backup_state_lacks_token(state) && !has_line(state, DATA_EXPORT_ALL_SOFTHSM))
+        return BACKUP_KEYS_UNSAVED;
     return backup_keys_cover(BYTES(state->keys, state->keys_len), listed) ? BACKUP_KEYS_SAVED : BACKUP_KEYS_UNSAVED;
 }

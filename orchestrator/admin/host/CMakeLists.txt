@@ -6,5 +6,6 @@ target_sources(enf_admin PRIVATE
   host_dev.c
   host_keys.c
   host_supervised.c
+  host_tokens.c
   user.c
 )

@@ -100,11 +100,12 @@ int host_config_read_token(const struct host *h, const char *directory, struct h
 {
     name_text network, node;
     const struct yaml_claim names[] = {CLAIM("network", network), CLAIM("node", node),
-                                       CLAIM("tag_profile", ret->tag_profile)};
+                                       CLAIM("tag_profile", ret->tag_profile), CLAIM("log_token", ret->log_token)};
     const struct yaml_claim paths[] = {
         CLAIM("pin_file", ret->pin.text),         CLAIM("log_pin_file", ret->log_pin.text),
         CLAIM("softhsm_conf", ret->softhsm.text), CLAIM("identity", ret->identity.text),
-        CLAIM("socket", ret->socket.text),        CLAIM("module", ret->module.text)};
+        CLAIM("socket", ret->socket.text),        CLAIM("module", ret->module.text),
+        CLAIM("log_module", ret->log_module.text)};
 
     TRY(read_keys(path_in(directory, "tokend.yaml").text, names, COUNT_OF(names), err));
     if (!str_equal(network, h->network) || !str_equal(node, h->name))
@@ -183,6 +184,22 @@ int host_config_restore_token(const struct host *h, const char *from, struct err
     config_edit_drop(&text, "uid");
     set_token_files(h, old.softhsm.text[0] != '\0', old.log_pin.text[0] != '\0', &text);
     set_token_access(h, &text);
+    return write_text(h, "tokend.yaml", &text, err);
+}
+
+int host_config_add_log_token(const struct host *h, const struct host_token *present, struct err *err)
+{
+    const bool has_conf = present->softhsm.text[0] != '\0';
+    if (!has_conf && host_dev_is_used(h))
+        TRY(write_dev_softhsm_conf(h, err));
+
+    struct buf text;
+    TRY(config_edit_read(path_in(h->etc.text, "tokend.yaml").text, &text, err));
+    if (!has_conf)
+        set_path(h, &text, "softhsm_conf", path_in(h->vault.text, "softhsm2.conf"));
+    config_edit_set(&text, "log_module", HOST_CONFIG_SOFTHSM);
+    config_edit_set(&text, "log_token", "enfilade-log");
+    set_path(h, &text, "log_pin_file", path_in(h->vault.text, "log-pin"));
     return write_text(h, "tokend.yaml", &text, err);
 }
 

@@ -8,8 +8,8 @@
 #include "orchestrator/admin/host/host.h"
 
 struct host_token { /* of tokend.yaml; "": absent */
-    struct path pin, log_pin, softhsm, identity, socket, module;
-    char tag_profile[24];
+    struct path pin, log_pin, softhsm, identity, socket, module, log_module;
+    char tag_profile[24], log_token[512];
 };
 
 /* ERR_USAGE when the node has moved away from this host. */
@@ -38,6 +38,8 @@ struct host_new_token {
 /* These write tokend.yaml with this host's paths, for a new token or from the one in the directory `from`. */
 MUST_CHECK int host_config_create_token(const struct host *h, const struct host_new_token *t, struct err *err);
 MUST_CHECK int host_config_restore_token(const struct host *h, const char *from, struct err *err);
+/* Adds a SoftHSM token for the log's keys to tokend.yaml, which `enfilade-tokend init --existing` then creates. */
+MUST_CHECK int host_config_add_log_token(const struct host *h, const struct host_token *present, struct err *err);
 /* Writes node.yaml with this host's paths. It starts from the one in the directory `from`, or from defaults if that is
  * NULL. */
 MUST_CHECK int host_config_write_node(const struct host *h, const char *from, struct err *err);

@@ -202,16 +202,14 @@ class Backups(unittest.TestCase):
             self.assertNotIn("same file system", self.w.node("c1", "backup", "--data-only", other).err)
         self.assertNotIn("same file system", self.t.report()["notes"])
 
-    def test_a_key_backup_without_keys_is_listed(self):
-        """Without `softhsm_conf`, the command takes the token for a hardware HSM."""
+    def test_a_key_backup_without_softhsms_keys_fails(self):
+        """hsm.restore has the nodes whose keys are in another module."""
         config = self.w.etc("n2") / "tokend.yaml"
         text = config.read_text()
         self.addCleanup(config.write_text, text)
         config.write_text("".join(line for line in text.splitlines(True) if not line.startswith("softhsm_conf:")))
-        self.assertIn("holds none of the keys", self.w.node("n2", "backup", "hardware").err)
-        report = self.t.report()
-        self.assertEqual(report["state"], "ok")
-        self.assertIn("of n2 holds none", report["notes"])
+        self.assertIn("as softhsm_conf", self.w.node("n2", "backup", "keyless", code=2).err)
+        self.assertFalse((self.w.home("n2") / "keyless").exists())
 
         config.write_text(text)
         self.assertNotIn("holds none", self.w.node("n2", "backup", "software").err + self.t.report()["notes"])

@@ -2,6 +2,7 @@ target_sources(enfilade-admin PRIVATE
   attest.c
   backup.c
   backup_drill.c
+  backup_places.c
   certify_command.c
   consent.c
   data_compare.c

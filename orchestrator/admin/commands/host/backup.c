@@ -12,6 +12,7 @@
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/commands/host/backup_drill.h"
 #include "orchestrator/admin/commands/host/backup_names.h"
+#include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/commands/host/data_import.h"
 #include "orchestrator/admin/commands/host/data_save.h"
 #include "orchestrator/admin/commands/host/host_command.h"
@@ -35,7 +36,7 @@
 
 static const char *const files[] = {"node.yaml",  "identity.pem",   "identity.key", "tokend.yaml",   "pin",
                                     "log-pin",    "softhsm2.conf",  "tokens.tar",   "documents.tar", "store.tar",
-                                    "status.pem", BACKUP_CONNECTED, BACKUP_KEYS,    "counts.tar"};
+                                    "status.pem", BACKUP_CONNECTED, BACKUP_KEYS,    "counts.tar",    BACKUP_PLACES};
 #define FILE_COUNT COUNT_OF(files)
 
 static int begin(const char *to, struct err *err)
@@ -119,11 +120,12 @@ static int save_pins(const struct host *h, const struct host_token *t, const cha
     return user_copy_secret(&h->token_user, t->pin.text, USER_SELF, path_in(to, "pin").text, err);
 }
 
-static int save_token(const struct host *h, const char *to, struct err *err)
+static int save_token(const struct host *h, struct bytes places, const char *to, struct err *err)
 {
     struct host_token token;
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     TRY(path_copy(path_in(h->etc.text, "tokend.yaml").text, path_in(to, "tokend.yaml").text, err));
+    TRY(file_write(path_in(to, BACKUP_PLACES).text, places, 0600, err));
     if (token.softhsm.text[0] == '\0')
         return save_pins(h, &token, to, err);
 
@@ -188,26 +190,29 @@ void backup_record_keys(const struct host *h, struct bytes text)
     (void)!file_write(copy, text, 0644, NULL); /* a container may have its configuration read-only */
 }
 
-static void tell_node_keys(const struct host *h, const char *backup)
+static void warn_of_vendor_keys(const struct host *h, struct bytes places)
 {
-    const bool lacks_token = h->is_hsm && !path_exists(backup, "tokens.tar");
-    if (lacks_token)
+    if (backup_places_has(places, KEY_PLACE_HSM))
         (void)fprintf(stderr,
                       "enfilade: warning: this backup holds none of the keys in the HSM of %s; back them up with the "
-                      "vendor's tool\n",
+                      "vendor's tool. `enfilade node backup --check` names them\n",
                       h->name);
+}
 
+static void tell_node_keys(const struct host *h, struct bytes places, const char *backup)
+{
+    static const char vendor_lines[] = DATA_EXPORT_NO_TOKEN DATA_EXPORT_ALL_SOFTHSM;
     CLEANUP(buf_done) struct buf saved = {0};
     if (file_read(path_in(backup, BACKUP_KEYS).text, BACKUP_KEYS_MAX, &saved, NULL) != 0)
         return;
 
-    char text[BACKUP_KEYS_MAX + sizeof(DATA_EXPORT_NO_TOKEN)];
+    char text[BACKUP_KEYS_MAX + sizeof(vendor_lines)];
     (void)snprintf(text, sizeof(text), "%.*s%s", PRINTF_BYTES(buf_view(&saved)),
-                   lacks_token ? DATA_EXPORT_NO_TOKEN : "");
+                   backup_places_has(places, KEY_PLACE_HSM) ? vendor_lines : "");
     backup_record_keys(h, bytes_str(text));
 }
 
-static int save(struct host *h, const char *config, const char *to, struct err *err)
+static int save(struct host *h, const char *config, struct bytes places, const char *to, struct err *err)
 {
     node_command_progress(h->command, "copying %s to %s", h->name, to);
     TRY(path_copy(path_in(h->etc.text, config).text, path_in(to, "node.yaml").text, err));
@@ -223,7 +228,7 @@ static int save(struct host *h, const char *config, const char *to, struct err *
                              path_in(to, "status.pem").text, err));
 
     if (h->is_hsm)
-        return save_token(h, to, err);
+        return save_token(h, places, to, err);
     return user_copy_secret(&h->node_user, h->identity_key.text, USER_SELF, path_in(to, "identity.key").text, err);
 }
 
@@ -319,18 +324,11 @@ static int backup_import(struct host *h, struct err *err)
 }
 
 /* A running tokend still has keys whose files were lost, so only a new process shows what a backup would hold. */
-static int check_token_files(const struct host *h, struct err *err)
+static int check_token_files(const struct host *h, struct buf *ret_places, struct err *err)
 {
-    struct host_token token;
-    TRY(host_config_read_token(h, h->etc.text, &token, err));
-    if (token.softhsm.text[0] == '\0')
-        return 0;
-
-    char program[CLI_PROGRAM_MAX];
-    const struct path config = path_in(h->etc.text, "tokend.yaml");
-    const struct user_command load = {
-        .words = {cli_program("enfilade-tokend", program), "consent", "--show", "--config", config.text}};
-    if (user_run(&h->token_user, &load, NULL) != 0)
+    bool is_loaded = false;
+    TRY(backup_places_find(h, ret_places, &is_loaded, err));
+    if (!is_loaded && backup_places_has(buf_view(ret_places), KEY_PLACE_CONFIGURED))
         return err_set(err, ERR_KEYS,
                        "nothing was saved, because the keys of %s cannot be loaded from its token. Keep your earlier "
                        "backup, and restore the node from it if the keys are lost",
@@ -345,15 +343,17 @@ static int backup_run(struct host *h, struct err *err)
     if (h->command->is_data_only)
         return backup_data_only(h, err);
 
+    CLEANUP(buf_done) struct buf places = {0};
     if (h->is_hsm)
-        TRY(check_token_files(h, err));
+        TRY(check_token_files(h, &places, err));
     TRY(begin(to, err));
     if (h->is_connected) /* a restore finds the other nodes by the roster in the backup */
         TRY(host_network_import(h, err));
-    TRY(save(h, "node.yaml", to, err));
+    TRY(save(h, "node.yaml", buf_view(&places), to, err));
     TRY(finish(to, err));
 
-    tell_node_keys(h, to);
+    warn_of_vendor_keys(h, buf_view(&places));
+    tell_node_keys(h, buf_view(&places), to);
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "saved", .file = to},
                                err, "encrypt the directory and keep it off this host: it holds the node's secrets%s",
                                hsm_advice(h));
@@ -384,12 +384,16 @@ static int backup_move(struct host *h, struct err *err)
     const char *to = h->command->word, *config = host_has(h, HOST_MOVED) ? HOST_MOVED : "node.yaml";
     TRY(host_config_read(h, config, err));
 
+    CLEANUP(buf_done) struct buf places = {0};
+    if (h->is_hsm) /* the HSM may be on its way to the new host already */
+        TRY(backup_places_find(h, &places, &(bool){false}, err));
+
     TRY(begin(to, err));
     if (h->is_connected && !host_has(h, HOST_MOVED))
         TRY(host_network_import(h, err));
 
     TRY(host_units_stop_all(h, err));
-    TRY(save(h, config, to, err));
+    TRY(save(h, config, buf_view(&places), to, err));
     if (path_exists(h->state.text, "store"))
         TRY(pack(&h->node_user, h->state.text, "store", path_in(to, "store.tar"), err));
     if (h->is_hsm)
@@ -398,6 +402,7 @@ static int backup_move(struct host *h, struct err *err)
     TRY(disable_node(h, err));
     TRY(finish(to, err));
 
+    warn_of_vendor_keys(h, buf_view(&places));
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "moved", .file = to},
                                err,
                                "copy the directory, which holds the node's secrets, to the new host and run `enfilade "
@@ -429,7 +434,8 @@ static const struct command_option backup_options[] = {
         "any machine, without root or a network, and changes nothing. It counts the secrets that would come "
         "back if all nodes had their keys, and names the others. Saved keys are compared with the node's "
         "present ones, as far as this machine knows them, and on the node's host so is the PIN. A data backup that is "
-        "older than a day gets a notice. The exit code is 5 if the keys are outdated, if no backup "
+        "older than a day gets a notice. It names each key that only the HSM vendor's backup can have. The exit code "
+        "is 5 if the keys are outdated, if one in SoftHSM was not saved, if no backup "
         "in DIR has an intact copy of some file, or if the last run failed and no other backup is recent."),
     HOST_ROWS,
 };
@@ -442,7 +448,7 @@ const struct command command_node_backup = {
     .description = "The backup has the configuration, the PIN, SoftHSM's tokens and the network's data, which is all "
                    "documents, envelopes, large values and collateral. It does not include the log, which the mirrors "
                    "have. DIR must be new, and is not encrypted. The node keeps running. The command saves nothing if "
-                   "SoftHSM's files lack a key.\n\n"
+                   "SoftHSM's files lack a key, or are not where softhsm_conf in tokend.yaml says.\n\n"
                    "The backup has the host's status key, if there is one. It lacks systemd drop-ins, and the module, "
                    "settings and keys of any other HSM. With --data-only, what the nodes have deleted leaves DIR a "
                    "week later.",

@@ -1,10 +1,12 @@
 /* backup_drill: checks the files and keys of a key backup here, and leaves all data to change/backup_check. */
 #include "orchestrator/admin/commands/host/backup_drill.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/documents/backup_keys.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/commands/host/backup_names.h"
+#include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/loader/backup_directory.h"
@@ -51,7 +53,7 @@ static const struct roster_node *find_cached_entry(const struct host *saved, str
 }
 
 /* SoftHSM's saved tokens still have the saved PIN, whereas another HSM has only the present one. */
-static void compare_pin(const struct host *here, const char *directory, struct backup_damage *d)
+static void compare_pin(const struct host *here, const char *directory, bool needs_hsm, struct backup_damage *d)
 {
     struct host_token token;
     if (!here->is_hsm || host_config_read_token(here, here->etc.text, &token, &(struct err){0}) != 0)
@@ -62,13 +64,14 @@ static void compare_pin(const struct host *here, const char *directory, struct b
     if (user_run(&here->token_user, &cmp, NULL) == 0)
         return;
 
-    if (path_exists(directory, "tokens.tar"))
-        buf_str(&d->notices, "the backup has an earlier PIN, which a restore would bring back: make a new one\n");
-    else
+    if (needs_hsm)
         buf_str(&d->faults, "the backup has an earlier PIN, which the HSM no longer accepts: make a new one\n");
+    else
+        buf_str(&d->notices, "the backup has an earlier PIN, which a restore would bring back: make a new one\n");
 }
 
-static void compare_keys(const struct host *saved, const char *directory, struct bytes keys, struct backup_damage *d)
+static void compare_keys(const struct host *saved, const char *directory, struct bytes keys, bool needs_hsm,
+                         struct backup_damage *d)
 {
     struct host here;
     struct loader cache = {.shelf = NULL};
@@ -80,13 +83,27 @@ static void compare_keys(const struct host *saved, const char *directory, struct
                    present != NULL ? "compared with the roster that this machine fetched last"
                                    : "not compared with the present ones");
     } else {
-        compare_pin(&here, directory, d);
+        compare_pin(&here, directory, needs_hsm, d);
     }
 
     if (present != NULL && !backup_keys_cover(keys, present))
         buf_printf(&d->faults, "the backup lacks keys that %s has now: make a new one\n", saved->name);
     loader_close(&cache);
     host_close(&here);
+}
+
+static void name_absent_keys(struct bytes places, struct backup_damage *d)
+{
+    struct bytes label;
+    for (struct cursor rest = {places}; backup_places_next(&rest, KEY_PLACE_HSM, &label);) {
+        buf_str(&d->notices, "only the HSM vendor's backup, which was not checked, can have the key ");
+        buf_printable(&d->notices, label);
+        buf_str(&d->notices, "\n");
+    }
+
+    if (backup_places_has(places, KEY_PLACE_SOFTHSM))
+        buf_str(&d->faults, "the backup lacks the node's keys that are in SoftHSM, so a restore would fail: make a new "
+                            "one\n");
 }
 
 static void check_keys(struct host *saved, const char *directory, struct backup_damage *d)
@@ -100,12 +117,16 @@ static void check_keys(struct host *saved, const char *directory, struct backup_
                             "` in the backup names the file that is missing or damaged\n");
         return;
     }
-    if (saved->is_hsm && !path_exists(directory, "tokens.tar"))
-        buf_str(&d->notices, "the keys are in an HSM, and the vendor's backup of them was not checked\n");
+
+    CLEANUP(buf_done) struct buf places = {0};
+    struct err why = {0};
+    if (saved->is_hsm && backup_places_read(saved, directory, &places, &why) != 0)
+        buf_printf(&d->faults, "the keys cannot be restored: %s\n", why.text);
+    name_absent_keys(buf_view(&places), d);
 
     struct buf keys;
     if (file_read(path_in(directory, BACKUP_KEYS).text, BACKUP_KEYS_MAX, &keys, NULL) == 0)
-        compare_keys(saved, directory, buf_view(&keys), d);
+        compare_keys(saved, directory, buf_view(&keys), backup_places_has(buf_view(&places), KEY_PLACE_HSM), d);
     else
         buf_str(&d->notices, "the backup does not say which keys it holds, so they may be outdated\n");
     buf_done(&keys);
@@ -200,8 +221,8 @@ int backup_drill(const struct node_command *o, const char *directory, struct err
     struct backup_check c = {.secret_count = 0};
     int rc = 0;
     if (has_keys && !path_is_directory(data.text)) {
-        buf_init(&c.damage.faults, ERR_TEXT_MAX);
-        buf_init(&c.damage.notices, ERR_TEXT_MAX);
+        buf_init(&c.damage.faults, BACKUP_LIST_MAX);
+        buf_init(&c.damage.notices, BACKUP_LIST_MAX);
         if (path_exists(directory, BACKUP_KEYS))
             buf_str(&c.damage.faults, "the backup has no data: its directory " BACKUP_DATA " is missing\n");
         else /* release 0.3 saved none */

@@ -10,6 +10,7 @@
 #include "common/documents/roster_attestation.h"
 #include "common/net/certificate.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
@@ -243,6 +244,25 @@ static int check_token_keys(const struct host *h, const char *from, const struct
     return 0;
 }
 
+/* This is the first use of the tokens, so a failure may mean that keys which the backup lacks are still missing. */
+static int replace_identity(struct host *h, const char *from, struct err *err)
+{
+    CLEANUP(buf_done) struct buf places = {0};
+    const int rc = host_keys_replace(h, "identity", err);
+    if (rc == 0 || backup_places_read(h, from, &places, &(struct err){0}) != 0)
+        return rc;
+
+    if (backup_places_has(buf_view(&places), KEY_PLACE_SOFTHSM))
+        return err_wrap(err, rc,
+                        "this backup lacks the keys that were in SoftHSM. Copy that token from the old host, or "
+                        "replace the node if it is lost");
+    if (backup_places_has(buf_view(&places), KEY_PLACE_HSM))
+        return err_wrap(err, rc,
+                        "the HSM must hold the keys of the vendor's backup, and `token` in %s/tokend.yaml must name it",
+                        h->etc.text);
+    return rc;
+}
+
 static int put_token(struct host *h, const char *from, struct err *err)
 {
     const struct roster_node listed = h->me.node;
@@ -256,7 +276,7 @@ static int put_token(struct host *h, const char *from, struct err *err)
     TRY(put_pin(h, path_in(from, "pin"), token.pin.text, err));
     TRY(put_pin(h, path_in(from, "log-pin"), token.log_pin.text, err));
 
-    TRY(host_keys_replace(h, "identity", err));
+    TRY(replace_identity(h, from, err));
     bool was_retired = !bytes_equal(BYTES_OF(listed.mirror.public), BYTES_OF(h->me.node.mirror.public));
     if (was_retired)
         TRY(host_keys_replace(h, "mirror", err));
