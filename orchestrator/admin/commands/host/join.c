@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/host/start.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/host/host_tokens.h"
 
 static int check_options(const struct node_command *o, struct err *err)
 {
@@ -127,6 +128,8 @@ static int join_run(struct host *h, struct err *err)
 
     if (h->is_hsm && !host_has(h, "tokend.yaml"))
         TRY(create_token(h, err));
+    if (h->command->existing && !has_keys)
+        TRY(host_tokens_add_log_token(h, err));
     TRY(host_keys_make(h, err));
     if (h->command->status_key)
         TRY(add_status_key(h, err));
@@ -157,7 +160,8 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct node_command, post_quantum, "post-quantum",
                 "Also generate a key for post-quantum sealing. This needs OpenSSL 3.5 or later."),
     OPTION_FLAG(struct node_command, existing, "existing",
-                "Use an existing token, as in `enfilade-tokend init --existing`."),
+                "Use an existing token, as in `enfilade-tokend init --existing`. If it lacks Ed25519, a SoftHSM token "
+                "for the log's keys is created and added to tokend.yaml."),
     OPTION_TEXT(struct node_command, root_hash, "root-hash", "HEX",
                 "The hash of the first root document, from a source that you trust."),
     HOST_ADMISSION_ROWS,
