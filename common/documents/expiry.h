@@ -33,9 +33,13 @@ struct expiry_item {
 #define EXPIRY_MESSAGE_MAX 480
 struct expiry_item expiry_item_of(const struct document *d);                  /* borrows from d */
 void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX]); /* the command that renews it, if any */
-/* Writes a warning such as "the status document, version 3, expires at 2026-11-24T19:00:00Z: renew it with `…`". */
+/* Writes a warning such as "the status document, version 3, expires at 2026-11-24T19:00:00Z: renew it with `…`".
+ * Nodes and workloads cannot tell how their network is run, so it names the commands for both ways. */
 void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX]);
-/* The same with the command for a connected configuration. */
+/* The same two for a configuration that is known to be connected. */
+void expiry_connected_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX]);
 void expiry_connected_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX]);
+/* Returns what to do about this expired document, for the end of an error message. */
+const char *expiry_advice(const struct document *d);
 
 #endif

@@ -1,5 +1,6 @@
 /* offer_steps: the steps that the offers of several types of document share. */
 #include "common/base/clock.h"
+#include "common/documents/expiry.h"
 #include "common/documents/offer_inside.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_sibling.h"
@@ -35,7 +36,7 @@ int offer_check_time(const struct offer *o, const struct document *d)
         return err_set(o->err, ERR_EXPIRED, "%s: issued in the future; check the clock of this host and of the issuer",
                        o->source);
     if (d->expires_ms <= o->now_ms && !may_be_expired)
-        return err_set(o->err, ERR_EXPIRED, "%s: has expired; issue a new one", o->source);
+        return err_set(o->err, ERR_EXPIRED, "%s: has expired; %s", o->source, expiry_advice(d));
     return 0;
 }
 

@@ -170,6 +170,8 @@ int certificate_check_ca(struct bytes der, uint64_t now_ms, uint64_t until_ms, s
     clock_text(until_ms, until);
     if (from > now_ms + CLOCK_SKEW_MS)
         return err_set(err, ERR_CONFIG, "it is not valid before %s", start);
+    if (to < now_ms)
+        return err_set(err, ERR_CONFIG, "it expired at %s: replace or remove it", end);
     if (to < until_ms)
         return err_set(
             err, ERR_CONFIG,

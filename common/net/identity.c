@@ -19,7 +19,6 @@
 #define CN_MAX 64               /* RFC 5280 ub-common-name */
 #define BIT_DIGITAL_SIGNATURE 0 /* bit numbers of RFC 5280 §4.2.1.3 */
 #define BIT_KEY_CERT_SIGN 5
-#define NO_END_S UINT64_C(253402300799) /* 99991231235959Z, RFC 5280 §4.1.2.5 */
 
 static void x509_done(X509 **x)
 {
@@ -304,7 +303,7 @@ static int check_words(const char *common_name, const char *address, uint64_t no
     for (const char *p = address; p != NULL && *p != '\0'; p++)
         if (*p < 0x21 || *p > 0x7e)
             return err_set(err, ERR_FORMAT, "%s: an address must be printable ASCII without spaces", common_name);
-    if (not_after_ms <= not_before_ms || not_after_ms / 1000 > NO_END_S)
+    if (not_after_ms <= not_before_ms || not_after_ms / 1000 > IDENTITY_NO_END_MS / 1000)
         return err_set(err, ERR_FORMAT, "%s: notAfter must be later than notBefore and before the year 10000",
                        common_name);
     return 0;
@@ -339,7 +338,7 @@ int identity_enrolled(void *pkey, const char *common_name, const char *unit, str
 {
     buf_init(ret_der, IDENTITY_CERT_MAX);
     X509_OWNED *x = X509_new();
-    if (x == NULL || !set_frame(x, 0, NO_END_S * 1000) || !set_subject(x, common_name) || !add_unit(x, unit) ||
+    if (x == NULL || !set_frame(x, 0, IDENTITY_NO_END_MS) || !set_subject(x, common_name) || !add_unit(x, unit) ||
         X509_set_issuer_name(x, X509_get_subject_name(x)) != 1 || X509_set_pubkey(x, pkey) != 1 ||
         !add_basic(x, false) || !add_extended_usage(x, true) || X509_sign(x, pkey, EVP_sha256()) <= 0 ||
         cert_to_der(x, ret_der) != 0)

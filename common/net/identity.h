@@ -16,6 +16,7 @@
 
 #define IDENTITY_CERT_MAX 4096 /* bytes of DER */
 #define IDENTITY_FILE_MAX (64u * 1024u)
+#define IDENTITY_NO_END_MS UINT64_C(253402300799000) /* 99991231235959Z, RFC 5280 §4.1.2.5 */
 
 MUST_CHECK int identity_key_new(void **ret_pkey); /* EVP_PKEY *, P-256 */
 void identity_key_free(void *pkey);

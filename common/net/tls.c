@@ -269,7 +269,7 @@ static bool set_parameters(SSL_CTX *c, bool server)
     SSL_CTX_set_mode(c, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                             SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_verify(c, SSL_VERIFY_PEER | (mutant("NO_CERT") ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),
-                       mutant("ANY_CERT") ? any_certificate : NULL);
+                       mutant("ANY_CERT") ? any_certificate : trust_store_on_verify);
     SSL_CTX_set_verify_depth(c, 1);
     SSL_CTX_set_max_cert_list(c, PEER_CHAIN_MAX);
     return SSL_CTX_set_min_proto_version(c, mutant("TLS12") ? TLS1_2_VERSION : TLS1_3_VERSION) == 1 &&
@@ -324,7 +324,7 @@ int tls_context_new(const struct tls_settings *s, struct tls_context **ret, stru
     if (rc == 0 && !s->anonymous)
         rc = use_leaf(c, s, err);
     if (rc == 0)
-        rc = trust_store_new(c->ssl, s->server, s->anchors, s->anchor_count, &c->trust, err);
+        rc = trust_store_new(c->ssl, s->server, s->anchors, s->anchor_count, s->identity_count, &c->trust, err);
     if (rc != 0) {
         tls_context_unref(c);
         return rc;
@@ -456,6 +456,7 @@ static int on_client_certificate(int ok, X509_STORE_CTX *store)
 {
     struct tls *t = SSL_get_app_data(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
     const EVP_PKEY *key = X509_get0_pubkey(X509_STORE_CTX_get0_cert(store));
+    ok = trust_store_on_verify(ok, store);
     if (ok == 1 || key == NULL || !identity_key_is_p256(key))
         return ok;
     if (!has_listed_key(t, store))
@@ -649,18 +650,19 @@ static void copy_subject(X509 *leaf, char ret[65])
 
 bool tls_is_issued_by(struct tls *t, struct bytes anchor)
 {
-    X509 *leaf = tls_ready(t) ? SSL_get0_peer_certificate(t->ssl) : NULL, *issuer = identity_cert(anchor);
+    X509 *leaf = tls_ready(t) ? SSL_get0_peer_certificate(t->ssl) : NULL;
     X509_STORE *store = X509_STORE_new();
     X509_STORE_CTX *chain = X509_STORE_CTX_new();
-    bool ok = leaf != NULL && issuer != NULL && store != NULL && chain != NULL &&
-              X509_STORE_add_cert(store, issuer) == 1 && X509_STORE_set1_param(store, SSL_get0_param(t->ssl)) == 1 &&
+    bool ok = leaf != NULL && store != NULL && chain != NULL && trust_store_add_identity(store, anchor) &&
+              X509_STORE_set1_param(store, SSL_get0_param(t->ssl)) == 1 &&
               X509_STORE_CTX_init(chain, store, leaf, NULL) == 1;
-    if (ok)
+    if (ok) {
         X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(chain), SSL_get_security_level(t->ssl));
+        X509_STORE_CTX_set_verify_cb(chain, trust_store_on_verify);
+    }
     ok = ok && X509_verify_cert(chain) == 1 && sk_X509_num(X509_STORE_CTX_get0_chain(chain)) == 2;
     X509_STORE_CTX_free(chain);
     X509_STORE_free(store);
-    X509_free(issuer);
     ERR_clear_error();
     return ok;
 }

@@ -28,6 +28,7 @@ struct tls_settings {
     void *leaf_key;              /* EVP_PKEY *; a reference is taken */
     const struct bytes *anchors; /* DER certificates: identities and device CAs */
     size_t anchor_count;
+    size_t identity_count; /* a server's first anchors that are identities, whose dates are ignored (trust_store.h) */
 };
 MUST_CHECK int tls_context_new(const struct tls_settings *s, struct tls_context **ret, struct err *err);
 /* A client's context with c's leaf and versions, which trusts this one anchor (DER). */

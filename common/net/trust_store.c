@@ -1,5 +1,6 @@
 /* trust_store: adds anchors to OpenSSL's X509_STORE. */
 #include "common/net/trust_store.h"
+#include "common/base/mutant.h"
 #include "common/net/identity.h"
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -11,12 +12,37 @@ struct trust_store {
     size_t count;
 };
 
-static bool add(X509_STORE *store, struct bytes der)
+#define APP_DATA 0         /* the index of ex_data that OpenSSL reserves for the application */
+static char identity_mark; /* its address is the application data of each identity */
+
+static bool add(X509_STORE *store, struct bytes der, bool is_identity)
 {
     X509 *x = identity_cert(der);
-    bool ok = x != NULL && X509_STORE_add_cert(store, x) == 1; /* also succeeds for a duplicate */
+    bool ok = x != NULL && (!is_identity || X509_set_ex_data(x, APP_DATA, &identity_mark) == 1) &&
+              X509_STORE_add_cert(store, x) == 1; /* also succeeds for a duplicate */
     X509_free(x);
     return ok;
+}
+
+bool trust_store_add_identity(X509_STORE *store, struct bytes der)
+{
+    return add(store, der, true);
+}
+
+int trust_store_on_verify(int ok, X509_STORE_CTX *chain)
+{
+    const int code = X509_STORE_CTX_get_error(chain);
+    if (ok == 1 || (code != X509_V_ERR_CERT_HAS_EXPIRED && code != X509_V_ERR_CERT_NOT_YET_VALID))
+        return ok;
+
+    const X509 *issuer = sk_X509_value(X509_STORE_CTX_get0_chain(chain), 1);
+    if (issuer == NULL || X509_get_ex_data(issuer, APP_DATA) != &identity_mark)
+        return 0;
+    if (X509_STORE_CTX_get_error_depth(chain) != 1 && !mutant("NODE_CERT_DATES"))
+        return 0;
+
+    X509_STORE_CTX_set_error(chain, X509_V_OK);
+    return 1;
 }
 
 /* ---- a client */
@@ -27,7 +53,7 @@ static bool add_containing(const struct trust_store *a, X509_STORE *store, struc
     bool found = false;
     for (size_t i = 0; i < a->count; i++)
         if (memmem(a->unparsed[i].p, a->unparsed[i].len, part.p, part.len) != NULL)
-            found = add(store, a->unparsed[i]) || found;
+            found = add(store, a->unparsed[i], true) || found;
     return found;
 }
 
@@ -68,10 +94,11 @@ static int copy_unparsed(struct trust_store *a, const struct bytes *ders, size_t
 
 /* ---- a server */
 
-static int parse_all(X509_STORE *store, const struct bytes *ders, size_t count, struct err *err)
+/* The identities are added last, so that a device CA keeps its dates even if a roster lists it too. */
+static int parse_all(X509_STORE *store, const struct bytes *ders, size_t count, size_t identity_count, struct err *err)
 {
-    for (size_t i = 0; i < count; i++)
-        if (!add(store, ders[i])) {
+    for (size_t i = count; i-- > 0;)
+        if (!add(store, ders[i], i < identity_count)) {
             ERR_clear_error();
             return err_set(err, ERR_TLS, "trusted certificate %zu is not a DER certificate", i);
         }
@@ -80,8 +107,8 @@ static int parse_all(X509_STORE *store, const struct bytes *ders, size_t count, 
 
 /* ---- both */
 
-int trust_store_new(void *ssl_ctx, bool server, const struct bytes *ders, size_t count, struct trust_store **ret,
-                    struct err *err)
+int trust_store_new(void *ssl_ctx, bool server, const struct bytes *ders, size_t count, size_t identity_count,
+                    struct trust_store **ret, struct err *err)
 {
     if (count > TRUST_STORE_MAX)
         return err_set(err, ERR_TOO_LONG, "%zu trusted certificates, at most %d", count, TRUST_STORE_MAX);
@@ -92,7 +119,7 @@ int trust_store_new(void *ssl_ctx, bool server, const struct bytes *ders, size_t
 
     int rc;
     if (server)
-        rc = parse_all(SSL_CTX_get_cert_store(ssl_ctx), ders, count, err);
+        rc = parse_all(SSL_CTX_get_cert_store(ssl_ctx), ders, count, identity_count, err);
     else
         rc = copy_unparsed(a, ders, count, err);
     if (rc != 0) {

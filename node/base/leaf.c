@@ -142,6 +142,8 @@ static bool make_context(struct leaf *l)
                                  .leaf_key = l->key,
                                  .anchors = anchors,
                                  .anchor_count = collect_anchors(l->node, anchors)};
+        const struct document *roster = shelf_roster(l->node->shelf);
+        s.identity_count = roster != NULL ? roster->roster.count : 0;
         (void)!tls_context_new(&s, &fresh, &err);
     }
     free(anchors);

@@ -14,7 +14,8 @@ static int check_policy(const struct metrics_sources *w, const struct document *
         return 0;
 
     if (d->expires_ms <= now_ms)
-        return err_set(err, ERR_EXPIRED, "no policy is usable: renew those that have expired");
+        return err_set(err, ERR_EXPIRED,
+                       "no policy is usable: renew those that have expired with `enfilade plan --renew`");
     enum audit_level weakest = audit_levels_weakest(audit_levels_of_policy(d));
     return weakest != AUDIT_LOCAL ? mesh_would_confirm(w->visits->mesh, weakest, err) : 0;
 }

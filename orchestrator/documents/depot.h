@@ -180,6 +180,8 @@ const struct certificate_summary *depot_device(const struct depot *d);
 /* Returns ERR_CLOCK if a document was signed more than CLOCK_SKEW_MS after at_ms. Then this host's clock is behind, or
  * the signer's was ahead. */
 MUST_CHECK int depot_clock(const struct depot *d, uint64_t at_ms, struct err *err);
+/* True if the roster has expired. One without an end counts as old while there is no valid status. */
+bool depot_has_old_roster(const struct depot *d);
 
 uint64_t now_ms(void); /* UTC, ms since the epoch */
 

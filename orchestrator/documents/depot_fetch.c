@@ -2,6 +2,7 @@
 #include "common/base/macros.h"
 #include "common/dial/root_pages.h"
 #include "common/dial/want_hints.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team_lines.h"
 #include "orchestrator/base/loop.h"
@@ -554,17 +555,24 @@ static int ask_for_roster(struct depot_request *r, struct err *err)
     return 0;
 }
 
+bool depot_has_old_roster(const struct depot *d)
+{
+    const struct document *roster = shelf_roster(d->shelf), *status = shelf_status(d->shelf);
+    if (roster == NULL || lifetime_of(roster) != LIFETIME_ENDLESS)
+        return roster != NULL && roster->expires_ms <= now_ms();
+    return status == NULL || status->expires_ms <= now_ms();
+}
+
 /* Is an outdated roster the likely reason that the server's certificate was refused? A valid roster is trusted about
  * every node except the configuration servers, which are the source of newer rosters. Without any, every node is. */
 static bool may_be_outdated(const struct depot_request *r)
 {
     const struct depot *d = r->depot;
-    const struct document *roster = shelf_roster(d->shelf);
     if (r->has_asked_for_roster || r->asks_for_parts || !fetch_met_stranger(r->fetch))
         return false;
 
     const bool is_source = d->config->server_count == 0 || is_configured(d, r->asked.node);
-    return is_source || (roster != NULL && roster->expires_ms <= now_ms());
+    return is_source || depot_has_old_roster(d);
 }
 
 /* ---- requests and responses */

@@ -302,19 +302,19 @@ static bool back_off(const struct gather_request *s, uint64_t began_ms)
     return true;
 }
 
-static bool has_expired_roster(const struct gather_request *s)
+static uint64_t roster_version(const struct gather_request *s)
 {
     const struct document *roster = shelf_roster(depot_shelf(s->depot));
-    return roster != NULL && roster->expires_ms <= now_ms();
+    return roster != NULL ? roster->version : 0;
 }
 
 /* At boot, the network may come up after this process, and many hosts may ask at once. */
 static struct answers fetch(const struct gather_request *s, const struct client_operation *op, const char *envelope_hex)
 {
     for (uint64_t began_ms = loop_now_ms(s->loop);;) {
-        bool had_expired = has_expired_roster(s);
+        const uint64_t old_version = depot_has_old_roster(s->depot) ? roster_version(s) : UINT64_MAX;
         struct answers a = ask_round(s, op, envelope_hex);
-        if (had_expired && !has_expired_roster(s) && !has_enough(s, op))
+        if (roster_version(s) > old_version && !has_enough(s, op))
             a = ask_round(s, op, envelope_hex); /* the new roster may name other nodes to ask */
 
         if (a.busy > 0 && !has_enough(s, op) && back_off(s, began_ms))
@@ -411,8 +411,10 @@ static int check_policy_expiry(const struct gather_request *s, const struct clie
 
     CLEANUP_POINTER(document_unref) struct document *envelope = fetched_envelope(s, op);
     if (envelope != NULL && !has_policy(shelf, envelope))
-        return err_set(err, ERR_DOCUMENTS, "policy %s has expired; ask its owner to extend it",
-                       envelope->envelope.policy_name);
+        return err_set(
+            err, ERR_DOCUMENTS,
+            "policy %s has expired; ask its owner to extend it with `enfilade plan --renew`, or to change its end date",
+            envelope->envelope.policy_name);
     return 0;
 }
 

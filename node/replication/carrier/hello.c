@@ -200,8 +200,8 @@ static int judge_parsed(const struct hello *h, const struct roster_node *n, X509
     if (identity == NULL || leaf == NULL || identity_issued(BYTES(n->identity.der, n->identity.len), m->leaf) != 0 ||
         X509_check_purpose(leaf, X509_PURPOSE_SSL_CLIENT, 0) != 1)
         return err_set(err, ERR_IDENTITY, "hello: %s: its leaf was not issued by its identity in the roster", n->name);
-    if (!is_in_time(leaf, now_ms) || !is_in_time(identity, now_ms))
-        return err_set(err, ERR_EXPIRED, "hello: %s: its leaf or identity is expired or not yet valid", n->name);
+    if (!is_in_time(leaf, now_ms)) /* the roster pins the identity, so its dates do not count */
+        return err_set(err, ERR_EXPIRED, "hello: %s: its leaf is expired or not yet valid", n->name);
     EVP_PKEY *key = X509_get0_pubkey(leaf);
     context_hello(bytes_str(h->network), bytes_str(n->name), bytes_str(h->me), m->nonce.p, said);
     if (key == NULL || EVP_PKEY_get_base_id(key) != EVP_PKEY_EC || EVP_PKEY_get_bits(key) != 256 ||

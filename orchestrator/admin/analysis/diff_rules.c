@@ -6,6 +6,7 @@
 #include "common/admission/rules.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/policy_end.h"
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
@@ -277,7 +278,7 @@ static void compare_class(const struct pass *p, const struct policy *a, const st
 
 static uint64_t days_of(const struct document *d)
 {
-    return (d->expires_ms - d->issued_ms + DAY_MS / 2) / DAY_MS;
+    return (lifetime_of(d) + DAY_MS / 2) / DAY_MS;
 }
 
 static void compare_hsm_roots(const struct pass *p, struct bytes a, struct bytes b)
@@ -330,7 +331,12 @@ static void compare_policies(const struct pass *p, const struct document *from, 
     loosens(p, b->chain_lifetime_ms > a->chain_lifetime_ms, "chain_lifetime_s", a->chain_lifetime_ms / 1000,
             b->chain_lifetime_ms / 1000);
     const struct pass dates = {p->r, p->r, p->when, p->is_forward}; /* they are not conditions */
-    loosens(&dates, days_of(to) > days_of(from), "days-valid", days_of(from), days_of(to));
+    const bool is_longer = days_of(to) > days_of(from);
+    if (lifetime_of(to) != LIFETIME_ENDLESS)
+        loosens(&dates, is_longer, "days-valid", days_of(from), days_of(to));
+    else if (is_longer && p->is_forward && policy_end_ms(from) == 0)
+        diagnostics_warn(p->r, TOPIC_WEAKER, "days-valid", "", "it no longer expires after %" PRIu64 " days",
+                         days_of(from));
 
     if (guest_check_policy(to, NULL) == 0 && guest_check_policy(from, NULL) != 0)
         allows(p, "guests", "workloads without a device CA's certificate", "");

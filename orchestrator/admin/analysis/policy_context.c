@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/normalize.h"
+#include "common/documents/lifetime.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -144,6 +145,9 @@ static int parse(struct policy_context *s, struct bytes file, const char *path, 
     s->has_assumed_version = policy_draft_read(file, path, &draft, &(struct err){.code = 0}) == 0 && !draft.is_complete;
     policy_draft_warn_of_start(&draft, path, s->now_ms);
 
+    if (s->last_lifetime_ms != 0)
+        draft.lifetime_ms = s->last_lifetime_ms;
+
     int rc;
     if (s->has_assumed_version)
         rc = policy_draft_document(&draft, path, s->last_version + 1, s->now_ms, ret, err);
@@ -158,6 +162,7 @@ static int parse(struct policy_context *s, struct bytes file, const char *path, 
         buf_put(ret_text, (*ret)->text);
     }
     s->last_version = (*ret)->version;
+    s->last_lifetime_ms = policy_end_ms(*ret) == 0 ? lifetime_of(*ret) : 0;
     return 0;
 }
 

@@ -24,9 +24,10 @@ struct policy_context { /* zero it, and then set the options */
     struct cli_list documents, set;
     bool json;
 
-    uint64_t now_ms;          /* the issue time of drafts */
-    uint64_t last_version;    /* of the policy that was read last; a draft without a version gets the next */
-    bool has_assumed_version; /* the policy that was read last is a draft without a version */
+    uint64_t now_ms;           /* the issue time of drafts */
+    uint64_t last_version;     /* of the policy that was read last; a draft without a version gets the next */
+    uint64_t last_lifetime_ms; /* likewise, or 0; such a draft keeps it, as it does in a change */
+    bool has_assumed_version;  /* the policy that was read last is a draft without a version */
 
     const struct roster *roster; /* this and the next three are NULL if unknown */
     struct document *root, *inventory, *status;

@@ -5,6 +5,7 @@
 #include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/documents/diagnose.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/policy_end.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/base/time_zones.h"
@@ -63,7 +64,7 @@ int policy_draft_read(struct bytes file, const char *source, struct policy_draft
 {
     struct buf plain;
     struct bytes signed_text;
-    *ret = (struct policy_draft){.has_end = false};
+    *ret = (struct policy_draft){.lifetime_ms = LIFETIME_ENDLESS};
     int rc = normalize_text(file, &plain, NULL, err);
     if (rc == 0) {
         const bool is_note =
@@ -102,7 +103,7 @@ static int write_dates(const struct policy_draft *d, const char *source, uint64_
                        struct err *err)
 {
     char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1];
-    uint64_t expires_ms = now_ms + POLICY_LIFETIME_MS;
+    uint64_t expires_ms = lifetime_end_ms(now_ms, d->lifetime_ms);
     if (d->has_end && (clock_parse(d->end, &expires_ms) != 0 || expires_ms == 0))
         return err_set(err, ERR_CONFIG, "%s: expires: '%s' must be a time with its zone, like 2030-01-15T00:00:00Z",
                        source, d->end);
@@ -138,7 +139,7 @@ static int write_text(const struct policy_draft *d, const char *source, uint64_t
         return err_set(err, ERR_CONFIG, "%s is too long", source);
     if (!mentions(buf_view(&out->text), "zone"))
         return 0;
-    return time_zones_write(&out->text, source, NULL, err);
+    return time_zones_limit_and_write(&out->text, source, err);
 }
 
 int policy_draft_document(const struct policy_draft *d, const char *source, uint64_t version, uint64_t now_ms,

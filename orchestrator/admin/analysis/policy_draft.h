@@ -6,8 +6,6 @@
 
 #include "common/documents/draft.h"
 
-#define POLICY_LIFETIME_MS (UINT64_C(3650) * 24 * 3600 * 1000) /* of a policy without an end date */
-
 struct policy_draft {
     struct draft body;       /* see policy_body.h */
     name_text network, name; /* "" if the key is missing */
@@ -17,6 +15,7 @@ struct policy_draft {
     bool has_ignored_expiry; /* it has `expires`, but not as an end date */
     char issued[64];         /* its value, or "" */
     bool is_complete;        /* it has `version`, `issued` and `expires`, so `document sign` takes it too */
+    uint64_t lifetime_ms;    /* without an end date; it is LIFETIME_ENDLESS unless the caller changes it */
 };
 
 bool policy_draft_has_extension(const char *path); /* .yaml, .yml or .json */
@@ -24,7 +23,7 @@ bool policy_draft_has_extension(const char *path); /* .yaml, .yml or .json */
  * policy_draft_done after a failure too. Errors: ERR_CONFIG, ERR_NOMEM. */
 MUST_CHECK int policy_draft_read(struct bytes file, const char *source, struct policy_draft *ret, struct err *err);
 /* Makes the unsigned document with this version. It is issued now, or just before its end date if that has passed. It
- * expires at its end date, or else after ten years. Errors: ERR_CONFIG with the draft's line, ERR_NOMEM. */
+ * expires at its end date, or else after its lifetime. Errors: ERR_CONFIG with the draft's line, ERR_NOMEM. */
 MUST_CHECK int policy_draft_document(const struct policy_draft *d, const char *source, uint64_t version,
                                      uint64_t now_ms, struct document **ret, struct err *err);
 /* Warns on stderr unless `issued` is absent or has passed, because its author may take it for a start date. */

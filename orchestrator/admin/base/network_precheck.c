@@ -1,5 +1,6 @@
 /* network_precheck: validates node addresses and device CAs. */
 #include "orchestrator/admin/base/network_precheck.h"
+#include "common/documents/lifetime.h"
 #include "common/net/address.h"
 #include "common/net/certificate.h"
 
@@ -30,9 +31,11 @@ int network_precheck(const struct document *d, uint64_t now_ms, struct err *err)
     if (d->type != DOCUMENT_ROOT)
         return 0;
 
+    /* No CA outlasts a root without an end. The nodes warn before it expires. */
+    const uint64_t until_ms = lifetime_of(d) == LIFETIME_ENDLESS ? now_ms : d->expires_ms;
     for (size_t i = 0; i < d->root.device_ca_count; i++) {
         const struct certificate *ca = &d->root.device_cas[i];
-        int rc = certificate_check_ca(BYTES(ca->der, ca->len), now_ms, d->expires_ms, err);
+        int rc = certificate_check_ca(BYTES(ca->der, ca->len), now_ms, until_ms, err);
         if (rc != 0)
             return err_wrap(err, rc, "device_cas[%zu]", i);
     }

@@ -1,8 +1,10 @@
 /* time_zones: finds changes of UTC offset by sampling localtime_r twice a day and then bisecting. */
 #include "orchestrator/admin/base/time_zones.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/documents/lifetime.h"
 #include "common/factors/time.h"
 #include "orchestrator/admin/base/policy_location.h"
 #include <limits.h>
@@ -219,4 +221,29 @@ int time_zones_write(struct buf *text, const char *source, const struct span *wh
     buf_done(text);
     *text = out;
     return 0;
+}
+
+static int find_named_zone(void *ret_is_named, const struct policy_location *at, struct err *err)
+{
+    const struct time_terms *t = at->factor->terms;
+    (void)err;
+    *(bool *)ret_is_named |= at->factor->type == &time_factor && t->zone_name[0] != '\0';
+    return 0;
+}
+
+int time_zones_limit_and_write(struct buf *text, const char *source, struct err *err)
+{
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    bool names_zone = false;
+    TRY(document_parse(buf_view(text), source, &d, err));
+    TRY(policy_location_each_leaf(d, source, find_named_zone, &names_zone, err));
+
+    char date[CLOCK_TEXT_LEN + 1];
+    clock_text(LIFETIME_ENDLESS, date);
+    uint8_t *expires = memmem(text->p, text->len, date, CLOCK_TEXT_LEN);
+    if (names_zone && expires != NULL && d->expires_ms == LIFETIME_ENDLESS && policy_end_ms(d) == 0) {
+        clock_text(d->issued_ms + LIFETIME_WITH_ZONES_MS, date);
+        memcpy(expires, date, CLOCK_TEXT_LEN);
+    }
+    return time_zones_write(text, source, NULL, err);
 }

@@ -22,6 +22,8 @@ MUST_CHECK int time_zones_table(const char *name, struct span when, struct zone_
 /* Rewrites the key in a policy's text, or removes it if the policy names no zone. `when` is NULL for the policy's
  * own period. Errors: ERR_CONFIG, and those of document_parse. */
 MUST_CHECK int time_zones_write(struct buf *text, const char *source, const struct span *when, struct err *err);
+/* Shortens a policy without an end to LIFETIME_WITH_ZONES_MS if it names a zone, and then calls time_zones_write. */
+MUST_CHECK int time_zones_limit_and_write(struct buf *text, const char *source, struct err *err);
 /* Checks that each zone in the policy has the offsets of tzdata for the policy's whole period. ERR_CONFIG. */
 MUST_CHECK int time_zones_check(const struct document *policy, const char *source, struct err *err);
 

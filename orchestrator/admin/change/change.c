@@ -5,6 +5,7 @@
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/parts.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/revoked.h"
@@ -363,8 +364,12 @@ static int find_dropped(struct change *c, struct change_phase *phase, struct err
 
 static bool is_resetting_root(const struct change *c, const struct document *root)
 {
+    struct document before = *c->base_root;
+    if (lifetime_is_old_default(root)) /* an earlier release has planned it */
+        before.expires_ms = before.issued_ms + LIFETIME_OLD_NETWORK_MS;
+
     CLEANUP(buf_done) struct buf expected = {0};
-    return change_resetting_root(c->base_root, c->base_status, root->issued_ms, &expected, NULL) == 0 &&
+    return change_resetting_root(&before, c->base_status, root->issued_ms, &expected, NULL) == 0 &&
            bytes_equal(buf_view(&expected), root->text);
 }
 

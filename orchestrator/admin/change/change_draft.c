@@ -4,10 +4,10 @@
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/base/yaml.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_roots.h"
-#include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/change_rows.h"
@@ -17,6 +17,7 @@
 #include <string.h>
 
 #define RENEWED_POLICIES_MAX 64u
+#define POLICY_AHEAD_MS (365 * DAY_MS + CHANGE_RENEW_AHEAD_MS) /* so that a yearly renewal is enough */
 
 void change_draft_init(struct change_draft *d, const struct shelf *base)
 {
@@ -282,11 +283,11 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
 
 /* ---- renewal */
 
-int change_draft_renew(struct change_draft *d, const struct document *old, uint64_t now_ms, struct err *err)
+int change_draft_renew(struct change_draft *d, const struct document *old, uint64_t now_ms, uint64_t lifetime_ms,
+                       struct err *err)
 {
-    const uint64_t span_ms = old->type == DOCUMENT_POLICY ? POLICY_LIFETIME_MS : CHANGE_LIFETIME_MS;
     struct buf text;
-    TRY(next_version_text(d->base, old, now_ms, span_ms, &text, err));
+    TRY(next_version_text(d->base, old, now_ms, lifetime_ms, &text, err));
     d->renewed_policy_count += old->type == DOCUMENT_POLICY;
     change_draft_document(d, buf_view(&text));
     buf_done(&text);
@@ -307,11 +308,27 @@ static bool is_halted(const struct shelf *base, const char *policy)
     return false;
 }
 
-bool change_draft_policy_is_due(const struct shelf *base, const struct document *policy, uint64_t now_ms)
+static bool expires_within(const struct document *d, uint64_t ahead_ms, uint64_t now_ms)
+{
+    return next_version_is_due(d, now_ms) && d->expires_ms < now_ms + ahead_ms;
+}
+
+bool change_draft_policy_is_due(const struct shelf *base, const struct document *policy, uint64_t now_ms,
+                                uint64_t lifetime_ms)
 {
     if (policy == NULL || policy_end_ms(policy) != 0 || is_halted(base, policy->name))
         return false;
-    return policy->expires_ms < now_ms + CHANGE_LIFETIME_MS || policy->issued_ms > now_ms + CLOCK_SKEW_MS;
+    return lifetime_ms != lifetime_of(policy) || policy->issued_ms > now_ms + CLOCK_SKEW_MS ||
+           expires_within(policy, POLICY_AHEAD_MS, now_ms);
+}
+
+/* A policy needs its owners' signatures. It keeps its old date until the root has lost its own, which comes much
+ * sooner, so that an absent owner cannot hold that up. */
+static uint64_t proposed_lifetime(const struct shelf *base, const struct document *d, uint64_t now_ms)
+{
+    const bool waits = d->type == DOCUMENT_POLICY && lifetime_of(shelf_root(base)) != LIFETIME_ENDLESS &&
+                       !expires_within(d, POLICY_AHEAD_MS, now_ms);
+    return waits ? lifetime_of(d) : lifetime_renewed(d);
 }
 
 bool change_draft_renewal_is_due(const struct shelf *base, uint64_t now_ms)
@@ -323,8 +340,9 @@ bool change_draft_renewal_is_due(const struct shelf *base, uint64_t now_ms)
     for (size_t i = 0; i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *d = shelf_find(base, e->type, bytes_str(e->name));
-        const bool expires_soon = d != NULL && policy_end_ms(d) == 0 && d->expires_ms < now_ms + CHANGE_RENEW_AHEAD_MS;
-        if (expires_soon && !is_halted(base, d->name))
+        if (d == NULL || is_halted(base, d->name))
+            continue;
+        if (expires_within(d, CHANGE_RENEW_AHEAD_MS, now_ms) || proposed_lifetime(base, d, now_ms) != lifetime_of(d))
             return true;
     }
     return false;
@@ -337,7 +355,7 @@ static int renew_all(struct change_draft *d, uint64_t now_ms, struct err *err)
         const struct document *old = shelf_find(d->base, type, BYTES_NONE);
         if (old == NULL)
             return err_set(err, ERR_DOCUMENTS, "the network's %s is missing", document_type_name(type));
-        TRY(change_draft_renew(d, old, now_ms, err));
+        TRY(change_draft_renew(d, old, now_ms, lifetime_renewed(old), err));
     }
 
     if (status == NULL)
@@ -345,8 +363,9 @@ static int renew_all(struct change_draft *d, uint64_t now_ms, struct err *err)
 
     for (size_t i = 0; i < status->status.document_count; i++) {
         const struct document *policy = change_draft_policy(d->base, &status->status.documents[i]);
-        if (change_draft_policy_is_due(d->base, policy, now_ms) && change_draft_may_renew_policy(d))
-            TRY(change_draft_renew(d, policy, now_ms, err));
+        const uint64_t lifetime_ms = policy != NULL ? proposed_lifetime(d->base, policy, now_ms) : 0;
+        if (change_draft_policy_is_due(d->base, policy, now_ms, lifetime_ms) && change_draft_may_renew_policy(d))
+            TRY(change_draft_renew(d, policy, now_ms, lifetime_ms, err));
     }
     return 0;
 }

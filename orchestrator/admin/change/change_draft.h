@@ -41,7 +41,8 @@ MUST_CHECK int change_draft_lifts(struct change_draft *d, const struct change_ed
                                   struct err *err);
 
 /* Adds the next version of a document of the base, with new dates only. Errors: those of next_version_text. */
-MUST_CHECK int change_draft_renew(struct change_draft *d, const struct document *old, uint64_t now_ms, struct err *err);
+MUST_CHECK int change_draft_renew(struct change_draft *d, const struct document *old, uint64_t now_ms,
+                                  uint64_t lifetime_ms, struct err *err);
 
 /* Errors: ERR_TOO_LONG, ERR_DOCUMENTS if the base is incomplete, and those of change_parse. */
 MUST_CHECK int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct change **ret, struct err *err);
@@ -49,13 +50,16 @@ MUST_CHECK int change_draft_finish(const struct change_draft *d, uint64_t now_ms
 /* Returns the newest version of the policy that this entry of the status names, or NULL if the entry is of another
  * type. */
 const struct document *change_draft_policy(const struct shelf *base, const struct status_entry *e);
-/* Returns true if the policy should be renewed: it is dated in the future, or it would expire before a root that is
- * renewed now. A policy that is halted or has an end date is never due. */
-bool change_draft_policy_is_due(const struct shelf *base, const struct document *policy, uint64_t now_ms);
-/* True if the root, the roster, the inventory or a current policy expires within CHANGE_RENEW_AHEAD_MS. */
+/* Returns true if a renewal with this lifetime should include the policy: it has another lifetime, is dated in the
+ * future, or is past half of its life and expires within about a year. A policy that is halted or has an end date is
+ * never due. */
+bool change_draft_policy_is_due(const struct shelf *base, const struct document *policy, uint64_t now_ms,
+                                uint64_t lifetime_ms);
+/* True if the root, the roster, the inventory or a current policy has a date that nobody chose, or is past half of its
+ * life and expires within CHANGE_RENEW_AHEAD_MS. */
 bool change_draft_renewal_is_due(const struct shelf *base, uint64_t now_ms);
-/* Makes the change that renews the root, the roster, the inventory, and each current policy that would expire before
- * them. Errors: those of next_version_text and change_draft_finish. */
+/* Makes the change that renews the root, the roster, the inventory, and each current policy that is due.
+ * Errors: those of next_version_text and change_draft_finish. */
 MUST_CHECK int change_draft_renewal(const struct shelf *base, uint64_t now_ms, struct change **ret, struct err *err);
 
 #endif

@@ -2,6 +2,7 @@
  * clock. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
 #include "common/documents/write.h"
@@ -140,7 +141,7 @@ int change_resetting_root(const struct document *root, const struct document *st
     struct document next = *root;
     next.version++;
     next.issued_ms = now_ms;
-    next.expires_ms = now_ms + CHANGE_LIFETIME_MS;
+    next.expires_ms = lifetime_end_ms(now_ms, lifetime_of(root));
     next.root.clock_resets = (unsigned)status->status.clock_resets + 1;
     return document_write(&next, ret_text, err);
 }

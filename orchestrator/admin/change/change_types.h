@@ -14,7 +14,6 @@
 
 #define CHANGE_LIFT_GAP 1000000u /* added to the version of a status that lifts halts, so no renewal overtakes it */
 
-#define CHANGE_LIFETIME_MS (425 * DAY_MS) /* of a new root, roster or inventory */
 #define CHANGE_RENEW_AHEAD_MS (60 * DAY_MS)
 
 enum change_edit_kind {

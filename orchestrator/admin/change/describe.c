@@ -5,6 +5,7 @@
 #include "common/base/duration.h"
 #include "common/base/macros.h"
 #include "common/documents/former_nodes.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/succession.h"
@@ -114,9 +115,15 @@ static int describe_roster(const struct change *c, const struct change_document 
     for (size_t i = 0; i < before->count; i++) {
         const struct roster_node *n = &before->nodes[i];
         const bool keeps_key = former_nodes_has_log_key(next, n->name, n->log.public);
-        if (roster_find(d->next, bytes_str(n->name)) == NULL)
-            change_words_add(w, WORDS_CHANGES, "Remove node %s.%s", n->name,
-                             keeps_key ? " (The roster keeps its log key, as that of a former node.)" : "");
+        if (roster_find(d->next, bytes_str(n->name)) != NULL)
+            continue;
+
+        change_words_add(w, WORDS_CHANGES, "Remove node %s.%s", n->name,
+                         keeps_key ? " (The roster keeps its log key, as that of a former node.)" : "");
+        change_words_add(w, WORDS_CHANGES,
+                         "Once no secret needs %s, destroy its keys and their backups, because older rosters still "
+                         "list them.",
+                         n->name);
     }
 
     for (size_t i = 0; i < next->count; i++) {
@@ -256,12 +263,20 @@ static void describe_version(const struct change_document *d, struct change_word
     char expires[CLOCK_TEXT_LEN + 1];
     clock_text(next->expires_ms, expires);
 
-    change_words_add(w, WORDS_CHANGES, "Publish version %" PRIu64 " of %s%s, which expires on %.10s.", next->version,
-                     what, name, expires);
-    if (next->type != DOCUMENT_POLICY && next->expires_ms - next->issued_ms > CHANGE_LIFETIME_MS)
-        change_words_add(w, WORDS_WEAKER,
-                         "The %s is valid for %" PRIu64 " days, which is longer than the usual %" PRIu64 ".", name,
-                         (next->expires_ms - next->issued_ms) / DAY_MS, CHANGE_LIFETIME_MS / DAY_MS);
+    const bool is_endless = next->expires_ms == LIFETIME_ENDLESS;
+    change_words_add(w, WORDS_CHANGES, "Publish version %" PRIu64 " of %s%s, which %s%.10s.", next->version, what, name,
+                     is_endless ? "does not expire" : "expires on ", is_endless ? "" : expires);
+
+    /* A policy's lifetime is compared with its rules. lifetimes_parse may have added a second. */
+    if (next->type == DOCUMENT_POLICY || d->before == NULL || lifetime_of(next) <= lifetime_of(d->before) + 1000)
+        return;
+
+    const uint64_t before_days = lifetime_of(d->before) / DAY_MS;
+    if (is_endless)
+        change_words_add(w, WORDS_WEAKER, "The %s no longer expires after %" PRIu64 " days.", name, before_days);
+    else
+        change_words_add(w, WORDS_WEAKER, "The %s is valid for %" PRIu64 " days instead of %" PRIu64 ".", name,
+                         lifetime_of(next) / DAY_MS, before_days);
 }
 
 static int describe_document(const struct change *c, struct remote *r, const struct change_document *d,

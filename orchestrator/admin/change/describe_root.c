@@ -47,7 +47,10 @@ static void describe_role(const struct document *before, const struct document *
     const char *name = role_name(role);
     for (size_t i = 0; i < a->count; i++)
         if (!has_key(b->keys, b->count, &a->keys[i]))
-            change_words_add(w, WORDS_CHANGES, "The %s role loses %s.", name, describe_key(next, &a->keys[i]).text);
+            change_words_add(w, WORDS_CHANGES, "The %s role loses %s.%s", name, describe_key(next, &a->keys[i]).text,
+                             role == ROLE_STATUS && !change_keys_include(b->keys, b->count, a->keys[i].public)
+                                 ? " Afterwards, destroy that key and its backups, because older roots still list it."
+                                 : "");
 
     size_t new_count = 0;
     for (size_t i = 0; i < b->count; i++) {

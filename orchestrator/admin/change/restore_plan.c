@@ -5,6 +5,7 @@
 #include "common/base/file.h"
 #include "common/base/minmax.h"
 #include "common/documents/former_nodes.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/shelf_parts.h"
@@ -65,8 +66,8 @@ static int add_document(struct planning *p, struct document next, struct err *er
     struct status_entry *e = &p->named[p->named_count++];
     struct buf text = {0};
     next.version = p->floor;
+    next.expires_ms = lifetime_end_ms(p->now_ms, lifetime_of(&next));
     next.issued_ms = p->now_ms;
-    next.expires_ms = p->now_ms + CHANGE_LIFETIME_MS;
 
     int rc = 0;
     if (next.type == DOCUMENT_ROSTER)

@@ -10,7 +10,6 @@
 #include <string.h>
 
 #define PUBLIC_MAX 8192u
-#define IDENTITY_MS (3650 * DAY_MS)
 #define IDENTITY_BACK_MS 600000u /* clocks differ */
 
 int host_keys_prepare(const struct host *h, struct err *err)
@@ -138,7 +137,7 @@ static int install_identity(struct host *h, void *key, const char *temporary, st
     TRY(user_copy_secret(USER_SELF, temporary, &h->node_user, h->identity_key.text, err));
 
     CLEANUP(buf_done) struct buf der = {0};
-    TRY(identity_self_signed(key, h->name, now_ms() - IDENTITY_BACK_MS, now_ms() + IDENTITY_MS, &der, err));
+    TRY(identity_self_signed(key, h->name, now_ms() - IDENTITY_BACK_MS, IDENTITY_NO_END_MS, &der, err));
     return take_certificate(h, buf_view(&der), err);
 }
 

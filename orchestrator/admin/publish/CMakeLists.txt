@@ -8,6 +8,7 @@ target_sources(enf_admin PRIVATE
   issuing.c
   keyring.c
   level_check.c
+  lifetimes.c
   lift_report.c
   members.c
   next_inventory.c

@@ -2,9 +2,13 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_LIFETIMES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_LIFETIMES_H
 
-#include "common/base/duration.h"
+#include "common/documents/lifetime.h"
 
 #define INVENTORY_SPAN_MS (30 * DAY_MS)
 #define STATUS_SPAN_MS (3 * DAY_MS) /* renewed twice a day, which leaves days to fix a failing renewal */
+
+/* Reads the value of --expires, which is a duration or "never". A duration that equals an old default gets one more
+ * second, so that it counts as chosen. ERR_USAGE. */
+MUST_CHECK int lifetimes_parse(const char *text, uint64_t *ret_ms, struct err *err);
 
 #endif

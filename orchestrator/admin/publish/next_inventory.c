@@ -1,6 +1,7 @@
 /* next_inventory: merges new devices with the enrolled ones, and divides them between the text and the parts. */
 #include "orchestrator/admin/publish/next_inventory.h"
 #include "common/base/macros.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
 #include "common/documents/write.h"
@@ -213,7 +214,7 @@ int next_inventory(const struct document *inventory, const struct device_changes
     struct document d = {.type = DOCUMENT_INVENTORY,
                          .version = inventory->version + 1,
                          .issued_ms = now_ms / 1000 * 1000,
-                         .expires_ms = (now_ms + span_ms) / 1000 * 1000};
+                         .expires_ms = lifetime_end_ms(now_ms, span_ms) / 1000 * 1000};
     memcpy(d.network, inventory->network, sizeof(d.network));
 
     m.old_ids.column = DEVICE_ID;

@@ -2,8 +2,8 @@
 #include "orchestrator/admin/publish/next_version.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
-#include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/restore_floor.h"
@@ -168,8 +168,7 @@ int next_version_text(const struct shelf *s, const struct document *d, uint64_t 
     if (d->type == DOCUMENT_ENVELOPE && next.issued_ms <= d->issued_ms) /* within a generation, the later date wins */
         next.issued_ms = d->issued_ms + 1000;
 
-    next.expires_ms = next.issued_ms + (span_ms != 0 ? span_ms : d->expires_ms - d->issued_ms) / 1000 * 1000;
-    next.expires_ms = min_u64(next.expires_ms, SECRET_KIND_NEVER_MS);
+    next.expires_ms = lifetime_end_ms(next.issued_ms, (span_ms != 0 ? span_ms : lifetime_of(d)) / 1000 * 1000);
     if (d->type == DOCUMENT_ENVELOPE)
         next.expires_ms = secret_kind_expiry_ms(&d->envelope, next.expires_ms);
 
@@ -193,7 +192,7 @@ int next_version_text(const struct shelf *s, const struct document *d, uint64_t 
     else
         rc = err_set(err, ERR_TOO_LONG, "the next version is too long, or out of memory");
     if (rc == 0 && d->type == DOCUMENT_POLICY)
-        rc = time_zones_write(ret_text, "the next version", NULL, err);
+        rc = time_zones_limit_and_write(ret_text, "the next version", err);
     if (rc != 0)
         buf_done(ret_text);
     return rc;

@@ -48,9 +48,9 @@ static int sign_and_publish(struct renewal *r, const struct document *old, struc
 
     TRY(issuing_sign(l, r->ring, text, &missing, err));
     if (missing.len > 0)
-        err_set(&why, ERR_UNAVAILABLE,
-                "renewing it needs the signature of %.*s: run `enfilade document renew` with that key",
-                PRINTF_BYTES(missing));
+        err_set(&why, ERR_UNAVAILABLE, "renewing it needs the signature of %.*s: run %s", PRINTF_BYTES(missing),
+                l->remote != NULL && old->type <= DOCUMENT_POLICY ? "`enfilade plan --renew`"
+                                                                  : "`enfilade document renew` with that key");
     buf_done(&missing);
 
     if (l->network == NULL && shelf_level(l->shelf) >= LEVEL_ONLINE) /* nodes may have filled the directory */

@@ -4,6 +4,7 @@
 #include "common/base/file.h"
 #include "common/base/yaml.h"
 #include "common/documents/expiry.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/repair_record.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/path.h"
@@ -57,7 +58,8 @@ static int publish_batch(struct renewing *r, struct err *err)
 static bool is_due(void *arg, const struct envelope_header *c)
 {
     const struct renewing *r = arg;
-    return next_version_is_due(&(struct document){.issued_ms = c->issued_ms, .expires_ms = c->expires_ms}, r->now_ms);
+    const struct document dates = {.type = DOCUMENT_ENVELOPE, .issued_ms = c->issued_ms, .expires_ms = c->expires_ms};
+    return next_version_is_due(&dates, r->now_ms) || (r->remote != NULL && lifetime_is_old_default(&dates));
 }
 
 /* The envelope's own signer is preferred, because workloads before 0.5 accept only the first key. */
@@ -87,7 +89,8 @@ static int write_next(struct renewing *r, const struct indexed_envelope *e, stru
     struct required_signers who;
     struct buf note;
     TRY(next_version_signers(r->shelf, e->document, &who, err));
-    TRY(next_version_text(r->shelf, e->document, r->now_ms, 0, &note, err));
+    TRY(next_version_text(r->shelf, e->document, r->now_ms, r->remote != NULL ? lifetime_renewed(e->document) : 0,
+                          &note, err));
 
     int rc = choose_holder(r, e->document, &note, &who, err);
     size_t unsigned_len = note.len;

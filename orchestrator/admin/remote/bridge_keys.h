@@ -9,7 +9,7 @@
 #include "orchestrator/admin/remote/remote_secret.h"
 
 struct bridge_keys_put {
-    bool is_key;                       /* the value is a key with this name, so by default it does not expire */
+    bool is_key;                       /* the value is a key with this name */
     char mark[SECRET_KIND_ID_LEN + 1]; /* for seal_order.bridge_key; may be empty */
 };
 

@@ -3,6 +3,7 @@
 #include "common/admission/holders.h"
 #include "common/admission/rules.h"
 #include "common/admission/tolerance.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_team.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -141,6 +142,10 @@ static int check_documents(const struct survey *s, const struct survey_secret *s
         return err_set(err, ERR_EXPIRED, "its policy %s has expired", policy);
     if (secret->has_expired)
         return err_set(err, ERR_EXPIRED, "its envelope has expired");
+    if (secret->envelope->expires_ms <= s->now_ms)
+        return err_set(err, ERR_EXPIRED,
+                       "its version has expired after 3,650 days, which was the default of an earlier release, and its "
+                       "owner must run `enfilade renew`");
     if (secret->margin < 0) /* its stages have already given a cause */
         return 0;
 
@@ -179,7 +184,7 @@ static void evaluate(const struct survey *s, struct survey_secret *secret)
     }
 
     struct err why = {0};
-    secret->has_expired = secret->envelope->expires_ms <= s->now_ms;
+    secret->has_expired = secret->envelope->expires_ms <= s->now_ms && !lifetime_is_old_default(secret->envelope);
     if (check_documents(s, secret, &why) == 0)
         return;
 
@@ -269,6 +274,20 @@ static int by_id(const void *a, const void *b)
     return order != 0 ? order : bytes_compare(x->owner, y->owner);
 }
 
+/* The nodes do not rank expired secrets, but name a few of them. */
+static bool is_named_as_expired(const struct survey *s, const struct remote_envelope *listed)
+{
+    char id[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(listed->id), id);
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        for (size_t i = 0; n->endings != NULL && i < n->endings->endings.endings.count; i++) {
+            const struct msg_ending *e = &n->endings->endings.endings.at[i];
+            if (e->expires_ms <= s->now_ms && bytes_is(e->name, id))
+                return true;
+        }
+    return false;
+}
+
 /* Shortens the list to the secrets that a node ranks as the worst, or else to its beginning. */
 static void keep_worst(struct survey *s, struct remote_envelopes *list)
 {
@@ -287,7 +306,7 @@ static void keep_worst(struct survey *s, struct remote_envelopes *list)
         const bool is_like_next = i + 1 < list->count && remote_batches_is_same_secret(&list->at[i], &list->at[i + 1]);
         const bool is_disputed =
             is_like_next || (count > 0 && remote_batches_is_same_secret(&list->at[i], &list->at[count - 1]));
-        if (is_disputed ||
+        if (is_disputed || is_named_as_expired(s, &list->at[i]) ||
             bsearch(&key, worst->margins.margins.at, worst->margins.margins.count, sizeof(key), by_id) != NULL)
             list->at[count++] = list->at[i];
     }

@@ -209,7 +209,8 @@ static int remove_node(struct roster_change *a, struct err *err)
         TRY(roster_change_publish(a, NULL, removed, err));
     TRY(roster_change_publish_status(a, err));
     return node_command_finish(a->command, (struct node_command_result){.node = a->command->word, .state = "removed"},
-                               err, "%sstop the node; " RESEAL, distribution(a));
+                               err, "%sstop the node; " RESEAL "; then destroy its keys and their backups",
+                               distribution(a));
 }
 
 /* ---- the commands */

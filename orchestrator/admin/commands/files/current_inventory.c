@@ -21,10 +21,10 @@ int current_inventory_open(struct loader_source source, struct loader *ret, cons
     return 0;
 }
 
-/* A connected network renews its documents once a year, and a shorter inventory would expire before that. */
+/* A connected network renews its documents rarely or never, and a shorter inventory would expire before them. */
 uint64_t current_inventory_span_ms(const struct document *inventory, unsigned level)
 {
-    uint64_t own_ms = inventory->expires_ms - inventory->issued_ms;
+    uint64_t own_ms = lifetime_of(inventory);
     return level >= LEVEL_ONLINE && own_ms > INVENTORY_SPAN_MS ? own_ms : INVENTORY_SPAN_MS;
 }
 

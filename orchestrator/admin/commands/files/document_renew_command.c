@@ -8,6 +8,7 @@
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/document_files.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/publication.h"
 #include "orchestrator/admin/publish/renew_due.h"
 #include "orchestrator/admin/publish/signing.h"
@@ -156,7 +157,8 @@ static int renew_opened(const struct arguments *g, struct loader *l, const struc
     struct required_signers who;
     struct buf note;
     TRY(next_version_signers(l->shelf, d, &who, err));
-    TRY(next_version_text(l->shelf, d, now_ms(), g->span_ms, &note, err));
+    const uint64_t usual_ms = l->remote != NULL ? lifetime_renewed(d) : lifetime_of(d);
+    TRY(next_version_text(l->shelf, d, now_ms(), g->span_ms != 0 ? g->span_ms : usual_ms, &note, err));
 
     int rc = choose_holder(l, d, &note, &who, err);
     if (rc == 0)
@@ -344,7 +346,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
     g->file = operands.at[0];
     if (g->expires != NULL)
-        TRY(cli_span(g->expires, "expires", &g->span_ms, err));
+        TRY(lifetimes_parse(g->expires, &g->span_ms, err));
     if (g->network == NULL)
         return renew_named(g, err);
 
@@ -361,7 +363,8 @@ static const struct command_option options[] = {
         "each owner, because a secret sealed under an older version opens only under a version that its owner signed."),
     OPTION_LIST(struct arguments, names, "name", "NAME",
                 "The name of each key, in the same order, unless the root document has their names."),
-    OPTION_TEXT(struct arguments, expires, "expires", "SPAN", "The new lifetime. Default: the same as before."),
+    OPTION_TEXT(struct arguments, expires, "expires", "SPAN",
+                "The new lifetime, such as 90d or never. Default: the same as before."),
     OPTION_TEXT(struct arguments, out, "out", "FILE",
                 "Default: FILE itself, once all signatures are present. A root goes to root-VERSION.note next to FILE, "
                 "because configurations pin the first one. With --out, a partly signed note is written too, and the "

@@ -11,7 +11,7 @@ struct network_options {
     const char *module;  /* the PKCS#11 library */
     const char *run_dir; /* where tokend's sockets go; NULL: each node's folder */
     const char *tokend;  /* the program; NULL: the installed one */
-    /* For `enfilade dev`: the documents last ten years, and the first owner is an auditor too. */
+    /* For `enfilade dev`: the documents have no end, and the first owner is an auditor too. */
     bool is_for_development;
     bool post_quantum; /* HSM nodes get an ML-KEM key */
 };

@@ -6,6 +6,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/normalize.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/write.h"
 #include "common/net/identity.h"
@@ -147,7 +148,7 @@ static int make_nodes(struct init *in, struct err *err)
 
 static uint64_t expiry_of(const struct init *in, uint64_t usual_span_ms)
 {
-    return in->now_ms + (in->options.is_for_development ? CA_MS : usual_span_ms);
+    return in->options.is_for_development ? LIFETIME_ENDLESS : in->now_ms + usual_span_ms;
 }
 
 static struct document new_document(const struct init *in, enum document_type type, uint64_t span_ms)

@@ -123,7 +123,9 @@ static const struct command_option options[] = {
 
 const struct command command_renew = {
     COMMAND_OPTIONS(struct arguments, options),
-    .description = "A document is due after half of its lifetime, and the status after an eighth of it. The envelopes "
+    .description = "A document is due after half of its lifetime, and the status after an eighth of it. With a "
+                   "connected configuration, a version of a secret is also due if an earlier release gave it 3,650 "
+                   "days by default, and it loses that date. The envelopes "
                    "in the directory `envelopes` are renewed last. With a connected configuration the new versions are "
                    "published to the nodes. Otherwise they are written to its documents directory, from which a "
                    "configuration server hands them to nodes and workloads.",

@@ -4,6 +4,7 @@
 #include "common/base/macros.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/former_nodes.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/roster_successors.h"
 #include "common/documents/succession.h"
 #include "common/documents/write.h"
@@ -196,7 +197,7 @@ static int read_draft(const char *path, struct document next, struct buf *ret_no
     struct buf text = {0};
     TRY(cli_read_typed(path, ret_note, &draft, err));
 
-    next.expires_ms = draft->issued_ms + (next.expires_ms - next.issued_ms);
+    next.expires_ms = lifetime_end_ms(draft->issued_ms, lifetime_of(&next));
     next.issued_ms = draft->issued_ms;
     int rc = document_write(&next, &text, err);
     if (rc == 0 && !bytes_equal(buf_view(&text), draft->text))
@@ -270,7 +271,7 @@ static int draft_roster(const struct roster_change *a, const struct roster_node 
     if (last == NULL)
         last = &none;
     ret->version = last->version + 1;
-    ret->expires_ms = ret->issued_ms + (last->expires_ms - last->issued_ms);
+    ret->expires_ms = lifetime_end_ms(ret->issued_ms, lifetime_of(last));
     WORDS_COPY(ret->network, a->network);
     next_roster_init(&last->roster, 1, &ret->memory, &ret->roster);
 

@@ -15,7 +15,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LIFETIME_MS (425 * DAY_MS)
 #define DEFAULT_TAG_PROFILE 2 /* the only one without CKD_NULL, which HSMs in FIPS mode refuse */
 
 struct founding {
@@ -50,7 +49,7 @@ static int issue(struct founding *f, struct document *d, struct err *err)
     memcpy(d->network, f->host->network, sizeof(d->network));
     d->version = 1;
     d->issued_ms = f->now_ms;
-    d->expires_ms = f->now_ms + (d->type == DOCUMENT_STATUS ? STATUS_SPAN_MS : LIFETIME_MS);
+    d->expires_ms = d->type == DOCUMENT_STATUS ? f->now_ms + STATUS_SPAN_MS : LIFETIME_ENDLESS;
     TRY(network_precheck(d, f->now_ms, err));
 
     CLEANUP(buf_done) struct buf text = {0};

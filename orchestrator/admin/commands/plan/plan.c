@@ -68,7 +68,7 @@ static int add_document(const struct planning *p, enum document_type type, enum 
     if (next.len > 0)
         change_draft_document(d, next);
     else if (plan_must_reissue(p, plan_current(p, type), role) && (type != DOCUMENT_ROOT || p->options->renews))
-        return change_draft_renew(d, plan_current(p, type), p->now_ms, err);
+        return change_draft_renew(d, plan_current(p, type), p->now_ms, plan_lifetime(p, plan_current(p, type)), err);
     return 0;
 }
 
@@ -112,19 +112,20 @@ static int add_policies(const struct planning *p, bool defers_edits, struct chan
             (void)fprintf(stderr,
                           "enfilade: policy %s keeps its end date; to postpone it, change `expires` in its file\n",
                           policy->name);
-        const bool is_due =
-            may_renew && !p->options->skips_policies && change_draft_policy_is_due(p->live->shelf, policy, p->now_ms);
+        const uint64_t lifetime_ms = plan_lifetime(p, policy);
+        const bool is_due = may_renew && !p->options->skips_policies &&
+                            change_draft_policy_is_due(p->live->shelf, policy, p->now_ms, lifetime_ms);
         left_count += is_due && !change_draft_may_renew_policy(d);
         if (is_due && change_draft_may_renew_policy(d))
-            TRY(change_draft_renew(d, policy, p->now_ms, err));
+            TRY(change_draft_renew(d, policy, p->now_ms, lifetime_ms, err));
         else if (plan_must_reissue(p, policy, ROLE_POLICY))
             change_draft_same_policy(d, policy);
     }
 
     if (left_count > 0)
         (void)fprintf(stderr,
-                      "enfilade: %zu more policies are due; run `enfilade plan --renew` again after this change\n",
-                      left_count);
+                      "enfilade: %zu more policies are due; run `enfilade plan --renew` again after this change%s\n",
+                      left_count, p->options->lifetime_ms != 0 ? ", with the same --expires" : "");
     return 0;
 }
 

@@ -9,6 +9,7 @@ struct plan_options {
     const char *path;   /* of the network file; NULL only with `renews` */
     const char *admits; /* NULL, or a pattern of the workloads whose refused PCR values the policies get */
     bool renews; /* the root, roster and inventory get next versions in any case, and so do policies that are due */
+    uint64_t lifetime_ms;    /* that a renewal gives to the documents, or 0 if none was chosen */
     bool skips_policies;     /* policies are not renewed */
     bool is_dry_run;         /* no policy file is written */
     bool allows_removals;    /* removes what the file lacks even if `removed` does not list it */

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_alternatives.h"
@@ -312,6 +313,7 @@ static int edit_policy(struct admission *a, struct planned_policy *draft, json_t
     CLEANUP(policy_draft_done) struct policy_draft d;
     struct document *next = NULL;
     TRY(policy_draft_read(buf_view(&json), path, &d, err));
+    d.lifetime_ms = lifetime_of(draft->document);
     if (policy_draft_document(&d, "the edited policy", draft->document->version, a->plan->now_ms, &next, err) != 0)
         return err_wrap(err, err->code,
                         "%s has no room for the new values; remove unused alternatives, or edit it by hand", path);

@@ -17,6 +17,7 @@
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/publish/capacity.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/diagnostics.h"
@@ -32,7 +33,7 @@ struct invocation {
     struct restore_plan_options restore;
     struct cli_list lifts, returning, reopened, dropped;
     struct buf not_applied, requests;
-    const char *out;
+    const char *out, *expires;
     bool checks, signs, exports, may_lose_log, is_offline, resets_clock;
 };
 
@@ -229,7 +230,7 @@ static bool is_same_phase(const struct change_phase *a, const struct change_phas
     bool is_same = a->document_count == b->document_count && a->edit_count == b->edit_count;
     for (size_t i = 0; is_same && i < a->document_count; i++) {
         const struct document *x = a->documents[i].next, *y = b->documents[i].next;
-        const bool has_same_span = x->expires_ms - x->issued_ms == y->expires_ms - y->issued_ms;
+        const bool has_same_span = lifetime_of(x) == lifetime_of(y);
         const bool has_same_end = policy_end_ms(x) == policy_end_ms(y);
         const bool has_same_dates = has_same_end && (has_same_span || policy_end_ms(x) != 0);
         is_same = bytes_equal(x->text, y->text) || (succession_renews(x, y) && has_same_dates);
@@ -476,6 +477,8 @@ static const char *misuse(const struct invocation *o)
         return "--dry-run neither signs nor writes a change";
     if (o->plan.skips_policies && !o->plan.renews)
         return "--skip-policies needs --renew";
+    if (o->expires != NULL && !o->plan.renews)
+        return "--expires needs --renew";
     return has_signing_options && !o->signs ? "the options for signing need --sign" : NULL;
 }
 
@@ -487,6 +490,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return err_set(err, ERR_USAGE, "plan: %s", misuse(o));
     if (o->restore.backups != NULL)
         return change_session_finish(&o->session, plan_restore(o, err));
+
+    if (o->expires != NULL)
+        TRY(lifetimes_parse(o->expires, &o->plan.lifetime_ms, err));
+    if (o->expires != NULL && o->plan.lifetime_ms < DAY_MS)
+        return err_set(err, ERR_USAGE, "--expires: give at least 1d, because nothing opens once the documents expire");
 
     if (o->plan.path == NULL && !o->exports && !o->plan.renews)
         o->plan.path = "network.yaml";
@@ -520,8 +528,11 @@ static const struct command_option options[] = {
                 "It admits those with the most common new PCR values, and lists the others. Nodes of two operators "
                 "must report each workload's values."),
     OPTION_FLAG(struct invocation, plan.renews, "renew",
-                "Give the root, the roster, the inventory and policies that expire or are dated ahead new dates. It "
-                "needs no FILE."),
+                "Give new dates to the root, the roster and the inventory, and to policies that expire or are dated "
+                "ahead. It removes the dates that an earlier release gave them by default. It needs no FILE."),
+    OPTION_TEXT(struct invocation, expires, "expires", "SPAN",
+                "With --renew, give those documents and all policies without an end date this lifetime, such as 400d "
+                "or never. Later changes keep it."),
     OPTION_FLAG(struct invocation, plan.skips_policies, "skip-policies",
                 "With --renew, leave the policies as they are, because an owner cannot sign."),
     OPTION_LIST(struct invocation, lifts, "lift-halt", "WHAT",

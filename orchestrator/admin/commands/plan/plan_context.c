@@ -1,5 +1,6 @@
 /* plan_context: the helpers that the parts of a plan share. */
 #include "common/documents/former_nodes.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/schema.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/base/network_precheck.h"
@@ -31,6 +32,13 @@ bool plan_must_reissue(const struct planning *p, const struct document *d, enum 
     return p->root != NULL && document_check_role(d->note, &p->root->root, role, NULL) != 0;
 }
 
+uint64_t plan_lifetime(const struct planning *p, const struct document *d)
+{
+    if (!p->options->renews || (d->type == DOCUMENT_POLICY && p->options->skips_policies))
+        return lifetime_of(d);
+    return p->options->lifetime_ms != 0 ? p->options->lifetime_ms : lifetime_renewed(d);
+}
+
 int plan_next_version(const struct planning *p, const struct document *before, struct document d, struct document **ret,
                       struct err *err)
 {
@@ -43,7 +51,7 @@ int plan_next_version(const struct planning *p, const struct document *before, s
     if (d.type == DOCUMENT_ROOT)
         d.version = change_team_root_version(&before->root, before->version, &d.root);
     d.issued_ms = p->now_ms;
-    d.expires_ms = p->now_ms + CHANGE_LIFETIME_MS;
+    d.expires_ms = lifetime_end_ms(p->now_ms, plan_lifetime(p, before));
 
     int rc = network_precheck(&d, p->now_ms, err);
     if (rc == 0 && d.type == DOCUMENT_ROSTER)

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/plan/plan_drop.h"
 #include "common/base/cleanup.h"
 #include "common/base/prefix.h"
+#include "common/documents/lifetime.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/publish/next_inventory.h"
 #include <stdio.h>
@@ -61,7 +62,7 @@ int plan_drop(const struct cli_list *names, struct change_draft *d, struct err *
     const struct device_changes changes = {.level = shelf_level(d->base), .drops = select_workload, .arg = &s};
     CLEANUP(buf_done) struct buf text = {0};
     CLEANUP_POINTER(parts_unref) struct parts *parts = NULL;
-    TRY(next_inventory(current, &changes, cli_now_s_ms(), CHANGE_LIFETIME_MS, &text, &parts, err));
+    TRY(next_inventory(current, &changes, cli_now_s_ms(), lifetime_of(current), &text, &parts, err));
     TRY(check_selection(&s, err));
 
     CLEANUP_POINTER(document_unref) struct document *next = NULL;

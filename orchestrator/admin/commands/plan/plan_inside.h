@@ -46,6 +46,8 @@ const struct document *plan_final_root(const struct planning *p);
 const struct document *plan_final_roster(const struct planning *p);
 /* Must this document be signed again, because it is renewed or its role has other keys? Call it after plan_root. */
 bool plan_must_reissue(const struct planning *p, const struct document *d, enum role role);
+/* Returns the lifetime of the version that follows d. */
+uint64_t plan_lifetime(const struct planning *p, const struct document *d);
 /* Gives d the next version number after `before` and new dates, and writes and checks it. */
 MUST_CHECK int plan_next_version(const struct planning *p, const struct document *before, struct document d,
                                  struct document **ret, struct err *err);

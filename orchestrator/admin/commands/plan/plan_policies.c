@@ -3,6 +3,7 @@
 #include "common/base/file.h"
 #include "common/base/normalize.h"
 #include "common/documents/diagnose.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/cases_run.h"
@@ -32,7 +33,15 @@ bool plan_policy_differs(const struct planning *p, const struct planned_policy *
 
 /* ---- one draft */
 
-static int add_draft(struct planning *p, const char *path, const struct policy_draft *d, struct err *err)
+/* A policy that is new or loses its end date lasts as long as the root, unless nobody chose the root's date. */
+static uint64_t choose_lifetime(const struct planning *p, const struct document *newest)
+{
+    if (newest != NULL && policy_end_ms(newest) == 0)
+        return plan_lifetime(p, newest);
+    return p->options->lifetime_ms != 0 ? p->options->lifetime_ms : lifetime_renewed(plan_current(p, DOCUMENT_ROOT));
+}
+
+static int add_draft(struct planning *p, const char *path, struct policy_draft *d, struct err *err)
 {
     const struct planned_policy *other = plan_find_policy(p, d->name);
     const struct document *newest = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(d->name));
@@ -50,6 +59,7 @@ static int add_draft(struct planning *p, const char *path, const struct policy_d
     struct planned_policy *draft = &p->policies[p->policy_count++];
     WORDS_COPY(draft->path.text, path);
     const uint64_t version = restore_floor_next(p->live->shelf, newest != NULL ? newest->version : 0);
+    d->lifetime_ms = choose_lifetime(p, newest);
     TRY(policy_draft_document(d, path, version, p->now_ms, &draft->document, err));
     policy_draft_warn_of_start(d, path, p->now_ms);
     if (d->has_ignored_expiry)

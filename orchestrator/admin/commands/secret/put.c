@@ -1,6 +1,7 @@
 /* put: `enfilade secret put`, which reads its options and the value, and reports what was stored. */
 #include "common/base/clock.h"
 #include "orchestrator/admin/commands/secret/put_version.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -211,13 +212,12 @@ static int read_arguments(struct put_command *c, struct operands operands, struc
 
     p->name = operands.at[0];
     p->is_quiet = c->options.json;
-    p->is_lifetime_chosen = c->expires != NULL;
     TRY(named_check_name(p->name, err));
     TRY(read_random(c, err));
     if (c->key_reference != NULL)
         TRY(read_token_key(c, err));
 
-    TRY(cli_span(c->expires != NULL ? c->expires : PUT_LIFETIME, "expires", &p->lifetime_ms, err));
+    TRY(lifetimes_parse(c->expires != NULL ? c->expires : "never", &p->lifetime_ms, err));
     if (c->if_absent && c->if_version != NULL)
         return err_set(err, ERR_USAGE, "secret put: give either --if-absent or --if-version");
 
@@ -284,7 +284,8 @@ static const struct command_option options[] = {
                 "The policy's operation that opens the secret (default: its first)."),
     OPTION_TEXT(struct put_command, put.choices.weakest, "weakest", "TEMPLATE",
                 "Only this template of the policy and the stronger ones open it (default: all)."),
-    OPTION_TEXT(struct put_command, expires, "expires", "SPAN", "How long the version can be opened (default: 3650d)."),
+    OPTION_TEXT(struct put_command, expires, "expires", "SPAN",
+                "How long the version can be opened, such as 90d (default: never expires)."),
     OPTION_TEXT(struct put_command, if_version, "if-version", "N",
                 "Store the value only if N is the current version. With 0, only if the name is new."),
     OPTION_FLAG(struct put_command, if_absent, "if-absent",

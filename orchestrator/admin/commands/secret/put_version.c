@@ -1,6 +1,7 @@
 /* put_version: reserves a version, seals the value and publishes the envelope. */
 #include "orchestrator/admin/commands/secret/put_version.h"
 #include "common/base/cleanup.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/change/change_leaving.h"
@@ -129,11 +130,9 @@ int put_version_seal(struct put *p, struct err *err)
                                .write = p->value.payload != NULL ? value_write : NULL,
                                .arg = &p->value};
 
-    order.expires_ms = order.issued_ms + p->lifetime_ms;
+    order.expires_ms = lifetime_end_ms(order.issued_ms, p->lifetime_ms);
     if (p->choices.token_key != NULL)
         order.key = p->choices.token_key->key;
-    if (p->bridge_key.is_key && !p->is_lifetime_chosen)
-        order.expires_ms = SECRET_KIND_NEVER_MS;
     secret_name_id(p->remote->network, plan->secret.owner, p->name, order.id);
 
     document_unref(p->envelope);

@@ -8,8 +8,6 @@
 #include "orchestrator/admin/commands/secret/inherited.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
 
-#define PUT_LIFETIME "3650d"
-
 enum put_condition { PUT_ALWAYS, PUT_IF_VERSION, PUT_IF_ABSENT };
 enum put_stored { PUT_STORED_NO, PUT_STORED_YES, PUT_STORED_UNKNOWN };
 
@@ -19,7 +17,6 @@ struct put {
     const char *name;
     struct put_choices choices;
     uint64_t lifetime_ms;
-    bool is_lifetime_chosen; /* otherwise a key of the bridge never expires */
     enum put_condition condition;
     uint64_t expected; /* the version that must be current, or 0 */
     bool is_quiet, allows_outage;

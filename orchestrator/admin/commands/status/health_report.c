@@ -221,14 +221,17 @@ void health_report_print_endings(const struct msg_endings *m)
     }
 }
 
-static void put_endings(struct json *j, const struct msg_endings *m)
+static void put_endings(struct json *j, const struct msg_endings *m, bool is_connected)
 {
     json_open(j, "endings", '[');
     for (size_t i = 0; i < m->endings.count; i++) {
         struct ending e;
         char remedy[EXPIRY_REMEDY_MAX];
         take_ending(&m->endings.at[i], &e);
-        expiry_remedy(&e.item, remedy);
+        if (is_connected)
+            expiry_connected_remedy(&e.item, remedy);
+        else
+            expiry_remedy(&e.item, remedy);
         json_open(j, NULL, '{');
         json_text(j, "type", e.type);
         json_text(j, "name", e.name);
@@ -241,7 +244,7 @@ static void put_endings(struct json *j, const struct msg_endings *m)
 }
 
 void health_report_status_json(struct json *j, const struct msg_status *s, const struct msg_endings *endings,
-                               const struct msg_health *health)
+                               bool is_connected, const struct msg_health *health)
 {
     json_bytes(j, "node", s->node);
     json_bytes(j, "role", s->role);
@@ -275,6 +278,6 @@ void health_report_status_json(struct json *j, const struct msg_status *s, const
     json_close(j, '}');
 
     if (endings != NULL)
-        put_endings(j, endings);
+        put_endings(j, endings, is_connected);
     put_health(j, health);
 }

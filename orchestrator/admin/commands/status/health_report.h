@@ -30,7 +30,7 @@ void health_report_print_node(const struct msg_status *s, const struct msg_healt
 void health_report_print_endings(const struct msg_endings *m);
 /* endings and health may be NULL. */
 void health_report_status_json(struct json *j, const struct msg_status *s, const struct msg_endings *endings,
-                               const struct msg_health *health);
+                               bool is_connected, const struct msg_health *health);
 
 uint64_t health_report_counter(const struct msg_status *s, const char *name); /* 0 if the node has none */
 /* Returns how many published secrets cannot be opened with the node's documents. */

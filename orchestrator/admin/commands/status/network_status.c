@@ -44,8 +44,8 @@ static void put_failure(struct json *j, const char *node, const struct err *err)
 }
 
 /* Returns the exit code. */
-static int ask_node(const struct client_node *n, const struct exposure_report *exposed, size_t place, struct json *j,
-                    struct health_report *sum)
+static int ask_node(const struct client_node *n, bool is_connected, const struct exposure_report *exposed, size_t place,
+                    struct json *j, struct health_report *sum)
 {
     struct message question = {.type = MESSAGE_STATUS_GET}, *answer = NULL;
     struct err err = {0};
@@ -71,7 +71,7 @@ static int ask_node(const struct client_node *n, const struct exposure_report *e
 
     if (j != NULL) {
         json_open(j, NULL, '{');
-        health_report_status_json(j, s, endings != NULL ? &endings->endings : NULL, health);
+        health_report_status_json(j, s, endings != NULL ? &endings->endings : NULL, is_connected, health);
         exposure_report_json(exposed, place, j);
         json_close(j, '}');
     } else {
@@ -104,7 +104,7 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
 
     int exit_code = EXIT_DONE;
     for (size_t i = 0; i < c->node_count; i++) {
-        int rc = ask_node(&c->nodes[i], &exposed, i, json ? &j : NULL, &sum);
+        int rc = ask_node(&c->nodes[i], c->is_connected, &exposed, i, json ? &j : NULL, &sum);
         if (rc != EXIT_DONE)
             exit_code = rc;
     }

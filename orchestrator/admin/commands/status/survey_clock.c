@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/survey_clock.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
+#include "common/documents/lifetime.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
@@ -85,9 +86,10 @@ void survey_clock_find_documents(struct survey *s)
     for (size_t i = 0; i < s->status->status.document_count; i++) {
         const struct status_entry *e = &s->status->status.documents[i];
         const struct document *d = shelf_find(s->remote->shelf, e->type, bytes_str(e->name));
-        const bool is_renewable =
-            e->type != DOCUMENT_POLICY || change_draft_policy_is_due(s->remote->shelf, d, s->now_ms);
-        if (d != NULL && d->issued_ms > latest_ms && is_renewable) {
+        if (d == NULL || d->issued_ms <= latest_ms)
+            continue;
+
+        if (e->type != DOCUMENT_POLICY || change_draft_policy_is_due(s->remote->shelf, d, s->now_ms, lifetime_of(d))) {
             findings_add(s, SURVEY_WARNING, NULL,
                          "a clock that was ahead has dated the %s%s%s; run `enfilade plan --renew --sign`",
                          document_type_name(e->type), e->name[0] != '\0' ? " " : "", e->name);

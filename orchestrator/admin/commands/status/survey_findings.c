@@ -19,6 +19,7 @@
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_builds.h"
 #include "orchestrator/admin/commands/status/survey_clock.h"
+#include "orchestrator/admin/commands/status/survey_dates.h"
 #include "orchestrator/admin/commands/status/survey_losses.h"
 #include "orchestrator/admin/commands/status/survey_members.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
@@ -587,6 +588,7 @@ void survey_findings_take(struct survey *s)
     find_payload_faults(s);
     find_document_faults(s);
     survey_clock_find_documents(s);
+    survey_dates_find(s);
     for (size_t i = 0; i < s->node_count; i++)
         find_link_faults(s, &s->nodes[i]);
     find_policy_gaps(s);

@@ -17,7 +17,7 @@ static void put_node(const struct survey *s, size_t index, struct json *j)
     const struct survey_node *n = &s->nodes[index];
     json_open(j, NULL, '{');
     if (n->status != NULL)
-        health_report_status_json(j, &n->status->status, n->endings != NULL ? &n->endings->endings : NULL,
+        health_report_status_json(j, &n->status->status, n->endings != NULL ? &n->endings->endings : NULL, true,
                                   n->health != NULL ? &n->health->health : NULL);
 
     json_text(j, "node", n->entry->name); /* the roster's word replaces the node's own */
@@ -85,7 +85,7 @@ static void put_secrets(const struct survey *s, const char *key, struct json *j)
         json_number(j, "lacks", secret->margin < 0 ? (uint64_t)-secret->margin : 0);
         json_text(j, "reason", secret->why);
         json_flag(j, "at_risk", survey_secrets_is_at_risk(secret));
-        json_flag(j, "expired", secret->has_expired);
+        json_flag(j, "expired", secret->envelope->expires_ms <= s->now_ms);
         json_flag(j, "exposed", exposure_report_has(&exposed, BYTES_OF(e->owner), BYTES_OF(e->id)));
         json_flag(j, "large", secret->is_large);
         if (secret->is_large)

@@ -1,5 +1,6 @@
 /* survey_page: begins with the verdict and the findings, so that nobody has to scroll for them. */
 #include "orchestrator/admin/commands/status/survey_page.h"
+#include "common/documents/lifetime.h"
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/assets.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
@@ -208,7 +209,7 @@ void survey_page_write(const struct survey *s, struct buf *out)
     buf_str(out, "<section><h2>Expiries</h2>\n<table><tr><th>Document</th><th colspan=\"2\">Expires</th>"
                  "<th>Lifetime left</th></tr>\n");
     for (size_t i = 0; i < s->expiry_count; i++)
-        if (s->expiries[i].expires_ms != 0) /* missing collateral has a finding, and no date */
+        if (s->expiries[i].expires_ms != 0 && s->expiries[i].expires_ms != LIFETIME_ENDLESS) /* 0: missing collateral */
             put_expiry(s, &s->expiries[i], out);
     buf_str(out, "</table></section></div>\n</body></html>\n");
 }

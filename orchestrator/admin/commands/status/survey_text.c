@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
+#include "common/documents/lifetime.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
@@ -213,6 +214,8 @@ static void put_expiries(const struct survey *s, struct buf *out)
     buf_str(out, "\nExpiries:\n");
     for (size_t i = 0; i < s->expiry_count; i++) {
         const struct survey_expiry *e = &s->expiries[i];
+        if (e->expires_ms == LIFETIME_ENDLESS)
+            continue;
         if (i >= EXPIRIES_SHOWN && e->step == EXPIRY_FAR) {
             omitted++;
             continue;

@@ -33,7 +33,9 @@ struct arguments {
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct arguments *a = arguments;
-    const struct loader_source source = {.config = cli_config(a->config),
+    const bool is_connected = loader_is_connected(cli_config(a->config), NULL);
+    const struct loader_source source = {.mode = is_connected ? LOADER_WITH_EXPIRED : LOADER_CURRENT,
+                                         .config = cli_config(a->config),
                                          .is_offline = a->is_offline,
                                          .accepts_minority = true,
                                          .skips_bad_envelopes = true};

@@ -142,7 +142,7 @@ static int apply_next(struct signer_changes *c, struct remote *r, const struct c
     return first_rc;
 }
 
-/* ---- the yearly renewal */
+/* ---- the renewal */
 
 static bool renews_everything(const struct change *c)
 {
@@ -161,6 +161,8 @@ static bool is_proposed(const struct change_pending *pending, uint64_t now_ms)
         const struct pending_change *p = &pending->at[i];
         uint64_t created_ms = p->change->created_ms;
         if (created_ms > now_ms + CLOCK_SKEW_MS) /* a wrong clock has dated it, so nobody can sign it */
+            continue;
+        if (change_find(p->change, p->change->phase_count, DOCUMENT_ROSTER, "")->expires_ms <= now_ms)
             continue;
 
         bool is_recent = created_ms + DAY_MS > now_ms;
@@ -188,7 +190,9 @@ static int propose_renewal(struct remote *r, const struct change_pending *pendin
     if (rc == 0)
         rc = change_pending_post(r, &signatures, err);
     if (rc == 0)
-        log_warn("documents expire within 60 days; the role holders must run `enfilade change sign %s`", c->id);
+        log_warn("documents expire soon, or have a date that nobody chose; the role holders must run `enfilade change "
+                 "sign %s`",
+                 c->id);
 
     change_signatures_done(&signatures);
     change_free(c);

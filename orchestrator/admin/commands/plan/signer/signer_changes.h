@@ -1,4 +1,4 @@
-/* signer_changes: applies the changes that are complete, and proposes the yearly renewal. */
+/* signer_changes: applies the changes that are complete, and proposes the renewal. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_SIGNER_SIGNER_CHANGES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_SIGNER_SIGNER_CHANGES_H
 

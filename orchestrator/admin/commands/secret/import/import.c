@@ -5,6 +5,7 @@
 #include "orchestrator/admin/commands/secret/import/dialects.h"
 #include "orchestrator/admin/commands/secret/import/env_file.h"
 #include "orchestrator/admin/commands/secret/import/import_store.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -247,10 +248,9 @@ static int import_file(struct import_command *c, struct operands operands, struc
     im->prefix = c->prefix;
     im->entries = &c->entries;
     im->settings.is_quiet = c->options.json;
-    im->settings.is_lifetime_chosen = c->expires != NULL;
 
     TRY(read_prefix(c, operands.at[0], err));
-    TRY(cli_span(c->expires != NULL ? c->expires : PUT_LIFETIME, "expires", &im->settings.lifetime_ms, err));
+    TRY(lifetimes_parse(c->expires != NULL ? c->expires : "never", &im->settings.lifetime_ms, err));
     TRY(read_entries(c, operands.count > 1 ? operands.at[1] : "-", err));
 
     if (c->entries.commented_line > 0) /* SOPS writes values without quotes, and has no such comments */
@@ -303,7 +303,7 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct import_command, import.settings.choices.weakest, "weakest", "TEMPLATE",
                 "Only this template of the policy and the stronger ones open them (default: all)."),
     OPTION_TEXT(struct import_command, expires, "expires", "SPAN",
-                "How long the versions can be opened (default: " PUT_LIFETIME ")."),
+                "How long the versions can be opened, such as 90d (default: they never expire)."),
     NAMED_OUTAGE_ROW(struct import_command, import.settings.allows_outage),
     NAMED_ROWS(struct import_command, options),
 };

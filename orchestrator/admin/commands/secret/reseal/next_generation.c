@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/reseal/next_generation.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/recovery.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/own_removal.h"
@@ -278,6 +279,9 @@ static int seal_again(struct making *m, struct err *err)
 {
     const struct document *old = m->papers.envelope;
     uint64_t issued_ms = now_ms() / 1000 * 1000, span_ms = m->terms->span_ms;
+    if (span_ms == 0 && old->envelope.secret_name[0] != '\0' && lifetime_is_old_default(old))
+        span_ms = LIFETIME_ENDLESS; /* with a later time of issue, the date would look chosen */
+
     struct measurement_pin pins[STAGES_ALL_MAX];
     for (size_t i = 0; i < old->envelope.stage_count; i++)
         pins[i] = old->envelope.stages[i].pin;
@@ -291,7 +295,7 @@ static int seal_again(struct making *m, struct err *err)
                            .origin = has_origins(m) ? old->envelope.origin : 0,
                            .bridge_key = old->envelope.bridge_key,
                            .issued_ms = issued_ms,
-                           .expires_ms = span_ms > 0 ? issued_ms + span_ms : old->expires_ms,
+                           .expires_ms = span_ms > 0 ? lifetime_end_ms(issued_ms, span_ms) : old->expires_ms,
                            .stages = m->result->members.stages,
                            .stage_count = m->result->members.stage_count,
                            .pins = pins,

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/secret/reseal/next_generation.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/cli/json.h"
@@ -176,7 +177,7 @@ static int prepare(struct batch *b, struct err *err)
         TRY(add_override(overrides, b->drop.at[i], true, err));
 
     if (b->expires != NULL)
-        TRY(cli_span(b->expires, "expires", &b->terms.span_ms, err));
+        TRY(lifetimes_parse(b->expires, &b->terms.span_ms, err));
 
     TRY(user_key_open(b->owner_key, &b->owner, err));
     b->terms.owner = &b->owner;

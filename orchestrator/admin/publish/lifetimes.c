@@ -1,0 +1,13 @@
+/* lifetimes: reads the lifetime that a user has chosen. */
+#include "orchestrator/admin/publish/lifetimes.h"
+#include "orchestrator/cli/cli.h"
+
+int lifetimes_parse(const char *text, uint64_t *ret_ms, struct err *err)
+{
+    uint64_t ms = LIFETIME_ENDLESS;
+    if (!str_equal(text, "never"))
+        TRY(cli_span(text, "expires", &ms, err));
+
+    *ret_ms = ms == LIFETIME_OLD_NETWORK_MS || ms == LIFETIME_OLD_SECRET_MS ? ms + 1000 : ms;
+    return 0;
+}
