@@ -20,7 +20,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define IDENTITY_YEARS_MS (DAY_MS * 365 * 10)
 #define IDENTITY_BACK_MS (5ull * 60 * 1000) /* clocks differ */
 
 static int make_folder(const char *path, struct err *err)
@@ -75,7 +74,7 @@ static int self_sign(const struct tokend_config *c, void *pkey, struct buf *ret_
     uint64_t now = clock_system_now_ms();
     CLEANUP(buf_done) struct buf der;
     buf_init(&der, 8 * 1024);
-    TRY(identity_self_signed(pkey, c->node, now - IDENTITY_BACK_MS, now + IDENTITY_YEARS_MS, &der, err));
+    TRY(identity_self_signed(pkey, c->node, now - IDENTITY_BACK_MS, IDENTITY_NO_END_MS, &der, err));
 
     if (identity_cert_to_pem(buf_view(&der), ret_pem) != 0)
         return err_nomem(err);

@@ -5,7 +5,7 @@ change the network for good: they come in order, each with the versions that the
 import sys
 
 import world as worlds  # noqa: E402  (sets the path of enfilade_ref)
-from attacker import Denied, Missed, attack, denied, edited, flip, main, must, versioned
+from attacker import Denied, Missed, attack, denied, edited, flip, main, must, new_key, versioned
 from enfilade_ref import documents, envelope, note, strict, wire
 from enfilade_ref.refuse import Refused
 from enfilade_ref.th import sha256
@@ -16,8 +16,16 @@ import os
 import re
 import select
 import socket
+import socketserver
+import ssl
 import threading
 import time
+
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, load_pem_private_key
+from cryptography.x509.oid import ExtendedKeyUsageOID
+
+SERVER = "c1"
 
 
 def knows(a, node, kind, hash_):
@@ -391,6 +399,47 @@ def another_roster_node_at_its_address(a):
     finally:
         forwarder.close()
         world.localnet("start", "n1")
+
+
+def is_asked_with_certificate(a, start_s, end_s):
+    """A stand-in for the configuration server has a TLS certificate from its identity. Does a new workload ask it for the status?"""
+    world, key = a.world, new_key()
+    folder = world.net / "nodes" / SERVER
+    identity = x509.load_pem_x509_certificate((folder / "identity.pem").read_bytes()), load_pem_private_key((folder / "identity.key").read_bytes(), None)
+    leaf = a.certificate(key, issuer=identity, name=SERVER, usage=ExtendedKeyUsageOID.SERVER_AUTH, start_s=start_s, end_s=end_s)
+    pem = world.tmp / "stand-in.pem"
+    pem.write_bytes(leaf.public_bytes(Encoding.PEM) + key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(pem)
+    received = []
+
+    class Handler(socketserver.BaseRequestHandler):
+        def handle(self):
+            self.request.settimeout(worlds.LONG_S)
+            with contextlib.suppress(OSError), context.wrap_socket(self.request, server_side=True) as connection:
+                received.append(connection.recv(65536))
+
+    class Server(socketserver.ThreadingTCPServer):
+        allow_reuse_address = True
+
+    with Server((world.address(SERVER), worlds.PORT), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.05,)).start()
+        try:
+            world.enfilade("open", "unlock-db")
+        finally:
+            server.shutdown()
+    return any(b"status" in request for request in received)
+
+
+@attack("4", "NODE_CERT_DATES")
+def expired_certificate_of_a_node(a):
+    """The dates of an identity are ignored, but a TLS certificate that was copied from its node must still stop working."""
+    a.world.localnet("stop", SERVER)
+    try:
+        assert is_asked_with_certificate(a, -3600, 3600), "the stand-in is not even asked with a valid certificate"
+        must(not is_asked_with_certificate(a, -7200, -3600), "the workload trusts an expired certificate")
+    finally:
+        a.world.localnet("start", SERVER)
 
 
 # ---- a token that fails

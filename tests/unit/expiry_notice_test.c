@@ -57,7 +57,7 @@ static void each_step_is_said_once(void **state)
         see_policy(days, T0);
     }
     static const char words[] = " policy db-policy: the policy document db-policy, version 4, expires at "
-                                "2027-01-15T08:00:00Z: renew it with `enfilade document renew ";
+                                "2027-01-15T08:00:00Z: renew it with `enfilade plan --renew`, or ";
     for (int severity = '1'; severity <= '3'; severity++) {
         const char *line = strstr(story, words);
         assert_true(line != NULL && line[-1] == severity);

@@ -51,7 +51,8 @@ static void test_words(void **state)
          "nothing is released"},
         {{"policy", "db", 1, DAY},
          "enfilade document renew policy-db.note --key KEY",
-         "the policy document db, version 1, expires at 1970-01-02T00:00:00Z: renew it with `enfilade document renew "
+         "the policy document db, version 1, expires at 1970-01-02T00:00:00Z: renew it with `enfilade plan --renew`, "
+         "or at an air-gapped site with `enfilade document renew "
          "policy-db.note --key KEY`"},
         {{"root", "", 1, DAY}, "enfilade document renew root.note --key KEY", NULL},
         {{"root", "", 4, DAY}, "enfilade document renew root-4.note --key KEY", NULL},
@@ -61,7 +62,8 @@ static void test_words(void **state)
          "renew`"},
         {{"identity", "n1", 0, DAY},
          "",
-         "the identity certificate of node n1 expires at 1970-01-02T00:00:00Z: renew it on that node with `enfilade "
+         "the identity certificate of node n1 expires at 1970-01-02T00:00:00Z: workloads of earlier releases check "
+         "that date, so renew it on that node with `enfilade "
          "node rotate identity`"},
         {{"of-a-newer-node", "x", 0, DAY}, "", "the of-a-newer-node x expires at 1970-01-02T00:00:00Z"},
     };

@@ -288,7 +288,8 @@ static void an_expired_status_stops_everything(void **state)
     char *longer = network_replace(net.status_text, EXPIRY, LATER_EXPIRY);
     assert_int_equal(offer_changed(longer, "\nversion: 1\n", "\nversion: 2\n", KEY_BIT(KEY_STATUS)), 0);
     assert_int_equal(shelf_fresh(shelf, NETWORK_EXPIRES_MS, &err), ERR_EXPIRED); /* root, roster, inventory */
-    assert_string_equal(err.text, "the root document, version 1, has expired; issue a new one");
+    assert_string_equal(err.text, "the root document, version 1, has expired; issue a new one with `enfilade plan "
+                                  "--renew`, or at an air-gapped site with `enfilade document renew`");
     free(longer);
 }
 

@@ -218,6 +218,69 @@ static void expired_leaves_are_refused(void **state)
     drop_net(&n);
 }
 
+static struct party make_ca_between(const char *name, uint64_t from_ms, uint64_t until_ms)
+{
+    struct party p;
+    assert_int_equal(identity_key_new(&p.key), 0);
+    assert_int_equal(identity_self_signed(p.key, name, from_ms, until_ms, &p.cert, NULL), 0);
+    return p;
+}
+
+/* Returns the server's error for this client, whose issuer it trusts as an identity, as a device CA, or as both. */
+static int accept_under(const struct net *n, const struct party *client, const struct party *issuer,
+                        size_t anchor_count, size_t identity_count)
+{
+    const struct bytes anchors[] = {buf_view(&issuer->cert), buf_view(&issuer->cert)};
+    const struct tls_settings s = {.server = true,
+                                   .leaf_der = buf_view(&n->node.cert),
+                                   .leaf_key = n->node.key,
+                                   .anchors = anchors,
+                                   .anchor_count = anchor_count,
+                                   .identity_count = identity_count};
+    struct tls_context *c = NULL;
+    struct pair p = {.client = make_end(false, client, &n->identity)};
+    assert_int_equal(tls_context_new(&s, &c, NULL), 0);
+    assert_int_equal(tls_new(c, &p.server), 0);
+    tls_context_unref(c);
+    tls_admit_guest(p.server);
+    shake(&p);
+
+    struct tls_peer peer;
+    const int rc = p.server_err.code != 0 ? p.server_err.code : tls_peer(p.server, &peer, NULL);
+    drop_pair(&p);
+    return rc;
+}
+
+static void only_the_dates_of_an_identity_are_ignored(void **state)
+{
+    (void)state;
+    struct net n = make_net();
+    const uint64_t starts_ms[] = {now_ms() - 2 * HOUR, now_ms() + HOUR};
+    for (size_t i = 0; i < 2; i++) {
+        struct party issuer = make_ca_between("n2", starts_ms[i], starts_ms[i] + HOUR);
+        struct party valid = make_leaf(&issuer, "n2", false);
+        struct party invalid = make_leaf_between(&issuer, "n2", false, starts_ms[i], starts_ms[i] + HOUR);
+        struct tls_peer peer;
+
+        struct pair p = make_pair(&valid, &n.device_ca, &n.device, &issuer);
+        assert_int_equal(tls_peer(p.client, &peer, NULL), 0);
+        assert_true(tls_is_issued_by(p.client, buf_view(&issuer.cert)));
+        drop_pair(&p);
+        p = make_pair(&invalid, &n.device_ca, &n.device, &issuer);
+        assert_int_equal(p.client_err.code, ERR_CLOCK);
+        drop_pair(&p);
+
+        assert_int_equal(accept_under(&n, &valid, &issuer, 1, 1), 0);
+        assert_int_equal(accept_under(&n, &invalid, &issuer, 1, 1), ERR_TLS);
+        assert_int_equal(accept_under(&n, &valid, &issuer, 1, 0), ERR_TLS);
+        assert_int_equal(accept_under(&n, &valid, &issuer, 2, 1), ERR_TLS);
+        drop(&issuer);
+        drop(&valid);
+        drop(&invalid);
+    }
+    drop_net(&n);
+}
+
 static void a_clock_behind_is_told_as_such(void **state)
 {
     (void)state;
@@ -469,6 +532,7 @@ int main(void)
         cmocka_unit_test(data_goes_both_ways_and_ends_with_a_notice),
         cmocka_unit_test(an_unknown_identity_of_the_same_name_is_refused),
         cmocka_unit_test(expired_leaves_are_refused),
+        cmocka_unit_test(only_the_dates_of_an_identity_are_ignored),
         cmocka_unit_test(a_clock_behind_is_told_as_such),
         cmocka_unit_test(a_device_ca_may_be_an_intermediate),
         cmocka_unit_test(a_device_cannot_play_a_node),

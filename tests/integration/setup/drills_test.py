@@ -209,6 +209,8 @@ class Drills(unittest.TestCase):
             until(lambda: self.net.opens().out == VALUE, 30, f"the secret opens on day {self.net.ahead_s // DAY_S}")
 
     def test_a_year(self):
+        self.net.do("alice", "plan --renew --expires 425d --skip-policies --sign")
+        self.net.sign("bob")
         self.pass_days(364)
         self.assertEqual(self.pending(), [], "nobody is asked for anything in the first year")
         self.pass_days(2)

@@ -392,7 +392,8 @@ static const struct command_option options[] = {
 
 static const char description[] =
     "The service also enters owners' withdrawals into the status, merges statuses that have diverged, and proposes the "
-    "renewal of the root, roster and inventory 60 days before they expire. It needs a connected configuration, and "
+    "renewal of the root, roster and inventory 60 days before they expire, or at once if an earlier release gave them "
+    "a date by default. It needs a connected configuration, and "
     "runs until SIGTERM or SIGINT.\n"
     "\n"
     "Several hosts may run it, each with its own status key. One of them is active, and another takes over about ten "
