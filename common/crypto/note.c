@@ -181,7 +181,28 @@ struct check {
     const struct note_key *keys;
     bool *signed_;
     size_t key_count;
+    struct {
+        size_t key;
+        uint8_t signature[ED25519_SIGNATURE_LEN];
+    } verified[NOTE_SIGNATURES_MAX];
+    size_t verified_count;
 };
+
+/* Anybody can repeat the signature lines of a genuine note, so each signature is verified only once. */
+static bool is_signature_of(struct check *c, size_t key, struct bytes text, struct bytes signature)
+{
+    for (size_t i = 0; i < c->verified_count; i++)
+        if (c->verified[i].key == key && bytes_equal(signature, BYTES_OF(c->verified[i].signature)))
+            return true;
+    if (signature.len != ED25519_SIGNATURE_LEN || ed25519_verify(c->keys[key].public, text, signature) != 0)
+        return false;
+
+    if (c->verified_count < NOTE_SIGNATURES_MAX) {
+        c->verified[c->verified_count].key = key;
+        memcpy(c->verified[c->verified_count++].signature, signature.p, ED25519_SIGNATURE_LEN);
+    }
+    return true;
+}
 
 /* Keys that share name and id (one key listed twice, or a grinder's) are all tried; when there is one, one must fit. */
 static int check_line(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
@@ -196,7 +217,7 @@ static int check_line(void *arg, struct bytes text, struct bytes name, struct by
         if (memcmp(id, blob.p, KEY_ID_LEN) != 0)
             continue;
         known = true;
-        if (ed25519_verify(c->keys[i].public, text, BYTES(blob.p + KEY_ID_LEN, blob.len - KEY_ID_LEN)) == 0)
+        if (is_signature_of(c, i, text, BYTES(blob.p + KEY_ID_LEN, blob.len - KEY_ID_LEN)))
             good = c->signed_[i] = true;
     }
     if (known && !good)

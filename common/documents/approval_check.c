@@ -61,11 +61,10 @@ int approval_context_from_request(const struct shelf *shelf, const struct msg_re
         return ERR_FORMAT;
 
     struct document *chain = NULL;
-    if (document_parse(request->chain, "chain", &chain, NULL) != 0)
+    if (document_type_of(request->chain) != DOCUMENT_CHAIN ||
+        document_parse(request->chain, "chain", &chain, NULL) != 0)
         return ERR_FORMAT;
     *ret_chain = chain;
-    if (chain->type != DOCUMENT_CHAIN)
-        return ERR_FORMAT;
 
     uint8_t sid[HASH_LEN];
     shelf_load_archived(shelf, DOCUMENT_ENVELOPE, BYTES_NONE, chain->chain.envelope_hash);

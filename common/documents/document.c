@@ -1,6 +1,7 @@
 /* document: verifies a note's signatures, then parses its text; owns what it parsed. */
 #include "common/documents/document.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/documents/diagnose.h"
 #include "common/documents/objection.h"
 #include "common/documents/parts.h"
@@ -8,11 +9,14 @@
 #include "common/documents/repair_record.h"
 #include "common/documents/schema.h"
 #include "common/documents/team.h"
+#include "common/documents/team_lines.h"
 #include "common/factors/tree.h"
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define CLAIM_LINE_MAX 256u
 
 /* ---- types */
 
@@ -39,20 +43,33 @@ static int refuse_first_line(struct bytes text, struct err *err)
     return ERR_FORMAT;
 }
 
-/* The first line decides: "enfilade: TYPE/v1". */
-static int find_type(struct bytes text, enum document_type *ret, struct err *err)
+/* The first line decides: "enfilade: TYPE/v1". Returns TYPE, or nothing if the line has another form. */
+static struct bytes type_name_of(struct bytes text)
 {
-    static const char head[] = "enfilade: ", tail[] = "/v1";
+    static const char tail[] = "/v1";
+    const size_t t = strlen(tail);
     struct cursor c = {text};
     struct bytes line;
-    size_t h = sizeof(head) - 1, t = sizeof(tail) - 1;
-    if (cursor_line(&c, &line) != 0 || line.len <= h + t || memcmp(line.p, head, h) != 0 ||
+    if (cursor_line(&c, &line) != 0 || !bytes_take_prefix(&line, "enfilade: ") || line.len <= t ||
         memcmp(line.p + line.len - t, tail, t) != 0)
+        return BYTES_NONE;
+    return BYTES(line.p, line.len - t);
+}
+
+enum document_type document_type_of(struct bytes text)
+{
+    return document_type_from(type_name_of(text));
+}
+
+static int find_type(struct bytes text, enum document_type *ret, struct err *err)
+{
+    const struct bytes name = type_name_of(text);
+    if (name.len == 0)
         return refuse_first_line(text, err);
-    enum document_type type = document_type_from(BYTES(line.p + h, line.len - h - t));
+    enum document_type type = document_type_from(name);
     if (type == DOCUMENT_NONE)
         return err_set(err, ERR_FORMAT, "line 1: enfilade: '%.*s' is not a type of document",
-                       (int)(line.len - h - t > 40 ? 40 : line.len - h - t), (const char *)line.p + h);
+                       (int)(name.len > 40 ? 40 : name.len), (const char *)name.p);
     if (type == DOCUMENT_APPROVAL)
         return err_set(err, ERR_VERSION, "line 1: approvals are created and submitted with `enfilade approve`");
     *ret = type;
@@ -196,15 +213,22 @@ int document_check_role(struct bytes note, const struct root *root, enum role ro
     return 0;
 }
 
-static int check_policy(struct document *d, struct document_trust trust, struct err *err)
+/* A note that is being opened. */
+struct opening {
+    struct bytes note, text;
+    struct document_trust trust;
+    struct note_key signer; /* of an envelope or a record, once its signature is verified */
+};
+
+static int check_policy(struct document *d, const struct opening *o, struct err *err)
 {
-    TRY(policy_owners_verify(d, trust.root, err));
-    return objection_read(d, trust.root, err);
+    TRY(policy_owners_verify(d, o->trust.root, err));
+    return objection_read(d, o->trust.root, err);
 }
 
-static int check_root(struct document *d, struct document_trust trust, struct err *err)
+static int check_root(struct document *d, const struct opening *o, struct err *err)
 {
-    (void)trust;
+    (void)o;
     TRY(document_check_role(d->note, &d->root, ROLE_ROOT, err));
 
     /* Anybody can alter a grant outside the text. The others are verified when they are used. */
@@ -219,11 +243,19 @@ static int check_root(struct document *d, struct document_trust trust, struct er
 }
 
 /* The root role signs the list too, but its keys may have been replaced since. */
-static int check_removal(struct document *d, struct document_trust trust, struct err *err)
+static int verify_removal(struct opening *o, struct err *err)
 {
-    if (!team_names_list(trust.root, d->hash))
+    uint8_t hash[HASH_LEN];
+    sha256(o->text, hash);
+    if (!team_names_list(o->trust.root, hash))
         return err_set(err, ERR_DOCUMENTS, "the root does not name this removal; provide the newest root first");
     return 0;
+}
+
+static int refuse_member(const struct signed_by *by, struct err *err)
+{
+    return err_set(err, ERR_DOCUMENTS, "signed by %s, whom the root does not list as a %s of this secret", by->key.name,
+                   team_role_name(by->role));
 }
 
 /* The name is checked too, because the audit shows it. */
@@ -232,51 +264,84 @@ static int check_member(const struct document *d, const struct document *root, s
     const struct team_signature s = team_signature_of(d);
     const struct team_line *grant = team_find_grant(root, s.team, s.name, s.key, s.role);
     if (grant == NULL)
-        return err_set(err, ERR_DOCUMENTS, "signed by %s, whom the root does not list as a %s of this secret",
-                       d->signed_by.key.name, team_role_name(s.role));
+        return refuse_member(&d->signed_by, err);
     if (strcmp(grant->key.name, d->signed_by.key.name) != 0)
         return err_set(err, ERR_SIGNATURE, "signed by %s under another name", grant->key.name);
     return 0;
 }
 
-static int check_envelope_of_member(struct document *d, struct document_trust trust, struct err *err)
+static int find_signed_by(const struct opening *o, struct signed_by *ret, struct err *err)
+{
+    if (team_lines_find_signed_by(o->text, ret) != 0)
+        return err_set(err, ERR_FORMAT, "signed-by: must be one line with a role and a key");
+    return 0;
+}
+
+static bool is_in_a_team(const struct document *root, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    for (size_t i = 0; root != NULL && i < root->root.team_line_count; i++)
+        if (memcmp(root->root.team_lines[i].key.public, key, ED25519_PUBLIC_LEN) == 0)
+            return true;
+    return false;
+}
+
+/* The envelope itself names this key, so its signature proves nothing unless the root knows the key. */
+static int find_member(struct opening *o, const struct signed_by *by, struct err *err)
 {
     size_t count = 0;
-    if (policy_owners_find(trust.policy, d->envelope.owner) == NULL)
-        return err_set(err, ERR_SIGNATURE, "policy %s does not list its owner", trust.policy->name);
-    TRY(count_signers(d->note, &d->signed_by.key, 1, NULL, &count, err));
+    TRY(count_signers(o->note, &by->key, 1, NULL, &count, err));
     if (count != 1)
-        return err_set(err, ERR_SIGNATURE, "not signed by %s, whom it names", d->signed_by.key.name);
+        return err_set(err, ERR_SIGNATURE, "not signed by %s, whom it names", by->key.name);
+    if (!is_in_a_team(o->trust.root, by->key.public))
+        return refuse_member(by, err);
 
-    TRY(check_member(d, trust.root, err));
-    return set_signer(d, d->signed_by.key.name, err);
+    o->signer = by->key;
+    return 0;
 }
 
 /* Exactly one owner: who it is goes into every derivation, so two would make it a matter of order. */
-static int check_envelope(struct document *d, struct document_trust trust, struct err *err)
+static int find_owner(struct opening *o, struct err *err)
 {
-    const struct policy *p = &trust.policy->policy;
-    if (strcmp(d->envelope.policy_name, trust.policy->name) != 0)
-        return err_set(err, ERR_SIGNATURE, "names policy %s, so policy %s cannot verify it", d->envelope.policy_name,
-                       trust.policy->name);
-    if (d->signed_by.role != TEAM_FIRST_KEY)
-        return check_envelope_of_member(d, trust, err);
+    const struct policy *p = &o->trust.policy->policy;
     bool *signed_ = calloc(p->owner_count + 1, sizeof(*signed_));
     size_t count = 0;
     if (signed_ == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    int rc = count_signers(d->note, p->owners, p->owner_count, signed_, &count, err);
+
+    int rc = count_signers(o->note, p->owners, p->owner_count, signed_, &count, err);
     if (rc == 0 && count != 1)
         rc = err_set(err, ERR_SIGNATURE, "signed by %zu owners that policy %s lists, must be exactly one", count,
                      p->name);
     for (size_t i = 0; rc == 0 && i < p->owner_count; i++)
-        if (signed_[i] && memcmp(d->envelope.owner, p->owners[i].public, ED25519_PUBLIC_LEN) != 0)
-            rc = err_set(err, ERR_SIGNATURE, "signed by %s, which is not the owner that it names", p->owners[i].name);
-    for (size_t i = 0; rc == 0 && i < p->owner_count; i++)
         if (signed_[i])
-            rc = set_signer(d, p->owners[i].name, err);
+            o->signer = p->owners[i];
     free(signed_);
     return rc;
+}
+
+static int verify_envelope(struct opening *o, struct err *err)
+{
+    struct signed_by by;
+    TRY(find_signed_by(o, &by, err));
+    return by.role == TEAM_FIRST_KEY ? find_owner(o, err) : find_member(o, &by, err);
+}
+
+/* Checks that the key which has signed the envelope may sign for this secret. */
+static int check_envelope(struct document *d, const struct opening *o, struct err *err)
+{
+    const struct document *policy = o->trust.policy;
+    if (strcmp(d->envelope.policy_name, policy->name) != 0)
+        return err_set(err, ERR_SIGNATURE, "names policy %s, so policy %s cannot verify it", d->envelope.policy_name,
+                       policy->name);
+
+    if (d->signed_by.role != TEAM_FIRST_KEY) {
+        if (policy_owners_find(policy, d->envelope.owner) == NULL)
+            return err_set(err, ERR_SIGNATURE, "policy %s does not list its owner", policy->name);
+        TRY(check_member(d, o->trust.root, err));
+    } else if (memcmp(d->envelope.owner, o->signer.public, ED25519_PUBLIC_LEN) != 0) {
+        return err_set(err, ERR_SIGNATURE, "signed by %s, which is not the owner that it names", o->signer.name);
+    }
+    return set_signer(d, o->signer.name, err);
 }
 
 static int check_record_signer(const struct document *record, const struct document *root, struct err *err)
@@ -291,39 +356,66 @@ static int check_record_signer(const struct document *record, const struct docum
     return 0;
 }
 
-static int check_record(struct document *record, struct document_trust trust, struct err *err)
+static int find_record_key(const struct opening *o, uint8_t ret[ED25519_PUBLIC_LEN], struct err *err)
 {
-    struct note_key owner;
-    struct bytes text;
-    bool has_signed = false;
-    if (note_key_make(OWNER_RECORD_KEY_NAME, team_signature_of(record).key, &owner) != 0)
+    struct signed_by by;
+    TRY(find_signed_by(o, &by, err));
+    if (by.role != TEAM_FIRST_KEY) {
+        memcpy(ret, by.key.public, ED25519_PUBLIC_LEN);
+        return 0;
+    }
+
+    char hex[2 * ED25519_PUBLIC_LEN + 1];
+    TRY(yaml_claims(o->text, &(struct yaml_claim){"owner", hex, sizeof(hex)}, 1, err));
+    if (hex_decode(bytes_str(hex), ret, ED25519_PUBLIC_LEN) != 0)
         return err_set(err, ERR_FORMAT, "owner: this is not a public key");
-    TRY(note_verify(record->note, &owner, 1, &has_signed, &text, err));
-    if (!has_signed)
-        return err_set(err, ERR_SIGNATURE, "the record is not signed by the secret's owner");
-    TRY(check_record_signer(record, trust.root, err));
-    record->record.is_approved =
-        trust.root != NULL && document_check_role(record->note, &trust.root->root, ROLE_POLICY, NULL) == 0;
-    if (record->note.len > OWNER_RECORD_APPROVED_MAX)
-        return err_set(err, ERR_TOO_LONG, "a record has at most %u bytes", OWNER_RECORD_APPROVED_MAX);
     return 0;
 }
 
-/* What is checked besides the threshold of the type's role. `after` gets the parsed document. */
+/* A record names its own signer. Whether a node knows that owner depends on its store (record_admission.h). */
+static int verify_record(struct opening *o, struct err *err)
+{
+    if (o->note.len > OWNER_RECORD_APPROVED_MAX)
+        return err_set(err, ERR_TOO_LONG, "a record has at most %u bytes", OWNER_RECORD_APPROVED_MAX);
+
+    uint8_t key[ED25519_PUBLIC_LEN];
+    size_t count = 0;
+    TRY(find_record_key(o, key, err));
+    TRY(note_key_make(OWNER_RECORD_KEY_NAME, key, &o->signer));
+    TRY(count_signers(o->note, &o->signer, 1, NULL, &count, err));
+    if (count != 1)
+        return err_set(err, ERR_SIGNATURE, "the record is not signed by the secret's owner");
+    return 0;
+}
+
+static int check_record(struct document *record, const struct opening *o, struct err *err)
+{
+    const struct document *root = o->trust.root;
+    if (memcmp(team_signature_of(record).key, o->signer.public, ED25519_PUBLIC_LEN) != 0)
+        return err_set(err, ERR_SIGNATURE, "the record names another signer than the one that was verified");
+
+    TRY(check_record_signer(record, root, err));
+    record->record.is_approved = root != NULL && document_check_role(record->note, &root->root, ROLE_POLICY, NULL) == 0;
+    return 0;
+}
+
+/* What is checked besides the threshold of the type's role: `before` the text is parsed, and `after`. */
 static const struct rule {
     bool needs_policy;
-    int (*after)(struct document *d, struct document_trust trust, struct err *err);
+    int (*before)(struct opening *o, struct err *err);
+    int (*after)(struct document *d, const struct opening *o, struct err *err);
 } rules[] = {
     [DOCUMENT_ROOT] = {.after = check_root},
     [DOCUMENT_POLICY] = {.after = check_policy},
-    [DOCUMENT_ENVELOPE] = {.needs_policy = true, .after = check_envelope},
-    [DOCUMENT_RECORD] = {.after = check_record},
-    [DOCUMENT_REMOVAL] = {.after = check_removal},
+    [DOCUMENT_ENVELOPE] = {.needs_policy = true, .before = verify_envelope, .after = check_envelope},
+    [DOCUMENT_RECORD] = {.before = verify_record, .after = check_record},
+    [DOCUMENT_REMOVAL] = {.before = verify_removal},
 };
 ASSERT_ROW_FOR_EACH_TYPE(rules);
 
-static int check_before(struct bytes note, enum document_type type, struct document_trust trust, struct err *err)
+static int check_before(struct opening *o, enum document_type type, struct err *err)
 {
+    const struct document_trust trust = o->trust;
     const struct rule *rule = &rules[type];
     const enum role role = document_type_info(type)->role;
     const bool needs_root = role != ROLE_COUNT && type != DOCUMENT_ROOT; /* the first root is pinned by its hash */
@@ -333,8 +425,8 @@ static int check_before(struct bytes note, enum document_type type, struct docum
     if (rule->needs_policy && (trust.policy == NULL || trust.policy->type != DOCUMENT_POLICY))
         return err_set(err, ERR_SIGNATURE, "there is no policy document with which to verify the envelope");
     if (role != ROLE_COUNT && trust.root != NULL)
-        return document_check_role(note, &trust.root->root, role, err);
-    return 0;
+        return document_check_role(o->note, &trust.root->root, role, err);
+    return rule->before != NULL ? rule->before(o, err) : 0;
 }
 
 /* All documents that judge one another belong to one network. */
@@ -349,19 +441,21 @@ static int check_network(const struct document *d, struct document_trust trust, 
 static int open_signed(struct bytes note, enum document_type type, struct document_trust trust, bool skips_certificates,
                        const char *source, struct document **ret, struct err *err)
 {
-    struct bytes text;
+    struct opening o = {.note = note, .trust = trust};
     struct document *d = NULL;
-    int rc = note_text(note, &text, err);
+    int rc = note_text(note, &o.text, err);
     if (rc == 0)
-        rc = schema_check_text(text, type, err);
+        rc = schema_check_text(o.text, type, err);
+    if (rc == 0 && mutant("SIGNATURE_FIRST") && parse(note, o.text, false, source, &d, NULL) == 0)
+        document_unref(d);
     if (rc == 0)
-        rc = check_before(note, type, trust, err);
+        rc = check_before(&o, type, err);
     if (rc != 0)
         return err_wrap(err, rc, "%s", source);
-    TRY(parse(note, text, skips_certificates, source, &d, err));
+    TRY(parse(note, o.text, skips_certificates, source, &d, err));
     rc = check_network(d, trust, err);
     if (rc == 0 && rules[type].after != NULL)
-        rc = rules[type].after(d, trust, err);
+        rc = rules[type].after(d, &o, err);
     if (rc == 0)
         *ret = d;
     else {
@@ -426,7 +520,30 @@ static int claim_number(const char *text, uint64_t *ret, struct err *err)
     return text_u64(text, "version", 1, UINT64_MAX, ret, err);
 }
 
-int document_peek(struct bytes note, struct document_claim *ret, struct err *err)
+/* Returns the first short line that begins with this key, or nothing. */
+static struct bytes find_line(struct bytes text, const char *key)
+{
+    char start[YAML_KEYS_MAX];
+    const size_t start_len = (size_t)snprintf(start, sizeof(start), "\n%s:", key);
+    const uint8_t *found = memmem(text.p, text.len, start, start_len);
+    if (found == NULL)
+        return BYTES_NONE;
+
+    struct cursor c = {BYTES(found + 1, text.len - (size_t)(found + 1 - text.p))};
+    struct bytes line;
+    return cursor_line(&c, &line) == 0 && line.len <= CLAIM_LINE_MAX ? BYTES(line.p, line.len + 1) : BYTES_NONE;
+}
+
+static int claims_from_lines(struct bytes text, const struct yaml_claim *claims, size_t count, struct err *err)
+{
+    CLEANUP(buf_done) struct buf lines;
+    buf_init(&lines, count * (CLAIM_LINE_MAX + 1));
+    for (size_t i = 0; i < count; i++)
+        buf_put(&lines, find_line(text, claims[i].key));
+    return buf_ok(&lines) ? yaml_claims(buf_view(&lines), claims, count, err) : err_nomem(err);
+}
+
+static int peek(struct bytes note, bool by_lines, struct document_claim *ret, struct err *err)
 {
     struct document_claim c = {.type = DOCUMENT_NONE};
     struct bytes text = note;
@@ -447,7 +564,7 @@ int document_peek(struct bytes note, struct document_claim *ret, struct err *err
         claims[n++] = (struct yaml_claim){version_key, version, sizeof(version)};
     if (c.type == DOCUMENT_ENVELOPE)
         claims[n++] = (struct yaml_claim){"policy", c.policy, sizeof(c.policy)};
-    TRY(yaml_claims(text, claims, n, err));
+    TRY(by_lines ? claims_from_lines(text, claims, n, err) : yaml_claims(text, claims, n, err));
     TRY(text_name(c.network, "network", err));
     if (name_key != NULL)
         TRY(text_name(id, name_key, err));
@@ -456,7 +573,18 @@ int document_peek(struct bytes note, struct document_claim *ret, struct err *err
     if (version_key != NULL)
         TRY(claim_number(version, &c.version, err));
     memcpy(c.name, id, sizeof(c.name));
-    c.has_repairs = c.type == DOCUMENT_ENVELOPE && repair_record_is_in_note(note);
+    c.has_repairs =
+        c.type == DOCUMENT_ENVELOPE && repair_record_is_in_note(BYTES(note.p + text.len, note.len - text.len));
     *ret = c;
     return 0;
+}
+
+int document_peek(struct bytes note, struct document_claim *ret, struct err *err)
+{
+    return peek(note, false, ret, err);
+}
+
+int document_peek_lines(struct bytes note, struct document_claim *ret, struct err *err)
+{
+    return peek(note, true, ret, err);
 }

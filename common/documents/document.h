@@ -51,6 +51,11 @@ struct document_claim {
     bool has_repairs; /* an envelope's note has repair records */
 };
 MUST_CHECK int document_peek(struct bytes note, struct document_claim *ret, struct err *err);
+/* The same, but the YAML parser sees only the few lines that begin with those keys. It fails for a text that quotes
+ * such a key, or has its value on the next line, which no program writes. */
+MUST_CHECK int document_peek_lines(struct bytes note, struct document_claim *ret, struct err *err);
+/* The type that the first line of a text or note names, or DOCUMENT_NONE. */
+enum document_type document_type_of(struct bytes text);
 /* Parse a text without any verification (a signer's check before it signs; document show). */
 MUST_CHECK int document_parse(struct bytes text, const char *source, struct document **ret, struct err *err);
 /* The same for a whole note. It reads an envelope's repair records too, and verifies none of their proofs. */

@@ -114,16 +114,18 @@ int issuer_keys_open(struct bytes note, struct issuer_keys *ret, struct err *err
     struct cursor c;
     TRY(note_text(note, &c.left, err));
     TRY(take_head(&c, &k, err));
+
+    bool is_signed = false;
+    struct bytes text;
+    TRY(note_verify(note, &k.signer, 1, &is_signed, &text, err));
+    if (!is_signed)
+        return err_set(err, ERR_SIGNATURE, "%s has not signed these issuer keys", k.signer.name);
+
     do {
         if (k.count == ISSUER_KEYS_MAX)
             return err_set(err, ERR_TOO_LONG, "more than %u keys", ISSUER_KEYS_MAX);
         TRY(take_key(&c, &k.keys[k.count++], err));
     } while (c.left.len > 0);
-
-    bool is_signed = false;
-    TRY(note_verify(note, &k.signer, 1, &is_signed, &c.left, err));
-    if (!is_signed)
-        return err_set(err, ERR_SIGNATURE, "%s has not signed these issuer keys", k.signer.name);
 
     *ret = k;
     return 0;
