@@ -2,6 +2,7 @@
 #include "common/admission/appraise.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "common/factors/own_secrets.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -99,6 +100,29 @@ int appraise(const struct factor *tree, const struct appraise_facts *facts, stru
     TRY(walk_tree(tree, &with_tree, ret, &code, 0));
 
     ret->code = code != 0 && fails_only_for_secret(tree, ret) ? ERR_POLICY : code;
+    return 0;
+}
+
+static bool reads_evidence(const struct factor *leaf)
+{
+    const struct own_secrets_terms *own = own_secrets_of(leaf);
+    return evidence_asked(leaf) != NULL || (own != NULL && own->token != NULL);
+}
+
+int appraise_before_evidence(const struct factor *tree, const struct appraise_facts *facts,
+                             struct appraise_verdict *ret)
+{
+    struct appraise_facts assumed = *facts;
+    assumed.assumes_evidence = true;
+    assumed.all_approve = true;
+    TRY(appraise(tree, &assumed, ret));
+
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    const size_t count = factors_leaves(tree, leaves);
+    ret->count = 0;
+    for (size_t i = 0; i < count; i++)
+        if (!ret->leaf[i].met || !reads_evidence(leaves[i]))
+            ret->leaf[ret->count++] = ret->leaf[i];
     return 0;
 }
 

@@ -27,6 +27,11 @@ struct appraise_verdict {
 
 /* ERR_FULL when the tree has more leaves than APPRAISE_LEAVES_MAX (documents refuse such a policy too). */
 MUST_CHECK int appraise(const struct factor *tree, const struct appraise_facts *facts, struct appraise_verdict *ret);
+/* Evaluates the tree before any evidence is verified, as if the caller had the best evidence and all approvals. A tree
+ * has no negation, so a caller that fails here fails with any evidence. The verdict omits the factors that were assumed
+ * to be met, and its code 0 means only that the evidence is worth verifying. */
+MUST_CHECK int appraise_before_evidence(const struct factor *tree, const struct appraise_facts *facts,
+                                        struct appraise_verdict *ret);
 /* The names of the leaves, in the policy's order: what a Challenge asks. */
 MUST_CHECK int appraise_names(const struct factor *tree, char (*ret_names)[APPRAISE_NAME_MAX], size_t max,
                               size_t *ret_count);

@@ -21,9 +21,21 @@ static int explain_failure(const struct reference *want, int code, const char *w
     return code;
 }
 
+static bool has_enrolled_key(const struct device *d)
+{
+    return d != NULL && !bytes_is_zero(BYTES_OF(d->ak_hash));
+}
+
+static int refuse_key(struct explanation *ret)
+{
+    explanation_expected(ret, "the attestation key that the inventory lists for this workload");
+    explanation_actual(ret, "another attestation key, or the workload is not enrolled with one");
+    return ERR_DEVICE;
+}
+
 static bool is_enrolled_key(const struct claims *c, const struct device *d)
 {
-    if (d == NULL || bytes_is_zero(BYTES_OF(d->ak_hash)))
+    if (!has_enrolled_key(d))
         return false;
     return hash_equal(d->ak_hash, c->key_hash) || mutant("TUPLE");
 }
@@ -105,11 +117,8 @@ static int evaluate_piece(const struct reference *want, const struct appraise_ev
 
     /* Anybody can create an attestation key. Unless the policy names roots that certify such keys, the inventory must
      * list it for this device. */
-    if (overrides.enrolled && !is_enrolled_key(&e->claims, d)) {
-        explanation_expected(ret, "the attestation key that the inventory lists for this workload");
-        explanation_actual(ret, "another attestation key, or the workload is not enrolled with one");
-        return ERR_DEVICE;
-    }
+    if (overrides.enrolled && !is_enrolled_key(&e->claims, d))
+        return refuse_key(ret);
 
     /* Without this check, a device could pass with genuine evidence that it has obtained from another machine. */
     if (is_of_another_chip(e, facts))
@@ -153,6 +162,9 @@ static bool is_new_device(const struct appraise_evidence *all, size_t last, uint
 static int evaluate_evidence(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct reference *want = terms;
+    if (facts->assumes_evidence && want->known != NULL)
+        return reference_needs_enrolment(want) && !has_enrolled_key(facts->device) ? refuse_key(ret) : 0;
+
     uint64_t met = 0, count = 0, need = reference_devices(want);
     int code = explain_failure(want, ERR_EVIDENCE, need > 1 ? "no more" : "none", ret);
     if (want->known != NULL) {

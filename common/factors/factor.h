@@ -46,6 +46,8 @@ struct appraise_facts {
     const name_text *approvers; /* the people whose approval of this session is verified */
     size_t approver_count;
     bool all_approve; /* assume that all people approve, to find out whether asking them can help */
+    /* There is no evidence yet. A factor that reads evidence must count as met if any evidence could meet it. */
+    bool assumes_evidence;
 };
 
 /* What every caller that meets a factor must have. Lint and the admission of guests rely on it. */

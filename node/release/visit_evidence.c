@@ -129,30 +129,58 @@ static void keep_subjects(struct visit *v, const struct evidence_set *p)
     }
 }
 
-static int evaluate_factors(struct visit *v, const struct appraise_evidence *evidence, size_t evidence_count)
+/* What is known about the caller without its evidence. `facts` points to the other members. */
+struct caller_facts {
+    struct appraise_facts facts;
+    struct build_facts builds;
+    struct vouchers vouchers;
+    const char *names[CHAIN_ENVELOPES_MAX];
+};
+
+static void collect_facts(const struct visit *v, struct caller_facts *c)
 {
     const struct voucher_check check = {v->node->config->network, v->device, &v->stage->factors, v->status, v->now_ms};
-    const struct build_facts builds = collateral_builds_facts(v->stock, v->status, v->attest->pcr_signatures);
-    struct vouchers vouchers;
-    vouchers_verify(&check, v->attest->vouchers, &vouchers);
-
-    const char *names[CHAIN_ENVELOPES_MAX];
+    vouchers_verify(&check, v->attest->vouchers, &c->vouchers);
+    c->builds = collateral_builds_facts(v->stock, v->status, v->attest->pcr_signatures);
     for (size_t i = 0; i < v->secret_count; i++)
-        names[i] = v->envelopes[i]->envelope.secret_name;
+        c->names[i] = v->envelopes[i]->envelope.secret_name;
 
-    struct appraise_facts f = {.device = v->device,
-                               .device_key = v->peer.key_hash,
-                               .device_ca = v->peer.is_guest || v->peer.is_only_listed ? NULL : v->peer.issuer_hash,
-                               .spiffe_id = spiffe_id_of(v->peer.uri),
-                               .compares_any_chip = v->status->status.level >= LEVEL_DEVICES,
-                               .vouchers = &vouchers,
-                               .secret_names = names,
-                               .secret_count = v->secret_count,
-                               .now_ms = v->now_ms,
-                               .evidence = evidence,
-                               .builds = &builds,
-                               .evidence_count = evidence_count};
-    memcpy(f.address, v->peer.address, sizeof(f.address));
+    c->facts =
+        (struct appraise_facts){.device = v->device,
+                                .device_key = v->peer.key_hash,
+                                .device_ca = v->peer.is_guest || v->peer.is_only_listed ? NULL : v->peer.issuer_hash,
+                                .spiffe_id = spiffe_id_of(v->peer.uri),
+                                .compares_any_chip = v->status->status.level >= LEVEL_DEVICES,
+                                .vouchers = &c->vouchers,
+                                .secret_names = c->names,
+                                .secret_count = v->secret_count,
+                                .now_ms = v->now_ms,
+                                .builds = &c->builds};
+    memcpy(c->facts.address, v->peer.address, sizeof(c->facts.address));
+}
+
+/* Keeps a caller who could not pass with any evidence away from the verifiers. Passing this check grants nothing. */
+static int refuse_before_evidence(struct visit *v, const struct appraise_facts *facts)
+{
+    if (v->attest->evidence.count == 0 || mutant("EARLY_REFUSAL"))
+        return 0;
+    if (appraise_before_evidence(&v->stage->factors, facts, v->verdict) != 0)
+        return err_set(&v->err, ERR_POLICY, "the policy's factors cannot be evaluated");
+
+    if (v->verdict->code == 0) {
+        *v->verdict = (struct appraise_verdict){.code = ERR_POLICY};
+        return 0;
+    }
+
+    v->is_evidence_unexamined = true;
+    return err_set(&v->err, v->verdict->code, "stage %s: %s; the evidence was not examined", v->stage->name,
+                   refusal_text(v->verdict, facts));
+}
+
+static int evaluate_factors(struct visit *v, struct appraise_facts f, const struct evidence_set *evidence)
+{
+    f.evidence = evidence->at;
+    f.evidence_count = evidence->count;
 
     bool needs_approvals = approvals_in(&v->stage->factors) != NULL;
     int rc = appraise(&v->stage->factors, &f, v->verdict);
@@ -197,6 +225,10 @@ int visit_evidence_verify(struct visit *v)
     if (a->evidence.count > APPRAISE_EVIDENCE_MAX)
         return err_set(&v->err, ERR_EVIDENCE, "more than %d pieces of evidence", APPRAISE_EVIDENCE_MAX);
 
+    struct caller_facts caller;
+    collect_facts(v, &caller);
+    TRY(refuse_before_evidence(v, &caller.facts));
+
     evidence_set_verify(&p, a->evidence.at, a->evidence.count);
     keep_subjects(v, &p);
     int rc = visit_secret_keep_evidence(v, p.at, p.count);
@@ -207,7 +239,7 @@ int visit_evidence_verify(struct visit *v)
                            p.at, p.count);
 
     if (rc == 0)
-        rc = evaluate_factors(v, p.at, p.count);
+        rc = evaluate_factors(v, caller.facts, &p);
     evidence_set_done(&p);
     return rc;
 }

@@ -88,8 +88,9 @@ struct visit {
         struct msg_document_version named[BUILDS_USED_MAX]; /* views of `used`, for the entry */
     } * builds;                                             /* owned; NULL unless signers admitted the workload */
 
-    struct buf subjects;     /* of its verified tokens */
-    bool has_unknown_signer; /* no trusted key has signed one of its tokens */
+    struct buf subjects;         /* of its verified tokens */
+    bool has_unknown_signer;     /* no trusted key has signed one of its tokens */
+    bool is_evidence_unexamined; /* it was refused because no evidence could have helped */
     struct evidence_summary summary;
 
     struct queue_ticket ticket;

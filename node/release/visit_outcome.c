@@ -146,8 +146,9 @@ void visit_outcome_note_denial(const struct visit *v)
     if (v->policy == NULL || !is_lasting(v->err.code))
         return;
 
+    /* A guest whose token was not examined has no identity either, but its cause is known. */
     const struct refusal_party p = party_of(v);
-    if (p.identity.len == 0) {
+    if (p.identity.len == 0 && !v->is_evidence_unexamined) {
         if (v->suspected_leaves != 0)
             note_issuer_hints(v, p);
         else if (v->has_unknown_signer)

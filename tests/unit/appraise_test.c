@@ -217,13 +217,63 @@ static void empty_trees_are_never_met(void **state)
     assert_int_equal(appraise(&unknown, &x, &v), ERR_POLICY);
 }
 
+#define QUOTE "{evidence: {format: tpm2, " PCR(14) "}}"
+#define HERE "{network: {cidrs: [10.0.0.0/8]}}"
+#define ELSEWHERE "{network: {cidrs: [11.0.0.0/8]}}"
+
+/* With good evidence, both checks must give the same code. */
+static void the_early_check_refuses_only_who_cannot_pass(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *tree;
+        int code;
+        size_t shown; /* factors in the early verdict */
+    } rows[] = {
+        {"all: [" QUOTE ", " HERE "]", 0, 1},
+        {"all: [" QUOTE ", " ELSEWHERE "]", ERR_NETWORK, 1},
+        {"any: [" QUOTE ", " ELSEWHERE "]", 0, 1},
+        {"any: [{all: [" QUOTE ", " ELSEWHERE "]}, {all: [" QUOTE ", " HERE "]}]", 0, 2},
+        {"at_least: {count: 2, of: [" QUOTE ", " ELSEWHERE ", " HERE "]}", 0, 2},
+        {"at_least: {count: 2, of: [" QUOTE ", " ELSEWHERE ", " ELSEWHERE "]}", ERR_NETWORK, 2},
+        {"all: [" QUOTE ", {own_secrets: {prefix: shop/}}]", 0, 1},
+        {"all: [" QUOTE ", {own_secrets: {prefix: pay/}}]", ERR_POLICY, 1},
+    };
+
+    const struct appraise_evidence e = good_evidence();
+    struct appraise_facts without = facts(NULL, 0), with = facts(&e, 1);
+    without.secret_names = with.secret_names = (const char *const[]){"shop/web-1/db", "shop/web-1/api"};
+    without.secret_count = with.secret_count = 2;
+
+    struct appraise_verdict v;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        const struct factor tree = factor_of(rows[i].tree);
+        assert_int_equal(appraise_before_evidence(&tree, &without, &v), 0);
+        assert_int_equal(v.code, rows[i].code);
+        assert_int_equal(v.count, rows[i].shown);
+        assert_int_equal(judge(&tree, &with), rows[i].code);
+    }
+
+    /* No quote can have the enrolled key of a workload that has none. */
+    const struct factor quote = asks_pcr14();
+    without.device = with.device = &(struct device){.id = "web-2"};
+    assert_int_equal(appraise_before_evidence(&quote, &without, &v), 0);
+    assert_int_equal(v.code, ERR_DEVICE);
+    assert_int_equal(judge(&quote, &with), ERR_DEVICE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(evidence_must_match),       cmocka_unit_test(registers_of_every_branch_are_asked_for),
-        cmocka_unit_test(device_must_be_enrolled),   cmocka_unit_test(network_must_contain),
-        cmocka_unit_test(time_must_be_inside),       cmocka_unit_test(trees_combine),
-        cmocka_unit_test(empty_trees_are_never_met), cmocka_unit_test(networks_are_named_with_their_prefix),
+        cmocka_unit_test(evidence_must_match),
+        cmocka_unit_test(registers_of_every_branch_are_asked_for),
+        cmocka_unit_test(device_must_be_enrolled),
+        cmocka_unit_test(network_must_contain),
+        cmocka_unit_test(time_must_be_inside),
+        cmocka_unit_test(trees_combine),
+        cmocka_unit_test(the_early_check_refuses_only_who_cannot_pass),
+        cmocka_unit_test(empty_trees_are_never_met),
+        cmocka_unit_test(networks_are_named_with_their_prefix),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
