@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/base/minmax.h"
+#include "common/base/mutant.h"
 #include "common/net/address.h"
 #include "node/replication/inside.h"
 #include <stdio.h>
@@ -120,12 +121,13 @@ static int start_carrier(struct mesh *m, const struct carrier_identity *me, stru
     return 0;
 }
 
-/* Renews the carrier only if the certificate or the anchors have changed, because that replaces all connections. */
+/* Renews the carrier only if the certificate, the anchors or the versions of TLS have changed. */
 static int use_identity(struct mesh *m, const struct carrier_identity *me, struct carrier_anchors anchors,
                         struct err *err)
 {
     uint8_t hash[2][HASH_LEN];
     sha256(me->der, hash[0]);
+    hash[0][0] ^= me->also_1_2;
     for (size_t i = 0; i < anchors.count; i++) {
         sha256(anchors.der[i], hash[1]);
         sha256(BYTES(hash, sizeof(hash)), hash[0]);
@@ -139,10 +141,16 @@ static int use_identity(struct mesh *m, const struct carrier_identity *me, struc
     return 0;
 }
 
+/* Only release 0.1 needs TLS 1.2, and it cannot be part of a network above level 1. */
+static bool needs_1_2(const struct mesh *m)
+{
+    return shelf_level(m->node->shelf) == LEVEL_FIRST || mutant("REPLICATION_TLS12");
+}
+
 static int set_identity(struct mesh *m, struct err *err)
 {
     const struct roster *r = &m->roster->roster;
-    const struct carrier_identity me = {leaf_der(m->leaf), leaf_key(m->leaf)};
+    const struct carrier_identity me = {leaf_der(m->leaf), leaf_key(m->leaf), m->accepts_1_2};
     if (me.key == NULL)
         return err_set(err, ERR_TLS, "there is no TLS certificate yet");
 
@@ -160,6 +168,7 @@ static int set_identity(struct mesh *m, struct err *err)
 int peers_connect(struct mesh *m, struct err *err)
 {
     m->connect_ms = 0;
+    m->accepts_1_2 = needs_1_2(m);
     if (m->stopping || (m->carrier == NULL && !has_mirrors(m)))
         return 0;
 
@@ -332,6 +341,12 @@ static bool wants_hello(const struct member *o)
     return o->active && o->up && o->session_state == SESSION_NONE;
 }
 
+static bool is_connect_due(const struct mesh *m, uint64_t now)
+{
+    const bool has_level_changed = m->carrier != NULL && m->accepts_1_2 != needs_1_2(m);
+    return has_level_changed || (m->connect_ms != 0 && now >= m->connect_ms);
+}
+
 bool peers_are_waiting(const struct mesh *m)
 {
     uint64_t now = mesh_now(m);
@@ -339,7 +354,7 @@ bool peers_are_waiting(const struct mesh *m)
         for (uint32_t i = 1; i < m->member_count; i++)
             if (m->members[i]->greeted || (wants_hello(m->members[i]) && now >= m->members[i]->hello_at_ms))
                 return true;
-    return m->connect_ms != 0 && now >= m->connect_ms;
+    return is_connect_due(m, now);
 }
 
 void peers_tick(struct mesh *m)
@@ -349,7 +364,7 @@ void peers_tick(struct mesh *m)
 
     if (m->roster_ms != 0 && now >= m->roster_ms)
         change_roster(m);
-    if (m->connect_ms != 0 && now >= m->connect_ms) {
+    if (is_connect_due(m, now)) {
         (void)!peers_connect(m, &err);
         peers_connect_failed(m, &err);
     }

@@ -121,12 +121,12 @@ int drop_parties(void **state)
 
 struct carrier_identity fresh(int who)
 {
-    return (struct carrier_identity){buf_view(&parties[who].valid.der), parties[who].valid.key};
+    return (struct carrier_identity){buf_view(&parties[who].valid.der), parties[who].valid.key, true};
 }
 
 struct carrier_identity expired(int who)
 {
-    return (struct carrier_identity){buf_view(&parties[who].expired.der), parties[who].expired.key};
+    return (struct carrier_identity){buf_view(&parties[who].expired.der), parties[who].expired.key, true};
 }
 
 /* ---- nodes on one loop */

@@ -315,7 +315,7 @@ static void what_cannot_be_renewed_changes_nothing(void **state)
 {
     struct node a, b;
     struct err err = {.code = 0};
-    struct carrier_identity good = fresh(A), swapped = {good.der, fresh(B).key};
+    struct carrier_identity good = fresh(A), swapped = {good.der, fresh(B).key, true};
     size_t secrets = CRYPTO_secure_used();
     (void)state;
     setup_loop();
@@ -466,7 +466,7 @@ static void wrong_settings_are_refused(void **state)
     struct carrier *c = NULL;
     struct node a, b;
     struct carrier_handlers h = {.request = on_request, .connected = on_connected};
-    struct carrier_identity good = fresh(A), swapped = {good.der, fresh(B).key}, none = {good.der, NULL};
+    struct carrier_identity good = fresh(A), swapped = {good.der, fresh(B).key, true}, none = {good.der, NULL, true};
     struct {
         const char *listen;
         const struct carrier_identity *id;

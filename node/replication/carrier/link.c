@@ -1,6 +1,7 @@
 /* link: the mailbox, and one stream with one receive and one send under way at most. */
 #include "node/replication/carrier/link.h"
 #include "proto/frame.h"
+#include "proto/level.h"
 #include <nng/nng.h>
 #include <stdlib.h>
 #include <string.h>
@@ -424,6 +425,11 @@ static void on_receive(void *arg)
 unsigned link_level(const struct link *l)
 {
     return tls_level(l->tls);
+}
+
+bool link_may_be_of_0_1(const struct link *l)
+{
+    return !tls_ready(l->tls) || tls_level(l->tls) == LEVEL_FIRST;
 }
 
 void link_resume(struct link *l)
