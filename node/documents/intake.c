@@ -99,7 +99,10 @@ static void open_run(struct worker_job *job)
 static void shelve(struct intake *i, bool cancelled)
 {
     const struct note_item *item = &i->notes.at[i->next_note];
-    const bool is_verified = i->open_err.code == 0 && !cancelled;
+    bool is_verified = i->open_err.code == 0 && !cancelled;
+    if (is_verified && i->notes.check != NULL)
+        is_verified = i->notes.check(i->arg, i->opened, &i->open_err) == 0;
+
     if (is_verified && (i->is_past_roster || i->is_past_root))
         papers_keep_past(i->papers, i->opened);
     else if (is_verified && i->notes.trial != NULL)
@@ -304,8 +307,8 @@ static bool has_room(const struct papers *p, size_t bytes)
     return count < INTAKES_MAX && bytes <= INTAKE_BYTES_MAX;
 }
 
-int intake_offer(struct papers *p, const struct msg_note *notes, size_t count, const char *source, intake_done done,
-                 void *arg, struct intake **ret)
+static int offer(struct papers *p, const struct msg_note *notes, size_t count, bool are_from_guest, const char *source,
+                 intake_done done, void *arg, struct intake **ret)
 {
     size_t bytes = 0;
     for (size_t k = 0; k < count; k++)
@@ -317,6 +320,7 @@ int intake_offer(struct papers *p, const struct msg_note *notes, size_t count, c
     if (i == NULL)
         return ERR_NOMEM;
     i->offered_bytes = bytes;
+    i->notes.are_from_guest = are_from_guest;
     int rc = 0;
     for (size_t k = 0; k < count && rc == 0; k++)
         rc = notes_add(&i->notes, notes[k].text, source);
@@ -328,6 +332,18 @@ int intake_offer(struct papers *p, const struct msg_note *notes, size_t count, c
     TRY(enqueue(i));
     *ret = i;
     return 0;
+}
+
+int intake_offer(struct papers *p, const struct msg_note *notes, size_t count, const char *source, intake_done done,
+                 void *arg, struct intake **ret)
+{
+    return offer(p, notes, count, false, source, done, arg, ret);
+}
+
+int intake_offer_of_guest(struct papers *p, const struct msg_note *notes, size_t count, const char *source,
+                          intake_done done, void *arg, struct intake **ret)
+{
+    return offer(p, notes, count, true, source, done, arg, ret);
 }
 
 int intake_notes(struct papers *p, struct notes *notes, void (*refused)(void *arg, const struct err *err),
@@ -380,4 +396,5 @@ void intake_detach(struct intake *i)
 {
     i->done = NULL;
     i->refused = NULL;
+    i->notes.check = NULL;
 }

@@ -18,6 +18,9 @@ typedef void (*intake_done)(void *arg, unsigned accepted, const struct err *err)
  * much. ERR_FULL, ERR_NOMEM. */
 MUST_CHECK int intake_offer(struct papers *p, const struct msg_note *notes, size_t count, const char *source,
                             intake_done done, void *arg, struct intake **ret);
+/* The same for a guest's notes. Records are refused, and no parser sees the body of a text that is not verified. */
+MUST_CHECK int intake_offer_of_guest(struct papers *p, const struct msg_note *notes, size_t count, const char *source,
+                                     intake_done done, void *arg, struct intake **ret);
 /* The configuration's folder of documents. ERR_NOT_FOUND: none is configured. ERR_BUSY, ERR_NOMEM. */
 MUST_CHECK int intake_folder(struct papers *p, intake_done done, void *arg);
 /* The same; refused hears of every document that is not accepted, on the loop and before done. */

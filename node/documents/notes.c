@@ -1,5 +1,6 @@
 /* notes: documents that nobody has judged yet. */
 #include "node/documents/notes.h"
+#include "common/base/mutant.h"
 #include "common/documents/folder.h"
 #include <stdlib.h>
 #include <string.h>
@@ -127,10 +128,25 @@ static int compare(const void *a_, const void *b_)
     return a->claim.version < b->claim.version ? -1 : a->claim.version > b->claim.version ? 1 : 0;
 }
 
-static int look(struct note_item *item, struct err *err)
+/* No node asks a guest for a record or a chain, and anybody can write one that passes document_open. */
+static int peek_for_guest(struct note_item *item, struct err *err)
+{
+    const enum document_type type = document_type_of(item->text);
+    if (type == DOCUMENT_NONE)
+        return err_set(err, ERR_FORMAT, "line 1: this is not a document");
+    if (type == DOCUMENT_RECORD || type == DOCUMENT_CHAIN)
+        return err_set(err, ERR_REFUSED, "a guest may not offer a %s", document_type_name(type));
+    return document_peek_lines(item->text, &item->claim, err);
+}
+
+static int look(const struct notes *n, struct note_item *item, struct err *err)
 {
     struct bytes text = item->text;
-    TRY(document_peek(item->text, &item->claim, err));
+    if (n->are_from_guest && !mutant("GUEST_OFFER"))
+        TRY(peek_for_guest(item, err));
+    else
+        TRY(document_peek(item->text, &item->claim, err));
+
     if (item->claim.type != DOCUMENT_CHAIN)
         TRY(note_text(item->text, &text, err));
     sha256(text, item->hash);
@@ -141,7 +157,7 @@ void notes_sort(struct notes *n, struct err *err)
 {
     for (size_t i = 0; i < n->count;) {
         struct err why = {.code = 0};
-        int rc = look(&n->at[i], &why);
+        int rc = look(n, &n->at[i], &why);
         if (rc == 0) {
             i++;
             continue;

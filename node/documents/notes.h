@@ -26,7 +26,10 @@ struct notes {
     struct err *wrong; /* what could not be read or is no document: the first NOTES_WRONG_MAX */
     size_t wrong_count;
     bool are_replicas;   /* Another node stores them, so old versions are wanted too (node/sync). */
+    bool are_from_guest; /* Anybody may have written them, so the sorting reads only a few lines of each. */
     struct shelf *trial; /* If set, an intake offers them to this copy of the node's shelf, and stores nothing. */
+    /* If set, an intake calls it on the loop with each verified document, and refuses the document after an error. */
+    int (*check)(void *arg, struct document *d, struct err *err);
 };
 
 /* Copies both. ERR_FULL (more than NOTES_MAX), ERR_NOMEM. */

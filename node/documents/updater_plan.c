@@ -1,6 +1,7 @@
 /* updater_plan: orders the servers, and compares a status with the shelf. */
 #include "node/documents/updater_plan.h"
 #include "common/base/duration.h"
+#include "common/base/macros.h"
 #include "common/dial/root_pages.h"
 #include "common/documents/expiry.h"
 #include "common/documents/policy_owners.h"
@@ -108,6 +109,23 @@ size_t updater_plan_wants(const struct shelf *s, const struct document *status, 
     if (found > 0)
         ret[found++] = (struct fetch_want){.type = DOCUMENT_STATUS};
     return found;
+}
+
+size_t updater_plan_add_new_root(const struct shelf *s, struct fetch_want wants[FETCH_WANTS_MAX], size_t count)
+{
+    struct fetch_want all[] = {{.type = DOCUMENT_ROOT},
+                               {.type = DOCUMENT_ROSTER},
+                               {.type = DOCUMENT_INVENTORY},
+                               {.type = DOCUMENT_INVENTORY, .name = SHELF_BASELINE},
+                               {.type = DOCUMENT_STATUS}};
+    root_pages_name(s, all[0].name);
+
+    size_t kept = 0;
+    for (size_t i = 0; i < count && kept < FETCH_WANTS_MAX - COUNT_OF(all); i++)
+        if (wants[i].type == DOCUMENT_POLICY)
+            wants[kept++] = wants[i];
+    memcpy(&wants[kept], all, sizeof(all));
+    return kept + COUNT_OF(all);
 }
 
 size_t updater_plan_lists(const struct shelf *s, struct fetch_want *ret, size_t max)

@@ -26,6 +26,10 @@ bool updater_plan_is_ahead(const struct shelf *s, const struct document *status)
  * nothing is missing. */
 size_t updater_plan_wants(const struct shelf *s, const struct document *status, struct fetch_want ret[FETCH_WANTS_MAX]);
 
+/* Replaces all but the policies among `count` wants by what a status under a newer root may need. Returns their number.
+ */
+size_t updater_plan_add_new_root(const struct shelf *s, struct fetch_want wants[FETCH_WANTS_MAX], size_t count);
+
 /* Lists up to `max` lists of removals that the root names and the shelf lacks. */
 size_t updater_plan_lists(const struct shelf *s, struct fetch_want *ret, size_t max);
 

@@ -8,11 +8,12 @@
  * workloads until those had arrived. */
 #include "node/documents/updater_poll.h"
 #include "common/base/log.h"
+#include "common/base/mutant.h"
+#include "common/documents/schema.h"
 #include "common/documents/shelf_parts.h"
 #include "node/documents/intake.h"
 #include "node/documents/log_once.h"
 #include "node/documents/updater_plan.h"
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,7 +37,8 @@ struct updater_poll {
     struct tls_context *tls;
     struct fetch *fetch;
     struct worker_job job;
-    struct buf note; /* the server's status; a worker parses it into `theirs` */
+    struct buf note; /* the server's status; a worker parses it into `theirs` if `root` verifies it */
+    struct document *root;
     struct document *theirs;
     struct err why;
     struct intake *intake;
@@ -67,6 +69,8 @@ static void end_poll(struct updater_poll *a)
     a->tls = NULL;
     document_unref(a->theirs);
     a->theirs = NULL;
+    document_unref(a->root);
+    a->root = NULL;
     buf_done(&a->note);
 }
 
@@ -147,12 +151,14 @@ static void ask(struct updater_poll *a, const struct fetch_want *wants, size_t c
         failed(a, &err);
 }
 
-/* `theirs` is a status that is newer than ours, or NULL. */
-static void ask_for_rest(struct updater_poll *a, const struct document *theirs)
+/* `theirs` is a status that is newer than ours, or NULL. One that our root cannot verify may follow a newer root. */
+static void ask_for_rest(struct updater_poll *a, const struct document *theirs, bool may_lack_root)
 {
     const struct document *status = theirs != NULL ? theirs : shelf_status(a->node->shelf);
     struct fetch_want wants[FETCH_WANTS_MAX];
     size_t count = status != NULL ? updater_plan_wants(a->node->shelf, status, wants) : 0;
+    if (may_lack_root)
+        count = updater_plan_add_new_root(a->node->shelf, wants, count);
     if (theirs != NULL && count == 0)
         wants[count++] = (struct fetch_want){.type = DOCUMENT_STATUS};
 
@@ -176,25 +182,28 @@ static void ask_for_rest(struct updater_poll *a, const struct document *theirs)
 static void read_run(struct worker_job *job)
 {
     struct updater_poll *a = (struct updater_poll *)((char *)job - offsetof(struct updater_poll, job));
+    const struct bytes note = buf_view(&a->note);
     struct bytes text;
-    if (note_text(buf_view(&a->note), &text, &a->why) == 0)
+    if (note_text(note, &text, &a->why) != 0)
+        return;
+
+    if (document_type_of(text) != DOCUMENT_STATUS)
+        (void)err_set(&a->why, ERR_FORMAT, "it sent a document that is not a status");
+    else if (document_check_role(note, &a->root->root, ROLE_STATUS, NULL) == 0 || mutant("SIGNATURE_FIRST"))
         (void)!document_parse(text, "its status", &a->theirs, &a->why);
 }
 
 static void read_done(struct worker_job *job, bool cancelled)
 {
     struct updater_poll *a = (struct updater_poll *)((char *)job - offsetof(struct updater_poll, job));
-    if (a->theirs != NULL && a->theirs->type != DOCUMENT_STATUS)
-        (void)err_set(&a->why, ERR_FORMAT, "it sent a document that is not a status");
-
     if (a->stopped || cancelled)
         end_poll(a);
     else if (a->why.code != 0)
         failed(a, &a->why);
-    else {
-        assert(a->theirs != NULL);
-        ask_for_rest(a, updater_plan_is_ahead(a->node->shelf, a->theirs) ? a->theirs : NULL);
-    }
+    else if (a->theirs == NULL)
+        ask_for_rest(a, NULL, true);
+    else
+        ask_for_rest(a, updater_plan_is_ahead(a->node->shelf, a->theirs) ? a->theirs : NULL, false);
 }
 
 static void on_status(void *arg, const struct msg_documents *documents, const struct err *err)
@@ -211,12 +220,13 @@ static void on_status(void *arg, const struct msg_documents *documents, const st
 
     struct bytes newest = documents->notes.at[0].text; /* a baseline may follow it */
     if (ours != NULL && bytes_equal(newest, ours->note)) {
-        ask_for_rest(a, NULL);
+        ask_for_rest(a, NULL, false);
         return;
     }
 
     buf_init(&a->note, NOTE_MAX);
     buf_put(&a->note, newest);
+    a->root = document_ref(shelf_root(a->node->shelf));
     a->job = (struct worker_job){.run = read_run, .done = read_done};
     if (!buf_ok(&a->note) || worker_submit(a->node->workers, &a->job) != 0) {
         (void)err_set(&a->why, ERR_BUSY, "this node is too busy to read the status");
@@ -248,7 +258,7 @@ static void begin(struct updater_poll *a, const struct leaf *l)
 
     a->state = ASKING;
     if (a->node->sync != NULL && a->node->peer_has_same_status(a->node->sync, a->server))
-        ask_for_rest(a, NULL);
+        ask_for_rest(a, NULL, false);
     else
         ask(a, &status, 1, on_status);
 }

@@ -9,6 +9,7 @@
 #include "node/operator/publish.h"
 #include "common/admission/enrolled_keys.h"
 #include "common/base/cleanup.h"
+#include "common/base/mutant.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_parts.h"
 #include "node/documents/envelope_store.h"
@@ -30,7 +31,7 @@
 struct outcome {
     struct err err;
     struct parts *parts;        /* those that the message has for this document, or NULL */
-    struct document *of_secret; /* the unverified envelope or record, for publish_check.h; or NULL */
+    struct document *of_secret; /* the envelope or record once it is verified, for publish_check.h; or NULL */
     bool is_new;                /* an imported envelope that the store lacked */
 };
 
@@ -42,11 +43,13 @@ struct publication {
     const struct caller *who;
     const char *source;
     bool are_replicas;
-    struct document *step;    /* the unverified status of a step, or NULL */
-    struct shelf *trial;      /* the copy, while the step is tried */
-    struct err refusal;       /* why the step is not stored; or code 0 */
-    struct notes notes;       /* sorted; the source of each is its position in the message */
-    struct outcome *outcomes; /* in the order of the message */
+    struct document *root;     /* the node's, when the message arrived */
+    struct document *new_root; /* the newest of the message that follows from it, or NULL */
+    struct document *step;     /* the status of a step, or NULL; unverified, but a status key has sent it */
+    struct shelf *trial;       /* the copy, while the step is tried */
+    struct err refusal;        /* why the step is not stored; or code 0 */
+    struct notes notes;        /* sorted; the source of each is its position in the message */
+    struct outcome *outcomes;  /* in the order of the message */
     struct msg_posted *posted;
     size_t count, offered_count, settled_count;
     uint64_t deadline_ms;
@@ -65,6 +68,8 @@ static void publication_free(struct publication *p)
         parts_unref(p->outcomes[i].parts);
         document_unref(p->outcomes[i].of_secret);
     }
+    document_unref(p->root);
+    document_unref(p->new_root);
     document_unref(p->step);
     notes_done(&p->notes);
     free(p->outcomes);
@@ -84,14 +89,34 @@ static void parse_parts(const struct publication *p, struct parts *parts)
                 (void)!parts_add(parts, p->message->notes.at[i].text, p->source, &ignored);
 }
 
-/* A key that replaces a lost status key has its role only from a root in the same message. */
-static bool makes_status_key(const struct publication *p, const struct note_item *item)
+/* The message's roots decide who may sign its other documents. They are sorted by version. */
+static void follow_root(struct publication *p, const struct note_item *item)
 {
-    CLEANUP_POINTER(document_unref) struct document *root = NULL;
-    if (item->claim.type != DOCUMENT_ROOT || document_parse_note(item->text, p->source, &root, NULL) != 0)
+    const struct document *last = p->new_root != NULL ? p->new_root : p->root;
+    struct document *next = NULL;
+    if (item->claim.version <= last->version ||
+        document_open(item->text, (struct document_trust){.root = last}, p->source, &next, NULL) != 0)
+        return;
+
+    document_unref(p->new_root);
+    p->new_root = next;
+}
+
+static bool is_signed_by_role(const struct publication *p, const struct note_item *item)
+{
+    const enum role role = document_type_info(item->claim.type)->role;
+    if (p->new_root != NULL && document_check_role(item->text, &p->new_root->root, role, NULL) == 0)
+        return true;
+    return document_check_role(item->text, &p->root->root, role, NULL) == 0;
+}
+
+/* A key that replaces a lost status key has its role only from a root in the same message. */
+static bool is_new_status_key(const struct publication *p)
+{
+    if (p->new_root == NULL)
         return false;
 
-    const struct role_keys *role = &root->root.role[ROLE_STATUS];
+    const struct role_keys *role = &p->new_root->root.role[ROLE_STATUS];
     for (size_t i = 0; i < role->count; i++)
         if (memcmp(role->keys[i].public, p->who->key, ED25519_PUBLIC_LEN) == 0)
             return true;
@@ -102,13 +127,11 @@ static bool makes_status_key(const struct publication *p, const struct note_item
 static void find_step(struct publication *p)
 {
     const struct note_item *status = NULL;
-    bool is_status_key = (p->who->rights & LOGIN_STATUS) != 0;
-    for (size_t i = 0; i < p->notes.count && p->who->has_key; i++) {
-        is_status_key = is_status_key || makes_status_key(p, &p->notes.at[i]);
+    for (size_t i = 0; i < p->notes.count; i++)
         if (p->notes.at[i].claim.type == DOCUMENT_STATUS)
             status = &p->notes.at[i];
-    }
 
+    const bool is_status_key = p->who->has_key && ((p->who->rights & LOGIN_STATUS) != 0 || is_new_status_key(p));
     if (is_status_key && status != NULL && status != p->notes.at)
         (void)!document_parse_note(status->text, p->source, &p->step, NULL);
 }
@@ -133,14 +156,14 @@ static void sort_notes(struct worker_job *job)
 
     notes_sort(&p->notes, &ignored); /* drops what is not a document */
     for (size_t i = 0; i < p->notes.count; i++) {
-        struct outcome *o = outcome_of(p, &p->notes.at[i]);
-        const enum document_type type = p->notes.at[i].claim.type;
+        const struct note_item *item = &p->notes.at[i];
+        struct outcome *o = outcome_of(p, item);
         o->err = (struct err){.code = 0};
-        if (!p->are_replicas && document_type_info(type)->is_of_secret)
-            (void)!document_parse_note(p->notes.at[i].text, p->source, &o->of_secret, &o->err);
+        if (item->claim.type == DOCUMENT_ROOT)
+            follow_root(p, item);
 
-        if (with_parts < WITH_PARTS_MAX && parts_from_text(p->notes.at[i].text, p->source, &o->parts, &ignored) == 0 &&
-            o->parts != NULL) {
+        if (with_parts < WITH_PARTS_MAX && parts_from_text(item->text, p->source, &o->parts, &ignored) == 0 &&
+            o->parts != NULL && (is_signed_by_role(p, item) || mutant("SIGNATURE_FIRST"))) {
             with_parts++;
             parse_parts(p, o->parts);
         }
@@ -272,12 +295,65 @@ static void end_trial(struct publication *p)
 
 static void offer_next(struct publication *p);
 
+static bool is_stored(const struct node *n, const uint8_t hash[HASH_LEN])
+{
+    struct store_txn *t = NULL;
+    const bool is_found = store_begin(n->store, false, &t, NULL) == 0 && envelope_store_has(t, hash);
+    store_abort(t);
+    return is_found;
+}
+
+/* Only a publication is refused. In a feed or at the start, the status with that level may follow the root. */
+static int check_level(const struct publication *p, const struct document *d, struct err *err)
+{
+    const struct document *status = shelf_last_status(p->host->papers->node->shelf);
+    if (status == NULL || status->status.level >= LEVEL_TEAMS)
+        return 0;
+
+    bool needs_teams = document_type_info(d->type)->is_of_secret && d->signed_by.role != TEAM_FIRST_KEY;
+    if (d->type == DOCUMENT_ROOT) {
+        TRY(enrolled_keys_check_level(d, status, err));
+        needs_teams = d->root.team_line_count > 0;
+    }
+
+    if (needs_teams)
+        TRY(level_require(status->status.level, LEVEL_TEAMS, err, ERR_VERSION, "a team"));
+    return 0;
+}
+
+/* The intake has verified the document, and is about to accept it. */
+static int on_verified(void *arg, struct document *d, struct err *err)
+{
+    struct publication *p = arg;
+    TRY(check_level(p, d, err));
+    if (!document_type_info(d->type)->is_of_secret)
+        return 0;
+
+    outcome_of(p, &p->notes.at[p->offered_count])->of_secret = document_ref(d);
+    return publish_check_before(p->host->papers->node, d, err);
+}
+
+/* The intake skips a text that the node holds, and so has verified earlier. Its sender still gets the checks' result.
+ */
+static void check_held(struct publication *p, const struct note_item *item, struct err *err)
+{
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    if (document_parse_note(item->text, p->source, &d, err) == 0)
+        (void)on_verified(p, d, err);
+}
+
 static void on_offered(void *arg, unsigned accepted, const struct err *err)
 {
     struct publication *p = arg;
+    const struct note_item *item = &p->notes.at[p->offered_count];
+    struct outcome *o = outcome_of(p, item);
+    const bool needs_checks = !p->are_replicas && document_type_info(item->claim.type)->is_of_secret;
     (void)accepted;
+
     if (err != NULL)
-        outcome_of(p, &p->notes.at[p->offered_count])->err = *err;
+        o->err = *err;
+    else if (needs_checks && o->of_secret == NULL && !p->host->papers->node->draining)
+        check_held(p, item, &o->err);
     advance(p);
     offer_next(p);
 }
@@ -288,41 +364,11 @@ static int offer(struct publication *p, struct bytes text)
         return ERR_BUSY;
 
     struct intake *intake = NULL;
-    if (!p->are_replicas && p->trial == NULL)
-        return intake_offer(p->host->papers, &(struct msg_note){text}, 1, p->source, on_offered, p, &intake);
-
     CLEANUP(notes_done) struct notes notes = {.are_replicas = p->are_replicas, .trial = p->trial};
+    if (!p->are_replicas)
+        notes.check = on_verified;
     TRY(notes_add(&notes, text, p->source));
     return intake_notes(p->host->papers, &notes, NULL, on_offered, p, &intake);
-}
-
-static bool is_stored(const struct node *n, const uint8_t hash[HASH_LEN])
-{
-    struct store_txn *t = NULL;
-    const bool is_found = store_begin(n->store, false, &t, NULL) == 0 && envelope_store_has(t, hash);
-    store_abort(t);
-    return is_found;
-}
-
-/* Only a publication is refused. In a feed or at the start, the status with that level may follow the root. */
-static int check_level(const struct publication *p, const struct note_item *item, struct err *err)
-{
-    const struct document *status = shelf_last_status(p->host->papers->node->shelf);
-    if (p->are_replicas || status == NULL || status->status.level >= LEVEL_TEAMS)
-        return 0;
-
-    const struct document *d = outcome_of(p, item)->of_secret;
-    bool needs_teams = d != NULL && d->signed_by.role != TEAM_FIRST_KEY;
-    if (item->claim.type == DOCUMENT_ROOT) {
-        CLEANUP_POINTER(document_unref) struct document *root = NULL;
-        TRY(document_parse_note(item->text, p->source, &root, err));
-        TRY(enrolled_keys_check_level(root, status, err));
-        needs_teams = root->root.team_line_count > 0;
-    }
-
-    if (needs_teams)
-        TRY(level_require(status->status.level, LEVEL_TEAMS, err, ERR_VERSION, "a team"));
-    return 0;
 }
 
 /* Returns true if an intake has the document, and will call on_offered. */
@@ -336,9 +382,7 @@ static bool start_offer(struct publication *p, const struct note_item *item)
     if (p->refusal.code != 0 && is_of_network)
         o->err = p->refusal;
 
-    if (o->err.code != 0 || check_level(p, item, &o->err) != 0)
-        return false;
-    if (o->of_secret != NULL && publish_check_before(p->host->papers->node, o->of_secret, &o->err) != 0)
+    if (o->err.code != 0)
         return false;
 
     o->is_new = p->are_replicas && item->claim.type == DOCUMENT_ENVELOPE && !is_stored(n, item->hash);
@@ -391,6 +435,7 @@ int publish_start(struct session_host *host, const struct msg_publish *m, const 
                               .message = m,
                               .who = who,
                               .source = who->address_text,
+                              .root = document_ref(shelf_root(host->papers->node->shelf)),
                               .are_replicas = (who->rights & CALLER_LOCAL) != 0,
                               .outcomes = calloc(m->notes.count + 1, sizeof(*p->outcomes)),
                               .posted = calloc(m->notes.count + 1, sizeof(*p->posted)),

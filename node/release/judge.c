@@ -612,7 +612,12 @@ int judge_begin(struct visit *v)
 
 int judge_parse(struct visit *v)
 {
-    return document_parse(v->begin->begin.chain, "chain", &v->chain, &v->err);
+    const struct bytes text = v->begin->begin.chain;
+    const enum document_type type = document_type_of(text);
+    if (type != DOCUMENT_CHAIN && !mutant("CHAIN_TYPE_FIRST"))
+        return err_set(&v->err, type == DOCUMENT_NONE ? ERR_FORMAT : ERR_CHAIN,
+                       "chain: line 1: the first line must be \"enfilade: chain/v1\"");
+    return document_parse(text, "chain", &v->chain, &v->err);
 }
 
 /* A revoked device gets no newer policy or envelope, so its own may be stale. It is told of the revocation, which is

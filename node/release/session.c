@@ -9,6 +9,7 @@
 #include "node/release/session.h"
 #include "common/base/log.h"
 #include "common/base/macros.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "node/collateral/collateral_reply.h"
 #include "node/documents/intake.h"
@@ -20,6 +21,8 @@
 #define BUSY_RETRY_MS 250u
 #define GUEST_NOTES_MAX (SHELF_ROOTS_UNPAGED + 16u) /* in one offer: all that a node may have asked for */
 #define GUEST_INTAKES_MAX 2u                        /* behind so many offers a guest's does not wait */
+#define GUEST_REQUEST_LEN 32768u                    /* bytes of an offer that count as one request */
+#define GUEST_NOTE_LEN_MIN 8192u                    /* that a shorter note counts as */
 
 static void deny(struct session *s, int code)
 {
@@ -157,9 +160,8 @@ static bool is_unwanted_guest(const struct session *s, enum message_type type)
     return (type == MESSAGE_BEGIN || type == MESSAGE_GET_DOCUMENTS) && admits_logins(s->host);
 }
 
-bool session_allows(void *arg, enum message_type type)
+static bool is_allowed(const struct session *s, enum message_type type)
 {
-    const struct session *s = arg;
     if (!s->ready || (mutant("ORDER") && type != MESSAGE_POST))
         return s->ready;
     if (s->intake != NULL)
@@ -178,6 +180,25 @@ bool session_allows(void *arg, enum message_type type)
     if (type == MESSAGE_COLLATERAL_LIST_GET || type == MESSAGE_COLLATERAL_GET)
         return peer_is_member(s->host->visits->node->shelf, &s->peer);
     return type == MESSAGE_BEGIN || type == MESSAGE_AWAIT || type == MESSAGE_DOCUMENTS || type == MESSAGE_GET_DOCUMENTS;
+}
+
+/* A guest without a place may only log in or introduce itself. */
+static bool needs_place(const struct session *s, enum message_type type)
+{
+    return s->lacks_place && type != MESSAGE_LOGIN && type != MESSAGE_INTRODUCE;
+}
+
+/* The body of a message that will be refused whatever it says is neither stored nor decoded. */
+bool session_on_header(void *arg, enum message_type type)
+{
+    struct session *s = arg;
+    if (!is_allowed(s, type))
+        return false;
+
+    s->is_unwanted = is_unwanted_guest(s, type);
+    if ((s->is_unwanted || needs_place(s, type)) && !mutant("STRANGER_UNREAD"))
+        conn_skip_message(s->conn);
+    return true;
 }
 
 static void on_begin(struct session *s, struct message *m)
@@ -240,13 +261,31 @@ static void on_taken_in(void *arg, unsigned accepted, const struct err *err)
     conn_deadline(s->conn, BEGIN_MS, "waiting for Begin");
 }
 
+static bool may_exchange(struct session *s)
+{
+    return limits_documents(limits_of(s), s->peer.address, monotonic_ms(s));
+}
+
+/* A large offer counts as several requests, so that the rate also limits the work that an address can cause. */
+static bool is_offer_within_rate(struct session *s, const struct msg_documents *offer)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < offer->notes.count; i++)
+        len += max_u64(offer->notes.at[i].text.len, GUEST_NOTE_LEN_MIN);
+
+    for (; len > GUEST_REQUEST_LEN && !mutant("OFFER_RATE"); len -= GUEST_REQUEST_LEN)
+        if (!may_exchange(s))
+            return false;
+    return true;
+}
+
 static bool accepts_guest_offer(struct session *s, const struct msg_documents *offer)
 {
     if (offer->notes.count > GUEST_NOTES_MAX) {
         conn_abort(s->conn, ERR_TOO_LONG, "it sent more documents than the node asked for");
         return false;
     }
-    s->was_dropped = intake_count(s->host->papers) >= GUEST_INTAKES_MAX;
+    s->was_dropped = intake_count(s->host->papers) >= GUEST_INTAKES_MAX || !is_offer_within_rate(s, offer);
     return !s->was_dropped;
 }
 
@@ -260,8 +299,9 @@ static void on_documents(struct session *s, struct message *m)
 
     conn_pause(s->conn, true);
     conn_deadline(s->conn, 0, "");
-    int rc = intake_offer(s->host->papers, m->documents.notes.at, m->documents.notes.count, s->peer.address_text,
-                          on_taken_in, s, &s->intake);
+    const struct msg_documents *offer = &m->documents;
+    int rc = (s->peer.is_guest ? intake_offer_of_guest : intake_offer)(
+        s->host->papers, offer->notes.at, offer->notes.count, s->peer.address_text, on_taken_in, s, &s->intake);
     message_free(m);
     if (rc != 0)
         conn_abort(s->conn, rc, "the node is too busy to verify the documents");
@@ -307,11 +347,6 @@ static void on_get_collateral(struct session *s, struct message *m)
     session_send(s, &answer.message);
     message_free(m);
     conn_deadline(s->conn, IDLE_MS, "idle");
-}
-
-static bool may_exchange(struct session *s)
-{
-    return limits_documents(limits_of(s), s->peer.address, monotonic_ms(s));
 }
 
 /* It has asked for documents too often. */
@@ -363,7 +398,7 @@ void session_on_message(struct conn *c, void *arg, struct message *m)
 
     size_t i = 0, count = COUNT_OF(handlers);
     s->asked_ms = monotonic_ms(s);
-    if (s->lacks_place && m->type != MESSAGE_LOGIN && m->type != MESSAGE_INTRODUCE) {
+    if (needs_place(s, m->type)) {
         message_free(m);
         s->host->visits->node->counters.refused++;
         close_with_error(s, ERR_BUSY);
@@ -373,7 +408,7 @@ void session_on_message(struct conn *c, void *arg, struct message *m)
         hand_over(s, m);
         return;
     }
-    if (is_unwanted_guest(s, m->type)) {
+    if (s->is_unwanted || is_unwanted_guest(s, m->type)) {
         message_free(m);
         close_with_error(s, s->peer.needs_inventory ? ERR_DEVICE : ERR_TLS);
         return;
@@ -381,7 +416,7 @@ void session_on_message(struct conn *c, void *arg, struct message *m)
 
     while (i < count && handlers[i].type != m->type)
         i++;
-    bool expected = i < count && session_allows(s, m->type);
+    bool expected = i < count && is_allowed(s, m->type);
     if (expected && (handlers[i].within_limits == NULL || handlers[i].within_limits(s))) {
         if (is_of_visit(s, m->type) || !session_refuse_if_revoked(s, m))
             handlers[i].handle(s, m);

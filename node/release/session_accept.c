@@ -109,7 +109,7 @@ static void on_close(struct conn *c, void *arg, const struct err *why)
     session_free(s);
 }
 
-static const struct conn_events events = {on_ready, session_on_message, on_close, session_allows};
+static const struct conn_events events = {on_ready, session_on_message, on_close, session_on_header};
 
 void session_accept(struct session_host *host, uv_stream_t *listener, struct tls_context *tls)
 {

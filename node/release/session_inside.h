@@ -28,6 +28,7 @@ struct session {
     bool is_device;     /* a device CA or the inventory admitted it at the handshake */
     bool is_revoked;    /* when session_refuse_if_revoked last looked */
     bool was_asked;     /* for documents, by the last answer */
+    bool is_unwanted;   /* a guest whose request is refused without being read */
     bool was_dropped;   /* its offer found no room: the next Begin receives Busy */
     struct session *next, *previous;
 };
@@ -75,7 +76,7 @@ static inline void session_close_with(struct session *s, const struct message *l
 
 /* ---- session.c: these two are events of the connection (conn.h), and `arg` is the session */
 
-bool session_allows(void *arg, enum message_type type);
+bool session_on_header(void *arg, enum message_type type);
 void session_on_message(struct conn *c, void *arg, struct message *m);
 
 /* ---- session_revocation.c */

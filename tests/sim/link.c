@@ -214,6 +214,13 @@ static void deliver(void *arg)
     schedule(c); /* a conn lives on until on_closed, which is an event of its own */
 }
 
+/* No party of the simulation is a guest or lacks a right. */
+void conn_skip_message(struct conn *c)
+{
+    (void)c;
+    abort();
+}
+
 void conn_pause(struct conn *c, bool paused)
 {
     c->paused = paused;
