@@ -24,6 +24,7 @@ enf_test(attack.table PYTHON attack_table.py UNSANITIZED LABELS attack quick TIM
 enf_test(attack.auditor PYTHON attack_auditor.py LABELS attack TIMEOUT 300)
 enf_test(attack.access PYTHON attack_access.py LABELS attack TIMEOUT 300)
 enf_test(attack.guests PYTHON attack_guests.py LABELS attack TIMEOUT 600 ENV ${env} METER=$<TARGET_FILE:pkcs11_meter>)
+enf_test(attack.parsers PYTHON attack_parsers.py UNSANITIZED LABELS attack TIMEOUT 600) # a debugger watches the node
 enf_test(attack.batch PYTHON attack_batch.py LABELS attack TIMEOUT 300 ENV ${env})
 enf_test(attack.payloads PYTHON attack_payloads.py LABELS attack TIMEOUT 300 ENV ${SHIFT})
 enf_test(attack.repair PYTHON attack_repair.py LABELS attack TIMEOUT 300)

@@ -74,6 +74,14 @@ GROUPS = {
         Row("OwnSecrets.test_enrolled_workloads", "OWN_NAME", "shop/device-10/db {config}", "shop/device-10/db")]),
     "owner": ("integration/chains/owner_test.py", [
         Row("LevelThree.test_an_edited_envelope", "TEMPLATE_BOUND", 'self.assertEqual(done.out, "")', "'open sesame' != ''")]),
+    "parsers": ("attacks/attack_parsers.py", [
+        Row("Parsers.test_the_replication_port", "REPLICATION_TLS12", "self.assertFalse(offers_tls_1_2(", "True is not false"),
+        Row("Parsers.test_1", "STRANGER_UNREAD", 'self.assertEqual(answer, "tls")', "'decoded' != 'tls'"),
+        Row("Parsers.test_3", "CHAIN_TYPE_FIRST", '"readers of a Begin"', "'roster_schema'"),
+        Row("Parsers.test_4", "GUEST_OFFER", '"parsers of a guest"', "'record_schema'"),
+        Row("Parsers.test_5", "EARLY_REFUSAL", '"verifiers"', "'jwt_verifier'"),
+        Row("Parsers.test_6", "OFFER_RATE", '"large offers"', "12 not less than 12"),
+        Row("Parsers.test_7", "SIGNATURE_FIRST", '"readers of forged documents"', "'envelope_schema'")]),
     "payloads": ("attacks/attack_payloads.py", [
         Row("Payloads.test_only_owners_upload", "GUEST_PAYLOAD", 'guest.ask("PayloadGet"', r"\['Payload', 'Payload'\] !=")]),
     "records": ("attacks/attack_records.py", [

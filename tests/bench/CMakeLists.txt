@@ -26,6 +26,7 @@ enf_test(bench.scenario PYTHON scenario ARGS --form small LABELS bench)
 enf_test(bench.guests PYTHON guests_bench.py ARGS --visits 10 --rounds 1 LABELS bench ENV ${TEST_BIN} ${SHIFT})
 enf_test(bench.pods PYTHON pods_bench.py ARGS --old none --pods 4 --restarting 2 --secrets 2 --rounds 1 --guests 4 --addresses 1 LABELS bench
          TIMEOUT 600 ENV METER=$<TARGET_FILE:pkcs11_meter>)
+enf_test(bench.texts PYTHON texts_bench.py ARGS --rounds 1 --seconds 0.5 LABELS bench TIMEOUT 300)
 if(TARGET enfilade-bridge AND LONG)
   enf_test(bench.bridge PYTHON bridge_bench.py LABELS bench)
   enf_test(bench.company PYTHON company_bench.py ARGS --scale 0.1 --rounds 1 LABELS bench TIMEOUT 3600 ENV ${SHIFT})
