@@ -310,7 +310,7 @@ class Disasters(unittest.TestCase):
 
         self.net.do("c1", "revoke web-1", seconds=90)
         self.net.do("c1", "halt network", seconds=90)
-        self.net.do("bob", "plan --lift-revocation web-1 --lift-halt network --sign", seconds=90)
+        self.net.do("bob", "plan --lift-halt network --sign", seconds=90)
         self.assertEqual([change["state"] for change in json.loads(self.net.do("bob", "change list --json").out)["changes"]], ["waiting"])
         self.assertEqual(self.net.opens().code, 3)
 
