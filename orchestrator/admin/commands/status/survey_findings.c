@@ -407,11 +407,7 @@ static void find_common_causes(struct survey *s)
     if (s->sync_error.code != 0)
         return;
 
-    const bool has_expired = s->status != NULL && s->status->expires_ms <= s->now_ms;
-    if (s->signer[0] == '\0')
-        findings_add(s, has_expired ? SURVEY_OUTAGE : SURVEY_WARNING, NULL,
-                     "no status signer is active, so %s; start `enfilade signer` on a host with a status key",
-                     has_expired ? "the status has expired" : "changes and withdrawals wait");
+    survey_signer_find_absence(s);
 
     char loss[SURVEY_TEXT_MAX];
     if (survey_signer_describe_loss(s, loss))

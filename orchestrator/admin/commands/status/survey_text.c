@@ -83,6 +83,7 @@ void survey_text_verdict(const struct survey *s, struct buf *out)
     if (s->withdrawn_count > 0)
         buf_printf(out, " A status has withdrawn %zu %ssecret%s.", s->withdrawn_count,
                    s->secret_count > 0 ? "other " : "", description_plural(s->withdrawn_count));
+    survey_signer_write_verdict(s, out);
 }
 
 static int widen(int width, const char *text)
