@@ -10,6 +10,7 @@
 #include "common/base/mutant.h"
 #include "common/crypto/mlkem.h"
 #include "common/documents/devices.h"
+#include "common/documents/expiry.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/shelf_archive.h"
 #include "node/release/peer.h"
@@ -147,8 +148,10 @@ static int check_halts(struct visit *v)
 
     for (size_t i = 0; i < v->secret_count; i++)
         if (v->envelopes[i]->expires_ms <= v->now_ms)
-            return visit_secret_blame(v, i,
-                                      err_set(&v->err, ERR_EXPIRED, "the envelope has expired: put the secret again"));
+            return visit_secret_blame(
+                v, i,
+                err_set(&v->err, ERR_EXPIRED,
+                        "the envelope has expired: put the secret again, or have its owner run `enfilade renew`"));
     return 0;
 }
 
@@ -212,7 +215,7 @@ static int check_in_force(struct visit *v)
         return err_set(&v->err, ERR_TLS, "the workload's certificate has expired");
     TRY(rules_policy_in_force(v->status, v->policy, &v->err));
     if (v->policy->expires_ms <= v->now_ms)
-        return err_set(&v->err, ERR_EXPIRED, "policy %s has expired: issue a new version", v->policy->name);
+        return err_set(&v->err, ERR_EXPIRED, "policy %s has expired: %s", v->policy->name, expiry_advice(v->policy));
 
     if (!mutant("HALTS"))
         TRY(check_halts(v));

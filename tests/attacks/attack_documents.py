@@ -5,7 +5,7 @@ change the network for good: they come in order, each with the versions that the
 import sys
 
 import world as worlds  # noqa: E402  (sets the path of enfilade_ref)
-from attacker import Denied, Missed, attack, denied, edited, flip, main, must, new_key, versioned
+from attacker import Denied, Missed, attack, denied, edited, flip, main, must, versioned
 from enfilade_ref import documents, envelope, note, strict, wire
 from enfilade_ref.refuse import Refused
 from enfilade_ref.th import sha256
@@ -22,6 +22,7 @@ import threading
 import time
 
 from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, load_pem_private_key
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
@@ -403,9 +404,10 @@ def another_roster_node_at_its_address(a):
 
 def is_asked_with_certificate(a, start_s, end_s):
     """A stand-in for the configuration server has a TLS certificate from its identity. Does a new workload ask it for the status?"""
-    world, key = a.world, new_key()
+    world, key = a.world, ec.generate_private_key(ec.SECP256R1())
     folder = world.net / "nodes" / SERVER
-    identity = x509.load_pem_x509_certificate((folder / "identity.pem").read_bytes()), load_pem_private_key((folder / "identity.key").read_bytes(), None)
+    identity = (x509.load_pem_x509_certificate((folder / "identity.pem").read_bytes()),
+                load_pem_private_key((folder / "identity.key").read_bytes(), None))
     leaf = a.certificate(key, issuer=identity, name=SERVER, usage=ExtendedKeyUsageOID.SERVER_AUTH, start_s=start_s, end_s=end_s)
     pem = world.tmp / "stand-in.pem"
     pem.write_bytes(leaf.public_bytes(Encoding.PEM) + key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))

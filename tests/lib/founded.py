@@ -31,6 +31,7 @@ OWNER, PREFIX = "frank", "shop/"
 FIRST_SIGNERS = ("alice", "bob", "dave", "erin", "grace", OWNER)
 ADMINS = ("alice", "bob", "carol")
 OPERATORS = {"c1": "alice", "n1": "alice", "n2": "bob", "n3": "carol", "n4": OWNER}
+RENEWAL = "update the root, update the roster, update the inventory"
 PROGRAMS = ("join", "signer", "node", "tokend")
 BOOT = {4: "44" * 32, 7: "77" * 32}  # what a workload's software TPM has measured
 
@@ -236,7 +237,11 @@ class Founded(world.World):
 
     def is_settled(self, who):
         done = self.on(who, "change", "list", "--json", code=None)
-        return done.code == 0 and not json.loads(done.out)["changes"]
+        return done.code == 0 and not self.without_proposals(json.loads(done.out)["changes"])
+
+    def without_proposals(self, changes):
+        """If an earlier release made the network, the signer keeps proposing a renewal that removes its dates."""
+        return [change for change in changes if change["id"] == self.planned or change["state"] != "waiting" or not change["summary"].startswith(RENEWAL)]
 
     def settle(self, who="alice", agree=True):
         """Waits until no change is pending, and the waiting commands of everything in the network file have ended. With `agree`, it also

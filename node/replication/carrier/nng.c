@@ -99,6 +99,7 @@ int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct c
         .leaf_key = me->key,
         .anchors = anchors.der,
         .anchor_count = anchors.count,
+        .identity_count = anchors.count,
     };
     struct tls_context *next = NULL;
     TRY(tls_context_new(&s, &next, err));

@@ -308,9 +308,11 @@ static bool is_halted(const struct shelf *base, const char *policy)
     return false;
 }
 
-static bool expires_within(const struct document *d, uint64_t ahead_ms, uint64_t now_ms)
+/* One that was renewed today is left out, so that the next change has room for the others. */
+static bool policy_expires_soon(const struct document *policy, uint64_t now_ms)
 {
-    return next_version_is_due(d, now_ms) && d->expires_ms < now_ms + ahead_ms;
+    const bool is_fresh = now_ms < policy->issued_ms + DAY_MS && !next_version_is_due(policy, now_ms);
+    return !is_fresh && policy->expires_ms < now_ms + POLICY_AHEAD_MS;
 }
 
 bool change_draft_policy_is_due(const struct shelf *base, const struct document *policy, uint64_t now_ms,
@@ -319,7 +321,7 @@ bool change_draft_policy_is_due(const struct shelf *base, const struct document 
     if (policy == NULL || policy_end_ms(policy) != 0 || is_halted(base, policy->name))
         return false;
     return lifetime_ms != lifetime_of(policy) || policy->issued_ms > now_ms + CLOCK_SKEW_MS ||
-           expires_within(policy, POLICY_AHEAD_MS, now_ms);
+           policy_expires_soon(policy, now_ms);
 }
 
 /* A policy needs its owners' signatures. It keeps its old date until the root has lost its own, which comes much
@@ -327,7 +329,7 @@ bool change_draft_policy_is_due(const struct shelf *base, const struct document 
 static uint64_t proposed_lifetime(const struct shelf *base, const struct document *d, uint64_t now_ms)
 {
     const bool waits = d->type == DOCUMENT_POLICY && lifetime_of(shelf_root(base)) != LIFETIME_ENDLESS &&
-                       !expires_within(d, POLICY_AHEAD_MS, now_ms);
+                       !policy_expires_soon(d, now_ms);
     return waits ? lifetime_of(d) : lifetime_renewed(d);
 }
 
@@ -342,7 +344,9 @@ bool change_draft_renewal_is_due(const struct shelf *base, uint64_t now_ms)
         const struct document *d = shelf_find(base, e->type, bytes_str(e->name));
         if (d == NULL || is_halted(base, d->name))
             continue;
-        if (expires_within(d, CHANGE_RENEW_AHEAD_MS, now_ms) || proposed_lifetime(base, d, now_ms) != lifetime_of(d))
+
+        const bool expires_soon = next_version_is_due(d, now_ms) && d->expires_ms < now_ms + CHANGE_RENEW_AHEAD_MS;
+        if (expires_soon || proposed_lifetime(base, d, now_ms) != lifetime_of(d))
             return true;
     }
     return false;

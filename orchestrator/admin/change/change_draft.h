@@ -51,7 +51,7 @@ MUST_CHECK int change_draft_finish(const struct change_draft *d, uint64_t now_ms
  * type. */
 const struct document *change_draft_policy(const struct shelf *base, const struct status_entry *e);
 /* Returns true if a renewal with this lifetime should include the policy: it has another lifetime, is dated in the
- * future, or is past half of its life and expires within about a year. A policy that is halted or has an end date is
+ * future, or expires within about a year. A policy that is halted or has an end date is
  * never due. */
 bool change_draft_policy_is_due(const struct shelf *base, const struct document *policy, uint64_t now_ms,
                                 uint64_t lifetime_ms);

@@ -54,10 +54,11 @@ class Adopt(unittest.TestCase):
         self.assertIn(wording.NO_CHANGES, self.w.run("plan", self.file, "--dry-run", config="client").out)
         self.assertIn("is not connected", self.w.run("plan", self.file, config="client", code=2).err)
 
-    def step_3_a_renewal_gives_the_long_lifetimes(self):
-        change = self.plan("--renew")
+    def step_3_a_renewal_can_remove_the_short_lifetimes(self):
+        self.assertNotIn("does not expire", str(self.plan("--renew", "--dry-run")["changes"]))
+        change = self.plan("--renew", "--expires", "never")
         self.assertEqual(len([line for line in change["changes"] if line.startswith("Publish")]), 4)
-        self.assertNotIn("owner", [need["role"] for need in self.plan("--renew", "--skip-policies", "--dry-run")["signers"]])
+        self.assertNotIn("owner", [need["role"] for need in self.plan("--renew", "--expires", "never", "--skip-policies", "--dry-run")["signers"]])
         self.complete(change, "root-a", "root-b", "roster", "inventory", "policy", self.w.owner_role)
         self.assertEqual(self.plan()["state"], "unchanged")
         self.assertEqual(len(self.plan("--renew", "--dry-run")["changes"]), 3)

@@ -108,7 +108,7 @@ class Drafts(changes.Case):
         self.w.on("grace", "document", "sign", dated, "second.note", "--no-publish")
         done = self.w.plan("c1", "--dry-run")
         self.assertIn("`expires` is ignored beside `version`", done.err)
-        self.says(json.loads(done.out), "changes", f"expires on {from_now(3650 * 24 * HOUR)[:4]}")
+        self.says(json.loads(done.out), "changes", "policy second, which does not expire")
 
     def step_6_an_end_date_is_published_and_exported(self):
         w = self.w

@@ -143,7 +143,7 @@ class Drift(Case):
         (home / "table").write_text(f"extra {'ab' * 32}\n")
         w.on("erin", "device", "enroll", "many", "table", "--inventory", "copy.note", "--out", "next.yaml")
         following = yaml.safe_load((home / "next.yaml").read_text())
-        self.assertEqual((following["expires"] - following["issued"]).days, 425)
+        self.assertEqual(following["expires"].year, 9999)
 
 
 if __name__ == "__main__":

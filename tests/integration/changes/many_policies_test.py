@@ -161,7 +161,7 @@ class ManyPolicies(unittest.TestCase):
         w.on("c1", "document", "status")
 
         for left in ([str(len(names) - 64)], []):
-            done = w.on("c1", "plan", "--renew", "--json")
+            done = w.on("c1", "plan", "--renew", "--expires", "never", "--json")
             self.assertEqual(re.findall(r"(\d+) more policies are due", done.err), left)
             w.planned = json.loads(done.out)["id"]
             w.apply("paula", "alice", "bob")

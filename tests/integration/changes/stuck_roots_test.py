@@ -65,8 +65,8 @@ class StuckAt64(unittest.TestCase):
             w.node(node, "stop")
             w.node(node, "start")
         until(lambda: w.is_settled("alice") and all(has_root(w, node, self.chain.version + 1) for node in NODES), 90, "the change is applied")
-        w.on("c1", "plan", "--renew")
-        w.sign("alice", "bob", "dave", "erin", change=self.changes()[0]["id"])
+        w.planned = json.loads(w.on("c1", "plan", "--renew", "--skip-policies", "--json").out)["id"]
+        w.sign("alice", "bob", "dave", "erin")
         w.settle()
         self.assertTrue(has_root(w, "n1", self.chain.version + 2))
 

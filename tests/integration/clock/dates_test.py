@@ -47,7 +47,7 @@ class Case(unittest.TestCase):
         return None if document["expires"].year == 9999 else (document["expires"] - document["issued"]).days
 
     def expiry_year(self, name):
-        return int(next(row for row in json.loads(self.w.on("frank", "secret", "list", "--json").out) if row["name"] == name)["expires"][:4])
+        return int(next(row for row in json.loads(self.w.on("frank", "secret", "list", "--json").out)["secrets"] if row["name"] == name)["expires"][:4])
 
     def plan(self, *options):
         change = json.loads(self.w.on("alice", "plan", *options, "--json").out)
@@ -137,7 +137,6 @@ class Chosen(Case):
         w.change("alice", "bob")
         w.describe("nodes", "c2")
         w.describe("holders", "c2")
-        w.described["removed"] = ["node/c2", "holder/c2"]
         changes = " ".join(json.loads(w.plan("c1", "--dry-run", "--allow-removals").out)["changes"])
         self.assertRegex(changes, r"status role loses .*destroy that key.* Once no secret needs c2, destroy its keys")
 
@@ -198,14 +197,18 @@ class Old(Case):
         self.assertIsNone(self.days("policy"))
 
     def test_7_the_nodes_serve_after_the_end_of_their_identities(self):
-        self.jump(3300)
-        until(lambda: [node["state"] for node in self.status()["nodes"]] == ["serving"] * 3, 30, "all nodes serve")
+        with mock.patch.object(founded, "BIN", releases.programs("0.6")):  # his `renew` has removed the date of the first version
+            self.w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
+        self.jump(3651)
+        self.w.node("n1", "stop")  # so that its peers must accept new connections
+        self.w.node("n1", "start")
+        until(lambda: len(re.findall(r"serving +current +1/1", self.w.on("alice", "network", "status", code=None).out)) == 2, 30, "the nodes connect")
         self.w.on("frank", "secret", "put", "shop/new", stdin=VALUE.encode())
         self.assert_opens("shop/new")
 
     def test_8_a_version_that_expires_by_the_old_default_is_an_outage(self):
         status = self.status()
-        self.assertEqual((status["state"], status["code"]), ("outage", 4))
+        self.assertEqual((status["state"], status["code"]), ("outage", 4), status["findings"])
         self.assertIn("must run `enfilade renew`; 1 secret cannot be opened", self.findings())
 
     def test_9_its_owner_cures_it(self):

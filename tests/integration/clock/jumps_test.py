@@ -228,6 +228,7 @@ class Jumps(unittest.TestCase):
 
     def test_documents_and_changes_that_are_dated_ahead(self):
         w = self.w
+        self.apply("--renew", "--expires", "400d", signers=("bob", "frank"))
         self.settle(EVERYBODY, 380 * DAY)
         until(lambda: "waiting" in self.changes().values(), 10, "the signer proposes the renewal")
         proposed, = [change for change, state in self.changes().items() if state == "waiting"]
@@ -246,6 +247,7 @@ class Jumps(unittest.TestCase):
         self.assertNotIn("was ahead", self.status().out)
         self.assertLess(self.cached("alice", "policy")["issued"].timestamp(), time.time() + w.ahead_s + HOUR)
         self.assertEqual([self.changes()[change] for change in applied], ["applied"] * 3)
+        self.apply("--renew", "--expires", "never", signers=("bob", "frank"))  # for the other cases
         self.assert_opens()
 
     def test_messages_name_the_clock_when_a_majority_has_believed_it(self):

@@ -315,7 +315,7 @@ class Restores(unittest.TestCase):
         w.jump(11 * 366 * DAY_S)
         for shown in self.restore():
             self.assertEqual("have been through a restore" in " ".join(shown.split()), was_restored)
-        self.assertNotEqual((w.etc("c1") / "identity.pem").read_text(), identity)
+        self.assertEqual((w.etc("c1") / "identity.pem").read_text(), identity)
         self.assertEqual(len(self.versions("shop/old")), 1)
 
 

@@ -40,7 +40,7 @@ def settings_of_documents(control):
         policy = yaml.safe_load(newest("policy", next(row["name"] for row in yaml.safe_load(status)["documents"] if row["type"] == "policy")))
 
     def lifetime(document):
-        return (document["expires"] - document["issued"]).days
+        return None if document["expires"].year == 9999 else (document["expires"] - document["issued"]).days
 
     return {"level": re.findall(r"# network-level: (\d+)", status),
             "lifetimes": [lifetime(yaml.safe_load(root)), lifetime(roster), lifetime(yaml.safe_load(status))],

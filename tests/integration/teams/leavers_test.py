@@ -18,7 +18,7 @@ class Leavers(unittest.TestCase):
         w = cls.w = Teamed("leavers", tpm=False)
         cls.addClassCleanup(w.close)
         for name in ("zone", "backup", "short", "rolled", "withdrawn", "longer"):
-            w.put("heidi", f"shop/{name}", "first")
+            w.put("heidi", f"shop/{name}", "first", *["--expires", "3000d"] * (name == "longer"))
         for name in ("rolled", "withdrawn"):
             w.put("heidi", f"shop/{name}", "second")
 
