@@ -94,6 +94,6 @@ add_subdirectory(boot)
 
 # deploy/archive/pack compiles these itself. Here they get the project's warnings and lint.
 if(TESTS AND CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
-  add_library(archive_sources OBJECT archive/launcher.c archive/no_openssl_config.c)
+  add_library(archive_sources OBJECT archive/launcher.c archive/no_openssl_config.c archive/restore_environment.c)
   target_link_libraries(archive_sources PRIVATE PkgConfig::OPENSSL)
 endif()

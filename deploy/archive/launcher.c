@@ -1,8 +1,9 @@
 /* launcher: runs DIR/libexec/NAME with the loader and the libraries of DIR/lib, when it is executed as DIR/bin/NAME.
  *
  * It maps the loader into its own process as the kernel would, and does not execute it. /proc/self/exe, the name of the
- * process and its command line therefore stay those of DIR/bin/NAME. The environment is not changed.
+ * process and its command line therefore stay those of DIR/bin/NAME. The program gets the same environment.
  * Source: the System V ABI, "Program Loading" and "Process Initialization". */
+#include "loader_variables.h"
 #include <elf.h>
 #include <err.h>
 #include <errno.h>
@@ -22,6 +23,7 @@
 #endif
 
 #define SELF "/proc/self/exe"
+#define PRELOADED "no-openssl-config.so restore-environment.so"
 #define EXIT_CONFIG 2
 #define LOADER_MAX 0x100000 /* in memory; Debian's needs a quarter of it */
 
@@ -100,13 +102,15 @@ int main(int argc, char **argv, char **environment)
     if (owner_of(path) != owner_of(SELF))
         errx(EXIT_CONFIG, "%s belongs to another user than this program: unpack the whole archive again", path);
 
+    loader_variables_rename(environment, LOADER_VARIABLE_VISIBLE, LOADER_VARIABLE_HIDDEN);
+
     const Elf64_Ehdr *loader = map_loader(path);
     uintptr_t base = (uintptr_t)loader, start = base + loader->e_entry;
     size_t rest = (size_t)(describe_loader(environment, base, start) - argv) - 1;
 
     /* The new stack has the number of arguments, these words, and all that follows argv[0] on the old stack. */
-    const char *words[] = {path,      "--library-path", "$ORIGIN/../lib", "--preload", "no-openssl-config.so",
-                           "--argv0", argv[0],          program};
+    const char *words[] = {path,      "--library-path", "$ORIGIN/../lib", "--preload",
+                           PRELOADED, "--argv0",        argv[0],          program};
     size_t count = sizeof(words) / sizeof(*words);
     _Alignas(16) uintptr_t stack[1 + count + rest];
     stack[0] = count + (size_t)argc - 1;

@@ -30,6 +30,11 @@ WORKLOAD = {"ENFILADE_CONFIG": "/home/workload/client.yaml"}
 ONLY_FIPS = b"openssl_conf = init\n[init]\nalg_section = algorithms\n[algorithms]\ndefault_properties = fips=yes\n"
 SOFTHSM = "/usr/lib/softhsm/libsofthsm2.so"
 
+# A library that needs a newer C library than the archive's, as Debian 13's jemalloc does through libstdc++.
+NEWER_LIBRARY = """echo 'GLIBC_2.99 { global: added; };' >versions
+echo 'void added(void) {}' | gcc -shared -nostdlib -Wl,-soname,libc.so.6,--version-script=versions -o newer-libc -x c -
+echo 'void added(void); void use(void) { added(); }' | gcc -shared -fPIC -nostdlib -o newer.so -x c - -x none ./newer-libc"""
+
 
 def setUpModule():
     global w, root, files, tree
@@ -110,6 +115,24 @@ class EmptyRoot(unittest.TestCase):
         started = [program, *world.children(program)]
         process.kill()
         world.until(lambda: not any(map(world.is_alive, started)), 10, "the keeper has ended both")
+
+    def test_a_preloaded_library_is_only_for_the_program_that_it_starts(self):
+        subprocess.run(["sh", "-ec", NEWER_LIBRARY], cwd=root.path / "home", check=True)
+        root.add_reporter("/home/reporter")
+        given = WORKLOAD | {"LD_PRELOAD": "/home/newer.so", "LD_AUDIT": "/home/newer.so"}
+        done = root.run(ENFILADE, "run", "--env", "PASSWORD=dave/db", "--", "/home/reporter", env=given)
+        self.assertEqual(archives.variables(done.out), given | {"PASSWORD": "dave's value"})
+        self.assertIn("dave/db", root.run(ENFILADE, "secret", "list", env=HOME | {"LD_PRELOAD": "/home/newer.so"}).out)
+
+    def test_commands_that_set_up_a_node_refuse_before_they_create_anything(self):
+        labels = "--address", "127.0.0.1:7600", "--region", "east", "--operator", "dave"
+        for words in (("network", "found", "other", "--name", "c9", *labels), ("node", "join", "n9", w.invitation, *labels),
+                      ("node", "restore", "/home"), ("network", "restore", "/home")):
+            with self.subTest(words[:2]):
+                self.addCleanup(shutil.rmtree, root.path / "home/node", ignore_errors=True)
+                done = root.run(ENFILADE, *words, "--dir", "/home/node", env=HOME | {"PATH": "/home:/bin"}, code=2)
+                self.assertIn("install the package enfilade-node", done.err)
+                self.assertFalse((root.path / "home/node").exists())
 
     def test_it_resolves_a_name_and_finds_the_cas_of_other_systems(self):
         server = token_services.serve(self, token_services.github(pki.Ca("Example"), {"job": {}}), tls_dir=w.dir)

@@ -1,8 +1,12 @@
 /* host_command: opens the host for a command. */
 #include "orchestrator/admin/commands/host/host_command.h"
+#include "common/base/split.h"
 #include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/base/control.h"
+#include "orchestrator/cli/own_program.h"
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static void hash_files(const struct host *h, uint8_t ret[HASH_LEN])
 {
@@ -27,11 +31,31 @@ bool host_command_has_caught_up(const struct host *h)
     return is_caught_up;
 }
 
+static bool is_installed(const char *program)
+{
+    char path[CLI_PROGRAM_MAX];
+    if (cli_program(program, path) != program)
+        return true;
+
+    for (struct bytes rest = bytes_str(getenv("PATH")); rest.len > 0;) {
+        const struct bytes directory = bytes_take_until(&rest, ':');
+        (void)snprintf(path, sizeof(path), "%.*s/%s", (int)directory.len, (const char *)directory.p, program);
+        if (access(path, X_OK) == 0)
+            return true;
+    }
+    return false;
+}
+
 int host_command_run(struct node_command *o, const char *word, enum host_access access,
                      int (*on_host)(struct host *h, struct err *err), struct err *err)
 {
     if (o->invitation != NULL && o->documents != NULL)
         return err_set(err, ERR_USAGE, "give either an INVITATION or --documents");
+
+    if (access == HOST_CREATE && !is_installed("enfilade-node"))
+        return err_set(err, ERR_CONFIG,
+                       "this command sets up a node, but enfilade-node is neither next to this program nor in PATH. "
+                       "The archive does not contain it: install the package enfilade-node, and run the command again");
 
     o->never_waits = o->wait != NULL && str_equal(o->wait, "0") && o->invitation != NULL;
     if (o->wait != NULL && !o->never_waits)
