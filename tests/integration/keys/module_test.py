@@ -10,7 +10,9 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 
+import https_host
 import token_keys
+import world
 from pkcs11_calls import CKA_LABEL, CKO_PRIVATE_KEY, CKO_PUBLIC_KEY, ULONG, Token
 
 CKA_EC_POINT = 0x181
@@ -66,6 +68,27 @@ class Module(unittest.TestCase):
         self.addCleanup(w.reset_tpm)
         token_keys.boot(w, steps=2)
         self.assertNotEqual(self.sign()[0], 0)
+
+
+class LittleLockedMemory(unittest.TestCase):
+    SERVED = ["result of signing: 0", "pending errors: 1", "answered: 100", "result of signing: 0"]
+
+    def host(self, locked, **settings):
+        program = world.TOP / "tests/integration/keys/https_program.py"
+        return https_host.run(program, w.config(), w.dir, locked=locked, env=os.environ | settings)
+
+    def test_the_hosts_own_use_of_openssl_has_no_limit(self):
+        done = self.host(65536)
+        self.assertEqual(done.out.splitlines(), self.SERVED, done.err)
+
+    def test_the_advice_of_its_error_works(self):
+        refused = self.host(0)
+        self.assertEqual(refused.out, "")
+        self.assertRegex(refused.err, r"enfilade-pkcs11: no keys: cannot lock .*ulimit -l.*ENFILADE_ALLOW_SWAP=1")
+        self.assertNotIn("--allow-swap", refused.err)
+
+        done = self.host(0, ENFILADE_ALLOW_SWAP="1")
+        self.assertEqual(done.out.splitlines(), self.SERVED, done.err)
 
 
 class OtherCallers(unittest.TestCase):

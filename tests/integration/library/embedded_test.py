@@ -15,6 +15,7 @@ import threading
 import time
 import unittest
 
+import https_host
 import libenfilade
 import wording
 import world
@@ -362,8 +363,16 @@ class Hosts(Case):
         self.assertIn("LimitMEMLOCK", self.host("process", locked=16384)[-1])
         self.assertIn("power of two", self.host("process", ALLOW="0", LOCKED="1000000")[0])
 
+    def test_the_environment_allows_swapping(self):
+        self.assertIn("(set ENFILADE_ALLOW_SWAP=1)", self.host("process", locked=16384, ENFILADE_ALLOW_SWAP="0")[-1])
+        self.assertEqual(self.host("process", locked=16384, ENFILADE_ALLOW_SWAP="1")[-1], "ok, 0 kB locked")
+
+    def test_the_hosts_own_use_of_openssl_has_no_limit(self):
+        done = https_host.run(world.TOP / "tests/integration/library/https_program.py", w.config(), "small", w.tmp)
+        self.assertEqual(done.out.splitlines(), ["pending errors: 1", "answered: 100", "opened: a second secret and a second secret"], done.err)
+
     def test_many_long_secrets(self):
-        self.assertEqual(self.host("many", "large", locked=8 << 20), [f"18 held, {4096 + 18 * 196} kB locked: ", "ok, 4096 kB locked"])
+        self.assertEqual(self.host("many", "large", locked=8 << 20), [f"20 held, {4096 + 20 * 196} kB locked: ", "ok, 4096 kB locked"])
         held, again = self.host("many", "large", locked=4 << 20)
         self.assertRegex(held, r"^1\d held, 4096 kB locked: no locked memory is left .*LimitMEMLOCK")
         self.assertEqual(again, "ok, 4096 kB locked")

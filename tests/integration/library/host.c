@@ -19,7 +19,7 @@
 
 #define THREADS 4
 #define ROUNDS 5
-#define MANY 18
+#define MANY 20
 
 static const char *config, *name;
 static struct enf *e;
