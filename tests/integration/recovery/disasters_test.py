@@ -149,8 +149,12 @@ class Disasters(unittest.TestCase):
             for host in hosts[1:]:
                 net.carry(host, f"{host}.counts", "alice")
 
-            case.assert_names(3, "[Restore the network](all-hosts.md) on empty hosts")
+            case.assert_names(3, "[Restore the network](all-hosts.md) on empty hosts", "`enfilade node rotate identity` on c1")
             self.restore_on_empty_hosts(hosts)
+            net.do("c1", "node rotate identity", seconds=90)
+            net["c1"].run(f"sed -i '/^nodes:/,$s|^ *- {{name: c1,.*|{net.rows['c1', 'fingerprint']}|' network.yaml")
+            self.change("alice", "bob")
+            self.assert_opens()
             self.assertEqual({net[host].run(identity).out for host in hosts} & old_identities, set())
 
             self.assertIn("INCOMPLETE: no whole record of n2", case.follow(4, code=1, compare=False))
@@ -173,7 +177,9 @@ class Disasters(unittest.TestCase):
         restore.follow(2, 3, 4, 5)
         for job in restore.running.values():
             net.notice(job.wait(seconds=90))
-        self.assert_opens()
+        tcti = re.search(r'swtpm:[^\s"}]+', net["web-1"].run("cat /etc/enfilade/client.yaml").out)[0]
+        restore.follow(6, 7, options={"device:/dev/tpmrm0": tcti})
+        net.await_agreement("alice")
 
     # ---- a stolen status key
 

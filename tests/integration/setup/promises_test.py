@@ -109,7 +109,7 @@ class Promises(unittest.TestCase):
     def step_3_one_owner_can_remove_a_secret_but_not_destroy_it(self):
         self.net.do("heidi", "secret rm shop/db --yes", seconds=90)
         self.assertNotEqual(self.net.opens().code, 0)
-        self.net.do("heidi", "secret destroy shop/db", code=3, seconds=90)
+        self.net.do("heidi", "secret destroy shop/db --yes", code=3, seconds=90)
         self.net.do("frank", "secret restore shop/db", seconds=90)
         until(lambda: self.net.opens().out == VALUE, 20, "the secret opens again")
 
@@ -118,7 +118,7 @@ class Promises(unittest.TestCase):
         self.net.do(members["gate"][0], "node stop")
         self.assertEqual(self.net.opens().out, VALUE)
         self.net.do(members["vault"][0], "node stop")
-        self.assertRegex(self.net.do("web-1", "secret get shop/db", code=4, seconds=90).err, "mirror|quorum")
+        self.assertIn("too few cosignatures", self.net.do("web-1", "secret get shop/db", code=4, seconds=90).err)
 
 
 if __name__ == "__main__":
