@@ -381,6 +381,11 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
         denied = false;
     }
 
+    const bool is_unlogged = denied && denial_id.len == 0;
+    if (is_unlogged && copy.code == ERR_TLS && depot_is_guest(w->in.depot))
+        err_set(&copy, ERR_TLS,
+                "refused: our certificate is self-signed, and none of the node's current policies admits guests; run "
+                "`enfilade enroll`");
     if (denied && copy.code == ERR_DEVICE)
         walk_errors_explain_device(w, &copy);
     if (denied && copy.code == ERR_POLICY)
