@@ -303,6 +303,11 @@ static int find_member(struct opening *o, const struct signed_by *by, struct err
 static int find_owner(struct opening *o, struct err *err)
 {
     const struct policy *p = &o->trust.policy->policy;
+    if (mutant("OWNER_SIGNATURE") && p->owner_count > 0) {
+        o->signer = p->owners[0];
+        return 0;
+    }
+
     bool *signed_ = calloc(p->owner_count + 1, sizeof(*signed_));
     size_t count = 0;
     if (signed_ == NULL)

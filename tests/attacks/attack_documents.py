@@ -325,7 +325,22 @@ def slots_that_cannot_be(a):
         must(done.code != 0 and done.out == "", f"exit {done.code}")
 
 
-@attack("54 36")
+@attack("69", "OWNER_SIGNATURE")
+def value_planted_in_the_owners_name(a):
+    """Sealing takes only public keys, so anybody can make a valid envelope that names the owner and holds a value of their choice. It
+    comes with a stranger's signature under the owner's name, or with the owner's signature of the real envelope."""
+    real = a.session().envelope
+    impostor = note.seed_key(bytes(32), f"{a.people.network}/owner/dba")
+    for forge in (lambda text: note.sign(text, impostor), lambda text: text + real.note[len(real.text):]):
+        made, id_, yaml, chain = sealed(a, plain=b"planted\n")
+        forged = forge(note.parse(made)[0])
+        (yaml.parent / f"documents/envelope-{id_.hex()}.note").write_bytes(forged)
+        done, _ = opened(a, yaml, chain)
+        must(done.code != 0 and done.out == "", f"exit {done.code}, and the workload got {done.out!r}")
+        not_believed(a, "n1", forged)
+
+
+@attack("54 36", "OWNER_SIGNATURE")
 def envelope_by_a_stranger(a):
     """Signed by nobody the policy names as an owner, or by two: no node and no client takes it."""
     made, _, yaml, chain = sealed(a)
