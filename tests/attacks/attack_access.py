@@ -40,7 +40,7 @@ class Access(unittest.TestCase):
     def setUpClass(cls):
         cls.auditor, cls.approver = ed25519.Ed25519PrivateKey.generate(), ed25519.Ed25519PrivateKey.generate()
         approvers = f'approvers:\n  - {{name: on-call, people: [{{key: "{logins.vkey(cls.approver, "ann")}"}}]}}\n'
-        cls.w = w = testnet.Network("access", level=3, limits={"connections": PLACES, "connections_per_address": PLACES},
+        cls.w = w = testnet.Network("access", limits={"connections": PLACES, "connections_per_address": PLACES},
                                     rules=approvers + testnet.gate_and_final(audit="confirmed"))
         cls.addClassCleanup(w.close)
         cls.sources = (f"{w.subnet}.{number}" for number in itertools.cycle(range(30, 250)))
@@ -111,8 +111,8 @@ class Access(unittest.TestCase):
     def test_each_request_needs_its_right(self):
         self.assert_answers(self.logged_in(self.auditor), READS | AUDITS, ["Publish", "Collateral", "LoginGet", "FeedGet"])
         self.assert_answers(self.logged_in(self.approver), READS, [*AUDITS, "Publish", "Collateral", "LoginGet"])
-        self.assert_answers(self.logged_in("owner-dba"), READS | {"Publish": "Published", "Collateral": "CollateralTaken"},
-                            [*AUDITS, "LoginGet"])
+        # An owner's audit has only that owner's secrets, which audit/secret_test.py checks.
+        self.assert_answers(self.logged_in("owner-dba"), READS | AUDITS | {"Publish": "Published", "Collateral": "CollateralTaken"}, ["LoginGet"])
         self.assert_answers(self.introduced(), {}, [*READS, *AUDITS, "Publish", "Collateral", "LoginGet", "FeedGet", "PayloadPut", "PayloadGet"])
 
     def test_requests_without_a_login_close_the_connection(self):
@@ -332,7 +332,7 @@ class OtherNetworks(unittest.TestCase):
     def test_revocations_end_logins(self):
         approver = ed25519.Ed25519PrivateKey.generate()
         approvers = f'approvers:\n  - {{name: on-call, people: [{{key: "{logins.vkey(approver, "ann")}"}}]}}\n'
-        with testnet.Network("revoked-access", 1, mirrors=False, level=3, sealed_to=(),
+        with testnet.Network("revoked-access", 1, mirrors=False, sealed_to=(),
                              rules=approvers + testnet.stages(testnet.stage("gate"))) as w:
             w.localnet("start")
             person, operator = (self.enterContext(logins.Line(w, "c1")) for _ in range(2))

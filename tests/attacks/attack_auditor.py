@@ -13,7 +13,7 @@ from enfilade_ref import strict
 class RolledBack(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = testnet.Network("rolled-back", 1, mirrors=False, level=6, rules=testnet.stages(testnet.stage("gate")), sealed_to=["gate:1:n1"])
+        cls.w = testnet.Network("rolled-back", 1, mirrors=False, rules=testnet.stages(testnet.stage("gate")), sealed_to=["gate:1:n1"])
         cls.net = cls.enterClassContext(connected.Connected(network=cls.w))
         cls.auditor = cls.net.person("root-a")
 

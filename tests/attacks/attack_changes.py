@@ -24,7 +24,7 @@ def id_of(text):
 class Changes(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        network = testnet.Network("changes", 3, level=3)
+        network = testnet.Network("changes", 3)
         cls.addClassCleanup(network.close)
         cls.net, cls.w = Connected(network=network), network
         cls.planner, cls.status = cls.net.person("roster"), cls.net.person("status")
@@ -50,7 +50,7 @@ class Changes(unittest.TestCase):
         return split(self.planner.home / "carried")
 
     def test_a_complete_change_under_another_root(self):
-        other = testnet.Network("changes", 3, level=3)
+        other = testnet.Network("changes", 3)
         self.addCleanup(other.close)
         self.assertEqual(other.domain, self.w.domain)
         file, carried = other.dir / "network.yaml", other.dir / "carried"

@@ -24,7 +24,7 @@ def key():
 class Coordination(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("coordination", 1, config_server=False, mirrors=False, level=3, owners=("dba", "shop"),
+        cls.w = w = testnet.Network("coordination", 1, config_server=False, mirrors=False, owners=("dba", "shop"),
                                     rules=testnet.stages(testnet.stage("gate")), sealed_to=())
         cls.addClassCleanup(w.close)
         cls.sources = (f"{w.subnet}.{number}" for number in itertools.cycle(range(30, 250)))

@@ -123,8 +123,7 @@ def report_data_short_or_zero(a):
 
 @contextlib.contextmanager
 def with_nonce(a, s, node):
-    """Yields a connection of level 3, the honest Begin for it, and a nonce that the node has issued on it."""
-    s.level = 3
+    """Yields a connection, the honest Begin for it, and a nonce that the node has issued on it."""
     a.begin_only(s, node)  # gives the node the documents that it lacks
     with s.connect(node) as connection:
         begin = s.begin(node, *a.place(node))

@@ -12,6 +12,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from cryptography.x509.oid import ExtendedKeyUsageOID
 from enfilade_ref import proto, wire
 from enfilade_ref.refuse import Refused
+from logins import error_name
 from OpenSSL import SSL, crypto
 import ctypes
 import os
@@ -63,7 +64,10 @@ def certificate_of_another_ca(a):
                                    extensions=list(name.extensions)).sign(ca_key, name.signature_hash_algorithm)
     closed(shaken, a, certificate=a.certificate(key, issuer=(fake, ca_key)), key=key)  # the CA's very name, another key
     closed(shaken, a, certificate=a.certificate(key, issuer=(other, ca_key)), key=key)
-    closed(shaken, a, certificate=a.certificate(key, issuer=(a.certificate(key), key)), key=key)  # self-signed
+
+    # People log in with a self-signed certificate, so the handshake succeeds. Without a login it gets nothing.
+    name, fields = shaken(a, certificate=a.certificate(key, issuer=(a.certificate(key), key)), key=key)
+    must(name == "Deny" and error_name(fields["code"]) == "tls", f"a self-signed certificate gets {name}")
 
 
 @attack("48", "ANY_CERT")

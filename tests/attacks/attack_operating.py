@@ -40,6 +40,10 @@ def case(row, **mutants):
 
 
 class Session(client.Session):
+    def __init__(self, *arguments, **named):
+        super().__init__(*arguments, **named)
+        self.level = worlds.LEVEL
+
     def attest(self, bind):  # the policy asks for a device alone
         return {"evidence": [], "approvals": []}
 
@@ -158,9 +162,11 @@ def last_version_by_a_stolen_status_key(t):
 
 @case("29", NEWER_NAMED="named in the Begin", NEWER_LINKED="named in a link")
 def server_that_hides_a_revocation(t):
-    """The server stays at the old status. A node hears of the next from a workload that has it, or from the link of a node that has."""
-    t.w.localnet("start")
+    """The nodes are cut off from each other. A node learns of the next status from a workload that has it, or from the link of a node that has."""
+    unplug = t.w.net / "unplug"
+    t.w.localnet("start", env={"LD_PRELOAD": f"{t.w.env['LD_PRELOAD']} {worlds.SHIMS / 'libunplug.so'}", "ENFILADE_UNPLUG": str(unplug)})
     t.opens()  # n3 has the envelope from then on
+    unplug.write_text("peers")
     s = t.session()
     newer = t.next_status(1)
     t.offer("n1", newer)

@@ -109,7 +109,7 @@ class Parsers(unittest.TestCase):
         cls.node = cls.pods.begin()[0]
 
     def line(self, certificate=None):
-        line = logins.Line(self.w, self.node, self.source, certificate, level=6)
+        line = logins.Line(self.w, self.node, self.source, certificate)
         line.wait_s = world.LONG_S
         return line
 
@@ -177,7 +177,7 @@ class Parsers(unittest.TestCase):
         pieces = [{"format": one, "data": proto.pack("Pieces", {"pieces": [{"format": one, "parts": [{"name": "token.jwt", "data": b"e30.e30.AAAA"}]}]})}
                   for one in formats]
         for some in (pieces[:6], pieces[6:]):
-            with logins.Line(self.w, node, self.source, level=6) as line:
+            with logins.Line(self.w, node, self.source) as line:
                 line.wait_s = world.LONG_S
                 line.get("Begin", begin, "Challenge")
                 yield line.ask("Attest", {"evidence": some})

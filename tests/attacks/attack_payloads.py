@@ -38,7 +38,7 @@ def archive(*members):
 class Payloads(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("payloads", 4, level=3, mirrors=False, owners=("dba", "other"), limits={"store_gib": 1})
+        cls.w = w = testnet.Network("payloads", 4, mirrors=False, owners=("dba", "other"), limits={"store_gib": 1})
         cls.addClassCleanup(w.close)
         cls.owner = logins.key_of(w, "owner-dba")
         text = re.sub(r"(?m)^(owners|payload):.*\n(?: .*\n)*", "", w.config().read_text())

@@ -18,7 +18,7 @@ STAGES = {"vault": (2, ["n1", "n2"]), "final": (1, ["n3"])}
 class Records(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        w = cls.w = testnet.Network("records", 4, mirrors=False, level=3, rules=RULES, sealed_to=["vault:2:n1,n2", "final:1:n3"])
+        w = cls.w = testnet.Network("records", 4, mirrors=False, rules=RULES, sealed_to=["vault:2:n1,n2", "final:1:n3"])
         cls.addClassCleanup(w.close)
         w.localnet("start")
         cls.r = replicas.Replicas(w)

@@ -14,11 +14,12 @@ from testnet import stage, stages
 
 CHECK, AGREE, MOVE, SPLIT, SUM, ACCEPT = range(1, 7)
 WAIT_S = 3600
-RULES = stages(stage("gate"), stage("vault", need=2))
+GATE = stage("gate", operators="[op1, op2]")  # n5 can never serve there, so it gets shares of the vault without a line in the roster.
+RULES = stages(GATE, stage("vault", need=2))
 POLICIES = {"forbidden": RULES,
             "unsigned": repairs.ALLOWED + RULES,
             "eligible": repairs.ALLOWED + "repair_operators: [op1]\n" + RULES,
-            "filtered": repairs.ALLOWED + stages(stage("gate"), stage("vault", need=2, operators="[op2, op3, op4]")),
+            "filtered": repairs.ALLOWED + stages(GATE, stage("vault", need=2, operators="[op2, op3, op4]")),
             "token": repairs.ALLOWED + "shares: in_token\n" + RULES,
             "slow": repairs.ALLOWED + f"repair_wait_s: {WAIT_S}\n" + RULES,
             "objected": repairs.ALLOWED + RULES}
@@ -29,7 +30,7 @@ REBUILD = {"replaced": "n4", "successor": "n5", "members": ("n2", "n3"), "stage"
 class Repair(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("attack-repair", 5, level=3, mirrors=False, rules=repairs.ALLOWED + RULES, sealed_to=())
+        cls.w = w = testnet.Network("attack-repair", 5, mirrors=False, rules=repairs.ALLOWED + RULES, sealed_to=())
         cls.addClassCleanup(w.close)
         for name, rules in POLICIES.items():
             w.publish(w.sign_policy(rules, name, ["unlock"], roles=["policy"] if name == "unsigned" else None))
@@ -123,7 +124,7 @@ class Repair(unittest.TestCase):
     def test_an_objection_stops_a_repair_that_was_agreed(self):
         proofs = self.agreements(["objected"])
         person = connected.Person(self, self.w.owner_role)
-        person.run("policy", "object", "objected")
+        person.run("policy", "object", "objected", code=4)  # only a majority has it, because n4 is down
         self.refused("refused", "objects", "n2", SPLIT, ["objected"], proofs)
 
     def test_one_refused_slot_keeps_the_batch_out_of_the_log(self):

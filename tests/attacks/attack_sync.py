@@ -67,13 +67,13 @@ class Liar(socketserver.ThreadingTCPServer):
     """Takes c1's place. It answers every FeedGet with feed(request), and every GetDocuments with those of `notes` that are asked for."""
     daemon_threads = allow_reuse_address = True
 
-    def __init__(self, w, certificate, key, level=3):
+    def __init__(self, w, certificate, key):
         pair = w.dir / "liar.pem"
         pair.write_bytes(certificate.public_bytes(PEM) +
                          key.private_bytes(PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.tls.load_cert_chain(pair)
-        self.tls.set_alpn_protocols([f"enfilade/{level}"])
+        self.tls.set_alpn_protocols([f"enfilade/{world.LEVEL}"])
         self.reset()
         super().__init__((w.address("c1"), world.PORT), Follower)
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
@@ -110,7 +110,7 @@ def entry(note, name=""):
 class Case(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("lying", nodes=2, level=3, mirrors=False, sealed_to=("gate:1:n1", "final:1:n2"))
+        cls.w = w = testnet.Network("lying", nodes=2, mirrors=False, sealed_to=("gate:1:n1", "final:1:n2"))
         cls.addClassCleanup(w.close)
         cls.r, cls.member = replicas.Replicas(w), leaf_of_c1(w)
         cls.liar = Liar(w, *cls.member)

@@ -124,7 +124,7 @@ class Members(unittest.TestCase):
     def step_6_a_node_lists_them_in_its_feed(self):
         w = self.w
         w.kill("c1")
-        liar = attack_sync.Liar(w, *attack_sync.leaf_of(*replicas.load_pair(w.etc("c1") / "identity.pem", w.etc("c1") / "identity.key")), level=5)
+        liar = attack_sync.Liar(w, *attack_sync.leaf_of(*replicas.load_pair(w.etc("c1") / "identity.pem", w.etc("c1") / "identity.key")))
         self.addCleanup(liar.server_close)
         self.addCleanup(liar.shutdown)
 

@@ -73,7 +73,7 @@ GROUPS = {
     "own_secrets": ("integration/jwt/own_secrets_test.py", [
         Row("OwnSecrets.test_enrolled_workloads", "OWN_NAME", "shop/device-10/db {config}", "shop/device-10/db")]),
     "owner": ("integration/chains/owner_test.py", [
-        Row("LevelThree.test_an_edited_envelope", "TEMPLATE_BOUND", 'self.assertEqual(done.out, "")', "'open sesame' != ''")]),
+        Row("BoundShares.test_an_edited_envelope", "TEMPLATE_BOUND", 'self.assertEqual(done.out, "")', "'open sesame' != ''")]),
     "parsers": ("attacks/attack_parsers.py", [
         Row("Parsers.test_the_replication_port", "REPLICATION_TLS12", "self.assertFalse(offers_tls_1_2(", "True is not false"),
         Row("Parsers.test_1", "STRANGER_UNREAD", 'self.assertEqual(answer, "tls")', "'decoded' != 'tls'"),

@@ -84,7 +84,7 @@ def main():
     options = parser.parse_args()
     count = options.envelopes
     # The walks go to n6 and n7, so that their token calls are not counted. They share the mirrors and the processors with the repair.
-    with testnet.Network("repair-bench", 7, level=3, rules=RULES, sealed_to=("vault:2:n6,n7",), limits={"store_gib": 64}) as w:
+    with testnet.Network("repair-bench", 7, rules=RULES, sealed_to=("vault:2:n6,n7",), limits={"store_gib": 64}) as w:
         meters = {node: metered_token.attach(w, node) for node in ("n1", "n2", "n3", "n4", "n5")}
         fill(w, count)
         w.localnet("start", env={"LOCALNET_SECONDS": str(LIMIT_S)})

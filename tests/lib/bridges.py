@@ -32,9 +32,9 @@ NOTICE_S = 60  # the manual's promise for a rotation or removal; a bridge asks e
 
 
 class Site:
-    def __init__(self, name, nodes=1, rules=None, level=3, **options):
+    def __init__(self, name, nodes=1, rules=None, **options):
         rules = rules or testnet.stages(testnet.stage("gate", MEASURED))
-        self.w = w = testnet.Network(name, nodes, level=level, mirrors=False, tpm=True, rules=rules, sealed_to=(), **options)
+        self.w = w = testnet.Network(name, nodes, mirrors=False, tpm=True, rules=rules, sealed_to=(), **options)
         w.make_patient()
         self.net = connected.Connected(network=w)
         self.owner, self.close = self.net.person("owner-dba"), self.net.close

@@ -1,4 +1,4 @@
-# connected: a running network of level 3 whose key holders each work from a connected home directory of their own.
+# connected: a running network whose key holders each work from a connected home directory of their own.
 """    with Connected("demo") as net:                        # takes the arguments of testnet.Network
         net.person("status").run("document", "status", "--revoke-device", "web-1")
         assert net.w.enfilade("open", "unlock").code == 3
@@ -48,7 +48,7 @@ class Connected:
     """`w` is the testnet.Network. Give an existing one as `network` if it needs preparation; it is started here."""
 
     def __init__(self, name=None, nodes=3, *, network=None, **options):
-        self.w = network or testnet.Network(name, nodes, **{"level": 3, **options})
+        self.w = network or testnet.Network(name, nodes, **options)
         self.nodes, self.people = list(self.w.entries), {}
         self.w.localnet("start")
         self.invitation = self.w.run("invite", config="client").out.strip()

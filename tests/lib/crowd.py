@@ -37,7 +37,7 @@ class Mesh(world.World):
         lines.append(f'  - {{name: c1, role: config, address: "{self.address("c1")}:7600", region: r1, operator: op1}}')
         spec.write_text("enfilade: spec/v1\nnetwork: mesh.example\ndevices: [web-1]\nnodes:\n" + "\n".join(lines) + "\n")
         try:
-            done = world.execute([world.BIN / "enfilade", "network", "init", self.net, "--from", spec, "--level", "1"], self.env, 120)
+            done = world.execute([world.BIN / "enfilade", "network", "init", self.net, "--from", spec], self.env, 120)
             assert done.code == 0, done.err
             for file in self.net.glob("nodes/*/node.yaml"):
                 file.write_text(file.read_text() + f"limits:\n  begins_per_minute: {begins_per_minute}\n  connections: 4096\n  frontier_s: 1\n")

@@ -96,7 +96,7 @@ class StolenToken:
 
 def older_workload_opens_throughout(programs):
     """n1 rotates. It is the only way through the first stage whenever the older workload can use it."""
-    with testnet.Network("older", mirrors=False, level=3) as w:
+    with testnet.Network("older", mirrors=False) as w:
         def opens(down):
             w.localnet("stop", down)
             done = world.execute([programs / "enfilade", "open", "unlock", "--config", w.config()], w.env)

@@ -1,6 +1,5 @@
 # many_devices: fills a test network with many devices and revocations, using the operator's commands.
-"""    many_devices.level_two(w)                        # before the nodes start; in a running network, use `document status --level 2`
-    ids = many_devices.enrol(w, 50000, walking=200)  # the first 200 have keys: w.enfilade("open", …, config=ids[7])
+"""    ids = many_devices.enrol(w, 50000, walking=200)  # the first 200 have keys: w.enfilade("open", …, config=ids[7])
     many_devices.revoke(w, ids[-1000:])
 
 Enrolling 50,000 devices takes about two seconds."""
@@ -26,14 +25,6 @@ def next_version_text(note):
 def sign(w, role, text):
     network = re.search(r"\nnetwork: (\S+)", text)[1]
     return testnet.signer(w.net / f"keys/{role}.pem", f"{network}/{role}")(text)
-
-
-def level_two(w):
-    """Without asking the nodes, which `document status --level 2` would."""
-    note = (w.net / "config/status.note").read_text()
-    if "# network-level: 2\n" not in note:
-        (w.dir / "status.note").write_text(sign(w, "status", next_version_text(note) + "# network-level: 2\n"))
-        w.run("network", "publish", w.net, w.dir / "status.note")
 
 
 def certify(w, ids, days=30):

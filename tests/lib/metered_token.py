@@ -1,5 +1,5 @@
 # metered_token: tokens of any profile whose PKCS#11 calls are recorded and take as long as in a device (shims/pkcs11_meter.c).
-"""    w = Network("slow", init=False, level=3)
+"""    w = Network("slow", init=False)
     tokens = metered_token.provide(w, profile=2)     # {node: MeteredToken}
     w.init()
     tokens["n1"].slow_down(metered_token.networked(35))

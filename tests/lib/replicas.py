@@ -1,4 +1,4 @@
-# replicas: publishes at single nodes of a level-3 network, and looks at what each node stores.
+# replicas: publishes at single nodes of a network, and looks at what each node stores.
 import hashlib
 import re
 import shutil

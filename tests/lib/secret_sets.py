@@ -1,4 +1,4 @@
-# secret_sets: a network of level 4 with one policy for each rule about shared walks, in which a test stores as many secrets as it likes.
+# secret_sets: a network with one policy for each rule about shared walks, in which a test stores as many secrets as it likes.
 """The reference implementation seals them, so storing one costs no command. A secret's value is "NAME VERSION" by default."""
 import os
 import time
@@ -26,7 +26,7 @@ class SecretSets:
     """`w` is the running testnet.Network. The first owner is also the approver."""
 
     def __init__(self, label, **options):
-        w = self.w = testnet.Network(label, 4, level=4, owners=("dba", "other"), operations=("unlock", "restore"),
+        w = self.w = testnet.Network(label, 4, owners=("dba", "other"), operations=("unlock", "restore"),
                                      rules="repair: allowed\n" + gate_and_final(audit="confirmed" if options.get("mirrors") else "local"),
                                      **{"mirrors": False, **options})
         policies = {"second": gate_and_final(), "once": gate_and_final(final=quota(1, "secret")), "three": gate_and_final(final=quota(3, "device")),

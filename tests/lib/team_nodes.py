@@ -25,7 +25,7 @@ class TeamNodes(Teamed):
         return serialization.load_pem_private_key(self.key_path(who).read_bytes(), None)
 
     def line(self, node, who="alice"):
-        line = logins.Line(self, node, level=5)
+        line = logins.Line(self, node)
         line.rights = line.log_in(self.key(who))
         return line
 

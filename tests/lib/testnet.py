@@ -88,13 +88,14 @@ class Network(world.World):
     sealed_to         the --stage arguments with which SECRET is sealed for the first operation; () seals nothing
     tpm               whether the devices are enrolled with a software TPM
     fake_clock        whether all programs run on a clock that `jump` and `set_clock` move
-    level             the network's first level. A policy that needs a higher one raises it.
+    level             an older level for a test of compatibility. A policy that needs a higher one raises it. The default is that of a
+                      new network.
     init              False leaves the call of `init` to the test, which may first need the subnet or keys for its policy
     """
 
     def __init__(self, name, nodes=3, *, config_server=True, entries=None, spec=None, mirrors=True, limits=None, rules=None, policy="plain",
                  operations=("unlock",), owners=("dba",), chain_lifetime_s=2 * DAY, sealed_to=("gate:1:n1,n2", "final:1:n3"),
-                 devices=("web-1",), domain=DOMAIN, subnet=None, tpm=False, fake_clock=False, level=1, init=True):
+                 devices=("web-1",), domain=DOMAIN, subnet=None, tpm=False, fake_clock=False, level=None, init=True):
         self.prepare(name)
         self.creator = os.getpid()
         atexit.register(self.close)  # in case the test fails before it has arranged that

@@ -35,6 +35,8 @@ IS_SANITIZED = "ENFILADE_SANITIZE" in os.environ
 SHIMS = BIN.resolve().parent / "tests/lib/shims"
 # Tests that stop or watch a member must know that it is asked: equal members go by slot, unless the caller of the tests says otherwise.
 os.environ.setdefault("ENFILADE_SPREAD", "no")
+# The level of a new network. Fixtures start at it, and the tests' own clients offer it, unless a test of compatibility asks for an older one.
+LEVEL = int(re.search(r"#define LEVEL_NEWEST (\d+)", (TOP / "proto/level.h").read_text())[1])
 HSM = [f"n{i}" for i in range(1, 8)]
 PORT = 7600
 PATIENCE = 6  # a wait that ends when its condition holds costs nothing, so it may be long: two cores may have ten other things to do
@@ -277,7 +279,7 @@ def is_release_0_4_or_later():
 
 
 def level_option(level):
-    """For `network init`. Releases before 0.3 lack the option, and start at the lowest level. None is the highest level."""
+    """For `network init`. Releases before 0.3 lack the option, and start at the lowest level. None is the level of a new network."""
     if level is None:
         return []
     has_option = is_release_0_4_or_later() or "--level" in execute([BIN / "enfilade", "network", "init", "--help"], os.environ).out
@@ -285,7 +287,7 @@ def level_option(level):
 
 
 class World:
-    def __init__(self, name, start=True, mirrors=True, env=None, level=1):
+    def __init__(self, name, start=True, mirrors=True, env=None, level=None):
         self.mirrors = mirrors
         self.prepare(name)
         self.env |= env or {}

@@ -93,7 +93,7 @@ class Watch(unittest.TestCase):
         name = next(row["key"] for row in self.w.described["holders"] if row["name"] == who).partition("+")[0]
         text = self.w.on(who, "approve", "show", request["id"], "--comment", "by hand").out.replace("approval/v1", f"{kind}/v1")
 
-        with logins.Line(self.w, node, level=6) as line:
+        with logins.Line(self.w, node) as line:
             ends_s = int(time.time()) + 600
             ends = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(ends_s))
             signature = key.sign(f"enfilade: pass/v1\nnetwork: {self.w.domain}\nbearer: {line.key_hash.hex()}\nexpires: {ends}\n".encode())

@@ -84,10 +84,12 @@ def setUpModule():
 
 
 def audit(node, documents, *words, code=0, socket=None):
-    """As on this node's host: one socket, one folder, no state."""
-    config = f.w.tmp / "operator.yaml"
+    """As on this node's host: one socket, one folder, no state. The command updates that folder from the node, so it gets a copy."""
+    config, copy = f.w.tmp / "operator.yaml", f.w.tmp / "documents"
+    shutil.rmtree(copy, ignore_errors=True)
+    shutil.copytree(f.w.dir / documents, copy)
     config.write_text(f"enfilade: client/v1\nnetwork: life.example\nroot: {f.w.dir}/first-day/root.note\nroot_hash: {f.w.root_hash}\n"
-                      f"documents: {f.w.dir / documents}\nnodes: [{{node: {node}, control: {socket or f.w.state(node) / 'control'}}}]\n")
+                      f"documents: {copy}\nnodes: [{{node: {node}, control: {socket or f.w.state(node) / 'control'}}}]\n")
     return f.w.run("audit", *words, "--config", config, code=code)
 
 

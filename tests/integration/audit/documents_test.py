@@ -28,7 +28,6 @@ class Documents(unittest.TestCase):
 
     def test_a_device_in_a_part(self):
         w = self.w
-        many_devices.level_two(w)
         device = many_devices.enrol(w, 600, walking=1)[0]
         self.assertNotIn(device, (w.net / "config/inventory.note").read_text())
         w.localnet("start")

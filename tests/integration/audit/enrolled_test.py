@@ -22,7 +22,7 @@ class Enrolled(unittest.TestCase):
     def details(self):
         key, rows = load_pem_private_key((self.w.home("alice") / ".config/enfilade/key.pem").read_bytes(), None), []
         for node in ("n1", "n2", "n3", "n4"):
-            with logins.Line(self.w, node, level=6) as line:
+            with logins.Line(self.w, node) as line:
                 line.log_in(key)
                 rows += line.get("SaltsGet", {"with_details": 3}, "Salts")["salts"]
         return [proto.unpack("EntryDetails", row["details"]) for row in rows if row["details"]]

@@ -51,7 +51,6 @@ def setUpModule():
     unittest.addModuleCleanup(w.close)
     shutil.copytree(w.net / "nodes/n3/documents", w.dir / "first-day")
     w.localnet("start")
-    w.run("document", "status", "--network", w.net, "--level", 2)
     for use in ("sign", "decrypt"):
         make_key(use)
     walk("open", "client")

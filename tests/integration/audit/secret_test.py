@@ -36,7 +36,7 @@ class Secret(unittest.TestCase):
         cls.get("web-1", "pay/old")
         cls.at_level_3 = [person.run("audit", "report", "--secret", "shop/old", code=None) for person in (cls.auditor, cls.shop)]
 
-        cls.new_status("--level", 4)
+        cls.new_status("--level", world.LEVEL)
         brief = w.dir / "brief.policy"
         brief.write_text(w.policy_text(rules, "brief").replace("owners: [", f'owners: ["{cls.shop_key}", '))
         w.sign(brief, "policy", "owner-shop", "owner-dba")
@@ -88,7 +88,7 @@ class Secret(unittest.TestCase):
 
     @classmethod
     def stored(cls, node, name):
-        with logins.Line(cls.w, node, level=4) as line:
+        with logins.Line(cls.w, node) as line:
             line.log_in(logins.key_of(cls.w, "root-a"))
             question = {"owner": cls.key("owner-shop"), "id": cls.id_of("owner-shop", name), "all_versions": 1}
             return line.get("SecretsGet", question, "Secrets")["versions"]
@@ -146,7 +146,7 @@ class Secret(unittest.TestCase):
         """Returns the names in the details, the number of salts without details, and the ids of the denials that the nodes send."""
         names, old_count, denials = set(), 0, set()
         for node in self.w.nodes:
-            with logins.Line(self.w, node, level=4) as line:
+            with logins.Line(self.w, node) as line:
                 line.log_in(logins.key_of(self.w, role))
                 for row in line.get("SaltsGet", {"with_inputs": 1, "with_details": 1, "secret_id": secret_id}, "Salts")["salts"]:
                     names |= {proto.unpack("EntryDetails", row["details"])["name"]} if row["details"] else set()
@@ -161,7 +161,7 @@ class Secret(unittest.TestCase):
         self.assertEqual([self.denials["shop/db"] in shop[2], self.denials["pay/key"] in dba[2], shop[2] & dba[2]], [True, True, set()])
         old = self.id_of("owner-shop", "shop/old")
         self.assertEqual([self.rows_for(role, old)[1] for role in ("owner-shop", "owner-dba")], [1, 0])
-        with logins.Line(self.w, "n1", level=4) as line:
+        with logins.Line(self.w, "n1") as line:
             line.log_in(logins.key_of(self.w, "policy"))
             self.assertEqual([line.ask(name)[0] for name in ("SaltsGet", "DenialsGet")], ["refused"] * 2)
 

@@ -32,7 +32,7 @@ class Expiry(unittest.TestCase):
         site.w.env["ENFILADE_BIN"] = str(world.BIN)
         site.w.localnet("start")
         site.net.wait_until_caught_up()
-        site.new_status("--level", "4")
+        site.new_status("--level", world.LEVEL)
         cls.owner = site.owner
 
     def start(self, programs=None):

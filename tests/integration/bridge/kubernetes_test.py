@@ -22,7 +22,7 @@ VALUE = b"a value that must not be in etcd"
 
 class Kubernetes(unittest.TestCase):
     def setUp(self):
-        self.site = site = bridges.Site("bridge-kube", level=4)
+        self.site = site = bridges.Site("bridge-kube")
         self.addCleanup(site.close)
         self.recipe = bridges.Recipe(site, "Kubernetes")
         self.cluster = kube.Cluster(site.home / "cluster")

@@ -15,7 +15,7 @@ class Retire(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         tiers = testnet.templates(routine=[stage("gate", bridges.MEASURED)], guarded=[stage("vault", bridges.MEASURED)])
-        cls.site = bridges.Site("bridge-retire", rules="recovery_window_s: 1\n" + tiers, level=4)
+        cls.site = bridges.Site("bridge-retire", rules="recovery_window_s: 1\n" + tiers)
         cls.addClassCleanup(cls.site.close)
         cls.owner = cls.site.owner
 

@@ -10,7 +10,7 @@ import yaml
 class Secrets(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.site = bridges.Site("bridge-secrets", level=4)
+        cls.site = bridges.Site("bridge-secrets")
         cls.addClassCleanup(cls.site.close)
         cls.owner = cls.site.owner
 

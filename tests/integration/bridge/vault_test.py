@@ -18,7 +18,7 @@ DENIAL = "denial [0-9a-f]{32}"
 class Vault(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.site = site = bridges.Site("bridge-vault", level=4)
+        cls.site = site = bridges.Site("bridge-vault")
         cls.addClassCleanup(site.close)
         cls.address = f"{site.w.subnet}.201:8200"
         cls.env = {"HOME": str(site.home), "PATH": f"{installed.CONDA}/bin:{site.env['PATH']}", "CHECKPOINT_DISABLE": "1",

@@ -110,7 +110,6 @@ class Installed(unittest.TestCase):
         Returns a client.yaml that knows them, and the public key for each name."""
         net, text, publics = cls.w.net, cls.w.config().read_text(), {}
         owner = re.search(r"owner: (\S+)", text)[1]
-        cls.w.run("document", "status", "--network", net, "--level", 3)
         for name in ("sign", "decrypt", *OTHER_KEY_TYPES):
             use, kind = ("sign", name) if name in OTHER_KEY_TYPES else (name, "p256")
             id_, public = os.urandom(16).hex(), cls.tmp / f"{name}.pem"

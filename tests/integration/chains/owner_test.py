@@ -47,11 +47,11 @@ def weaken(text):
 
 
 class Case(unittest.TestCase):
-    RULES = PLAIN
+    RULES, LEVEL = PLAIN, None
 
     @classmethod
     def setUpClass(cls):
-        cls.w = tiers.network(cls.RULES)
+        cls.w = tiers.network(cls.RULES, cls.LEVEL)
         cls.addClassCleanup(cls.w.close)
 
     def opens(self, name):
@@ -73,13 +73,8 @@ class Case(unittest.TestCase):
         self.assertRegex(done.err, r"stage final: .*n2: .*policy")
 
 
-class LevelThree(Case):
+class BoundShares(Case):
     RULES = TIERS
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        tiers.new_status(cls.w, "--level", "3")
 
     def test_an_edited_envelope_does_not_open(self):
         self.w.add_secret("honest", "unlock")
@@ -151,7 +146,7 @@ class LevelThree(Case):
 
 class SharedToken(Case):
     """As with an HSM, n2's workers and the command use one token, and no copies of its folder."""
-    RULES = TIERS
+    RULES, LEVEL = TIERS, 2
 
     def test_a_key_is_protected_at_once_also_at_level_2(self):
         w, config = self.w, self.w.net / "nodes/n2/tokend.yaml"
@@ -172,6 +167,7 @@ class SharedToken(Case):
 
 class Upgraded(Case):
     """Of level 2, where envelopes are sealed as release 0.2 did."""
+    LEVEL = 2
 
     def exposed(self):
         return {(e["id"], e["generation"], e["newest_generation"]) for e in self.w.status()["c1"]["exposed_envelopes"]}
@@ -183,7 +179,6 @@ class Upgraded(Case):
 
     def test_exposed_envelopes_are_named_until_they_are_resealed_and_withdrawn(self):
         w = self.w
-        tiers.new_status(w, "--level", "2")
         tiers.activate(w, TIERS)
         strong, weak = w.add_secret("strong", "unlock"), w.add_secret("weak", "unlock")
         self.assertIn("warning: this envelope is exposed", tiers.seal(w, "strong", "--weakest", "guarded").err)
@@ -218,7 +213,6 @@ class Upgraded(Case):
 class ChangingPolicy(Case):
     def test_a_secret_does_not_move_into_a_template_that_comes_later(self):
         w = self.w
-        tiers.new_status(w, "--level", "3")
         w.add_secret("early", "unlock")
         tiers.seal(w, "early")
         tiers.activate(w, TIERS)

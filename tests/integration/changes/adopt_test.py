@@ -22,7 +22,7 @@ RULES = testnet.gate_and_final(testnet.all_of(testnet.ENROLLED, '{time: {from: "
 class Adopt(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        network = testnet.Network("adopt", 3, level=3, rules=RULES)
+        network = testnet.Network("adopt", 3, rules=RULES)
         cls.addClassCleanup(network.close)
         cls.ids = many_devices.enrol(network, 600)
         cls.net = Connected(network=network)
@@ -93,28 +93,12 @@ class Adopt(unittest.TestCase):
         self.file.write_text(yaml.safe_dump(described | {"device_cas": []}))
         self.assertIn("--allow-outage", self.planner.run("plan", code=2).err)
 
-    def step_5b_a_network_below_level_5_keeps_its_need_of_certificates(self):
-        (self.planner.home / "keys.yaml").write_text(self.file.read_text() + "admit_enrolled_keys: true\n")
-        self.assertIn("level 5", self.planner.run("plan", "keys.yaml", "--dry-run", code=2).err)
-
-        with logins.Line(self.w, "n1") as line:
-            line.log_in(logins.key_of(self.w, "root-a"))
-            root = line.get("GetDocuments", {"wants": [{"type": "root"}]}, "Documents")["notes"][-1]["text"].decode()
-            chain = RootChain(root, list(zip(re.findall(r"(?m)^— (\S+)", root), (logins.key_of(self.w, name) for name in ("root-a", "root-b")))))
-            chain.text = chain.text.replace("tag_profile:", "# admit-enrolled-keys\ntag_profile:")
-            chain.add()
-            self.assertEqual(line.publish(chain.notes[chain.version]), ["config"])
-        (self.planner.home / "root.note").write_text(chain.notes[chain.version])
-        self.assertIn("level 5", self.planner.run("network", "publish", "root.note", code=2).err)
-
     def step_6_a_revocation_in_a_part_is_lifted(self):
         def revoked():
             exported = yaml.safe_load(self.planner.run("plan", "--export").out)["workloads"]
             return sorted(set(self.ids) - {row["name"] for row in exported})
         lifted, status = [self.ids[0], self.ids[69]], self.net.person("status")
         options = [f"--lift-revocation={name}" for name in lifted]
-        self.assertIn(f"{wording.NEEDS_LEVEL} 4", self.planner.run("plan", *options, code=2).err)
-        status.run("document", "status", "--level", "4")
         change = self.plan(*options)
 
         self.planner.run("change", "show", change["id"], "--out", "carried")
@@ -130,6 +114,33 @@ class Adopt(unittest.TestCase):
         for signer in (status, self.planner):  # both have the earlier status in their caches
             signer.run("document", "status", "--key", self.w.key_file("status"))
         self.assertEqual(revoked(), self.ids[1:69] + [self.ids[70]])
+
+
+class AtLevel3(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.net = cls.enterClassContext(Connected("adopt-old", 1, mirrors=False, sealed_to=(), devices=("web-1", "lost"), level=3))
+        cls.w, cls.planner = cls.net.w, cls.net.person("roster")
+        cls.file = cls.planner.home / "network.yaml"
+        cls.net.person("status").run("revoke", "lost")
+        cls.planner.run("plan", "--export", "network.yaml")
+
+    def test_a_network_below_level_5_keeps_its_need_of_certificates(self):
+        (self.planner.home / "keys.yaml").write_text(self.file.read_text() + "admit_enrolled_keys: true\n")
+        self.assertIn("level 5", self.planner.run("plan", "keys.yaml", "--dry-run", code=2).err)
+
+        with logins.Line(self.w, "n1") as line:
+            line.log_in(logins.key_of(self.w, "root-a"))
+            root = line.get("GetDocuments", {"wants": [{"type": "root"}]}, "Documents")["notes"][-1]["text"].decode()
+            chain = RootChain(root, list(zip(re.findall(r"(?m)^— (\S+)", root), (logins.key_of(self.w, name) for name in ("root-a", "root-b")))))
+            chain.text = chain.text.replace("tag_profile:", "# admit-enrolled-keys\ntag_profile:")
+            chain.add()
+            self.assertEqual(line.publish(chain.notes[chain.version]), ["config"])
+        (self.planner.home / "root.note").write_text(chain.notes[chain.version])
+        self.assertIn("level 5", self.planner.run("network", "publish", "root.note", code=2).err)
+
+    def test_lifting_one_revocation_needs_level_4(self):
+        self.assertIn(f"{wording.NEEDS_LEVEL} 4", self.planner.run("plan", "--lift-revocation=lost", code=2).err)
 
 
 class Founding(unittest.TestCase):

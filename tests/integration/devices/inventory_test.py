@@ -15,7 +15,7 @@ DEVICES = 4000
 
 class Inventory(unittest.TestCase):
     def network(self, name):
-        w = testnet.Network(name, fake_clock=True)
+        w = testnet.Network(name, fake_clock=True, level=1)
         self.addCleanup(w.close)
         self.state = pathlib.Path(w.config().parent, re.search(r"(?m)^state: (\S+)", w.config().read_text())[1])
         return w

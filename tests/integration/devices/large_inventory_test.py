@@ -36,7 +36,6 @@ class LargeInventory(unittest.TestCase):
         w = cls.w = testnet.Network("fleet", fake_clock=True)
         cls.addClassCleanup(w.close)
         cls.config, cls.inventory, cls.status = w.net / "config", w.net / "config/inventory.note", w.net / "config/status.note"
-        many_devices.level_two(w)
         for folder in [w.net / "client/documents", *(w.net / "nodes" / node / "documents" for node in testnet.NODES)]:
             folder.rename(folder.with_name("kept"))  # from now on only the configuration server is given anything
             config = folder.parent / ("client.yaml" if folder.parent.name == "client" else "node.yaml")

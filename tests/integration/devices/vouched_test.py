@@ -12,7 +12,7 @@ import unittest
 import testnet
 import wording
 from story import story
-from world import BIN, denial_ids, until
+from world import BIN, LEVEL, denial_ids, until
 
 NETWORK = "vouched.example"
 WORKLOAD = hashlib.sha256(b"the workload").digest()
@@ -43,7 +43,7 @@ class People:
         w.publish(*notes)
         w.localnet("start")
         too_early = w.new_status("--level", 2, code=3).err
-        w.new_status("--level", 3)
+        w.new_status("--level", LEVEL)
         w.config().write_text(self.client_of(w.config().read_text(), self.device))
         w.secrets.clear()
         for name, note in zip(SECRETS, notes):
@@ -78,7 +78,7 @@ class People:
 class Vouched(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("vouched", 1, domain=NETWORK, mirrors=False, tpm=True, policy=None, owners=["owner"], sealed_to=())
+        cls.w = w = testnet.Network("vouched", 1, domain=NETWORK, mirrors=False, tpm=True, policy=None, owners=["owner"], sealed_to=(), level=1)
         cls.addClassCleanup(w.close)
         w.measure(WORKLOAD.hex())
         cls.people = People(w)

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # documents_test: a client among documents that are old, that are another's, or whose secret is too long for it.
+"""The nodes are cut off from each other, so that each has only the documents that the test or the workload gives it."""
 import os
 import re
 import unittest
@@ -28,7 +29,13 @@ class DocumentsTest(unittest.TestCase):
         cls.two_owners()
         cls.too_long()
         cls.known_to_a_node()
-        cls.w.localnet("start")
+        cls.start()
+        (cls.w.dir / "unplug").write_text("peers")
+
+    @classmethod
+    def start(cls, *nodes, preload="", env=None):
+        unplugged = {"LD_PRELOAD": f"{world.SHIMS / 'libunplug.so'} {preload}", "ENFILADE_UNPLUG": str(cls.w.dir / "unplug")}
+        cls.w.localnet("start", *nodes, env=unplugged | (env or {}))
 
     @classmethod
     def run_tool(cls, *arguments, config="load"):
@@ -79,6 +86,11 @@ class DocumentsTest(unittest.TestCase):
 
     def releases(self):
         return sum(row["counters"]["releases"] for row in self.w.status().values() if "releases" in row["counters"])
+
+    def walk_without_cache(self):
+        """A workload that has documents does not ask the configuration server first."""
+        self.w.config("bare").write_text(re.sub(r"(?m)^(documents|state):.*\n", "", self.w.config("load").read_text()))
+        return self.w.walk("load", "bare")
 
     def step_1_another_owner_takes_the_same_id(self):
         done, _ = self.w.walk("load", "load")
@@ -175,8 +187,8 @@ class DocumentsTest(unittest.TestCase):
         self.run_tool("document", "renew", path, "--key", self.w.net / "keys/owner-dba.pem", config=None)
         renewed = self.run_tool("document", "show", "--hash", path, config=None)
         self.w.localnet("stop", "c1")
-        self.w.localnet("start", "c1")
-        done, report = self.w.walk("load", "load")
+        self.start("c1")
+        done, report = self.walk_without_cache()
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
         self.assertIn(f"\nenvelope: {renewed}\n", report["chain"])
 
@@ -204,8 +216,8 @@ class DocumentsTest(unittest.TestCase):
         (config / "root-2.note").write_bytes(note.sign(text, a, b, new[0]))
         (config / "root-3.note").write_bytes(note.sign(versioned(text, 3), *new))
         self.w.localnet("stop", "c1")
-        self.w.localnet("start", "c1")
-        done, _ = self.w.walk("load", "load")
+        self.start("c1")
+        done, _ = self.walk_without_cache()
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
 
     def step_6_a_policy_that_waits_for_its_status(self):
@@ -215,8 +227,8 @@ class DocumentsTest(unittest.TestCase):
         text = note.parse(path.read_bytes())[0]
         path.write_bytes(self.people.sign(versioned(text, int(re.search(rb"\nversion: (\d+)\n", text)[1]) + 1), "policy", "owner-dba"))
         self.w.localnet("stop", "c1")
-        self.w.localnet("start", "c1")
-        done, _ = self.w.walk("load", "load")
+        self.start("c1")
+        done, _ = self.walk_without_cache()
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
 
     # ---- what one node names in its link, and its Challenge did not
@@ -227,12 +239,12 @@ class DocumentsTest(unittest.TestCase):
 
     def walk_with_n1_ahead(self, env):
         self.w.localnet("stop", "n1")
-        self.w.localnet("start", "n1", env={"LD_PRELOAD": AHEAD, **env})
+        self.start("n1", preload=AHEAD, env=env)
         try:
             return self.w.walk("load", "load")
         finally:
             self.w.localnet("stop", "n1")
-            self.w.localnet("start", "n1")
+            self.start("n1")
 
     def step_6_a_status_that_came_after_the_challenge(self):
         """The client fetches it from that node, since the next ones ask for it."""
@@ -261,7 +273,7 @@ class DocumentsTest(unittest.TestCase):
         for node in ("n4", "n5"):
             (self.w.net / "nodes" / node / "documents" / note_.name).write_bytes(note_.read_bytes())
         self.w.localnet("stop", "n3", "n4", "n5")
-        self.w.localnet("start", "n3", "n4", "n5")
+        self.start("n3", "n4", "n5")
         done, report = self.w.walk("load", "load")
         self.assertEqual((done.code, done.out), (0, "the second secret"), done.err)
         visits = [v for v in report["walk"]["visits"] if v["result"] == "ok"]

@@ -53,7 +53,7 @@ def try_open(w, device, formats, variant="usual"):
 class Chip(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("chip", 1, domain="chip.example", mirrors=False, policy=None, owners=["owner"], sealed_to=())
+        cls.w = w = testnet.Network("chip", 1, domain="chip.example", mirrors=False, policy=None, owners=["owner"], sealed_to=(), level=2)
         cls.addClassCleanup(w.close)
         (w.dir / "ca").mkdir()
         cls.ca = pki.Ca(every.ORGANISATION, w.dir / "ca")
@@ -79,6 +79,14 @@ class Chip(unittest.TestCase):
         self.assertEqual((done.code, done.out), (3, ""), done.err)
         self.assertIn(words, self.w.enfilade("audit", "explain", world.denial_ids(done.err)[0]).out)
 
+    def step_0_a_value_that_no_evidence_can_name_counts_from_level_3_on(self):
+        """The later steps run at the level of a new network."""
+        self.opens("label", "snp")
+        self.assertIn("is not valid in any evidence format: 1 (label)", self.w.enfilade("policy", "lint", self.policy).out)
+        self.w.run("document", "status", "--network", self.w.net, "--level", world.LEVEL)
+        world.until(lambda: try_open(self.w, "label", "snp").code == 3, 10, "the node has the new level")
+        self.refused("label", "snp")
+
     def step_1_a_stolen_key_fails_on_another_machine(self):
         self.opens("web-1", "snp")  # it has no chip
         for name in FORMATS:
@@ -102,21 +110,14 @@ class Chip(unittest.TestCase):
         self.opens("azure", "azure, tpm2")
         self.refused("azure", "azure, tpm2", "other-azure")
 
-    def step_3_a_value_that_no_evidence_can_name_counts_from_level_3_on(self):
-        self.opens("label", "snp")
-        self.assertIn("is not valid in any evidence format: 1 (label)", self.w.enfilade("policy", "lint", self.policy).out)
-        self.w.run("document", "status", "--network", self.w.net, "--level", 3)
-        world.until(lambda: try_open(self.w, "label", "snp").code == 3, 10, "the node has the new level")
-        self.refused("label", "snp")
-
-    def step_4_lint_warns_of_devices_without_a_chip_where_vouchers_are_asked(self):
+    def step_3_lint_warns_of_devices_without_a_chip_where_vouchers_are_asked(self):
         text = self.policy.read_text().partition("\n\n")[0] + "\n"
         owner = re.search(r'"chip.example/owner/[^"]+"', text)[0]
         for factor, is_warning in (("device: enrolled", False), (f"vouched: {{count: 1, by: [{owner}]}}", True)):
             report = json.loads(self.w.enfilade("policy", "lint", file(text.replace("device: enrolled", factor)), "--json").out)
             self.assertEqual([remark["warning"] for remark in report["remarks"] if remark["code"] == "no-chip"], [is_warning])
 
-    def step_4_describe_prints_the_id(self):
+    def step_3_describe_prints_the_id(self):
         def described(chip, code=0):
             done = self.w.run("device", "describe", "--id", "a", "--key", self.w.net / "devices/web-1/device.key", "--chip", chip, code=code)
             return done.out.split()[-1] if code == 0 else done.err

@@ -34,7 +34,7 @@ LIMITS = {"begins_per_minute": 1000000, "connections_per_address": 512}  # all c
 class Run:
     """A network of four HSM nodes and a configuration server, with a signer service."""
 
-    def __init__(self, cleanups, level):
+    def __init__(self, cleanups, level=world.LEVEL):
         self.random, self.history = random.Random(SEED), History()
         self.w = w = cleanups.enter_context(testnet.Network("history", 4, level=level, mirrors=False, sealed_to=(),
                                                             rules=stages(stage("gate"), stage("final")),
@@ -243,7 +243,7 @@ class Histories(unittest.TestCase):
         self.cleanups = self.enterContext(contextlib.ExitStack())
 
     def test_this_release(self):
-        run = Run(self.cleanups, level=5)
+        run = Run(self.cleanups)
         violations = run.play([*FAULTS, "racing_reseal", "late_reseal", "interrupted_put", "rival_puts", "clocks_ahead"] * ROUNDS)
         self.assertFalse(violations, run.story(violations))
         done = collections.Counter(one.kind for one in run.history.operations if one.outcome == checker.OK)

@@ -13,7 +13,7 @@ import testnet
 from pkcs11_tokens import Token
 from world import BIN, execute, read_line, until
 
-w = testnet.Network("calls", mirrors=False, level=3, rules=testnet.stages(testnet.stage("gate"), testnet.stage("final", need=2)),
+w = testnet.Network("calls", mirrors=False, rules=testnet.stages(testnet.stage("gate"), testnet.stage("final", need=2)),
                     sealed_to=("gate:1:n1", "final:2:n2,n3"), init=False)
 swapping = Token("like-nshield", w.dir / "n1")
 metered = {"n2": metered_token.MeteredToken(1, w.dir / "n2"), "n3": metered_token.MeteredToken(4, w.dir / "n3")}

@@ -32,7 +32,7 @@ class YubiHSM(unittest.TestCase):
     def setUpClass(cls):
         cls.device = yubihsm_device.Device()
         cls.addClassCleanup(cls.device.close)
-        cls.w = w = testnet.Network("yubihsm", 2, entries={"n2": {"token": "n2.yaml", "vendor": "yubico"}}, level=3,
+        cls.w = w = testnet.Network("yubihsm", 2, entries={"n2": {"token": "n2.yaml", "vendor": "yubico"}},
                                     sealed_to=("gate:1:n1", "final:1:n2"), init=False)
         cls.addClassCleanup(w.close)
         done = execute([TOKEND, "probe", LIB / "pkcs11/yubihsm_pkcs11.so", "--parameters", f"connector={cls.device.url}", "--stored-keys",

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The reference against real nodes, in both directions: one side seals and the other opens, with templates, pins, token keys and approvals.
 
-The network `w` is of level 2. The class Level3 has its own."""
+The class Vouched has a network of its own, and the others share `w`."""
 import base64
 import concurrent.futures
 import hashlib
@@ -115,7 +115,6 @@ w = network()
 
 def setUpModule():
     unittest.addModuleCleanup(w.close)
-    assert w.document("status").level == 2
 
 
 def finished(session):
@@ -270,14 +269,13 @@ class Approvals(Case):
         self.denied("approvals", finished, ours)
 
 
-class Level3(Case):
+class Vouched(Case):
     """The last stage of `routine` asks for Alice's voucher."""
 
     @classmethod
     def setUpClass(cls):
         cls.w = n = network(RULES.replace("{device: enrolled}", f'{{vouched: {{count: 1, by: ["{note.vkey_text(ALICE[1])}"]}}}}'))
         cls.addClassCleanup(n.close)
-        assert n.document("status").level == 3
         cls.row, = n.document("inventory")["devices"]
         cls.voucher = vouchers.make(ALICE, NETWORK, cls.row)
         (n.dir / "vouchers").write_bytes(cls.voucher)

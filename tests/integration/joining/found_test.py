@@ -133,7 +133,7 @@ class OtherBeginnings(unittest.TestCase):
             self.assertEqual(w.on("c1", "invite").out.strip(), w.invitation)
 
     def test_a_node_that_was_set_up_with_files_becomes_connected(self):
-        with testnet.Network("convert", level=3) as w:
+        with testnet.Network("convert") as w:
             w.localnet("start")
             w.localnet("stop", "n1")
             invitation, etc, entry = f"enfilade:{w.domain}@{w.address('c1')}:{PORT}/{w.root_hash}", w.net / "nodes/n1", w.entries["n1"]

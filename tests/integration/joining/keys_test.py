@@ -72,7 +72,7 @@ class Keys(unittest.TestCase):
 
     def step_1b_an_owner_cannot_list_the_grants(self):
         for who, answer in (("frank", "refused"), ("alice", "Health")):
-            with logins.Line(self.w, "n1", level=5) as line:
+            with logins.Line(self.w, "n1") as line:
                 line.log_in(serialization.load_pem_private_key((self.w.home(who) / ".config/enfilade/key.pem").read_bytes(), None))
                 self.assertEqual(line.ask("HealthGet", {"only_issuers": 1})[0], answer)
 

@@ -30,7 +30,8 @@ class Spiffe(unittest.TestCase):
         return self.w.enfilade("open", "unlock", config="svid", seconds=150)
 
     def test_the_policy_needs_level_3(self):
-        self.assertRegex((self.w.served / "status.note").read_text(), r"level: 3")
+        with Network("spiffe-level", 1, mirrors=False, rules=gate_and_final(NAMES, NAMES), sealed_to=(), level=1) as w:
+            self.assertRegex((w.served / "status.note").read_text(), r"level: 3")
 
     def test_a_listed_id_opens(self):
         for uri in ("spiffe://example.org/web", "spiffe://example.org/batch/a/b"):

@@ -18,7 +18,7 @@ STAGES = {"plain": testnet.stage("gate"), "attested": testnet.stage("gate", hsm_
 class Offline(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.f = f = Hosts(level=3)
+        cls.f = f = Hosts()
         cls.w = w = f.w
         cls.addClassCleanup(w.close)
         f.do(f.join("n2", 12), "pending")

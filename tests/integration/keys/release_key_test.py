@@ -53,7 +53,7 @@ def run(place, script):
 
 def setUpModule():
     global w
-    w = testnet.Network("release-key", policy="release", operations=["release"], sealed_to=(), level=3, init=False)
+    w = testnet.Network("release-key", policy="release", operations=["release"], sealed_to=(), init=False)
     unittest.addModuleCleanup(w.close)
     rules = example(SECTION, "yaml")
     for place in ("alice", "bob", "carol", "builder"):

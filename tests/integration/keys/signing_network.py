@@ -1,4 +1,4 @@
-# signing_network: a network of level 3 with token keys of several types, in which tests run the examples of the PKCS#11 module.
+# signing_network: a network with token keys of several types, in which tests run the examples of the PKCS#11 module.
 import os
 import re
 
@@ -13,7 +13,7 @@ MODULE = os.path.realpath(os.environ["ENFILADE_MODULE"])
 class SigningNetwork(testnet.Network):
     """n1 is the gate, and n2 holds the keys. `public` has each key's public half, which is also in NAME.pem."""
 
-    def __init__(self, types, level=3):
+    def __init__(self, types, level=None):
         """types: {the name of a key: its type}"""
         super().__init__("signing", 2, mirrors=False, config_server=False, policy="keys", operations=["serve"], sealed_to=(), level=level)
         self.secrets.clear()

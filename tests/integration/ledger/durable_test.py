@@ -92,9 +92,14 @@ def why_not_synced(transaction, limit):
     return None
 
 
+def source_beside(address):
+    """The workload's own address, which tells its connections from those on which other nodes copy documents."""
+    return f"{address.rpartition('.')[0]}.200"
+
+
 def last_answer(events, address):
-    """-> (the last answer that left through a connection to this address, the request before it), either may be None"""
-    client = [e for e in events if e.target.startswith(f"TCP:[{address}:{world.PORT}->") and e.end is not None]
+    """-> (the last answer that left through the workload's connection to this address, the request before it), either may be None"""
+    client = [e for e in events if e.target.startswith(f"TCP:[{address}:{world.PORT}->{source_beside(address)}:") and e.end is not None]
     answer = next((e for e in reversed(client) if e.call in WRITES and e.result > CLOSE_NOTIFY), None)
     asked = [e for e in client if answer and e.call in READS and e.result > 0 and e.end < answer.begin and e.target == answer.target]
     return answer, asked[-1] if asked else None
@@ -144,6 +149,8 @@ class DurableTest(unittest.TestCase):
     def setUpClass(cls):
         cls.w = world.World("durable", mirrors=False)  # what the node does for its own answers, and nothing for others
         cls.addClassCleanup(cls.w.close)
+        for config in map(cls.w.config, ("client", "stranger")):
+            config.write_text(re.sub(r"(?m)^source:.*\n", "", config.read_text()) + f'source: "{source_beside(cls.w.address("n1"))}"\n')
         cls.w.walk()  # documents and the first checkpoint are written: what follows is the walk's own
 
     def trace(self, node, act):

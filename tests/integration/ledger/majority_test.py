@@ -23,7 +23,7 @@ class ThreeRegions(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         entries = {node: {"region": region} for region, nodes in REGIONS.items() for node in nodes}
-        w = cls.w = cls.enterClassContext(Network("majority", 9, entries=entries, rules=gate_and_final(audit="majority"), level=3, tpm=True,
+        w = cls.w = cls.enterClassContext(Network("majority", 9, entries=entries, rules=gate_and_final(audit="majority"), tpm=True,
                                                   sealed_to=("gate:1:n1,n4,n7", "final:1:n2,n5,n8")))
         cls.strict = w.sign_policy(gate_and_final(audit="confirmed"), "strict", ["strict"])
         w.publish(cls.strict)

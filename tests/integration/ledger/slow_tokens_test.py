@@ -18,7 +18,7 @@ def is_all_cosigned(w):
 
 class SlowTokens(unittest.TestCase):
     def test_spare_mirrors_store_at_once_and_cosign_later(self):
-        w = self.enterContext(Network("slow-tokens", 7, level=3, init=False, sealed_to=("gate:1:n1", "final:1:n2")))
+        w = self.enterContext(Network("slow-tokens", 7, init=False, sealed_to=("gate:1:n1", "final:1:n2")))
         tokens = metered_token.provide(w, profile=1)
         w.init()
         for token in tokens.values():

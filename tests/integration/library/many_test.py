@@ -23,7 +23,7 @@ ERR_USAGE, ERR_NETWORK, ERR_NOT_FOUND = -4, -36, -49
 
 def setUpModule():
     global w, owner, enfilade, client
-    w = testnet.Network("many", 2, level=4, mirrors=False, sealed_to=(), limits={"begins_per_minute": 100000})
+    w = testnet.Network("many", 2, mirrors=False, sealed_to=(), limits={"begins_per_minute": 100000})
     w.publish(w.sign_policy(ELSEWHERE, "elsewhere"))
     w.new_status()
     owner = unittest.enterModuleContext(Connected(network=w)).person(w.owner_role)

@@ -16,7 +16,10 @@ class Case(unittest.TestCase):
     keeps_keys = False
 
     def setUp(self):
-        self.w = keys.network("outage", self.keeps_keys)
+        self.create_network()
+
+    def create_network(self, level=None):
+        self.w = keys.network("outage", self.keeps_keys, level)
         self.addCleanup(self.w.close)
         self.policy = self.w.served / "policy-plain.note"
 
@@ -182,6 +185,7 @@ class Statuses(Case):
         self.assertNotEqual(self.status(), before)
 
     def test_a_policy_of_a_higher_level_stops_no_revocation_or_renewal(self):
+        self.create_network(level=2)
         owner = re.search(r'"year.example/owner/dba[^"]*"', self.policy.read_text())[0]
         text = next_version_text(self.policy, ("device: enrolled", f"vouched: {{count: 1, by: [{owner}]}}"))
         for name, text in ((self.policy.name, text), ("policy-new.note", text.replace("name: plain", "name: new"))):

@@ -55,6 +55,11 @@ def an_outdated_store_is_never_used(f):
     f.start("n1", "n1b")
 
 
+def refuses_edited_entry(f, was, now, why):
+    (f.w.dir / "odd.entry").write_text((f.w.dir / "n2.entry").read_text().replace(was, now))
+    f.refuses(f.signer("admit", "odd.entry"), 2, why)
+
+
 def a_second_node_joins(f):
     f.refuses(f.join("n2", 12, "--root-hash", "0" * 64), 2, "no root document with the pinned hash")
     f.refuses(f.join("n2", 12, "--address", "n2.test:7600"), 2, "--listen")
@@ -69,9 +74,7 @@ def a_second_node_joins(f):
     assert joined["fingerprint"] == hashlib.sha256((f.w.dir / "n2.entry").read_bytes()).hexdigest()
     f.refuses(f.join("n9", 12, "--dir", f.host("n2")), 2, wording.ONE_NODE_PER_HOST)
     f.refuses(f.on("n2", "start"), 4, "the roster lacks")
-    for was, now, why in (("profile: 1", "profile: 4", "--level 2"), ("nodes:", "nodez:", "nodez")):
-        (f.w.dir / "odd.entry").write_text((f.w.dir / "n2.entry").read_text().replace(was, now))
-        f.refuses(f.signer("admit", "odd.entry"), 2, why)
+    refuses_edited_entry(f, "nodes:", "nodez:", "nodez")
     f.admit("n2")
     before = f.signed()
     assert f.do(f.signer("admit", "n2.entry"), "admitted")["fingerprint"] == joined["fingerprint"]
@@ -124,7 +127,6 @@ def a_configuration_server_joins_and_moves(f):
 def keys_rotate_under_the_same_name(f):
     f.do(f.on("n2", "backup", "n2.saved"), "saved")
     f.refuses(f.on("n2", "rotate", "log"), 2, "n2 needs a new name")
-    f.refuses(f.on("n2", "rotate", "seal"), 2, f"{wording.NEEDS_LEVEL} 3")
     f.do(f.on("n2", "rotate", "pin"), "rotated")
     assert (f.host("n2") / "pin").read_bytes() != (f.w.dir / "n2.saved/pin").read_bytes()
     for key, other in (("mirror", "identity"), ("identity", "mirror")):
@@ -207,7 +209,7 @@ def a_dead_node_is_replaced(f):
     for _ in range(2):
         f.do(f.signer("admit", "n4.entry", "--replace", "n3"), "admitted")
     assert b"name: n3" not in f.signed()["roster.note"]
-    assert b"# successor:" not in f.signed()["roster.note"]  # below level 4
+    assert b"# successor: n3 n4\n" in f.signed()["roster.note"]
     f.refuses(f.signer("admit", "n3.entry"), 2, "new name")
     f.start("n4")
     f.holds()
@@ -231,7 +233,6 @@ def one_of_four_is_replaced_in_two_rosters(f):
     f.do(f.join("n5", 15), "pending")
     f.admit("n5")
     f.settle()
-    f.w.new_status("--level", 4)
     f.stop("n5", "kill")
     f.do(f.join("n6", 15), "pending")
     admitted = f.do(["node", "admit", "n6.entry", "--replace", "n5", "--network", f.w.net], "admitted")
@@ -244,11 +245,27 @@ def one_of_four_is_replaced_in_two_rosters(f):
     f.seal(2, "n4", "n6")
 
 
+def a_network_of_level_1_gets_no_newer_formats(_):
+    f = Hosts(level=1)
+    with f.w:
+        f.start("n1")
+        f.refuses(f.on("n1", "rotate", "seal"), 2, f"{wording.NEEDS_LEVEL} 3")
+        f.do(f.join("n2", 12), "pending")
+        refuses_edited_entry(f, "profile: 1", "profile: 4", "--level 2")
+        f.admit("n2")
+
+        f.stop("n1", "kill")
+        f.do(f.join("n3", 13), "pending")
+        f.do(f.signer("admit", "n3.entry", "--replace", "n1"), "admitted")
+        f.do(f.signer("remove", "n1"), "removed")
+        assert b"# successor:" not in f.signed()["roster.note"]
+
+
 DRILLS = (a_single_node_moves_with_its_log, an_outdated_store_is_never_used, a_second_node_joins,
           a_third_waits_while_keys_are_apart, a_configuration_server_joins_and_moves,
           keys_rotate_under_the_same_name, an_old_backup_is_restored,
           the_old_copy_comes_back_and_is_shut_out, a_dead_node_is_replaced, a_mirrored_node_moves,
-          one_of_four_is_replaced_in_two_rosters)
+          one_of_four_is_replaced_in_two_rosters, a_network_of_level_1_gets_no_newer_formats)
 
 
 def run(drills):

@@ -19,8 +19,8 @@ from world import BIN, LONG_S, until
 INLINE_MAX = 262080
 
 
-def network():
-    w = testnet.Network("secret-commands", 4, level=3, owners=("dba", "shop"), sealed_to=())
+def network(level):
+    w = testnet.Network("secret-commands", 4, owners=("dba", "shop"), sealed_to=(), level=level)
     tiers = templates(routine=[stage("gate")], guarded=[stage("gate"), stage("vault", need=2)])
     w.publish(w.sign_policy(tiers, "tiers", operations=("unlock", "restore")))
     w.publish(w.sign_policy(testnet.stages(stage("gate")), "planted", roles=("policy",)))
@@ -28,10 +28,12 @@ def network():
     return connected.Connected(network=w)
 
 
-class Commands(unittest.TestCase):
+class Case(unittest.TestCase):
+    level = None
+
     @classmethod
     def setUpClass(cls):
-        cls.net = network()
+        cls.net = network(cls.level)
         cls.addClassCleanup(cls.net.close)
         cls.w, cls.shop, cls.dba = cls.net.w, cls.net.person("owner-shop"), cls.net.person("owner-dba")
         lines = re.findall(r"(?m)^# owner-key: (\S+) ?(.*)$", (cls.w.served / "root.note").read_text())
@@ -67,6 +69,22 @@ class Commands(unittest.TestCase):
         found = json.loads(self.shop.run("secret", "history", name, "--json").out)
         return [(row["version"], row["state"]) for row in found["versions"]], found["withdrawn_up_to"]
 
+
+class AtLevel3(Case):
+    level = 3
+
+    def test_without_the_signer_service_a_withdrawal_fails_and_is_entered_later(self):
+        self.put("shop/late", b"still there")
+        self.stop_signer()
+        try:
+            self.assertIn("still readable", self.shop.run("secret", "rm", "shop/late", "--yes", "--timeout", "1s", code=4).err)
+            self.assertEqual(self.get("shop/late"), b"still there")
+        finally:
+            self.start_signer()
+        until(lambda: self.listed("shop/late") == [], 20, "the signer service enters the pending request")
+
+
+class Commands(Case):
     def test_the_life_of_a_secret(self):
         name = "shop/life"
         self.assertEqual(self.get(name, code=2), "not-found")
@@ -88,9 +106,9 @@ class Commands(unittest.TestCase):
         self.assertEqual(self.shop.run("secret", "rm", name, "--yes").out, f"Removed {name}.\n")
         self.assertNotIn("up to", self.shop.run("secret", "history", name).out)
         self.assertEqual([self.get(name, code=2), self.get(name, "--version", 3, code=3)], ["not-found", "revoked"])
-        self.assertEqual((self.listed(name), self.history(name)), ([], ([], 3)))
+        self.assertEqual((self.listed(name), self.history(name)), ([], ([], 4)))  # the withdrawal and the removal have taken numbers
         self.assertIn("was removed", self.shop.run("secret", "rm", name, "--yes", code=2).err)
-        self.assertEqual((self.put(name, b"four")["version"], self.get(name)), (4, b"four"))
+        self.assertEqual((self.put(name, b"four")["version"], self.get(name)), (6, b"four"))
 
     def test_values_are_kept_byte_for_byte(self):
         for value in (b"\n", b" line\r\n", bytes(range(256)), os.urandom(65536), os.urandom(INLINE_MAX)):
@@ -160,16 +178,6 @@ class Commands(unittest.TestCase):
         self.assertEqual([shape("--weakest", "guarded", "--operation", "restore"), shape()], [guarded, guarded])
         self.assertEqual(self.get("db/tiers"), b"x")
         self.assertIn("(operation restore, policy tiers)", self.w.run("list", "db/tiers", "--config", self.config).out)
-
-    def test_without_the_signer_service_a_withdrawal_fails_and_is_entered_later(self):
-        self.put("shop/late", b"still there")
-        self.stop_signer()
-        try:
-            self.assertIn("still readable", self.shop.run("secret", "rm", "shop/late", "--yes", "--timeout", "1s", code=4).err)
-            self.assertEqual(self.get("shop/late"), b"still there")
-        finally:
-            self.start_signer()
-        until(lambda: self.listed("shop/late") == [], 20, "the signer service enters the pending request")
 
     def test_a_node_whose_token_is_down_does_not_count(self):
         self.addCleanup(until, lambda: self.w.token_is_well("n1"), 10, "n1 has its token again")

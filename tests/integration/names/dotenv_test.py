@@ -58,7 +58,7 @@ def random_value(rng):
 class Dotenv(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.net = connected.Connected("secret-dotenv", 2, level=4, sealed_to=(), mirrors=False, rules=testnet.stages(testnet.stage("gate")))
+        cls.net = connected.Connected("secret-dotenv", 2, sealed_to=(), mirrors=False, rules=testnet.stages(testnet.stage("gate")))
         cls.addClassCleanup(cls.net.close)
         cls.w, cls.owner = cls.net.w, cls.net.person("owner-dba")
         cls.config = named_network.workload(cls.w, "web", owners=[{"owner": cls.w.owner}])

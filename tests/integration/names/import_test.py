@@ -64,7 +64,7 @@ class Import(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         gate = testnet.stage("gate")
-        w = testnet.Network("secret-import", 2, level=4, owners=("dba", "shop"), sealed_to=(), mirrors=False, rules=testnet.stages(gate))
+        w = testnet.Network("secret-import", 2, owners=("dba", "shop"), sealed_to=(), mirrors=False, rules=testnet.stages(gate))
         tiers = testnet.templates(routine=[gate], guarded=[testnet.stage("gate", need=2)])
         shop = re.search(r"(?m)^# owner-key: (\S+) shop/$", (w.served / "root.note").read_text())[1]  # only this owner has two policies
         (w.dir / "tiers.policy").write_text(w.policy_text(tiers, "tiers", ("unlock", "restore")).replace(w.owner, shop))
@@ -315,7 +315,7 @@ class Import(unittest.TestCase):
 
     def reserve(self, node, version, *names):
         key, ids = logins.key_of(self.w, "owner-dba"), [bytes.fromhex(named_network.id_of(self.w, name)) for name in names]
-        with logins.Line(self.w, node, level=4) as line:
+        with logins.Line(self.w, node) as line:
             line.log_in(key)
             request = {"owner": logins.public(key), "id": ids[0], "more_ids": b"".join(ids[1:]), "version": version, "attempt": os.urandom(16),
                        "root_version": 99, "roster_version": 99}

@@ -41,7 +41,7 @@ def store(w, name, version):
 def network(label, **options):
     """It is not started. shop/db has the versions 1 to 3, and shop/api has one. Version 1 of shop/rotated is withdrawn, and shop/gone is
     removed. `envelopes` has every version, and `old_status` is the status from before the withdrawals."""
-    w = testnet.Network(label, level=3, mirrors=False, owners=("dba", "other"), sealed_to=MEMBERS, **options)
+    w = testnet.Network(label, mirrors=False, owners=("dba", "other"), sealed_to=MEMBERS, **options)
     w.old_status = (w.served / "status.note").read_text()
     w.envelopes = {(name, version): store(w, name, version) for name in ("shop/rotated", "shop/gone") for version in (1, 2)}
     w.new_status("--withdraw-older")

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # races_test: commands that overlap, fail halfway or are published late never lose a value, replace it or bring it back.
-"""The cases of `Races` run at level 3 and at level 4."""
+"""The cases of `Races` run at level 3 and at the level of a new network."""
 import concurrent.futures
 import contextlib
 import json
@@ -127,8 +127,8 @@ class Level3(Races, unittest.TestCase):
             self.assertIn("still running, repeat it", self.reseal(envelope)[0].err)
 
 
-class Level4(Races, unittest.TestCase):
-    level = 4
+class NewNetwork(Races, unittest.TestCase):
+    level = None
 
     def history(self):
         found = json.loads(self.secret("history", "--json").out)

@@ -24,7 +24,7 @@ RELEASE_03 = "0.3"
 
 
 def network():
-    w = testnet.Network("records", level=4, mirrors=False, sealed_to=(), limits={"store_gib": 1}, rules=testnet.stages(stage("gate")))
+    w = testnet.Network("records", mirrors=False, sealed_to=(), limits={"store_gib": 1}, rules=testnet.stages(stage("gate")))
     w.publish(w.sign_policy("recovery_window_s: 2\n" + testnet.stages(stage("gate")), "brief"))
     w.publish(w.sign_policy(templates(routine=[stage("gate")], guarded=[stage("gate"), stage("vault")]), "tiers"))
     holder = w.run("recover", "key", "rita", "--new", "--key", "rita.pem", "--no-passphrase").out
@@ -86,7 +86,7 @@ class Records(unittest.TestCase):
     # ---- single nodes
 
     def line(self, node):
-        line = logins.Line(self.w, node, level=4)
+        line = logins.Line(self.w, node)
         line.log_in(self.key)
         return line
 
@@ -146,10 +146,11 @@ class Records(unittest.TestCase):
 
     def test_teams_need_level_5(self):
         member = logins.vkey(self.key, "someone")
-        root = self.net.document("n1", "root")
-        root = root.replace("\n\n", f"\n# team: {logins.public(self.key).hex()} / removed {member} {bytes(32).hex()}\n\n")
+        old = self.enterContext(connected.Connected("records-old", 1, config_server=False, mirrors=False, sealed_to=(), level=4))
+        root = old.document("n1", "root").replace("\n\n", f"\n# team: {logins.public(self.key).hex()} / removed {member} {bytes(32).hex()}\n\n")
         record = self.record("team/db", 1, **{"# signed-by": f"holder {member}"})
-        with self.line("n1") as line:
+        with logins.Line(old.w, "n1") as line:
+            line.log_in(logins.key_of(old.w, "owner-dba"))
             self.assertEqual(line.publish(root, record), ["version", "version"])
 
     def test_only_the_newest_record_of_the_owner_counts(self):

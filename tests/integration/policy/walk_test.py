@@ -12,7 +12,7 @@ import zoneinfo
 import testnet
 import wording
 from drafts import A, tpm, vkey, warnings
-from world import BIN, execute, until
+from world import BIN, LEVEL, execute, until
 
 ZERO = "00" * 32
 ZONE = "Pacific/Kiritimati"  # 14 hours from UTC
@@ -50,7 +50,7 @@ class Walks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.w = w = testnet.Network("policy", 2, entries={"n2": {"operator": "op1"}}, domain="policy.example", mirrors=False, tpm=True,
-                                    policy=None, owners=["owner"], sealed_to=())
+                                    policy=None, owners=["owner"], sealed_to=(), level=1)  # for `too_early`; it is raised below
         cls.addClassCleanup(w.close)
         cls.cases = cases(w)
         notes = {name: signed(w, name, policy_text(w, name, factors)) for name, (factors, _) in cls.cases.items()}
@@ -58,7 +58,7 @@ class Walks(unittest.TestCase):
         cls.too_early = w.new_status(code=3).err
         w.publish(*notes.values())
         w.localnet("start", env={"TZDIR": str(w.tmp), "TZ": "UTC+5"})  # nodes have no tzdata
-        w.new_status("--level", 2)
+        w.new_status("--level", LEVEL)
         w.secrets.clear()
         for number, name in enumerate([*cls.cases, "unsealed"], 1):
             w.add_secret(name, id_=f"{number:032x}")

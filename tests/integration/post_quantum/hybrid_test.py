@@ -255,14 +255,12 @@ class Hybrid(unittest.TestCase):
         self.assertIn("has no ML-KEM key", str(w.explain(world.denial_ids(opened("new", code=4).err)[0])))
 
     def step_17_hybrid_secrets_share_a_walk_but_not_with_classical_ones(self):
-        w.new_status("--level", "4")
-        spread()
         names = [f"shared-{number}" for number in range(36)]
         for name in names:
             w.add_secret(name, "unlock")
             mlkem_keys = {} if name in names[32::2] else w.document("roster").mlkem_keys()
             post_quantum.reference_seals(w, name, "plain", (("gate", "n2"), ("final", "n3")), name.encode(), mlkem_keys)
-        self.assertEqual(opened(names[0]).out, names[0])  # the workload learns of the new level
+        self.assertEqual(opened(names[0]).out, names[0])
         lines = world.execute([world.PROGRAMS / "open_many", w.config(), "walk", *names], w.env).out.splitlines()
         self.assertEqual({line for line in lines if line.startswith("done")}, {f"done {i} ok {name}" for i, name in enumerate(names)})
         self.assertEqual([line.split()[1:3] for line in lines if line.startswith("visit")], [["n2", "ok"], ["n3", "ok"]] * 3)

@@ -29,7 +29,7 @@ STAGES = testnet.stages(testnet.stage("gate"), testnet.stage("vault", need=2))
 class Lifetime(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("lifetime", 6, mirrors=False, level=3, sealed_to=("gate:1:n1", "vault:2:n2,n3,n4"), init=False)
+        cls.w = w = testnet.Network("lifetime", 6, mirrors=False, sealed_to=("gate:1:n1", "vault:2:n2,n3,n4"), init=False)
         cls.addClassCleanup(w.close)
         token = pkcs11_tokens.Token("softhsm", w.dir / "token")
         cls.keys = {"rita": ["--key", w.dir / "rita.pem"],

@@ -20,7 +20,7 @@ if post_quantum.IS_AVAILABLE:
 REASON = "OpenSSL 3.5 or later, such as Debian 13"
 RULES = post_quantum.REQUIRED + testnet.gate_and_final()
 KEYS = {node: mlkem.expand(os.urandom(64))[0] for node in testnet.NODES}
-w = testnet.Network("no-mlkem", mirrors=False, tpm=True, level=3)
+w = testnet.Network("no-mlkem", mirrors=False, tpm=True)
 
 
 def next_roster(lines):

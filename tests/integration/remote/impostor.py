@@ -19,7 +19,7 @@ from enfilade_ref.refuse import Refused
 PEM = serialization.Encoding.PEM
 
 
-def server_context(w, level):
+def server_context(w):
     folder, key = w.net / "nodes/c1", ec.generate_private_key(ec.SECP256R1())
     identity = x509.load_pem_x509_certificate((folder / "identity.pem").read_bytes())
     now, day = datetime.datetime.now(datetime.timezone.utc), datetime.timedelta(1)
@@ -31,7 +31,7 @@ def server_context(w, level):
     path.write_bytes(leaf.public_bytes(PEM) + key.private_bytes(PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(path)
-    context.set_alpn_protocols([f"enfilade/{level}"])
+    context.set_alpn_protocols([f"enfilade/{world.LEVEL}"])
     context.num_tickets = 0
     return context
 
@@ -77,10 +77,10 @@ class Impostor(socketserver.ThreadingTCPServer):
     the true answer."""
     daemon_threads = allow_reuse_address = True
 
-    def __init__(self, w, level=3):
+    def __init__(self, w):
         w.localnet("kill", "c1")
         super().__init__((w.address("c1"), world.PORT), Handler)
-        self.w, self.level, self.context, self.lies, self.asked = w, level, server_context(w, level), {}, []
+        self.w, self.context, self.lies, self.asked = w, server_context(w), {}, []
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def honest(self, name, request):
@@ -90,7 +90,7 @@ class Impostor(socketserver.ThreadingTCPServer):
             return "Reserved", {}
         if name == "Publish":
             return "Published", {"outcomes": [{} for _ in request["notes"]]}
-        with logins.Line(self.w, "n1", level=self.level) as line:
+        with logins.Line(self.w, "n1") as line:
             if name != "Introduce":
                 line.log_in(logins.key_of(self.w, "root-c"))
             line.send(name, request)

@@ -22,7 +22,7 @@ HIDDEN = "ab" * 16
 class Layouts(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = testnet.Network("layouts", 4, level=5, mirrors=False, devices=("web-1", "web-2"))
+        cls.w = testnet.Network("layouts", 4, mirrors=False, devices=("web-1", "web-2"))
         cls.addClassCleanup(cls.w.close)
         cls.copies = many_envelopes.fill(cls.w, 0, 1)
         cls.net = Connected(network=cls.w)
@@ -113,7 +113,7 @@ class Layouts(unittest.TestCase):
         sealed = self.w.dir / "hidden.note"
         self.w.seal(id_=HIDDEN, to=("gate:1:n1", "final:1:n4"), policy=self.w.served / "policy-p0.note", out=sealed)
         self.publish([sealed.read_text()])
-        liar, requests = Impostor(self.w, level=5), []
+        liar, requests = Impostor(self.w), []
         self.addCleanup(liar.close)
         for node in ("n2", "n4"):  # so that the majority includes the liar
             self.w.localnet("kill", node)

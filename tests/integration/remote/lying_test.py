@@ -138,7 +138,7 @@ class Lying(unittest.TestCase):
             self.assertIn(self.liar.asked.count("ItemsGet"), range(1, 9))
 
     def test_whole_texts_follow_a_delta_that_cannot_be_decoded(self):
-        """It raises the level, so its name sorts last."""
+        """It leaves a long status, so its name sorts last."""
         head, sent = b"enfilade: delta/v1\n", []
 
         def list_items(request, _):
@@ -156,7 +156,7 @@ class Lying(unittest.TestCase):
 
         text = many_devices.next_version_text(self.net.document("n1", "status"))
         rows = "".join(f"  - policy: p{i:060}\n" for i in range(100))
-        text = text.replace("halts: []\n", "halts:\n" + rows).replace("network-level: 3", "network-level: 5")
+        text = text.replace("halts: []\n", "halts:\n" + rows)
         (self.signer.home / "long").write_text(many_devices.sign(self.w, "status", text))
         self.signer.run("network", "publish", "long")
         self.liar.lies = {"ItemsGet": list_items}

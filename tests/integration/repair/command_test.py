@@ -18,7 +18,7 @@ MANY = 70  # more than one batch
 class Repair(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("repair", 6, level=3, rules=repairs.ALLOWED + stages(*STAGES), sealed_to=SEALED_TO)
+        cls.w = w = testnet.Network("repair", 6, rules=repairs.ALLOWED + stages(*STAGES), sealed_to=SEALED_TO)
         cls.addClassCleanup(w.close)
         others = {"closed": stages(*STAGES), "token": repairs.ALLOWED + "shares: in_token\n" + stages(*STAGES)}
         for name, rules in others.items():
@@ -30,6 +30,8 @@ class Repair(unittest.TestCase):
         w.seal(generation=2, out=w.served / "second.note")
         for number in range(MANY):
             w.seal(id_=f"{number + 1:032x}", to=("gate:1:n1", "vault:2:n2,n3"))
+        repairs.name_successor(w, "n5", "n1")
+        repairs.name_successor(w, "n6", "n4")
         cls.net = connected.Connected(network=w)
         cls.person = cls.net.person("roster")
         w.owner_key.unlink()

@@ -20,7 +20,7 @@ class Kills(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         rules = repairs.ALLOWED + testnet.stages(testnet.stage("vault", need=2))
-        cls.w = w = testnet.Network("repair-kills", 4, level=3, mirrors=False, rules=rules, sealed_to=())
+        cls.w = w = testnet.Network("repair-kills", 4, mirrors=False, rules=rules, sealed_to=())
         cls.addClassCleanup(w.close)
         cls.meters = {node: metered_token.attach(w, node) for node in (MEMBER, SUCCESSOR)}
         w.localnet("start")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# named_test: at level 4 the roster must name a successor that could join two stages. The cases share one network, and run in order.
+# named_test: the roster must name a successor that could join two stages. The cases share one network, and run in order.
 import hashlib
 import re
 import shutil
@@ -25,7 +25,7 @@ class Named(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         entries = {node: {"operator": operator} for node, operator in OPERATORS.items()}
-        cls.w = w = testnet.Network("repair-named", 6, level=4, mirrors=False, entries=entries, rules=RULES, sealed_to=("gate:1:n1", "vault:1:n2"))
+        cls.w = w = testnet.Network("repair-named", 6, mirrors=False, entries=entries, rules=RULES, sealed_to=("gate:1:n1", "vault:1:n2"))
         cls.addClassCleanup(w.close)
         (sealed,) = (file for file in w.served.rglob("*.note") if "envelope/v1" in file.read_text())
         cls.envelope_hash = hashlib.sha256((sealed.read_text().partition("\n\n")[0] + "\n").encode()).digest()
@@ -69,7 +69,7 @@ class Named(unittest.TestCase):
 
     def step_5_a_named_successor_and_its_operator_get_no_other_stage(self):
         for replaced, successor in (("n2", "n3"), ("n1", "n3"), ("n1", "n4")):
-            self.w.run("node", "admit", successor, "--succeeds", replaced, "--network", self.w.net)
+            repairs.name_successor(self.w, successor, replaced)
         self.w.run("repair", "--network", self.w.net, "--dry-run")  # it sends the documents to the nodes
         world.until(lambda: NO_CONSENT in self.verdict("n2", "n3"), 10, "n2 has the roster")
         world.until(lambda: "same operator, op3" in self.verdict("n1", "n4"), 10, "n1 has the roster")

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # rules_test: repairs keep the stages apart, owners see them coming, and a node keeps its log key. The cases share one network, and run in order.
+"""Steps 1 to 9 test level 3, at which only consents keep the stages apart. named_test tests the roster's lines that do so in a new network."""
 import base64
 import hashlib
 import os
@@ -42,7 +43,7 @@ class Rules(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         entries = {node: {"operator": operator} for node, operator in OPERATORS.items()}
-        cls.w = w = testnet.Network("repair-rules", 7, level=3, mirrors=False, entries=entries, rules=RULES, sealed_to=SEALED_TO)
+        cls.w = w = testnet.Network("repair-rules", 7, mirrors=False, entries=entries, rules=RULES, sealed_to=SEALED_TO, level=3)
         cls.addClassCleanup(w.close)
         (sealed,) = (file for file in w.served.rglob("*.note") if "envelope/v1" in file.read_text())
         cls.envelope = text_of(sealed.read_text())
@@ -162,6 +163,9 @@ class Rules(unittest.TestCase):
         self.net.person("status").run("document", "status", "--withdraw-older")
         repairs.consent(self.w, *self.repair("--replace", "n2=n6")["consents"])
         self.assertEqual(self.repair("--replace", "n2=n6", code=0)["repaired"], 2)  # with the other secret
+
+    def step_09b_the_level_is_raised(self):
+        self.net.person("status").run("document", "status", "--level", world.LEVEL)
 
     def step_10_an_owner_cannot_lower_need_by_editing_the_envelope(self):
         edited = self.envelope.replace("need: 2", "need: 1").replace(self.w.secrets["unlock"].id, "ab" * 16)

@@ -21,7 +21,7 @@ MEMBERS = ("n1", "n2")  # one in each stage, so that no other member can hide a 
 class Files(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("rotation", 2, mirrors=False, level=3, tpm=True, sealed_to=("gate:1:n1", "final:1:n2"))
+        cls.w = w = testnet.Network("rotation", 2, mirrors=False, tpm=True, sealed_to=("gate:1:n1", "final:1:n2"))
         cls.addClassCleanup(w.close)
         w.localnet("start")
         rotation.spread(w)

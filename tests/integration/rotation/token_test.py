@@ -16,7 +16,7 @@ OLD, NEW = {"kem", "seal", "peer"}, {"kem-2", "seal-2", "peer-2"}
 class Token(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = testnet.Network("sets", 1, config_server=False, mirrors=False, level=3, rules=testnet.stages(testnet.stage("gate")), sealed_to=())
+        cls.w = testnet.Network("sets", 1, config_server=False, mirrors=False, rules=testnet.stages(testnet.stage("gate")), sealed_to=())
         cls.addClassCleanup(cls.w.close)
         cls.etc, cls.out = cls.w.net / "nodes/n1", cls.w.dir / "out"
         cls.first = yaml.safe_load((cls.etc / "public.yaml").read_text())

@@ -17,7 +17,7 @@ STRIDE = 1 if os.environ.get("ENFILADE_LONG") == "ON" else 5  # not a multiple o
 class Apply(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.net = net = signers.Net("apply", devices=("web-1", "lost", "gone"), level=5)
+        cls.net = net = signers.Net("apply", devices=("web-1", "lost", "gone"))
         cls.addClassCleanup(net.w.close)
         cls.a, cls.b = net.first, signers.Host(net, "second")
         net.apply_by_hand(cls.a, [net.root_with(cls.a, cls.b)])

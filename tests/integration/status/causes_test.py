@@ -229,7 +229,7 @@ class Closures(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.net = cls.enterClassContext(Connected("closures", level=None, sealed_to=()))
+        cls.net = cls.enterClassContext(Connected("closures", sealed_to=()))
         cls.w, cls.owner, cls.status = cls.net.w, cls.net.person("owner-dba"), cls.net.person("status")
 
     def put(self, name, factor, head=""):

@@ -42,7 +42,7 @@ def occupy(w, node, percent):
 class Filling(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("filling", 4, level=3, fake_clock=True, limits={"leaf_hours": 96, "store_gib": 1},
+        cls.w = w = testnet.Network("filling", 4, fake_clock=True, limits={"leaf_hours": 96, "store_gib": 1},
                                     sealed_to=("gate:1:n1,n2", "final:1:n3,n4"))
         cls.addClassCleanup(w.close)
         w.configure("n1", f"metrics_listen: {w.address('n1')}:{monitored.PORT}\n")

@@ -11,7 +11,7 @@ class Surveyed:
     """Four HSM nodes and c1. The owner dba has the secret db/password, and the owner shop has shop/cards."""
 
     def __init__(self, name, domain=testnet.DOMAIN):
-        self.w = w = testnet.Network(name, 4, level=3, domain=domain, owners=("dba", "shop"), sealed_to=("gate:1:n1,n2", "final:1:n3,n4"))
+        self.w = w = testnet.Network(name, 4, domain=domain, owners=("dba", "shop"), sealed_to=("gate:1:n1,n2", "final:1:n3,n4"))
         w.localnet("token-start")
         # Each node needs its own file, and none becomes ready alone.
         for node in w.entries:

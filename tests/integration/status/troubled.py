@@ -39,7 +39,7 @@ NOTICE_S = 60
 class Troubled:
     def __init__(self, name):
         quote = testnet.all_of(testnet.ENROLLED, testnet.pcr(14, "00" * 32))
-        self.w = w = testnet.Network(name, len(HSM), level=None, tpm=True, policy="first", devices=("web-1",), sealed_to=(),
+        self.w = w = testnet.Network(name, len(HSM), tpm=True, policy="first", devices=("web-1",), sealed_to=(),
                                      rules=testnet.gate_and_final(quote, audit="confirmed"))
         self.issuer, self.token_key = pki.Ca("Example"), jwt.KEY
         self.vendor, self.cpu, self.crl_date = pki.Ca(every.ORGANISATION), "Genoa", pki.ALWAYS[0]

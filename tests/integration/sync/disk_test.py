@@ -24,7 +24,7 @@ def answer_within(line, seconds):
 class Disk(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("disk", 1, mirrors=False, level=3, rules=testnet.stages(testnet.stage("gate")),
+        cls.w = w = testnet.Network("disk", 1, mirrors=False, rules=testnet.stages(testnet.stage("gate")),
                                     sealed_to=("gate:1:n1",))
         cls.addClassCleanup(w.close)
         cls.r, cls.order = replicas.Replicas(w), failing.Order(w)

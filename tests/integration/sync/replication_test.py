@@ -34,7 +34,7 @@ class Replication(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("replication", nodes=4, level=3, sealed_to=("gate:1:n1,n2", "final:1:n4"))
+        cls.w = w = testnet.Network("replication", nodes=4, sealed_to=("gate:1:n1,n2", "final:1:n4"))
         cls.addClassCleanup(w.close)
         cls.r, cls.published = replicas.Replicas(w), []
         w.localnet("start", *RUNNING)
@@ -167,7 +167,7 @@ class Replication(unittest.TestCase):
 class LargeNetwork(unittest.TestCase):
     def test_nodes_that_follow_only_some_others(self):
         """Each node follows four of its ten peers, and needs six to catch up."""
-        with testnet.Network("large", nodes=11, config_server=False, level=3, mirrors=False) as w:
+        with testnet.Network("large", nodes=11, config_server=False, mirrors=False) as w:
             w.localnet("start")
             r = replicas.Replicas(w)
             r.await_caught_up()

@@ -17,7 +17,7 @@ HSM = ("n1", "n2", "n3")
 class Restart(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("restart", level=3, mirrors=False, devices=("web-1", "a", "b", "c", "d", "e"),
+        cls.w = w = testnet.Network("restart", mirrors=False, devices=("web-1", "a", "b", "c", "d", "e"),
                                     sealed_to=("gate:1:n1", "final:1:n2"))
         cls.addClassCleanup(w.close)
         cls.r = replicas.Replicas(w)

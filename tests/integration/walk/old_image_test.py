@@ -15,8 +15,6 @@ ROTATIONS = 300
 
 
 class OldImage(unittest.TestCase):
-    """The network is at level 1, so its nodes get the roots by polling the configuration server."""
-
     @classmethod
     def setUpClass(cls):
         w = cls.w = guest_visits.network("old-image")

@@ -32,7 +32,7 @@ QUOTE_WAIT_NS = 510_000_000  # just over SHARED_QUOTES_WAIT_MS
 class OneFlight(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        w = cls.w = testnet.Network("flight", 5, mirrors=False, tpm=True, fake_clock=True, level=3, rules=STAGES, sealed_to=SEALED_TO)
+        w = cls.w = testnet.Network("flight", 5, mirrors=False, tpm=True, fake_clock=True, rules=STAGES, sealed_to=SEALED_TO)
         cls.addClassCleanup(w.close)
         w.publish(w.sign_policy(PER_WALK, name="once", operations=["once"]))
         w.new_status()
@@ -108,7 +108,7 @@ class OneFlight(unittest.TestCase):
     def reference_session(self):
         chain = self.w.run("chain", "generate", "--operation=unlock", config="client").out
         session = self.reference.session("unlock", chain=documents.parse(chain.encode()))
-        session.level = 3
+        session.level = world.LEVEL
         return session
 
     def test_a_new_process_gets_its_nonces_with_the_handshakes(self):

@@ -39,7 +39,7 @@ def change_policy(w):
 
 class Outdated(unittest.TestCase):
     def open_after(self, change):
-        with testnet.Network("outdated", mirrors=False, level=3) as w:
+        with testnet.Network("outdated", mirrors=False) as w:
             shutil.copytree(w.served, w.dir / "before", ignore=shutil.ignore_patterns("*.chain"))
             config = yaml.safe_load(w.config().read_text())
             config |= {"documents": str(w.dir / "before"), "state": str(w.dir / "state"), "config_servers": [], "spread": "no"}
@@ -65,7 +65,7 @@ class Outdated(unittest.TestCase):
     def test_a_new_mirror_raises_the_quorum_between_two_stages(self):
         """The gate's receipt has two cosignatures. With a fifth node, the final stage demands three."""
         rules = testnet.gate_and_final(final=testnet.all_of(testnet.ENROLLED, testnet.pcr(14, "00" * 32)), audit="confirmed")
-        with testnet.Network("overtaken", 5, tpm=True, level=3, rules=rules) as w, quote_hook.Relay(w) as tpm:
+        with testnet.Network("overtaken", 5, tpm=True, rules=rules) as w, quote_hook.Relay(w) as tpm:
             running, all_five = ("c1", "n1", "n2", "n3", "n4"), roster_text(w)
             remove_from_roster(w, "n5")
             w.make_patient()

@@ -66,7 +66,7 @@ class ThroughTinyproxy(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         ip("link set lo up", *(f"address add {NODES}.{host}/32 dev lo" for host in (11, 12, 13, 18, 50)))
-        cls.w = w = testnet.Network("proxy", subnet=NODES, level=3, mirrors=False, rules=testnet.gate_and_final(gate=ADMITTED))
+        cls.w = w = testnet.Network("proxy", subnet=NODES, mirrors=False, rules=testnet.gate_and_final(gate=ADMITTED))
         cls.addClassCleanup(w.close)
         cls.inside = start_host(w)
         start_proxy(w)

@@ -24,7 +24,7 @@ LIVING = ("n1", "n2", "n4", "n5", "n6", "c1")
 class Repaired(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        w = cls.w = testnet.Network("repaired", 6, mirrors=False, level=3, rules=RULES, sealed_to=["vault:2:n1,n2,n6", "final:1:n4"], tpm=True)
+        w = cls.w = testnet.Network("repaired", 6, mirrors=False, rules=RULES, sealed_to=["vault:2:n1,n2,n6", "final:1:n4"], tpm=True)
         cls.addClassCleanup(w.close)
         w.make_patient()
         w.new_status("--revoke-node", "n3")
@@ -83,7 +83,7 @@ class Repaired(unittest.TestCase):
         stages = [dict(stage, members=[m for m in stage["members"] if m["node"] != "n3"]) for stage in envelope["stages"]]
         envelope.fields = {**envelope.fields, "stages": stages}
         session = client.session(e.name, chain=chains.make(e.policy, envelope, now_ms() // 1000 * 1000 + 600000))
-        session.level = 3
+        session.level = world.LEVEL
         return session
 
     def assert_denied(self, code, call, *arguments):

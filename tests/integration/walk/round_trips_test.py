@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # round_trips_test: a workload walks from its stored documents without returning an old value, and replaces dead connections.
-"""A relay in front of every node counts the workload's flights, holds them, or drops its connections. The network is at level 3."""
+"""A relay in front of every node counts the workload's flights, holds them, or drops its connections."""
 import re
 import shutil
 import subprocess
@@ -25,7 +25,7 @@ def logged_in(w, node, source):
 class Case(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("trips", level=3, mirrors=False)
+        cls.w = w = testnet.Network("trips", mirrors=False)
         cls.addClassCleanup(w.close)
         cls.relay, cls.replicas = NodeRelay(w), Replicas(w)
         cls.replicas.line = lambda node: logged_in(w, node, cls.relay.source)

@@ -59,7 +59,7 @@ class SlowTokens(NetworkCase):
     @classmethod
     def setUpClass(cls):
         rules = testnet.templates(first=[testnet.stage("gate")], second=[testnet.stage("spare")])
-        cls.w = cls.enterClassContext(testnet.Network("slow", mirrors=False, rules=rules, sealed_to=(), level=3, init=False))
+        cls.w = cls.enterClassContext(testnet.Network("slow", mirrors=False, rules=rules, sealed_to=(), init=False))
         cls.tokens = metered_token.provide(cls.w, 2)
         cls.w.init()
         cls.w.seal("--weakest", "first", to=("gate:1:n1,n2", "spare:1:n3"))
@@ -95,7 +95,7 @@ class LateMirrors(NetworkCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.w = cls.enterClassContext(testnet.Network("late", sealed_to=("gate:1:n1", "final:1:n3"), level=3))
+        cls.w = cls.enterClassContext(testnet.Network("late", sealed_to=("gate:1:n1", "final:1:n3")))
         cls.w.localnet("start")
 
     def setUp(self):
