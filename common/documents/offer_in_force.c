@@ -12,7 +12,7 @@
  *
  *   IN FORCE    The one that programs use. Its version is the floor for the next.
  *   LAST        The one that was in force last. What it revokes, halts or withdraws binds the next one, even if its
- *               signers have lost their role.
+ *               signers have lost their role. Only a baseline that is newer overrides it (status_order.h).
  *   BASELINE    Only the root role may take something back. A program that missed the version in which it did so
  *               compares later versions with that one, and not with its own.
  *   WAITING     Refused for now, because a baseline may be on its way. Documents arrive in any order.
@@ -25,6 +25,7 @@
 #include "common/documents/offer_inside.h"
 #include "common/documents/past_nodes.h"
 #include "common/documents/schema.h"
+#include "common/documents/status_order.h"
 #include "common/documents/succession.h"
 
 /* For an inventory, the earlier roots from the version first_root on count too, unless that is 0. */
@@ -41,14 +42,24 @@ static bool is_signed_by_root(const struct shelf *s, const struct document *d, u
     return false;
 }
 
-/* Returns what d must follow from: `have`, unless a baseline lies between the version in force and d. */
+/* The root role's signatures never expire, so they count only on a text that is newer than the one that it overrides.
+ * `have` is IN FORCE or LAST. */
+static bool is_newer(const struct shelf *s, const struct document *d, const struct document *have)
+{
+    if (have == NULL)
+        return true;
+    if (d->type != DOCUMENT_STATUS)
+        return d->version > have->version;
+
+    const uint64_t lost_at = have == shelf_status(s) ? 0 : status_order_lost_at(s, have);
+    return status_order_is_newer(s, d, have, lost_at) || (lost_at != 0 && mutant("OLD_BASELINE"));
+}
+
+/* Returns what d must follow from: `have`, unless a baseline lies between the two. */
 static const struct document *before(const struct shelf *s, const struct document *have, const struct document *d)
 {
-    const struct document *baseline = shelf_baseline(s, d->type), *held = shelf_find(s, d->type, BYTES_NONE);
-    if (baseline == NULL || baseline->version >= d->version)
-        return have;
-
-    const bool was_missed = held == NULL || held->version < baseline->version;
+    const struct document *baseline = shelf_baseline(s, d->type);
+    const bool was_missed = baseline != NULL && baseline->version < d->version && is_newer(s, baseline, have);
     return was_missed ? baseline : have;
 }
 
@@ -123,7 +134,8 @@ static int check_succession(const struct offer *o, const struct document *d)
     if (rc == 0 && checks_clock)
         rc = succession_clock(last, d, &why);
 
-    if (rc == ERR_THRESHOLD && is_signed_by_root(s, d, o->first_root))
+    const bool may_lift = rc == ERR_THRESHOLD && (d->type != DOCUMENT_STATUS || is_newer(s, d, last));
+    if (may_lift && is_signed_by_root(s, d, o->first_root))
         return 0;
     if (rc != 0)
         return err_set(o->err, rc, "%s: %s", o->source, why.text);
@@ -229,18 +241,31 @@ static void settle_incomplete(struct document **incomplete, const struct documen
         forget(incomplete);
 }
 
+/* Returns the document that is newer than d, or NULL. Once the signers of the LAST status have lost their role, the
+ * numbering may start again, but only with a status that names such a root. New keys may also sign the same text. */
+static const struct document *find_newer(const struct shelf *s, const struct document *d)
+{
+    const struct document *held = s->in_force[shelf_slot(d->type)], *last = shelf_last_status(s);
+    if (held != NULL)
+        return d->version < held->version ? held : NULL;
+
+    if (d->type != DOCUMENT_STATUS || last == NULL || d->version > last->version || hash_equal(d->hash, last->hash))
+        return NULL;
+    return is_newer(s, d, last) ? NULL : last;
+}
+
 /* Gives a verified document its places. Versions only increase, so that nobody can bring back an older document. */
 static int put_in_force(struct offer *o, struct document *d)
 {
     int slot = shelf_slot(d->type);
     struct document **place = &o->s->in_force[slot], **last = &o->s->last[slot];
-    const struct document *held = *place;
-    if (held != NULL && d->version < held->version && !mutant("ROLLBACK")) {
+    const struct document *newer = find_newer(o->s, d);
+    if (newer != NULL && !mutant("ROLLBACK")) {
         (void)keep_baseline(o, d); /* other programs may still need it */
-        return offer_stale(o, held->version);
+        return offer_stale(o, newer->version);
     }
 
-    int rc = offer_check_version_and_time(o, held, d);
+    int rc = offer_check_version_and_time(o, *place, d);
     if (rc == ERR_EXPIRED)
         return offer_expired(o, d);
     if (rc == 0)

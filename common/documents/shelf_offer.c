@@ -5,7 +5,9 @@
  * one version is in force (offer_in_force.c). Policies (offer_policy.c), envelopes and records (offer_secret.c) and
  * chains stand in rows, many at a time. shelf_user.h says where the rules depend on the shelf's user. */
 #include "common/base/cleanup.h"
+#include "common/base/mutant.h"
 #include "common/documents/offer_inside.h"
+#include "common/documents/status_order.h"
 #include <assert.h>
 #include <string.h>
 
@@ -93,27 +95,45 @@ static size_t open_by_any_root(const struct shelf *s, struct bytes note, const c
     return 0;
 }
 
-/* Restores LAST after a restart, if its signers have lost their role and it cannot be in force again. Of several, such
- * as a baseline and its successor, the one under the newest root counts, and then the highest version. */
-static void remember(struct shelf *s, struct bytes note, const char *source, struct document **last)
+/* Either of the two may be a thief's, so the one that is valid under the newer root must prove that it is newer. */
+static bool replaces_status(const struct shelf *s, const struct document *d, const struct document *last)
 {
-    struct document *d = NULL, *held = NULL;
-    size_t place = open_by_any_root(s, note, source, &d);
-    size_t held_place = *last != NULL ? open_by_any_root(s, (*last)->note, source, &held) : 0;
+    const uint64_t lost_at = status_order_lost_at(s, d), last_lost_at = status_order_lost_at(s, last);
+    const bool was_lost_first = lost_at != 0 && (last_lost_at == 0 || lost_at < last_lost_at);
+    if (!was_lost_first)
+        return status_order_is_newer(s, d, last, last_lost_at);
+    return !hash_equal(d->hash, last->hash) && !status_order_is_newer(s, last, d, lost_at) && !mutant("LOST_STATUS");
+}
 
-    bool is_newer = *last == NULL;
-    if (held != NULL && d != NULL)
-        is_newer = place != held_place ? place > held_place : d->version > held->version;
-    document_unref(held);
+/* Of two rosters or inventories, the one under the newer root counts, and then the higher version. */
+static bool replaces_other(const struct shelf *s, const struct document *d, size_t place, const struct document *last)
+{
+    CLEANUP_POINTER(document_unref) struct document *held = NULL;
+    const size_t held_place = open_by_any_root(s, last->note, "", &held);
+    if (held == NULL)
+        return false;
+    return place != held_place ? place > held_place : d->version > held->version;
+}
 
-    if (d == NULL || !is_newer) {
-        document_unref(d);
+/* Restores LAST after a restart, if its signers have lost their role and it cannot be in force again. An older status
+ * that is still valid, such as the baseline, may have been restored before it, and does not stay in force. */
+static void remember(struct shelf *s, struct bytes note, const char *source, int slot)
+{
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    const size_t place = open_by_any_root(s, note, source, &d);
+    const struct document *last = s->last[slot];
+    if (d == NULL)
         return;
-    }
 
+    const bool is_status = slot == IN_FORCE_STATUS;
+    if (last != NULL && !(is_status ? replaces_status(s, d, last) : replaces_other(s, d, place, last)))
+        return;
+
+    if (is_status && place != s->roots.count)
+        forget(&s->in_force[slot]);
     shelf_share_parts(s, d->parts);
-    document_unref(*last);
-    *last = d;
+    document_unref(s->last[slot]);
+    s->last[slot] = document_ref(d);
 }
 
 int shelf_restore(struct shelf *s, struct bytes note, const char *source, enum shelf_outcome *ret_outcome,
@@ -124,7 +144,7 @@ int shelf_restore(struct shelf *s, struct bytes note, const char *source, enum s
 
     int slot = shelf_slot(o.claim.type);
     if (rc == ERR_THRESHOLD && slot >= 0)
-        remember(s, note, source, &s->last[slot]);
+        remember(s, note, source, slot);
 
     TRY(rc);
     outcome(&o, ret_outcome, ret_document);

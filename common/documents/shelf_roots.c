@@ -36,7 +36,7 @@ void shelf_roots_each_of_tail(const struct shelf *s, void (*visit)(void *arg, st
 }
 
 /* A signature names its key, so a key with another name is another key. */
-static bool has_same_role(const struct document *x, const struct document *y, enum role role)
+bool shelf_roots_have_same_role(const struct document *x, const struct document *y, enum role role)
 {
     const struct role_keys *a = &x->root.role[role], *b = &y->root.role[role];
     if (a->threshold != b->threshold || a->count != b->count)
@@ -52,9 +52,12 @@ static bool has_same_role(const struct document *x, const struct document *y, en
 /* Without the recent roots, the one that a status names may be missing. The one before it must then have its roles. */
 static bool has_same_roles(const struct shelf *s, const struct document *x, const struct document *y)
 {
-    if (keeps_few(s) && !(has_same_role(x, y, ROLE_INVENTORY) && has_same_role(x, y, ROLE_STATUS)))
-        return false;
-    return has_same_role(x, y, ROLE_ROOT) && has_same_role(x, y, ROLE_ROSTER) && has_same_role(x, y, ROLE_POLICY);
+    for (enum role role = 0; role < ROLE_COUNT; role++) {
+        const bool counts = role != ROLE_INVENTORY || keeps_few(s);
+        if (counts && !shelf_roots_have_same_role(x, y, role))
+            return false;
+    }
+    return true;
 }
 
 static size_t count_bytes(const struct row *roots)

@@ -4,8 +4,8 @@
  * leave the role as it is can be left out of the chain, and every release accepts such a chain. Up to version
  * SHELF_ROOTS_UNPAGED a shelf keeps all roots. After that it keeps
  *   - its first root, which is the pinned one;
- *   - each root that changes the root role; the roster role, whose past rosters auditors need; or the policy role,
- *     whose past destructions must hold after a restore;
+ *   - each root that changes the root role; the roster role, whose past rosters auditors need; the policy role,
+ *     whose past destructions must hold after a restore; or the status role, which status_order.h compares;
  *   - the newest SHELF_ROOTS_RECENT, and the one that the last status names.
  * If those exceed SHELF_ROOTS_MAX or SHELF_ROOTS_BYTES_MAX, it drops the oldest but the first. It never refuses a root
  * for lack of room. A shelf with SHELF_KEEPS_FEW_ROOTS keeps fewer. */
@@ -24,6 +24,7 @@
 
 size_t shelf_roots_count(const struct shelf *s);
 struct document *shelf_roots_at(const struct shelf *s, size_t index); /* oldest first; borrowed */
+bool shelf_roots_have_same_role(const struct document *x, const struct document *y, enum role role);
 /* Returns whether the chain may have gaps. */
 bool shelf_roots_are_pruned(const struct shelf *s);
 /* Visits the newest roots that fit into SHELF_ROOTS_TAIL_BYTES, oldest first. Of a pruned chain these are at most

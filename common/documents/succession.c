@@ -155,6 +155,11 @@ int succession_status(const struct document *last, const struct document *next, 
     return check_lists(last, next, err);
 }
 
+bool succession_keeps_lists(const struct document *last, const struct document *next)
+{
+    return check_lists(last, next, NULL) == 0;
+}
+
 int succession_clock(const struct document *last, const struct document *next, struct err *err)
 {
     if (next->status.clock_resets == last->status.clock_resets || mutant("RESET_NEEDS_ROOT"))

@@ -15,6 +15,9 @@ bool succession_binds(const struct root *then, const struct root *now, enum docu
 MUST_CHECK int succession_status(const struct document *last, const struct document *next, const struct root *then,
                                  const struct root *now, struct err *err);
 
+/* Returns whether `next` has every revocation, halt and withdrawal of `last`. */
+bool succession_keeps_lists(const struct document *last, const struct document *next);
+
 /* Two statuses count the same resets of the clock. ERR_THRESHOLD: only the root threshold may change that number. */
 MUST_CHECK int succession_clock(const struct document *last, const struct document *next, struct err *err);
 

@@ -4,6 +4,7 @@
 #include "common/base/log.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/mutant.h"
 #include "common/base/prefix.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
@@ -483,11 +484,15 @@ static bool is_floor(const struct node *n, const struct document *d, bool is_own
     return replaces && d->expires_ms <= now_ms && (is_own || held == NULL || held->expires_ms <= now_ms);
 }
 
-static unsigned take_floor(struct papers *p, struct bytes note, const char *source)
+/* It is offered at the time of its issue, so that it must follow from the last one like any other. */
+static unsigned take_floor(struct papers *p, struct bytes note, uint64_t issued_ms, const char *source)
 {
     enum shelf_outcome outcome = SHELF_KNOWN;
     const struct document *mine = NULL;
-    if (shelf_restore(p->node->shelf, note, source, &outcome, &mine, NULL) != 0 || outcome != SHELF_ACCEPTED)
+    const int rc = mutant("EXPIRED_FOLLOWS")
+                       ? shelf_restore(p->node->shelf, note, source, &outcome, &mine, NULL)
+                       : shelf_offer(p->node->shelf, note, source, issued_ms, &outcome, &mine, NULL);
+    if (rc != 0 || outcome != SHELF_ACCEPTED)
         return 0;
     took(p, mine, OFFERED);
     return 1;
@@ -500,7 +505,7 @@ static void take_own_floor(struct papers *p, struct bytes note, const char *sour
     if (note_text(note, &text, NULL) != 0 || document_parse(text, source, &d, NULL) != 0)
         return;
     if (is_floor(p->node, d, true))
-        (void)take_floor(p, note, source);
+        (void)take_floor(p, note, d->issued_ms, source);
     document_unref(d);
 }
 
@@ -553,7 +558,7 @@ unsigned papers_shelve(struct papers *p, struct document *d, const struct shelf_
     if (rc != 0 && rc != ERR_STALE && err->code == 0)
         *err = why;
     if (rc == ERR_EXPIRED && is_floor(n, d, false))
-        return take_floor(p, d->note, source);
+        return take_floor(p, d->note, d->issued_ms, source);
     return rc == 0 && outcome == SHELF_ACCEPTED ? 1 : 0;
 }
 
