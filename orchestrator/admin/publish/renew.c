@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "common/documents/devices.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/status_order.h"
 #include "common/documents/write.h"
 #include "common/factors/leaves.h"
 #include "common/walk/derive.h"
@@ -222,9 +223,6 @@ static int merge_status(struct status *s, const struct status *other, const stru
             halt(s, other->halts[i]);
     if (!c->lift_revocations)
         TRY(merge_revocations(s, other, err));
-
-    if (other->level > s->level)
-        s->level = other->level;
     return 0;
 }
 
@@ -250,6 +248,12 @@ static void lift_node(struct status *s, const char *name)
 static bool is_other(const struct document *merged, const struct document *last)
 {
     return last == NULL || !hash_equal(merged->hash, last->hash);
+}
+
+/* A removed key can go on signing, and one node can show that. So its status adds no level and no documents. */
+static bool is_of_current_key(const struct shelf *s, const struct document *merged)
+{
+    return status_order_lost_at(s, merged) == 0;
 }
 
 /* ---- checking names, because a mistyped one would be signed and would stop nobody */
@@ -767,8 +771,11 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
         TRY(keep_named(&f, last, d, has_new_key, err));
 
     /* Take over what diverged statuses revoke or halt, and only then lift, so that merging cannot undo a lift. */
-    for (size_t i = 0; i < c->merged_count; i++)
+    for (size_t i = 0; i < c->merged_count; i++) {
         TRY(merge_status(&d->status, &c->merged[i]->status, c, err));
+        if (is_of_current_key(l->shelf, c->merged[i]))
+            d->status.level = higher(d->status.level, c->merged[i]->status.level);
+    }
     for (size_t i = 0; i < c->lifted_count; i++)
         lift(&d->status, &c->lifted[i]);
     for (size_t i = 0; i < c->lifted_node_count; i++)
@@ -787,7 +794,7 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
 
     /* What some node already uses cannot be held back. */
     for (size_t i = 0; i < c->merged_count; i++)
-        if (keeps_named && is_other(c->merged[i], last))
+        if (keeps_named && is_other(c->merged[i], last) && is_of_current_key(l->shelf, c->merged[i]))
             TRY(keep_named(&f, c->merged[i], d, true, err));
 
     drop_halts_of_removed(&f);

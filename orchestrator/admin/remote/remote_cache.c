@@ -191,11 +191,12 @@ static void write_document(void *arg, struct document *d)
     buf_done(&there);
 }
 
-/* Only a file with a name that name_file makes is deleted, so that a file which the user put there is not lost. */
+/* Only a file with a name that name_file makes is deleted, so that a file which the user put there is not lost.
+ * The status's baseline stays even if a new root has dropped it, because it shows what has been lifted. */
 static void remove_if_obsolete(void *arg, const char *path, const char *name)
 {
-    static const char *const prefixes[] = {"root-",        "policy-",  "inventory.",   "inventory-step.",
-                                           "status-step.", "removal-", UNMERGED_PREFIX};
+    static const char *const prefixes[] = {"root-",           "policy-",  "inventory.",
+                                           "inventory-step.", "removal-", UNMERGED_PREFIX};
     const struct writing *w = arg;
     for (size_t at = 0; at < w->names.len; at += FILE_NAME_MAX)
         if (str_equal((const char *)w->names.p + at, name))

@@ -15,15 +15,21 @@
  *   a status that is not current ────────────┬── covered, settled or replayed ─▶ dropped
  *                                            └── otherwise ────────────────────▶ UNMERGED
  *
- * The next status merges the unmerged ones, so that a revocation is not lost if it has reached only a few nodes. */
+ * The next status merges the unmerged ones, so that a revocation is not lost if it has reached only one node. That
+ * includes the status of a key that has been removed since. A lying node can show what such a key has signed later, but
+ * only until the root role has signed a status under a root without that key. */
 #include "orchestrator/admin/remote/remote_state.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "common/base/mutant.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/revoked.h"
+#include "common/documents/schema.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/shelf_sibling.h"
+#include "common/documents/status_order.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/documents/depot.h"
@@ -148,27 +154,14 @@ static struct document *verify(const struct building *b, const struct remote_can
     return verify_under(b, shelf_root(b->state->shelf), c);
 }
 
-struct earlier_search {
-    struct bytes note;
-    struct document *verified;
-};
-
-static void try_root(void *arg, struct document *root)
+/* Returns a reference to the status if it is valid under any root, or NULL. */
+static struct document *verify_status_of_any_key(const struct building *b, const struct remote_candidate *c)
 {
-    struct earlier_search *s = arg;
-    if (root->type == DOCUMENT_ROOT && s->verified == NULL)
-        (void)!document_open(s->note, (struct document_trust){.root = root}, SOURCE, &s->verified, NULL);
-}
-
-/* Until a new status key has signed, the last status is that of the key which it replaces. */
-static struct document *verify_last_status(const struct building *b, const struct remote_candidate *c)
-{
-    struct earlier_search s = {.note = c->note};
-    if (c->claim.type == DOCUMENT_STATUS && shelf_status(b->state->shelf) == NULL)
-        shelf_each(b->state->shelf, try_root, &s);
-    if (s.verified != NULL)
-        shelf_share_parts(b->state->shelf, s.verified->parts);
-    return s.verified;
+    const struct shelf *shelf = b->state->shelf;
+    struct document *d = NULL;
+    for (size_t i = shelf_roots_count(shelf); d == NULL && i-- > 0;)
+        d = verify_under(b, shelf_roots_at(shelf, i), c);
+    return d;
 }
 
 /* Fetches the parts of a new document. Only a verified one can cause requests, and one without its parts is ignored. */
@@ -183,9 +176,7 @@ static bool has_parts(const struct building *b, const struct remote_candidate *c
         return true;
     parts_unref(named);
 
-    struct document *d = verify(b, c);
-    if (d == NULL)
-        d = verify_last_status(b, c);
+    struct document *d = c->claim.type == DOCUMENT_STATUS ? verify_status_of_any_key(b, c) : verify(b, c);
     bool is_complete = d != NULL && b->rules->complete(b->rules->arg, b->state->shelf, d) == 0;
     document_unref(d);
     return is_complete;
@@ -212,7 +203,7 @@ static bool restore_status(const struct building *b, const struct remote_candida
     int rc = ERR_THRESHOLD;
     if (d != NULL) /* at the time of its issue, so that it may have expired */
         rc = shelf_offer_opened(b->state->shelf, d, &judges, NULL, SOURCE, d->issued_ms, &outcome, &held, NULL);
-    else if (is_confirmed(b, c))
+    else if (is_confirmed(b, c) && (!c->is_unmerged || c->holder_count > 1))
         rc = shelf_restore(b->state->shelf, c->note, SOURCE, &outcome, &held, NULL);
     document_unref(d);
     return rc == 0;
@@ -311,52 +302,83 @@ static void restore_single(const struct building *b, enum document_type type)
 
 /* ---- statuses */
 
-/* Could `current` have followed `other` without the root role? Then a merge would add nothing. */
-static bool covers(const struct shelf *s, const struct document *current, const struct document *other)
+/* Would a merge of `other` add nothing? Of a removed key's status, only the lists are merged. */
+static bool covers(const struct shelf *s, const struct document *current, const struct document *other,
+                   uint64_t lost_at)
 {
     const struct root *root = &shelf_root(s)->root;
+    if (lost_at != 0)
+        return succession_keeps_lists(other, current);
     return other->version < current->version && other->status.level <= current->status.level &&
            succession_status(other, current, root, root, NULL) == 0;
 }
 
-/* Is it collected already, or not newer than the baseline? The root role may have lifted what an older status says, and
- * a node must not be able to bring that back. */
-static bool is_settled(const struct remote_state *s, const struct remote_candidate *c)
+static bool is_collected(const struct remote_state *s, const struct remote_candidate *c)
 {
-    const struct document *baseline = shelf_baseline(s->shelf, DOCUMENT_STATUS);
     for (size_t i = 0; i < s->status_count; i++)
         if (hash_equal(s->statuses[i]->hash, c->hash))
             return true;
-    return baseline != NULL && (c->claim.version < baseline->version || hash_equal(baseline->hash, c->hash));
+    return false;
 }
 
-static uint64_t root_version_in(const struct document *status)
+static bool is_signed_by_any_root_role(const struct shelf *s, struct bytes note)
 {
-    for (size_t i = 0; i < status->status.document_count; i++)
-        if (status->status.documents[i].type == DOCUMENT_ROOT)
-            return status->status.documents[i].version;
-    return 0;
+    for (size_t i = shelf_roots_count(s); i-- > 0;)
+        if (document_check_role(note, &shelf_roots_at(s, i)->root, ROLE_ROOT, NULL) == 0)
+            return true;
+    return false;
 }
 
-/* A new root drops the baseline that its holders did not sign, so is_settled cannot tell what was lifted before it. */
+/* Returns a reference to the newest lift that is known here, or NULL. A new root drops the baseline unless its holders
+ * sign it again, but the cache keeps it. */
+static struct document *find_last_lift(const struct building *b)
+{
+    const struct shelf *shelf = b->state->shelf;
+    if (shelf_baseline(shelf, DOCUMENT_STATUS) != NULL)
+        return document_ref(shelf_baseline(shelf, DOCUMENT_STATUS));
+
+    for (size_t i = b->candidates->count; i-- > 0;) {
+        const struct remote_candidate *c = &b->candidates->at[i];
+        if (c->claim.type == DOCUMENT_STATUS && !c->is_new && is_signed_by_any_root_role(shelf, c->note))
+            return verify_status_of_any_key(b, c);
+    }
+    return NULL;
+}
+
+/* The root role may have lifted what an older status says, and a node must not be able to bring that back. */
+static bool is_settled(const struct building *b, const struct document *d, uint64_t lost_at)
+{
+    CLEANUP_POINTER(document_unref) struct document *lift = find_last_lift(b);
+    if (lift == NULL || mutant("SETTLED_STATUS"))
+        return false;
+    return hash_equal(lift->hash, d->hash) || status_order_is_newer(b->state->shelf, lift, d, lost_at);
+}
+
+/* Below LEVEL_KEPT_BASELINE, no change signs the baseline again, so is_settled may not know of a lift. */
 static bool may_be_replayed(const struct building *b, const struct remote_candidate *c, const struct document *d)
 {
     const struct document *current = b->state->statuses[0];
-    const bool is_under_earlier_root = root_version_in(d) < root_version_in(current);
-    return !is_confirmed(b, c) && is_under_earlier_root && d->version < current->version;
+    const bool is_under_earlier_root = status_order_named_root(d) < status_order_named_root(current);
+    return d->status.level < LEVEL_KEPT_BASELINE && !is_confirmed(b, c) && is_under_earlier_root &&
+           d->version < current->version;
 }
 
-/* A root that gives the status role to a signer of the baseline makes that old status valid again, and CURRENT. What
- * was revoked since then is only in the replaced key's status, so that counts until a status names the new root. Only
- * the cache's copy does, because a stolen key can go on signing. Returns a reference, or NULL. */
-static struct document *verify_replaced_status(const struct building *b, const struct remote_candidate *c)
+/* The status of a removed key counts while a voter holds it. The cache's copy counts until a status follows it. */
+static bool is_left_behind(const struct building *b, const struct remote_candidate *c, uint64_t lost_at)
 {
-    struct shelf *shelf = b->state->shelf;
-    const uint64_t root_version = shelf_root(shelf)->version;
-    const struct document *current = shelf_status(shelf);
-    if (c->is_new || current == NULL || root_version_in(current) >= root_version)
-        return NULL;
-    return verify_under(b, shelf_root_before(shelf, root_version), c);
+    const bool was_followed = status_order_named_root(b->state->statuses[0]) >= lost_at;
+    const bool counts_in_cache = !c->is_new && (c->is_unmerged || !was_followed);
+    const bool is_held = c->holder_count > 0 && !mutant("CARRIED_OVER");
+    return lost_at != 0 && !is_held && !counts_in_cache;
+}
+
+static bool is_unmerged(const struct building *b, const struct remote_candidate *c, const struct document *d)
+{
+    const struct remote_state *s = b->state;
+    const uint64_t lost_at = status_order_lost_at(s->shelf, d);
+    if (is_left_behind(b, c, lost_at) || covers(s->shelf, s->statuses[0], d, lost_at))
+        return false;
+    return !is_settled(b, d, lost_at) && !may_be_replayed(b, c, d);
 }
 
 /* Lists the CURRENT status, and then the UNMERGED ones. The newest come first, because the list is bounded. */
@@ -368,16 +390,15 @@ static void collect_statuses(const struct building *b)
         return;
     s->statuses[s->status_count++] = document_ref(current);
 
+    const struct document *baseline = shelf_baseline(s->shelf, DOCUMENT_STATUS);
     for (size_t i = b->candidates->count; i-- > 0 && s->status_count < REMOTE_STATUSES_MAX;) {
         const struct remote_candidate *c = &b->candidates->at[i];
-        if (c->claim.type != DOCUMENT_STATUS || is_settled(s, c) || !has_parts(b, c))
+        const bool is_baseline = baseline != NULL && hash_equal(baseline->hash, c->hash);
+        if (c->claim.type != DOCUMENT_STATUS || is_baseline || is_collected(s, c) || !has_parts(b, c))
             continue;
-        struct document *d = verify(b, c);
-        if (d == NULL)
-            d = verify_replaced_status(b, c);
 
-        const bool is_unmerged = d != NULL && !covers(s->shelf, current, d) && !may_be_replayed(b, c, d);
-        if (is_unmerged)
+        struct document *d = verify_status_of_any_key(b, c);
+        if (d != NULL && is_unmerged(b, c, d))
             s->statuses[s->status_count++] = d;
         else
             document_unref(d);
