@@ -13,6 +13,7 @@ class Row(NamedTuple):
 
 EXIT_0 = r": exit 0: "
 OPENED = r"\(0, 'open sesame'\) != \(3, ''\)"
+NOT_REVOKED = r"\[\] != \['web-1'\]"
 ACCEPTED = r"^'ok' != "
 
 # The group NAME is the test attack.NAME.mutants. Its file is below tests/.
@@ -82,8 +83,16 @@ GROUPS = {
         Row("Parsers.test_5", "EARLY_REFUSAL", '"verifiers"', "'jwt_verifier'"),
         Row("Parsers.test_6", "OFFER_RATE", '"large offers"', "12 not less than 12"),
         Row("Parsers.test_7", "SIGNATURE_FIRST", '"readers of forged documents"', "'envelope_schema'")]),
+    "old_lift": ("attacks/attack_old_lift.py", [
+        Row("OldLift.test_after_the_standby", "OLD_BASELINE", "self.assert_still_revoked(", NOT_REVOKED),
+        Row("OldLift.test_after_a_restart", "LOST_STATUS", "self.assert_still_revoked(", NOT_REVOKED),
+        Row("OldLift.test_through_an_expired", "EXPIRED_FOLLOWS", "self.assert_still_revoked(", NOT_REVOKED),
+        Row("OldLift.test_a_new_key", "OLD_NUMBERING", "self.assert_still_revoked(lift, keys", NOT_REVOKED)]),
     "payloads": ("attacks/attack_payloads.py", [
         Row("Payloads.test_only_owners_upload", "GUEST_PAYLOAD", 'guest.ask("PayloadGet"', r"\['Payload', 'Payload'\] !=")]),
+    "replaced": ("integration/remote/replaced_test.py", [
+        Row("Replaced.step_b", "CARRIED_OVER", "self.assertIn(kept, status)", "'web-1' not found"),
+        Row("Replaced.step_c", "SETTLED_STATUS", 'self.assertNotIn("web-1", status)', "unexpectedly found")]),
     "records": ("attacks/attack_records.py", [
         Row("Records.test_forged_records", "RECORD_QUORUM", "repair.attach(plain, record)", r"\['ok'\] != \['proof'\]"),
         Row("Records.test_forged_records", "RECORD_PROOFS", "repair.attach(plain, record)", r"\['ok'\] != \['proof'\]")]),

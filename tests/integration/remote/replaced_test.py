@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# replaced_test: after keys were replaced, one lying node cannot bring back what the old keys signed.
+# replaced_test: after keys were replaced, one lying node cannot bring back what the root role has lifted.
 import re
 import unittest
 
@@ -43,15 +43,35 @@ class Replaced(unittest.TestCase):
         self.assertIn("GetDocuments", self.liar.asked)
         self.assertIn("halts: []", self.net.document("n1", "status"))
 
-    def step_b_a_replaced_status_key_cannot_add_to_the_next_status(self):
+    def stolen_status(self, version, revoked):
+        """The replaced key signs the highest level and a future root too."""
+        text = re.sub(r"\nversion: \d+", f"\nversion: {version}", self.draft).replace("id: web-1", f"id: {revoked}")
+        text = re.sub(r"(type: root\n    version:) \d+", r"\1 999999", re.sub(r"network-level: \d+", "network-level: 99", text))
+        return many_devices.sign(self.w, "status", text)
+
+    def step_b_a_replaced_status_key_adds_only_revocations(self):
+        """The signer cannot tell this from a revocation that reached one node before the key was replaced."""
         self.signer.run("document", "status", "--offline", "--revoke-device", "web-1", "--out", "draft")
-        text = re.sub(r"\nversion: \d+", "\nversion: 999999", (self.signer.home / "draft").read_text().partition("\n\n")[0]) + "\n"
+        type(self).draft = (self.signer.home / "draft").read_text().partition("\n\n")[0] + "\n"
         successor = self.replace_key("status", "karl")
-        self.liar.show(many_devices.sign(self.w, "status", text))
+        self.liar.show(self.stolen_status(999999, "web-1"))
+        for _ in range(2):
+            successor.run("document", "status")
+
+        status = self.net.document("n1", "status")
+        for kept in ("/karl ", "lost", "web-1"):
+            self.assertIn(kept, status)
+        self.assertNotRegex(status, r"999999|1000000|network-level: 99")
+
+    def step_c_after_the_next_lift_it_adds_nothing(self):
+        successor = self.net.person("karl")
+        successor.run("document", "status", "--lift-revocations", "--revoke-device", "lost",
+                      "--root-key", self.w.key_file("root-a"), "--root-key", self.w.key_file("root-c"))
+        self.liar.show(self.stolen_status(2 ** 62, "web-1"))
         successor.run("document", "status")
         self.assertIn("GetDocuments", self.liar.asked)
+
         status = self.net.document("n1", "status")
-        self.assertIn("/karl ", status)
         self.assertIn("lost", status)
         self.assertNotIn("web-1", status)
 
