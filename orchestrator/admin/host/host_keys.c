@@ -130,14 +130,14 @@ static int take_identity(struct host *h, const char *path, struct err *err)
 
 /* ---- new keys */
 
-/* Gives the key to the node's user through the file `temporary`, and certifies it. */
+/* Certifies the key before it replaces the old one. It reaches the node's user through the file `temporary`. */
 static int install_identity(struct host *h, void *key, const char *temporary, struct err *err)
 {
-    TRY(identity_key_save(key, temporary, err));
-    TRY(user_copy_secret(USER_SELF, temporary, &h->node_user, h->identity_key.text, err));
-
     CLEANUP(buf_done) struct buf der = {0};
     TRY(identity_self_signed(key, h->name, now_ms() - IDENTITY_BACK_MS, IDENTITY_NO_END_MS, &der, err));
+
+    TRY(identity_key_save(key, temporary, err));
+    TRY(user_copy_secret(USER_SELF, temporary, &h->node_user, h->identity_key.text, err));
     return take_certificate(h, buf_view(&der), err);
 }
 

@@ -44,6 +44,8 @@ class Directory(unittest.TestCase):
         self.token.begin(*quirks)
         printed = json.loads(self.token.probe("--json", "--tag-profile", 2).out)["configuration"]
         self.w.etc("n3").mkdir()
+        shutil.copy(self.token.dir / "pin", self.w.etc("n3"))
+        printed = re.sub(r"(?m)^pin_file: .*", "pin_file: pin", printed)
         self.add_lines(f"enfilade: tokend/v1\nnetwork: {self.w.domain}\nnode: n3\nidentity: identity.pem\nsocket: tokend.sock\n{printed}")
 
     def add_lines(self, lines):
