@@ -7,7 +7,8 @@ import unittest
 
 import machines
 import setup_page
-from setup_page import VALUE
+import wording
+from setup_page import NAME, VALUE
 from story import story
 from world import TOP, until
 
@@ -67,7 +68,8 @@ class Promises(unittest.TestCase):
         keys = dict(zip(("ALICE", "BOB", "CAROL"), frank.run("cat approvers").out.split()))
         found["signing.md"] = self.lint_text(head + re.sub("|".join(keys), lambda name: keys[name[0]], quote("signing.md", r"\napprovers:\n[^`]*")))
         found["images.md"] = self.lint_commands(quote("images.md", r"cat >factor.yaml.*?web.yaml").replace("CI_KEY", keys["BOB"]))
-        found["kubernetes.md"] = self.lint_commands(quote("platforms/kubernetes.md", r"enfilade policy new .*?\nEND").replace("PUBLISHER", keys["BOB"]))
+        pods = quote("platforms/kubernetes.md", r"enfilade policy new .*?\nEND")
+        found["kubernetes.md"] = self.lint_commands(pods.replace("PUBLISHER", keys["BOB"]))
 
         lines = frank.run("for name in rita sam tom; do enfilade recover key $name --new --key $name.pem --no-passphrase; done").out
         found["recovery-keys.md"] = self.lint_text(first + "recovery: {need: 2, keys: [%s]}\n" % ", ".join(re.findall(r"\{name:.*\}", lines)))
@@ -118,7 +120,8 @@ class Promises(unittest.TestCase):
         self.net.do(members["gate"][0], "node stop")
         self.assertEqual(self.net.opens().out, VALUE)
         self.net.do(members["vault"][0], "node stop")
-        self.assertIn("too few cosignatures", self.net.do("web-1", "secret get shop/db", code=4, seconds=90).err)
+        refused = self.net["web-1"].run(f"enfilade secret get {NAME}", code=4, seconds=90)
+        self.assertIn(wording.TOO_FEW_COSIGNATURES, refused.err)
 
 
 if __name__ == "__main__":
