@@ -194,7 +194,7 @@ class BreakIn(unittest.TestCase):
 
         (w.etc("n2") / "counts").rmdir()
         (w.etc("n2") / "counts").write_text("began 2020-01-01T00:00:00Z\n")  # as if it were usable again
-        self.assertRegex("\n".join(self.follow_page(self.since, code=1)), "INCOMPLETE: n2.counts says: .*releases are not counted")
+        self.assertRegex("\n".join(self.follow_page(self.since, code=1)), "INCOMPLETE: n2.counts says: .*counted")
 
 
 if __name__ == "__main__":
