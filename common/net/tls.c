@@ -456,7 +456,7 @@ static int on_client_certificate(int ok, X509_STORE_CTX *store)
 {
     struct tls *t = SSL_get_app_data(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
     const EVP_PKEY *key = X509_get0_pubkey(X509_STORE_CTX_get0_cert(store));
-    ok = trust_store_on_verify(ok, store);
+    ok = mutant("ANY_CERT") ? any_certificate(ok, store) : trust_store_on_verify(ok, store);
     if (ok == 1 || key == NULL || !identity_key_is_p256(key))
         return ok;
     if (!has_listed_key(t, store))
