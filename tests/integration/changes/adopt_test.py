@@ -18,11 +18,12 @@ from story import story
 RULES = testnet.gate_and_final(testnet.all_of(testnet.ENROLLED, '{time: {from: "00:00", to: "24:00", zone: Europe/Berlin}}'))
 
 
-@story
-class Adopt(unittest.TestCase):
+class Case(unittest.TestCase):
+    level = None
+
     @classmethod
     def setUpClass(cls):
-        network = testnet.Network("adopt", 3, rules=RULES)
+        network = testnet.Network("adopt", 3, rules=RULES, level=cls.level)
         cls.addClassCleanup(network.close)
         cls.ids = many_devices.enrol(network, 600)
         cls.net = Connected(network=network)
@@ -38,6 +39,20 @@ class Adopt(unittest.TestCase):
         self.net.person("status").run("change", "apply", change["id"])
         self.assertEqual(self.w.enfilade("open", "unlock").code, 0)
 
+    def plan_to_add_one_workload_and_revoke_70(self):
+        host = self.net.person("new-host")
+        printed = host.run("enroll", self.net.invitation, "--name", "app-1", "--dir", host.home / "etc", "--wait", "1s", "--json", code=4).out
+        described = yaml.safe_load(self.file.read_text())
+        described["workloads"] = [row for row in described["workloads"] if row["name"] not in self.ids[:70]]
+        described["workloads"].append({"name": "app-1", "fingerprint": json.loads(printed.splitlines()[0])["fingerprint"]})
+        self.file.write_text(yaml.safe_dump(described))
+        refusal = self.planner.run("plan", code=2).err
+        self.file.write_text(yaml.safe_dump(described | yaml.safe_load(re.search(r"(?m)^removed: .*", refusal)[0])))
+        return self.plan()
+
+
+@story
+class Adopt(Case):
     def step_1_the_exported_file_matches_the_network(self):
         self.planner.run("plan", "--export", "network.yaml")
         self.assertEqual(self.plan()["state"], "unchanged")
@@ -64,24 +79,9 @@ class Adopt(unittest.TestCase):
         self.assertEqual(len(self.plan("--renew", "--dry-run")["changes"]), 3)
 
     def step_4_workloads_in_parts_are_added_and_revoked(self):
-        host = self.net.person("new-host")
-        printed = host.run("enroll", self.net.invitation, "--name", "app-1", "--dir", host.home / "etc", "--wait", "1s", "--json", code=4).out
-        described = yaml.safe_load(self.file.read_text())
-        described["workloads"] = [row for row in described["workloads"] if row["name"] not in self.ids[:70]]
-        described["workloads"].append({"name": "app-1", "fingerprint": json.loads(printed.splitlines()[0])["fingerprint"]})
-        self.file.write_text(yaml.safe_dump(described))
-        refusal = self.planner.run("plan", code=2).err
-        self.file.write_text(yaml.safe_dump(described | yaml.safe_load(re.search(r"(?m)^removed: .*", refusal)[0])))
-        change = self.plan()
+        change = self.plan_to_add_one_workload_and_revoke_70()
         self.assertEqual([line.split(",")[0] for line in change["changes"] if " workload " in line and "Revoke" not in line], ["Add workload app-1"])
         self.assertEqual(sorted(line.split()[2][:-1] for line in change["changes"] if "Revoke" in line), self.ids[:70])
-
-        holder = self.net.person("inventory")
-        holder.run("change", "show", "--out", "carried")
-        head, _, rest = (holder.home / "carried").read_bytes().rpartition(b"\npart: ")
-        length, _, rest = rest.partition(b"\n")
-        (holder.home / "carried").write_bytes(head + b"\n" + rest[int(length):])
-        self.assertNotIn("Signed", holder.run("change", "sign", "carried", code=3).out)  # it would hide the new row
 
         self.complete(change, "inventory")
         self.assertEqual(self.plan()["state"], "unchanged")
@@ -116,16 +116,12 @@ class Adopt(unittest.TestCase):
         self.assertEqual(revoked(), self.ids[1:69] + [self.ids[70]])
 
 
-class AtLevel3(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.net = cls.enterClassContext(Connected("adopt-old", 1, mirrors=False, sealed_to=(), devices=("web-1", "lost"), level=3))
-        cls.w, cls.planner = cls.net.w, cls.net.person("roster")
-        cls.file = cls.planner.home / "network.yaml"
-        cls.net.person("status").run("revoke", "lost")
-        cls.planner.run("plan", "--export", "network.yaml")
+@story
+class AtLevel3(Case):
+    level = 3
 
-    def test_a_network_below_level_5_keeps_its_need_of_certificates(self):
+    def step_1_a_network_below_level_5_keeps_its_need_of_certificates(self):
+        self.planner.run("plan", "--export", "network.yaml")
         (self.planner.home / "keys.yaml").write_text(self.file.read_text() + "admit_enrolled_keys: true\n")
         self.assertIn("level 5", self.planner.run("plan", "keys.yaml", "--dry-run", code=2).err)
 
@@ -139,8 +135,20 @@ class AtLevel3(unittest.TestCase):
         (self.planner.home / "root.note").write_text(chain.notes[chain.version])
         self.assertIn("level 5", self.planner.run("network", "publish", "root.note", code=2).err)
 
-    def test_lifting_one_revocation_needs_level_4(self):
-        self.assertIn(f"{wording.NEEDS_LEVEL} 4", self.planner.run("plan", "--lift-revocation=lost", code=2).err)
+    def step_2_a_change_that_lacks_a_part_is_not_signed(self):
+        """In a new network, a change carries rows in place of parts. fleet_test alters those."""
+        change = self.plan_to_add_one_workload_and_revoke_70()
+        holder = self.net.person("inventory")
+        holder.run("change", "show", "--out", "carried")
+        head, _, rest = (holder.home / "carried").read_bytes().rpartition(b"\npart: ")
+        length, _, rest = rest.partition(b"\n")
+        (holder.home / "carried").write_bytes(head + b"\n" + rest[int(length):])
+        self.assertNotIn("Signed", holder.run("change", "sign", "carried", code=3).out)  # it would hide the new row
+
+        self.complete(change, "inventory")
+
+    def step_3_lifting_one_revocation_needs_level_4(self):
+        self.assertIn(f"{wording.NEEDS_LEVEL} 4", self.planner.run("plan", f"--lift-revocation={self.ids[0]}", code=2).err)
 
 
 class Founding(unittest.TestCase):

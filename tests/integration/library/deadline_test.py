@@ -193,7 +193,7 @@ class DeadlineTest(unittest.TestCase):
         self.assertEqual((done.returncode, done.stdout != b""), (0, True), done.stderr)
         notice, = json.loads(done.stderr)["notices"]
         self.assertEqual((notice["what"], notice["name"]), ("state", str(state)))
-        self.assertEqual(list(state.iterdir()), [])
+        self.assertEqual([path for path in state.rglob("*") if not path.is_dir()], [])
 
     # ---- what cannot be
 

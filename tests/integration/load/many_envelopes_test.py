@@ -58,6 +58,14 @@ class Envelopes(unittest.TestCase):
             line.close()
         return [note["text"].decode() for note in proto.unpack("Documents", answer[1:])["notes"]]
 
+    def await_served(self, *names):
+        """A node gets an envelope from its folder or from another node, whichever is faster."""
+        world.until(lambda: all(self.served(node, name) for node in FILLED for name in names), 20, f"both serve {names}")
+
+    def accepted(self):
+        rows = self.w.status()
+        return {node: rows[node]["counters"]["documents"] for node in FILLED}
+
     def opens(self):
         for file in self.w.net.glob("client/**/envelope-*.note"):  # it must come from the server
             file.unlink()
@@ -81,15 +89,16 @@ class Envelopes(unittest.TestCase):
                                                  f"issued: {issued}\nexpires: {expires}"))
         self.w.localnet("start")
         self.opens()
-        self.logged(f"{2 + BRIEF} new documents from .*/envelopes")
-        began = time.monotonic()
+        self.await_served(RESEALED, FRAIL, *(f"e{i:031x}" for i in range(BRIEF)))
+        began, before = time.monotonic(), self.accepted()
         staged = self.w.dir / "staged"
         staged.mkdir()
         for i in range(ENVELOPES):
             (staged / f"e{i}.note").write_text(self.copy(f"a{i:031x}", 1, "policy: plain", f"policy: p{i % POLICIES}"))
         self.bulk.rename(self.w.dir / "few")  # the first ones are in the stores alone from now on
         staged.rename(self.bulk)
-        self.logged(f"{ENVELOPES} new documents from", 20 + ENVELOPES // 100)
+        world.until(lambda: all(count >= before[node] + ENVELOPES for node, count in self.accepted().items()), 20 + ENVELOPES // 100,
+                    "both have all envelopes")
         print(f"{ENVELOPES} envelopes signed and taken in {time.monotonic() - began:.0f} s", flush=True)
 
     def cost(self, node, when):
@@ -101,7 +110,7 @@ class Envelopes(unittest.TestCase):
 
     def restart(self):
         self.publish("last", self.copy("b" * 32))
-        self.logged(r"\b1 new documents from .*/envelopes", 20)
+        self.await_served("b" * 32)
         for node in FILLED:
             self.w.localnet("stop", node)
             self.w.localnet("start", node)

@@ -8,6 +8,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 
 import many_envelopes
+import replicas
 import testnet
 import world
 from enfilade_ref import proto, wire
@@ -41,7 +42,9 @@ class Senders(unittest.TestCase):
             (self.w.net / f"config/policy-{some[0].policy}.note").write_text(sign(many_envelopes.with_fields(text, name=some[0].policy)))
         settings = self.w.net / "nodes/c1/node.yaml"
         settings.write_text(settings.read_text().replace("limits: {", "limits: {store_gib: 1, "))
-        self.w.localnet("start", "c1")
+        self.w.localnet("start")
+        replicas.Replicas(self.w).await_caught_up()  # A new configuration server answers no workload before that.
+        self.w.localnet("stop", *self.w.nodes)
         self.line = world.Line(self.w, "c1")
         self.addCleanup(self.line.close)
 
@@ -55,6 +58,7 @@ class Senders(unittest.TestCase):
             self.line.socket.sendall(wire.frame("Documents", {"notes": [{"text": note.encode()} for note in notes]}))
         self.line.socket.sendall(wire.frame("GetDocuments", {"wants": [{"type": "envelope", "name": many_envelopes.name_of(number)}]}))
         answer = self.line.read(int.from_bytes(self.line.read(4), "big"))
+        assert answer[0] == 0x05, f"the answer is not Documents, but {answer.hex()}"
         return len(proto.unpack("Documents", answer[1:]).get("notes", [])) == 1
 
     def test_story(self):
