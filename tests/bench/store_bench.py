@@ -73,7 +73,7 @@ def main():
         with connected.Connected("store-bench", 4, level=options.level, sealed_to=()) as net:
             print(json.dumps(measure(net, options)))
         return
-    old, new = in_child(options.old or releases.programs("0.3"), 3), in_child(world.BIN, 4)
+    old, new = in_child(options.old or releases.programs("0.3"), 3), in_child(world.BIN, world.LEVEL)
     print(f"{'':36}  {'release 0.3':>24}  {'this build':>24}")
     for label, figure in new.items():
         print(f"{label:36}  {old[label]:>24}  {figure:>24}")

@@ -47,7 +47,7 @@ def rules(stages, has_tpm):
 
 
 class Lab:
-    """A network of the programs in world.BIN, at level 3, or with level=None at their highest. Its nodes are not running yet.
+    """A network of the programs in world.BIN, at their newest level. Its nodes are not running yet.
     Only one Lab can exist at a time.
 
     profile     the PKCS#11 profile of the metered tokens
@@ -57,14 +57,14 @@ class Lab:
     stages      like STAGES. The network has the nodes that they name, from n1 on.
     """
 
-    def __init__(self, profile, tpm=False, workloads=1, policy="", stages=STAGES, level=3, limits=None):
+    def __init__(self, profile, tpm=False, workloads=1, policy="", stages=STAGES, limits=None):
         node_count = sum(len(members) for _, _, members in stages)
         with contextlib.ExitStack() as self.cleanups:
             self.w = self.cleanups.enter_context(testnet.Network(
                 "lab", node_count, subnet=links.SUBNET,
                 entries={node: {"region": region, "operator": region} for node, region in REGION.items()},
                 rules=policy + rules(stages, tpm), sealed_to=[f"{name}:{need}:{','.join(members)}" for name, need, members in stages],
-                devices=[f"d{i}" for i in range(min(workloads, DEVICES_MAX))], tpm=tpm, level=level, limits=limits, init=False))
+                devices=[f"d{i}" for i in range(min(workloads, DEVICES_MAX))], tpm=tpm, limits=limits, init=False))
             self.addresses = [f"{links.SUBNET}.{FIRST_WORKLOAD + i}" for i in range(workloads)]
             hosts = {node: [self.w.address(node)] for node in self.w.entries} | {links.WORKLOAD: self.addresses}
             self.links = self.cleanups.enter_context(contextlib.closing(links.Links(hosts)))

@@ -55,7 +55,7 @@ class Run:
 @contextlib.contextmanager
 def stocked_lab(options, count):
     """Yields a running lab in which the owner has put `count` secrets, and a workload that finds them by name."""
-    with labs.Lab(options.profile or counts.PROFILE, tpm=True, stages=STAGES, level=None, limits={"begins_per_minute": 100000}) as lab:
+    with labs.Lab(options.profile or counts.PROFILE, tpm=True, stages=STAGES, limits={"begins_per_minute": 100000}) as lab:
         lab.start()
         w = lab.w
         owner = w.env | {"HOME": str(w.dir / "owner"), "XDG_CONFIG_HOME": ""}
