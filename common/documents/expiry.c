@@ -9,8 +9,6 @@
 #include <string.h>
 
 #define IMPORT "enfilade collateral import FILE"
-#define PLAN_RENEW "enfilade plan --renew"
-#define PLAN_OR PLAN_RENEW "`, or at an air-gapped site with `"
 
 enum expiry_step expiry_step(uint64_t issued_ms, uint64_t expires_ms, uint64_t now_ms)
 {
@@ -148,7 +146,7 @@ void expiry_connected_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY
     else if (str_equal(i->type, EXPIRY_ENVELOPE_MORE))
         (void)snprintf(ret, EXPIRY_REMEDY_MAX, "enfilade renew");
     else if (m != NULL && m->command == NULL)
-        (void)snprintf(ret, EXPIRY_REMEDY_MAX, PLAN_RENEW);
+        (void)snprintf(ret, EXPIRY_REMEDY_MAX, EXPIRY_PLAN_RENEW);
     else
         expiry_remedy(i, ret);
 }
@@ -161,7 +159,7 @@ static void write_usual_message(const struct expiry_item *i, bool has_expired, c
         (void)snprintf(version, sizeof(version), ", version %llu,", (unsigned long long)i->version);
 
     const struct wording *m = wording_of(i);
-    char what_to_do[sizeof(PLAN_OR) + EXPIRY_REMEDY_MAX + 20] = "";
+    char what_to_do[sizeof(EXPIRY_PLAN_OR) + EXPIRY_REMEDY_MAX + 20] = "";
     if (command[0] != '\0')
         (void)snprintf(what_to_do, sizeof(what_to_do), ": renew it with `%s`", command);
     else if (m != NULL)
@@ -215,24 +213,13 @@ static void write_message(const struct expiry_item *i, uint64_t now_ms, const ch
 
 void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX])
 {
-    char command[EXPIRY_REMEDY_MAX], commands[sizeof(PLAN_OR) + EXPIRY_REMEDY_MAX];
+    char command[EXPIRY_REMEDY_MAX], commands[sizeof(EXPIRY_PLAN_OR) + EXPIRY_REMEDY_MAX];
     expiry_connected_remedy(i, command);
-    const char *lead = str_equal(command, PLAN_RENEW) ? PLAN_OR : "";
+    const char *lead = str_equal(command, EXPIRY_PLAN_RENEW) ? EXPIRY_PLAN_OR : "";
 
     expiry_remedy(i, command);
     (void)snprintf(commands, sizeof(commands), "%s%s", lead, command);
     write_message(i, now_ms, commands, ret);
-}
-
-const char *expiry_advice(const struct document *d)
-{
-    if (d->type == DOCUMENT_STATUS)
-        return "issue a new one with `enfilade signer` or `enfilade document status`";
-    if (d->type == DOCUMENT_ENVELOPE)
-        return "issue a new one with `enfilade renew` or `enfilade secret put`, as its owner";
-    if (policy_end_ms(d) != 0)
-        return "issue a new one with a later `expires` in its file, with `enfilade plan`";
-    return "issue a new one with `" PLAN_OR "enfilade document renew`";
 }
 
 void expiry_connected_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX])

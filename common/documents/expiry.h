@@ -6,6 +6,7 @@
 #ifndef ENFILADE_DOCUMENTS_EXPIRY_H
 #define ENFILADE_DOCUMENTS_EXPIRY_H
 
+#include "common/documents/expiry_advice.h"
 #include "common/documents/shelf.h"
 
 enum expiry_step { EXPIRY_FAR, EXPIRY_DAYS_14, EXPIRY_DAYS_3, EXPIRY_DAY_1, EXPIRY_OVER }; /* by urgency */
@@ -39,7 +40,4 @@ void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIR
 /* The same two for a configuration that is known to be connected. */
 void expiry_connected_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX]);
 void expiry_connected_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX]);
-/* Returns what to do about this expired document, for the end of an error message. */
-const char *expiry_advice(const struct document *d);
-
 #endif

@@ -1,6 +1,6 @@
 /* offer_steps: the steps that the offers of several types of document share. */
 #include "common/base/clock.h"
-#include "common/documents/expiry.h"
+#include "common/documents/expiry_advice.h"
 #include "common/documents/offer_inside.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_sibling.h"

@@ -1,5 +1,5 @@
 /* shelf: which documents are in force, and how they are found. */
-#include "common/documents/expiry.h"
+#include "common/documents/expiry_advice.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/shelf_inside.h"
 #include "common/documents/succession.h"

@@ -442,7 +442,7 @@ def is_asked_with_certificate(a, start_s, end_s):
     with Server((world.address(SERVER), worlds.PORT), Handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.05,)).start()
         try:
-            world.enfilade("open", "unlock-db")
+            world.enfilade("list")
         finally:
             server.shutdown()
     return any(b"status" in request for request in received)

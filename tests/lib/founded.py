@@ -241,7 +241,8 @@ class Founded(world.World):
 
     def without_proposals(self, changes):
         """If an earlier release made the network, the signer keeps proposing a renewal that removes its dates."""
-        return [change for change in changes if change["id"] == self.planned or change["state"] != "waiting" or not change["summary"].startswith(RENEWAL)]
+        return [change for change in changes
+                if change["id"] == self.planned or change["state"] != "waiting" or not change["summary"].startswith(RENEWAL)]
 
     def settle(self, who="alice", agree=True):
         """Waits until no change is pending, and the waiting commands of everything in the network file have ended. With `agree`, it also

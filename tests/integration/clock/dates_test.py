@@ -47,7 +47,8 @@ class Case(unittest.TestCase):
         return None if document["expires"].year == 9999 else (document["expires"] - document["issued"]).days
 
     def expiry_year(self, name):
-        return int(next(row for row in json.loads(self.w.on("frank", "secret", "list", "--json").out)["secrets"] if row["name"] == name)["expires"][:4])
+        rows = json.loads(self.w.on("frank", "secret", "list", "--json").out)["secrets"]
+        return int(next(row for row in rows if row["name"] == name)["expires"][:4])
 
     def plan(self, *options):
         change = json.loads(self.w.on("alice", "plan", *options, "--json").out)
@@ -178,10 +179,10 @@ class Old(Case):
         self.assertIn("role", json.loads(self.w.on("bob", "connect", invitation, "--json").out)["rights"])
 
     def test_4_each_message_names_the_cure(self):
-        for who, line in (("web-1", "secret get shop/db"), ("frank", "secret put shop/new"), ("frank", "renew"), ("alice", "network status"),
-                          ("n1", "network status --local"), ("c1", "plan network.yaml --check")):
-            with self.subTest(line):
-                done = self.w.on(who, *line.split(), stdin=b"value", code=None)
+        for who, *words in (("web-1", "secret", "get", "shop/db"), ("frank", "secret", "put", "shop/new"), ("frank", "renew"),
+                            ("alice", "network", "status"), ("n1", "network", "status", "--local"), ("c1", "plan", "network.yaml", "--check")):
+            with self.subTest(words):
+                done = self.w.on(who, *words, stdin=b"value", code=None)
                 self.assertNotEqual(done.code, 0)
                 self.assertIn(RENEW, done.out + done.err)
 

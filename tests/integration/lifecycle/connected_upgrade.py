@@ -120,7 +120,8 @@ class Scripted(Case):
             nodes = {row["node"]: (row["state"], row.get("level"), row.get("network_level")) for row in status["nodes"]}
             shown = nodes, [change["id"] for change in self.w.without_proposals(status["changes"])], status["signer"], status["secret_count"]
             about_dates = "|".join([wording.UNCHOSEN_DATE, *(change["id"] for change in status["changes"] if change["id"] not in shown[1])])
-            texts = "\n".join(finding["text"] for finding in status["findings"] if finding["state"] != "ok" and not re.search(about_dates, finding["text"]))
+            texts = "\n".join(finding["text"] for finding in status["findings"]
+                              if finding["state"] != "ok" and not re.search(about_dates, finding["text"]))
             print("status:", shown, texts, flush=True)
             return shown == wanted and re.fullmatch(findings, texts)
         until(is_true, 60, f"the status shows {wanted}")

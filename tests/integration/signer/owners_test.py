@@ -93,9 +93,10 @@ class Quotas(Case):
         self.assertLessEqual({one.id for one in flood}, set(listed))
         self.assertIn(wording.IS_APPLIED, holder.run("change", "sign", wanted.id, seconds=180).out)
 
-    def test_a_proposal_does_not_replace_the_yearly_renewal(self):
-        with self.signer_stopped():  # the roster has 30 days left
+    def test_a_proposal_does_not_replace_the_renewal(self):
+        with self.signer_stopped():
             self.delete_all()
+            self.net.age_roster()
             change = self.net.change([self.net.next_text(kind) for kind in ("root", "roster", "inventory")])
             self.net.put(f"change/{change.id}", change.text, GREEDY)
         self.net.first.logs("must run `enfilade change sign")

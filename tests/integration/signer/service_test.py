@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # service_test: what one signer service does for a network: renewals, changes, withdrawals, merges and copies of items.
+import datetime
 import os
 import re
 import time
@@ -22,6 +23,7 @@ class Service(unittest.TestCase):
         cls.net = net = signers.Net("signer", devices=("web-1", "left", "right", "third"))
         cls.addClassCleanup(net.w.close)
         cls.host, cls.id = net.first, net.w.secrets["unlock"].id
+        net.age_roster()
         cls.host.start()
 
     def version(self):
@@ -33,12 +35,12 @@ class Service(unittest.TestCase):
         self.host.stop()
         self.assertEqual(net.signer(), "")
         self.host.start()
-        text, = (body for topic, body in net.items("change/").items() if topic.count("/") == 1)
+        text, = (body for topic, body in net.items("change/").items() if topic.count("/") == 1 and body.count("\ndocument: ") >= 3)
         change = signers.Change(net, text).sign()
         change.wait()
-        year = time.strftime("%FT%TZ", time.gmtime(time.time() + 424 * testnet.DAY))
-        for kind in ("root", "roster", "inventory"):
-            self.assertGreater(field(net.held(kind), "expires"), year)
+        for kind, days in (("root", 365), ("roster", 430), ("inventory", 30)):  # each keeps its lifetime
+            left = datetime.datetime.fromisoformat(field(net.held(kind), "expires")).timestamp() - time.time()
+            self.assertEqual(round(left / testnet.DAY), days)
         self.host.logs(f"applied step 1 of 1 of change {change.id}")
         self.assertNotIn("must run", self.host.log())
 

@@ -150,6 +150,11 @@ class Net:
     def apply_by_hand(self, host, *steps):
         host.run("change", "apply", self.change(*steps).post().sign().id)
 
+    def age_roster(self):
+        """The roster has 30 days left. This makes them the last of 430, so that its renewal is due."""
+        issued = time.strftime("issued: %FT%TZ", time.gmtime(time.time() - 400 * testnet.DAY))
+        self.apply_by_hand(self.first, [re.sub(r"issued: \S+", issued, self.next_text("roster"))])
+
     # ---- withdrawals
 
     def withdraw(self, id_, least, owner="owner-dba", signed_by=None, sent_by=None):
