@@ -475,6 +475,20 @@ int yaml_claims(struct bytes text, const struct yaml_claim *claims, size_t count
     return yaml_scan_claims(text, false, claims, count, err);
 }
 
+static bool on_value(void *left, const struct scan *s, const char *scalar)
+{
+    (void)s;
+    (void)scalar;
+    return --*(size_t *)left == 0;
+}
+
+bool yaml_has_more_values(struct bytes text, size_t max)
+{
+    size_t left = max + 1;
+    (void)scan_text(text, false, on_value, &left, NULL, NULL);
+    return left == 0;
+}
+
 int yaml_scan(struct bytes text, bool typed, struct err *err)
 {
     return scan_text(text, typed, NULL, NULL, NULL, err);

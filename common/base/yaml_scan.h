@@ -16,6 +16,9 @@
  * ERR_TOO_LONG (depth, nodes or keys) or ERR_NOMEM. The message begins with "line N: ". */
 MUST_CHECK int yaml_scan(struct bytes text, bool typed, struct err *err);
 
+/* Stops at the first value beyond `max`, so its work is bounded by that. A text that does not parse gives false. */
+bool yaml_has_more_values(struct bytes text, size_t max);
+
 /* Returns the line (from 1) of a field or of its nearest parent, or 0 if the text does not parse. */
 unsigned yaml_line(struct bytes text, const char *field);
 

@@ -8,6 +8,7 @@
 #include "common/admission/rules.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/base/yaml_scan.h"
 #include "common/crypto/mlkem.h"
 #include "common/documents/devices.h"
 #include "common/documents/expiry.h"
@@ -19,6 +20,9 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* A stage is 4 YAML values and a member 3. A chain has fewer than 64 keys at its top. */
+#define CHAIN_VALUES_MAX (STAGE_MAX * (4 + 3 * SLOT_MAX) + CHAIN_ENVELOPES_MAX + 64)
 
 /* ---- Begin: documents */
 
@@ -620,6 +624,8 @@ int judge_parse(struct visit *v)
     if (type != DOCUMENT_CHAIN && !mutant("CHAIN_TYPE_FIRST"))
         return err_set(&v->err, type == DOCUMENT_NONE ? ERR_FORMAT : ERR_CHAIN,
                        "chain: line 1: the first line must be \"enfilade: chain/v1\"");
+    if (yaml_has_more_values(text, CHAIN_VALUES_MAX) && !mutant("CHAIN_TYPE_FIRST"))
+        return err_set(&v->err, ERR_FORMAT, "chain: it has more values than any chain can have");
     return document_parse(text, "chain", &v->chain, &v->err);
 }
 

@@ -174,8 +174,8 @@ class Parsers(unittest.TestCase):
         """Sends a piece of evidence in every format, and returns the name and the fields of the answer."""
         node, begin = self.pods.begin(team)
         formats = sorted(name.removesuffix("_verifier") for name in TABLE if name.endswith("_verifier"))
-        pieces = [{"format": one, "data": proto.pack("Pieces", {"pieces": [{"format": one, "parts": [{"name": "token.jwt", "data": b"e30.e30.AAAA"}]}]})}
-                  for one in formats]
+        parts = [{"name": "token.jwt", "data": b"e30.e30.AAAA"}]
+        pieces = [{"format": one, "data": proto.pack("Pieces", {"pieces": [{"format": one, "parts": parts}]})} for one in formats]
         for some in (pieces[:6], pieces[6:]):
             with logins.Line(self.w, node, self.source) as line:
                 line.wait_s = world.LONG_S
@@ -215,6 +215,15 @@ class Parsers(unittest.TestCase):
                 self.assertEqual({line.ask("Begin", self.pods.begin()[1] | {"chain": text})[0] for text in texts}, {"chain"})
                 self.assertEqual(line.ask("Begin", self.pods.begin()[1] | {"chain": b"a: b\n"})[0], "format")
         self.assertEqual(self.reached(attack, set(), READERS), set(), "readers of a Begin")
+
+        def send_stages(count):
+            """With 15 stages, this chain has the most values that the reader takes."""
+            chain = yaml.load(self.pods.begin()[1]["chain"], yaml.BaseLoader) | {"other_envelopes": ["11" * 32] * 31}
+            chain["stages"] = [{"name": "gate", "need": 1, "members": [{"slot": i + 1, "node": "n1"} for i in range(16)]} for _ in range(count)]
+            with self.line() as line:
+                line.ask("Begin", self.pods.begin()[1] | {"chain": yaml.safe_dump(chain, sort_keys=False).encode()})
+        self.assertEqual(self.reached(lambda: send_stages(15), {"chain_schema"}, {"chain_schema"}), {"chain_schema"})
+        self.assertEqual(self.reached(lambda: send_stages(20), set(), {"cyaml_load_data"}), set())
 
     def test_4_a_guest_reaches_only_its_parsers(self):
         self.admit_guests()
@@ -285,7 +294,8 @@ class Parsers(unittest.TestCase):
         self.assertFalse(offers_tls_1_2(self.w.address("n4")), "TLS 1.2")
 
     def test_the_table_names_every_reader_and_verifier(self):
-        declared = re.findall(r"\w+_schema\b", (world.TOP / "common/documents/schema.h").read_text().partition("extern const struct schema")[2].partition(";")[0])
+        header = (world.TOP / "common/documents/schema.h").read_text()
+        declared = re.findall(r"\w+", re.search(r"extern const struct schema ([^;]+);", header)[1])
         self.assertEqual({*declared, *(name for name in self.symbols if name.endswith("_verifier"))} - set(TABLE), set())
         self.assertEqual(set(TABLE) - self.symbols, set())
 
