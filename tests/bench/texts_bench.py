@@ -5,13 +5,12 @@ The network is that of setup.md with its default limits. The texts go to the nod
 Opens with and without the texts alternate, so that other load on the machine affects both."""
 import argparse
 import base64
-import concurrent.futures
 import contextlib
 import datetime
 import itertools
+import multiprocessing
 import pathlib
 import statistics
-import threading
 import time
 
 import yaml
@@ -27,6 +26,7 @@ from founded import Administered
 from pods import Pods
 
 CONNECTIONS = 8
+TLS_RECORD = 16384
 PER_SECOND = 10  # the default of limits.begins_per_minute, for all connections of one address
 CHAIN_MAX, TEXT_MAX, OFFER_NOTES_MAX, SIGNATURES_MAX = 65536, 1000000, 80, 100
 FORGER = note.seed_key(bytes(32), "forger")
@@ -53,7 +53,8 @@ def long_roster(roster):
         key, name = ec.generate_private_key(ec.SECP256R1()), x509.Name.from_rfc4514_string(f"CN=c{number}")
         builder = x509.CertificateBuilder(name, name, key.public_key(), 1, datetime.datetime(2020, 1, 1), datetime.datetime(2040, 1, 1))
         identity = builder.add_extension(x509.BasicConstraints(True, None), True).sign(key, hashes.SHA256()).public_bytes(Encoding.DER)
-        row = b"  - {name: c%d, roles: [config], addresses: [\"c%d:1\"], operator: a, region: a, vendor: a, identity: %s}\n" % (number, number, base64.b64encode(identity))
+        row = b"  - {name: c%d, roles: [config], addresses: [\"c%d:1\"], operator: a, region: a, vendor: a, identity: %s}\n"
+        row %= (number, number, base64.b64encode(identity))
         if len(head) + sum(map(len, rows)) + len(row) > CHAIN_MAX:
             return head + b"".join(rows)
         rows.append(row)
@@ -77,6 +78,8 @@ def texts(pods):
     return {
         "a roster in place of the chain": as_chain(long_roster(roster)),
         "a chain with 30,000 values": as_chain(filled(b"enfilade: chain/v1\nstages: [", b"a,", b"a]\n", CHAIN_MAX)),
+        "a chain with 800 values and a long comment":
+            as_chain(filled(b"enfilade: chain/v1\nstages: [" + b"a," * 800 + b"a]\n", b"#\n", b"", CHAIN_MAX)),
         "a valid chain in a Begin of 1 MB": [wire.frame("Begin", begin | {"versions": [{"type": "status", "version": 1 << 40, "hash": bytes(32)}],
                                                                           "attest": {"approvals": [{"text": bytes(TEXT_MAX)}]}})],
         "an offer of four rosters of 1 MB": offered([note.sign(filled(b"enfilade: roster/v1\nnodes: [", b"aaaaa,", b"a]\n", TEXT_MAX), FORGER)] * 4),
@@ -92,12 +95,16 @@ class Sender:
     def __init__(self, pods, node, source):
         self.connect, self.line = lambda: pods.line(node, source), None
 
+    def write(self, data):
+        for at in range(0, len(data), TLS_RECORD):
+            self.line.send_raw(data[at:at + TLS_RECORD])
+
     def send(self, frames):
         try:
             self.line = self.line or self.connect()
-            self.line.send_raw(frames[0])
+            self.write(frames[0])
             if self.line.receive(60)[0] == "NeedDocuments":
-                self.line.send_raw(b"".join(frames[1:]))
+                self.write(b"".join(frames[1:]))
         except (wire.Closed, ConnectionError):
             self.close()
 
@@ -110,25 +117,29 @@ class Sender:
 @contextlib.contextmanager
 def sending(pods, node, source, frames):
     """The connections take turns, so that together they keep the allowed rate. One that waits for an answer catches up afterwards.
-    It yields the list of the requests that were sent."""
-    began, is_over, sent = time.monotonic(), threading.Event(), []
+    It yields the counter of the requests. Each connection has a process, because this one also issues the pod's tokens."""
+    fork = multiprocessing.get_context("fork")
+    began, is_over, sent = time.monotonic(), fork.Event(), fork.Value("i")
 
     def send(first):
-        with contextlib.closing(Sender(pods, node, source)) as sender:
-            for turn in itertools.count(first, CONNECTIONS):
-                if is_over.wait(began + turn / PER_SECOND - time.monotonic()):
-                    return
-                sender.send(frames)
-                sent.append(turn)
+        sender = Sender(pods, node, source)
+        for turn in itertools.count(first, CONNECTIONS):
+            if is_over.wait(max(0, began + turn / PER_SECOND - time.monotonic())):
+                return
+            sender.send(frames)
+            with sent.get_lock():
+                sent.value += 1
 
-    with concurrent.futures.ThreadPoolExecutor(CONNECTIONS) as threads:
-        loops = [threads.submit(send, first) for first in range(CONNECTIONS)]
-        try:
-            yield sent
-        finally:
-            is_over.set()
-    for loop in loops:
-        loop.result()
+    processes = [fork.Process(target=send, args=(first,)) for first in range(CONNECTIONS)]
+    for process in processes:
+        process.start()
+    try:
+        yield sent
+    finally:
+        is_over.set()
+        for process in processes:
+            process.join()
+    assert not any(process.exitcode for process in processes)
 
 
 def cpu_ms(pid):
@@ -148,18 +159,19 @@ def open_times(pods, seconds):
 
 def measure(pods, frames, source, options):
     node = pods.begin()[0]
-    alone, beside, used_ms, count = [], [], 0, 0
+    alone, beside, used_ms, count, seconds = [], [], 0, 0, 0
     for _ in range(options.rounds):
         before = cpu_ms(pods.w.pid(node))
         alone += open_times(pods, options.seconds)
-        between = cpu_ms(pods.w.pid(node))
+        between, began = cpu_ms(pods.w.pid(node)), time.monotonic()
         with sending(pods, node, source, frames) as sent:
             beside += open_times(pods, options.seconds)
         used_ms += cpu_ms(pods.w.pid(node)) - 2 * between + before
-        count += len(sent)
+        count += sent.value
+        seconds += time.monotonic() - began
 
     ratios = [statistic(beside) / statistic(alone) for statistic in (statistics.median, statistics.mean)]
-    return (f"{count / options.rounds / options.seconds:5.1f}/s {used_ms / count:7.1f} ms {statistics.median(alone):6.0f} ms "
+    return (f"{count / seconds:5.1f}/s {used_ms / count:7.1f} ms {statistics.median(alone):6.0f} ms "
             f"{statistics.median(beside):6.0f} ms {ratios[0]:7.2f} {ratios[1]:7.2f}")
 
 
