@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # owners_test: whatever the owner dba stores, removes or proposes within its quota, the commands of the others work.
-"""The cases of each class share a network of level 3, in which `secret rm` goes through the signer service."""
+"""The cases of each class share a network."""
 import contextlib
 import hashlib
 import itertools
@@ -35,9 +35,11 @@ def colliding_ids(id_, parts=PARTS_MAX):
 
 
 class Case(unittest.TestCase):
+    level = None
+
     @classmethod
     def setUpClass(cls):
-        cls.net = signers.Net("owners", devices=("web-1", "left", "right"))
+        cls.net = signers.Net("owners", devices=("web-1", "left", "right"), level=cls.level)
         cls.w, cls.person = cls.net.w, cls.net.connected.person
         cls.addClassCleanup(cls.w.close)
         cls.net.first.start()
@@ -177,6 +179,9 @@ class Quotas(Case):
 
 
 class Removals(Case):
+    """Only at level 3 does `secret rm` go through the signer service."""
+    level = 3
+
     @classmethod
     def setUpClass(cls):
         super().setUpClass()

@@ -84,10 +84,10 @@ class Host:
 
 
 class Net:
-    """Two HSM nodes and a configuration server at level 3. `first` has the network's status key."""
+    """Two HSM nodes and a configuration server. `first` has the network's status key."""
 
     def __init__(self, name, **options):
-        self.w = w = testnet.Network(name, **{"nodes": 2, "mirrors": False, "level": 3, "owners": ("dba", "shop"),
+        self.w = w = testnet.Network(name, **{"nodes": 2, "mirrors": False, "owners": ("dba", "shop"),
                                               "rules": testnet.stages(testnet.stage("gate")), "sealed_to": ["gate:1:n1,n2"], **options})
         self.sources = (f"{w.subnet}.{number}" for number in itertools.cycle(range(30, 250)))
         self.nonce, self.connected = itertools.count(), connected.Connected(network=w)
