@@ -301,7 +301,8 @@ class ConfigTest(unittest.TestCase):
             self.assertRegex(world.read_line(node, errors=True), rf"{wording.WAITING_FOR_TOKEND} at {re.escape(str(self.n1))}/tokend\.sock: "
                              rf"no connection; is enfilade-tokend running as uid {os.getuid()}\?$")
             self.start_tokens("n1")
-            self.assertRegex(world.read_line(node, errors=True), "ready: ")  # it asked again, and had nothing else to say
+            said = (line for line in iter(lambda: world.read_line(node, errors=True), "") if "cannot copy documents from" not in line)
+            self.assertRegex(next(said), "ready: ")  # it asked again, and said only that the other nodes are down
         finally:
             node.terminate()
             node.communicate(timeout=world.LONG_S)
