@@ -172,7 +172,7 @@ class Drills(unittest.TestCase):
             case.follow(2, options={"--status-key": "--status-key --role config"})
             case.follow(3, 4)
             self.await_signers("example.net/.*; standby: ")
-        self.assertIn("status: {threshold: 1, holders: [n2, c2]}", self.net.do("carol", "plan --export").out)
+        self.assertIn("status: {threshold: 1, holders: [c2, n2]}", self.net.do("carol", "plan --export").out)
 
     def test_removed_signer(self):
         """An exported file lists the holders of each role. Carol deletes only the node's line."""
@@ -194,7 +194,7 @@ class Drills(unittest.TestCase):
         # A node that runs already gets a key. Until the root has it, the host's commands log in through the node.
         self.net.do("n3", f"node join n3 {self.net.do('n2', 'invite').out.strip()} --address 10.0.0.13:7600 --region north --operator carol --status-key")
         self.assertIn("shop/db", self.net.do("n3", "secret list").out)
-        self.net.do("n3", "halt network", code=3)
+        self.assertIn("your key is not a status key", self.net.do("n3", "halt network", code=2).err)
 
         self.net["n2"].run("kill $(cat /run/enfilade-signer.pid)")
         self.await_signers("none")

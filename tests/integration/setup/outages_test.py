@@ -5,6 +5,7 @@
 In each host's turn web-1 must keep opening the secret, and web-2 is revoked on the second day. Afterwards the host is repaired, and the
 administrators lift that revocation."""
 import json
+import re
 import subprocess
 import unittest
 
@@ -144,6 +145,12 @@ class Outages(unittest.TestCase):
         self.assertEqual(self.net.opens().code, 3)
         self.net.do("carol", "audit verify", seconds=90)
 
+    def believes_wrong_clock(self, host):
+        """A node trusts a clock that has jumped only after five minutes."""
+        self.net.pass_time(WRONG_S)
+        texts = [finding["text"] for finding in self.report()["findings"] if finding["node"] == host]
+        return any(re.search("has a clock that (is 10 minutes|differs)", text) for text in texts)
+
     def check_wrong_clocks(self, wrong_s):
         self.net.set_clock("c1", wrong_s * 90 // WRONG_S)
         [drifting] = [finding for finding in self.report()["findings"] if "has a clock" in finding["text"]]
@@ -152,6 +159,7 @@ class Outages(unittest.TestCase):
 
         for host in setup_page.ADDRESSES:
             self.net.set_clock(host, wrong_s)
+            self.expect(lambda host=host: self.believes_wrong_clock(host), "the node believes its clock")
             self.live_through(host, self.other_signer(host))
             self.net.set_clock(host, 0)
             self.expect(lambda: self.net.pass_time(WRONG_S) or self.is_in_order(), "the corrected clock is believed")
