@@ -86,14 +86,27 @@ const char *invitation_print(const struct invitation *invitation, char ret[INVIT
     return ret;
 }
 
+static bool is_revoked(const struct document *status, const struct roster_node *n)
+{
+    return status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(n->name));
+}
+
 static void add_nodes(const struct roster *roster, const struct document *status, bool servers, struct invitation *ret)
 {
     for (size_t i = 0; i < roster->count && ret->address_count < INVITATION_ADDRESSES_MAX; i++) {
         const struct roster_node *n = &roster->nodes[i];
-        bool is_revoked = status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(n->name));
-        if (!is_revoked && ((n->roles & NODE_CONFIG) != 0) == servers)
+        if (!is_revoked(status, n) && ((n->roles & NODE_CONFIG) != 0) == servers)
             memcpy(ret->addresses[ret->address_count++], n->addresses[0], sizeof(ret->addresses[0]));
     }
+}
+
+/* A thief of a status key can revoke every node that runs. Those still vote on the change that replaces the key. */
+static bool needs_revoked_nodes(const struct roster *roster, const struct document *status)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < roster->count; i++)
+        count += is_revoked(status, &roster->nodes[i]);
+    return 2 * count >= roster->count;
 }
 
 int invitation_from_shelf(const struct shelf *s, struct invitation *ret, struct err *err)
@@ -106,9 +119,12 @@ int invitation_from_shelf(const struct shelf *s, struct invitation *ret, struct 
     *ret = (struct invitation){.address_count = 0};
     memcpy(ret->network, root->network, sizeof(ret->network));
     memcpy(ret->root_hash, root->hash, HASH_LEN);
-    add_nodes(&roster->roster, shelf_last_status(s), true, ret);
-    add_nodes(&roster->roster, shelf_last_status(s), false, ret);
+
+    const struct document *status = shelf_last_status(s);
+    const struct document *revoking = needs_revoked_nodes(&roster->roster, status) ? NULL : status;
+    add_nodes(&roster->roster, revoking, true, ret);
+    add_nodes(&roster->roster, revoking, false, ret);
     if (ret->address_count == 0)
-        return err_set(err, ERR_DOCUMENTS, "every node of the roster is revoked");
+        return err_set(err, ERR_DOCUMENTS, "the roster has no nodes");
     return 0;
 }

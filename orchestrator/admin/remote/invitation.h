@@ -22,8 +22,8 @@ struct invitation {
 /* ERR_USAGE. The message does not repeat the text. */
 MUST_CHECK int invitation_parse(const char *text, struct invitation *ret, struct err *err);
 const char *invitation_print(const struct invitation *invitation, char ret[INVITATION_TEXT_MAX]); /* returns ret */
-/* Names the shelf's newest root and the first unrevoked nodes of its roster, configuration servers first.
- * ERR_DOCUMENTS. */
+/* Names the shelf's newest root and the first nodes of its roster, configuration servers first. It leaves out the
+ * revoked ones if the others are a majority. ERR_DOCUMENTS. */
 MUST_CHECK int invitation_from_shelf(const struct shelf *s, struct invitation *ret, struct err *err);
 
 #endif

@@ -93,11 +93,22 @@ class Outages(unittest.TestCase):
         self.assertEqual((refused.code, refused.out), (3, ""), refused.err)
         self.assertIn("revoked", refused.err)
 
-    def live_through(self, host, revoking_host):
-        """Returns what `revoke` has said."""
+    def assert_honest(self, revoked, host):
+        """`revoke` succeeds only if the faulty host has stored the revocation."""
+        if revoked.code != 0:
+            self.assertEqual(revoked.code, 4, revoked.err)
+            self.assertRegex(revoked.err, rf"\b{host}: .*already enforce it")
+            return
+
+        version = re.search(r"5 of 5 nodes have status (\d+)", revoked.out)[1]
+        stored = self.net[host].run(rf"grep -aPzc 'status/v1\nnetwork: \S+\nversion: {version}\n' /var/lib/enfilade-node/store/data.mdb")
+        self.assertGreater(int(stored.out), 0)
+
+    def live_through(self, host, revoking_host, code=4):
+        """Returns what `revoke` has said, which exits with `code` unless that is None."""
         self.pass_days(2)
-        revoked = self.net.do(revoking_host, "revoke web-2", code=4, seconds=90)
-        self.assertRegex(revoked.err, rf"\b{host}: .*already enforce it")
+        revoked = self.net.do(revoking_host, "revoke web-2", code=code, seconds=90)
+        self.assert_honest(revoked, host)
         self.assert_refused()
         self.pass_days(2)
         self.pass_days(1)
@@ -160,7 +171,7 @@ class Outages(unittest.TestCase):
         for host in setup_page.ADDRESSES:
             self.net.set_clock(host, wrong_s)
             self.expect(lambda host=host: self.believes_wrong_clock(host), "the node believes its clock")
-            self.live_through(host, self.other_signer(host))
+            self.live_through(host, self.other_signer(host), code=None)
             self.net.set_clock(host, 0)
             self.expect(lambda: self.net.pass_time(WRONG_S) or self.is_in_order(), "the corrected clock is believed")
             self.recover()
