@@ -202,7 +202,8 @@ struct answers { /* the results of one round of requests */
     struct err fetch_error;
 };
 
-/* A wrong clock or a revocation explains all other failures, so it replaces their message. */
+/* A wrong clock or a revocation explains all other failures, so it replaces their message. One node's clock does not
+ * explain a revocation. */
 static void count_answer(struct answers *a, const char *who, int rc, const struct err *why)
 {
     a->asked++;
@@ -214,7 +215,7 @@ static void count_answer(struct answers *a, const char *who, int rc, const struc
     a->unreachable += rc == ERR_UNAVAILABLE;
 
     size_t used = strlen(a->fetch_error.text);
-    bool explains = rc == ERR_CLOCK || rc == ERR_REVOKED;
+    bool explains = rc == ERR_REVOKED || (rc == ERR_CLOCK && a->fetch_error.code != ERR_REVOKED);
     if (a->fetch_error.code != 0 && !explains && used < FETCH_ERROR_MAX)
         snprintf(a->fetch_error.text + used, FETCH_ERROR_MAX - used, "; nor %s", who);
     else if (a->fetch_error.code == 0 || (explains && a->fetch_error.code != rc))
