@@ -108,6 +108,8 @@ NOBODY_ALONE = "No single person can read or destroy another's secret"
 SOMEBODY_ALONE = "A single person can read or destroy another's secret"
 WAITING_FOR_NEW_NODE = "waiting for the new node"
 SIGNER_ACTIVE = "active as"
+SIGNER_FAULT = "reports a fault"
+WITHOUT_CACHE = "without its cache"
 
 # What a change or a failure does to secrets
 SECRETS_WOULD_CLOSE = "secrets would close"

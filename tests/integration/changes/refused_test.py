@@ -15,6 +15,7 @@ import founded
 import kinds
 import logins
 import releases
+import wording
 import world
 from changes import VALUE
 from enfilade_ref import note
@@ -99,7 +100,7 @@ class Refused(unittest.TestCase):
         w, clock = self.w, self.w.dir / "standby-clock"
         clock.write_bytes(b"150 0".ljust(32))
         shifted = {"LD_PRELOAD": os.environ.get("ENFILADE_SHIFT", str(world.SHIMS / "libshift.so")), "ENFILADE_SHIFT_FILE": str(clock)}
-        for programs, env, fault in ((self.old, {}, "still runs release 0.5"), (world.BIN, shifted, "reports a fault: .*clock")):
+        for programs, env, fault in ((self.old, {}, "still runs release 0.5"), (world.BIN, shifted, f"{wording.SIGNER_FAULT}: .*clock")):
             self.start_signer(self.standby, programs, **env)
             until(lambda: self.warns(f"{DOMAIN}/{self.standby} {fault}"), 30, "the status warns")
             self.assertRegex(w.on("c1", "document", "status", "--level", "6", code=3).err, fault)
@@ -119,7 +120,7 @@ class Refused(unittest.TestCase):
         self.start_signer("c1", world.BIN, "--status", "4m", key="status.pub", **env)
         until(lambda: "active as" in w.log("c1", "signer") and not self.warns("the signer"), 30, "the signer works")
         subprocess.run(["ssh-add", "-q", "-D"], env=w.env | env, check=True)
-        fault = f"{DOMAIN}/c1 reports a fault: cannot renew the status: .*agent"
+        fault = f"{DOMAIN}/c1 {wording.SIGNER_FAULT}: cannot renew the status: .*agent"
         until(lambda: w.jump(5) or self.warns(fault), 30, "the status warns")
         self.assertRegex(w.on("c1", "document", "status", "--level", "6", code=3).err, fault)
 

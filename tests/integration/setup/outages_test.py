@@ -11,6 +11,7 @@ import unittest
 
 import machines
 import setup_page
+import wording
 from setup_page import VALUE
 from world import Late, until
 
@@ -147,12 +148,12 @@ class Outages(unittest.TestCase):
         for host in setup_page.ADDRESSES:
             self.net.fill(host)
             said = self.live_through(host, host if host in SIGNERS else "c1")
-            self.assertEqual("without its cache" in said, host in SIGNERS, said)
+            self.assertEqual(wording.WITHOUT_CACHE in said, host in SIGNERS, said)
             self.net.resize(host, "8g")
             self.recover()
 
         self.net["n2"].run("mount -o remount,bind,ro /var/cache")
-        self.assertRegex(self.net.do("n2", "halt network").err, "without its cache.*Read-only file system")
+        self.assertRegex(self.net.do("n2", "halt network").err, f"{wording.WITHOUT_CACHE}.*Read-only file system")
         self.assertEqual(self.net.opens().code, 3)
         self.net.do("carol", "audit verify", seconds=90)
 

@@ -16,7 +16,7 @@ from signers import field
 from story import story
 from world import until
 
-WITHOUT_CACHE = "without its cache, because .*: cannot be written"
+WITHOUT_CACHE = f"{wording.WITHOUT_CACHE}, because .*: cannot be written"
 NO_ROOM = ("sh", "-c", 'trap "" XFSZ; ulimit -S -f 0; exec "$@"', "sh", world.BIN / "enfilade")
 
 
@@ -88,14 +88,14 @@ class FullDisk(unittest.TestCase):
         until(lambda: self.revoked_workloads() == {"first", "second", "third"}, 20, "the change is applied")
         self.net.change([self.net.next_text("roster")]).post().sign().wait(20)
         self.assertRegex(self.host.log(), WITHOUT_CACHE)
-        self.assertRegex(self.status(), f"the signer {self.host.name} reports a fault: .*{WITHOUT_CACHE}")
+        self.assertRegex(self.status(), f"the signer {self.host.name} {wording.SIGNER_FAULT}: .*{WITHOUT_CACHE}")
 
     def status(self):
         return self.net.connected.person("roster").run("network", "status", code=None).out
 
     def step_e_it_writes_the_cache_when_there_is_room_again(self):
         resource.prlimit(self.host.process.pid, resource.RLIMIT_FSIZE, resource.getrlimit(resource.RLIMIT_FSIZE))
-        until(lambda: "reports a fault" not in self.status(), 40, "the warning ends")
+        until(lambda: wording.SIGNER_FAULT not in self.status(), 40, "the warning ends")
         self.host.stop()
         self.assertEqual(self.cached_version(), self.held_version())
         self.assertEqual(self.host.run("device", "list", "--offline").out.count("# revoked"), 3)
