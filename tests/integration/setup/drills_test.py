@@ -195,12 +195,12 @@ class Drills(unittest.TestCase):
         self.net.do("n2", "invite")
         self.net.do("n3", f"node join n3 {self.net.invitation} --address 10.0.0.13:7600 --region north --operator carol --status-key")
         self.assertIn("shop/db", self.net.do("n3", "secret list").out)
-        self.assertIn("your key is not a status key", self.net.do("n3", "halt network", code=2).err)
+        self.assertIn(wording.NOT_A_STATUS_KEY, self.net.do("n3", "halt network", code=2).err)
 
         self.net["n2"].run("kill $(cat /run/enfilade-signer.pid)")
         self.await_signers("none")
         end = re.search(r"all secrets close when the status expires at (\d{4}-\S+Z); on a host", self.status())[1]
-        self.assertIn(f"Without a signer, all secrets close at {end}.", self.status().splitlines()[-1])
+        self.assertIn(f"Without a signer, {wording.SECRETS_CLOSE} {end}.", self.status().splitlines()[-1])
 
     def pass_days(self, days):
         """The clock jumps, which ends all connections. A jump of more than three days also lets the status expire."""

@@ -98,7 +98,7 @@ class Outages(unittest.TestCase):
         """`revoke` succeeds only if the faulty host has stored the revocation."""
         if revoked.code != 0:
             self.assertEqual(revoked.code, 4, revoked.err)
-            self.assertRegex(revoked.err, rf"\b{host}: .*already enforce it")
+            self.assertRegex(revoked.err, rf"\b{host}: .*The nodes that have this status")
             return
 
         version = re.search(r"5 of 5 nodes have status (\d+)", revoked.out)[1]
@@ -161,7 +161,7 @@ class Outages(unittest.TestCase):
         """A node trusts a clock that has jumped only after five minutes."""
         self.net.pass_time(WRONG_S)
         texts = [finding["text"] for finding in self.report()["findings"] if finding["node"] == host]
-        return any(re.search("has a clock that (is 10 minutes|differs)", text) for text in texts)
+        return any(re.search("is 10 minutes|differs from this machine", text) for text in texts)
 
     def check_wrong_clocks(self, wrong_s):
         self.net.set_clock("c1", wrong_s * 90 // WRONG_S)
