@@ -76,7 +76,11 @@ static int try_new(const struct change *x, CK_FUNCTION_LIST *call, CK_SESSION_HA
                    struct err *err)
 {
     (void)call->C_Logout(s);
-    int rc = pkcs11_ok(login(call, s, x->new), err, "token %s: C_Login", label);
+    CK_RV rv = login(call, s, x->new);
+    if (rv == CKR_PIN_EXPIRED) /* the token knows this PIN, and the next change needs it */
+        return 0;
+
+    int rc = pkcs11_ok(rv, err, "token %s: C_Login", label);
     if (rc != 0)
         return err_wrap(err, rc, "pin_file keeps the old PIN, because a login with the new one in %s failed",
                         x->new_path);
