@@ -254,6 +254,13 @@ static const struct document *find_newer(const struct shelf *s, const struct doc
     return is_newer(s, d, last) ? NULL : last;
 }
 
+static int refuse_old_numbering(const struct offer *o, const struct document *last)
+{
+    return err_set(o->err, ERR_STALE,
+                   "%s: it must name the root that changed the status keys, or have a version above %llu", o->source,
+                   (unsigned long long)last->version);
+}
+
 /* Gives a verified document its places. Versions only increase, so that nobody can bring back an older document. */
 static int put_in_force(struct offer *o, struct document *d)
 {
@@ -262,7 +269,7 @@ static int put_in_force(struct offer *o, struct document *d)
     const struct document *newer = find_newer(o->s, d);
     if (newer != NULL && !mutant("ROLLBACK")) {
         (void)keep_baseline(o, d); /* other programs may still need it */
-        return offer_stale(o, newer->version);
+        return *place != NULL ? offer_stale(o, newer->version) : refuse_old_numbering(o, newer);
     }
 
     int rc = offer_check_version_and_time(o, *place, d);

@@ -485,6 +485,14 @@ static void new_keys_of_a_role_reset_its_floor(void **state)
     free(root);
 }
 
+static void assert_new_key_cannot_lift(void)
+{
+    char *lifting = network_replace(net.status_text, "  - node: n8\n", "");
+    assert_int_equal(offer(lifting, KEY_BIT(KEY_OTHER)), ERR_STALE);
+    assert_int_equal(offer_changed(lifting, "\nversion: 1\n", "\nversion: 2\n", KEY_BIT(KEY_OTHER)), ERR_THRESHOLD);
+    free(lifting);
+}
+
 static void new_status_keys_do_not_forget_revocations(void **state)
 {
     (void)state;
@@ -493,8 +501,8 @@ static void new_status_keys_do_not_forget_revocations(void **state)
     assert_int_equal(offer(root, KEYS_ROOT), 0);
     assert_null(shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE));
     assert_int_equal(shelf_fresh(shelf, NOW, &err), ERR_STATUS);
-    assert_int_equal(offer_changed(net.status_text, "  - node: n8\n", "", KEY_BIT(KEY_OTHER)), ERR_THRESHOLD);
-    assert_int_equal(offer(net.status_text, KEY_BIT(KEY_OTHER)), 0); /* version 1 again: the floor is gone */
+    assert_new_key_cannot_lift();
+    assert_int_equal(offer(net.status_text, KEY_BIT(KEY_OTHER)), 0); /* the same text may be signed again */
     free(root);
 }
 
@@ -507,7 +515,7 @@ static void nor_does_a_restart_after_them(void **state)
     assert_int_equal(offer(root, KEYS_ROOT), 0);
     assert_int_equal(shelf_restore(shelf, bytes_str(status), "store", &outcome, &got, &err), ERR_THRESHOLD);
     assert_null(shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE));
-    assert_int_equal(offer_changed(net.status_text, "  - node: n8\n", "", KEY_BIT(KEY_OTHER)), ERR_THRESHOLD);
+    assert_new_key_cannot_lift();
     assert_int_equal(offer(net.status_text, KEY_BIT(KEY_OTHER)), 0);
     free(root);
     free(status);
