@@ -162,7 +162,7 @@ class Replacing(Case):
         for key in ("identity", "mirror"):
             self.says(0, f"another {key} key", key, "--out", token.dir / key)
         self.says(0, "", "rotate", "--out", token.dir / "both")
-        self.says(0, "changed the PIN", "pin")
+        self.says(0, wording.PIN_CHANGED, "pin")
         self.starts()
 
     def test_the_old_key_stays_if_the_node_would_not_start_with_the_new_one(self):

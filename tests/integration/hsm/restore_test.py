@@ -11,6 +11,7 @@ import unittest
 import machines
 import releases
 import setup_page
+import wording
 from founded import Administered
 from pkcs11_tokens import LOG_PIN, REAL, SOFTHSM, Token
 from setup_page import VALUE, blocks_of
@@ -18,7 +19,7 @@ from story import story
 from world import TOP, execute, until
 
 SHARE_KEYS = {"identity", "kem", "seal", "peer"}
-UNSAVED = r"present keys of [cn\d, ]*{}\b[cn\d, ]* were never backed up"
+UNSAVED = r"present keys of [cn\d, ]*{}\b[cn\d, ]* " + wording.NOT_BACKED_UP
 
 
 def vendor_keys(check):

@@ -108,7 +108,7 @@ class Setup(unittest.TestCase):
         self.says(2, "add accept: [ALLOWED_MECHANISMS]", "run", accept="[]")
         self.says(2, "to 32 characters", "pin")
         token.write_pin("pin.new", "a shorter one")
-        self.says(0, "changed the PIN", "pin")
+        self.says(0, wording.PIN_CHANGED, "pin")
         for key in ("mirror", "identity"):
             self.says(0, f"another {key} key", f"{key} --out {token.dir / key}")
         with self.running() as hear:
@@ -127,7 +127,7 @@ class Setup(unittest.TestCase):
         signer.begin("short-pins")
         self.says(2, "set log_pin_file to a copy of pin_file", "pin")
         self.keys["log_pin_file"] = signer.write_pin("log-pin", PIN)
-        self.says(0, "changed the PIN", "pin")
+        self.says(0, wording.PIN_CHANGED, "pin")
         with self.running() as hear:
             hear("ready")
 

@@ -123,7 +123,7 @@ class Damage(Case):
 
     def step_1_status_warns_until_both_kinds_of_backup_exist(self):
         self.assertIn("has backed up the data", self.warnings(self.first_status))
-        self.assertIn("keys of c1, n1, n2, n3, n4 were never backed up", self.warnings(self.first_status))
+        self.assertIn(f"keys of c1, n1, n2, n3, n4 {wording.NOT_BACKED_UP}", self.warnings(self.first_status))
         self.assertEqual(self.first_status["state"], "warning")
         self.assertRegex(self.warnings(self.status_with_keys), r"\Ano node .* has backed up the data.*\Z")
         self.assertEqual(self.warnings(), "")
@@ -269,7 +269,7 @@ class Damage(Case):
         w.describe_node(json.loads(w.node("n2", "rotate", "keys", "--json").out))
         self.assertIn("lacks keys that n2 has now", self.check(keys, INCOMPLETE, "n2", on_host)["faults"][0])
         w.change("dave")
-        until(lambda: "keys of n2 were never backed up" in self.warnings(), 10, "status warns of n2")
+        until(lambda: f"keys of n2 {wording.NOT_BACKED_UP}" in self.warnings(), 10, "status warns of n2")
         self.await_metric("n2", "keys_backed_up 0")
         self.assertIn("lacks keys that n2 has now", self.check(keys, INCOMPLETE, "carol")["faults"][0])
 
