@@ -225,20 +225,19 @@ class Monitoring(unittest.TestCase):
         self.is_ready()
 
     def step_13_backups(self):
-        """The network's level is too low for `keys_backed_up`. recovery/damage_test.py reads that series from a real node."""
         def back_up(target):
             return self.w.enfilade("node", "backup", "--data-only", target, "--dir", self.w.net / "nodes/n1", config=None).code
-        upgraded = {"keys_backed_up": 1}
-        self.replays.fires(held(self.metrics.settled() | upgraded), "NoRecentBackup")
+        self.replays.fires(held(self.metrics.settled()), "NoRecentBackup", "KeysNotBackedUp")
 
         self.assertNotEqual(back_up(self.w.node_yaml("n1")), 0)
         self.replays.fires(held(self.metrics.shows(lambda page: page["backup_fault_age_seconds"] < 600)), "BackupDamaged")
 
         self.assertEqual(back_up(self.w.tmp / "backups"), 0)
-        page = self.metrics.shows(lambda page: page["backup_age_seconds"] < 600 and "backup_fault_age_seconds" not in page) | upgraded
+        self.metrics.shows(lambda page: page["backup_age_seconds"] < 600 and "backup_fault_age_seconds" not in page)
+        self.w.run("node", "backup", self.w.tmp / "keys", "--dir", self.w.net / "nodes/n1", config=None)
+        page = self.metrics.shows(lambda page: page["keys_backed_up"])
         self.replays.is_quiet(held(page | NOBODY_REFUSED))
         self.replays.fires(held(page | {"backup_age_seconds": DAY + 1}), "NoRecentBackup")
-        self.replays.fires(held(page | {"keys_backed_up": 0}), "KeysNotBackedUp")
 
     def step_14_thresholds(self):
         well = held(self.metrics.settled() | NOBODY_REFUSED)

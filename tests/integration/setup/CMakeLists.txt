@@ -4,10 +4,10 @@ foreach(drill dead_node restored_server revocation_in_a_partition two_operators 
            PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 foreach(fault dead full ahead behind)
-  enf_test(setup.drills.outages.${fault} PYTHON outages_test.py ARGS Outages.test_${fault} TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
+  enf_test(setup.outages.${fault} PYTHON outages_test.py ARGS Outages.test_${fault} TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 foreach(drill running switched_off made_by_release_0_6)
-  enf_test(setup.drills.decades.${drill} PYTHON decades_test.py ARGS Decades.test_${drill} TIMEOUT 1800 ENV ENFILADE_LONG=${LONG}
+  enf_test(setup.decades.${drill} PYTHON decades_test.py ARGS Decades.test_${drill} TIMEOUT 1800 ENV ENFILADE_LONG=${LONG}
            PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 enf_test(setup.two_companies.acme_cheats PYTHON two_companies_test.py ARGS AcmeCheats TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # full_disk_test: the signer, `revoke` and `halt` do their job on a host that cannot write a single byte.
-"""A file size limit of zero stands in for the disk, so the test needs no root. `setup.drills.outages` fills a real file system."""
+"""A file size limit of zero stands in for the disk, so the test needs no root. `setup.outages` fills a real file system."""
 import hashlib
 import json
 import re
