@@ -7,6 +7,7 @@
 #include "common/admission/rules.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/documents/expiry_advice.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/repair.h"
 #include "common/documents/revoked.h"
@@ -47,8 +48,8 @@ static int check_expiry(const struct judged *j)
     const struct document *all[] = {j->w->policy, j->w->envelope, j->w->roster, j->w->status};
     for (size_t i = 0; i < COUNT_OF(all); i++)
         if (all[i]->expires_ms <= j->now_ms)
-            return err_set(j->err, ERR_EXPIRED, "the %s %s has expired; issue a new one",
-                           document_type_name(all[i]->type), all[i]->name);
+            return err_set(j->err, ERR_EXPIRED, "the %s %s has expired; %s", document_type_name(all[i]->type),
+                           all[i]->name, expiry_advice(all[i]));
 
     if (j->document->expires_ms <= j->now_ms)
         return err_set(j->err, ERR_EXPIRED, "the chain's not_after has passed; generate a new chain");

@@ -5,6 +5,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/documents/expiry_advice.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/repair.h"
@@ -52,8 +53,8 @@ int successor_check_envelope(const struct chain_world *w, uint64_t now_ms, struc
 
     for (size_t i = 0; i < COUNT_OF(current); i++)
         if (current[i]->expires_ms <= now_ms)
-            return err_set(err, ERR_EXPIRED, "the %s has expired; issue a new one",
-                           document_type_name(current[i]->type));
+            return err_set(err, ERR_EXPIRED, "the %s has expired; %s", document_type_name(current[i]->type),
+                           expiry_advice(current[i]));
 
     TRY(rules_policy_in_force(w->status, w->policy, err));
     return rules_not_halted(w->status, w->policy->name, err);

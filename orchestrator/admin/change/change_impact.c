@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 struct describing {
     const struct change *change;
@@ -183,8 +184,8 @@ static void check_lift(const struct change *c, const struct loader *live, struct
     if (rc == ERR_THRESHOLD)
         change_words_add(w, WORDS_WEAKER,
                          "The status has changed since this was planned. The signer service keeps what is new, but a "
-                         "stolen status key could omit it, because the status to sign %s.",
-                         why.text);
+                         "stolen status key could omit it, because the status to sign %.*s.",
+                         (int)strcspn(why.text, ":"), why.text);
 
     document_unref(current);
     buf_done(&text);

@@ -63,6 +63,9 @@ static void describe_role(const struct document *before, const struct document *
         change_words_add(w, b->threshold < a->threshold ? WORDS_WEAKER : WORDS_CHANGES,
                          "The %s role needs %u of %zu signatures instead of %u of %zu.", name, b->threshold, b->count,
                          a->threshold, a->count);
+    if (role == ROLE_STATUS && b->count == 1 && a->count > 1)
+        change_words_add(w, WORDS_WEAKER,
+                         "Only one status key remains, so all secrets close within days if its signer stops.");
     if (new_count > 0 && !before->root.is_founding)
         change_words_add(w, WORDS_WEAKER, "The %s role trusts %zu new key%s%s.", name, new_count,
                          new_count == 1 ? "" : "s",

@@ -222,7 +222,7 @@ int renew_due_envelopes(struct renewal *r, struct err *err)
     struct renew_envelopes_counts counts = {0};
     loader_unlock(r->documents);
     if (renew_envelopes_exist(r->documents))
-        TRY(renew_envelopes(r->documents, r->ring, r->check, now_ms(), &counts, err));
+        TRY(renew_envelopes(r->documents, r->ring, r->check, r->keeps_dates, now_ms(), &counts, err));
 
     r->renewed_count += counts.renewed;
     r->urgent_count += counts.urgent;

@@ -11,6 +11,7 @@ struct renewal { /* the counts begin at zero */
     struct loader *documents;
     const struct keyring *ring;
     publication_check check; /* for renew_envelopes */
+    bool keeps_dates;        /* likewise */
     size_t renewed_count;
     size_t urgent_count; /* documents that expire soon and could not be renewed */
     int urgent_code;     /* of the last of them */

@@ -23,6 +23,7 @@ struct renewing {
     const struct shelf *shelf;
     const struct keyring *keys;
     uint64_t now_ms;
+    bool keeps_dates;
     struct renew_envelopes_counts counts;
     size_t failed_count;
 
@@ -59,7 +60,9 @@ static bool is_due(void *arg, const struct envelope_header *c)
 {
     const struct renewing *r = arg;
     const struct document dates = {.type = DOCUMENT_ENVELOPE, .issued_ms = c->issued_ms, .expires_ms = c->expires_ms};
-    return next_version_is_due(&dates, r->now_ms) || (r->remote != NULL && lifetime_is_old_default(&dates));
+    if (r->remote != NULL && lifetime_is_old_default(&dates))
+        return true;
+    return !r->keeps_dates && next_version_is_due(&dates, r->now_ms);
 }
 
 /* The envelope's own signer is preferred, because workloads before 0.5 accept only the first key. */
@@ -144,10 +147,15 @@ bool renew_envelopes_exist(const struct loader *l)
     return l->remote != NULL || path_exists(l->directory, "envelopes");
 }
 
-int renew_envelopes(const struct loader *l, const struct keyring *keys, publication_check check, uint64_t now_ms,
-                    struct renew_envelopes_counts *ret, struct err *err)
+int renew_envelopes(const struct loader *l, const struct keyring *keys, publication_check check, bool keeps_dates,
+                    uint64_t now_ms, struct renew_envelopes_counts *ret, struct err *err)
 {
-    struct renewing r = {.shelf = l->shelf, .keys = keys, .now_ms = now_ms, .remote = l->remote, .check = check};
+    struct renewing r = {.shelf = l->shelf,
+                         .keys = keys,
+                         .now_ms = now_ms,
+                         .remote = l->remote,
+                         .check = check,
+                         .keeps_dates = keeps_dates};
     const struct path directory = path_in(l->directory, "envelopes");
     int lock = -1;
     if (l->remote != NULL)

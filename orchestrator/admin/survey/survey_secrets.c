@@ -145,7 +145,7 @@ static int check_documents(const struct survey *s, const struct survey_secret *s
     if (secret->envelope->expires_ms <= s->now_ms)
         return err_set(err, ERR_EXPIRED,
                        "its version has expired after 3,650 days, which was the default of an earlier release, and its "
-                       "owner must run `enfilade renew`");
+                       "owner must run `enfilade renew --keep-dates`");
     if (secret->margin < 0) /* its stages have already given a cause */
         return 0;
 

@@ -94,8 +94,8 @@ class Agent(unittest.TestCase):
 
     def connections(self):
         """To the HSM nodes: {the agent's end: bytes that it has received}"""
-        said = execute(["ss", "-HOtin", "state", "established", "dst", self.w.address("n1"), "or", "dst", self.w.address("n2")]).out
-        return {end: int(count) for end, count in re.findall(r"(\S+) +\S+:7600 .* bytes_received:(\d+)", said)}
+        said = execute(["ss", "-HOtinp", "state", "established", "dst", self.w.address("n1"), "or", "dst", self.w.address("n2")]).out
+        return {end: int(count) for end, count in re.findall(rf"(\S+) +\S+:7600 .*pid={self.agent.pid},.* bytes_received:(\d+)", said)}
 
     def step_1_units_and_disks(self):
         self.start()

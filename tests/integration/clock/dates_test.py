@@ -163,7 +163,7 @@ class Old(Case):
     def test_1_status_lists_the_dates(self):
         found = self.findings()
         self.assertRegex(found, f"the root, the roster, the inventory, policy frank .*{RENEW}")
-        self.assertRegex(found, "secret shop/db .*`enfilade renew`")
+        self.assertRegex(found, "secret shop/db .*`enfilade renew --keep-dates`")
         self.assertRegex(found, "the identity of c1, the identity of n1, .*`enfilade node rotate identity`")
 
     def test_2_a_workload_is_told_the_command_that_renews(self):
@@ -210,11 +210,14 @@ class Old(Case):
     def test_8_a_version_that_expires_by_the_old_default_is_an_outage(self):
         status = self.status()
         self.assertEqual((status["state"], status["code"]), ("outage", 4), status["findings"])
-        self.assertIn("must run `enfilade renew`; 1 secret cannot be opened", self.findings())
+        self.assertIn("must run `enfilade renew --keep-dates`; 1 secret cannot be opened", self.findings())
 
     def test_9_its_owner_cures_it(self):
-        self.w.on("frank", "renew")
+        self.w.on("frank", "secret", "put", "shop/temporary", "--expires", "2d", stdin=VALUE.encode())
+        self.jump(4)
+        self.w.on("frank", "renew", "--keep-dates")
         self.assert_opens()
+        self.assertEqual(self.w.on("web-1", "secret", "get", "shop/temporary", code=None).out, "", "a chosen date stays")
         self.assertEqual((self.expiry_year("shop/db"), self.status()["code"]), (9999, 0))
 
 

@@ -13,13 +13,16 @@
 
 struct arguments {
     const char *config, *network, *keys, *status, *every;
-    bool is_offline;
+    bool is_offline, keeps_dates;
     uint64_t status_ms;
 };
 
 static int renew_loaded(const struct arguments *a, struct loader *l, const struct keyring *ring, struct err *err)
 {
-    struct renewal r = {.documents = l, .ring = ring, .check = own_removal_check_notes};
+    struct renewal r = {.documents = l, .ring = ring, .check = own_removal_check_notes, .keeps_dates = a->keeps_dates};
+    if (a->keeps_dates)
+        return renew_due_envelopes(&r, err);
+
     TRY(renew_due_documents(&r, err));
     TRY(renew_due_status(&r, a->status_ms, err));
     TRY(renew_due_envelopes(&r, err));
@@ -96,6 +99,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if ((a->network != NULL) == has_keys || (a->network != NULL && has_config))
         return cli_usage("renew: give --keys with --config, or only --network");
 
+    if (a->keeps_dates && (a->network != NULL || !loader_is_connected(cli_config(a->config), NULL)))
+        return cli_usage("renew: --keep-dates needs a connected configuration");
+
     a->status_ms = STATUS_SPAN_MS;
     if (a->status != NULL)
         TRY(cli_span(a->status, "status", &a->status_ms, err));
@@ -117,6 +123,9 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct arguments, every, "every", "SPAN",
                 "Keep running, and renew once per SPAN, such as 12h. SIGHUP renews at once and SIGTERM exits. Without "
                 "this option the command runs once, for use with a timer."),
+    OPTION_FLAG(struct arguments, keeps_dates, "keep-dates",
+                "Only remove the date that an earlier release gave to versions of secrets by default. Without this "
+                "option, the command also extends the versions whose date you chose, even those that have expired."),
     LOADER_OFFLINE_ROW(struct arguments, is_offline),
     OPTION_CONFIG(struct arguments, config),
 };

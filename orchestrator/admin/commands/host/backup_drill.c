@@ -70,6 +70,14 @@ static void compare_pin(const struct host *here, const char *directory, bool nee
         buf_str(&d->notices, "the backup has an earlier PIN, which a restore would bring back: make a new one\n");
 }
 
+static void compare_status_key(const struct host *here, const char *directory, struct backup_damage *d)
+{
+    const struct path saved = path_in(directory, "status.pem"), present = path_in(here->etc.text, HOST_STATUS_KEY);
+    const struct user_command cmp = {.words = {"cmp", "--silent", saved.text, present.text}};
+    if (host_has(here, HOST_STATUS_KEY) && user_run(USER_SELF, &cmp, NULL) != 0)
+        buf_printf(&d->faults, "the backup lacks the status key that %s has now: make a new one\n", here->name);
+}
+
 static void compare_keys(const struct host *saved, const char *directory, struct bytes keys, bool needs_hsm,
                          struct backup_damage *d)
 {
@@ -84,6 +92,7 @@ static void compare_keys(const struct host *saved, const char *directory, struct
                                    : "not compared with the present ones");
     } else {
         compare_pin(&here, directory, needs_hsm, d);
+        compare_status_key(&here, directory, d);
     }
 
     if (present != NULL && !backup_keys_cover(keys, present))

@@ -174,11 +174,23 @@ static bool has_lifts(const struct invocation *o)
     return o->lifts.count + o->returning.count + o->reopened.count + o->dropped.count > 0;
 }
 
+/* The lift replaces every status, also one that nobody has seen. */
+static void warn_of_silent_nodes(const struct remote *r)
+{
+    for (size_t i = 0; r != NULL && i < r->count; i++)
+        if (r->nodes[i]->is_voter && r->nodes[i]->view == NULL)
+            (void)fprintf(stderr,
+                          "enfilade: warning: %s did not answer. If a revocation or a halt has reached only that node, "
+                          "this change lifts it too, so repeat any `revoke` or `halt` that has failed\n",
+                          r->nodes[i]->name);
+}
+
 static int make_change(const struct invocation *o, struct change **ret, struct err *err)
 {
     if (!has_lifts(o) && !o->resets_clock)
         return plan_make(&o->session.loader, &o->plan, ret, err);
     TRY(warn_of_lost_policies(o->session.loader.remote, &o->lifts, err));
+    warn_of_silent_nodes(o->session.loader.remote);
 
     CLEANUP(change_draft_done) struct change_draft draft;
     change_draft_init(&draft, o->session.loader.shelf);

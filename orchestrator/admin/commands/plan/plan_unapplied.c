@@ -68,6 +68,9 @@ static void check_holder(const struct planning *p, const struct file_holder *h)
 {
     const struct note_key *key = plan_root_find(&plan_final_root(p)->root, h->parsed.public);
     const char *label = key != NULL ? change_key_name(p->file->network, key) : "";
+    if (key == NULL && plan_removes_node(p, h->name)) /* the description says that its key leaves too */
+        return;
+
     if (key == NULL)
         (void)fprintf(stderr, "enfilade: holder %s has no role in %s, so the network does not know that key\n", h->name,
                       p->options->path);

@@ -58,7 +58,20 @@ static void find_secrets(struct survey *s)
     for (size_t i = 0; i < s->secret_count; i++)
         if (lifetime_is_old_default(s->secrets[i].envelope))
             add(&list, "secret ", s->secrets[i].name, s->secrets[i].envelope->expires_ms);
-    report(s, SURVEY_WARNING, &list, "to remove it, each owner runs `enfilade renew`");
+    report(s, SURVEY_WARNING, &list, "to remove it, each owner runs `enfilade renew --keep-dates`");
+}
+
+/* An earlier release's reseal kept the date but not the time of issue. Such a date may also have been chosen. */
+static void find_resealed(struct survey *s)
+{
+    struct dated list = {.count = 0};
+    for (size_t i = 0; i < s->secret_count; i++) {
+        const struct document *d = s->secrets[i].envelope;
+        const bool is_resealed = d->envelope.origin != 0 && d->envelope.origin != d->envelope.generation;
+        if (is_resealed && lifetime_of(d) > LIFETIME_OLD_SECRET_MS / 2 && lifetime_of(d) < LIFETIME_OLD_SECRET_MS)
+            add(&list, "the resealed secret ", s->secrets[i].name, d->expires_ms);
+    }
+    report(s, SURVEY_OK, &list, "unless its owner chose that date, they put the secret again to remove it");
 }
 
 static void find_identities(struct survey *s)
@@ -78,5 +91,6 @@ void survey_dates_find(struct survey *s)
 {
     find_documents(s);
     find_secrets(s);
+    find_resealed(s);
     find_identities(s);
 }

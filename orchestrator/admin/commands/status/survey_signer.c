@@ -95,17 +95,25 @@ static bool is_only_signer(const struct survey *s, const struct signers *l)
     return l->count > 0 || shelf_root(s->remote->shelf)->root.role[ROLE_STATUS].count == 1;
 }
 
+/* Nodes know only the level of a signer's connection, and a later release may have no higher one. */
+static void write_release(uint64_t level, struct buf *out)
+{
+    buf_printf(out, " (release 0.%" PRIu64 "%s)", level, level >= LEVEL_NEWEST ? " or later" : "");
+}
+
 void survey_signer_write(const struct survey *s, struct buf *out)
 {
     const struct signers l = list_signers(s);
     for (size_t i = 0; i < l.count; i++)
         if (bytes_is(l.at[i]->name, s->signer))
-            buf_printf(out, " (release 0.%" PRIu64 ")", l.at[i]->level);
+            write_release(l.at[i]->level, out);
 
     const char *state = s->signer[0] != '\0' ? "standby" : "connected";
     for (size_t i = 0; i < l.count; i++)
-        if (!bytes_is(l.at[i]->name, s->signer))
-            buf_printf(out, "; %s: %.*s (release 0.%" PRIu64 ")", state, PRINTF_BYTES(l.at[i]->name), l.at[i]->level);
+        if (!bytes_is(l.at[i]->name, s->signer)) {
+            buf_printf(out, "; %s: %.*s", state, PRINTF_BYTES(l.at[i]->name));
+            write_release(l.at[i]->level, out);
+        }
 
     if (s->signer[0] != '\0' && is_only_signer(s, &l))
         buf_str(out, "; no standby, so all secrets close within days if this signer stops");
