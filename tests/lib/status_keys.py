@@ -65,9 +65,12 @@ class StatusKeys:
 
     def held(self, node, type_="status"):
         """Returns what the node lists, which may be the status of a removed key."""
-        with self.line(node) as line:
+        def fetch(line):
             [entry] = [one for one in line.get("ViewGet", {}, "View")["documents"] if one["type"] == type_]
-            return line.get("GetDocuments", {"wants": [{"type": type_, "hash": entry["hash"]}]}, "Documents")["notes"][-1]["text"].decode()
+            return line.get("GetDocuments", {"wants": [{"type": type_, "hash": entry["hash"]}]}, "Documents")["notes"]
+
+        with self.line(node) as line:
+            return until(lambda: fetch(line), 5, f"{node} sends the {type_} that it lists")[-1]["text"].decode()
 
     def revoked(self, node):
         return [row["id"] for row in yaml.safe_load(text_of(self.held(node)))["revocations"]]

@@ -26,6 +26,7 @@ from story import story
 from world import until
 
 NODES = ("n1", "n2", "n3", "n4", "c1")
+ABOUT_SIGNER = "the signer(?!'s proposal)"  # that proposal removes the dates of the old release
 
 
 @story
@@ -90,8 +91,8 @@ class Refused(unittest.TestCase):
         self.start_signer("c1", world.BIN)
         w.settle()
         self.assertEqual(kinds.read_secret(w), VALUE)
-        self.assertFalse(self.warns("the signer"))
-        release = w.on("c1", "--version").out.split()[1].rpartition(".")[0]
+        self.assertFalse(self.warns(ABOUT_SIGNER))
+        release = f"0.{world.LEVEL}"  # nodes know only the level of its connection
         self.assertEqual(kinds.status(w)["signers"], [{"name": f"{DOMAIN}/c1", "release": release, "is_active": True, "fault": ""}])
         with self.line(self.status_key) as line:
             until(lambda: len(line.get("ItemsGet", {"prefix": f"change/{w.planned}/progress"}, "Items")["items"]) == 1, 10, "one claim is left")
@@ -118,7 +119,7 @@ class Refused(unittest.TestCase):
         (w.etc("c1") / "status.pub").write_bytes(subprocess.check_output(["ssh-add", "-L"], env=w.env | env))
 
         self.start_signer("c1", world.BIN, "--status", "4m", key="status.pub", **env)
-        until(lambda: "active as" in w.log("c1", "signer") and not self.warns("the signer"), 30, "the signer works")
+        until(lambda: "active as" in w.log("c1", "signer") and not self.warns(ABOUT_SIGNER), 30, "the signer works")
         subprocess.run(["ssh-add", "-q", "-D"], env=w.env | env, check=True)
         fault = f"{DOMAIN}/c1 {wording.SIGNER_FAULT}: cannot renew the status: .*agent"
         until(lambda: w.jump(5) or self.warns(fault), 30, "the status warns")
@@ -126,7 +127,7 @@ class Refused(unittest.TestCase):
 
         w.on("c1", "document", "status")
         self.start_signer("c1", world.BIN)
-        until(lambda: not self.warns("the signer"), 30, "the warning ends")
+        until(lambda: not self.warns(ABOUT_SIGNER), 30, "the warning ends")
 
     def step_7_a_failed_change_can_be_cancelled(self):
         w = self.w
