@@ -1,6 +1,7 @@
 /* sync: chooses the nodes to follow, and decides when this node has caught up. */
 #include "node/sync/sync.h"
 #include "common/base/log.h"
+#include "common/base/mutant.h"
 #include "node/base/state_file.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/secret_chunks.h"
@@ -264,7 +265,8 @@ bool sync_holds_back_workloads(const struct sync *s)
     if (s == NULL || s->has_caught_up || s->was_below_level || !s->is_member)
         return false;
 
-    bool needs_majority = s->origin == SYNC_STORE_RESTORED || (s->origin == SYNC_STORE_NEW && !s->node->config->hsm);
+    const bool is_restored = s->origin == SYNC_STORE_RESTORED && !mutant("BOOT_QUORUM");
+    bool needs_majority = is_restored || (s->origin == SYNC_STORE_NEW && !s->node->config->hsm);
     bool waits_alone = !s->node->config->hsm && caught_up_count(s) == 0 &&
                        clock_monotonic_ms(&s->node->clock) < s->node->started_ms + ALONE_MS;
     return !s->has_started || ((needs_majority || waits_alone) && is_online(s));
