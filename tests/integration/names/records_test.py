@@ -11,6 +11,7 @@ import unittest
 
 import connected
 import logins
+import many_devices
 import many_envelopes
 import named_network
 import releases
@@ -147,11 +148,14 @@ class Records(unittest.TestCase):
     def test_teams_need_level_5(self):
         member = logins.vkey(self.key, "someone")
         old = self.enterContext(connected.Connected("records-old", 1, config_server=False, mirrors=False, sealed_to=(), level=4))
-        root = old.document("n1", "root").replace("\n\n", f"\n# team: {logins.public(self.key).hex()} / removed {member} {bytes(32).hex()}\n\n")
+        team = f"# team: {logins.public(self.key).hex()} / removed {member} {bytes(32).hex()}\n"
+        path = old.w.dir / "next-root"
+        path.write_text(many_devices.next_version_text(old.document("n1", "root")) + team)
+        old.w.sign(path, "root-a", "root-b")
         record = self.record("team/db", 1, **{"# signed-by": f"holder {member}"})
         with logins.Line(old.w, "n1") as line:
             line.log_in(logins.key_of(old.w, "owner-dba"))
-            self.assertEqual(line.publish(root, record), ["version", "version"])
+            self.assertEqual(line.publish(path.read_text(), record), ["version", "documents"], "no root of this level lists a member")
 
     def test_only_the_newest_record_of_the_owner_counts(self):
         name = "shop/order"
