@@ -171,24 +171,31 @@ static void name_file(const struct remote_state *s, const struct document *d, ch
         (void)snprintf(ret, FILE_NAME_MAX, UNMERGED_PREFIX "%s.note", hex);
 }
 
+static int write_if_changed(const char *directory, const char *name, const struct document *d, struct err *err)
+{
+    const struct path path = path_in(directory, name);
+    CLEANUP(buf_done) struct buf there = {0};
+    if (file_read(path.text, NOTE_MAX, &there, NULL) == 0 && bytes_equal(buf_view(&there), d->note))
+        return 0;
+
+    TRY(parts_save(d->parts, directory, now_ms(), err));
+    return file_write(path.text, d->note, 0644, err);
+}
+
 static void write_document(void *arg, struct document *d)
 {
     struct writing *w = arg;
     char name[FILE_NAME_MAX];
-    struct buf there = {0};
     if (w->rc != 0 || !document_type_info(d->type)->is_of_network)
         return;
 
     name_file(w->state, d, name);
     buf_put(&w->names, BYTES_OF(name));
+    w->rc = write_if_changed(w->directory, name, d, w->err);
 
-    const struct path path = path_in(w->directory, name);
-    if (file_read(path.text, NOTE_MAX, &there, NULL) != 0 || !bytes_equal(buf_view(&there), d->note)) {
-        w->rc = parts_save(d->parts, w->directory, now_ms(), w->err);
-        if (w->rc == 0)
-            w->rc = file_write(path.text, d->note, 0644, w->err);
-    }
-    buf_done(&there);
+    /* The next status replaces the file of a lift that is in force, and a new root may drop that baseline before. */
+    if (w->rc == 0 && d == shelf_baseline(w->state->shelf, DOCUMENT_STATUS))
+        w->rc = write_if_changed(w->directory, "status-step.note", d, w->err);
 }
 
 /* Only a file with a name that name_file makes is deleted, so that a file which the user put there is not lost.
