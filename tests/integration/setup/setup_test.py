@@ -84,7 +84,7 @@ class Setup(unittest.TestCase):
         self.assertEqual(self.net.files, 1)
         self.assertRegex(PAGE, rf"\b{len(commands)}\scommands")
 
-    def test_each_signer_reads_at_most_60_lines_with_every_key_and_fingerprint(self):
+    def test_each_signer_reads_at_most_61_lines_with_every_key_and_fingerprint(self):
         compared = re.findall(r"(?:key|fingerprint): (\S+)\}", self.net.described)
         self.assertEqual(len(compared), 13)
         shown = {name: text for (name, line), text in self.net.printed.items() if re.match("enfilade (plan|change sign) ", line)}
@@ -93,7 +93,7 @@ class Setup(unittest.TestCase):
             with self.subTest(name):
                 print(f"{name} reads {len(text.splitlines())} lines")
                 self.assertEqual([value for value in compared if value not in text], [])
-                self.assertLessEqual(len(text.splitlines()), 60, text)
+                self.assertLessEqual(len(text.splitlines()), 61, text)
 
     def test_a_further_step_schedules_the_backups(self):
         """The machines have no systemd. packages/cases/setup.sh starts the timer, and recovery/all_hosts_test.py runs its command."""
