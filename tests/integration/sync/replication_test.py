@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # replication_test: a document that one node gets reaches all others, in any order, and also a node that starts without it.
 import contextlib
+import hashlib
 import re
 import time
 import unittest
@@ -9,6 +10,7 @@ import logins
 import many_devices
 import many_envelopes
 import replicas
+import status_keys
 import testnet
 import world
 from replicas import text_hash
@@ -140,7 +142,9 @@ class Replication(unittest.TestCase):
         status_key, roster_key = (re.search(rf"{w.domain}/{role}\+[^\s\",\]]+", root)[0] for role in ("status", "roster"))
         root = root.replace(status_key, "@").replace(roster_key, status_key).replace("@", roster_key)
         roster = self.r.signed(self.r.fetch("n1", "roster")[0].partition("\n\n")[0] + "\n", "status")
-        status = self.r.signed(many_envelopes.with_fields(self.r.next_text("n1", "status"), version=1), "roster")
+        named = rf"\1 {status_keys.version_of(root)}\n    hash: {hashlib.sha256(root.encode()).hexdigest()}"
+        naming_root = re.sub(r"(type: root\n    version:) \d+\n    hash: \w+", named, self.r.next_text("n1", "status"))
+        status = self.r.signed(many_envelopes.with_fields(naming_root, version=1), "roster")
         w.localnet("stop", "n3")
         self.r.publish("n1", self.r.signed(root, "root-a", "root-b"), roster, status)
         w.localnet("start", "n3")
