@@ -52,7 +52,8 @@ class Replays:
     def says(self, values, alert, summary):
         """The alert fires with this summary. It must have no other label than its severity."""
         [rule] = [rule for rule in RULES if rule["alert"] == f"Enfilade{alert}"]
-        expected = {"exp_labels": {"job": "enfilade", "instance": "n1", **rule["labels"]}, "exp_annotations": rule["annotations"] | {"summary": summary}}
+        expected = {"exp_labels": {"job": "enfilade", "instance": "n1", **rule["labels"]},
+                    "exp_annotations": rule["annotations"] | {"summary": summary}}
         self.add(values, {})
         self.tests[-1]["alert_rule_test"] = [{"eval_time": f"{MINUTES}m", "alertname": rule["alert"], "exp_alerts": [expected]}]
 
