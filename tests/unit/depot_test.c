@@ -172,7 +172,8 @@ static void a_policy_key_that_was_replaced(void **s)
 static void a_status_key_that_was_replaced(void **s)
 {
     (void)s;
-    char *two = next_version(with_key(net.root_text, KEY_STATUS, KEY_OTHER)), *lasts = lasting(net.status_text);
+    char *two = next_version(with_key(net.root_text, KEY_STATUS, KEY_OTHER));
+    char *lasts = next_version(lasting(net.status_text));
     char *forgets = network_replace(lasts, "  - node: n8\n", "");
     put_signed(state, "root-2.note", two, KEYS_ROOT);
     put_signed(state, "status.note", net.status_text, KEY_BIT(KEY_STATUS));

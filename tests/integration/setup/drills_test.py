@@ -140,7 +140,8 @@ class Drills(unittest.TestCase):
                                             f"enfilade change apply {self.net.change} || exit", code=None)
                 if killed.code != 128 + 9:
                     break
-                rosters |= set(re.findall(r"roster (\d+)", self.net.do("carol", "network status", code=None).out))
+                self.status()
+                rosters |= set(re.findall(r"(?m)^version: (\d+)", self.net["carol"].run("cat ~/.config/enfilade/cache/roster.note").out))
             self.assertEqual(killed.code, 0, killed)
             self.assertLessEqual({"2", "3"}, rosters, "it was killed before the first step, and between the two steps")
             self.check_replacement()
@@ -152,6 +153,9 @@ class Drills(unittest.TestCase):
         until(lambda: re.search(f"(?m)^Status signer: {pattern}", self.status()), 20, f"the signers are {pattern}")
 
     def test_lost_signer(self):
+        self.net["n2"].run("kill $(cat /run/enfilade-signer.pid)")  # it may have got the lease first
+        self.await_signers("example.net/c1 .*; no standby")
+        self.net.do("n2", "node start")
         self.await_signers("example.net/c1 .*; standby: example.net/n2 ")
         warning = self.net.do("alice", "network status --envelopes --without c1 --without n2", code=None).err
         self.assertRegex(warning, r"c1 runs the only status signer.* all secrets close when the status expires at \d{4}-")
