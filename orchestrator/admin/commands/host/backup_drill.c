@@ -73,7 +73,7 @@ static void compare_pin(const struct host *here, const char *directory, bool nee
 static void compare_status_key(const struct host *here, const char *directory, struct backup_damage *d)
 {
     const struct path saved = path_in(directory, "status.pem"), present = path_in(here->etc.text, HOST_STATUS_KEY);
-    const struct user_command cmp = {.words = {"cmp", "--silent", saved.text, present.text}};
+    const struct user_command cmp = {.words = {"cmp", "--silent", "-", present.text}, .in = saved.text};
     if (host_has(here, HOST_STATUS_KEY) && user_run(USER_SELF, &cmp, NULL) != 0)
         buf_printf(&d->faults, "the backup lacks the status key that %s has now: make a new one\n", here->name);
 }
