@@ -74,7 +74,7 @@ class Members(Case):
         fingerprint = w.join("n5")["fingerprint"]
         change = self.planned()
         lines = [line.split(" (")[0] for line in change["changes"] if not line.startswith("Publish")]
-        self.assertRegex(lines.pop(2), "^Once no secret needs n4, ")
+        self.assertRegex(lines.pop(2), "n4, destroy")
         self.assertEqual(lines, ["Step 1 of 2:", "Remove node n4.", "Revoke node n4. Its name cannot be used again.", "Step 2 of 2:", "Add node n5"])
         self.says(change, "changes", fingerprint)
         self.says(change, "secrets", f"Secret shop/db of frank tolerates 0 {wording.TOLERATES_FEWER} 1")
