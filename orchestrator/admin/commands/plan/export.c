@@ -173,12 +173,13 @@ static int write_nodes(struct exporting *e, const struct document *roster, struc
     return 0;
 }
 
-static const struct document *exported_policy(const struct exporting *e, size_t entry)
+static const struct document *exported_policy(const struct shelf *s, size_t entry)
 {
-    const struct document *policy = change_draft_policy(e->shelf, &e->status->status.documents[entry]);
+    const struct document *status = shelf_last_status(s);
+    const struct document *policy = change_draft_policy(s, &status->status.documents[entry]);
     char halt[NAME_MAX_LEN + 8];
     (void)snprintf(halt, sizeof(halt), "policy/%s", policy != NULL ? policy->name : "");
-    return change_has_halt(e->status, halt) ? NULL : policy;
+    return change_has_halt(status, halt) ? NULL : policy;
 }
 
 /* The network does not store the key `for`, so this names the owners whose policies admit the workload. */
@@ -188,7 +189,7 @@ static void write_for(struct exporting *e, const char *workload)
     bool is_for[ROOT_OWNERS_MAX] = {false};
     size_t count = 0;
     for (size_t i = 0; i < e->status->status.document_count; i++) {
-        const struct document *policy = exported_policy(e, i);
+        const struct document *policy = exported_policy(e->shelf, i);
         if (policy == NULL || policy_devices_admission(policy, workload) != DEVICE_ADMITTED)
             continue;
         for (size_t k = 0; k < root->owner_count; k++)
@@ -259,7 +260,7 @@ static int save_policy(const struct document *policy, const char *directory, str
     return file_write(path_in(directory, name).text, buf_view(&text), 0644, err);
 }
 
-static int save(const struct exporting *e, const char *path, struct bytes text, struct err *err)
+static int save(const struct shelf *s, const char *path, struct bytes text, struct err *err)
 {
     const struct path directory = network_file_path(path, POLICIES);
     TRY(check_absent(path, err));
@@ -267,9 +268,9 @@ static int save(const struct exporting *e, const char *path, struct bytes text, 
         TRY(check_absent(directory.text, err));
 
     TRY(file_make_folder(directory.text, 0755, err));
-    for (size_t i = 0; i < e->status->status.document_count; i++)
-        if (exported_policy(e, i) != NULL)
-            TRY(save_policy(exported_policy(e, i), directory.text, err));
+    for (size_t i = 0; i < shelf_last_status(s)->status.document_count; i++)
+        if (exported_policy(s, i) != NULL)
+            TRY(save_policy(exported_policy(s, i), directory.text, err));
 
     TRY(file_write(path, text, 0644, err));
     (void)fprintf(stderr, "enfilade: wrote %s and %s\n", path, directory.text);
@@ -313,27 +314,36 @@ static int write_file(struct exporting *e, bool has_directory, struct buf *out, 
     return 0;
 }
 
-int export_network(const struct shelf *s, const char *path, struct err *err)
+static int write_text(const struct shelf *s, bool has_directory, struct buf *ret_text, struct err *err)
 {
     struct exporting *e = alloc_zeroed(1, sizeof(*e));
-    struct buf text;
-
     e->shelf = s;
     e->root = shelf_root(s);
     e->status = shelf_last_status(s);
     buf_init(&e->body, NETWORK_FILE_MAX);
     buf_init(&e->workloads, NETWORK_FILE_MAX);
-    buf_init(&text, NETWORK_FILE_MAX);
+    buf_init(ret_text, NETWORK_FILE_MAX);
 
-    int rc = write_file(e, path != NULL, &text, err);
-    if (rc == 0 && path != NULL)
-        rc = save(e, path, buf_view(&text), err);
-    if (rc == 0 && path == NULL && (fwrite(text.p, 1, text.len, stdout) != text.len || fflush(stdout) != 0))
-        rc = err_set(err, ERR_IO, "the file could not be printed");
-
-    buf_done(&text);
+    int rc = write_file(e, has_directory, ret_text, err);
     buf_done(&e->workloads);
     buf_done(&e->body);
     free(e);
     return rc;
+}
+
+int export_text(const struct shelf *s, struct buf *ret_text, struct err *err)
+{
+    return write_text(s, true, ret_text, err);
+}
+
+int export_network(const struct shelf *s, const char *path, struct err *err)
+{
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(write_text(s, path != NULL, &text, err));
+    if (path != NULL)
+        return save(s, path, buf_view(&text), err);
+
+    if (fwrite(text.p, 1, text.len, stdout) != text.len || fflush(stdout) != 0)
+        return err_set(err, ERR_IO, "the file could not be printed");
+    return 0;
 }

@@ -8,5 +8,7 @@
  * prints the file and writes no policies. Errors: ERR_USAGE if a file exists already, ERR_DOCUMENTS, and those of
  * file_write. */
 MUST_CHECK int export_network(const struct shelf *s, const char *path, struct err *err);
+/* Initialises ret_text with that file, for plan_options.text. Errors: ERR_DOCUMENTS, ERR_NOMEM. */
+MUST_CHECK int export_text(const struct shelf *s, struct buf *ret_text, struct err *err);
 
 #endif

@@ -29,9 +29,10 @@
 static int read_file(struct planning *p, struct err *err)
 {
     const char *path = p->options->path, *network = plan_current(p, DOCUMENT_ROOT)->network;
-    CLEANUP(buf_done) struct buf text;
-    TRY(file_read(path, NETWORK_FILE_MAX, &text, err));
-    TRY(network_file_parse(buf_view(&text), path, &p->file, err));
+    CLEANUP(buf_done) struct buf text = {0};
+    if (plan_has_files(p))
+        TRY(file_read(path, NETWORK_FILE_MAX, &text, err));
+    TRY(network_file_parse(plan_has_files(p) ? buf_view(&text) : p->options->text, path, &p->file, err));
 
     if (!str_equal(p->file->network, network))
         return err_set(err, ERR_CONFIG, "%s describes the network %s, but the configuration is for %s", path,
@@ -327,7 +328,9 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
 
     TRY(check_capacity(p->live->shelf, *ret, err));
     TRY(check_policy_count(p, *ret, err));
-    return save_policies(p, err);
+    if (plan_has_files(p))
+        TRY(save_policies(p, err));
+    return 0;
 }
 
 static void planning_done(struct planning *p)
@@ -351,8 +354,8 @@ static void planning_done(struct planning *p)
 
 int plan_make(const struct loader *live, const struct plan_options *o, struct change **ret, struct err *err)
 {
-    struct planning p = {
-        .live = live, .options = o, .now_ms = cli_now_s_ms(), .status = shelf_last_status(live->shelf)};
+    const uint64_t now_ms = o->now_ms != 0 ? o->now_ms : cli_now_s_ms();
+    struct planning p = {.live = live, .options = o, .now_ms = now_ms, .status = shelf_last_status(live->shelf)};
     struct change_draft draft;
     struct change *c = NULL;
 

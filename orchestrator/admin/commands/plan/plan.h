@@ -6,7 +6,11 @@
 #include "orchestrator/admin/loader/loader.h"
 
 struct plan_options {
-    const char *path;   /* of the network file; NULL only with `renews` */
+    const char *path; /* of the network file; NULL only with `renews` */
+    /* If this is not empty, it takes the place of the file, and `path` only names it in messages. The drafts are then
+     * the policies in force, except for those under `removed`, and no file is read or written. */
+    struct bytes text;
+    uint64_t now_ms;    /* the date of the change, or 0 for now */
     const char *admits; /* NULL, or a pattern of the workloads whose refused PCR values the policies get */
     bool renews; /* the root, roster and inventory get next versions in any case, and so do policies that are due */
     uint64_t lifetime_ms;    /* that a renewal gives to the documents, or 0 if none was chosen */

@@ -321,7 +321,7 @@ static int edit_policy(struct admission *a, struct planned_policy *draft, json_t
     draft->is_admitting = !policy_draft_is_same(draft->document, next);
     document_unref(draft->document);
     draft->document = next;
-    if (!draft->is_admitting)
+    if (!draft->is_admitting || !plan_has_files(a->plan))
         return 0;
 
     buf_init(&draft->unwritten, NOTE_MAX);

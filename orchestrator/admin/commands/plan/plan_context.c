@@ -10,6 +10,11 @@
 #include <stdio.h>
 #include <string.h>
 
+bool plan_has_files(const struct planning *p)
+{
+    return p->options->text.len == 0;
+}
+
 const struct document *plan_current(const struct planning *p, enum document_type type)
 {
     return shelf_find(p->live->shelf, type, BYTES_NONE);

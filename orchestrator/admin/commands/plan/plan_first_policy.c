@@ -32,7 +32,8 @@ static struct path choose_name(const struct planning *p, const char *wanted, nam
         (void)snprintf(ret, sizeof(name_text), number == 1 ? "%.50s" : "%.50s-%u", wanted, number);
         (void)snprintf(file, sizeof(file), "%s.yaml", ret);
         if (plan_find_policy(p, ret) == NULL && shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(ret)) == NULL &&
-            !path_exists(directory.text, file) && !revoked_is_removed_policy(p->status, bytes_str(ret)))
+            !(plan_has_files(p) && path_exists(directory.text, file)) &&
+            !revoked_is_removed_policy(p->status, bytes_str(ret)))
             return path_in(directory.text, file);
     }
 }

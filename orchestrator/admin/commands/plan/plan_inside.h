@@ -39,6 +39,7 @@ struct planning { /* all documents are references */
 };
 
 /* ---- plan_context.c */
+bool plan_has_files(const struct planning *p); /* false if options->text takes their place */
 struct planned_policy *plan_find_policy(const struct planning *p, const char *name); /* NULL if there is no draft */
 
 const struct document *plan_current(const struct planning *p, enum document_type type);

@@ -261,10 +261,50 @@ static bool has_policies(const struct planning *p)
     return false;
 }
 
+/* ---- without files */
+
+static bool is_removed(const struct network_file *f, const char *policy)
+{
+    struct file_removal r;
+    for (size_t i = 0; i < f->removed_count; i++)
+        if (network_file_removal(f->removed[i], &r) && r.kind == REMOVAL_POLICY && str_equal(r.name, policy))
+            return true;
+    return false;
+}
+
+/* Halted policies get drafts too, because the plan would otherwise remove them. */
+static int copy_current_policies(struct planning *p, struct err *err)
+{
+    for (size_t i = 0; i < p->status->status.document_count; i++) {
+        const struct status_entry *e = &p->status->status.documents[i];
+        if (e->type != DOCUMENT_POLICY || is_removed(p->file, e->name))
+            continue;
+
+        const struct document *policy = change_draft_policy(p->live->shelf, e);
+        if (policy == NULL)
+            return err_set(err, ERR_DOCUMENTS, "the nodes did not send policy %s; try again", e->name);
+
+        char label[NAME_MAX_LEN + 8];
+        CLEANUP(buf_done) struct buf text;
+        (void)snprintf(label, sizeof(label), "policy %s", policy->name);
+        buf_init(&text, DOCUMENT_MAX);
+        policy_draft_write(policy, &text);
+        if (!buf_ok(&text))
+            return err_nomem(err);
+        TRY(plan_add_policy(p, label, buf_view(&text), err));
+    }
+
+    if (p->options->admits != NULL)
+        TRY(plan_admit(p, err));
+    return 0;
+}
+
 int plan_read_policies(struct planning *p, struct err *err)
 {
     const struct path directory = network_file_path(p->options->path, p->file->policies);
     p->policies = alloc_in(&p->memory, SHELF_POLICIES_MAX, sizeof(*p->policies));
+    if (!plan_has_files(p))
+        return copy_current_policies(p, err);
 
     /* In a network with policies, a mistyped directory would halt them all. */
     if (access(directory.text, F_OK) != 0 && errno == ENOENT && !has_policies(p) && p->options->admits == NULL)
