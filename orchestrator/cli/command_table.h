@@ -57,6 +57,8 @@ ADMIN(command_invite, "invite", TOPIC_JOINING, SHOWN,
 ADMIN(command_device_certify, "device certify", TOPIC_JOINING, HIDDEN,
     "Issue the certificate for a workload that waits in `enroll`")
 
+ADMIN(command_add, "add", TOPIC_CHANGES, SHOWN, "Add or replace people, nodes and workloads")
+ADMIN(command_remove, "remove", TOPIC_CHANGES, SHOWN, "Remove people, nodes, workloads, teams or policies")
 ADMIN(command_plan, "plan", TOPIC_CHANGES, SHOWN,
     "Compare a network file with the network, and propose the difference as a change")
 GROUP("change", TOPIC_CHANGES, "Review and sign the changes that `plan` has proposed")

@@ -15,6 +15,7 @@ target_sources(enf_admin PRIVATE
   change_halts.c
   change_lift.c
   change_lines.c
+  change_names.c
   change_pending.c
   change_progress.c
   change_record.c
@@ -25,6 +26,7 @@ target_sources(enf_admin PRIVATE
   change_words.c
   describe.c
   describe_access.c
+  describe_afterwards.c
   describe_attestation.c
   describe_certificates.c
   describe_former.c
@@ -34,6 +36,7 @@ target_sources(enf_admin PRIVATE
   describe_owners.c
   describe_policy.c
   describe_root.c
+  describe_short.c
   describe_teams.c
   own_removal.c
   restore_losses.c

@@ -501,6 +501,7 @@ static int read_all(struct change *c, struct cursor *in, const struct shelf *liv
     TRY(read_head(c, in, err));
     TRY(read_base(c, in, live, err));
 
+    c->steps = in->left;
     uint64_t number = 0;
     while (change_lines_number(in, "step", &number)) {
         if (c->phase_count == CHANGE_PHASES_MAX)
@@ -514,6 +515,7 @@ static int read_all(struct change *c, struct cursor *in, const struct shelf *liv
     }
 
     read_attestations(c, in);
+    c->steps.len -= in->left.len;
     if (c->base_status->status.level >= LEVEL_CLOSES)
         (void)change_lines_block(in, "may-close", &c->may_close);
 

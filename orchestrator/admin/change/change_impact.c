@@ -7,6 +7,7 @@
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_signatures.h"
+#include "proto/level.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -222,5 +223,31 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
 
     guard_report_done(&report);
     change_repair_done(&k.repairs);
+    return rc;
+}
+
+int change_impact_list_closing(const struct loader *live, struct change **c, struct err *err)
+{
+    struct change *listing = NULL;
+    struct change_words words;
+    struct buf list;
+    change_words_init(&words);
+    change_guard_list_init(&list);
+
+    int rc = change_impact(*c, 0, live, &words, &list, err);
+    if (rc == 0 && list.len > 0 && shelf_level(live->shelf) < LEVEL_CLOSES)
+        (void)fprintf(stderr,
+                      "enfilade: warning: this change may close any version that is stored now. Raise the network to "
+                      "level %u, and changes list those versions\n",
+                      LEVEL_CLOSES);
+    else if (rc == 0 && list.len > 0)
+        rc = change_guard_list_attach(*c, &list, &listing, err);
+    buf_done(&list);
+    change_words_done(&words);
+
+    if (rc != 0 || listing != NULL) {
+        change_free(*c);
+        *c = listing;
+    }
     return rc;
 }

@@ -10,5 +10,8 @@
  * the change names. Unless `list` is NULL, it gets the versions that close (change_guard_list_add). ERR_NOMEM. */
 MUST_CHECK int change_impact(const struct change *c, size_t phases_done, const struct loader *live,
                              struct change_words *w, struct buf *list, struct err *err);
+/* Replaces *c by the same change with the list of the versions that it closes. After a failure, *c is freed and NULL.
+ */
+MUST_CHECK int change_impact_list_closing(const struct loader *live, struct change **c, struct err *err);
 
 #endif

@@ -293,10 +293,15 @@ void change_repair_describe(const struct change_repairs *r, struct change_words 
     if (r->share_count == 0)
         return;
 
-    change_words_add(w, WORDS_REPAIR,
-                     "After step %zu, run `enfilade repair`. Shares that it gives to the new nodes: %zu.", phase,
-                     r->share_count);
-    if (phase < r->change->phase_count)
+    if (w->is_short)
+        change_words_add(
+            w, WORDS_REPAIR,
+            "When the new nodes have started, run `enfilade repair`, which gives them the old nodes' shares.");
+    else
+        change_words_add(w, WORDS_REPAIR,
+                         "After step %zu, run `enfilade repair`. Shares that it gives to the new nodes: %zu.", phase,
+                         r->share_count);
+    if (phase < r->change->phase_count && !w->is_short)
         change_words_add(w, WORDS_REPAIR, "Step %zu waits until the repair is done.", phase + 1);
     if (r->wait_ms > 0)
         change_words_add(w, WORDS_REPAIR, "Owners have up to %" PRIu64 " seconds after the consents to object.",
@@ -305,7 +310,7 @@ void change_repair_describe(const struct change_repairs *r, struct change_words 
         change_words_add(w, WORDS_REPAIR, "Shares that stay unverified until a workload opens their secret: %zu.",
                          r->unverified_count);
 
-    for (size_t i = 0; i < r->consents.count; i++) {
+    for (size_t i = 0; !w->is_short && i < r->consents.count; i++) {
         const struct wanted_consent *c = r->consents.at[i];
         struct buf command;
         buf_init(&command, (size_t)CONSENT_ARGUMENTS_MAX * CONSENT_WORD_MAX);

@@ -459,12 +459,30 @@ bool change_signatures_are_complete(const struct change_signatures *s)
     return s->need_count > 0;
 }
 
-void change_signatures_write_missing(const struct change_signatures *s, struct buf *out)
+/* Does every set of signatures that meets `a` also meet `b`? */
+static bool implies(const struct change_need *a, const struct change_need *b)
+{
+    size_t other_count = 0;
+    for (size_t i = 0; i < a->count; i++)
+        other_count += !change_keys_include(b->keys, b->count, a->keys[i].public);
+    return a->threshold >= b->threshold + other_count;
+}
+
+/* Of equal needs, the first one is not redundant. */
+static bool is_redundant(const struct change_signatures *s, const struct change_need *n)
+{
+    for (const struct change_need *other = s->needs; other < s->needs + s->need_count; other++)
+        if (implies(other, n) && (other < n || !implies(n, other)))
+            return true;
+    return false;
+}
+
+static void write_missing(const struct change_signatures *s, bool has_roles, struct buf *out)
 {
     const char *between_needs = "";
     for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++) {
         const unsigned lacking = change_signatures_lacking(s, n);
-        if (lacking == 0)
+        if (lacking == 0 || (!has_roles && is_redundant(s, n)))
             continue;
 
         const char *between_keys = "";
@@ -478,9 +496,20 @@ void change_signatures_write_missing(const struct change_signatures *s, struct b
             between_keys = ", ";
         }
 
-        buf_printf(out, " (%s)", n->what);
-        between_needs = "; ";
+        if (has_roles)
+            buf_printf(out, " (%s)", n->what);
+        between_needs = has_roles ? "; " : "; and ";
     }
+}
+
+void change_signatures_write_missing(const struct change_signatures *s, struct buf *out)
+{
+    write_missing(s, true, out);
+}
+
+void change_signatures_write_missing_names(const struct change_signatures *s, struct buf *out)
+{
+    write_missing(s, false, out);
 }
 
 static bool has_holder_signed(const struct change_signatures *s, const struct root *root, const struct root_owner *o)

@@ -64,6 +64,8 @@ unsigned change_signatures_lacking(const struct change_signatures *s, const stru
 bool change_signatures_are_complete(const struct change_signatures *s);
 /* Appends who has yet to sign, as in "1 of alice, bob (root role); dave (roster role)". */
 void change_signatures_write_missing(const struct change_signatures *s, struct buf *out);
+/* The same without the roles, and without what follows from the rest, as in "1 of alice, bob; and dave". */
+void change_signatures_write_missing_names(const struct change_signatures *s, struct buf *out);
 /* Returns a policy of the change without the owners' signatures that were optional and are missing. `root` is that of
  * its phase. The result borrows from the change and from `memory`. */
 const struct document *change_signatures_policy(const struct change_signatures *s, const struct root *root,

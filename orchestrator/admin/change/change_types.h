@@ -84,6 +84,7 @@ struct change { /* immutable; it owns everything that it points to */
     struct shelf *base;                             /* verified from its own newest root, which nothing pins */
     const struct document *base_root, *base_status; /* the newest on that shelf */
 
+    struct bytes steps; /* the text of the phases and the key attestations */
     struct change_phase *phases;
     size_t phase_count;
     struct change_document *documents; /* of all phases, in order */

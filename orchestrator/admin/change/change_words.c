@@ -17,14 +17,13 @@ static const struct {
     {"warnings", "Warnings", NULL},
     {"secrets", "Secrets", "None closes or loses redundancy."},
     {"repair", "Repair", NULL},
+    {"afterwards", "What to do afterwards", NULL},
     {"policies", "The text of policies", NULL},
 };
 
 void change_words_init(struct change_words *w)
 {
-    w->outage_count = 0;
-    w->is_unchecked = false;
-    w->is_brief = false;
+    *w = (struct change_words){.outage_count = 0};
     for (size_t i = 0; i < WORDS_SECTIONS; i++)
         buf_init(&w->lines[i], SECTION_MAX);
 }

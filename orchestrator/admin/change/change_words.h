@@ -12,6 +12,7 @@ enum words_section {
     WORDS_WARNINGS,
     WORDS_SECRETS,
     WORDS_REPAIR,
+    WORDS_AFTERWARDS,
     WORDS_POLICIES,
     WORDS_SECTIONS
 };
@@ -20,6 +21,10 @@ struct change_words {
     struct buf lines[WORDS_SECTIONS]; /* printable ASCII */
     size_t outage_count;              /* secrets that would close, and logs that would lose their quorum */
     bool is_unchecked;                /* one of those findings is that the secrets could not be checked */
+    bool takes_names;                 /* a secret's name is taken from its owner, or that could not be checked */
+    bool keeps_other_versions;        /* a removal's list is not what the leaver had signed before the change's date */
+    bool edits_unaccepted_policy;     /* the version before it is not in force, or lacks an owner's signature */
+    bool is_short; /* for describe_short.h; describe_change clears it if the signer must read a whole policy */
     bool is_brief; /* leave out the examples, the text of policies, hashes that a fingerprint covers and old warnings */
 };
 

@@ -106,7 +106,9 @@ void describe_owners(const struct document *before, const struct document *next,
     if (k.moved_count == 0)
         return;
 
-    if (r == NULL || check_secrets(&k, r, &(struct err){0}) != 0)
+    const bool is_checked = r != NULL && check_secrets(&k, r, &(struct err){0}) == 0;
+    w->takes_names |= !is_checked || k.closed_count > 0;
+    if (!is_checked)
         change_words_add(w, WORDS_SECRETS,
                          "The secrets whose names are taken from their owner close. They could not be listed.");
     if (k.closed_count > SECRETS_SHOWN)

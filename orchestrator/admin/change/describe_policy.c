@@ -184,7 +184,15 @@ int describe_all_conditions(const struct document *policy, const char *reason, s
 int describe_policy(const struct change *c, const struct change_document *d, struct change_words *w, struct err *err)
 {
     const char *reason = d->before != NULL ? reason_to_show_all(c, d) : "it is new";
-    if (d->before != NULL && !bytes_equal(d->before->text, d->next->text))
+    const bool is_edited = d->before != NULL && !bytes_equal(d->before->text, d->next->text);
+    w->edits_unaccepted_policy |= is_edited && reason != NULL;
+    w->is_short &= d->before == NULL || reason == NULL;
+    if (is_edited && w->is_short)
+        change_words_add(w, WORDS_WEAKER,
+                         "Policy %s accepts the measurements that each named workload has enrolled with, under that "
+                         "workload's name.",
+                         d->next->name);
+    else if (is_edited)
         TRY(add_changed_conditions(d, w, err));
     if (reason != NULL)
         TRY(describe_all_conditions(d->next, reason, w, err));

@@ -118,11 +118,14 @@ static void comparison_done(struct comparison *c)
 static void compare(const struct leaver *k, const struct leaver_document *d, struct comparison *c)
 {
     if (!shelf_team_is_kept(k->list, d->hash)) {
+        const bool is_later = d->version != NULL && d->version->issued_ms >= k->change->created_ms;
+        k->words->keeps_other_versions |= change_leaver_should_keep(d) && !is_later;
         if (change_leaver_should_keep(d))
             names_add(&c->omitted, d->name);
         return;
     }
 
+    k->words->keeps_other_versions |= !change_leaver_should_keep(d);
     if (!change_leaver_should_keep(d))
         change_words_add(k->words, WORDS_WARNINGS,
                          "The change keeps the shorter lifetime that %s has given to %s. Plan it again to undo that.",
@@ -171,6 +174,7 @@ static void describe_kept(const struct leaver *k, struct remote *r)
     if (r != NULL)
         rc = change_leaver_find(r, k->root, k->line, &found, &why);
     if (rc != 0) {
+        k->words->keeps_other_versions = true;
         change_words_add(k->words, WORDS_WEAKER,
                          "The change keeps %zu documents by %s, which could not be checked: %s.",
                          k->list->removal.count, k->name, why.text);
@@ -181,8 +185,10 @@ static void describe_kept(const struct leaver *k, struct remote *r)
 
     CLEANUP(comparison_done) struct comparison c = {.kept_count = 0};
     for (size_t i = 0; i < found.count; i++)
-        compare(k, &found.at[i], &c);
+        if (i == 0 || !hash_equal(found.at[i].hash, found.at[i - 1].hash))
+            compare(k, &found.at[i], &c);
     describe_comparison(k, &c);
+    k->words->keeps_other_versions |= c.kept_count < k->list->removal.count;
 
     /* What the leaver signs after the plan is omitted too, but he must not be able to hold his removal back. */
     if (k->list->removal.count == REMOVAL_KEPT_MAX)
@@ -203,10 +209,9 @@ static void describe_granted(const struct leaver *k)
     }
 
     if (granted.count > 0)
-        change_words_add(
-            k->words, WORDS_ACCESS,
-            "The members whom %s has added stay: %s. To remove one, delete that name in the network file too.", k->name,
-            names_text(&granted));
+        change_words_add(k->words, WORDS_ACCESS,
+                         "The members whom %s has added stay: %s. Remove those whom you distrust too.", k->name,
+                         names_text(&granted));
 }
 
 /* The first key stays in `owners` as the team's identifier. Any other mention gives the leaver a say. */
@@ -244,10 +249,23 @@ static void describe_removal(struct leaver *k, struct remote *r)
     describe_kept(k, r);
 }
 
+static void describe_former_administrators(const struct change *c, const struct change_document *root,
+                                           struct change_words *w)
+{
+    const struct role_keys *before = &root->before->root.role[ROLE_ROOT], *after = &root->next->root.role[ROLE_ROOT];
+    for (size_t i = 0; i < before->count; i++) {
+        const struct team_line line = {.key = before->keys[i]};
+        struct leaver leaver = {.change = c, .line = &line, .name = change_key_name(c->network, &line.key), .words = w};
+        if (!change_keys_include(after->keys, after->count, line.key.public))
+            shelf_each(c->base, describe_if_trusted, &leaver);
+    }
+}
+
 void describe_teams(const struct change *c, const struct change_document *root, struct remote *r,
                     struct change_words *w)
 {
     const struct root *next = &root->next->root;
+    describe_former_administrators(c, root, w);
     for (size_t i = root->before->root.team_line_count; i < next->team_line_count; i++) {
         const struct team_line *line = &next->team_lines[i];
         struct leaver leaver = {c,
@@ -258,7 +276,7 @@ void describe_teams(const struct change *c, const struct change_document *root, 
                                 w};
         if (line->role == TEAM_REMOVED)
             describe_removal(&leaver, r);
-        else
+        else if (!w->is_short)
             change_words_add(w, WORDS_ACCESS, "%s becomes a %s of the names %s*, and can %s.",
                              describe_key(root->next, &line->key).text, team_role_name(line->role), line->prefix,
                              line->role == TEAM_HOLDER ? "do all that their owner can" : "put new values");

@@ -9,6 +9,7 @@ target_sources(enf_admin PRIVATE
   join_device.c
   join_fetch.c
   join_items.c
+  join_lines.c
   join_link.c
   join_request.c
   join_workload.c

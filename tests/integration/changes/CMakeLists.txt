@@ -1,6 +1,7 @@
 foreach(name access admit admit_fleet adopt capacity conditions defaults drift drop emergency guard in_force keys many_roots members signing unseen)
   enf_test(changes.${name} PYTHON ${name}_test.py TIMEOUT 600)
 endforeach()
+enf_test(changes.add PYTHON add_test.py TIMEOUT 1800 ENV ENFILADE_LONG=${LONG})
 enf_test(changes.deltas PYTHON deltas_test.py TIMEOUT 600 ENV COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 enf_test(changes.finished PYTHON finished_test.py TIMEOUT 600 ENV COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 enf_test(changes.fleet PYTHON fleet_test.py TIMEOUT 3600 ENV ENFILADE_LONG=${LONG} COUNT_BYTES=$<TARGET_FILE:count_bytes>)

@@ -20,4 +20,5 @@ target_sources(enfilade-admin PRIVATE
 )
 add_subdirectory(change)
 add_subdirectory(connect)
+add_subdirectory(edit)
 add_subdirectory(signer)

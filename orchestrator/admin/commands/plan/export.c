@@ -54,7 +54,8 @@ static const char *holder_of(struct exporting *e, const struct note_key *key)
         if (memcmp(e->holders[i].key->public, key->public, ED25519_PUBLIC_LEN) == 0)
             return e->holders[i].name;
 
-    WORDS_COPY(stem, change_key_name(e->root->network, key));
+    const char *label = change_key_name(e->root->network, key);
+    WORDS_COPY(stem, label);
     for (char *c = stem; *c != '\0'; c++)
         if (isalnum((unsigned char)*c))
             *c = (char)tolower((unsigned char)*c);
@@ -62,7 +63,7 @@ static const char *holder_of(struct exporting *e, const struct note_key *key)
             *c = c == stem ? 'x' : '-';
 
     char *name = e->holders[e->holder_count].name;
-    words_copy(name, sizeof(name_text), stem);
+    words_copy(name, sizeof(name_text), name_ok(bytes_str(label)) ? label : stem);
     for (unsigned number = 2; is_taken(e, name); number++)
         (void)snprintf(name, sizeof(name_text), "%s-%u", stem, number);
     e->holders[e->holder_count++].key = key;

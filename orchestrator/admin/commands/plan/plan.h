@@ -10,7 +10,9 @@ struct plan_options {
     /* If this is not empty, it takes the place of the file, and `path` only names it in messages. The drafts are then
      * the policies in force, except for those under `removed`, and no file is read or written. */
     struct bytes text;
-    uint64_t now_ms;    /* the date of the change, or 0 for now */
+    uint64_t now_ms; /* the date of the change, or 0 for now */
+    const struct change
+        *proposal;      /* NULL, or a change whose lists of kept versions are copied; the caller checks them */
     const char *admits; /* NULL, or a pattern of the workloads whose refused PCR values the policies get */
     bool renews; /* the root, roster and inventory get next versions in any case, and so do policies that are due */
     uint64_t lifetime_ms;    /* that a renewal gives to the documents, or 0 if none was chosen */

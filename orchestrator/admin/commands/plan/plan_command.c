@@ -11,6 +11,7 @@
 #include "orchestrator/admin/change/restore_losses.h"
 #include "orchestrator/admin/change/restore_plan.h"
 #include "orchestrator/admin/commands/plan/change/change_signing.h"
+#include "orchestrator/admin/commands/plan/edit/network_edit.h"
 #include "orchestrator/admin/commands/plan/export.h"
 #include "orchestrator/admin/commands/plan/plan.h"
 #include "orchestrator/admin/commands/plan/plan_drop.h"
@@ -34,7 +35,7 @@ struct invocation {
     struct cli_list lifts, returning, reopened, dropped;
     struct buf not_applied, requests;
     const char *out, *expires;
-    bool checks, signs, exports, may_lose_log, is_offline, resets_clock;
+    bool checks, signs, exports, may_lose_log, is_offline, resets_clock, has_default_file;
 };
 
 /* ---- making the change */
@@ -185,8 +186,30 @@ static void warn_of_silent_nodes(const struct remote *r)
                           r->nodes[i]->name);
 }
 
+/* A script of release 0.6 relies on `--admit` to edit the files of network.yaml. */
+static bool admits_without_file(const struct invocation *o)
+{
+    return o->plan.admits != NULL && o->has_default_file && access(o->plan.path, F_OK) != 0;
+}
+
+static int admit_without_file(const struct invocation *o, struct change **ret, struct err *err)
+{
+    network_edit_setup();
+    json_auto_t *file = NULL;
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(network_edit_export(o->session.loader.shelf, &file, err));
+    TRY(network_edit_write(file, &text, err));
+
+    struct plan_options options = o->plan;
+    options.path = "the network";
+    options.text = buf_view(&text);
+    return plan_make(&o->session.loader, &options, ret, err);
+}
+
 static int make_change(const struct invocation *o, struct change **ret, struct err *err)
 {
+    if (admits_without_file(o))
+        return admit_without_file(o, ret, err);
     if (!has_lifts(o) && !o->resets_clock)
         return plan_make(&o->session.loader, &o->plan, ret, err);
     TRY(warn_of_lost_policies(o->session.loader.remote, &o->lifts, err));
@@ -206,33 +229,6 @@ static int make_change(const struct invocation *o, struct change **ret, struct e
         TRY(add_lifts(&o->reopened, CHANGE_LIFT_WITHDRAWAL, &draft, err));
 
     return change_draft_finish(&draft, cli_now_s_ms(), ret, err);
-}
-
-/* Replaces *c by the same change with the list of the versions that it closes. */
-static int list_closing(const struct loader *live, struct change **c, struct err *err)
-{
-    struct change *listing = NULL;
-    struct change_words words;
-    struct buf list;
-    change_words_init(&words);
-    change_guard_list_init(&list);
-
-    int rc = change_impact(*c, 0, live, &words, &list, err);
-    if (rc == 0 && list.len > 0 && shelf_level(live->shelf) < LEVEL_CLOSES)
-        (void)fprintf(stderr,
-                      "enfilade: warning: this change may close any version that is stored now. Raise the network to "
-                      "level %u, and changes list those versions\n",
-                      LEVEL_CLOSES);
-    else if (rc == 0 && list.len > 0)
-        rc = change_guard_list_attach(*c, &list, &listing, err);
-    buf_done(&list);
-    change_words_done(&words);
-
-    if (rc != 0 || listing != NULL) {
-        change_free(*c);
-        *c = listing;
-    }
-    return rc;
 }
 
 /* ---- planning twice proposes nothing new */
@@ -271,11 +267,7 @@ static struct pending_change *find_same(const struct change_pending *pending, co
 static int check_deliverable(const struct invocation *o, struct err *err)
 {
     const struct change_session *s = &o->session;
-    for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++)
-        if (p->progress.state == CHANGE_APPLYING && change_pending_are_in_conflict(p, s->chosen) &&
-            !change_guard_is_urgent(s->chosen->change))
-            return err_set(err, ERR_BUSY, "change %s is half applied; plan again when it is finished", p->change->id);
-
+    TRY(change_session_check_new(s, err));
     if (o->plan.allows_outage || s->chosen != &s->own)
         return 0;
     if (s->words.is_unchecked)
@@ -315,11 +307,7 @@ static int deliver(struct invocation *o, struct err *err)
     }
 
     TRY(change_pending_post_requests(s->loader.remote, c, buf_view(&o->requests), err));
-    if (s->chosen == &s->own)
-        TRY(change_pending_post(s->loader.remote, &s->chosen->signatures, err));
-    else if (record.len > 0)
-        TRY(change_pending_post_signature(s->loader.remote, c, record, err));
-    s->has_changed |= s->chosen == &s->own;
+    TRY(change_session_post(s, record, err));
 
     change_session_say(s, "%s Holders run `enfilade change sign %s`.",
                        s->chosen == &s->own ? "The change is posted." : "This change was pending already.", c->id);
@@ -357,15 +345,13 @@ static int plan(struct invocation *o, struct err *err)
         return 0;
 
     if (o->plan.allows_outage)
-        TRY(list_closing(&s->loader, &c, err));
+        TRY(change_impact_list_closing(&s->loader, &c, err));
     TRY(change_session_adopt(s, c, err));
     TRY(returning_node_check(c, s->loader.remote, o->may_lose_log, err));
 
     struct pending_change *same = find_same(&s->pending, c);
     if (same != NULL)
         s->chosen = same;
-    else if (change_pending_find(&s->pending, c->id) != NULL)
-        return err_set(err, ERR_BUSY, "this very change was cancelled a moment ago; run the command again");
 
     const struct ed25519_signer *key = NULL;
     if (o->signs)
@@ -404,7 +390,9 @@ static int print_result(struct invocation *o)
     const bool matches = s->chosen == NULL && o->not_applied.len == 0;
     const int code = s->json ? print_json(o, matches) : EXIT_DONE;
 
-    if (matches)
+    if (s->chosen == NULL && admits_without_file(o))
+        change_session_say(s, "no changes: the policies admit those values already");
+    else if (matches)
         change_session_say(s, "no changes: the network matches the file%s",
                            s->loader.remote == NULL ? ", as far as the documents on this machine show" : "");
     else if (s->chosen == NULL)
@@ -508,7 +496,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (o->expires != NULL && o->plan.lifetime_ms < DAY_MS)
         return err_set(err, ERR_USAGE, "--expires: give at least 1d, because nothing opens once the documents expire");
 
-    if (o->plan.path == NULL && !o->exports && !o->plan.renews)
+    o->has_default_file = o->plan.path == NULL && !o->exports && !o->plan.renews;
+    if (o->has_default_file)
         o->plan.path = "network.yaml";
     o->plan.is_dry_run |= o->checks;
     o->plan.not_applied = &o->not_applied;

@@ -66,6 +66,10 @@ static int check_same_machine(const struct building *b, const struct device *lis
     if (is_same_hash(listed->key_hash, asking->key_hash) || is_same_hash(listed->ak_hash, asking->ak_hash) ||
         is_same_hash(listed->ek_hash, asking->ek_hash))
         return 0;
+    if (!plan_has_files(b->plan))
+        return err_set(b->err, ERR_CONFIG,
+                       "workload %s is enrolled with other keys and another TPM; enrol this machine under a new name",
+                       listed->id);
     return err_set(b->err, ERR_CONFIG,
                    "%s: workload %s is enrolled with other keys. A name is never reused, so that the inventory role "
                    "cannot take over a workload. If the machine was rebuilt, run `enfilade enroll` there with a new "
@@ -102,11 +106,12 @@ static int add_workload(struct building *b, const struct file_member *wanted, st
     if (is_listed && !plan_final_root(p)->root.admits_enrolled_keys &&
         join_device_lacks_certificate(&b->requests, &listed))
         plan_not_applied(p, JOIN_DEVICE_UNCERTIFIED_FORMAT, listed.id, listed.id);
-    if (is_listed && !is_posted(b, wanted->fingerprint)) {
+    const bool needs_request = !plan_has_files(p) && wanted->fingerprint != NULL;
+    if (is_listed && !needs_request && !is_posted(b, wanted->fingerprint)) {
         check_expired_fingerprint(p, &listed, wanted->fingerprint);
         return 0;
     }
-    if (is_listed && is_known_request(b, &listed, wanted->fingerprint))
+    if (is_listed && !needs_request && is_known_request(b, &listed, wanted->fingerprint))
         return 0;
 
     TRY(plan_fetch(p, JOIN_WORKLOAD, wanted->name, wanted->fingerprint, request, b->err));

@@ -288,8 +288,14 @@ static int write_list(struct building *b, struct team_line *removal)
 
     CLEANUP(change_leaver_done) struct leaver_documents found = {0};
     const struct document next = {.root = *b->next};
-    TRY(change_leaver_find(p->live->remote, &next, removal, &found, b->err));
-    fill_list(p, &found, &list.removal);
+    const struct change *proposal = p->options->proposal;
+    const struct document *proposed = proposal != NULL ? change_find(proposal, 1, DOCUMENT_REMOVAL, list.name) : NULL;
+    if (proposed != NULL) {
+        list.removal = proposed->removal;
+    } else {
+        TRY(change_leaver_find(p->live->remote, &next, removal, &found, b->err));
+        fill_list(p, &found, &list.removal);
+    }
 
     struct buf *text = &p->removals[p->removal_count++];
     TRY(document_write(&list, text, b->err));

@@ -83,6 +83,8 @@ void plan_name_differences(const struct planning *p)
 {
     if (change_has_halt(p->status, "network"))
         plan_not_applied(p, "the network is halted; `enfilade plan --lift-halt network` lifts that");
+    if (!plan_has_files(p))
+        return;
     if (!p->options->renews)
         check_documents(p);
 

@@ -6,10 +6,13 @@
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_base.h"
+#include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/describe.h"
+#include "orchestrator/admin/change/describe_afterwards.h"
 #include "orchestrator/admin/change/describe_in_force.h"
+#include "orchestrator/admin/change/describe_short.h"
 #include "orchestrator/admin/change/restore_losses.h"
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/admin/remote/remote_policies.h"
@@ -114,6 +117,31 @@ int change_session_adopt(struct change_session *s, struct change *c, struct err 
     TRY(change_signatures_init(&s->own.signatures, c, err));
     s->own.progress = change_progress_of(&s->own.signatures, s->loader.shelf);
     s->chosen = &s->own;
+    return 0;
+}
+
+/* ---- posting */
+
+int change_session_check_new(const struct change_session *s, struct err *err)
+{
+    for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++)
+        if (p->progress.state == CHANGE_APPLYING && change_pending_are_in_conflict(p, s->chosen) &&
+            !change_guard_is_urgent(s->chosen->change))
+            return err_set(err, ERR_BUSY, "change %s is half applied; plan again when it is finished", p->change->id);
+
+    const struct pending_change *same = change_pending_find(&s->pending, s->chosen->change->id);
+    if (same != NULL && !change_pending_is_open(same))
+        return err_set(err, ERR_BUSY, "this very change was cancelled a moment ago; run the command again");
+    return 0;
+}
+
+int change_session_post(struct change_session *s, struct bytes record, struct err *err)
+{
+    if (s->chosen == &s->own)
+        TRY(change_pending_post(s->loader.remote, &s->chosen->signatures, err));
+    else if (record.len > 0)
+        TRY(change_pending_post_signature(s->loader.remote, s->chosen->change, record, err));
+    s->has_changed |= s->chosen == &s->own;
     return 0;
 }
 
@@ -271,19 +299,35 @@ static void write_signers(const struct change_signatures *s, struct buf *out)
     }
 }
 
+static void write_missing(const struct change_signatures *s, struct buf *out)
+{
+    buf_str(out, "\nWho must still sign\n  ");
+    change_signatures_write_missing_names(s, out);
+    buf_str(out, "\n");
+}
+
 static void write_text(const struct change_session *s, struct buf *out)
 {
     const struct pending_change *p = s->chosen;
     char created[CLOCK_TEXT_LEN + 1];
     clock_text(p->change->created_ms, created);
-    buf_printf(out, "Change %s of %s, planned at %s: %s\n", p->change->id, p->change->network, created,
-               change_state_name(p->progress.state));
+    if (s->is_compared && (p != &s->own || s->file != NULL))
+        buf_printf(out, "A change of %s was proposed at %s. It matches what you have typed.\n", p->change->network,
+                   created);
+    else if (s->is_compared)
+        buf_printf(out, "You are proposing a change of %s.\n", p->change->network);
+    else
+        buf_printf(out, "Change %s of %s, planned at %s: %s\n", p->change->id, p->change->network, created,
+                   change_state_name(p->progress.state));
     if (p->progress.state == CHANGE_OUTDATED)
         buf_printf(out, "It cannot be applied, because %s. What follows may not be true of this network.\n",
                    p->progress.why);
 
     change_words_write(&s->words, out);
-    write_signers(&p->signatures, out);
+    if (!s->words.is_short)
+        write_signers(&p->signatures, out);
+    else if (!change_signatures_are_complete(&p->signatures))
+        write_missing(&p->signatures, out);
 
     for (size_t i = 0; i < s->pending.count; i++)
         if (change_pending_are_in_conflict(&s->pending.at[i], p))
@@ -324,10 +368,12 @@ int change_session_show(struct change_session *s, struct err *err)
     const struct pending_change *p = s->chosen;
     change_words_init(&s->words);
     s->words.is_brief = !s->is_full && !s->json;
+    s->words.is_short = s->words.is_brief && s->is_compared;
     s->has_words = true;
     if (p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY)
         TRY(change_rows_verify(p->change, s->loader.shelf, err));
-    if (change_pending_is_open(p))
+    const bool is_base_compared = s->is_compared && p->change->base_root->root.is_founding;
+    if (change_pending_is_open(p) && !is_base_compared)
         TRY(add_in_force(s, err));
     TRY(describe_change(p->change, s->loader.shelf, s->loader.remote, &s->words, err));
     if (p->change->restore_since_ms != 0 && s->file != NULL) {
@@ -341,6 +387,11 @@ int change_session_show(struct change_session *s, struct err *err)
     } else {
         change_words_add(&s->words, WORDS_SECRETS, "They are checked only before a change is applied.");
     }
+
+    if (s->is_compared)
+        describe_afterwards(p->change, &s->words);
+    if (s->words.is_short)
+        TRY(describe_short(p->change, &s->words, err));
 
     if (s->json)
         return 0;

@@ -286,7 +286,10 @@ void change_signing_say_missing(const struct change_session *s)
 {
     struct buf missing;
     buf_init(&missing, CHANGE_MAX);
-    change_signatures_write_missing(&s->chosen->signatures, &missing);
+    if (s->words.is_short)
+        change_signatures_write_missing_names(&s->chosen->signatures, &missing);
+    else
+        change_signatures_write_missing(&s->chosen->signatures, &missing);
     if (missing.len > 0)
         change_session_say(s, "Still to sign: %.*s.", PRINTF_BYTES(missing));
     buf_done(&missing);

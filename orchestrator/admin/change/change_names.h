@@ -1,0 +1,14 @@
+/* change_names: lists the people, nodes and workloads that a change adds, updates or removes. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_NAMES_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_NAMES_H
+
+#include "orchestrator/admin/change/change.h"
+
+/* `group` is a heading such as "Owners of shop/", and `verb` is "add", "remove", "update" or "replace the key of". */
+typedef void (*change_names_visit)(void *arg, const char *group, const char *verb, const char *name);
+
+/* It also visits the policies that the change halts. For the first change, everything counts as added. A name may be
+ * visited several times. Errors: those of change_devices_each. */
+MUST_CHECK int change_names_each(const struct change *c, change_names_visit visit, void *arg, struct err *err);
+
+#endif

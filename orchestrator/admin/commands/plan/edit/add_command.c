@@ -1,0 +1,398 @@
+/* add_command: `enfilade add` adds and replaces people, nodes and workloads.
+ *
+ * Only the arguments give somebody a place. A line supplies the key or the fingerprint for a name in the arguments. */
+#include "common/base/cleanup.h"
+#include "common/base/io.h"
+#include "common/base/mutant.h"
+#include "common/documents/former_nodes.h"
+#include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
+#include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/commands/plan/edit/edit_session.h"
+#include "orchestrator/admin/commands/plan/edit/first_change.h"
+#include "orchestrator/admin/commands/plan/network_file.h"
+#include "orchestrator/admin/join/join_lines.h"
+#include "proto/level.h"
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The options that name something, in the order in which they are applied. */
+enum subject { NODES, REPLACE, ADMINS, ONLY_SIGNERS, SIGNERS, AUDITORS, TEAM, WRITERS, WORKLOADS, FOR, SUBJECTS };
+
+struct item { /* "name", "name=value", or one name of "value=name,name" */
+    enum subject subject;
+    const char *name, *value;
+};
+
+struct adding {
+    struct edit_session edit;
+    struct cli_list given[SUBJECTS];
+    struct item *items;
+    size_t item_count, counts[SUBJECTS];
+    struct arena memory;
+    json_t *lines;    /* those that no name has needed yet */
+    json_t *prefixes; /* the `for` of all named workloads */
+    const struct shelf *live;
+};
+
+static const struct command_option options[] = {
+    [NODES] = OPTION_LIST(struct adding, given[NODES], "nodes", "NODE=OPERATOR,...",
+                          "Add these nodes, or update them after a restore or a rotation."),
+    [REPLACE] = OPTION_LIST(struct adding, given[REPLACE], "replace", "OLD=NEW,...",
+                            "Give all roles of a person to another, or a node's shares to one of --nodes, and remove "
+                            "OLD. For a lost or stolen key, give the same name twice."),
+    [ADMINS] = OPTION_LIST(struct adding, given[ADMINS], "admins", "NAME,...", "Add these administrators."),
+    [ONLY_SIGNERS] = OPTION_LIST(struct adding, given[ONLY_SIGNERS], "only-signers", "NAME,...",
+                                 "Give the status role to these keys, and take it from all others."),
+    [SIGNERS] = OPTION_LIST(struct adding, given[SIGNERS], "signers", "NODE,...",
+                            "Add the status keys of these nodes, which then run the signer service."),
+    [AUDITORS] = OPTION_LIST(struct adding, given[AUDITORS], "auditors", "NAME,...",
+                             "Add these auditors, who can read all documents and logs."),
+    [TEAM] =
+        OPTION_LIST(struct adding, given[TEAM], "team", "PREFIX=NAME,...",
+                    "Add owners of the secrets whose names begin with PREFIX. The first one signs for a new team."),
+    [WRITERS] = OPTION_LIST(struct adding, given[WRITERS], "writers", "PREFIX=NAME,...",
+                            "Add keys that can only put new values under PREFIX."),
+    [WORKLOADS] = OPTION_LIST(struct adding, given[WORKLOADS], "workloads", "NAME,...",
+                              "Add these workloads, and admit them with the measurements that they enrolled with."),
+    [FOR] = OPTION_LIST(struct adding, given[FOR], "for", "PREFIX,...",
+                        "The secrets that those workloads may open. You need this only if there are several prefixes."),
+    EDIT_SESSION_ROWS(struct adding, edit),
+};
+
+/* ---- the arguments */
+
+static bool is_of_team(enum subject subject)
+{
+    return subject == TEAM || subject == WRITERS;
+}
+
+static bool is_valid(const struct item *item)
+{
+    if (item->subject == FOR)
+        return item->value == NULL && secret_name_is_prefix(item->name);
+    if (!name_ok(bytes_str(item->name)))
+        return false;
+    if (is_of_team(item->subject))
+        return secret_name_is_prefix(item->value);
+    return item->subject <= REPLACE ? name_ok(bytes_str(item->value)) : item->value == NULL;
+}
+
+static bool is_repeated(const struct adding *a, const struct item *item)
+{
+    for (size_t i = 0; i < a->item_count; i++) {
+        const struct item *other = &a->items[i];
+        const bool is_same_name = other->subject == item->subject && str_equal(other->name, item->name);
+        if (is_same_name && (!is_of_team(item->subject) || str_equal(other->value, item->value)))
+            return true;
+    }
+    return false;
+}
+
+static int parse_list(struct adding *a, enum subject subject, const char *text, struct err *err)
+{
+    char *rest = alloc_text(&a->memory, text);
+    const char *prefix = NULL;
+    if (is_of_team(subject))
+        prefix = strsep(&rest, "=");
+
+    do {
+        char *word = strsep(&rest, ",");
+        struct item item = {subject, word, prefix};
+        if (prefix == NULL) {
+            item.name = strsep(&word, "=");
+            item.value = word;
+        }
+        if (!is_valid(&item))
+            return err_set(
+                err, ERR_USAGE,
+                "--%s %.80s: give %s without spaces. Names are in lower case, and a prefix ends with a slash",
+                options[subject].name, text, options[subject].value);
+
+        if (is_repeated(a, &item))
+            return err_set(err, ERR_USAGE, "--%s names %s twice", options[subject].name, item.name);
+
+        a->items = alloc_resize(a->items, a->item_count + 1, sizeof(item));
+        a->items[a->item_count++] = item;
+        a->counts[subject]++;
+    } while (rest != NULL);
+    return 0;
+}
+
+static int compare_items(const void *a, const void *b)
+{
+    return strcmp(((const struct item *)a)->name, ((const struct item *)b)->name);
+}
+
+/* Signers who type the names in another order get the same change. Only a team's order has a meaning. */
+static int parse_arguments(struct adding *a, struct err *err)
+{
+    for (enum subject subject = 0; subject < SUBJECTS; subject++) {
+        const size_t first = a->item_count;
+        for (size_t i = 0; i < a->given[subject].count; i++)
+            TRY(parse_list(a, subject, a->given[subject].at[i], err));
+        if (a->item_count > first && subject != TEAM)
+            qsort(&a->items[first], a->item_count - first, sizeof(*a->items), compare_items);
+    }
+
+    if (a->item_count == 0)
+        return err_set(err, ERR_USAGE, "name what to add, as in --workloads web-2; see `enfilade add --help`");
+    if (a->counts[FOR] > 0 && a->counts[WORKLOADS] == 0)
+        return err_set(err, ERR_USAGE, "--for needs --workloads");
+    return 0;
+}
+
+/* ---- the lines */
+
+static int read_lines(struct adding *a, struct err *err)
+{
+    const bool is_typed = isatty(STDIN_FILENO) == 1;
+    if (is_typed)
+        (void)fputs("Paste the lines of the new people and machines. Take each line from its own sender, and not from "
+                    "somebody who has collected them.\nThen press Enter and Ctrl-D.\n",
+                    stderr);
+
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, JOIN_LINES_MAX);
+    if (io_read_all(STDIN_FILENO, &text) != 0)
+        return err_set(err, ERR_USAGE, "the lines could not be read from standard input, or exceed 1 MiB");
+
+    /* Somebody who has redirected the lines from a file is still asked for confirmation. */
+    if (!is_typed && isatty(STDOUT_FILENO) == 1 && dup2(STDOUT_FILENO, STDIN_FILENO) < 0)
+        return err_errno(err, ERR_IO, "the terminal");
+    return join_lines_parse(buf_view(&text), a->lines, err);
+}
+
+/* Copies this name's line into its row of the file. */
+static int use_line(struct adding *a, const char *list, const char *field, const char *name, struct err *err)
+{
+    json_t *value = join_lines_take(a->lines, field, name);
+    if (value == NULL)
+        return err_set(err, ERR_USAGE,
+                       "no line has the %s of %s; get it from its own sender, and give it on standard input", field,
+                       name);
+    (void)json_object_set_new(network_edit_row(a->edit.file, list, name), field, value);
+    return 0;
+}
+
+static bool is_same_key(const json_t *a, const json_t *b)
+{
+    struct note_key x, y;
+    return note_key_parse(json_string_value(a), &x, NULL) == 0 && note_key_parse(json_string_value(b), &y, NULL) == 0 &&
+           change_keys_include(&x, 1, y.public);
+}
+
+/* A known holder needs no line, so an inserted one must not replace the key. */
+static int add_holder(struct adding *a, const char *name, struct err *err)
+{
+    const json_t *known = json_object_get(network_edit_find(a->edit.file, "holders", name), "key");
+    if (known == NULL)
+        return use_line(a, "holders", "key", name, err);
+
+    json_auto_t *line = join_lines_take(a->lines, "key", name);
+    if (line != NULL && !is_same_key(line, known))
+        return err_set(err, ERR_USAGE, "the network knows %s with another key; to replace it, give --replace %s=%s",
+                       name, name, name);
+    return 0;
+}
+
+/* ---- editing the network */
+
+static int replace_node(struct adding *a, const char *old, const char *successor, struct err *err)
+{
+    json_t *file = a->edit.file;
+    if (json_object_get(a->edit.operators, successor) == NULL || json_object_get(a->edit.operators, old) != NULL)
+        return err_set(err, ERR_USAGE, "--replace %s=%s: --nodes must name the new node, and not the old one", old,
+                       successor);
+
+    network_edit_delete(file, "nodes", old);
+    if (former_nodes_find_hsm(&shelf_roster(a->live)->roster, old) != NULL && shelf_level(a->live) >= LEVEL_SUCCESSORS)
+        network_edit_include(network_edit_list(network_edit_row(file, "nodes", successor), "succeeds"), old);
+    return 0;
+}
+
+static int replace(struct adding *a, const char *old, const char *successor, struct err *err)
+{
+    json_t *file = a->edit.file;
+    const bool is_holder = network_edit_find(file, "holders", old) != NULL;
+    if (is_holder && str_equal(old, successor))
+        return use_line(a, "holders", "key", old, err);
+    if (network_edit_find(file, "nodes", old) != NULL)
+        return replace_node(a, old, successor, err);
+    if (is_holder) {
+        (void)network_edit_replace_holder(file, old, successor);
+        return add_holder(a, successor, err);
+    }
+
+    /* The command may be repeated after its change. */
+    const bool has_left = network_edit_has_left(a->live, old);
+    if (has_left && roster_find(shelf_roster(a->live), bytes_str(successor)) != NULL)
+        return 0;
+    if (has_left && network_edit_find(file, "holders", successor) != NULL)
+        return add_holder(a, successor, err);
+    return err_set(err, ERR_NOT_FOUND, "--replace: the network has no person or node %s", old);
+}
+
+static int add_workload(struct adding *a, const char *name, struct err *err)
+{
+    if (revoked_check_device(shelf_last_status(a->live), bytes_str(name), NULL) == ERR_REVOKED)
+        return err_set(err, ERR_USAGE,
+                       "workload %s is revoked; enrol under a new name, or free this one and its TPM with `enfilade "
+                       "plan --drop-revoked %s`",
+                       name, name);
+    if (json_object_get(a->edit.file, "workloads") == NULL)
+        return err_set(err, ERR_FULL, "the network has too many workloads for this command; use `enfilade device`");
+
+    (void)json_object_set(network_edit_row(a->edit.file, "workloads", name), "for", a->prefixes);
+    return use_line(a, "workloads", "fingerprint", name, err);
+}
+
+static int check_prefix(const struct adding *a, const char *prefix, struct err *err)
+{
+    if (network_edit_find(a->edit.file, "owners", prefix) == NULL)
+        return err_set(err, ERR_NOT_FOUND, "nobody owns the prefix %s; name its owners with --team", prefix);
+    return 0;
+}
+
+static int add_person(struct adding *a, const struct item *item, struct err *err)
+{
+    json_t *file = a->edit.file;
+    const bool is_signer = item->subject == SIGNERS || item->subject == ONLY_SIGNERS;
+    for (enum role role = 0; role < ROLE_COUNT; role++)
+        if (role == ROLE_STATUS ? is_signer : item->subject == ADMINS)
+            network_edit_include(network_edit_role(file, role), item->name);
+    if (item->subject == AUDITORS)
+        network_edit_include(network_edit_list(file, "auditors"), item->name);
+
+    if (item->subject == WRITERS)
+        TRY(check_prefix(a, item->value, err));
+    if (is_of_team(item->subject)) {
+        json_t *team = network_edit_row(file, "owners", item->value);
+        if (item->subject == TEAM)
+            (void)network_edit_exclude(json_object_get(team, "writers"), item->name);
+        network_edit_include(network_edit_list(team, item->subject == TEAM ? "holders" : "writers"), item->name);
+    }
+    return add_holder(a, item->name, err);
+}
+
+static int apply(struct adding *a, const struct item *item, struct err *err)
+{
+    (void)json_object_set_new(a->edit.names, item->name, json_boolean(item->subject == WORKLOADS));
+    switch (item->subject) {
+    case NODES:
+        (void)json_object_set_new(a->edit.operators, item->name, json_string(item->value));
+        return use_line(a, "nodes", "fingerprint", item->name, err);
+    case REPLACE:
+        return replace(a, item->name, item->value, err);
+    case WORKLOADS:
+        return add_workload(a, item->name, err);
+    case FOR:
+        network_edit_include(a->prefixes, item->name);
+        return check_prefix(a, item->name, err);
+    default:
+        return add_person(a, item, err);
+    }
+}
+
+static void remove_signers(struct adding *a)
+{
+    json_t *signers = network_edit_role(a->edit.file, ROLE_STATUS);
+    for (size_t i = 0; i < json_array_size(signers); i++)
+        (void)json_object_set_new(a->edit.names, json_string_value(json_array_get(signers, i)), json_false());
+    (void)json_array_clear(signers);
+}
+
+static int choose_only_prefix(struct adding *a, struct err *err)
+{
+    const json_t *owners = json_object_get(a->edit.file, "owners");
+    if (json_array_size(owners) != 1)
+        return err_set(err, ERR_USAGE, "say whose secrets the workloads may open, with %s",
+                       json_array_size(owners) == 0 ? "--team PREFIX=NAME" : "--for PREFIX");
+    (void)json_array_append(a->prefixes, json_object_get(json_array_get(owners, 0), "prefix"));
+    return 0;
+}
+
+static int edit(struct adding *a, struct err *err)
+{
+    if (a->counts[ONLY_SIGNERS] > 0)
+        remove_signers(a);
+    for (size_t i = 0; i < a->item_count; i++)
+        TRY(apply(a, &a->items[i], err));
+    if (a->counts[WORKLOADS] > 0 && a->counts[FOR] == 0)
+        TRY(choose_only_prefix(a, err));
+
+    if (json_object_size(a->lines) == 0)
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "a line has the %s, which no argument names. If you expect it, name it, and a node's key under "
+                   "--signers. Otherwise find out who sent it",
+                   json_object_iter_key(json_object_iter(a->lines)));
+}
+
+/* The arguments decide whether the whole network is compared. If the documents did, the founder could avoid that by
+ * making a change of his own first. */
+static int choose_start(struct adding *a, struct err *err)
+{
+    const struct document *root = shelf_root(a->live);
+    const bool is_whole = a->counts[ADMINS] >= ADMINISTRATORS_MIN && a->counts[NODES] > 0;
+    if (root->root.is_founding && !is_whole)
+        return err_set(err, ERR_USAGE,
+                       "the first change needs --nodes, --signers and at least three --admins, so that any two can "
+                       "replace a lost key");
+    if (!root->root.is_founding && (!is_whole || mutant("WHOLE_NETWORK")))
+        return network_edit_export(a->live, &a->edit.file, err);
+
+    a->edit.file = network_edit_empty(root->network);
+    a->edit.is_only_checked = !root->root.is_founding;
+    return 0;
+}
+
+static int add(struct adding *a, struct err *err)
+{
+    TRY(parse_arguments(a, err));
+    TRY(read_lines(a, err));
+    TRY(edit_session_open(&a->edit, err));
+    a->live = a->edit.session.loader.shelf;
+
+    TRY(choose_start(a, err));
+    TRY(edit(a, err));
+    if (shelf_root(a->live)->root.is_founding)
+        TRY(first_change_check_base(a->live, a->edit.file, err));
+    return edit_session_run(&a->edit, err);
+}
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    struct adding *a = arguments;
+    (void)operands;
+    network_edit_setup();
+    a->edit.names = json_object();
+    a->edit.operators = json_object();
+    a->lines = json_object();
+    a->prefixes = json_array();
+
+    const int rc = add(a, err);
+    json_decref(a->lines);
+    json_decref(a->prefixes);
+    free(a->items);
+    arena_done(&a->memory);
+    return edit_session_finish(&a->edit, rc);
+}
+
+const struct command command_add = {
+    COMMAND_OPTIONS(struct adding, options),
+    .description =
+        "`connect`, `node join`, `network found` and `enroll` each print a line with a key or a fingerprint. Give the "
+        "lines for the names in your arguments on standard input, and take each line from its own sender. Any other "
+        "line is an error. People whom the network knows need no line.\n\n" EDIT_SESSION_HELP "\n\n"
+        "The first change is proposed on the host that founded the network. Its arguments name the whole network, "
+        "including that host.",
+    .notes = USER_KEY_HELP,
+    .example = "enfilade add --workloads web-2 --for shop/\n"
+               "enfilade add --team pay/=ivan,judy --writers pay/=ci\n"
+               "enfilade add --replace bob=dave,n2=n5 --nodes n5=dave --signers n5",
+    .exit_codes = EDIT_SESSION_EXIT_CODES,
+    .locks_memory = true,
+    .run = run,
+};

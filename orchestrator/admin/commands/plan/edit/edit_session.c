@@ -1,0 +1,285 @@
+/* edit_session: chooses a change, shows it, checks it, and only then signs it. */
+#include "orchestrator/admin/commands/plan/edit/edit_session.h"
+#include "common/base/macros.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/change/change_impact.h"
+#include "orchestrator/admin/commands/plan/edit/proposal.h"
+#include "orchestrator/admin/commands/plan/plan.h"
+#include "orchestrator/admin/commands/plan/returning_node.h"
+#include "orchestrator/cli/diagnostics.h"
+#include <unistd.h>
+
+int edit_session_open(struct edit_session *e, struct err *err)
+{
+    struct change_session *s = &e->session;
+    s->is_compared = true;
+    TRY(change_signing_check_options(&e->signing, err));
+
+    int rc;
+    if (e->path != NULL && access(e->path, F_OK) == 0)
+        rc = change_session_open_file(s, e->path, false, err);
+    else
+        rc = change_session_open(s, false, err);
+    if (rc == ERR_TLS)
+        return err_wrap(err, rc,
+                        "if you are new, an administrator or the founder's host goes first, and you follow once the "
+                        "change is pending and needs your signature");
+    TRY(rc);
+
+    const struct shelf *live = s->loader.shelf;
+    if (shelf_last_status(live) == NULL || shelf_roster(live) == NULL || shelf_inventory(live) == NULL)
+        return err_set(err, ERR_DOCUMENTS, "a change needs the network's roster, inventory and status");
+    return 0;
+}
+
+/* ---- planning */
+
+/* A node's line covers the operator that the node has named. */
+static int check_operators(const struct edit_session *e, const struct document *roster, struct err *err)
+{
+    for (EACH_MEMBER(i, e->operators)) {
+        const struct roster_node *n = roster_find(roster, bytes_str(json_object_iter_key(i)));
+        const char *named = json_string_value(json_object_iter_value(i));
+        if (n != NULL && !str_equal(n->operator_, named))
+            return err_set(err, ERR_USAGE,
+                           "node %s has asked to join with the operator %s, not %s; correct --nodes, or have its host "
+                           "run `enfilade node reset` and join again",
+                           n->name, n->operator_, named);
+    }
+    return 0;
+}
+
+/* `proposal` may be NULL. *ret is NULL if there is nothing to change. The caller frees it also after a failure. */
+static int plan(struct edit_session *e, const struct change *proposal, struct change **ret, struct err *err)
+{
+    const struct loader *live = &e->session.loader;
+    const struct plan_options options = {.path = "the planned network",
+                                         .text = buf_view(&e->text),
+                                         .now_ms = proposal != NULL ? proposal->created_ms : 0,
+                                         .proposal = proposal,
+                                         .allows_removals = true,
+                                         .allows_outage = e->is_forced,
+                                         .not_applied = &e->not_applied,
+                                         .requests = &e->requests};
+    TRY(plan_make(live, &options, ret, err));
+    if (!buf_ok(&e->requests))
+        return err_nomem(err);
+    if (*ret == NULL)
+        return check_operators(e, shelf_roster(live->shelf), err);
+
+    if (e->is_only_checked)
+        return err_set(err, ERR_INTEGRITY,
+                       "nothing was signed. These arguments describe a whole network, but this one has had its first "
+                       "change, and differs from them; `enfilade plan --export` shows it. Do not use it unless you "
+                       "know who changed it. To extend it, add administrators and nodes in separate commands");
+    TRY(check_operators(e, change_find(*ret, (*ret)->phase_count, DOCUMENT_ROSTER, ""), err));
+    if (e->is_forced)
+        TRY(change_impact_list_closing(live, ret, err));
+    return 0;
+}
+
+/* ---- choosing */
+
+static int refuse(const struct edit_session *e, const struct change *proposal, const char *reason, struct err *err)
+{
+    if (e->path != NULL)
+        return err_set(err, ERR_INTEGRITY,
+                       "the change in %s was not signed, because %s. Compare your arguments and lines with its author",
+                       e->path, reason);
+    return err_set(err, ERR_INTEGRITY,
+                   "a pending change for these names was not signed, because %s. Compare your arguments and lines with "
+                   "its author. If yours are right, run `enfilade change cancel %s` and then this command again, or "
+                   "give --file",
+                   reason, proposal->id);
+}
+
+static int compare(struct edit_session *e, const struct change *proposal, struct err *err)
+{
+    const struct loader *live = &e->session.loader;
+    const char *reason = proposal_check_base(proposal, live->shelf, cli_now_s_ms());
+    if (reason != NULL)
+        return refuse(e, proposal, reason, err);
+
+    struct change *own = NULL;
+    const int rc = plan(e, proposal, &own, err);
+    if (rc == 0)
+        reason = own != NULL ? proposal_compare(proposal, own) : "your arguments and lines change nothing";
+    if (reason != NULL && own != NULL)
+        proposal_print_differences(proposal, own, live);
+    change_free(own);
+
+    if (reason != NULL)
+        return refuse(e, proposal, reason, err);
+    return rc;
+}
+
+static int check_not_begun(const struct pending_change *p, struct err *err)
+{
+    if (p->progress.state != CHANGE_APPLYING)
+        return 0;
+    return err_set(err, ERR_BUSY,
+                   "a change for these names has all its signatures, and is half applied; `enfilade change show %s` "
+                   "says what it waits for",
+                   p->change->id);
+}
+
+/* A differing proposal does not keep anybody from signing the right one. */
+static int choose_pending(struct edit_session *e, struct err *err)
+{
+    struct change_session *s = &e->session;
+    int rc = 0;
+    for (size_t i = 0; i < s->pending.count && s->chosen == NULL; i++) {
+        struct pending_change *p = &s->pending.at[i];
+        if (!change_pending_is_open(p) || !proposal_concerns(p->change, e->names))
+            continue;
+
+        TRY(check_not_begun(p, err));
+        rc = compare(e, p->change, err);
+        if (rc == 0)
+            s->chosen = p;
+    }
+    return rc;
+}
+
+static int choose_own(struct edit_session *e, struct err *err)
+{
+    struct change_session *s = &e->session;
+    TRY(plan(e, NULL, &s->own.change, err));
+    if (s->own.change == NULL)
+        return 0;
+
+    TRY(change_session_adopt(s, s->own.change, err));
+    TRY(returning_node_check(s->own.change, s->loader.remote, e->is_forced, err));
+    return change_session_check_new(s, err);
+}
+
+/* No change is chosen if there is nothing to do. */
+static int choose(struct edit_session *e, struct err *err)
+{
+    struct change_session *s = &e->session;
+    if (s->file != NULL) {
+        if (!change_pending_is_open(s->chosen))
+            return err_set(err, ERR_USAGE, "the change in %s is %s; give --file a new name", s->file,
+                           change_state_name(s->chosen->progress.state));
+        TRY(check_not_begun(s->chosen, err));
+        return compare(e, s->chosen->change, err);
+    }
+
+    if (e->path == NULL)
+        TRY(choose_pending(e, err));
+    if (s->chosen == NULL)
+        TRY(choose_own(e, err));
+    return 0;
+}
+
+/* ---- what only --force allows */
+
+static int check_harm(const struct edit_session *e, const uint8_t *key, struct err *err)
+{
+    const struct change_session *s = &e->session;
+    const struct change *c = s->chosen->change;
+    const struct role_keys *before = &c->base_root->root.role[ROLE_ROOT];
+    const struct role_keys *after = &c->phases[c->phase_count - 1].root->root.role[ROLE_ROOT];
+    if (after->count < before->count && after->count <= after->threshold)
+        return err_set(err, ERR_USAGE,
+                       "nothing was signed, because the root role would have no spare key. Name a successor with "
+                       "`enfilade add --replace OLD=NEW`. If the key is stolen, give --force");
+
+    /* The nodes show no secrets to a newcomer, and the administrators must sign too. */
+    const bool is_administrator = change_keys_include(before->keys, before->count, key);
+    if (s->words.is_unchecked && (is_administrator || s->chosen == &s->own))
+        return err_set(err, ERR_UNAVAILABLE,
+                       "nothing was signed, because the secrets could not be checked; try again, or give --force");
+    if (s->words.outage_count > 0 && !s->words.is_unchecked)
+        return err_set(err, ERR_USAGE,
+                       "nothing was signed, because secrets would close. Give a node a successor with `enfilade add "
+                       "--replace OLD=NEW`, or have the owners put the secrets on other nodes or under another policy, "
+                       "and withdraw the old versions. --force accepts the loss");
+    if (s->words.takes_names && e->needs_owners)
+        return err_set(err, ERR_USAGE,
+                       "nothing was signed, because secrets would lose their owner. First add another owner with "
+                       "`enfilade add --team`, or remove the secrets. --force accepts the loss");
+    if (s->words.keeps_other_versions && is_administrator)
+        return err_set(err, ERR_INTEGRITY,
+                       "nothing was signed, because the proposal does not keep exactly what the leaver had signed when "
+                       "it was made. Cancel it with `enfilade change cancel %s`, and run this command again. If the "
+                       "leaver keeps changing secrets, read the description, and give --force",
+                       c->id);
+    return 0;
+}
+
+/* ---- signing */
+
+static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
+{
+    struct change_session *s = &e->session;
+    if (e->path != NULL) {
+        TRY(change_session_write_file(s, e->path, err));
+        change_signing_say_missing(s);
+        change_session_say(s, "Wrote %s. Each further signer runs the same command with that file.", e->path);
+        change_signing_say_last_step(s, e->path);
+        return 0;
+    }
+
+    if (s->chosen == &s->own)
+        TRY(change_pending_post_requests(s->loader.remote, s->own.change, buf_view(&e->requests), err));
+    TRY(change_session_post(s, record, err));
+    if (s->chosen == &s->own)
+        change_session_say(s, "The change is proposed. The other signers run the same command.");
+    return change_signing_await(s, &e->signing, err);
+}
+
+static int print_unchanged(const struct change_session *s)
+{
+    struct diagnostics_output o;
+    diagnostics_output_begin(&o, s->json);
+    if (s->json) {
+        json_text(o.json, "id", NULL);
+        json_text(o.json, "state", "unchanged");
+        json_flag(o.json, "changed", false);
+    } else {
+        buf_str(&o.out, "There is nothing to sign, because the network is already as you have described it.\n");
+    }
+    return diagnostics_output_print(&o);
+}
+
+int edit_session_run(struct edit_session *e, struct err *err)
+{
+    struct change_session *s = &e->session;
+    buf_init(&e->requests, DIAGNOSTICS_OUTPUT_MAX);
+    buf_init(&e->not_applied, DIAGNOSTICS_OUTPUT_MAX);
+    TRY(network_edit_write(e->file, &e->text, err));
+    TRY(choose(e, err));
+    if (s->chosen == NULL)
+        return print_unchanged(s);
+
+    const struct ed25519_signer *key = NULL;
+    TRY(change_session_key(s, &key, err));
+    TRY(change_session_show(s, err));
+    if (s->words.edits_unaccepted_policy)
+        return err_set(err, ERR_INTEGRITY,
+                       "nothing was signed, because this would also accept a version of the policy that is not in "
+                       "force or lacks an owner's signature. Review it with `enfilade plan --export FILE`");
+    if (!e->is_forced)
+        TRY(check_harm(e, key->public, err));
+    if (e->is_dry_run)
+        return 0;
+
+    struct bytes record = BYTES_NONE;
+    if (change_signatures_find(&s->chosen->signatures, key->public) != NULL)
+        TRY(change_signing_sign(s, &e->signing, true, &record, err));
+    else
+        change_session_say(s, "The change does not need your signature.");
+    return pass_on(e, record, err);
+}
+
+int edit_session_finish(struct edit_session *e, int rc)
+{
+    json_decref(e->file);
+    json_decref(e->names);
+    json_decref(e->operators);
+    buf_done(&e->text);
+    buf_done(&e->requests);
+    buf_done(&e->not_applied);
+    return change_session_finish(&e->session, rc);
+}

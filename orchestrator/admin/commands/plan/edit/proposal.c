@@ -1,0 +1,138 @@
+/* proposal: compares bytes, so that a field which a later release adds is compared too. Words only explain the result.
+ */
+#include "orchestrator/admin/commands/plan/edit/proposal.h"
+#include "common/base/cleanup.h"
+#include "common/base/clock.h"
+#include "common/base/macros.h"
+#include "common/base/mutant.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/change/change_names.h"
+#include "orchestrator/admin/change/describe.h"
+#include <stdio.h>
+#include <string.h>
+
+#define AGE_MAX_MS (30 * DAY_MS)
+#define DIFFERENCES_SHOWN 12u
+
+/* ---- is it for these names? */
+
+struct search {
+    const json_t *names;
+    bool is_found;
+};
+
+static void search_name(void *search, const char *group, const char *verb, const char *name)
+{
+    struct search *s = search;
+    (void)group;
+    (void)verb;
+    s->is_found |= json_object_get(s->names, name) != NULL;
+}
+
+static bool is_policy_for(const struct change_document *d, const char *workload)
+{
+    if (d->next->type != DOCUMENT_POLICY || (d->before != NULL && policy_draft_is_same(d->before, d->next)))
+        return false;
+    return memmem(d->next->text.p, d->next->text.len, workload, strlen(workload)) != NULL;
+}
+
+bool proposal_concerns(const struct change *proposal, json_t *names)
+{
+    struct search s = {names, false};
+    (void)!change_names_each(proposal, search_name, &s, &(struct err){0});
+    for (EACH_MEMBER(i, names))
+        for (size_t k = 0; json_is_true(json_object_iter_value(i)) && k < proposal->document_count; k++)
+            s.is_found = s.is_found || is_policy_for(&proposal->documents[k], json_object_iter_key(i));
+    return s.is_found;
+}
+
+/* ---- does it have the same effect? */
+
+/* The status may have been renewed since. Its level decides which versions may close, and its version whether the
+ * change can be applied again after a lift. */
+const char *proposal_check_base(const struct change *proposal, const struct shelf *live, uint64_t now_ms)
+{
+    const struct document *theirs = proposal->base_status, *ours = shelf_last_status(live);
+    if (proposal->created_ms > now_ms + CLOCK_SKEW_MS || proposal->created_ms + AGE_MAX_MS < now_ms)
+        return "it is dated in the future or more than 30 days ago";
+    if (proposal->restore_since_ms != 0)
+        return "it restores the network from backups";
+
+    const bool is_earlier = theirs == shelf_status(proposal->base) && theirs->version < ours->version;
+    if (hash_equal(theirs->hash, ours->hash) || (is_earlier && theirs->status.level == ours->status.level))
+        return NULL;
+    return "it starts from a status that the network does not have";
+}
+
+/* Both lists are sorted. */
+static bool closes_no_more(const struct change *proposal, const struct change *own)
+{
+    if (change_guard_allows_earlier(own))
+        return true;
+
+    struct cursor theirs = {proposal->may_close}, ours = {own->may_close};
+    struct bytes wanted, line;
+    while (cursor_line(&theirs, &wanted) == 0)
+        do {
+            if (cursor_line(&ours, &line) != 0)
+                return false;
+        } while (!bytes_equal(line, wanted));
+    return theirs.left.len == 0;
+}
+
+const char *proposal_compare(const struct change *proposal, const struct change *own)
+{
+    if (mutant("SAME_EFFECT"))
+        return NULL;
+    if (proposal->phase_count != own->phase_count)
+        return "it has another number of steps, which can also happen if a node has stopped or started since";
+    if (!bytes_equal(proposal->steps, own->steps))
+        return "its documents or revocations differ from those that your arguments and lines give";
+    if (!closes_no_more(proposal, own))
+        return "it allows more secrets to close than your arguments do";
+
+    /* The owners' signatures on a policy in the base decide who must sign it, and are published again. */
+    for (size_t i = 0; i < own->document_count; i++) {
+        const struct document *theirs = proposal->documents[i].before, *ours = own->documents[i].before;
+        if (ours != NULL && ours->type == DOCUMENT_POLICY && (theirs == NULL || !bytes_equal(theirs->note, ours->note)))
+            return "it starts from a policy with other signatures";
+    }
+    return NULL;
+}
+
+/* ---- how does it differ? */
+
+static void print_unmatched(const char *heading, const struct change_words *words, const struct change_words *others)
+{
+    size_t count = 0;
+    for (size_t i = WORDS_CHANGES; i <= WORDS_WEAKER; i++) {
+        const struct bytes other = buf_view(&others->lines[i]);
+        struct bytes line;
+        for (struct cursor c = {buf_view(&words->lines[i])}; cursor_line(&c, &line) == 0;) {
+            if (count == DIFFERENCES_SHOWN ||
+                (other.len > 0 && memmem(other.p, other.len, line.p, line.len + 1) != NULL))
+                continue;
+            (void)fprintf(stderr, "%s  %.*s\n", count == 0 ? heading : "", PRINTF_BYTES(line));
+            count++;
+        }
+    }
+}
+
+static void describe(const struct change *c, const struct loader *live, struct change_words *ret)
+{
+    change_words_init(ret);
+    ret->is_brief = true;
+    (void)!describe_change(c, live->shelf, live->remote, ret, &(struct err){0});
+}
+
+void proposal_print_differences(const struct change *proposal, const struct change *own, const struct loader *live)
+{
+    CLEANUP(change_words_done) struct change_words theirs;
+    CLEANUP(change_words_done) struct change_words ours;
+    describe(proposal, live, &theirs);
+    describe(own, live, &ours);
+    print_unmatched("Only in the proposed change:\n", &theirs, &ours);
+    print_unmatched("Only in what you have asked for:\n", &ours, &theirs);
+}
