@@ -152,7 +152,7 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
         return err_set(err, rc,
                        "%.490s. Revoked nodes still vote on changes, such as `enfilade plan --lift-revocation`",
                        why.text);
-    if (confirming > 0)
+    if (confirming > 0 || rc == ERR_REFUSED)
         return rc;
 
     /* Nothing on this machine can tell it of other nodes, so waiting may not help. */

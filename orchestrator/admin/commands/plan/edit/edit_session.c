@@ -20,7 +20,7 @@ int edit_session_open(struct edit_session *e, struct err *err)
         rc = change_session_open_file(s, e->path, false, err);
     else
         rc = change_session_open(s, false, err);
-    if (rc == ERR_TLS)
+    if (rc == ERR_REFUSED)
         return err_wrap(err, rc,
                         "if you are new, an administrator or the founder's host goes first, and you follow once the "
                         "change is pending and needs your signature");
