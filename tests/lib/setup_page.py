@@ -77,7 +77,8 @@ class Network(machines.Site):
         return result
 
     def enroll(self, machine, line):
-        job = machine.start(line.replace("device:/dev/tpmrm0", self.tctis.pop(machine.name, None) or machine.start_tpm()))
+        tcti = self.tctis.pop(machine.name, None) or machine.start_tpm()
+        job = machine.start(f"export ENFILADE_TCTI={tcti}; " + line.replace("device:/dev/tpmrm0", tcti))
         until(lambda: re.search(ROW, job.output()) or job.has_ended(), 10, f"{machine.name} prints its line")
         assert not job.has_ended(), job.output()
         self.notice(machines.Result(0, job.output(), "", 0))

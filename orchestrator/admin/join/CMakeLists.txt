@@ -6,6 +6,7 @@ target_sources(enf_admin PRIVATE
   enroll_file.c
   fork_guard.c
   join_ca.c
+  join_defaults.c
   join_device.c
   join_fetch.c
   join_items.c

@@ -129,7 +129,7 @@ class Enroll(unittest.TestCase):
 
     def step_7_mistakes_are_refused(self):
         w = self.w
-        for host, words, message in [("new", (), "needs an INVITATION"), ("new", (w.invitation,), "--name"),
+        for host, words, message in [("new", (), "needs an INVITATION"),
                                      ("new", (w.invitation, "--name", "Web 1"), "--name"),
                                      ("new", (w.invitation, "--name", "x", "--pcrs", "4"), "require --tcti"),
                                      ("new", (w.invitation, "--name", "x", "--tcti", w.tcti("web-1"), "--pcrs", "4,24"), "--pcrs"),

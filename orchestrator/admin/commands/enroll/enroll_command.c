@@ -152,8 +152,11 @@ static int print_request(const struct enrolment *e, struct bytes body, struct er
     hex_encode(BYTES_OF(e->me.row.key_hash), key); /* holders compare it with `enfilade change show` */
     join_request_fingerprint(body, fingerprint);
 
-    const char *next = e->wait_ms > 0 ? "have it added to the network file; this command waits for that change"
-                                      : "have it added to the network file, and run this command without --wait 0";
+    const char *next =
+        e->wait_ms > 0
+            ? "send the line below to those who sign, who give it to `enfilade add`; this command waits for that change"
+            : "send the line below to those who sign, who give it to `enfilade add`, and run this command without "
+              "--wait 0";
     if (e->needs_new_certificate)
         next = "have the holder of a device CA run `enfilade device certify`; this command waits for that";
     const char *const rows[][2] = {
@@ -531,10 +534,12 @@ static int run(void *arguments, struct operands operands, struct err *err)
 }
 
 static const struct command_option options[] = {
-    OPTION_TEXT(struct enrolment, options.name, "name", "NAME", "The workload's name in the inventory."),
+    OPTION_TEXT(struct enrolment, options.name, "name", "NAME",
+                "The workload's name. The default is the host name up to its first dot."),
     OPTION_TEXT(struct enrolment, options.tpm.tcti, "tcti", "TCTI",
                 "Its TPM, such as device:/dev/tpmrm0. The default is the `tpm2` attester of an existing client.yaml. "
-                "Without a TPM, only the workload's key is enrolled."),
+                "A new workload uses $ENFILADE_TCTI or the kernel's TPM. If it has none, or you give --name without "
+                "any TPM option, only its key is enrolled."),
     OPTION_TEXT(struct enrolment, options.pcrs, "pcrs", "LIST",
                 "The PCRs for the first policy. With Secure Boot on, the default is 7. Otherwise it is 4 and 7, those "
                 "of 8, 9 and 11 to 13 that hold a measurement, and always 12 and 13 together with 11. If the firmware "
@@ -569,19 +574,19 @@ const struct command command_enroll = {
     .operands_max = 1,
     COMMAND_OPTIONS(struct enrolment, options),
     .description =
-        "The command posts the machine's keys and boot measurements, and prints a line for the network file. It then "
+        "The command posts the machine's keys and boot measurements, and prints a line for `enfilade add`. It then "
         "waits, answers the challenge to its TPM, and writes client.yaml and a certificate. That is self-signed unless "
         "a signer has a device CA. If you interrupt it, "
         "run it again with the same options. While the nodes are busy, it tries for ten minutes to post its request, "
         "and polls less often, down to once in two minutes.\n"
         "\n"
-        "The first run needs the INVITATION that `enfilade invite` prints, and --name. On an enrolled machine the "
+        "The first run needs the INVITATION that `enfilade invite` prints. On an enrolled machine the "
         "command updates the root, the owners and the servers in client.yaml, and needs no arguments. It names each "
         "owner that changes, and on a terminal it asks before it replaces one. If client.yaml "
         "has `host`, it belongs to an image and stays as it is. With an INVITATION, the machine also forgets the "
         "documents of a restored copy of the network.",
     .notes = "With --json, the request and the result are one line each.",
-    .example = "sudo enfilade enroll \"$INVITATION\" --name web1 --tcti device:/dev/tpmrm0",
+    .example = "sudo enfilade enroll \"$INVITATION\"",
     .exit_codes = "0 done, 1 internal, 2 usage or configuration, 3 the workload is revoked or its TPM is refused, 4 "
                   "unavailable or --wait has run out, 5 integrity.",
     .locks_memory = true,

@@ -3,12 +3,10 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
-#include "common/base/mutant.h"
-#include "common/evidence/boot_pcrs.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
-#include "orchestrator/admin/base/boot_log.h"
 #include "orchestrator/admin/join/enroll.h"
+#include "orchestrator/admin/join/join_defaults.h"
 #include "orchestrator/attest/settings.h"
 #include "orchestrator/attest/tpm.h"
 #include <errno.h>
@@ -19,9 +17,6 @@
 
 #define INSTALLED "/etc/enfilade"
 #define PCR(index) (UINT32_C(1) << (index))
-#define BOOT_PCRS (PCR(4) | PCR(7))             /* the boot loader, and Secure Boot's state */
-#define KERNEL_PCRS (PCR(8) | PCR(9) | PCR(11)) /* GRUB measures into the first two, and systemd-stub into the last */
-#define ADDITION_PCRS (PCR(12) | PCR(13))       /* what systemd-stub adds to the command line and the initramfs */
 
 /* ---- files */
 
@@ -53,6 +48,13 @@ static int read_config(struct enrollee *e, struct err *err)
     return 0;
 }
 
+static int check_tcti(const char *tcti, struct err *err)
+{
+    if (tcti != NULL && tcti[strcspn(tcti, "\"\\\n")] != '\0')
+        return err_set(err, ERR_USAGE, "--tcti must not contain quotes, backslashes or line breaks");
+    return 0;
+}
+
 int enrollee_open(struct enrollee_options *o, struct enrollee *ret, struct err *err)
 {
     const char *directory = o->dir != NULL ? o->dir : INSTALLED;
@@ -61,8 +63,7 @@ int enrollee_open(struct enrollee_options *o, struct enrollee *ret, struct err *
 
     if (o->dir == NULL && getuid() != 0)
         return err_set(err, ERR_USAGE, "run this as root, or name a directory with --dir");
-    if (o->tpm.tcti != NULL && o->tpm.tcti[strcspn(o->tpm.tcti, "\"\\\n")] != '\0')
-        return err_set(err, ERR_USAGE, "--tcti must not contain quotes, backslashes or line breaks");
+    TRY(check_tcti(o->tpm.tcti, err));
 
     const bool is_private = o->dir != NULL && o->for_image == NULL && !o->is_guest;
     TRY(file_make_folder(directory, is_private ? 0700 : 0755, err));
@@ -102,7 +103,7 @@ static int choose_name(struct enrollee *e, struct err *err)
     buf_done(&der);
 
     if (given == NULL && certified[0] == '\0')
-        return err_set(err, ERR_USAGE, "give this workload a name with --name");
+        return join_defaults_name("--name", e->workload.keys.id, err);
     if (given != NULL && certified[0] != '\0' && !str_equal(given, certified))
         return err_set(err, ERR_USAGE,
                        "this machine already has a certificate for another name. To enrol it again as %s, remove %s "
@@ -130,80 +131,29 @@ static int parse_pcrs(const char *text, uint32_t *ret_mask, struct err *err)
     return err_set(err, ERR_USAGE, "--pcrs: list numbers below %u, such as 4,7,11,12,13", JOIN_WORKLOAD_PCR_COUNT);
 }
 
-static struct path in_sysfs(const char *name)
+/* `required` is 0 for the default. */
+static int copy_pcrs(struct tpm *tpm, uint32_t required, struct buf *out, struct err *err)
 {
-    const char *sysfs = getenv("ENFILADE_SYSFS");
-    return path_in(sysfs != NULL ? sysfs : "/sys", name);
-}
-
-/* The variable has four bytes of attributes before its value. */
-static bool has_secure_boot(void)
-{
-    const struct path path = in_sysfs("firmware/efi/efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c");
-
-    struct buf value;
-    const bool is_on = file_read(path.text, 5, &value, &(struct err){0}) == 0 && value.len == 5 && value.p[4] == 1;
-    buf_done(&value);
-    return is_on;
-}
-
-static bool has_log_with_program_in_pcr2(void)
-{
-    CLEANUP(boot_log_close) struct boot_log b = {0};
-    const struct path path = in_sysfs("kernel/security/tpm0/binary_bios_measurements");
-    return boot_log_open(&b, path.text, HASH_LEN, false, &(struct err){0}) == 0 && event_log_boot_pcr(&b.log) == 2;
-}
-
-/* Under Secure Boot, PCR 7 alone survives kernel updates. If the firmware has not measured it, it proves nothing. */
-static uint32_t default_pcrs(const struct bytes *values)
-{
-    if (has_secure_boot() && !bytes_is_zero(values[7]) && !boot_pcrs_is_constant(values[7]))
-        return PCR(7);
-
-    uint32_t chosen = BOOT_PCRS;
-    for (unsigned i = 0; i < JOIN_WORKLOAD_PCR_COUNT; i++)
-        if (!bytes_is_zero(values[i]))
-            chosen |= PCR(i) & (KERNEL_PCRS | ADDITION_PCRS);
-    if ((chosen & PCR(11)) != 0) /* a unified kernel image, for which zeros mean that nothing was added */
-        chosen |= ADDITION_PCRS;
-    return chosen;
-}
-
-/* `chosen` is 0 for the default. */
-static int copy_pcrs(const struct tpm_quote *q, uint32_t chosen, struct buf *out, struct err *err)
-{
-    struct bytes values[JOIN_WORKLOAD_PCR_COUNT] = {0};
-    struct cursor c = {buf_view(&q->pcrs)};
-    for (unsigned i = 0; i < JOIN_WORKLOAD_PCR_COUNT; i++)
-        if ((q->registers.bank[0] & PCR(i)) != 0 && cursor_take(&c, HASH_LEN, &values[i]) != 0)
-            return err_set(err, ERR_EVIDENCE, "the TPM returned too few PCRs");
-
-    if (chosen == 0)
-        chosen = default_pcrs(values);
-    if ((chosen & PCR(4)) != 0 && (boot_pcrs_is_constant(values[4]) || has_log_with_program_in_pcr2())) {
+    struct join_pcrs pcrs;
+    TRY(join_defaults_pcrs(tpm, required, &pcrs, err));
+    if (pcrs.has_added_pcr2)
         (void)fputs("enfilade: PCR 4 does not hold the boot program, so the request lists PCR 2 too\n", stderr);
-        chosen |= mutant("BOOT_REGISTER") ? 0 : PCR(2);
-    }
 
     for (unsigned i = 0; i < JOIN_WORKLOAD_PCR_COUNT; i++)
-        if ((chosen & q->registers.bank[0] & PCR(i)) != 0) {
+        if ((pcrs.chosen & PCR(i)) != 0) {
             buf_u8(out, (uint8_t)i);
-            buf_put(out, values[i]);
+            buf_put(out, BYTES_OF(pcrs.values[i]));
         }
     return 0;
 }
 
 static int read_pcrs(struct enrollee *e, struct err *err)
 {
-    static const uint8_t bind[64] = {0};
     const struct enrollee_options *o = e->options;
     struct tpm *tpm = NULL;
-    struct tpm_quote quote = {0};
     uint32_t required = 0;
     if (o->pcrs != NULL)
         TRY(parse_pcrs(o->pcrs, &required, err));
-    const struct registers wanted = {
-        .bank = {PCR(2) | (required != 0 ? required : BOOT_PCRS | KERNEL_PCRS | ADDITION_PCRS)}};
 
     TRY(tpm_open(o->tpm.tcti, o->tpm.ak, &tpm, err));
     int rc = tpm_check_banks(tpm, err);
@@ -213,10 +163,7 @@ static int read_pcrs(struct enrollee *e, struct err *err)
         rc = 0;
     }
     if (rc == 0)
-        rc = tpm_quote(tpm, bind, wanted, &quote, err);
-    if (rc == 0)
-        rc = copy_pcrs(&quote, required, &e->workload.pcrs, err);
-    tpm_quote_done(&quote);
+        rc = copy_pcrs(tpm, required, &e->workload.pcrs, err);
     tpm_close(tpm);
     return rc;
 }
@@ -238,13 +185,35 @@ static void use_configured_tpm(struct enrollee *e)
     }
 }
 
+static bool has_tpm_options(const struct enrollee_options *o)
+{
+    const struct tpm_proof_options *tpm = &o->tpm;
+    return tpm->ak != NULL || tpm->ek != NULL || tpm->ek_cert != NULL || tpm->software || o->pcrs != NULL;
+}
+
+/* Scripts give --name alone to enrol only a key, and do not stay to answer a challenge. */
+static int find_tpm(struct enrollee_options *o, struct err *err)
+{
+    const char *found = join_defaults_tcti();
+    if (o->name == NULL || has_tpm_options(o))
+        o->tpm.tcti = found;
+    else if (found != NULL)
+        (void)fprintf(stderr,
+                      "enfilade: warning: with --name alone, only a key is enrolled. To enrol this machine's TPM too, "
+                      "add --tcti %s\n",
+                      found);
+
+    if (o->name == NULL && found == NULL)
+        (void)fputs("enfilade: warning: no TPM was found, so only a key can be enrolled\n", stderr);
+    return check_tcti(o->tpm.tcti, err);
+}
+
 static int read_tpm(struct enrollee *e, struct err *err)
 {
     const struct tpm_proof_options *o = &e->options->tpm;
-    bool has_tpm_options = o->ak != NULL || o->ek != NULL || o->ek_cert != NULL || o->software;
-    if (has_tpm_options || e->options->pcrs != NULL)
+    if (has_tpm_options(e->options))
         use_configured_tpm(e);
-    if (o->tcti == NULL && (has_tpm_options || e->options->pcrs != NULL))
+    if (o->tcti == NULL && has_tpm_options(e->options))
         return err_set(err, ERR_USAGE, "the TPM options require --tcti");
     if (o->tcti == NULL)
         return 0;
@@ -256,6 +225,8 @@ int enrollee_read_keys(struct enrollee *e, struct err *err)
 {
     void *key = NULL;
     TRY(choose_name(e, err));
+    if (e->config == NULL && e->options->tpm.tcti == NULL)
+        TRY(find_tpm(e->options, err));
     TRY(read_tpm(e, err));
 
     TRY(enroll_load_or_make_key(e->key.text, &key, err));

@@ -17,8 +17,7 @@ static int certify(struct remote *r, const char *config, const char *name, const
     TRY(remote_sync(r, err));
     int rc = devices_by_id(shelf_inventory(r->shelf), bytes_str(name), &proof.device, err);
     if (rc == ERR_NOT_FOUND)
-        return err_set(err, rc, "the inventory has no workload %s: add it to the network file, and plan that change",
-                       name);
+        return err_set(err, rc, "the inventory has no workload %s: add it with `enfilade add --workloads`", name);
     TRY(rc);
 
     for (size_t i = 0; i < r->status_count; i++)

@@ -14,7 +14,7 @@ int entry_hand_out(struct host *h, struct node_command_result result, const char
     result.state = "pending";
     if (host_network_is_used(h) && o->out == NULL) {
         TRY(host_network_post_entry(h, err));
-        return host_network_print_lines(h, result, "have this fingerprint put into the network file", err);
+        return host_network_print_lines(h, result, HOST_NETWORK_SEND_LINES, err);
     }
 
     (void)snprintf(usual, sizeof(usual), "%s.entry", h->name);

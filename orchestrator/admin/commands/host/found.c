@@ -9,6 +9,7 @@
 #include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/join/join_defaults.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "proto/level.h"
 #include <errno.h>
@@ -182,9 +183,8 @@ static int start_and_invite(struct host *h, struct err *err)
     return host_network_print_lines(
         h, result,
         "give the invitation to four nodes with different operators, three administrators "
-        "(`enfilade connect INVITATION`), the owners and the workloads. Collect the lines that they "
-        "print, and these, in network.yaml (`enfilade plan --export` prints a start), name the three under "
-        "`administrators`, and run `enfilade plan network.yaml --sign` here",
+        "(`enfilade connect INVITATION`), the owners and the workloads. Everybody sends the lines that their command "
+        "prints, as you do those below, to those who sign. They give them to `enfilade add`, which you run here first",
         err);
 }
 
@@ -192,8 +192,8 @@ static int found_run(struct host *h, struct err *err)
 {
     const struct node_command *o = h->command;
     struct founding f = {.host = h, .now_ms = cli_now_s_ms(), .tag_profile = DEFAULT_TAG_PROFILE};
-    if (o->name == NULL || o->address == NULL || o->region == NULL || o->operator_ == NULL)
-        return err_set(err, ERR_USAGE, "network found needs --name, --address, --region and --operator");
+    if (o->address == NULL || o->region == NULL || o->operator_ == NULL)
+        return err_set(err, ERR_USAGE, "network found needs --address, --region and --operator");
     TRY(cli_value(text_name(o->word, "the network's name", err), err));
     TRY(cli_value(text_name(o->name, "--name", err), err));
     TRY(host_config_check_here(h, err));
@@ -212,11 +212,18 @@ static int found_run(struct host *h, struct err *err)
 
 static int run(void *arguments, struct operands operands, struct err *err)
 {
-    return host_command_run(arguments, operands.at[0], HOST_CREATE, found_run, err);
+    static name_text host_name;
+    struct node_command *o = arguments;
+    if (o->name == NULL) {
+        TRY(join_defaults_name("--name", host_name, err));
+        o->name = host_name;
+    }
+    return host_command_run(o, operands.at[0], HOST_CREATE, found_run, err);
 }
 
 static const struct command_option options[] = {
-    OPTION_TEXT(struct node_command, name, "name", "NAME", "The name of this server."),
+    OPTION_TEXT(struct node_command, name, "name", "NAME",
+                "The name of this server. The default is the host name up to its first dot."),
     HOST_ADDRESS_ROWS,
     HOST_LABEL_ROWS,
     OPTION_TEXT(struct node_command, tag_profile, "tag-profile", "N",
@@ -232,7 +239,7 @@ const struct command command_network_found = {
     .description =
         "The command signs the first documents with a temporary founding key, starts the server and the signer, and "
         "prints the invitation for nodes, key holders and workloads. The first change passes the roles to their "
-        "holders, and the founding key is then deleted. It needs --name, --address, --region and --operator.",
-    .example = "enfilade network found acme --name c1 --address 10.0.0.10:7600 --region east --operator alice",
+        "holders, and the founding key is then deleted. It needs --address, --region and --operator.",
+    .example = "enfilade network found acme --address 10.0.0.10 --region east --operator alice",
     .run = run,
 };

@@ -8,6 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#define DEFAULT_PORT ":7600"
+#define ADDRESS_MAX 320
+
 static void hash_files(const struct host *h, uint8_t ret[HASH_LEN])
 {
     const char *etc = h->etc.text;
@@ -46,6 +49,19 @@ static bool is_installed(const char *program)
     return false;
 }
 
+/* An IPv6 address needs its brackets, because its last group could be meant as a port. */
+static const char *with_port(const char *address, const char *port, char text[ADDRESS_MAX])
+{
+    if (address == NULL)
+        return NULL;
+
+    const char *colon = strrchr(address, ':');
+    if (colon != NULL && strchr(colon, ']') == NULL)
+        return address;
+    (void)snprintf(text, ADDRESS_MAX, "%.300s%s", address, port);
+    return text;
+}
+
 int host_command_run(struct node_command *o, const char *word, enum host_access access,
                      int (*on_host)(struct host *h, struct err *err), struct err *err)
 {
@@ -62,6 +78,10 @@ int host_command_run(struct node_command *o, const char *word, enum host_access 
         TRY(cli_span(o->wait, "wait", &o->wait_ms, err));
     o->word = word;
     o->waits_for_lock = access == HOST_WAIT;
+
+    static char address[ADDRESS_MAX], listen[ADDRESS_MAX];
+    o->address = with_port(o->address, DEFAULT_PORT, address);
+    o->listen = with_port(o->listen, o->address != NULL ? strrchr(o->address, ':') : DEFAULT_PORT, listen);
 
     struct host h;
     int rc = host_open(o, access == HOST_CREATE, &h, err);

@@ -24,7 +24,8 @@
 #define HOST_OUT_ROW                                                                                                   \
     OPTION_TEXT(struct node_command, out, "out", "FILE", "Where to write the entry. The default is NAME.entry.")
 #define HOST_ADDRESS_ROWS                                                                                              \
-    OPTION_TEXT(struct node_command, address, "address", "ADDRESS", "The HOST:PORT at which others reach the node."),  \
+    OPTION_TEXT(struct node_command, address, "address", "ADDRESS",                                                    \
+                "The HOST or HOST:PORT at which others reach the node. The default port is 7600."),                    \
         OPTION_TEXT(struct node_command, listen, "listen", "ADDRESS",                                                  \
                     "A numeric address to listen on. It is needed if --address is a host name or behind NAT.")
 #define HOST_GOSSIP_ROW                                                                                                \

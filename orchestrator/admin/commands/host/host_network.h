@@ -6,6 +6,8 @@
 
 #include "orchestrator/admin/host/host.h"
 
+#define HOST_NETWORK_SEND_LINES "send the lines below to those who sign, who give them to `enfilade add`"
+
 /* Is the host connected, and does the command have no --documents? */
 bool host_network_is_used(const struct host *h);
 
@@ -26,7 +28,7 @@ bool host_network_poll(struct host *h);
  * node's next entry while the node is stopped. */
 MUST_CHECK int host_network_check_majority_without(const struct host *h, struct err *err);
 MUST_CHECK int host_network_post_entry(struct host *h, struct err *err);
-/* Prints the result with h->me's fingerprint, the status key if there is one, and the lines for the network file. */
+/* Prints the result with h->me's fingerprint, the status key if there is one, and the lines for `enfilade add`. */
 MUST_CHECK int host_network_print_lines(const struct host *h, struct node_command_result result, const char *next,
                                         struct err *err);
 

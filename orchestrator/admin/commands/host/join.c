@@ -7,6 +7,7 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_tokens.h"
+#include "orchestrator/admin/join/join_defaults.h"
 
 static int check_options(const struct node_command *o, struct err *err)
 {
@@ -145,8 +146,13 @@ static int join_run(struct host *h, struct err *err)
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct node_command *o = arguments;
-    o->invitation = operands.at[1];
-    return host_command_run(o, operands.at[0], HOST_CREATE, join_run, err);
+    const bool has_name = operands.count == 2 || (operands.count == 1 && strchr(operands.at[0], ':') == NULL);
+    o->invitation = operands.at[has_name ? 1 : 0];
+
+    name_text host_name;
+    if (!has_name)
+        TRY(join_defaults_name("a NAME as the first argument", host_name, err));
+    return host_command_run(o, has_name ? operands.at[0] : host_name, HOST_CREATE, join_run, err);
 }
 
 static const struct command_option options[] = {
@@ -170,17 +176,17 @@ static const struct command_option options[] = {
 };
 
 const struct command command_node_join = {
-    .operands = "NAME [INVITATION]",
-    .operands_min = 1,
+    .operands = "[NAME] [INVITATION]",
     .operands_max = 2,
     HOST_COMMAND(options),
     .description =
         "The command generates the node's keys, its configuration and its entry for the roster. It needs --address, "
-        "--region and --operator. It uses an existing tokend.yaml. Without one, the keys are stored in SoftHSM.\n\n"
-        "With an INVITATION, the command posts the entry and prints a line for the network file. The node starts when "
+        "--region and --operator. It uses an existing tokend.yaml. Without one, the keys are stored in SoftHSM. "
+        "The default NAME is the host name up to its first dot.\n\n"
+        "With an INVITATION, the command posts the entry and prints a line for `enfilade add`. The node starts when "
         "that change is in force. A service waits for this; with --dir or --wait, the command itself waits. With "
         "--wait 0 it never does.\n\n"
         "Without one, give --root-hash and --documents, and pass the entry file to `enfilade node admit`.",
-    .example = "enfilade node join n1 \"$invitation\" --address 10.0.0.11:7600 --region east --operator alice",
+    .example = "enfilade node join \"$invitation\" --address 10.0.0.11 --region east --operator alice",
     .run = run,
 };

@@ -95,8 +95,7 @@ static int start(struct host *h, struct err *err)
     const bool serves = await_catching_up(h);
     result.state = serves ? "serving" : "catching-up";
     if (h->command->status_key && !was_pending)
-        return host_network_print_lines(h, result,
-                                        "give its key the status role in the network file, and plan that change", err);
+        return host_network_print_lines(h, result, HOST_NETWORK_SEND_LINES " with --signers", err);
     return node_command_finish(
         h->command, result, err, "%ssee `enfilade network status --config %s/operator.yaml`",
         serves ? "" : "it continues by itself, and needs a majority of the nodes to be running; ", etc);
@@ -164,9 +163,9 @@ static int start_or_post_entry(struct host *h, struct err *err)
         if (!waits_here)
             TRY(host_units_start_waiting(h, err));
         TRY(host_network_print_lines(h, result,
-                                     waits_here
-                                         ? "have it added to the network file; this command waits for that change"
-                                         : "have it added to the network file; it starts when that change is in force",
+                                     waits_here ? HOST_NETWORK_SEND_LINES "; this command waits for that change"
+                                                : HOST_NETWORK_SEND_LINES
+                                         "; the node starts when that change is in force",
                                      err));
         if (waits_here)
             TRY(wait_for(h, false, err));

@@ -330,8 +330,8 @@ static int report(const struct connecting *c)
     (void)fprintf(stderr, "enfilade: connected to %s; your configuration is %s\n", c->invitation.network, c->config);
     (void)fputs((c->rights & LOGIN_READ) != 0
                     ? "enfilade: the network already knows your key:\n"
-                    : "enfilade: your key has no role yet. Send this to whoever edits network.yaml, and who then adds "
-                      "your name to `administrators` or `owners`, unless the key is to publish issuer keys:\n",
+                    : "enfilade: your key has no role yet. Send this to those who sign, who give it to "
+                      "`enfilade add`. A key that is to publish issuer keys goes into a policy instead:\n",
                 stderr);
 
     buf_printf(&out, "holders:\n  - {name: %s, key: %.*s}\n", c->name, PRINTF_BYTES(c->vkey));
@@ -382,8 +382,8 @@ static const struct command_option options[] = {
 };
 
 static const char description[] =
-    "The command prints a line with your public key. Your key gets a role when that line is in network.yaml and the "
-    "change has been signed. Anybody who has a role can print an invitation with `enfilade invite`.\n"
+    "The command prints a line with your public key. Your key gets a role when those who sign have given that "
+    "line to `enfilade add`. Anybody who has a role can print an invitation with `enfilade invite`.\n"
     "\n"
     "Running the command again is safe. It keeps your key and any lines that you added to the configuration.";
 
