@@ -25,6 +25,10 @@ GROUPS = {
         Row("Access.test_removed_key_loses_its_rights", "REQUEST_RIGHTS", '["SaltsGet", "ViewGet"]', "'ViewGet': 'View'"),
         Row("Defaults.test_only_an_enrolled_key", "LISTED_KEY", "self.ask_for_policy(", "'Documents' != 'tls'"),
         Row("Defaults.test_the_status_key_alone", "RESET_NEEDS_ROOT", "line.publish(", r"\['ok'\] != \['threshold'\]")]),
+    "add": ("attacks/attack_add.py", [
+        Row("Founder.test_a_former_node", "FOUNDING_DOCUMENTS", "self.assert_refused(", EXIT_0),
+        Row("Founder.test_a_node_and_a_key", "WHOLE_NETWORK", "self.assert_refused(", EXIT_0),
+        Row("Proposer.step_1", "SAME_EFFECT", "FIRST, EVERYBODY, code=5", EXIT_0)]),
     "admit": ("integration/changes/admit_test.py", [
         Row("Admit.step_1"),
         Row("Admit.step_5", "TUPLE", 'self.admit("db-1", code=3)', EXIT_0),

@@ -1,4 +1,5 @@
 /* join_fuzz: a request that is accepted as a node's or a workload's means the same when it is written again. */
+#include "orchestrator/admin/join/join_lines.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/join/join_workload.h"
 #include <stdlib.h>
@@ -37,8 +38,22 @@ static void check_workload(const struct join_request *q)
     buf_done(&body);
 }
 
+/* A text that is read again adds no line, and conflicts with none. */
+static void check_lines(struct bytes text)
+{
+    json_auto_t *lines = json_object();
+    if (join_lines_parse(text, lines, NULL) != 0)
+        return;
+
+    const size_t count = json_object_size(lines);
+    if (join_lines_parse(text, lines, NULL) != 0 || json_object_size(lines) != count)
+        abort();
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    check_lines(BYTES(data, size));
+
     unsigned accepted = 0;
     for (enum join_kind kind = JOIN_NODE; kind <= JOIN_DEVICE_CA; kind++) {
         struct join_request q;

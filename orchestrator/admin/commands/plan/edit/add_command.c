@@ -149,7 +149,8 @@ static int read_lines(struct adding *a, struct err *err)
 {
     const bool is_typed = isatty(STDIN_FILENO) == 1;
     if (is_typed)
-        (void)fputs("Paste the lines of the new people and machines. Take each line from its own sender, and not from "
+        (void)fputs("Paste the lines of the new people and machines, if there are any. Take each line from its own "
+                    "sender, and not from "
                     "somebody who has collected them.\nThen press Enter and Ctrl-D.\n",
                     stderr);
 
@@ -255,6 +256,17 @@ static int check_prefix(const struct adding *a, const char *prefix, struct err *
     return 0;
 }
 
+/* A node that gets a status key also prints its own line again. */
+static int skip_line_of_node(struct adding *a, const char *name, struct err *err)
+{
+    const json_t *known = json_object_get(network_edit_find(a->edit.file, "nodes", name), "fingerprint");
+    json_auto_t *line = join_lines_take(a->lines, "fingerprint", name);
+    if (line != NULL && !json_equal(line, known))
+        return err_set(err, ERR_USAGE, "the network has no node %s with that fingerprint; name it under --nodes too",
+                       name);
+    return 0;
+}
+
 static int add_person(struct adding *a, const struct item *item, struct err *err)
 {
     json_t *file = a->edit.file;
@@ -262,6 +274,8 @@ static int add_person(struct adding *a, const struct item *item, struct err *err
     for (enum role role = 0; role < ROLE_COUNT; role++)
         if (role == ROLE_STATUS ? is_signer : item->subject == ADMINS)
             network_edit_include(network_edit_role(file, role), item->name);
+    if (is_signer)
+        TRY(skip_line_of_node(a, item->name, err));
     if (item->subject == AUDITORS)
         network_edit_include(network_edit_list(file, "auditors"), item->name);
 
@@ -321,6 +335,11 @@ static int edit(struct adding *a, struct err *err)
         TRY(apply(a, &a->items[i], err));
     if (a->counts[WORKLOADS] > 0 && a->counts[FOR] == 0)
         TRY(choose_only_prefix(a, err));
+
+    /* A thief of the status key decides which policies the status names, so his removal must not depend on them. */
+    const bool may_replace_owner = a->counts[REPLACE] > 0 && a->counts[ONLY_SIGNERS] == 0;
+    if (a->counts[WORKLOADS] == 0 && !may_replace_owner)
+        (void)json_object_del(a->edit.file, "policies");
 
     if (json_object_size(a->lines) == 0)
         return 0;
@@ -385,7 +404,8 @@ const struct command command_add = {
     .description =
         "`connect`, `node join`, `network found` and `enroll` each print a line with a key or a fingerprint. Give the "
         "lines for the names in your arguments on standard input, and take each line from its own sender. Any other "
-        "line is an error. People whom the network knows need no line.\n\n" EDIT_SESSION_HELP "\n\n"
+        "line is an error. People whom the network knows need no line. To give an enrolled workload a further prefix, "
+        "run its `enroll` command again for a line with its present measurements.\n\n" EDIT_SESSION_HELP "\n\n"
         "The first change is proposed on the host that founded the network. Its arguments name the whole network, "
         "including that host.",
     .notes = USER_KEY_HELP,

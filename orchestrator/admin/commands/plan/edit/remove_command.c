@@ -118,6 +118,8 @@ static int remove_all(struct edit_session *e, struct operands operands, struct e
     for (size_t i = 0; i < operands.count; i++)
         TRY(remove_one(e, operands.at[i], err));
     remove_empty_teams(json_object_get(e->file, "owners"));
+    if (json_array_size(json_object_get(e->file, "removed")) == 0)
+        (void)json_object_del(e->file, "policies");
     return edit_session_run(e, err);
 }
 
