@@ -32,7 +32,8 @@ GROUPS = {
     "admit": ("integration/changes/admit_test.py", [
         Row("Admit.step_1"),
         Row("Admit.step_5", "TUPLE", 'self.admit("db-1", code=3)', EXIT_0),
-        Row("Admit.step_6", "ADMIT_OPERATORS", 'self.admit("db-2", code=3)', EXIT_0)]),
+        Row("Admit.step_6_two", "ADMIT_OPERATORS", 'self.admit("db-2", code=3)', EXIT_0),
+        Row("Admit.step_6_with_fewer", "ENTER_PINNED_PCRS", '"--workloads", "db-3"', EXIT_0)]),
     "auditor": ("attacks/attack_auditor.py", [
         Row("RolledBack.test_verify_notices_a_shorter_log", "VERIFY_SHORTER", "self.verify(5)", EXIT_0),
         Row("RolledBack.test_verify_notices_a_rewritten_log", "VERIFY_REWRITTEN", "self.verify(5)", EXIT_0),

@@ -210,6 +210,90 @@ static void test_alternatives_for_single_hosts_are_joined(void **state)
     assert_false(is_admitted(15, 2));
 }
 
+/* ---- workloads that have just enrolled */
+
+static int enter(unsigned host, unsigned value)
+{
+    json_auto_t *name = name_of(host);
+    json_auto_t *values = value == 0 ? json_object() : json_pack("{so}", "pcrs.7", json_sprintf("%064x", value));
+    return pcr_alternatives_enter(policy, json_string_value(name), values, NULL, NULL, &(struct err){0});
+}
+
+static void test_32_hosts_have_room_for_their_own_values(void **state)
+{
+    (void)state;
+    begin(json_pack("{s[{s{s[o]}}o]}", "all", "device_name", "patterns", name_of(0), evidence_with(100)));
+    json_auto_t *updated = json_object();
+    for (unsigned host = 0; host < 32; host++) {
+        assert_int_equal(enter(host, 100 + host), 0);
+        document_unref(parse());
+        json_auto_t *name = name_of(host);
+        json_object_set_new(updated, json_string_value(name),
+                            json_pack("{so}", "pcrs.7", json_sprintf("%064x", 200 + host)));
+    }
+
+    assert_true(pcr_alternatives_add(policy, updated));
+    document_unref(parse());
+    for (unsigned host = 0; host < 32; host++) {
+        assert_true(is_admitted(host, 200 + host));
+        assert_false(is_admitted(host, 201 + host));
+    }
+}
+
+#define ALL(factors) "{all: [" factors "]},"
+#define ANY(factors) "{any: [" factors "]},"
+#define NAMES(list) "{device_name: {patterns: [" list "]}},"
+#define PCR(index, digit) "{evidence: {format: tpm2, pcrs: [{index: " #index ", values: [" ZEROS #digit "]}]}},"
+#define ZEROS "000000000000000000000000000000000000000000000000000000000000000"
+#define NETWORK "{network: {cidrs: [10.0.0.0/8]}},"
+#define QUOTA "{quota: {per: device, count: 1, window_s: 60}},"
+#define SIGNED "{evidence: {format: tpm2, builds: {measures: [pcrs.4]}}},"
+#define SNP "{evidence: {format: snp}},"
+#define FIRST NAMES("web-1") PCR(7, 1)
+#define SECOND NAMES("web-2") PCR(7, 2)
+
+static json_t *factor_of(const char *text_with_comma)
+{
+    return policy_body_tree(BYTES(text_with_comma, strlen(text_with_comma) - 1));
+}
+
+static void test_a_workload_enters_only_at_a_clear_place(void **state)
+{
+    static const struct {
+        unsigned value;             /* of PCR 7 on web-2, or 0 without a TPM */
+        const char *before, *after; /* `after` is NULL for a refusal */
+    } rows[] = {
+        {1, ALL(FIRST), ALL(NAMES("web-1, web-2") PCR(7, 1))},
+        {2, ALL(FIRST NETWORK), ANY(ALL(FIRST NETWORK) ALL(SECOND NETWORK))},
+        {2, ALL(FIRST QUOTA NETWORK), ALL(QUOTA NETWORK ANY(ALL(FIRST) ALL(SECOND)))},
+        {2, ALL(QUOTA ANY(ALL(FIRST))), ALL(QUOTA ANY(ALL(FIRST) ALL(SECOND)))},
+        {2, ANY(ALL(FIRST) SNP), ANY(ALL(FIRST) SNP ALL(SECOND))},
+        {1, PCR(7, 1), PCR(7, 1)},
+        {2, PCR(7, 1), ANY(ALL(PCR(7, 1)) ALL(SECOND))},
+        {2, ALL(NAMES("web-*") PCR(7, 1)), ANY(ALL(NAMES("web-*") PCR(7, 1)) ALL(SECOND))},
+        {2, NAMES("web-1"), ANY(ALL(NAMES("web-1")) ALL(SECOND))},
+        {0, NAMES("web-1"), ALL(NAMES("web-1, web-2"))},
+        {2, ALL(NAMES("web-1") SIGNED), ALL(NAMES("web-1, web-2") SIGNED)},
+        {2, ALL(NAMES("web-1") SNP), ALL(NAMES("web-1, web-2") SNP)},
+        {0, ALL(FIRST), NULL},
+        {0, ALL(NAMES("web-1") SIGNED), NULL},
+        {2, ALL(NAMES("web-1") PCR(4, 1)), NULL},
+        {2, ANY(ALL(FIRST NETWORK) ALL(NAMES("db-1") PCR(7, 1))), NULL},
+        {2, ALL(NAMES("web-1") ANY(PCR(7, 1) PCR(7, 3))), NULL},
+        {2, ALL(FIRST NAMES("w*-1")), NULL},
+        {2, "{at_least: {count: 2, of: [" FIRST NETWORK "]}},", NULL},
+    };
+
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        begin(factor_of(rows[i].before));
+        const int rc = enter(2, rows[i].value);
+        json_auto_t *wanted = factor_of(rows[i].after != NULL ? rows[i].after : rows[i].before);
+        if (rc != (rows[i].after != NULL ? 0 : ERR_CONFIG) || !json_equal(json_object_get(stage, "factors"), wanted))
+            fail_msg("row %zu: %d, %s", i, rc, json_dumps(stage, 0));
+        tear_down(state);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +303,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_first_policy_never_runs_out_of_room, tear_down),
         cmocka_unit_test_teardown(test_further_conditions_are_kept_and_counted, tear_down),
         cmocka_unit_test_teardown(test_alternatives_for_single_hosts_are_joined, tear_down),
+        cmocka_unit_test_teardown(test_32_hosts_have_room_for_their_own_values, tear_down),
+        cmocka_unit_test(test_a_workload_enters_only_at_a_clear_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

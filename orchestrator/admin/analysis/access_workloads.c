@@ -6,12 +6,43 @@
 #include "common/factors/leaves.h"
 #include "common/factors/own_secrets.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/admin/analysis/policy_body.h"
+#include <stdio.h>
+#include <strings.h>
 
 struct caller {
     const struct device *device; /* or NULL */
     bool uses_name;
     const char *secret_name; /* NULL for any secret */
+    const json_t *pcrs;
+    bool needs_certainty; /* evidence counts only if `pcrs` alone meets it */
 };
+
+static bool may_have_value(const struct caller *c, const char *bank, const struct value_list *wanted)
+{
+    name_text key;
+    (void)snprintf(key, sizeof(key), "%s.%u", bank, wanted->index);
+    const char *value = json_string_value(json_object_get(c->pcrs, key));
+    if (value == NULL)
+        return !c->needs_certainty;
+
+    for (size_t i = 0; i < wanted->count; i++)
+        if (strcasecmp(wanted->texts[i], value) == 0)
+            return true;
+    return false;
+}
+
+static bool may_have_evidence(const struct caller *c, const struct reference *want)
+{
+    if (want->known == NULL || !str_equal(want->format, "tpm2"))
+        return !c->needs_certainty;
+
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
+        for (size_t k = 0; k < want->terms[i].count; k++)
+            if (!may_have_value(c, want->known->rules[i].key, &want->terms[i].lists[k]))
+                return false;
+    return want->builds == NULL || !c->needs_certainty;
+}
 
 static bool may_own(const struct own_secrets_terms *t, const struct caller *c)
 {
@@ -26,6 +57,10 @@ static bool may_meet(const struct factor *leaf, const void *arg)
     const struct caller *c = arg;
     if (own_secrets_of(leaf) != NULL && c->secret_name != NULL)
         return may_own(leaf->terms, c);
+
+    const bool compares_evidence = c->pcrs != NULL || c->needs_certainty;
+    if (compares_evidence && leaf->type == &evidence_factor && !may_have_evidence(c, leaf->terms))
+        return false;
     if (factors_strength(leaf).needs != NEEDS_ENROLMENT)
         return true;
     if (c->device == NULL)
@@ -54,6 +89,16 @@ enum access_admission access_workloads_admission(const struct policy *p, const s
     if (!admits(p, envelope, (struct caller){.device = d, .uses_name = true}))
         return ACCESS_REFUSED;
     return admits(p, envelope, (struct caller){.device = d, .uses_name = false}) ? ACCESS_BY_FACTORS : ACCESS_BY_NAME;
+}
+
+enum access_match access_workloads_match(const struct policy *p, const struct device *d, const json_t *pcrs)
+{
+    struct caller caller = {.device = d, .uses_name = true, .pcrs = pcrs};
+    if (!admits(p, NULL, caller))
+        return MATCH_REFUSED;
+
+    caller.needs_certainty = true;
+    return admits(p, NULL, caller) ? MATCH_ADMITTED : MATCH_UNKNOWN;
 }
 
 struct listing {

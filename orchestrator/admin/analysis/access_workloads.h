@@ -1,7 +1,7 @@
 /* access_workloads: decides which workloads a policy admits.
  *
  * Only what the inventory says is compared: a workload's name, and whether it has a TPM. Every other factor, such as
- * its measurements or an approval, is assumed to be met. */
+ * its measurements or an approval, is assumed to be met. Only access_workloads_match compares PCRs too. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_WORKLOADS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_WORKLOADS_H
 
@@ -19,6 +19,16 @@ enum access_admission {
 /* `envelope` restricts the templates, unless it is NULL. `d` is NULL for a caller that is not enrolled. */
 enum access_admission access_workloads_admission(const struct policy *p, const struct envelope *envelope,
                                                  const struct device *d);
+
+enum access_match {
+    MATCH_REFUSED,
+    MATCH_UNKNOWN, /* it depends on further PCRs, on a signed build or on other evidence */
+    MATCH_ADMITTED,
+};
+
+struct json_t;
+/* `pcrs` has the values that are known of the workload, like {"pcrs.7": HEX}. It may be NULL. */
+enum access_match access_workloads_match(const struct policy *p, const struct device *d, const struct json_t *pcrs);
 
 typedef void (*access_workloads_visit)(void *arg, const char *name);
 /* Visits the admitted workloads that are not revoked. Returns false if a part of the inventory is missing. */

@@ -210,6 +210,7 @@ static void compare_named(struct place p, const char *word, const char *name, js
         return;
     }
 
+    p.comparison->has_failed |= !pcr_factors_join_lists(was) || !pcr_factors_join_lists(now);
     nest(was, now, "any");
     nest(now, was, "any");
     nest(was, now, "all");

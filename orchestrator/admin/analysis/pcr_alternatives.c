@@ -1,14 +1,12 @@
 /* pcr_alternatives: adds each workload to an alternative, and then makes room in the lists that have grown. */
 #include "orchestrator/admin/analysis/pcr_alternatives.h"
 #include "common/base/cleanup.h"
-#include "common/crypto/note.h"
+#include "common/base/mutant.h"
 #include "common/factors/device.h"
-#include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/cli/description.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define KEY_MAX 32 /* of a PCR, such as "pcrs_sha384.11" */
 
 /* A quarter of the room stays free, because a few hosts that leave a shared alternative do not free it. The first hosts
  * of the next update, and those that lag or differ, would otherwise find no room. */
@@ -18,7 +16,8 @@
 struct edit {
     const char *workload;
     json_t *values;
-    uint32_t of_signers; /* a bit for each PCR that gets no new value */
+    uint32_t of_signers;        /* a bit for each PCR that gets no new value */
+    struct description lacking; /* the PCRs for which with_values had no value */
     bool has_failed;
 };
 
@@ -52,10 +51,12 @@ static json_t *with_values(struct edit *e, json_t *evidence, json_t *ret_pinned)
         for (size_t i = 0; i < json_array_size(json_object_iter_value(bank)); i++) {
             json_t *pcr = json_array_get(json_object_iter_value(bank), i);
             const char *index = json_string_value(json_object_get(pcr, "index"));
-            char key[KEY_MAX];
+            char key[PCR_KEY_MAX];
             (void)snprintf(key, sizeof(key), "%s.%s", json_object_iter_key(bank), index != NULL ? index : "");
 
             json_t *value = json_object_get(e->values, key);
+            if (index != NULL && value == NULL)
+                description_add(&e->lacking, ", ", "%s", key);
             if (index == NULL || value == NULL)
                 continue;
 
@@ -86,20 +87,21 @@ static const struct pcr_factor *find_closest(struct edit *e, const struct pcr_fa
     return closest;
 }
 
-/* Returns the conditions that are required together with the factor, or NULL if a stage may have one of them only once.
- */
-static json_t *repeatable_siblings(struct edit *e, const struct pcr_factor *f)
+/* Returns whether the tree has this key at any depth. */
+static bool mentions(json_t *tree, const char *key)
 {
-    json_t *all = json_object_get(f->parent, "all");
-    if (all == NULL)
-        return NULL;
+    bool is_found = json_object_get(tree, key) != NULL;
+    for (EACH_MEMBER(i, tree))
+        is_found |= mentions(json_object_iter_value(i), key);
+    for (size_t i = 0; i < json_array_size(tree); i++)
+        is_found |= mentions(json_array_get(tree, i), key);
+    return is_found;
+}
 
-    CLEANUP(buf_done) struct buf dump;
-    buf_init(&dump, NOTE_MAX);
-    policy_body_dump(all, 0, &dump);
-    const char *text = buf_cstr(&dump);
-    e->has_failed |= text == NULL;
-    return text != NULL && strstr(text, "{\"quota\":") == NULL && strstr(text, "{\"approvals\":") == NULL ? all : NULL;
+/* A stage may have these factors only once. */
+static bool is_repeatable(json_t *conditions)
+{
+    return !mentions(conditions, "quota") && !mentions(conditions, "approvals");
 }
 
 /* Returns a copy of the list without the device_name that has these patterns. */
@@ -186,7 +188,7 @@ static void add_name(struct edit *e, json_t *any, json_t *conditions, const char
  * conditions further out still apply. */
 static json_t *add_alternative(struct edit *e, const struct pcr_factor *f)
 {
-    json_t *siblings = repeatable_siblings(e, f);
+    json_t *siblings = is_repeatable(f->parent) ? json_object_get(f->parent, "all") : NULL;
     json_t *old = siblings != NULL ? f->parent : f->factor;
     json_t *any = json_object_get(siblings != NULL ? f->grandparent : f->parent, "any");
     json_auto_t *conditions = make_conditions(e, f, siblings);
@@ -331,6 +333,8 @@ enum pcr_need pcr_alternatives_check(json_t *policy, const char *workload, json_
 
 static void edit_stage(struct edit *e, const json_t *stages, json_t *stage, json_t *workloads)
 {
+    e->has_failed |= !pcr_factors_join_lists(stage);
+
     json_auto_t *grown = json_array();
     const json_t *last = NULL;
     for (EACH_MEMBER(i, workloads)) {
@@ -351,6 +355,7 @@ static void edit_stage(struct edit *e, const json_t *stages, json_t *stage, json
 
     for (size_t i = 0; i < json_array_size(grown); i++)
         make_room(e, stage, json_array_get(grown, i), workloads);
+    e->has_failed |= !pcr_factors_split_list(stage);
 }
 
 /* All stages are edited, although a workload has reached only the first that refuses it. */
@@ -361,4 +366,213 @@ bool pcr_alternatives_add(json_t *policy, json_t *workloads)
     for (size_t i = 0; i < json_array_size(stages); i++)
         edit_stage(&e, stages, json_array_get(stages, i), workloads);
     return !e.has_failed;
+}
+
+/* ---- a workload that has just enrolled */
+
+struct entry {
+    struct edit edit;
+    pcr_name_test must_leave;
+    const void *arg;
+    bool adds_evidence; /* to the copy of an alternative that has none */
+};
+
+static bool has_tpm_factor(json_t *factor)
+{
+    json_auto_t *stage = json_pack("{sO}", "factors", factor);
+    struct pcr_factors all;
+    pcr_factors_list(stage, &all);
+    return all.count > 0;
+}
+
+static bool selects_hosts(json_t *factor)
+{
+    return mentions(factor, "device_name") || has_tpm_factor(factor);
+}
+
+/* Returns the index of the only factor that selects hosts, the list's size if none does, or SIZE_MAX if several do. */
+static size_t find_selector(const json_t *list)
+{
+    size_t found = json_array_size(list);
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (selects_hosts(json_array_get(list, i)))
+            found = found == json_array_size(list) ? i : SIZE_MAX;
+    return found;
+}
+
+static bool names_workload(json_t *alternative, const char *workload)
+{
+    const struct pcr_factor f = {.names = names_of(alternative)};
+    return f.names != NULL && pcr_factors_is_for(&f, workload);
+}
+
+/* Beside signed values, no further PCR is pinned, because the next build may change it. `model` may be NULL. */
+static json_t *enrolled_evidence(struct edit *e, json_t *model)
+{
+    json_t *evidence = model != NULL ? with_values(e, model, NULL) : json_pack("{ss}", "format", "tpm2");
+    if (signed_pcrs(model) != 0)
+        return evidence;
+
+    json_t *pcrs = json_array();
+    for (EACH_MEMBER(i, e->values)) {
+        const char *index = strchr(json_object_iter_key(i), '.') + 1;
+        json_t *pcr = json_pack("{sss[O]}", "index", index, "values", json_object_iter_value(i));
+        e->has_failed |= json_array_append_new(pcrs, pcr) != 0;
+    }
+    e->has_failed |= json_object_set_new(evidence, "pcrs", pcrs) != 0;
+    return evidence;
+}
+
+enum fit { FIT_LACKS_PCR, FIT_NEEDS_COPY, FIT_ADMITS };
+
+/* Returns the conditions of the workload's copy of an alternative, or NULL unless that has at most one list of names
+ * and one TPM factor, both at its top. It raises *best to what this alternative offers. */
+static json_t *copy_conditions(struct entry *n, json_t *alternative, enum fit *best)
+{
+    struct edit *e = &n->edit;
+    json_t *all = json_object_get(alternative, "all"), *names = names_of(alternative);
+    json_auto_t *conditions = all != NULL ? without_names(all, names) : json_pack("[O]", alternative);
+    const size_t index = find_selector(conditions);
+    json_t *model = json_object_get(json_array_get(conditions, index), "evidence");
+    if (model == NULL && index != json_array_size(conditions))
+        return NULL;
+
+    const bool has_tpm = json_object_size(e->values) > 0;
+    e->lacking.text[0] = '\0';
+    json_auto_t *evidence = enrolled_evidence(e, model);
+    (void)json_array_remove(conditions, index);
+    if (has_tpm && n->adds_evidence)
+        e->has_failed |= json_array_insert_new(conditions, index, json_pack("{sO}", "evidence", evidence)) != 0;
+
+    const bool has_all_pcrs = model == NULL || (has_tpm && e->lacking.text[0] == '\0');
+    const bool is_for_it = names == NULL || names_workload(alternative, e->workload);
+    if (has_all_pcrs && *best != FIT_ADMITS)
+        *best = is_for_it && pcr_factors_changed(model, evidence) == 0 ? FIT_ADMITS : FIT_NEEDS_COPY;
+    return json_incref(conditions);
+}
+
+/* The alternatives that name the workload, or else all that select hosts, must give the same copy. Returns it or NULL.
+ */
+static json_t *agreed_conditions(struct entry *n, const json_t *any, enum fit *best)
+{
+    bool is_named = false;
+    for (size_t i = 0; i < json_array_size(any); i++)
+        is_named |= names_workload(json_array_get(any, i), n->edit.workload);
+
+    json_auto_t *agreed = NULL;
+    for (size_t i = 0; i < json_array_size(any); i++) {
+        json_t *alternative = json_array_get(any, i);
+        const bool is_model = is_named ? names_workload(alternative, n->edit.workload) : selects_hosts(alternative);
+        if (!is_model)
+            continue;
+
+        json_auto_t *conditions = copy_conditions(n, alternative, best);
+        if (agreed == NULL)
+            agreed = json_incref(conditions);
+        if (!json_equal(agreed, conditions))
+            return NULL;
+    }
+    return json_incref(agreed);
+}
+
+static void remove_names(const struct entry *n, json_t *any)
+{
+    for (size_t i = json_array_size(any); i-- > 0;) {
+        json_t *names = names_of(json_array_get(any, i));
+        for (size_t k = json_array_size(names); k-- > 0;)
+            if (n->must_leave(n->arg, json_string_value(json_array_get(names, k))))
+                (void)json_array_remove(names, k);
+        if (names != NULL && json_array_size(names) == 0)
+            (void)json_array_remove(any, i);
+    }
+}
+
+static int enter_list(struct entry *n, json_t *any, struct err *err)
+{
+    struct edit *e = &n->edit;
+    enum fit fit = FIT_LACKS_PCR;
+    json_auto_t *conditions = agreed_conditions(n, any, &fit);
+    if (conditions == NULL)
+        return err_set(err, ERR_CONFIG,
+                       "its alternatives are nested, or differ in more than names and PCRs, so it has no clear place");
+    if (fit == FIT_LACKS_PCR && json_object_size(e->values) == 0)
+        return err_set(err, ERR_CONFIG,
+                       "it requires a TPM, and the workload has enrolled without one. Run `enfilade enroll` there "
+                       "again, with --tcti");
+    if (fit == FIT_LACKS_PCR && !mutant("ENTER_PINNED_PCRS"))
+        return err_set(err, ERR_CONFIG,
+                       "it pins %s, which the workload has not reported. Run `enfilade enroll` there again, and list "
+                       "all pinned PCRs with --pcrs",
+                       e->lacking.text);
+    if (fit == FIT_ADMITS)
+        return 0;
+
+    if (n->must_leave != NULL)
+        remove_names(n, any);
+    add_name(e, any, conditions, e->workload);
+    return 0;
+}
+
+/* Returns a factor that means the same as an alternative and its copy, with their common conditions only once. */
+static json_t *share_conditions(struct edit *e, json_t *any)
+{
+    json_t *shared = json_pack("[{sO}]", "any", any);
+    for (size_t i = 0; i < json_array_size(any); i++) {
+        json_t *all = json_object_get(json_array_get(any, i), "all");
+        for (size_t k = json_array_size(all); k-- > 0;) {
+            if (selects_hosts(json_array_get(all, k)))
+                continue;
+            if (i == 0)
+                e->has_failed |= json_array_insert(shared, 0, json_array_get(all, k)) != 0;
+            (void)json_array_remove(all, k);
+        }
+    }
+    return json_pack("{so}", "all", shared);
+}
+
+static int enter_factor(struct entry *n, json_t *factor, struct err *err)
+{
+    const json_t *all = json_object_get(factor, "all");
+    json_t *list = json_object_get(all != NULL ? json_array_get(all, find_selector(all)) : factor, "any");
+    if (list != NULL)
+        return enter_list(n, list, err);
+
+    /* The factor is the only alternative so far. */
+    json_auto_t *any =
+        all != NULL ? json_pack("[o]", json_copy(factor)) : json_pack("[{s[o]}]", "all", json_copy(factor));
+    json_auto_t *before = json_deep_copy(any);
+    TRY(enter_list(n, any, err));
+    if (json_equal(any, before))
+        return 0;
+
+    (void)json_object_clear(factor);
+    if (json_array_size(any) == 1)
+        n->edit.has_failed |= json_object_update(factor, json_array_get(any, 0)) != 0;
+    else if (is_repeatable(any))
+        n->edit.has_failed |= json_object_set(factor, "any", any) != 0;
+    else
+        n->edit.has_failed |= json_object_update_new(factor, share_conditions(&n->edit, any)) != 0;
+    return 0;
+}
+
+int pcr_alternatives_enter(json_t *policy, const char *workload, json_t *values, pcr_name_test must_leave,
+                           const void *arg, struct err *err)
+{
+    if (json_array_size(json_object_get(policy, "templates")) > 1)
+        return err_set(err, ERR_CONFIG, "it has several templates, so it has no clear place");
+
+    struct entry n = {.edit = {.workload = workload, .values = values}, .must_leave = must_leave, .arg = arg};
+    json_auto_t *stages = list_stages(&n.edit, policy);
+    const bool has_evidence = mentions(stages, "evidence");
+    for (size_t i = 0; i < json_array_size(stages); i++) {
+        json_t *stage = json_array_get(stages, i), *factors = json_object_get(stage, "factors");
+        if (!selects_hosts(factors))
+            continue;
+
+        n.adds_evidence = !has_evidence || has_tpm_factor(factors);
+        n.edit.has_failed |= !pcr_factors_join_lists(stage);
+        TRY(enter_factor(&n, factors, err));
+        n.edit.has_failed |= !pcr_factors_split_list(stage);
+    }
+    return n.edit.has_failed ? err_nomem(err) : 0;
 }

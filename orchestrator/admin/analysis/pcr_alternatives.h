@@ -7,6 +7,10 @@
 
 #include "orchestrator/admin/analysis/pcr_factors.h"
 
+#define PCR_ROOM_ADVICE                                                                                                \
+    "A policy has room for 32 sets of PCR values, or fewer if it has other conditions. Hosts share a set if they use " \
+    "Secure Boot or the signed image (manual: Admit hosts after an update)"
+
 enum pcr_need {
     PCR_NEEDS_NOTHING, /* no factor for this workload has other values */
     PCR_NEEDS_SIGNER,  /* the same, except for PCRs that `builds` or `pcr11_keys` governs, which get no new value */
@@ -20,5 +24,12 @@ enum pcr_need pcr_alternatives_check(json_t *policy, const char *workload, json_
 /* `workloads` maps names to values. Where room is lacking, these workloads lose their earlier alternatives, the oldest
  * first. The result may still exceed a policy's limits. Returns false if memory runs out. */
 bool pcr_alternatives_add(json_t *policy, json_t *workloads);
+
+typedef bool (*pcr_name_test)(const void *arg, const char *name);
+/* Admits a workload that the policy need not name yet, with all of its `values` and the conditions that the others
+ * have. Unless `must_leave` is NULL, the stages that change lose the names that it selects. The result may
+ * exceed a policy's limits. Errors: ERR_CONFIG if a PCR is lacking or there is no clear place, ERR_NOMEM. */
+MUST_CHECK int pcr_alternatives_enter(json_t *policy, const char *workload, json_t *values, pcr_name_test must_leave,
+                                      const void *arg, struct err *err);
 
 #endif

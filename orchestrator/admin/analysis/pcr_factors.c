@@ -2,7 +2,9 @@
  *
  * Sources: TCG PC Client Platform Firmware Profile; the UAPI Group's Linux TPM PCR Registry. */
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "common/admission/refused_values.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/policy_body.h"
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,6 +62,61 @@ bool pcr_factors_is_for(const struct pcr_factor *f, const char *workload)
         if (fnmatch(json_string_value(json_array_get(f->names, i)), workload, 0) == 0)
             return true;
     return f->names == NULL;
+}
+
+/* ---- long lists */
+
+bool pcr_factors_split_list(json_t *stage)
+{
+    json_t *factors = json_object_get(stage, "factors");
+    const json_t *any = json_object_get(factors, "any");
+    if (json_array_size(any) <= FACTOR_CHILDREN_MAX)
+        return true;
+
+    json_auto_t *parts = json_array();
+    for (size_t i = 0; i < json_array_size(any); i++) {
+        if (i % FACTOR_CHILDREN_MAX == 0)
+            (void)json_array_append_new(parts, json_pack("{s[]}", "any"));
+        json_t *part = json_object_get(json_array_get(parts, i / FACTOR_CHILDREN_MAX), "any");
+        if (json_array_append(part, json_array_get(any, i)) != 0)
+            return false;
+    }
+    return json_object_set(factors, "any", parts) == 0;
+}
+
+bool pcr_factors_join_lists(json_t *stage)
+{
+    json_t *factors = json_object_get(stage, "factors");
+    const json_t *parts = json_object_get(factors, "any");
+    json_auto_t *any = json_array();
+    for (size_t i = 0; i < json_array_size(parts); i++) {
+        json_t *part = json_object_get(json_array_get(parts, i), "any");
+        if (json_array_extend(any, part) != 0)
+            return part == NULL;
+    }
+    return json_array_size(any) <= FACTOR_CHILDREN_MAX || json_object_set(factors, "any", any) == 0;
+}
+
+/* ---- a workload's values */
+
+json_t *pcr_factors_enrolled(struct bytes evidence)
+{
+    json_auto_t *factor = evidence.len > 0 ? policy_body_tree(evidence) : NULL;
+    const json_t *pcrs = json_object_get(json_object_get(factor, "evidence"), "pcrs");
+    json_t *values = json_object(), *value = NULL;
+    const char *index = NULL;
+    for (size_t i = 0; json_unpack(json_array_get(pcrs, i), "{sss[o]}", "index", &index, "values", &value) == 0; i++)
+        (void)json_object_update_new(values, json_pack("{s+O}", "pcrs.", index, value));
+    return values;
+}
+
+bool pcr_factors_read_quoted(struct bytes name, struct bytes actual, json_t *values)
+{
+    char text[EXPLANATION_TEXT_MAX], key[PCR_KEY_MAX], hex[2 * HASH512_LEN + 1];
+    WORDS_COPY_BYTES(text, actual);
+    if (!bytes_is(name, REFUSED_VALUES_QUOTED) || sscanf(text, "%31[a-z0-9_.] = %128[0-9a-f]", key, hex) != 2)
+        return false;
+    return json_object_set_new(values, key, json_string(hex)) == 0;
 }
 
 /* ---- comparing values */
@@ -223,5 +280,5 @@ void pcr_factors_describe(json_t *was, json_t *now, void (*say)(void *arg, const
             say(arg, text);
     }
     if (changed != 0)
-        say(arg, "A stolen or compromised host would look the same. Sign only if you know why these values changed.");
+        say(arg, PCR_NEW_VALUES_WARNING);
 }

@@ -5,6 +5,9 @@
 #include "common/factors/factor.h"
 #include <jansson.h>
 
+#define PCR_KEY_MAX 32 /* such as "pcrs_sha384.11" */
+#define PCR_NEW_VALUES_WARNING                                                                                         \
+    "A stolen or compromised host would look the same. Sign only if you know why these values changed."
 #define PCR_BIT(index) (UINT32_C(1) << (index))
 /* The head of a `for` loop in which the iterator i visits the members of a JSON object. */
 #define EACH_MEMBER(i, object)                                                                                         \
@@ -28,6 +31,16 @@ void pcr_factors_list(json_t *stage, struct pcr_factors *ret);
 bool pcr_factors_is_for(const struct pcr_factor *f, const char *workload);
 /* Returns a bit for each PCR that both `evidence` objects list, and for which `now` has a value that `was` lacks. */
 uint32_t pcr_factors_changed(json_t *was, json_t *now);
+
+/* Returns the values in a request's `evidence`, like {"pcrs.7": HEX}. Without memory, some may be missing. */
+json_t *pcr_factors_enrolled(struct bytes evidence);
+/* Adds the value to `values` and returns true if this row of a refusal is from the quote of an enrolled TPM. */
+bool pcr_factors_read_quoted(struct bytes name, struct bytes actual, json_t *values);
+
+/* An `any` has at most 16 children, so a stage's longer list is written as an `any` of several. These functions convert
+ * between the two forms, and leave any other stage as it is. They return false if memory runs out. */
+bool pcr_factors_split_list(json_t *stage);
+bool pcr_factors_join_lists(json_t *stage);
 
 /* Says what follows from the PCR values that the stage `now` admits and `was` did not. `was` may be NULL. */
 void pcr_factors_describe(json_t *was, json_t *now, void (*say)(void *arg, const char *sentence), void *arg);

@@ -180,6 +180,34 @@ void policy_draft_write(const struct document *policy, struct buf *out)
     buf_printf(out, "expires: %s\n", end);
 }
 
+json_t *policy_draft_tree(const struct document *policy)
+{
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, DOCUMENT_MAX);
+    policy_draft_write(policy, &text);
+    return buf_ok(&text) ? policy_body_tree(buf_view(&text)) : NULL;
+}
+
+int policy_draft_replace(struct document **policy, const json_t *rules, uint64_t now_ms, struct err *err)
+{
+    CLEANUP(buf_done) struct buf json;
+    buf_init(&json, NOTE_MAX);
+    policy_body_dump(rules, JSON_INDENT(2), &json);
+    buf_str(&json, "\n");
+    if (!buf_ok(&json))
+        return err_set(err, ERR_CONFIG, "the edited policy is too long");
+
+    CLEANUP(policy_draft_done) struct policy_draft d;
+    struct document *next = NULL;
+    TRY(policy_draft_read(buf_view(&json), "the edited policy", &d, err));
+    d.lifetime_ms = lifetime_of(*policy);
+    TRY(policy_draft_document(&d, "the edited policy", (*policy)->version, now_ms, &next, err));
+
+    document_unref(*policy);
+    *policy = next;
+    return 0;
+}
+
 bool policy_draft_is_same(const struct document *a, const struct document *b)
 {
     if (policy_end_ms(a) != policy_end_ms(b))

@@ -32,6 +32,12 @@ void policy_draft_done(struct policy_draft *d);
 
 /* Appends a draft with the policy's rules and its end date. */
 void policy_draft_write(const struct document *policy, struct buf *out);
+struct json_t;
+struct json_t *policy_draft_tree(const struct document *policy); /* the same as a JSON tree; NULL without memory */
+/* Replaces *policy with a document that has these rules, and the same version and lifetime. After an error, *policy
+ * stays. Errors: ERR_CONFIG, ERR_NOMEM. */
+MUST_CHECK int policy_draft_replace(struct document **policy, const struct json_t *rules, uint64_t now_ms,
+                                    struct err *err);
 /* Returns whether two versions have the same rules and the same end date. Comments and layout make no difference. */
 bool policy_draft_is_same(const struct document *a, const struct document *b);
 

@@ -34,6 +34,7 @@ target_sources(enf_admin PRIVATE
   describe_key.c
   describe_leaver.c
   describe_owners.c
+  describe_pcrs.c
   describe_policy.c
   describe_root.c
   describe_short.c

@@ -16,6 +16,7 @@
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
+#include "orchestrator/admin/change/describe_pcrs.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include <stdlib.h>
 #include <string.h>
@@ -25,10 +26,12 @@
 
 enum side { BEFORE, AFTER, SIDES };
 
+enum gain { GAIN_NAMED, GAIN_UNMEASURED, GAIN_UNNAMED, GAIN_OTHER_PCRS, GAINS };
+
 struct compared_policy {
     const struct document *version[SIDES]; /* NULL where it is not in force */
     bool has_new_rules;
-    struct access_names named, unnamed, lost; /* workloads that it newly admits, by name or not, and no longer admits */
+    struct access_names gained[GAINS], lost; /* workloads whose names it newly admits, and no longer admits */
 };
 
 struct comparison {
@@ -43,6 +46,8 @@ struct comparison {
     size_t envelope_count;
     bool has_more_envelopes;
     struct access_findings findings[SIDES];
+    struct access_findings unrepaired; /* after the change, but before the shares of dead nodes are repaired */
+    struct posted_requests requests;
     size_t folded_count; /* warnings that the change does not affect, and that a brief description only counts */
 };
 
@@ -152,6 +157,15 @@ static enum access_admission admission_of(const struct document *policy, const s
     return admission;
 }
 
+static enum gain gain_of(enum access_admission admission, enum access_match match)
+{
+    if (match == MATCH_REFUSED)
+        return GAIN_OTHER_PCRS;
+    if (admission != ACCESS_BY_NAME)
+        return GAIN_UNNAMED;
+    return match == MATCH_ADMITTED ? GAIN_NAMED : GAIN_UNMEASURED;
+}
+
 /* `before` and `after` are NULL where the workload is not enrolled. */
 static void compare_workload(struct comparison *k, const char *name, const struct device *before,
                              const struct device *after)
@@ -175,7 +189,8 @@ static void compare_workload(struct comparison *k, const char *name, const struc
         const enum access_admission is = admission_of(p->version[AFTER], after);
         is_used |= is != ACCESS_REFUSED;
         if (was == ACCESS_REFUSED && is != ACCESS_REFUSED)
-            access_names_add(is == ACCESS_BY_NAME ? &p->named : &p->unnamed, name);
+            access_names_add(&p->gained[gain_of(is, describe_pcrs_match(&k->requests, p->version[AFTER], after))],
+                             name);
         if (was != ACCESS_REFUSED && is == ACCESS_REFUSED)
             access_names_add(&p->lost, name);
     }
@@ -251,17 +266,26 @@ static void describe_gains(const struct comparison *k, const struct compared_pol
     const struct description secrets = secrets_of(k->network[AFTER].root, p->version[AFTER]);
     const bool is_opened = admits_unenrolled(p->version[AFTER]) && !admits_unenrolled(p->version[BEFORE]);
 
-    if (p->named.count > 0)
-        change_words_add(w, WORDS_ACCESS, "%s can now open %s.", access_names_describe(&p->named).text, secrets.text);
-    if (p->unnamed.count > 0)
-        change_words_add(w, WORDS_ACCESS, "%s can now open %s, by meeting its factors.",
-                         access_names_describe(&p->unnamed).text, secrets.text);
+    static const char *const phrases[GAINS][2] = {
+        [GAIN_NAMED] = {"can now open", ""},
+        [GAIN_UNMEASURED] = {"may open", ", but only with evidence that the policy accepts"},
+        [GAIN_UNNAMED] = {"can now open", ", by meeting its factors"},
+        [GAIN_OTHER_PCRS] = {"will be refused access to", ", which requires other PCR values than those enrolled"},
+    };
+    size_t gained_count = 0; /* with the refused ones, because they may boot other software */
+    for (enum gain g = 0; g < GAINS; g++) {
+        gained_count += p->gained[g].count;
+        if (p->gained[g].count > 0)
+            change_words_add(w, WORDS_ACCESS, "%s %s %s%s.", access_names_describe(&p->gained[g]).text, phrases[g][0],
+                             secrets.text, phrases[g][1]);
+    }
+
     access_subjects_each(&p->version[AFTER]->policy, NULL, describe_subject,
                          &(struct subject_comparison){p->version[BEFORE], "now", secrets.text, w});
     if (is_opened && !access_subjects_are_required(&p->version[AFTER]->policy))
         change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can now open %s, by meeting its factors.",
                          secrets.text);
-    if (p->named.count + p->unnamed.count > 0 || is_opened)
+    if (gained_count > 0 || is_opened)
         change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
 }
 
@@ -391,7 +415,7 @@ static void fetch_envelopes(struct comparison *k, struct remote *r)
     remote_envelopes_done(&list);
 }
 
-static int find_people(struct comparison *k, enum side side, struct err *err)
+static int find_people(struct comparison *k, enum side side, struct access_findings *found, struct err *err)
 {
     for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
         struct access a;
@@ -400,10 +424,10 @@ static int find_people(struct comparison *k, enum side side, struct err *err)
 
         const int rc = access_open(&k->network[side], p->version[side], &a, err);
         if (rc == 0)
-            access_findings_add(&k->findings[side], &a, NULL);
+            access_findings_add(found, &a, NULL);
         for (size_t i = 0; rc == 0 && i < k->envelope_count; i++)
             if (str_equal(k->envelopes[i]->envelope.policy_name, p->version[side]->name))
-                access_findings_add(&k->findings[side], &a, &k->envelopes[i]->envelope);
+                access_findings_add(found, &a, &k->envelopes[i]->envelope);
         access_close(&a);
         TRY(rc);
     }
@@ -424,13 +448,17 @@ static void describe_people(struct comparison *k, struct change_words *w)
                          access_findings_describe(f).text, f->way->fix);
     }
 
+    for (const struct access_finding *f = k->unrepaired.at; f < k->unrepaired.at + k->unrepaired.count; f++)
+        if (access_findings_match(after, f) == NULL)
+            change_words_add(w, WORDS_WEAKER, "Until the repair is done, %s.", access_findings_describe(f).text);
+
     if (k->has_more_envelopes)
         change_words_add(w, WORDS_WARNINGS,
                          "The secrets have more than %u different sets of members, and only those were checked for "
                          "people who can read or destroy them alone.",
                          ENVELOPES_MAX);
 
-    if (after->has_more) {
+    if (after->has_more || k->unrepaired.has_more) {
         change_words_add(w, WORDS_WEAKER, "More people than these can read or destroy a secret alone.");
         return;
     }
@@ -506,6 +534,9 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
 {
     find_policies(k, w);
     describe_workloads(k, w);
+    for (const struct compared_policy *p = k->policies; r != NULL && p < k->policies + k->policy_count; p++)
+        if (p->has_new_rules && p->version[BEFORE] != NULL && p->version[AFTER] != NULL)
+            describe_pcrs_refusals(p->version[BEFORE], p->version[AFTER], r, w);
 
     describe_certificates(k->change, &k->network[BEFORE], &k->network[AFTER], r, w);
     for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++)
@@ -514,10 +545,13 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
                                             p->version[AFTER], w);
 
     fetch_envelopes(k, r);
-    TRY(find_people(k, BEFORE, err));
+    TRY(find_people(k, BEFORE, &k->findings[BEFORE], err));
     if (k->network[AFTER].inventory->parts != NULL)
         parts_share(k->network[AFTER].inventory->parts, k->network[BEFORE].inventory->parts);
-    TRY(find_people(k, AFTER, err));
+    if (k->network[AFTER].roster != k->network[BEFORE].roster)
+        TRY(find_people(k, AFTER, &k->unrepaired, err));
+    k->network[AFTER].before_repairs = k->network[BEFORE].roster;
+    TRY(find_people(k, AFTER, &k->findings[AFTER], err));
     describe_people(k, w);
 
     for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++)
@@ -533,7 +567,7 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
 int describe_access(const struct change *c, const struct shelf *live, struct remote *r, struct change_words *w,
                     struct err *err)
 {
-    struct comparison k = {.change = c, .live = live};
+    struct comparison k = {.change = c, .live = live, .requests.remote = r};
     open_network(c, 0, live, &k.network[BEFORE]);
     open_network(c, c->phase_count, live, &k.network[AFTER]);
     k.network[AFTER].before_repairs = &change_find(c, change_repair_phase(c), DOCUMENT_ROSTER, "")->roster;
@@ -542,6 +576,7 @@ int describe_access(const struct change *c, const struct shelf *live, struct rem
     while (k.envelope_count > 0)
         document_unref(k.envelopes[--k.envelope_count]);
     free(k.policies);
+    remote_items_done(&k.requests.items);
     access_network_close(&k.network[BEFORE]);
     access_network_close(&k.network[AFTER]);
     return rc;

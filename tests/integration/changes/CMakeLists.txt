@@ -5,6 +5,7 @@ enf_test(changes.add PYTHON add_test.py TIMEOUT 1800 ENV ENFILADE_LONG=${LONG})
 enf_test(changes.deltas PYTHON deltas_test.py TIMEOUT 600 ENV COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 enf_test(changes.finished PYTHON finished_test.py TIMEOUT 600 ENV COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 enf_test(changes.fleet PYTHON fleet_test.py TIMEOUT 3600 ENV ENFILADE_LONG=${LONG} COUNT_BYTES=$<TARGET_FILE:count_bytes>)
+enf_test(changes.own_pcrs PYTHON own_pcrs_test.py TIMEOUT 600)
 enf_test(changes.alone PYTHON alone_test.py TIMEOUT 900)
 enf_test(changes.drafts PYTHON drafts_test.py TIMEOUT 600 ENV ${SHIFT})
 enf_test(changes.stuck_roots PYTHON stuck_roots_test.py TIMEOUT 1800) # may have to build release 0.3

@@ -200,6 +200,12 @@ class Admit(Case):
         self.assertFalse(self.opens("db-2"))
         self.assertEqual(self.changed_pcrs(self.admit("db-2", "--dry-run")), [7])
 
+    def step_6_with_fewer_pcrs_than_the_policy_pins_no_workload_is_added(self):
+        line = f"- {{name: db-3, fingerprint: {self.w.enroll('db-3', '--pcrs', '4')['fingerprint']}}}\n"
+        self.w.describe("workloads", "db-3")
+        done = self.w.on("alice", "add", "--workloads", "db-3", "--for", "shop/", "--yes", stdin=line.encode(), code=2)
+        self.assertIn("it pins pcrs.7, which", done.err)
+
     def step_7_other_conditions_stay_and_signed_values_are_never_added(self):
         w, first = self.w, yaml.load(self.draft("frank", "frank").read_text(), yaml.BaseLoader)
         key = re.search(r"ci\+\S+", w.on("frank", "document", "key", "--name", "ci", "ci.pem").out)[0]

@@ -60,6 +60,8 @@ class EveryNode(unittest.TestCase):
         self.assertEqual("waits until the repair is done" in planned["repair"][1], how != "dead")
         if how == "living":  # its successor has the shares before it leaves
             self.assertNotIn("alone can destroy", " ".join(planned["weaker"]))
+        self.assertNotIn("store the secrets again", " ".join(planned["weaker"]))
+        self.assertEqual("Until the repair is done" in " ".join(planned["weaker"]), how == "dead")
         shown = w.on("dave", "change", "show", w.planned).out
         self.assertRegex(shown, rf"Add node {new} .* It is the successor of {old}\.")
         if how == "living":

@@ -6,6 +6,7 @@ target_sources(enfilade-admin PRIVATE
   plan_command.c
   plan_context.c
   plan_drop.c
+  plan_enter.c
   plan_first_policy.c
   plan_inventory.c
   plan_lookup.c

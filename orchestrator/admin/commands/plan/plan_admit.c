@@ -1,10 +1,10 @@
-/* plan_admit: admits the refused workloads that have the same PCR values in the policies that refused them. */
+/* plan_admit: admits the refused workloads that differ only in PCRs 8 and 9 in the policies that refused them. */
 #include "common/admission/refused_values.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
-#include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_alternatives.h"
@@ -19,7 +19,6 @@
 #include <strings.h>
 
 #define REFUSAL_AGE_MAX_MS (UINT64_C(24) * 3600 * 1000)
-#define KEY_MAX 32 /* of a PCR, such as "pcrs_sha384.11" */
 
 struct admission {
     struct planning *plan;
@@ -27,7 +26,7 @@ struct admission {
     json_t *keys;             /* {WORKLOAD: what follows the policy in refused_values_source}, for all that match */
     /* The latest refusals with a quote: {WORKLOAD: {POLICY: {NODE: [time in ms, {"pcrs.7": HEX}]}}} */
     json_t *refusals;
-    /* The workloads by their new values, as text. Those that the current policies still refuse are "waiting":
+    /* The workloads by their common values, as text. Those that the current policies still refuse are "waiting":
      * {VALUES: {"waiting": {WORKLOAD: true}, "policies": {POLICY: {WORKLOAD: {"pcrs.7": HEX}}}}} */
     json_t *sets;
     json_t *left_out; /* {REASON: {WORKLOAD: true}} */
@@ -68,16 +67,12 @@ static int ask(const void *admission, const struct message *question, struct mes
 static const char *read_row(const struct admission *a, const struct msg_factor_result *row, const char *tpm,
                             json_t *values)
 {
-    char text[EXPLANATION_TEXT_MAX], key[KEY_MAX], hex[2 * HASH512_LEN + 1];
-    WORDS_COPY_BYTES(text, row->actual);
-    if (!bytes_is(row->name, REFUSED_VALUES_QUOTED) || sscanf(text, "%31[a-z0-9_.] = %128[0-9a-f]", key, hex) != 2)
-        return NULL;
-
+    char text[EXPLANATION_TEXT_MAX];
     for (size_t i = 0; i < a->plan->policy_count; i++) {
         const char *policy = a->plan->policies[i].document->name;
         (void)snprintf(text, sizeof(text), "%s%s", policy, tpm);
         if (bytes_is(row->expected, text))
-            return json_object_set_new(values, key, json_string(hex)) == 0 ? policy : NULL;
+            return pcr_factors_read_quoted(row->name, row->actual, values) ? policy : NULL;
     }
     return NULL;
 }
@@ -183,12 +178,8 @@ static json_t *tree_of(struct admission *a, const struct document *policy)
 {
     char key[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(policy->hash), key);
-    if (json_object_get(a->trees, key) == NULL) {
-        CLEANUP(buf_done) struct buf text;
-        buf_init(&text, DOCUMENT_MAX);
-        policy_draft_write(policy, &text);
-        merge(a, a->trees, json_pack("{so}", key, buf_ok(&text) ? policy_body_tree(buf_view(&text)) : NULL));
-    }
+    if (json_object_get(a->trees, key) == NULL)
+        merge(a, a->trees, json_pack("{so}", key, policy_draft_tree(policy)));
     return json_object_get(a->trees, key);
 }
 
@@ -232,6 +223,15 @@ static void check_refusal(struct admission *a, const char *workload, const char 
                   "see `enfilade audit explain --workload NAME`");
 }
 
+/* GRUB measures the UUID of the host's root file system into PCR 8, and its own initramfs into PCR 9. */
+static void remove_individual_values(json_t *values)
+{
+    static const char *const keys[] = {"pcrs.8",        "pcrs.9",        "pcrs_sha384.8",
+                                       "pcrs_sha384.9", "pcrs_sha512.8", "pcrs_sha512.9"};
+    for (size_t i = 0; i < COUNT_OF(keys); i++)
+        (void)json_object_del(values, keys[i]);
+}
+
 /* Only the PCRs that the workload's alternatives list decide its set, although its quote may have more. */
 static void add_to_set(struct admission *a, const char *workload, json_t *by_policy)
 {
@@ -244,6 +244,7 @@ static void add_to_set(struct admission *a, const char *workload, json_t *by_pol
 
     CLEANUP(buf_done) struct buf values;
     buf_init(&values, NOTE_MAX);
+    remove_individual_values(pinned);
     policy_body_dump(pinned, JSON_SORT_KEYS, &values);
     merge(a, a->sets, json_pack("{sO}", buf_cstr(&values), set));
 }
@@ -289,46 +290,75 @@ static void report_others(const struct admission *a, const json_t *chosen)
     for (EACH_MEMBER(i, a->sets))
         if (json_object_iter_value(i) != chosen)
             report(a, waiting_in(json_object_iter_value(i)),
-                   "the values differ, and a run admits one set. If you know why, run `enfilade plan --admit NAME` "
-                   "once this change is applied. They are ",
+                   "the values differ in more than PCRs 8 and 9, as those of a stolen host might. If you know why, run "
+                   "`enfilade plan --admit NAME` once this change is applied. They are ",
                    json_object_iter_key(i));
 }
 
 /* ---- editing the policies */
 
+/* Gives the draft the rules `before` with the first `count` workloads. ERR_CONFIG if they have no room. */
+static int add_first(const struct admission *a, struct planned_policy *draft, const json_t *before, json_t *workloads,
+                     size_t count, struct err *err)
+{
+    json_auto_t *first = json_copy(workloads);
+    size_t position = 0;
+    for (EACH_MEMBER(i, workloads))
+        if (position++ >= count)
+            (void)json_object_del(first, json_object_iter_key(i));
+
+    json_auto_t *rules = json_deep_copy(before);
+    if (first == NULL || !pcr_alternatives_add(rules, first))
+        return err_nomem(err);
+    return policy_draft_replace(&draft->document, rules, a->plan->now_ms, err);
+}
+
+/* Tries all workloads, and then searches for the largest number of them that has room. */
+static int add_fitting(struct admission *a, struct planned_policy *draft, json_t *workloads, struct err *err)
+{
+    const json_t *before = tree_of(a, draft->document);
+    const size_t total = json_object_size(workloads);
+    struct err why = {0};
+    size_t fitting = 0, too_many = total + 1;
+    for (size_t count = total; count > fitting; count = (fitting + too_many) / 2) {
+        if (add_first(a, draft, before, workloads, count, &why) == 0)
+            fitting = count;
+        else if (why.code == ERR_NOMEM)
+            return err_nomem(err);
+        else
+            too_many = count;
+    }
+    if (fitting == total)
+        return 0;
+    if (fitting == 0 || !plan_policy_differs(a->plan, draft))
+        return err_set(err, ERR_CONFIG, "%s has no room for the new values. " PCR_ROOM_ADVICE ". The limit here: %s",
+                       draft->path.text, why.text);
+
+    json_auto_t *rest = json_copy(workloads);
+    for (EACH_MEMBER(i, workloads))
+        if (pcr_alternatives_check(tree_of(a, draft->document), json_object_iter_key(i), json_object_iter_value(i),
+                                   NULL) != PCR_NEEDS_COPY)
+            (void)json_object_del(rest, json_object_iter_key(i));
+    report(a, rest, draft->path.text, " has no room for the new values. " PCR_ROOM_ADVICE);
+    return 0;
+}
+
 static int edit_policy(struct admission *a, struct planned_policy *draft, json_t *workloads, struct err *err)
 {
-    json_t *policy = tree_of(a, draft->document);
-    if (!pcr_alternatives_add(policy, workloads))
-        return err_nomem(err);
-
-    const char *path = draft->path.text;
-    CLEANUP(buf_done) struct buf json;
-    buf_init(&json, NOTE_MAX);
-    policy_body_dump(policy, JSON_INDENT(2), &json);
-    buf_str(&json, "\n");
-    if (!buf_ok(&json))
-        return err_nomem(err);
-
-    CLEANUP(policy_draft_done) struct policy_draft d;
-    struct document *next = NULL;
-    TRY(policy_draft_read(buf_view(&json), path, &d, err));
-    d.lifetime_ms = lifetime_of(draft->document);
-    if (policy_draft_document(&d, "the edited policy", draft->document->version, a->plan->now_ms, &next, err) != 0)
-        return err_wrap(err, err->code,
-                        "%s has no room for the new values; remove unused alternatives, or edit it by hand", path);
-
-    draft->is_admitting = !policy_draft_is_same(draft->document, next);
-    document_unref(draft->document);
-    draft->document = next;
+    const json_t *before = tree_of(a, draft->document);
+    TRY(add_fitting(a, draft, workloads, err));
+    const json_t *after = tree_of(a, draft->document);
+    draft->is_admitting = !json_equal(before, after);
     if (!draft->is_admitting || !plan_has_files(a->plan))
         return 0;
 
     buf_init(&draft->unwritten, NOTE_MAX);
-    if (strcasecmp(strrchr(path, '.'), ".json") == 0)
-        buf_put(&draft->unwritten, buf_view(&json));
-    else
-        policy_draft_write(next, &draft->unwritten);
+    if (strcasecmp(strrchr(draft->path.text, '.'), ".json") == 0) {
+        policy_body_dump(after, JSON_INDENT(2), &draft->unwritten);
+        buf_str(&draft->unwritten, "\n");
+    } else {
+        policy_draft_write(draft->document, &draft->unwritten);
+    }
     return buf_ok(&draft->unwritten) ? 0 : err_nomem(err);
 }
 

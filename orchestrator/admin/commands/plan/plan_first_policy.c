@@ -2,6 +2,7 @@
 #include "common/base/macros.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
+#include "orchestrator/admin/analysis/pcr_alternatives.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_shape.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -9,8 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define GROUPS_MAX 16u /* the children of a factor */
-#define NAMES_MAX 64u  /* the patterns of device_name */
+#define GROUPS_MAX (FACTOR_LEAVES_MAX / 2) /* each has names and evidence */
+#define NAMES_MAX 64u                      /* the patterns of device_name */
 
 static bool has_policy(const struct planning *p, const uint8_t *owner)
 {
@@ -129,8 +130,10 @@ struct groups { /* of one owner's workloads */
     size_t count;
 };
 
-static bool is_workload_of(const struct planning *p, const struct file_member *w, const struct file_owner *owner)
+bool plan_is_workload_of(const struct planning *p, const struct file_member *w, const struct file_owner *owner)
 {
+    if (!plan_has_files(p) && (w->fingerprint == NULL || w->owners_count == 0))
+        return false;
     if (revoked_check_device(p->status, bytes_str(w->name), NULL) == ERR_REVOKED)
         return false;
     if (network_file_find_sharer(p->file, owner) != NULL)
@@ -151,7 +154,7 @@ static bool fetch_request(const struct planning *p, const struct file_member *w,
 static int find_groups(const struct planning *p, const struct file_owner *owner, struct groups *ret, struct err *why)
 {
     for (size_t i = 0; i < p->file->workloads_count; i++) {
-        if (!is_workload_of(p, &p->file->workloads[i], owner))
+        if (!plan_is_workload_of(p, &p->file->workloads[i], owner))
             continue;
         if (!fetch_request(p, &p->file->workloads[i], &p->requests[i]))
             return err_set(why, ERR_NOT_FOUND,
@@ -165,9 +168,8 @@ static int find_groups(const struct planning *p, const struct file_owner *owner,
             k++;
         if (k == GROUPS_MAX)
             return err_set(why, ERR_CONFIG,
-                           "a first policy lists at most %u groups, each of %u workloads with the same measurements. "
-                           "Give `for` to fewer of them",
-                           GROUPS_MAX, NAMES_MAX);
+                           "its workloads have too many different measurements. " PCR_ROOM_ADVICE
+                           ". Begin with fewer workloads");
 
         ret->at[k].workloads[ret->at[k].count++] = i;
         ret->at[k].evidence = evidence;
@@ -205,9 +207,14 @@ static void write_group(const struct planning *p, const struct group *g, int ind
 static void write_factors(const struct planning *p, const struct groups *g, struct buf *out)
 {
     buf_printf(out, "    factors:\n      %s", g->count > 1 ? "any:\n" : "");
+    const bool is_split = g->count > FACTOR_CHILDREN_MAX; /* as pcr_factors_split_list does it */
+    const int indent = is_split ? 12 : 8;
     for (size_t i = 0; i < g->count; i++) {
-        buf_str(out, g->count > 1 ? "        - " : "");
-        write_group(p, &g->at[i], g->count > 1 ? 12 : 8, out);
+        if (is_split && i % FACTOR_CHILDREN_MAX == 0)
+            buf_str(out, "        - any:\n");
+        if (g->count > 1)
+            buf_printf(out, "%*s- ", indent, "");
+        write_group(p, &g->at[i], g->count > 1 ? indent + 4 : indent, out);
     }
 }
 
@@ -234,6 +241,11 @@ static int add_first(struct planning *p, const struct file_owner *wanted, const 
     struct buf text;
     name_text name;
     if (find_groups(p, wanted, &groups, &why) != 0) {
+        if (!plan_has_files(p) && why.code == ERR_CONFIG)
+            return err_set(err, ERR_CONFIG, "owner %s can get no policy: %s", wanted->members[0], why.text);
+        if (!plan_has_files(p)) /* plan_enter reports a request that is missing */
+            return 0;
+
         (void)fprintf(stderr,
                       "enfilade: owner %s has no policy yet, and gets none: %s, or write a policy into %s with "
                       "`enfilade policy new`\n",

@@ -2,9 +2,12 @@
  */
 #include "orchestrator/admin/commands/plan/plan_workload_owners.h"
 #include "common/base/file.h"
+#include "common/documents/devices.h"
 #include "common/documents/policy_owners.h"
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/cli/description.h"
 #include <stdio.h>
@@ -76,16 +79,38 @@ static void report(const struct checking *c, const struct file_member *w, const 
         (void)fprintf(stderr, "enfilade: warning: %s\n", difference->text);
 }
 
+/* Only a new workload's request counts, because an enrolled one may have been updated since. */
+static bool refuses_request(const struct planning *p, const struct document *policy, const struct file_member *w)
+{
+    const struct join_request *q = &p->requests[w - p->file->workloads];
+    struct device listed;
+    if (q->body.len == 0 || devices_by_key(plan_current(p, DOCUMENT_INVENTORY), q->device.key_hash, &listed, NULL) == 0)
+        return false;
+
+    json_auto_t *values = pcr_factors_enrolled(buf_view(&q->evidence));
+    return access_workloads_match(&policy->policy, &q->device, values) == MATCH_REFUSED;
+}
+
 static void check_admitted(const struct checking *c, const struct file_member *w)
 {
-    struct description text = {""};
-    for (size_t i = 0; i < c->count; i++)
-        if (policy_devices_admission(c->policies[i].policy, w->name) != DEVICE_REFUSED)
+    const struct owned *naming = NULL;
+    for (const struct owned *o = c->policies; o < c->policies + c->count; o++) {
+        if (policy_devices_admission(o->policy, w->name) == DEVICE_REFUSED)
+            continue;
+        if (!refuses_request(c->plan, o->policy, w))
             return;
+        naming = o;
+    }
 
+    struct description text = {""};
     description_add(&text, "", "%s will not be admitted to the secrets of %s, because", w->name, c->holder);
     if (c->count == 0)
         description_add(&text, " ", "that owner has no policy");
+    else if (naming != NULL)
+        description_add(&text, " ",
+                        "it has not enrolled with the PCR values that policy %s requires. `enfilade add --workloads "
+                        "%s` admits it with its own",
+                        naming->policy->name, w->name);
     else if (c->is_shared)
         description_add(&text, " ",
                         "no policy lists it. Several teams have that first key, so write a policy for this workload's "
@@ -93,7 +118,7 @@ static void check_admitted(const struct checking *c, const struct file_member *w
     else
         description_add(&text, " ",
                         "no policy of that owner lists it. Add its name to " KEY " in %s. If it runs other "
-                        "software, add its measurements too",
+                        "software, add its measurements too. `enfilade add` does both",
                         place_of(&c->policies[0]).text);
     report(c, w, &text);
 }
@@ -221,6 +246,9 @@ static void check_owner(const struct planning *p, const struct file_owner *owner
 
 void plan_workload_owners(const struct planning *p)
 {
+    if (!plan_has_files(p))
+        return;
+
     const struct file_owner *owners = p->file->owners;
     for (size_t i = 0; i < p->file->owners_count; i++) {
         size_t first = 0;
