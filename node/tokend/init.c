@@ -5,6 +5,7 @@
 #include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/mutant.h"
 #include "common/net/identity.h"
 #include "node/tokend/canary.h"
 #include "node/tokend/door.h"
@@ -13,6 +14,7 @@
 #include "node/tokend/softhsm.h"
 #include "node/tokend/token_pkey.h"
 #include "node/tokend/vault.h"
+#include "proto/key_places.h"
 #include <errno.h>
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -164,7 +166,33 @@ int init_open_copy(const struct tokend_config *copy, enum pkcs11_token token, st
     return softhsm_holds(copy, BYTES_OF(p->token[token].serial), ret_is_in_copy, err);
 }
 
-static int complete_keys(const struct tokend_config *c, struct err *err)
+/* The keys of a node that was reset may still open its shares, so no new node may take them over. */
+static int check_no_former_keys(struct pkcs11 *p, const char *reset_file, struct err *err)
+{
+    CLEANUP(buf_done) struct buf labels;
+    buf_init(&labels, KEY_PLACES_MAX);
+    TRY(keys_list(p, PKCS11_MAIN, "", &labels, err));
+    if (!p->is_one_token)
+        TRY(keys_list(p, PKCS11_LOG, "", &labels, err));
+    if (!buf_ok(&labels))
+        return err_nomem(err);
+
+    for (size_t i = 0; i < labels.len; i++)
+        if (labels.p[i] == '\n')
+            labels.p[i] = ' ';
+    if (labels.len > 0 && !mutant("FORMER_KEYS"))
+        return err_set(err, ERR_CONFIG,
+                       "the token has keys of a node that was reset. Use another token, or delete these with its "
+                       "vendor's tool: %.*s",
+                       PRINTF_BYTES(labels));
+
+    if (unlink(reset_file) != 0)
+        return err_errno(err, ERR_IO, reset_file);
+    return 0;
+}
+
+/* reset_file is NULL unless the host was reset. */
+static int complete_keys(const struct tokend_config *c, const char *reset_file, struct err *err)
 {
     if (access(c->pin_file, F_OK) != 0)
         return err_set(err, ERR_CONFIG, "pin_file: write the token's PIN into %s, with mode 0400", c->pin_file);
@@ -175,6 +203,8 @@ static int complete_keys(const struct tokend_config *c, struct err *err)
     int lock = -1;
     TRY(softhsm_lock(c, true, &lock, err));
     int rc = open_to_write(c, &v.p, err);
+    if (rc == 0 && reset_file != NULL)
+        rc = check_no_former_keys(&v.p, reset_file, err);
     if (rc == 0)
         rc = keys_create(&v.p, err);
 
@@ -194,9 +224,13 @@ int init_run(const struct tokend_config *c, const char *out, bool is_existing, s
     TRY(provision_check_absent(c->identity, err));
     TRY(secret_setup(err));
 
-    if (is_existing) {
-        TRY(complete_keys(c, err));
-    } else if (access(c->pin_file, F_OK) != 0) {
+    char reset_file[TOKEND_PATH_MAX];
+    TRY(file_join(out, KEY_PLACES_RESET_FILE, reset_file, sizeof(reset_file), err));
+    const bool was_reset = access(reset_file, F_OK) == 0, has_pin = access(c->pin_file, F_OK) == 0;
+
+    if (is_existing || (was_reset && has_pin)) {
+        TRY(complete_keys(c, was_reset ? reset_file : NULL, err));
+    } else if (!has_pin) {
         TRY(provision_check_absent(identity, err));
         TRY(provision_check_absent(public, err));
         TRY(provision_tokens(c, err));

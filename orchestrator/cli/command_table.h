@@ -110,6 +110,7 @@ ADMIN(command_dev_stop, "dev stop", TOPIC_TRYING, SHOWN, "Stop a network for dev
 GROUP("node", TOPIC_NODES, "Add, maintain and remove a node")
 ADMIN(command_node_start, "node start", TOPIC_NODES, HIDDEN, "Start or reload the node of this host")
 ADMIN(command_node_stop, "node stop", TOPIC_NODES, HIDDEN, "Stop the node and the other services of this host")
+ADMIN(command_node_reset, "node reset", TOPIC_NODES, HIDDEN, "Delete the node of this host, so that it can start over")
 ADMIN(command_node_wait, "node wait", TOPIC_NODES, HIDDEN, "Wait until the node is admitted, and start it")
 ADMIN(command_node_rotate, "node rotate", TOPIC_NODES, HIDDEN, "Replace the PIN or a key, keeping the node's name")
 ADMIN(command_node_rotate_pin, "node rotate pin", TOPIC_NODES, HIDDEN, "Replace the token's PIN while the node runs")

@@ -113,6 +113,8 @@ GROUPS = {
         Row("Repair.test_withholding_a_record", "REPAIR_TWO_SHARES", "agreed earlier", ACCEPTED)]),
     "repaired": ("integration/walk/repaired_test.py", [
         Row("Repaired.test_the_link_of_a_replaced_member", "REPLACED_MEMBER", 'self.assert_denied("chain"', "Denied not raised")]),
+    "reset": ("integration/joining/reset_test.py", [
+        Row("Reset.step_4", "FORMER_KEYS", "*words, code=2", EXIT_0)]),
     "revoked": ("integration/devices/revoked_test.py", [
         Row("Revoked.test_connections_that_were_open", "REVOKED_WORKLOAD", '"revoked", node', "1 != 'revoked'"),
         Row("Revoked.test_open_without_state", "REVOKED_WORKLOAD", 'self.is_told("fresh")', OPENED)]),

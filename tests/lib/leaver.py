@@ -98,6 +98,7 @@ ON_HOST = {
     "node move": ["moved"],
     "node restore": ["keys --removed --lose-log --dir restored --wait 1s"],
     "network restore": ["/root/early --keys keys --dir network --allow-incomplete --wait 1s"],
+    "node reset": ["", "n5 --dir squatter"],
 }
 
 HARMLESS = {

@@ -49,8 +49,8 @@ int host_config_check_here(const struct host *h, struct err *err)
         return 0;
     return err_set(
         err, ERR_USAGE,
-        "the node of %s has moved away, and must not run here again. To reuse this host, empty that directory%s",
-        h->etc.text, h->is_installed ? ", /var/lib/enfilade-node and /var/lib/enfilade-tokend" : "");
+        "the node of %s has moved away, and must not run here again. To reuse this host, run `enfilade node reset`",
+        h->etc.text);
 }
 
 int host_config_identify(struct host *h, const char *path, struct err *err)
@@ -96,6 +96,12 @@ int host_config_read(struct host *h, const char *file, struct err *err)
     return 0;
 }
 
+int host_config_identify_token(struct host *h, struct err *err)
+{
+    const struct yaml_claim names[] = {CLAIM("network", h->network), CLAIM("node", h->name)};
+    return read_keys(path_in(h->etc.text, "tokend.yaml").text, names, COUNT_OF(names), err);
+}
+
 int host_config_read_token(const struct host *h, const char *directory, struct host_token *ret, struct err *err)
 {
     name_text network, node;
@@ -109,7 +115,9 @@ int host_config_read_token(const struct host *h, const char *directory, struct h
 
     TRY(read_keys(path_in(directory, "tokend.yaml").text, names, COUNT_OF(names), err));
     if (!str_equal(network, h->network) || !str_equal(node, h->name))
-        return err_set(err, ERR_CONFIG, "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`",
+        return err_set(err, ERR_CONFIG,
+                       "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`. If an earlier join "
+                       "wrote it, run `enfilade node reset`",
                        directory, network, node, h->network, h->name);
 
     return read_paths(h, directory, "tokend.yaml", paths, COUNT_OF(paths), err);

@@ -7,6 +7,8 @@
 
 #include "orchestrator/admin/host/host.h"
 
+#define HOST_CONFIG_START_OVER "To delete that node and start over, run `enfilade node reset`"
+
 struct host_token { /* of tokend.yaml; "": absent */
     struct path pin, log_pin, softhsm, identity, socket, module, log_module;
     char tag_profile[24], log_token[512];
@@ -18,6 +20,8 @@ MUST_CHECK int host_config_check_here(const struct host *h, struct err *err);
 MUST_CHECK int host_config_identify(struct host *h, const char *path, struct err *err);
 /* The same, and also the paths, from this file in `etc`. ERR_USAGE: the host has no node. */
 MUST_CHECK int host_config_read(struct host *h, const char *file, struct err *err);
+/* Reads the network and the name from tokend.yaml, for a host that has no node.yaml. */
+MUST_CHECK int host_config_identify_token(struct host *h, struct err *err);
 /* Reads the tokend.yaml in this directory. ERR_CONFIG: it belongs to another node. */
 MUST_CHECK int host_config_read_token(const struct host *h, const char *directory, struct host_token *ret,
                                       struct err *err);

@@ -32,7 +32,8 @@ struct search {
     struct join_workload *found;
     struct enroll_file challenge;
     struct secret *secret;
-    struct err refusal; /* why no challenge could be made */
+    struct err refusal;     /* why no challenge could be made */
+    bool lacks_certificate; /* that is the reason */
 };
 
 /* The row does not cover the EK's certificates, so a request with wrong ones must not hide the right one. */
@@ -40,6 +41,7 @@ static bool make_challenge(struct search *s)
 {
     enroll_file_done(&s->challenge);
     enroll_file_init(&s->challenge);
+    s->lacks_certificate = s->tpm->roots.count > 0 && s->found->keys.ek_certificates.len == 0;
     return tpm_proof_challenge(s->tpm, &s->found->keys, &s->challenge, &s->secret, &s->refusal) == 0;
 }
 
@@ -106,6 +108,14 @@ static int challenge(struct remote *r, struct join_proof *p, const struct join_d
 
     if (rc == 0) /* until an answer arrives */
         p->why = (struct err){.code = ERR_DEADLINE};
+    if (rc == ERR_EVIDENCE && s.lacks_certificate) {
+        (void)fprintf(stderr,
+                      "enfilade: no vendor certifies the TPM of %s, so it counts as absent. To accept it anyway, add "
+                      "it in a change of its own, without --ek-roots\n",
+                      p->device.id);
+        return 0;
+    }
+
     const bool is_absent = rc == ERR_NOT_FOUND && s.refusal.code == 0;
     if (rc != 0 && !is_absent)
         return err_set(err, rc, "%s", p->why.text);

@@ -39,7 +39,9 @@ struct join_proof {
  * that is 150 s. A device without a TPM counts as proven.
  *
  * A device that is absent is no error. Its `why` is ERR_NOT_FOUND if it has posted no keys, and ERR_DEADLINE if it gave
- * no correct answer. ERR_EVIDENCE: the keys of a device are refused. Other errors are those of remote_items.h. */
+ * no correct answer. It is ERR_EVIDENCE if --ek-roots needs a certificate that the TPM lacks.
+ *
+ * ERR_EVIDENCE: the keys of a device are refused. Other errors are those of remote_items.h. */
 MUST_CHECK int join_device_prove(struct remote *r, struct join_proof *proofs, size_t count,
                                  const struct join_device_options *o, struct err *err);
 

@@ -54,9 +54,10 @@ static int verify_ek(const struct cli_list *roots, const struct enroll_file *req
         TRY(cert_bundle_load(trusted, roots->at[i], err));
 
     if (request->ek_certificates.len == 0)
-        return err_set(err, ERR_EVIDENCE,
-                       "the TPM holds no certificate of its endorsement key: get it from the vendor "
-                       "(tpm2_getekcertificate), and name it on the workload with --ek-cert");
+        return err_set(
+            err, ERR_EVIDENCE,
+            "the TPM holds no certificate of its endorsement key: get it from the vendor " TPM_PROOF_FETCH_CERTIFICATE
+            ", and name it on the workload with --ek-cert");
 
     TRY(ek_certificate_verify(trusted, buf_view(&request->ek), buf_view(&request->ek_certificates), cli_now_s_ms(),
                               root, err));

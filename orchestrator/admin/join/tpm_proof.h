@@ -7,6 +7,10 @@
 #include "orchestrator/attest/tpm.h"
 #include "orchestrator/cli/cli.h"
 
+#define TPM_PROOF_FETCH_CERTIFICATE "with tpm2_getekcertificate, which needs tpm2-tools 5.6 for AMD, as in Debian 13"
+/* Among a workload's documents: the hash of the attestation key in its row of the inventory, or zeros. */
+#define TPM_PROOF_ENROLLED_FILE "enrolled-tpm"
+
 struct tpm_proof_options {
     const char *tcti, *ak, *ek, *ek_cert;
     struct cli_list roots;

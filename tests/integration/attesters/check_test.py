@@ -16,6 +16,7 @@ from fake_kernel import table
 
 CA = pki.Ca(every.ORGANISATION)
 EK_CERTIFICATE = 0x01c0000a
+SECURE_BOOT = "firmware/efi/efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c"
 BANKS = ("sha1", "sha256", "sha384", "sha512")
 # The bound value, keys, serial numbers and measurements would appear in hex or base64. Every path has a slash.
 PRIVATE = r"(?i)[0-9a-f]{14}|[a-z0-9+]{28}|/"
@@ -89,6 +90,7 @@ class Tpm(Check):
         certificate = Authority("Factory 7").issue(self.chip.public("createek", "-G", "ecc"), "agree")
         self.chip.store(EK_CERTIFICATE, der(certificate))
         self.boot()
+        self.sysfs(SECURE_BOOT, bytes([6, 0, 0, 0, 1]))
 
         def state():
             handles = [self.chip.tool("getcap", f"handles-{kind}") for kind in ("transient", "persistent", "nv-index", "loaded-session")]
@@ -97,16 +99,31 @@ class Tpm(Check):
         found = self.check(self.auto(device=self.chip.relayed("hardware")), private=("web-1", str(certificate.serial_number)))
         self.assertEqual(state(), before)
         self.assertEqual({check: [verdict for verdict, _ in lines] for check, lines in found.items()}, dict.fromkeys(
-            ("release", "tpm", "banks", "challenge", "endorsement", "attester", "evidence", "event-log", "boot-program"), ["ok"]))
+            ("release", "tpm", "banks", "challenge", "endorsement", "pcrs", "attester", "evidence", "event-log", "boot-program"), ["ok"]))
+        self.has(found, "pcrs", "ok", "PCR 7, which survives")
         self.has(found, "tpm", "ok", "IBM SLB9")
         self.has(found, "endorsement", "ok", "Factory 7")
         self.has(found, "boot-program", "ok", "PCR 4")
 
     def test_what_a_software_tpm_lacks_is_a_warning(self):
+        self.measure(boot.events("web-1", "image"))
         found = self.check(self.tpm)
-        for check, remedy in (("tpm", "--software-tpm"), ("endorsement", "--ek-cert"), ("event-log", "as root")):
+        for check, remedy in (("tpm", "--software-tpm"), ("endorsement", "--ek-cert"), ("endorsement", "5.6 for AMD"), ("event-log", "as root")):
             self.has(found, check, "warning", remedy)
         self.enfilade("device", "check", "--attester=tpm2", f"--set=device={self.chip.tcti}")
+
+    def test_the_pcrs_of_enroll_must_prove_something(self):
+        self.sysfs(SECURE_BOOT, bytes([6, 0, 0, 0, 1]))
+        self.has(self.check(self.tpm, code=3), "pcrs", "failed", "PCRs 4, 7, which")
+        self.measure([(pcr, 0, bytes(4), b"") for pcr in range(8)])
+        self.has(self.check(self.tpm, code=3), "pcrs", "failed", "PCRs 2, 4, 7, which")
+        self.measure([(pcr, 0, b"GRUB", b"") for pcr in (4, 8, 9)])
+        self.has(self.check(self.tpm), "pcrs", "warning", "PCRs 4, 7, 8, 9. After each kernel update")
+
+    def test_the_tpm_of_a_hypervisor(self):
+        self.boot()
+        for maker in ("VMW", "MSFT"):
+            self.has(self.check(self.tpm | {"device": self.chip.relayed("hardware", f"maker={maker}")}), "tpm", "warning", "hypervisor")
 
     def test_a_boot_program_in_pcr_2(self):
         self.boot([*boot.BEFORE_PCR_2, boot.STARTED_IN_PCR_2])
@@ -122,6 +139,7 @@ class Tpm(Check):
         self.has(self.check(self.tpm), "event-log", "warning")
 
     def test_an_endorsement_password(self):
+        self.boot()
         certificate = self.file(der(Authority("vendor").issue(self.chip.public("createek", "-G", "ecc"), "agree")))
         self.chip.make_ak("ecc256:ecdsa-sha256:null", persist="0x81010002")
         self.chip.tool("changeauth", "-c", "endorsement", "test")

@@ -1,6 +1,6 @@
 # tpm_relay: relays the TCTI `cmd` to a swtpm, and imitates other TPMs on the way. Usage: tpm_relay.py SOCKET BEHAVIOUR...
 """hardware: it reports a hardware vendor. rsa: it has no P-256. once, always: PCR 10 is extended before the first quote, or before every quote.
-busy: it accepts each command only at the fourth try. stuck: it never accepts a quote."""
+busy: it accepts each command only at the fourth try. stuck: it never accepts a quote. maker=NAME: it reports that maker."""
 import itertools
 import socket
 import sys
@@ -38,7 +38,8 @@ def answer(command):
     if code in (CREATE_PRIMARY, TEST_PARMS) and "rsa" in moods and P256 in command:
         return NO_CURVE
     if code == GET_CAPABILITY and "hardware" in moods:
-        return ask(command).replace(b"SW  ", b"SLB9")
+        maker = next((mood[6:] for mood in moods if mood.startswith("maker=")), "IBM")
+        return ask(command).replace(b"SW  ", b"SLB9").replace(b"IBM\0", maker.encode().ljust(4, b"\0"))
     return ask(command)
 
 

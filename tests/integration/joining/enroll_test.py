@@ -112,6 +112,36 @@ class Enroll(unittest.TestCase):
         self.w.on("frank", "secret", "put", "shop/db", stdin=b"open sesame")
         self.assertEqual(self.w.on("web-1", "secret", "get", "shop/db").out, "open sesame")
 
+    def step_4b_device_check_notices_a_replaced_tpm(self):
+        w, path = self.w, self.w.etc("web-3") / "client.yaml"
+        w.on("web-3", "device", "check")
+        path.write_text(path.read_text().replace(w.tcti("web-3"), w.tcti("new-board")))
+        self.assertRegex(w.on("web-3", "device", "check", code=3).out, "failed +enrolled")
+        (w.etc("web-3") / "client-documents/enrolled-tpm").unlink()
+        self.assertRegex(w.on("web-3", "device", "check").out, "warning +enrolled")
+        self.enroll("web-3")
+        w.on("web-3", "device", "check", code=3)
+
+        for name in ("device.key", "device.pem"):
+            (w.etc("web-3") / name).unlink()
+        w.describe("workloads", "web-3b", fingerprint=w.begin("web-3", "enroll", "--name", "web-3b")["fingerprint"])
+        w.change("erin", planner="dave")
+        self.assertRegex(w.on("web-3", "device", "check").out, "ok +enrolled")
+
+    def step_4c_tpms_without_a_certificate_do_not_stop_the_other_workloads(self):
+        w, uncertified = self.w, ("amd-1", "amd-2")
+        for host in (*uncertified, "plain"):
+            w.enroll(host, tpm=host in uncertified)
+        w.plan("dave")
+        sign = ("change", "sign", w.planned, "--ek-roots", w.home("erin") / ".config/enfilade/device-ca.pem")
+        said = w.on("erin", *sign, code=3).err
+        w.on("erin", *sign, "--allow-absent")
+        w.finish("plain")
+        for host in uncertified:
+            self.assertIn(f"no vendor certifies the TPM of {host}", said)
+            w.interrupt(host)
+            self.enroll(host, w.invitation, "--name", host, "--wait", "1s", code=4)
+
     def step_5_the_ca_may_be_with_somebody_else(self):
         w = self.w
         (w.home("erin") / ".config/enfilade/device-ca.pem").unlink()

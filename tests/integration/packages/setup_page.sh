@@ -12,11 +12,15 @@ host web-1 10.0.0.20
 host people 10.0.0.30
 on people <<<"for name in ${holders[*]}; do useradd --create-home \$name; done"
 on web-1 <<'S'
-apt-get install swtpm
+apt-get install swtpm tpm2-tools
 mkdir /run/tpm
 systemd-run --unit tpm swtpm socket --tpm2 --tpmstate dir=/run/tpm --flags not-need-init,startup-clear \
     --server type=unixio,path=/run/tpm/socket --ctrl type=unixio,path=/run/tpm/socket.ctrl
 S
+measure_boot() {
+    on web-1 <<<"tpm2_pcrextend -T swtpm:path=/run/tpm/socket 4:sha256=$(printf %064d 4) 7:sha256=$(printf %064d 7)"
+}
+eventually measure_boot
 on c1 <<<'mkdir -p /mnt/enfilade'
 on n2 <<<'mkdir -p /mnt/enfilade'
 : >"$work/said"
@@ -54,7 +58,7 @@ follow_page() {
         '# on '*) IFS=', ' read -ra machines <<<"${line#'# on '}" ;;
         *' device check') run web-1 "$line --attester tpm2 --set device=device:/dev/tpmrm0" ;;
         *' enroll '*)
-            run web-1 "$line" &
+            run web-1 "ENFILADE_TCTI=swtpm:path=/run/tpm/socket $line" &
             enrolling=$!
             eventually grep -q 'name: web-1, fingerprint' "$work/said"
             ;;

@@ -21,6 +21,7 @@ struct enrollee {
     struct client_config *config; /* of an earlier enrolment, or NULL */
     struct join_workload workload;
     struct device row;       /* what the inventory must list */
+    struct device listed;    /* what it does list, after enrollee_check_enrolled */
     bool has_configured_tpm; /* the TPM comes from the `attester` of client.yaml, and not from --tcti */
     int lock;
 };

@@ -48,7 +48,7 @@ static bool is_named_by(const struct document *status, const struct document *d)
     return false;
 }
 
-static int check_listed(const struct enrollee *e, const struct shelf *s, struct err *err)
+static int check_listed(struct enrollee *e, const struct shelf *s, struct err *err)
 {
     const struct document *inventory = shelf_inventory(s);
     const struct document *status = shelf_status(s);
@@ -66,6 +66,7 @@ static int check_listed(const struct enrollee *e, const struct shelf *s, struct 
     const bool may_lack_tpm = e->has_configured_tpm && bytes_is_zero(BYTES_OF(listed.ak_hash));
     if (e->options->tpm.tcti != NULL && !may_lack_tpm && !hash_equal(listed.ak_hash, e->row.ak_hash))
         return err_set(err, ERR_DEVICE, "the inventory does not list this TPM yet");
+    e->listed = listed;
     return 0;
 }
 
@@ -81,8 +82,7 @@ static int check_up_to_date(const struct remote *r, const struct shelf *s, struc
 }
 
 /* The first node that answers decides. */
-static int ask_nodes(const struct enrollee *e, const struct remote *r, struct depot *d, uv_loop_t *loop,
-                     struct err *err)
+static int ask_nodes(struct enrollee *e, const struct remote *r, struct depot *d, uv_loop_t *loop, struct err *err)
 {
     static const struct fetch_want wants[] = {
         {.type = DOCUMENT_ROOT}, {.type = DOCUMENT_ROSTER}, {.type = DOCUMENT_INVENTORY}, {.type = DOCUMENT_STATUS}};
@@ -264,6 +264,7 @@ static int save_documents(const struct enrollee *e, const struct shelf *s, struc
     if (has_image)
         for (size_t i = 0; i < shelf_roots_count(s); i++)
             TRY(save_root(e, shelf_roots_at(s, i), &file, err));
+    TRY(file_write(path_in(e->documents.text, TPM_PROOF_ENROLLED_FILE).text, BYTES_OF(e->listed.ak_hash), 0644, err));
     file = path_in(e->documents.text, "roster.note");
     return file_write(file.text, shelf_roster(s)->note, 0644, err);
 }

@@ -19,6 +19,7 @@ target_sources(enfilade-admin PRIVATE
   key_dependents.c
   older_roots.c
   post_quantum.c
+  reset.c
   restore_node.c
   restore_network.c
   restore_host.c

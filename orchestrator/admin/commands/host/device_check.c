@@ -4,10 +4,13 @@
  * report gives only their names. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "common/evidence/match.h"
 #include "orchestrator/admin/base/boot_log.h"
 #include "orchestrator/admin/commands/host/device_evidence.h"
+#include "orchestrator/admin/join/join_defaults.h"
 #include "orchestrator/admin/join/tpm_proof.h"
 #include "orchestrator/attest/ek_certificate.h"
 #include "orchestrator/cli/json.h"
@@ -28,6 +31,7 @@ struct report {
     struct buf text;  /* what the present check has found so far */
     struct json json; /* its depth is 0 without --json */
     enum verdict worst;
+    struct path enrolled_tpm; /* TPM_PROOF_ENROLLED_FILE; "" unless an enrolled workload is checked */
 };
 
 /* Ends the present check with this text. `remedy` is NULL if there is nothing to do. */
@@ -53,16 +57,80 @@ static void conclude(struct report *r, const char *check, enum verdict verdict, 
 
 /* ---- the TPM */
 
-/* Stops at the first check that fails, which *check then names. */
-static int try_enrolment(struct report *r, struct tpm *tpm, const char **check, struct err *err)
+/* These makers supply hypervisors' TPMs. Microsoft's Pluton is a chip. */
+static bool is_virtual(struct bytes model)
+{
+    static const char *const makers[] = {"VMW", "MSFT", "GOOG", "AMZN"};
+    for (size_t i = 0; i < COUNT_OF(makers); i++)
+        if (bytes_start_with(model, makers[i]))
+            return !bytes_start_with(model, "MSFT Pluton");
+    return false;
+}
+
+static int check_model(struct report *r, struct tpm *tpm, struct err *err)
 {
     bool is_software = false;
     TRY(tpm_is_software(tpm, &is_software, err));
     TRY(tpm_model(tpm, &r->text, err));
-    conclude(r, *check, is_software ? WARNING : OK, "",
-             is_software
-                 ? "It is a software TPM, whose keys its host can copy. To accept that, use `enroll --software-tpm`"
-                 : NULL);
+
+    const char *remedy = NULL;
+    if (is_software)
+        remedy = "It is a software TPM, whose keys its host can copy. To accept that, use `enroll --software-tpm`";
+    else if (is_virtual(buf_view(&r->text)))
+        remedy = "It is probably a hypervisor's software TPM. Outside a confidential VM, its host can copy its keys, "
+                 "so enrol it only if you trust that host";
+    conclude(r, "tpm", remedy != NULL ? WARNING : OK, "", remedy);
+    return 0;
+}
+
+static int check_pcrs(struct report *r, struct tpm *tpm, struct err *err)
+{
+    struct join_pcrs pcrs;
+    TRY(join_defaults_pcrs(tpm, 0, &pcrs, err));
+    if (pcrs.chosen == JOIN_PCRS_SECURE_BOOT) {
+        conclude(r, "pcrs", OK, "Secure Boot is on, so `enroll` pins PCR 7, which survives kernel updates",
+                 "Any system that boots under the same keys passes. To be stricter, use `enroll --pcrs`");
+        return 0;
+    }
+
+    for (unsigned i = 0; i < JOIN_WORKLOAD_PCR_COUNT; i++)
+        if ((pcrs.chosen >> i & 1) != 0)
+            buf_printf(&r->text, "%s %u",
+                       r->text.len == 0 ? "Secure Boot is off or not measured, so `enroll` pins PCRs" : ",", i);
+
+    if (!pcrs.covers_boot_program)
+        conclude(r, "pcrs", FAILED, ", which prove nothing, because the firmware has not measured the boot program",
+                 "Enable UEFI and measured boot in the firmware's setup, and restart");
+    else
+        conclude(r, "pcrs", WARNING,
+                 pcrs.chosen > FIRMWARE_REGISTERS
+                     ? ". After each kernel update, the nodes refuse this machine until `plan --admit` admits it"
+                     : ". They may not cover the kernel. If a kernel update changes them, the nodes refuse this "
+                       "machine until `plan --admit` admits it",
+                 "To avoid that, turn on Secure Boot or boot a signed image");
+    return 0;
+}
+
+static void check_enrolled(struct report *r, struct bytes ak)
+{
+    uint8_t hash[HASH_LEN];
+    sha256(ak, hash);
+
+    CLEANUP(buf_done) struct buf enrolled = {0};
+    if (file_read(r->enrolled_tpm.text, HASH_LEN, &enrolled, NULL) != 0)
+        conclude(r, "enrolled", WARNING, "this machine has not recorded which TPM the inventory lists",
+                 "Run `enfilade enroll`, and then this command again");
+    else if (bytes_equal(buf_view(&enrolled), BYTES_OF(hash)))
+        conclude(r, "enrolled", OK, "this is the TPM that was enrolled", NULL);
+    else if (!bytes_is_zero(buf_view(&enrolled)))
+        conclude(r, "enrolled", FAILED, "another TPM or attestation key was enrolled, so the nodes refuse this one",
+                 "Delete device.key and device.pem, enrol it under a new --name, and have the old name removed");
+}
+
+/* Stops at the first check that fails, which *check then names. */
+static int try_enrolment(struct report *r, struct tpm *tpm, const char **check, struct err *err)
+{
+    TRY(check_model(r, tpm, err));
 
     *check = "banks";
     TRY(tpm_check_banks(tpm, err));
@@ -76,11 +144,15 @@ static int try_enrolment(struct report *r, struct tpm *tpm, const char **check, 
 
     if (ek_certificate_issuer(buf_view(&keys.ek_certificates), &r->text))
         conclude(r, "endorsement", OK, " is named as the issuer of the endorsement key",
-                 "To verify that, give the vendor's certificates to `change sign --ek-roots`");
+                 "To verify that, give the vendor's certificates to --ek-roots of `add` or `change sign`");
     else
         conclude(r, "endorsement", WARNING, "the TPM stores no certificate, so nothing proves that it is genuine",
-                 "Get one from its vendor with tpm2_getekcertificate, and give it to `enroll --ek-cert`");
-    return 0;
+                 "Get one from its vendor " TPM_PROOF_FETCH_CERTIFICATE ", and give it to `enroll --ek-cert`");
+    if (r->enrolled_tpm.text[0] != '\0')
+        check_enrolled(r, buf_view(&keys.ak));
+
+    *check = "pcrs";
+    return check_pcrs(r, tpm, err);
 }
 
 static void check_tpm(struct report *r, const char *const *settings)
@@ -263,6 +335,30 @@ static const char *default_config(void)
     return is_used ? path : NULL;
 }
 
+/* Without options, the command checks what the workload uses, or else what `enroll` would find. */
+static void choose_attester(struct device_options *g)
+{
+    static char device[PATH_MAX];
+    const char *tcti = join_defaults_tcti();
+    g->config = default_config();
+    if (g->config != NULL || tcti == NULL || str_equal(tcti, TPM_DEVICE_DEFAULT))
+        return;
+
+    (void)snprintf(device, sizeof(device), "device=%s", tcti);
+    g->kind = "tpm2";
+    g->set = (struct cli_list){.at = {device}, .count = 1};
+}
+
+static void find_enrolled_tpm(const char *config, struct path *ret)
+{
+    struct client_config *c = NULL;
+    if (config == NULL || config_load(config, &c, &(struct err){0}) != 0)
+        return;
+    if (c->device_key != NULL && c->documents != NULL && path_is_file(c->device_certificate))
+        *ret = path_in(c->documents, TPM_PROOF_ENROLLED_FILE);
+    config_free(c);
+}
+
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct device_options *g = arguments;
@@ -270,12 +366,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
     CLEANUP_POINTER(attesters_free) struct attesters *all = NULL;
     (void)operands;
     if (g->config == NULL && g->kind == NULL && g->set.count == 0)
-        g->config = default_config();
+        choose_attester(g);
     TRY(device_evidence_order(g, &order, err));
     TRY(attesters_new(&all, err));
     TRY(device_evidence_attesters(g, all, err));
 
     struct report r = {.worst = OK};
+    find_enrolled_tpm(g->config, &r.enrolled_tpm);
     buf_init(&r.out, REPORT_MAX);
     buf_init(&r.text, REPORT_MAX);
     json_start(&r.json, &r.out);
@@ -308,8 +405,8 @@ const struct command command_device_check = {
     COMMAND_OPTIONS(struct device_options, options),
     .description =
         "The command runs the attesters, verifies their evidence and its binding, and replays the firmware's event log "
-        "against the registers. A TPM also answers the challenge of enrolment. Without options, the attesters are "
-        "those "
+        "against the registers. A TPM also answers the challenge of enrolment. The report says which PCRs `enroll` "
+        "pins, and fails if they prove nothing or another TPM was enrolled. Without options, the attesters are those "
         "of the workload's client.yaml, or else those that `auto` finds. It contacts no node, and leaves nothing in "
         "files or in the TPM. Run it as root, because only root can read the event log.\n\n"
         "Each check prints one line with a remedy and a verdict: ok, warning, unknown or failed. The report holds only "

@@ -113,8 +113,11 @@ static int check_empty(const struct host *h, struct err *err)
     bool is_used =
         has_documents || host_has(h, "operator.yaml") || host_has(h, "tokend.yaml") || host_has(h, HOST_RESTORED);
     if (path_exists(h->state.text, "store") || (is_used && !host_has(h, HOST_FOUNDING_KEY)))
-        return err_set(err, ERR_USAGE, "%s or %s has files of another node: a network is founded on an empty host",
-                       h->etc.text, h->state.text);
+        return err_set(
+            err, ERR_USAGE,
+            "%s or %s has files of another node: a network is founded on an empty host. " HOST_CONFIG_START_OVER
+            ", and move away the files that it keeps",
+            h->etc.text, h->state.text);
     return 0;
 }
 
@@ -162,8 +165,10 @@ static int read_host(struct host *h, struct err *err)
     }
 
     if (!is_same)
-        return err_set(err, ERR_USAGE, "%s already has node %s of network %s, with other settings: a host has one node",
-                       h->etc.text, h->name, h->network);
+        return err_set(
+            err, ERR_USAGE,
+            "%s already has node %s of network %s, with other settings: a host has one node. " HOST_CONFIG_START_OVER,
+            h->etc.text, h->name, h->network);
     return 0;
 }
 

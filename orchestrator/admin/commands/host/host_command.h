@@ -5,6 +5,8 @@
 #include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/host/host.h"
 
+#define HOST_JOINED "joined" /* in `etc`: the hash of the roster that was in force when `node join` first ran */
+
 /* Rows for their tables of options. */
 #define HOST_ROWS                                                                                                      \
     OPTION_TEXT(struct node_command, dir, "dir", "DIR",                                                                \

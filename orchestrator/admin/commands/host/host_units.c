@@ -151,3 +151,10 @@ int host_units_stop_all(struct host *h, struct err *err)
     }
     return host_units_stop(h, err);
 }
+
+int host_units_retire(struct host *h, struct err *err)
+{
+    if (host_units_exist(h))
+        TRY(SYSTEMCTL(err, "disable", "--now", WAITER, SIGNER, "enfilade-backup.timer", "enfilade-renew.timer"));
+    return host_units_stop_all(h, err);
+}

@@ -23,5 +23,7 @@ MUST_CHECK int host_units_start_waiting(const struct host *h, struct err *err);
 void host_units_end_waiting(const struct host *h);
 /* Stops and disables all services. */
 MUST_CHECK int host_units_stop_all(struct host *h, struct err *err);
+/* The same, and also the timers. */
+MUST_CHECK int host_units_retire(struct host *h, struct err *err);
 
 #endif

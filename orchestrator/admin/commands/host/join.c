@@ -1,4 +1,5 @@
 /* join: `node join` turns an empty host into a node that waits to be added to the roster. */
+#include "common/base/file.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
@@ -38,13 +39,15 @@ static int apply_options(struct host *h, struct err *err)
         const bool has_other_root = o->root_hash != NULL && !hash_equal(h->root_hash, root_hash);
         if (!str_equal(h->name, o->word) || h->is_hsm != is_hsm || has_other_root)
             return err_set(err, ERR_USAGE,
-                           "%s has node %s/%s already, with another name, role or root: a host has one node",
+                           "%s has node %s/%s already, with another name, role or root: a host has one "
+                           "node. " HOST_CONFIG_START_OVER,
                            h->etc.text, h->network, h->name);
         return 0;
     }
 
     if (host_has(h, HOST_RESTORED))
-        return err_set(err, ERR_USAGE, "a restore was started in %s: run it again", h->etc.text);
+        return err_set(err, ERR_USAGE, "a restore was started in %s: run it again. " HOST_CONFIG_START_OVER,
+                       h->etc.text);
     WORDS_COPY(h->name, o->word);
     memcpy(h->root_hash, root_hash, HASH_LEN);
     h->is_hsm = is_hsm;
@@ -106,6 +109,15 @@ static int add_status_key(const struct host *h, struct err *err)
     return host_keys_status_key(h, &(struct note_key){.name = ""}, err);
 }
 
+/* While this roster is in force, `node reset` knows that the node was never admitted. */
+static int remember_roster(const struct host *h, struct err *err)
+{
+    const struct document *roster = shelf_roster(h->loaded.shelf);
+    if (roster == NULL || host_has(h, HOST_JOINED) || host_has(h, h->identity.text))
+        return 0;
+    return file_write(path_in(h->etc.text, HOST_JOINED).text, BYTES_OF(roster->hash), 0644, err);
+}
+
 static int join_run(struct host *h, struct err *err)
 {
     TRY(host_config_check_here(h, err));
@@ -122,6 +134,7 @@ static int join_run(struct host *h, struct err *err)
     if (!has_keys) /* do not generate keys for a name that cannot be used */
         TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
 
+    TRY(remember_roster(h, err));
     if (h->command->invitation != NULL)
         TRY(host_network_take(h, err));
     else

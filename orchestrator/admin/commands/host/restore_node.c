@@ -60,7 +60,9 @@ static int check_empty(const struct host *h, struct err *err)
         {h->etc.text, h->identity_key.text}};
     for (size_t i = 0; i < COUNT_OF(places); i++)
         if (path_exists(places[i][0], places[i][1]))
-            return err_set(err, ERR_USAGE, "%s exists, and restore never overwrites a node: move it away",
+            return err_set(err, ERR_USAGE,
+                           "%s exists, and restore never overwrites a node: move it away, or delete that node with "
+                           "`enfilade node reset`",
                            path_in(places[i][0], places[i][1]).text);
     return 0;
 }
