@@ -705,6 +705,8 @@ static int unseal_once(struct enf *e, struct unsealing *u, struct err *err)
     struct gather_result p = {0};
     struct recheck recheck;
     if (u->attempt_count > 1 || !find_stored(e, o, &p, &recheck)) {
+        if (loop_is_cancelled(e->loop)) /* A file that has hung once must not be opened again. */
+            return err_plain(err, ERR_CANCELLED);
         u->search_count++;
         TRY(open_find_papers(e, o, &p, err));
     }

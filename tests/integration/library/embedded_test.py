@@ -177,13 +177,14 @@ class Requests(Case):
         self.assertEqual(final_releases(), before + 2, "the cancelled walk went on")
 
     def test_a_file_that_hangs(self):
+        threads = set(os.listdir("/proc/self/task"))
         h, pipe = self.open(), w.tmp / "hangs.chain"
         os.mkfifo(pipe)
-        threads = len(os.listdir("/proc/self/task"))
+        self.done(h)  # The next request starts from stored documents, and would read the file again after that has failed.
         self.assertIn(b"the chain's file", self.returns(lambda: self.done(h, "deadline", deadline=500, chain=pipe).result.text))
         self.returns(h.close)
         os.close(os.open(pipe, os.O_WRONLY))
-        world.until(lambda: len(os.listdir("/proc/self/task")) <= threads, 5, "the thread that hung has ended")
+        world.until(lambda: set(os.listdir("/proc/self/task")) <= threads, 5, "the thread that hung has ended")
 
     def test_an_observer_ends_the_walk_before_the_next_stage(self):
         h, before = self.open(), counted("releases")
