@@ -5,9 +5,11 @@
 #include "orchestrator/base/retry.h"
 #include "orchestrator/cli/transfer_progress.h"
 #include "orchestrator/cli/walk_report.h"
+#include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define EXPLANATION_MAX (64u * 1024u)
 #define BUSY_WAIT_MS 3600000u
@@ -42,6 +44,18 @@ int walk_call_check(const struct walk_call *c, struct open_order *ret_order, uin
     if (c->wait == NULL || str_equal(c->wait, "forever"))
         return 0;
     return cli_span(c->wait, "wait", ret_wait_ms, err);
+}
+
+int walk_call_check_workload(const struct walk_call *c, struct err *err)
+{
+    const char *path = cli_workload_config(c->config);
+    if (str_equal(cli_config(c->config), path) || access(path, F_OK) == 0 || errno != ENOENT)
+        return 0;
+    return err_set(
+        err, ERR_CONFIG,
+        "only workloads can read secrets, and this machine has no workload's %s: run the "
+        "command on a workload that the secret's policy admits, or name its file with --config or $ENFILADE_CONFIG",
+        path);
 }
 
 uint64_t walk_call_busy_wait_ms(const struct walk_call *c, const struct enf *e, uint64_t wait_ms)
@@ -155,7 +169,9 @@ int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_
 
     report.progress = !c->json;
     buf_init(&report.explanation, EXPLANATION_MAX);
-    int rc = open_new(cli_workload_config(c->config), &e, &err);
+    int rc = walk_call_check_workload(c, &err);
+    if (rc == 0)
+        rc = open_new(cli_workload_config(c->config), &e, &err);
     if (rc == 0) {
         walk_report_watch(&report, e);
         rc = open_order_init(e, name, &order, &err);

@@ -39,6 +39,8 @@ struct walk_call {
 /* Converts the options that apply to every walk. *ret_wait_ms is that of --wait. ERR_USAGE, ERR_FORMAT. */
 MUST_CHECK int walk_call_check(const struct walk_call *c, struct open_order *ret_order, uint64_t *ret_wait_ms,
                                struct err *err);
+/* Returns ERR_CONFIG if this machine has only a person's or a node's configuration. */
+MUST_CHECK int walk_call_check_workload(const struct walk_call *c, struct err *err);
 /* Returns for how long busy nodes are waited for, or 0 if the deadline holds. wait_ms is from walk_call_check. */
 uint64_t walk_call_busy_wait_ms(const struct walk_call *c, const struct enf *e, uint64_t wait_ms);
 /* Opens the named secret and passes it to the sink (see walk/open.h). Prints progress and errors, and closes all

@@ -26,6 +26,7 @@ struct question {
     const struct policy_template *template;
     struct node_group node_group;
     bool is_alone; /* use only the group's nodes; otherwise use all other nodes */
+    bool ignores_rules;
 };
 
 static const char *kind_of(struct node_group p)
@@ -137,7 +138,7 @@ static enum answer has_lineup(const struct question *q, const struct envelope_sh
     static const struct needs none;
     struct policy_stage stages_copy[STAGE_MAX];
     struct policy_template bare = without_rules(q->template, stages_copy);
-    struct member_pool pool = {.template = q->is_alone ? &bare : q->template, .stage_count = bare.stage_count};
+    struct member_pool pool = {.template = q->ignores_rules ? &bare : q->template, .stage_count = bare.stage_count};
     struct member_candidates offers[STAGE_MAX] = {{.count = 0}};
     struct member_set found;
     size_t needed = 0, available = 0;
@@ -168,7 +169,7 @@ static enum answer has_lineup(const struct question *q, const struct envelope_sh
 bool lint_can_walk(const struct policy_context *s, const struct policy_template *t,
                    const struct envelope_sharing *sharing)
 {
-    return has_lineup(&(struct question){s, t, {BY_NAME, ""}, false}, sharing, &(bool){false}) != ANSWER_NO;
+    return has_lineup(&(struct question){s, t, {BY_NAME, ""}, false, false}, sharing, &(bool){false}) != ANSWER_NO;
 }
 
 struct visit_stats {             /* over the envelopes that are sealed for the template, or the one that could be */
@@ -211,8 +212,18 @@ static struct visit_stats evaluate(const struct question *q)
 static bool report_alone(struct question q, struct diagnostics *r)
 {
     const char *kind = kind_of(q.node_group), *name = q.node_group.value;
-    q.is_alone = true;
+    q.is_alone = q.ignores_rules = true;
     struct visit_stats t = evaluate(&q);
+
+    /* `secret put` and repairs follow the rules when they choose members. */
+    q.ignores_rules = false;
+    if (t.count[ANSWER_YES] > 0 && !t.is_sealed && evaluate(&q).count[ANSWER_NO] > 0) {
+        diagnostics_note(r, TOPIC_ALONE, "by-hand", name,
+                         "%s %s, but only if an owner chooses a secret's members by hand, against the diversity rules",
+                         kind, name);
+        return true;
+    }
+
     if (t.count[ANSWER_YES] > 0 && t.is_sealed)
         diagnostics_warn(r, TOPIC_ALONE, kind, name, "%s %s holds enough shares of every stage of %s", kind, name,
                          t.which[ANSWER_YES].text);
@@ -269,7 +280,7 @@ static void report_lost_nodes(const struct description groups[3], bool is_sealed
 
 static void report_template(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
-    struct question q = {s, t, {BY_NAME, ""}, false};
+    struct question q = {s, t, {BY_NAME, ""}, false, false};
     struct description lost[3] = {{""}, {""}, {""}};
     bool has_alone = false, has_failure = false;
     struct visit_stats now = evaluate(&q);

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define NUMBERS_MAX ((size_t)REMOTE_ENVELOPES_PER_NODE_MAX * 24)
+#define REMOVE_FORMAT "If no workload needs the secret, close it: `enfilade secret rm %s`"
 
 struct work { /* on one secret */
     const char *who, *name;
@@ -71,8 +72,7 @@ static void describe_record(const struct work *k)
         change_words_add(k->words, WORDS_SECRETS, "%s has %s %s. Undo: `enfilade secret restore %s`", k->who,
                          closed_count == k->count ? "removed" : "removed or withdrawn versions of", k->name, k->name);
     else if (!is_rolled_back)
-        change_words_add(k->words, WORDS_SECRETS, "%s has restored %s. Undo: `enfilade secret rm %s`", k->who, k->name,
-                         k->name);
+        change_words_add(k->words, WORDS_SECRETS, "%s has restored %s. " REMOVE_FORMAT, k->who, k->name, k->name);
 
     if (is_rolled_back)
         change_words_add(k->words, WORDS_SECRETS, "%s has rolled back %s. Undo: `%s`", k->who, k->name,
@@ -128,7 +128,8 @@ static struct description undo_of(const struct work *k, enum leaver_deed deed)
     else if (find_earlier_value(k) < k->count)
         description_add(&text, "", "Undo: `%s`", rollback_to(k, find_earlier_value(k)).text);
     else
-        description_add(&text, "", "Undo: `enfilade secret rm %s`", k->name);
+        description_add(&text, "", "No other member's value is left, so put a new one%s. " REMOVE_FORMAT,
+                        k->rows[k->count - 1].origin != k->rows->origin ? ", or use `secret rollback`" : "", k->name);
     return text;
 }
 

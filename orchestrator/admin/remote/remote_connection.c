@@ -209,7 +209,7 @@ static const char *denial_text(int code, bool is_greeting, bool has_login)
     if (code == ERR_REFUSED)
         return has_login ? "your key does not have the right to do this" : "this needs a key that has a role";
     if (code == ERR_NOT_FOUND && !has_login)
-        return "it does not know the root that the invitation names";
+        return "it does not know the root that the invitation names; get a new one from `enfilade invite`";
     return err_advice_text(code);
 }
 

@@ -69,6 +69,7 @@ int sources_open(struct sources *all, const struct walk_call *call, uint64_t che
     if (call->allows_swap)
         secret_allow_swap();
 
+    TRY(walk_call_check_workload(call, err));
     int rc = enf_open(cli_workload_config(call->config), &all->e);
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));

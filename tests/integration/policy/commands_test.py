@@ -327,11 +327,13 @@ class Lint(Commands):
                 for i, (need, regions, least) in enumerate(stages))
             parties = {(kind, node[i]): [n for n in nodes if n[i] == node[i]] for i, kind in enumerate(("node", "region", "operator"))
                        for node in nodes} | {("vendor", "softhsm"): nodes}
-            wanted = {("alone", *party) for party, own in parties.items() if lineups(own, stages, False)}
+            wanted = {("alone", *party) for party, own in parties.items() if lineups(own, stages, True)}
             wanted |= ({("failure", *party) for party, own in parties.items() if not lineups([n for n in nodes if n not in own], stages, True)}
                        if lineups(nodes, stages, True) else {("failure", "shut", "")})
             report = self.said("policy", "lint", self.file(text), "--spec", self.file(spec))
             self.assertEqual(warnings(report, "alone", "failure"), wanted | ENROLLERS, seed)
+            by_hand = {name for (_, name), own in parties.items() if lineups(own, stages, False) and not lineups(own, stages, True)}
+            self.assertEqual({remark["subject"] for remark in report["remarks"] if "members by hand" in remark["text"]}, by_hand, seed)
             seen |= {row[:2] for row in wanted}
         self.assertLessEqual({("alone", "region"), ("alone", "operator"), ("failure", "node"), ("failure", "shut")}, seen)
 

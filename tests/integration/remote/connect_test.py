@@ -54,7 +54,7 @@ class Connect(unittest.TestCase):
         other_hash = good[:-1] + ("0" if good[-1] != "0" else "1")
         nobody = re.sub("@.*/", f"@{self.w.subnet}.99:7600/", good)
         for text, code, words in ((good[:-5], 2, "64 hex digits"), ("hello", 2, "not an invitation"), (good.replace(":7600", "", 1), 2, "HOST:PORT"),
-                                  (other_hash, 2, "does not know the root"), (good.replace(self.w.domain, "other.example"), 5, "do not match"),
+                                  (other_hash, 2, "from `enfilade invite`"), (good.replace(self.w.domain, "other.example"), 5, "do not match"),
                                   (nobody, 4, "no node accepts")):
             with self.subTest(text):
                 home, done = self.newcomer("wrong", "connect", text, code=code)

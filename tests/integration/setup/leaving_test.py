@@ -236,7 +236,7 @@ class Leaving(unittest.TestCase):
             described = case.follow(1, 2, 3)
             self.undo_damage(case, described, {"shop/db": 2, "shop/key": 1}, ["shop/gone"])
             case.assert_names(4, "runs the command after `Undo:`")
-            self.net["heidi"].run(re.search(r"of shop/planted\. Undo: `(.*)`", described)[1] + " --yes")
+            self.net["heidi"].run(re.search(r"of shop/planted\. .* close it: `(.*)`", described)[1] + " --yes")
 
         with cases.whole(self.net, "emergencies/replace-nodes", n2="n4", bob="dave") as case:
             case.follow(1, 2, 3, 4, options=cases.WITHOUT_STATUS_KEY)

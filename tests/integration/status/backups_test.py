@@ -56,13 +56,16 @@ class Backups(unittest.TestCase):
         self.assertEqual(kept(), before, "the backup keeps its date, and marks no file for deletion")
         self.assertEqual(t.check().code, INCOMPLETE)
 
+    def back_up_while_cut_off(self):
+        return world.execute([world.BIN / "enfilade", "node", "backup", "--data-only", self.t.shared, "--dir", self.w.etc("c1")],
+                             self.w.env_of("c1") | {"ENFILADE_UNPLUG": "/nonexistent"})
+
     def back_up_before_catching_up(self):
         """Starts c1 so that it cannot reach its peers, although the command can."""
         self.t.cut_from_peers("c1")
         try:
             self.w.node("c1", "start", code=None)
-            return world.execute([world.BIN / "enfilade", "node", "backup", "--data-only", self.t.shared, "--dir", self.w.etc("c1")],
-                                 self.w.env_of("c1") | {"ENFILADE_UNPLUG": "/nonexistent"})
+            return self.back_up_while_cut_off()
         finally:
             (self.w.dir / "unplug-c1").unlink()
 
@@ -88,6 +91,11 @@ class Backups(unittest.TestCase):
         self.t.cut_from_peers("c1")
         self.assert_backup_fails("cannot be compared with the other nodes")
 
+    def test_the_status_names_the_port_of_a_node_that_is_cut_off(self):
+        self.addCleanup((self.w.dir / "unplug-n4").unlink)
+        self.t.cut_from_peers("n4")
+        self.t.await_report(lambda report: f"{self.w.address('n4')}:7700" in report["text"], "a finding has port 7700")
+
     def test_a_node_that_has_missed_a_put_fails_the_backup(self):
         self.w.node("c1", "stop")
         self.t.put("shop/db")
@@ -112,9 +120,19 @@ class Backups(unittest.TestCase):
         self.assert_recovers()
         current = [max((path.read_bytes() for path in t.shared.glob("c1/*.note") if path.read_text().startswith(f"enfilade: {kind}/")), key=len)
                    for kind in ("inventory", "roster", "policy")]
-        for text in (note, *current):
-            t.damage_note("c1", text, 0, bytes(100))
-        self.assert_backup_fails("damaged document")
+
+        # The node repairs its store while it reads its peers' feeds again, which an earlier failed backup may have asked for.
+        t.cut_from_peers("c1")
+        try:
+            t.frozen("c1")  # so that it does not reuse a free page between the search and the damage
+            try:
+                for text in (note, *current):
+                    t.damage_note("c1", text, 0, bytes(100))
+            finally:
+                self.w.thaw([self.w.pid("c1")])
+            self.assert_backup_fails("damaged document", self.back_up_while_cut_off)
+        finally:
+            (self.w.dir / "unplug-c1").unlink()
         self.assert_recovers()
         self.assert_saved(note)
 

@@ -58,7 +58,7 @@ class Leavers(unittest.TestCase):
 
     def test_the_commands_that_plan_prints_on_the_signers_host_undo_everything(self):
         w = self.w
-        commands = [found[1].split() for line in self.planned if (found := re.search(r"Undo: `enfilade (.*)`", line))]
+        commands = [found[1].split() for line in self.planned if (found := re.search(r"(?:Undo|close it): `enfilade (.*)`", line))]
         self.assertEqual(len(commands), len(PLANTED) + 5, self.planned)
         for command in commands:
             w.on("heidi", *command, *["--yes"] * (command[1] == "rm"))
@@ -67,6 +67,12 @@ class Leavers(unittest.TestCase):
         self.assertEqual(w.on("web-1", "secret", "get", "shop/withdrawn", "--version", 1).out, "first")
         self.assertRegex(self.current("shop/longer")["signer"], "heidi$")
         self.assertEqual(json.loads(w.on("heidi", "secret", "list", "shop/planted/", "--json").out)["secrets"], [])
+
+    def test_closing_a_secret_is_not_called_an_undo(self):
+        lines = [line for line in self.planned if "secret rm" in line]
+        self.assertEqual(len(lines), len(PLANTED))
+        for line in lines:
+            self.assertRegex(line, "put a new one. If no workload needs")
 
     def test_history_says_whose_version_was_renewed(self):
         self.assertRegex(self.history, r"a renewal of what \S*heidi had signed")

@@ -1,10 +1,12 @@
 /* consent: `node consent` runs `enfilade-tokend consent` as tokend's user. */
+#include "common/base/cleanup.h"
 #include "common/documents/roster_keys.h"
 #include "common/walk/repair_context.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/join/join_request.h"
 #include <string.h>
 
 static bool lacks_fingerprint(const char *party)
@@ -35,6 +37,49 @@ static int show_listed(const struct host *h, const char *name, struct err *err)
     return 0;
 }
 
+static int load_roster(struct host *h, struct err *err)
+{
+    if (host_network_is_used(h))
+        return host_network_fetch(h, err);
+    return host_read_documents(h, err);
+}
+
+/* The fingerprint of a node's request looks like a key hash, and a consent with it would never match. */
+static int check_party(const struct host *h, const char *party, struct err *err)
+{
+    const char *given = strchr(party, '=') + 1;
+    name_text name;
+    WORDS_COPY_BYTES(name, BYTES(party, strcspn(party, "=")));
+
+    CLEANUP(join_request_done) struct join_request request = {.kind = JOIN_NODE};
+    const struct roster_node *n = roster_entry_current(h->loaded.shelf, name);
+    if (n != NULL)
+        TRY(join_request_of_node(n, h->network, &request.body, err));
+    else if (h->link.remote != NULL)
+        (void)!join_request_fetch(h->link.remote, h->network, JOIN_NODE, given, &request, &(struct err){0});
+
+    char fingerprint[JOIN_FINGERPRINT_LEN + 1];
+    join_request_fingerprint(buf_view(&request.body), fingerprint);
+    if (strcasecmp(given, fingerprint) != 0)
+        return 0;
+    return err_set(
+        err, ERR_USAGE,
+        "no consent was given, because %s is the fingerprint that `node join` prints. Ask the operator of %s "
+        "for the key hash that `enfilade node consent --show` prints",
+        given, name);
+}
+
+/* An operator can still consent while the other nodes do not answer. */
+static int check_parties(struct host *h, struct err *err)
+{
+    if (h->command->consent.successor == NULL || load_roster(h, &(struct err){0}) != 0)
+        return 0;
+
+    for (size_t i = 0; i < h->command->consent.helpers.count; i++)
+        TRY(check_party(h, h->command->consent.helpers.at[i], err));
+    return check_party(h, h->command->consent.successor, err);
+}
+
 /* The roster is only its signers' word, so its fingerprints are shown and never used. */
 static int require_fingerprints(struct host *h, struct err *err)
 {
@@ -43,13 +88,9 @@ static int require_fingerprints(struct host *h, struct err *err)
     for (size_t i = 0; i < helpers->count; i++)
         lacks_any |= lacks_fingerprint(helpers->at[i]);
     if (!lacks_any)
-        return 0;
+        return check_parties(h, err);
 
-    if (host_network_is_used(h))
-        TRY(host_network_fetch(h, err));
-    else
-        TRY(host_read_documents(h, err));
-
+    TRY(load_roster(h, err));
     TRY(show_listed(h, h->command->consent.successor, err));
     for (size_t i = 0; i < helpers->count; i++)
         TRY(show_listed(h, helpers->at[i], err));

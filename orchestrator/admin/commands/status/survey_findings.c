@@ -169,6 +169,8 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
                      name, h->set_aside_count, h->set_aside_count == 1 ? "" : "s", TEXT(h->set_aside.at[0].text));
 }
 
+#define PEER_PORT_FORMAT "check that the firewalls let nodes reach each other's port for nodes, such as %s"
+
 /* A broken connection is worth a line only between two nodes that are otherwise in order. */
 static void find_link_faults(struct survey *s, const struct survey_node *n)
 {
@@ -188,7 +190,25 @@ static void find_link_faults(struct survey *s, const struct survey_node *n)
     }
 
     if (lost[0] != '\0')
-        findings_add(s, SURVEY_WARNING, n, "%s has lost its connection to %s", n->entry->name, lost);
+        findings_add(s, SURVEY_WARNING, n, "%s has lost its connection to %s; " PEER_PORT_FORMAT, n->entry->name, lost,
+                     n->entry->gossip);
+}
+
+/* A firewall that admits only workloads leaves a node answering, but without mirrors or new documents. */
+static void find_blocked_port(struct survey *s, const struct survey_node *n)
+{
+    if (n->state != SURVEY_UNCONFIRMED && n->state != SURVEY_REFUSING)
+        return;
+
+    for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++) {
+        const struct bytes link = survey_nodes_link(n, other);
+        if (other->audit != NULL && other->state < SURVEY_UNREACHABLE &&
+            (bytes_is(link, "lost") || bytes_is(link, "unseen"))) {
+            findings_add(s, SURVEY_WARNING, n, "%s and %s both answer, but are not connected; " PEER_PORT_FORMAT,
+                         n->entry->name, other->entry->name, n->entry->gossip);
+            return;
+        }
+    }
 }
 
 static void find_exposures(struct survey *s)
@@ -585,8 +605,10 @@ void survey_findings_take(struct survey *s)
     find_document_faults(s);
     survey_clock_find_documents(s);
     survey_dates_find(s);
-    for (size_t i = 0; i < s->node_count; i++)
+    for (size_t i = 0; i < s->node_count; i++) {
         find_link_faults(s, &s->nodes[i]);
+        find_blocked_port(s, &s->nodes[i]);
+    }
     find_policy_gaps(s);
     survey_builds_find(s);
     survey_members_find(s);

@@ -6,6 +6,7 @@
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "proto/level.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,6 +35,7 @@ struct batch {
     struct repair_task *tasks;
     size_t count;
     struct progress progress[REPAIR_SLOTS_MAX];
+    bool is_searching; /* among nodes that nobody has proposed */
 };
 
 static const struct repair_replacement *find_replacement(const struct repair_wishes *wishes, const char *node)
@@ -140,6 +142,21 @@ static void note_refusal(struct progress *p, const struct repair_task *t, const 
     note_outcome(p, REPAIR_IMPOSSIBLE, t);
 }
 
+static int refuse_holder(void *node, size_t stage, const struct envelope_member *m)
+{
+    (void)stage;
+    return str_equal(m->node, node) ? ERR_CHAIN : 0;
+}
+
+/* A node that has had a share was never a candidate, so a reason that is about that node explains nothing. */
+static bool blames_holder(const struct repair_task *t, const char *successor)
+{
+    char phrase[NAME_MAX_LEN + 8];
+    (void)snprintf(phrase, sizeof(phrase), "node %s", successor);
+    return strstr(t->err.text, phrase) != NULL &&
+           repair_each_holder(t->envelope, t->stage, refuse_holder, phrase + strlen("node ")) != 0;
+}
+
 /* Returns the tasks that are not repaired yet and that the policy allows to take this route. */
 static size_t select_tasks(struct batch *b, const char *successor, uint32_t members, struct repair_task **ret)
 {
@@ -159,7 +176,8 @@ static size_t select_tasks(struct batch *b, const char *successor, uint32_t memb
         else
             rc = repair_route_first(&t->world, &request, now_ms, &t->route, &t->err);
         if (rc != 0) {
-            note_refusal(&b->progress[i], t, successor);
+            if (!b->is_searching || !blames_holder(t, successor))
+                note_refusal(&b->progress[i], t, successor);
             continue;
         }
 
@@ -280,6 +298,7 @@ static void try_successors(struct batch *b)
         if (str_equal(plans->at[i].replaced, holder) && find_replacement(wishes, plans->at[i].successor) == NULL)
             (void)try_successor(b, plans->at[i].successor);
 
+    b->is_searching = true;
     for (size_t i = roster->count, tried = 0; i-- > 0 && tried < SUCCESSORS_MAX && !is_complete(b);) {
         const struct roster_node *n = &roster->nodes[i];
         if ((n->roles & NODE_HSM) != 0 && !str_equal(n->name, holder) && !repair_plans_has(plans, holder, n->name) &&
@@ -357,7 +376,8 @@ void repair_routing_start(struct repair_routing *r)
 static int report_task(struct repair_routing *r, const struct repair_task *t, struct progress *p, struct err *err)
 {
     if (p->outcome == REPAIR_IMPOSSIBLE && p->why.code == 0)
-        (void)err_set(&p->why, ERR_CHAIN, "no node is left to take the share; add one");
+        (void)err_set(&p->why, ERR_CHAIN,
+                      "no node is left to take the share; add one, and repair once it is in the roster");
     if (find_consent(r, t, &p->why))
         p->outcome = REPAIR_WAITING;
 
