@@ -67,7 +67,7 @@ class Party:
         edit(file, directory / "policies" / f"{self.owner}.yaml")
         (directory / "network.yaml").write_text(yaml.safe_dump(file, sort_keys=False))
         done = self.run("plan", directory / "network.yaml", "--allow-outage", "--allow-removals", "--sign", "--key", self.key, "--yes", "--json",
-                        *options)
+                        "--allow-undo", *options)
         if done.code != 0:
             return done.err + done.out
         change = json.loads(done.out)

@@ -11,6 +11,7 @@ target_sources(enfilade-admin PRIVATE
   plan_inventory.c
   plan_lookup.c
   plan_policies.c
+  plan_record.c
   plan_removals.c
   plan_root.c
   plan_roster.c plan_successors.c

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
+#include "orchestrator/admin/commands/plan/plan_record.h"
 #include "orchestrator/admin/commands/plan/plan_removals.h"
 #include "orchestrator/admin/commands/plan/plan_unapplied.h"
 #include "orchestrator/admin/commands/plan/plan_workload_owners.h"
@@ -329,6 +330,7 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
 
     TRY(check_capacity(p->live->shelf, *ret, err));
     TRY(check_policy_count(p, *ret, err));
+    TRY(plan_record_update(p, *ret, err));
     if (plan_has_files(p))
         TRY(save_policies(p, err));
     return 0;

@@ -15,6 +15,7 @@
 #include "orchestrator/admin/commands/plan/export.h"
 #include "orchestrator/admin/commands/plan/plan.h"
 #include "orchestrator/admin/commands/plan/plan_drop.h"
+#include "orchestrator/admin/commands/plan/plan_record.h"
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/publish/capacity.h"
@@ -332,8 +333,11 @@ static int plan(struct invocation *o, struct err *err)
     struct change_session *s = &o->session;
     struct change *c = NULL;
     TRY(open_session(o, err));
-    if (o->exports)
-        return export_network(s->loader.shelf, o->plan.path, err);
+    if (o->exports) {
+        TRY(export_network(s->loader.shelf, o->plan.path, err));
+        plan_record_export(&s->loader, o->plan.path);
+        return 0;
+    }
 
     /* Without a list, a change may close what was stored in an earlier second. */
     if (o->plan.allows_outage && shelf_level(s->loader.shelf) < LEVEL_CLOSES)
@@ -520,6 +524,9 @@ static const struct command_option options[] = {
                 "Like --dry-run, but exit with code 3 unless the network matches FILE."),
     OPTION_FLAG(struct invocation, plan.allows_removals, "allow-removals",
                 "Remove whatever FILE lacks, even if its key `removed` does not list it."),
+    OPTION_FLAG(struct invocation, plan.allows_undo, "allow-undo",
+                "Change a document even though others have changed it since FILE was last exported or planned, as "
+                "FILE.record shows."),
     OPTION_TEXT(struct invocation, out, "out", "FILE",
                 "Write the change to FILE instead of posting it, for holders without a network."),
     OPTION_FLAG(struct invocation, plan.allows_outage, GUARD_OPTION,

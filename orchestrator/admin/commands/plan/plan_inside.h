@@ -29,6 +29,7 @@ struct planning { /* all documents are references */
     size_t roster_count;
     struct buf inventory;
     struct parts *inventory_parts;
+    bool replaces_keys;              /* of an enrolled workload */
     struct planned_policy *policies; /* [SHELF_POLICIES_MAX]: all drafts, whether they differ or not */
     size_t policy_count;
 

@@ -117,8 +117,10 @@ static int add_workload(struct building *b, const struct file_member *wanted, st
     TRY(plan_fetch(p, JOIN_WORKLOAD, wanted->name, wanted->fingerprint, request, b->err));
     if (is_listed)
         TRY(check_same_machine(b, &listed, &request->device));
-    if (!is_listed || !has_same_keys(&listed, &request->device))
+    if (!is_listed || !has_same_keys(&listed, &request->device)) {
         device_pack(&request->device, &b->rows);
+        b->plan->replaces_keys |= is_listed;
+    }
     return 0;
 }
 
