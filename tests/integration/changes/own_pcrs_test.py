@@ -2,6 +2,7 @@
 # own_pcrs_test: hosts without Secure Boot, each with its own PCRs 8 and 9, get a first policy, a new kernel and further hosts.
 import json
 import re
+import shutil
 import unittest
 
 import yaml
@@ -53,10 +54,17 @@ class OwnPcrs(Case):
         self.w.settle()
 
     def admit(self, code=0):
-        done = self.w.on("frank", "plan", self.w.home("c1") / "network.yaml", "--admit", "web-*", "--json", code=code)
+        done = self.w.on("frank", "plan", "--admit", "web-*", "--json", code=code)
         return json.loads(done.out) if code == 0 else done.err
 
+    def export(self):
+        """Frank admits without a file, so c1's files are out of date afterwards."""
+        shutil.rmtree(self.w.home("c1") / "policies")
+        (self.w.home("c1") / "network.yaml").unlink()
+        self.w.on("c1", "plan", "--export", "network.yaml")
+
     def set_factors(self, factors):
+        self.export()
         self.edit_policy(lambda policy: policy.update(stages=[stage | {"factors": factors} for stage in policy["stages"]]))
 
     def step_1_more_than_16_hosts_get_a_first_policy(self):
@@ -96,6 +104,7 @@ class OwnPcrs(Case):
     def step_4_a_name_beside_other_pcrs_promises_nothing(self):
         self.enroll("web-18")
         self.w.described["workloads"][-1]["for"] = ["shop/"]
+        self.export()
         draft = self.w.home("c1") / "policies/frank.yaml"
         draft.write_text(draft.read_text().replace("web-6", "web-18"))
         change = self.planned()

@@ -533,8 +533,8 @@ static const struct command_option options[] = {
                 "Propose the change even though secrets would close. It then lists them."),
     OPTION_TEXT(struct invocation, plan.admits, "admit", "PATTERN",
                 "Edit the policies that have refused these workloads, such as web-1 or 'web-*', in the last 24 hours. "
-                "It admits those with the most common new PCR values, and lists the others. Nodes of two operators "
-                "must report each workload's values."),
+                "It admits the largest group that differs only in PCRs 8 and 9, and lists the others. Nodes of two "
+                "operators must report each workload's values."),
     OPTION_FLAG(struct invocation, plan.renews, "renew",
                 "Give new dates to the root, the roster and the inventory, and to policies that expire or are dated "
                 "ahead. It removes the dates that an earlier release gave them by default. It needs no FILE."),
