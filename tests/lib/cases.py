@@ -4,8 +4,9 @@
         assert net.opens().code == 3
         case.follow(3)
 
-A step has three kinds of block. The commands of `sh host` run on the machines that their comments name. A `diff` edits the file that its
-first line names. Each line of a `text` must be a line of what the commands before it have printed, with any text in place of `…`.
+A step has three kinds of block. The commands of `sh host` run on the machines that their comments name, and `add` gets the lines
+that were printed for it. A `diff` edits the file that its first line names. Each line of a `text` must be a line of what the commands
+before it have printed, with any text in place of `…`.
 
 `whole` fails unless the test has followed every block of the page, and `recovery.cases` checks that each page has such a test. Further
 tests use `Case` to follow a part of a page, or to follow it for other people."""
@@ -24,9 +25,10 @@ BLOCK = r"(?ms)^ *```([^\n]*)\n(.*?)^ *```$"
 STEP = r"(?m)^(\d+)\. (.*\n(?:(?: .*)?\n)*)"
 KEEPS_RUNNING = r"(?m)^enfilade (network restore .*|signer)$"
 ONLY_READS = r"enfilade (network status|secret get) "  # A person repeats these while the nodes settle.
-PRINTED_ROW = r"- \{name: ([\w-]+), (key|fingerprint): (?:KEY|FINGERPRINT)\}"
+CONSENT = r"(?s)host of (n\d)\b.*?(enfilade node consent [^\n]*)"
+PRINTED_ROW = r"- \{name: ([\w-]+), key: KEY\}"
 # The `options` for a page that replaces n2, if the old node has no status key.
-WITHOUT_STATUS_KEY = {" --status-key": "", "-  - {name: n2, key: …}\n+  - {name: n5, key: KEY}\n": ""}
+WITHOUT_STATUS_KEY = {" --status-key": "", " --signers n5": ""}
 
 Step = collections.namedtuple("Step", "text blocks")
 
@@ -39,9 +41,8 @@ def steps_of(page):
 
 
 def pattern_of(line):
-    """A name such as OLD_KEY matches a key, and captures it."""
     pattern = r"\s+".join(map(re.escape, line.split())).replace("…", ".*").replace("CHANGE", "[0-9a-f]{32}")
-    return r"(?m)^[ \t]*" + re.sub(r"\b\w+_KEY\b", r"(?P<\g<0>>[^\\s}]+)", pattern)
+    return r"(?m)^[ \t]*" + pattern
 
 
 def missing_line(shown, printed):
@@ -56,28 +57,15 @@ def missing_line(shown, printed):
 
 
 def edited(text, diff, rows):
-    """New lines go where the last line was matched, or else to the end, and an existing list `removed` grows.
-
-    `rows` has the lines that people have printed."""
-    lines, keys = text.splitlines(), {}
+    """New lines go where the last line was deleted, or else to the end. `rows` has the lines that people have printed."""
+    lines = text.splitlines()
     position = len(lines)
     for mark, line in ((line[0], line[1:]) for line in diff):
-        if mark != "+":
-            [(position, found)] = [(index, found) for index, old in enumerate(lines) if (found := re.match(pattern_of(line) + " *(#.*)?$", old))]
-            keys |= found.groupdict()
-            if mark == "-":
-                del lines[position]
-            else:
-                position += 1
-            continue
-
-        line = re.sub(PRINTED_ROW, lambda row: rows[row[1], row[2]].strip(), line)
-        line = re.sub(r"\b\w+_KEY\b", lambda name: keys[name[0]], line)
-        earlier = [index for index, old in enumerate(lines) if old.startswith("removed:") and line.startswith("removed:")]
-        if earlier:
-            lines[earlier[0]] = lines[earlier[0]].replace("]", ", " + line.partition("[")[2])
+        if mark == "-":
+            [position] = [index for index, old in enumerate(lines) if re.match(pattern_of(line) + " *(#.*)?$", old)]
+            del lines[position]
         else:
-            lines.insert(position, line)
+            lines.insert(position, re.sub(PRINTED_ROW, lambda row: rows[row[1], "key"].strip(), line))
             position += 1
     return "\n".join(lines) + "\n"
 
@@ -150,7 +138,8 @@ class Case:
 
             script = re.sub(r"(?m)^enfilade network status$", r"\g<0> || test $? = 4", script)  # the output has the verdict
             script = re.sub(r"(?m)^(enfilade secret get .*)$", r"\1 || :", script)
-            done = self.net.notice(self.net[name].run(script, code=code, stdin=stdin, seconds=90))
+            typed = self.net.typed_for(script) if "enfilade add " in script else stdin
+            done = self.net.notice(self.net[name].run(script, code=code, stdin=typed, seconds=90))
             said += done.err + done.out
             if re.search(r"(?m)^Change \w+ is applied", done.out):
                 self.net.await_agreement(name)
@@ -187,7 +176,7 @@ class Case:
             return set(new) <= {node["node"] for node in report["nodes"] if node["state"] == "serving"}
 
         until(have_started, 20, "the new nodes serve")
-        consents = re.findall(r"(?s)host of (n\d)\b.*?(enfilade node consent [^\n]*)", self.follow(first, code=3))
+        consents = re.findall(CONSENT, self.follow(first, code=3))
         self.assert_names(first + 1, "run the printed commands")
         for host, command in consents:
             self.net[host].run(command)

@@ -65,6 +65,8 @@ WITH_KEY = {
     "change sign": ["own.change --yes --wait 0"],
     "change send": ["own.change --wait 0"],
     "change apply": ["own.change --skip-repair --allow-outage --wait 1s"],
+    "add": ["--only-signers $(hostname) --force --file added.change"],
+    "remove": ["web-1 --force --wait 0"],
     "repair": ["--replace n4"],
     "connect": ["!unset ENFILADE_CONFIG; HOME=$PWD enfilade connect $INVITATION --name dave"],
 

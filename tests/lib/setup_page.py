@@ -1,22 +1,33 @@
 # setup_page: builds the network of deploy/manual/setup.md by running that page, with a separate machine for each host and person.
-"""The test does only what the page tells people to do: it pastes printed lines, and types the secret. It also replaces the TPM's device by a
-software TPM, and gives `connect` the person's name, because everybody is root here."""
+"""The test does only what the page tells people to do: it pastes printed lines, and types the secret. It also gives `enroll` a
+software TPM, and `connect` the person's name, because everybody is root here.
+
+`Network(page_of("0.6"))` follows that release's page instead, in which c1 writes and keeps a network file."""
 import json
 import re
+import subprocess
 import threading
 
 import agreement
 import machines
+import releases
 from world import TOP, until
 
 ADDRESSES = {"c1": 10, "n1": 11, "n2": 12, "n3": 13, "n4": 14}
 NAME, VALUE = "shop/db", "open sesame"
 ROW = r"(?m)^ *- \{name: ([\w-]+), (key|fingerprint): \S+\}$"
+PAGE = (TOP / "deploy/manual/setup.md").read_text()
+APPLIED = r"(?m)^Change \w+ is applied"
 
 
-def steps():
+def page_of(release):
+    return subprocess.check_output(["git", "-c", "safe.directory=*", "-C", TOP, "show", f"{releases.COMMITS[release]}:deploy/manual/setup.md"],
+                                   encoding="utf-8")
+
+
+def steps(page=PAGE):
     """Yields (machine, command) for each command of the page, and (None, text) for each file that it has people write."""
-    for language, block in re.findall(r"(?ms)^```(.*?)\n(.*?)^```$", (TOP / "deploy/manual/setup.md").read_text()):
+    for language, block in re.findall(r"(?ms)^```(.*?)\n(.*?)^```$", page):
         if language == "yaml":
             yield None, block
         for line in block.splitlines() if language == "sh host" else ():
@@ -34,8 +45,10 @@ def blocks_of(heading, page):
 class Network(machines.Site):
     """It follows the page up to the first secret. `later` has the remaining steps."""
 
-    def __init__(self):
+    def __init__(self, page=PAGE):
         super().__init__()
+        self.page = page
+        self.new_rows = {}  # those of `rows` that were printed since the last change
         self.rows, self.enrolling, self.commands, self.later, self.files = {}, [], [], [], 0
         self.invitation = self.change = self.opened = ""
         self.printed = {}  # by machine and command
@@ -43,7 +56,7 @@ class Network(machines.Site):
         self.follow_page()
 
     def follow_page(self):
-        for name, line in steps():
+        for name, line in steps(self.page):
             if self.opened:
                 self.later.append((name, line))
             elif name is None:
@@ -65,13 +78,25 @@ class Network(machines.Site):
             self.finish_enrolling()
             self.opened = machine.run(line).out
         else:
-            done = machine.run(line + f" --name {machine.name}" * (" connect " in line), stdin=VALUE.encode() * (" put " in line))
+            done = machine.run(line + f" --name {machine.name}" * (" connect " in line), stdin=self.typed_for(line))
             self.printed[machine.name, step] = self.notice(done).out
+
+    def typed_for(self, command):
+        """What a person enters: the secret for `put`, and for `add` the new lines of those whom it names."""
+        if "enfilade add " in command:
+            names = re.split(r"[\s,=]", command)
+            return "".join(f"{row}\n" for (name, _), row in self.new_rows.items() if name in names).encode()
+        return VALUE.encode() * (" put " in command and "<" not in command)
 
     def notice(self, result):
         """Remembers the lines that a person would pass on."""
         said = result.out + result.err
-        self.rows |= {(row[1], row[2]): "  " + row[0].strip() for row in re.finditer(ROW, said)}
+        rows = {(row[1], row[2]): "  " + row[0].strip() for row in re.finditer(ROW, said)}
+        self.new_rows |= {key: row for key, row in rows.items() if row != self.rows.get(key)}
+        self.rows |= rows
+        if re.search(APPLIED, said, re.IGNORECASE):
+            self.new_rows = {}
+
         self.invitation = (re.findall(r"\benfilade:\S{64,}", said) or [self.invitation])[0]
         self.change = (re.findall(r"enfilade change sign ([0-9a-f]{8,})", said) or [self.change])[0]
         return result
@@ -104,6 +129,26 @@ class Network(machines.Site):
             self.do(name, f"change sign {self.change}", seconds=60)
         self.await_agreement(holders[-1])
 
+    def each(self, people, command):
+        """These people type the same `add` or `remove`, which must apply the change. Returns what the first of them reads."""
+        lines = self.typed_for(f"enfilade {command}")
+        said = [self.do(name, command, stdin=lines, seconds=90).out for name in people]
+        assert re.search(APPLIED, said[-1]), said[-1]
+        self.await_agreement(people[-1])
+        return said[0]
+
+    def export(self, name):
+        """Gives this machine a current `network.yaml` and `policies`, in the directory `exported`."""
+        self[name].run("rm -rf exported; mkdir exported; enfilade plan --export exported/network.yaml", seconds=90)
+
+    def add_second_workload(self):
+        """Follows changes.md for web-2."""
+        _, enroll, signing = blocks_of("Add a workload", "changes")[0].split("\n", 2)
+        self.enroll(self.add("web-2", 200), enroll.replace("INVITATION", self.invitation))
+        self.follow_block(signing)
+        self.await_agreement("alice")
+        self.finish_enrolling()
+
     def await_agreement(self, name):
         """Unless a change is still pending, waits for the nodes that this person reaches, and for the lease of the signer that has applied it."""
         listed = self[name].run("enfilade change list --json", code=None)
@@ -117,7 +162,7 @@ class Network(machines.Site):
             for name in names.split(", "):
                 for line in lines.splitlines():
                     line = line.replace("HOLDER", name).replace("CHANGE", self.change).replace("INVITATION", self.invitation)
-                    stdin = VALUE.encode() * (" put " in line and "<" not in line)
+                    stdin = self.typed_for(line)
                     said += self.notice(self[(cast or {}).get(name, name)].run(line, code=code, stdin=stdin, seconds=90)).out
         return said
 

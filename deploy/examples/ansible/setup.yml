@@ -1,4 +1,4 @@
-# Steps 2 to 7 of the manual's setup.md, on machines that have the packages. A second run changes nothing.
+# Builds the network of the manual's setup.md from a network file, on machines that have the packages. A second run changes nothing.
 #
 #   ansible-playbook -i inventory.yml setup.yml -e @secrets.yml     # it defines `secrets: {shop/db: VALUE}`
 #

@@ -3,6 +3,7 @@
 # The holders are users of one host. $work/said has all output, from which lines are pasted as the page describes.
 
 page=$top/deploy/manual/setup.md
+tcti=swtpm:path=/run/tpm/socket
 holders=(alice bob carol frank heidi)
 host c1 10.0.0.10
 for i in 1 2 3 4; do
@@ -29,44 +30,46 @@ last_said() { # PATTERN
     grep -oP -- "$1" "$work/said" | tail -n 1
 }
 
-run() { # MACHINE COMMAND
+run() { # MACHINE COMMAND [INPUT]
     local command=${2/INVITATION/$(last_said '\benfilade:\S+/[0-9a-f]{64}' || :)}
     command=${command/CHANGE/$(last_said 'enfilade change sign \K[0-9a-f]{8,}' || :)}
     if [[ " ${holders[*]} " != *" $1 "* ]]; then
-        on "$1" <<<"${command/device:\/dev\/tpmrm0/swtpm:path=/run/tpm/socket}"
+        [[ -z ${3-} ]] || command="echo '$3' | setsid --wait $command"
+        on "$1" <<<"$command"
     elif [[ $command == apt-get* ]]; then
         on people <<<"$command"
     else
-        on people <<<"echo 'open sesame' | setsid --wait runuser --login $1 --command '$command'"
+        on people <<<"echo '${3-open sesame}' | setsid --wait runuser --login $1 --command '$command'"
     fi 2>&1 | tee -a "$work/said"
 }
 
-write_network_file() {
-    local line
-    sed -n '/^```yaml/,/^```$/{/^```/!p}' "$page" | while IFS= read -r line; do
-        if [[ $line =~ ^(.*\ )(key|fingerprint):\ [A-Z]+\}$ ]]; then
-            line=$(grep -F -- "${BASH_REMATCH[1]}${BASH_REMATCH[2]}: " "$work/said" | tail -n 1)
-        fi
-        echo "$line"
-    done >"$work/c1/root/root/network.yaml"
+line_of() { # NAME key|fingerprint
+    last_said "- \{name: $1, $2: \S+\}"
+}
+
+add() { # ARGUMENTS LINES
+    run bob "enfilade add $1" "$2"
+    run carol "enfilade add $1" "$2"
 }
 
 follow_page() {
-    local line machines name enrolling
+    local line lines machines name enrolling
     while IFS= read -r line <&3; do
         case $line in
         '# on '*) IFS=', ' read -ra machines <<<"${line#'# on '}" ;;
-        *' device check') run web-1 "$line --attester tpm2 --set device=device:/dev/tpmrm0" ;;
+        *' device check') run web-1 "$line --attester tpm2 --set device=$tcti" ;;
         *' enroll '*)
-            run web-1 "ENFILADE_TCTI=swtpm:path=/run/tpm/socket $line" &
+            run web-1 "ENFILADE_TCTI=$tcti $line" &
             enrolling=$!
             eventually grep -q 'name: web-1, fingerprint' "$work/said"
             ;;
-        *' plan '*)
+        *' add '*)
             power_off n4 # a node that waits for its admission still waits after a reboot
             boot n4
-            write_network_file
-            run c1 "$line"
+            lines=$(grep -oP -- '- \{name: \S+ (key|fingerprint): \S+\}' "$work/said")
+            for name in "${machines[@]}"; do
+                run "$name" "$line" "$lines"
+            done
             ;;
         *)
             [[ $line != *' secret put '* ]] || wait "$enrolling"

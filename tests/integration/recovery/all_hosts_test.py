@@ -65,7 +65,6 @@ class AllHosts(unittest.TestCase):
 
     def restore(self):
         net = self.net
-        tcti = re.search(r'swtpm:[^\s"}]+', net["web-1"].run("cat /etc/enfilade/client.yaml").out)[0]
         with cases.whole(net, "emergencies/all-hosts", ADDRESS=lambda name: net[name].address) as case:
             planned = case.follow(2, 3, 4)
             for name, job in case.running.items():
@@ -79,7 +78,7 @@ class AllHosts(unittest.TestCase):
             net["alice"].run("cp -r ~/.config/enfilade copy")
             for name in ("alice", "bob"):
                 net[name].run(f"enfilade connect {newest} --config copy/client.yaml")
-            case.follow(6, 7, options={"device:/dev/tpmrm0": tcti})
+            case.follow(6, 7)
 
     def return_to_the_original(self):
         net = self.net
@@ -135,7 +134,8 @@ class AllHosts(unittest.TestCase):
         self.assertEqual(self.put_large("shop/newer"), self.get_large("shop/newer"))
         versions = {row["name"]: row["version"] for row in json.loads(net.do("frank", "secret list --json").out)["secrets"]}
         self.assertGreater(versions["shop/newer"], 2, "version 2 was used after the backup")
-        self.assertIn(wording.NO_CHANGES, net.do("c1", "plan network.yaml").out)
+        net.export("c1")
+        self.assertIn(wording.NO_CHANGES, net.do("c1", "plan exported/network.yaml").out)
         self.check_the_audit()
         net.do("n1", "audit verify --config /etc/enfilade/operator.yaml", seconds=90)
         for name in ("c1", "n1"):

@@ -28,15 +28,16 @@ class Disasters(unittest.TestCase):
     def add(self, name, number, package="enfilade"):
         self.net.add(name, number).run(f"apt-get install {package}")
 
-    def change(self, *signers, options=""):
-        self.net.do("c1", f"plan network.yaml {options}", seconds=90)
-        self.net.sign(*signers)
+    def edit_policies(self, script, options=""):
+        self.net.export("c1")
+        self.net["c1"].run(f"cd exported; {script}")
+        self.net.do("c1", f"plan exported/network.yaml {options}", seconds=90)
+        self.net.sign("alice", "bob", "frank")
 
     def fix_members(self):
         """`secret put` chooses the members freely, but the drills need n1 and n2 in one stage, and n3 and n4 in the other."""
-        self.net["c1"].run(r"sed -i -e '/name: gate/a\    operators: [alice, bob]' "
-                           r"-e '/name: vault/a\    operators: [carol, frank]' policies/frank.yaml")
-        self.change("alice", "bob", "frank", options="--allow-outage")
+        self.edit_policies(r"sed -i -e '/name: gate/a\    operators: [alice, bob]' "
+                           r"-e '/name: vault/a\    operators: [carol, frank]' policies/frank.yaml", options="--allow-outage")
         self.net.do("frank", "secret put shop/db", stdin=VALUE.encode())
         self.net.do("frank", "secret withdraw shop/db --before 2", seconds=90)
 
@@ -57,11 +58,11 @@ class Disasters(unittest.TestCase):
 
         case = cases.Case(self.net, "emergencies/replace-nodes")
         case.follow(1, n2="n2 n4", compare=False)
-        case.follow(2, 3)
-        case.follow(2, 3, options=cases.WITHOUT_STATUS_KEY, **{"n2": "n4", "n5": "n6", "15": "16", "east": "south", "bob": "frank"})
-        case.follow(4)
+        case.follow(2)
+        case.follow(2, options=cases.WITHOUT_STATUS_KEY, **{"n2": "n4", "n5": "n6", "15": "16", "east": "south", "bob": "frank"})
+        case.follow(3, options={"n2=n5": "n2=n5,n4=n6", "n5=bob": "n5=bob,n6=frank"})
         self.assert_opens()
-        self.assertEqual(case.repair(5, new=("n5", "n6")), {"n1", "n3"})
+        self.assertEqual(case.repair(4, new=("n5", "n6")), {"n1", "n3"})
 
         for survivor, successor in (("n1", "n5"), ("n3", "n6")):
             self.net[survivor].power_off()
@@ -90,10 +91,9 @@ class Disasters(unittest.TestCase):
         self.assertIn("stage vault needs 1 of its 2 members", self.net.do("alice", "network status", code=4, seconds=90).out)
 
         with cases.whole(self.net, "emergencies/lost-stage") as case:
-            case.follow(2, 3, 4)
+            case.follow(2, 3)
             self.lose_after_backup("n4-new", "n4-newer", 34)
-            self.net.write(re.sub(r".*name: n[34],.*\n", "", self.net.described), removed=["node/n3", "node/n4"])
-            self.change("alice", "bob", options="--allow-outage")
+            self.net.each(("alice", "bob"), "remove n3 n4 --force")
             self.assertEqual(self.net.opens().out, "")
 
             removed = {"options": {"--down n3": "--removed"}, "new": "newer", "24": "34"}
@@ -104,10 +104,7 @@ class Disasters(unittest.TestCase):
             self.assertIn("node n3", other, "the other revocation stays")
             self.assertNotIn(wording.LOG_AT_RISK, other)
             case.follow(2, **removed)
-
-            case.assert_names(3, "`node/n4` must be taken out of `removed`")
-            self.net.write(self.net.described.replace("nodes:\n", f"nodes:\n{self.net.rows['n4', 'fingerprint']}\n"), removed=["node/n3"])
-            case.follow(4, options={"plan network.yaml": "plan network.yaml --allow-outage"})
+            case.follow(3, options={"n4=frank": "n4=frank --force"})
 
         self.assert_opens()
         self.net.do("carol", "audit verify", seconds=90)  # a fork would make it fail
@@ -123,8 +120,8 @@ class Disasters(unittest.TestCase):
     def replace_n2(self):
         self.add("n5", 15, "enfilade-node")
         case = cases.Case(self.net, "emergencies/replace-nodes")
-        case.follow(1, 2, 3, 4)
-        case.repair(5)
+        case.follow(1, 2, 3)
+        case.repair(4)
 
     def test_break_in(self):
         """token/break_in_test.py has the release that no log shows, and the other gaps in the records."""
@@ -152,8 +149,7 @@ class Disasters(unittest.TestCase):
             case.assert_names(3, "[Restore the network](all-hosts.md) on empty hosts", "`enfilade node rotate identity` on c1")
             self.restore_on_empty_hosts(hosts)
             net.do("c1", "node rotate identity", seconds=90)
-            net["c1"].run(f"sed -i '/^nodes:/,$s|^ *- {{name: c1,.*|{net.rows['c1', 'fingerprint']}|' network.yaml")
-            self.change("alice", "bob")
+            net.each(("alice", "bob"), re.search("`enfilade (add .*?)`", case.steps[3].text)[1])
             self.assert_opens()
             self.assertEqual({net[host].run(identity).out for host in hosts} & old_identities, set())
 
@@ -177,8 +173,7 @@ class Disasters(unittest.TestCase):
         restore.follow(2, 3, 4, 5)
         for job in restore.running.values():
             net.notice(job.wait(seconds=90))
-        tcti = re.search(r'swtpm:[^\s"}]+', net["web-1"].run("cat /etc/enfilade/client.yaml").out)[0]
-        restore.follow(6, 7, options={"device:/dev/tpmrm0": tcti})
+        restore.follow(6, 7)
         net.await_agreement("alice")
 
     # ---- a stolen status key
@@ -223,21 +218,20 @@ class Disasters(unittest.TestCase):
         with cases.whole(self.net, "emergencies/status-key") as case:
             case.follow(1)
             self.assert_outage("n2", "n3", "n4")
-            case.follow(2)
-            case.follow(3, sends="status.change")
-            case.follow(4)
+            case.follow(2, sends="status.change")
+            case.follow(3)
             self.assert_outage("n2", "n3", "n4")
-            self.assertRegex(case.follow(5), r"(?s)n2, n3 and n4 is revoked.*\nweb-1 [^\n]*# revoked")
+            self.assertRegex(case.follow(4), r"(?s)n2, n3 and n4 is revoked.*\nweb-1 [^\n]*# revoked")
 
-            case.follow(6, options={"web-1": "n2 --lift-revocation n3"})
+            case.follow(5, options={"web-1": "n2 --lift-revocation n3"})
             self.assertIn("Revoked nodes still vote", self.net.do("carol", "network status", code=4, seconds=90).out)
-            case.follow(6, options={"web-1": "n4 --lift-revocation web-1"})
+            case.follow(5, options={"web-1": "n4 --lift-revocation web-1"})
             self.assert_outage()
-            case.follow(7)
+            case.follow(6)
             self.assert_recovered(lost=("c1", "n1"))
 
             self.assertEqual(self.net.opens(name="shop/db --version 1").out, "")
-            case.follow(8)
+            case.follow(7)
             until(lambda: self.net.opens(name="shop/db --version 1").out == VALUE, 20, "the withdrawn version opens")
 
             for name in ("c1", "n1"):
@@ -245,7 +239,7 @@ class Disasters(unittest.TestCase):
             self.net.do("n1", "node start", seconds=90)
             self.assertNotEqual(self.net.do("c1", "halt network", code=None, seconds=90).code, 0, "her key is useless")
             self.add("c2", 20, "enfilade-node")
-            case.follow(9, 10, 11)
+            case.follow(8, 9)
             case.interrupt("bob")
         self.assert_opens()
 
@@ -275,12 +269,12 @@ class Disasters(unittest.TestCase):
         self.assert_outage(*setup_page.ADDRESSES)
 
         case = cases.Case(self.net, "emergencies/status-key")
-        case.follow(1, 2)
-        case.follow(3, sends="status.change")
-        case.follow(4)
+        case.follow(1)
+        case.follow(2, sends="status.change")
+        case.follow(3)
         self.assert_outage(*setup_page.ADDRESSES)
 
-        case.assert_names(5, "air-gapped.md#replace-the-status-key")
+        case.assert_names(4, "air-gapped.md#replace-the-status-key")
         everything = blocks_of("Replace the status key", "air-gapped")[0]
         self.net.hand_over(everything.replace("--out", "--level 5 --out"), "status.note")
         self.assert_recovered()
@@ -298,7 +292,7 @@ class Disasters(unittest.TestCase):
         self.net.do("thief", "secret list --all")
 
         with cases.whole(self.net, "emergencies/administrator-key") as case, Opening(self.net):
-            case.follow(1, 2, 3)
+            case.follow(1, 2)
         self.net.do("thief", "secret list --all", code=3)
 
         self.net.do("c1", "halt network")
@@ -341,8 +335,7 @@ class Disasters(unittest.TestCase):
     def lose_data(self):
         """The nodes delete a secret that the backup still has."""
         def set_window(seconds):
-            self.net["c1"].run(f"sed -i '/^recovery_window_s:/d' policies/frank.yaml; echo 'recovery_window_s: {seconds}' >>policies/frank.yaml")
-            self.change("alice", "bob", "frank")
+            self.edit_policies(f"sed -i '/^recovery_window_s:/d' policies/frank.yaml; echo 'recovery_window_s: {seconds}' >>policies/frank.yaml")
 
         self.net.do("frank", "secret put shop/backup", stdin=b"lost")
         until(lambda: self.net["c1"].run("enfilade node backup --data-only /mnt/enfilade && grep -r shop/backup /mnt/enfilade", code=None).code == 0,
@@ -408,8 +401,7 @@ class Disasters(unittest.TestCase):
             self.add(name, number)
         self.net.do("c1", "invite")
         self.net.do("erin", f"connect {self.net.invitation} --name erin")
-        self.net.do("c1", f"policy new --defaults --name backups --approvers {key_of('erin')} --approvals 1 --out policies/backups.yaml")
-        self.change("alice", "bob", "frank")
+        self.edit_policies(f"enfilade policy new --defaults --name backups --approvers {key_of('erin')} --approvals 1 --out policies/backups.yaml")
         self.net.do("frank", "secret put shop/approved --policy backups", stdin=b"approved")
 
         with cases.whole(self.net, "leaving/policy-keys") as case:
@@ -462,12 +454,12 @@ class Disasters(unittest.TestCase):
         self.add("ivan", 160)
         with cases.whole(self.net, "leaving/new-owner") as case:
             with Opening(self.net):
-                case.follow(1, 2, 3, 4)
+                case.follow(1, 2, 3)
                 self.net.do("ivan", "recover export copies")
                 self.recover("ivan")
-                case.follow(5, 6, 7, stdin=self.net["ivan"].run("cat recovered/shop/db@2").out.encode())
+                case.follow(4, 5, 6, stdin=self.net["ivan"].run("cat recovered/shop/db@2").out.encode())
             self.assertEqual(self.net.do("ivan", "network status", code=None).code, 4)
-            case.follow(8)
+            case.follow(7)
 
         self.net.do("frank", "secret put shop/db", stdin=b"from the departed owner", code=3)
         self.assertEqual(self.net.opens().out, VALUE)

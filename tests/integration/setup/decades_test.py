@@ -3,10 +3,8 @@
 """Each drill builds its own network, so run one at a time: `decades_test.py Decades.test_running`."""
 import json
 import os
-import pathlib
 import re
 import shutil
-import subprocess
 import unittest
 from unittest import mock
 
@@ -39,12 +37,8 @@ def network_of_release_0_6():
     def install(prefix, destination):
         world.install(prefix, destination)
         replace_programs(destination / "usr/local", releases.programs("0.6"))
-        page = destination / "deploy/manual/setup.md"
-        page.parent.mkdir(parents=True)
-        page.write_bytes(subprocess.check_output(["git", "-c", "safe.directory=*", "-C", world.TOP, "show",
-                                                  f"{releases.COMMITS['0.6']}:deploy/manual/setup.md"]))
-    with mock.patch.object(machines, "install", install), mock.patch.object(setup_page, "TOP", pathlib.Path(os.environ["ENFILADE_ISOLATED"])):
-        return setup_page.Network()
+    with mock.patch.object(machines, "install", install):
+        return setup_page.Network(setup_page.page_of("0.6"))
 
 
 class Decades(unittest.TestCase):

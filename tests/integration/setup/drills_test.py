@@ -10,7 +10,7 @@ import cases
 import machines
 import setup_page
 import wording
-from setup_page import VALUE, Opening
+from setup_page import VALUE, Opening, blocks_of
 from world import SHIMS, until
 
 DAY_S = 86400
@@ -19,7 +19,8 @@ NODES = tuple(setup_page.ADDRESSES)
 
 class Drills(unittest.TestCase):
     def setUp(self):
-        self.net = setup_page.Network()
+        keeps_file = self.id().endswith("test_dead_node")
+        self.net = setup_page.Network(setup_page.page_of("0.6") if keeps_file else setup_page.PAGE)
 
     def statuses(self):
         """{node: the version of its status}, for the nodes that Carol reaches."""
@@ -29,22 +30,13 @@ class Drills(unittest.TestCase):
     def pending(self):
         return json.loads(self.net.do("carol", "change list --json").out)["changes"]
 
-    def add_row(self, section, name):
-        return self.net.described.replace(f"{section}:\n", f"{section}:\n{self.net.rows[name, 'fingerprint']}\n")
-
     def join(self, name, number, options=""):
         machine = self.net.add(name, number)
         machine.run("apt-get install enfilade-node")
         self.net.do(name, f"node join {name} {self.net.invitation} --address {machine.address}:7600 --region west --operator op{number} {options}")
 
     def second_workload(self):
-        """Enrols web-2 and admits it in Frank's policy, in one change."""
-        self.net.enroll(self.net.add("web-2", 200), f"enfilade enroll {self.net.invitation} --name web-2 --tcti device:/dev/tpmrm0")
-        self.net.write(self.add_row("workloads", "web-2"))
-        self.net["c1"].run(r"sed -i 's/\[web-1\]/[web-1, web-2]/' policies/*")
-        self.net.do("c1", "plan network.yaml")
-        self.net.sign("bob", "carol", "frank")
-        self.net.finish_enrolling()
+        self.net.add_second_workload()
         self.assertEqual(self.net.opens("web-2").out, VALUE)
 
     def is_refused(self, workload):
@@ -54,7 +46,8 @@ class Drills(unittest.TestCase):
     def plan_replacement(self):
         self.net["n4"].power_off()
         self.join("n5", 15)
-        self.net.write(re.sub(r".*name: n4,.*\n", "", self.add_row("nodes", "n5")), removed=["node/n4"])
+        described = re.sub(r"(?m)^removed:.*\n", "", self.net["c1"].run("cat network.yaml").out)
+        self.net.write(re.sub(r".*name: n4,.*", self.net.rows["n5", "fingerprint"], described), removed=["node/n4"])
         return self.net.do("c1", "plan network.yaml")
 
     def check_replacement(self):
@@ -62,7 +55,41 @@ class Drills(unittest.TestCase):
         self.assertEqual(self.pending(), [])
         self.assertRegex(self.net.do("c1", "plan network.yaml").out, f"(?i){wording.NO_CHANGES}")
 
+    def test_everyday_changes(self):
+        """Follows the blocks of changes.md, and those with which nodes.md replaces a working node."""
+        net = self.net
+        net.add("ivan", 160).run("apt-get install enfilade")
+        net.add("n5", 15).run("apt-get install enfilade-node")
+        self.second_workload()
+
+        net.do("alice", "invite")
+        net.follow_block(*blocks_of("Add an owner", "changes"))
+        net.await_agreement("alice")
+        net.do("ivan", "secret put shop/new", stdin=b"from Ivan")
+        self.assertEqual(net.opens(name="shop/new").out, "from Ivan")
+
+        net.each(("alice", "bob"), "add --team pay/=ivan")
+        net.enroll(net.add("pay-1", 201), f"enfilade enroll {net.invitation}")
+        net.each(("alice", "bob", "ivan"), "add --workloads pay-1 --for pay/")
+        net.finish_enrolling()
+        net.do("ivan", "secret put pay/new", stdin=b"paid")
+        self.assertEqual([net.opens(name, "pay/new").out for name in ("pay-1", "web-2")], ["paid", ""])
+
+        net.follow_block(*blocks_of("Remove something", "changes"))
+        net.await_agreement("alice")
+        self.assertTrue(self.is_refused("web-2"))
+
+        _, replace, repair = blocks_of("Replace a node", "nodes")
+        with Opening(net):
+            net.follow_block(blocks_of("Add a node", "nodes")[0] + replace)
+            until(lambda: re.search(r"(?m)^n5 .* serving ", self.status()), 20, "n5 serves")
+            for host, consent in re.findall(cases.CONSENT, net.follow_block(repair, code=3)):
+                net[host].run(consent)
+            net.follow_block(repair)
+            until(lambda: sorted(self.statuses()) == ["c1", "n1", "n2", "n4", "n5"], 60, "n3 has left")
+
     def test_dead_node(self):
+        """Today's programs have followed the setup page of release 0.6, and c1 still has its file."""
         with Opening(self.net):
             plan = self.plan_replacement().out
             self.assertIn("enfilade repair", plan, "the plan says how the secret gets its member back")
@@ -130,6 +157,7 @@ class Drills(unittest.TestCase):
         for host in ("n2", "c1"):
             self.net[host].run("cp /run/enfilade-signer.pid . && kill $(cat enfilade-signer.pid)")
         self.net["c1"].run("cat >interrupt.so", stdin=(SHIMS / "libinterrupt.so").read_bytes())
+        self.net.do("c1", "plan --export network.yaml")
         with Opening(self.net):
             self.plan_replacement()
             self.net.sign("alice")
@@ -161,8 +189,6 @@ class Drills(unittest.TestCase):
         self.assertRegex(warning, r"c1 runs the only status signer.* all secrets close when the status expires at \d{4}-")
         self.assertNotIn("signer", self.net.do("alice", "network status --envelopes --without n1").err)
         self.assertIn("c1 runs the active status signer", self.status("--without c1"))
-        for path in ("network.yaml", "policies"):
-            self.net.carry("c1", path, "n2")
 
         with Opening(self.net):
             self.net["c1"].power_off()
@@ -174,9 +200,9 @@ class Drills(unittest.TestCase):
             case = cases.Case(self.net, "emergencies/replace-nodes", **{"c1": "n2", "n2": "c1", "n5": "c2", "15": "20", "bob": "alice"})
             self.assertIn("Its status key stays valid", case.follow(1))
             case.follow(2, options={"--status-key": "--status-key --role config"})
-            case.follow(3, 4)
+            case.follow(3)
             self.await_signers("example.net/.*; standby: ")
-        self.assertIn("status: {threshold: 1, holders: [c2, n2]}", self.net.do("carol", "plan --export").out)
+        self.assertIn("status: {threshold: 1, holders: [n2, c2]}", self.net.do("carol", "plan --export").out)
 
     def test_removed_signer(self):
         """An exported file lists the holders of each role. Carol deletes only the node's line."""

@@ -86,7 +86,9 @@ class Leaving(unittest.TestCase):
         plain = machine.run
 
         def cancel_first(line, **how):
-            if "change sign" in line and not tries:
+            if "enfilade add " in line and not tries:
+                self.net.change = json.loads(plain(f"{line.strip()} --dry-run --json", **how).out)["id"]
+                self.assertIn(self.net.change[:8], plain("enfilade change list").out)
                 tries.append(self.misuse(self.person, "enfilade change cancel $CHANGE"))
             return plain(line, **how)
         with unittest.mock.patch.object(machine, "run", cancel_first):
@@ -105,11 +107,11 @@ class Leaving(unittest.TestCase):
             self.assertIn(name, actions)
 
         for name, version in good_versions.items():
-            case.follow(5, NAME=name, VERSION=str(version))
+            case.follow(4, NAME=name, VERSION=str(version))
         for name in planted:
-            case.follow(6, NAME=name)
+            case.follow(5, NAME=name)
         for number in set(re.findall(r"of ([0-9a-f]{32})\. Undo", described)):
-            case.follow(7, ID=number)
+            case.follow(6, ID=number)
 
     def report(self):
         return json.loads(self.net.do("heidi", "network status --json", code=None, seconds=90).out)
@@ -154,16 +156,17 @@ class Leaving(unittest.TestCase):
     # ---- the cases
 
     def take_status_role(self, case):
-        case.follow(1, 2)
-        case.follow(3, sends="status.change")
-        case.follow(4)
+        case.follow(1)
+        case.follow(2, sends="status.change")
+        case.follow(3)
 
     def lift_everything(self, options=""):
         self.net.hand_over(blocks_of("Replace the status key", "air-gapped")[0].replace("--out", f"{options} --out"), "status.note")
 
     def assert_edited_baseline_is_refused(self):
-        self.net.do("c1", "plan network.yaml --out planned.change")
-        before, _, after = self.net["c1"].run("cat planned.change").out.rpartition("name: frank")
+        command = "enfilade add --replace bob=dave --file planned.change"
+        self.net["alice"].run(command, stdin=self.net.typed_for(command))
+        before, _, after = self.net["alice"].run("cat planned.change").out.rpartition("name: frank")
         self.net["carol"].run("cat >edited.change", stdin=f"{before}name: frunk{after}".encode())
         self.assertIn("has not signed before", self.net.do("carol", "change sign edited.change", code=5).err)
 
@@ -180,11 +183,11 @@ class Leaving(unittest.TestCase):
 
         self.attack()
         with cases.whole(self.net, "leaving/administrator") as case:
-            case.follow(1, 2, 3)
+            case.follow(1, 2)
             self.assert_edited_baseline_is_refused()
             with self.resisting():
-                case.follow(4)
-            self.repair(case, 5)
+                case.follow(3)
+            self.repair(case, 4)
         self.keys.append("n2")
         self.attack()
         for node in ("c1", "n1", "n3", "n4", "n5"):  # they have stored the baseline
@@ -197,10 +200,9 @@ class Leaving(unittest.TestCase):
         self.assert_values()
         case = cases.Case(self.net, "leaving/administrator", n2="n3", bob="carol", carol="bob")
         case.follow(1, 2, options=cases.WITHOUT_STATUS_KEY)
-        case.follow(3, options=cases.WITHOUT_STATUS_KEY | {"[alice, bob, carol]": "[alice, carol, bob]"})
         with self.resisting():
-            case.follow(4)
-        self.repair(case, 5)
+            case.follow(3, options=cases.WITHOUT_STATUS_KEY)
+        self.repair(case, 4)
         self.attack()
         self.assert_unharmed({"c1", "n1", "n2", "n4", "n5"})
 
@@ -218,11 +220,11 @@ class Leaving(unittest.TestCase):
             self.assertEqual(self.report()["state"], "outage")
             self.lift_everything("--lift-withdrawal '*'")
 
-            case.follow(6, 7)
+            case.follow(5)
             with self.resisting():
-                case.follow(8)
+                case.follow(6)
             case.interrupt("bob")
-            self.repair(case, 9)
+            self.repair(case, 7)
         self.attack()
         self.assert_unharmed({"c2", "n2", "n3", "n4", "n5"})
 
@@ -233,14 +235,14 @@ class Leaving(unittest.TestCase):
         self.net.do("frank", "network publish round-1/sealed.note")  # a secret without a name
 
         with cases.whole(self.net, "leaving/member") as case:
-            described = case.follow(1, 2, 3)
+            described = case.follow(1, 2)
             self.undo_damage(case, described, {"shop/db": 2, "shop/key": 1}, ["shop/gone"])
-            case.assert_names(4, "runs the command after `Undo:`")
+            case.assert_names(3, "runs the command after `Undo:`")
             self.net["heidi"].run(re.search(r"of shop/planted\. .* close it: `(.*)`", described)[1] + " --yes")
 
         with cases.whole(self.net, "emergencies/replace-nodes", n2="n4", bob="dave") as case:
-            case.follow(1, 2, 3, 4, options=cases.WITHOUT_STATUS_KEY)
-            self.repair(case, 5)
+            case.follow(1, 2, 3, options=cases.WITHOUT_STATUS_KEY)
+            self.repair(case, 4)
         self.attack()
         self.assert_unharmed({"c1", "n1", "n2", "n3", "n5"})
 
@@ -248,21 +250,20 @@ class Leaving(unittest.TestCase):
         self.begin("ci", keys=["ci"], hosts=[])
         self.net.add("ci", 161).run("apt-get install enfilade")
         self.net.do("ci", f"connect {self.net.invitation} --name ci")
-        described = self.net.described.replace("holders:\n", f"holders:\n{self.net.rows['ci', 'key']}\n")
-        self.net.write(described.replace("heidi]", "heidi], writers: [ci]"))
-        self.net.do("c1", "plan network.yaml")
-        self.net.sign("alice", "bob", "heidi")
+        self.net.each(("alice", "bob", "heidi"), "add --writers shop/=ci")
 
         self.attack()
-        case = cases.Case(self.net, "leaving/member", frank="ci", OTHER="frank")
-        case.follow(2, options={"[frank, heidi]": "[OTHER, heidi], writers: [ci]", "[heidi]": "[OTHER, heidi]"})
-        self.undo_damage(case, case.follow(3), {"shop/db": 2}, ["shop/planted"])
+        case = cases.Case(self.net, "leaving/member", frank="ci")
+        self.undo_damage(case, case.follow(2), {"shop/db": 2}, ["shop/planted"])
         self.attack()
         self.assert_unharmed({"c1", "n1", "n2", "n3", "n4"})
 
     def test_withheld_lift(self):
-        """Alice halts the network, and lets c1 talk only to the workload, so that it goes on serving the halt."""
+        """Alice halts the network, and lets c1 talk only to the workload, so that it goes on serving the halt.
+
+        She has also proposed another change of the signers, which must not obstruct the page's."""
         self.begin("alice", keys=[], hosts=[])
+        self.net.do("alice", "add --only-signers alice")
         self.net.do("c1", "halt network")
         self.net["c1"].run(f"ip route delete 10.0.0.0/24; ip route add {self.net['web-1'].address} dev eth0")
         self.assertEqual(self.net.opens().code, 3)

@@ -60,13 +60,8 @@ class Network(setup_page.Network):
 
 class Outages(unittest.TestCase):
     def setUp(self):
-        self.net = net = Network()
-        net.enroll(net.add("web-2", 200), f"enfilade enroll {net.invitation} --name web-2 --tcti device:/dev/tpmrm0")
-        net.write(net.described.replace("workloads:\n", f"workloads:\n{net.rows['web-2', 'fingerprint']}\n"))
-        net["c1"].run(r"sed -i 's/\[web-1\]/[web-1, web-2]/' policies/*")
-        net.do("c1", "plan network.yaml")
-        net.sign("bob", "carol", "frank")
-        net.finish_enrolling()
+        self.net = Network()
+        self.net.add_second_workload()
 
     def report(self):
         return json.loads(self.net.do("carol", "network status --json", code=None, seconds=90).out)

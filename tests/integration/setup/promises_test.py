@@ -56,10 +56,11 @@ class Promises(unittest.TestCase):
 
     def lint_examples(self):
         frank = self.net["frank"]
-        first = self.net["c1"].run("cat policies/frank.yaml").out.replace("name: frank\n", "name: other\n")
+        self.net.export("c1")
+        first = self.net["c1"].run("cat exported/policies/frank.yaml").out.replace("name: frank\n", "name: other\n")
         head = re.split(r"(?m)^(?:apart|stages):", first)[0]
         found = {"setup.md": self.lint("frank"),
-                 "setup.md with Secure Boot": self.lint_text(re.sub(r"(?m)^ *- \{index: (?!7,).*\n", "", first)),
+                 "setup.md with Secure Boot": self.lint_text(re.sub(r"(?m)^ *- index: (?!7\n).*\n *values:\n.*\n", "", first)),
                  "policies.md": self.lint_commands(quote("policies.md", r"enfilade policy new .*?records.yaml")),
                  "policies.md's templates": self.lint_text(head + quote("policies.md", r"\ntemplates:\n[^`]*")),
                  "approvals.md": self.lint_commands(quote("approvals.md", r"for name in .*?>approvers\n")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# setup_test: deploy/manual/setup.md opens a secret as it stands, with at most 29 commands, one written file and no copied file.
+# setup_test: deploy/manual/setup.md opens a secret as it stands, with at most 29 commands, no written or copied file, and no hash to compare.
 """To see it fail, leave a signer out of the page, add a command to it, or change a word in one of its outputs."""
 import json
 import re
@@ -7,9 +7,9 @@ import unittest
 
 import machines
 import setup_page
-from world import TOP, until
+from setup_page import PAGE
+from world import until
 
-PAGE = (TOP / "deploy/manual/setup.md").read_text()
 EXAMPLE_VALUE = r"[0-9a-f]{8}(?:\+[\w+/]{8})?…"  # the beginning of a hash, or of a key after its name
 
 
@@ -44,7 +44,7 @@ class Setup(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.net = setup_page.Network()
-        cls.first_invitation, cls.first_change = cls.net.invitation, cls.net.change
+        cls.first_invitation, cls.lines = cls.net.invitation, "\n".join(cls.net.rows.values()).encode()
         cls.first_status = cls.await_status()
 
     @classmethod
@@ -60,10 +60,8 @@ class Setup(unittest.TestCase):
         return text
 
     def test_the_outputs_on_the_page_are_the_real_ones(self):
-        """A key or fingerprint that the page shows twice must also be the same in both real outputs, because people compare them."""
         joined = self.printed_by("n1", "node join") + self.printed_by("alice", "connect") + self.net.rows["web-1", "fingerprint"]
-        outputs = [self.printed_by("c1", "network found"), joined, self.printed_by("c1", "plan"), self.printed_by("bob", "change sign"),
-                   self.printed_by("frank", "change sign"), self.first_status]
+        outputs = [self.printed_by("c1", "network found"), joined, self.printed_by("bob", "add"), self.printed_by("frank", "add"), self.first_status]
         values = {}
         for example, output in zip(re.findall(r"(?ms)^```text\n(.*?)^```$", PAGE), outputs, strict=True):
             self.assertIsNone(missing_line(example, output, values), output)
@@ -78,22 +76,33 @@ class Setup(unittest.TestCase):
     def test_the_counts(self):
         commands = self.net.commands
         copies = [line for line in commands if not re.fullmatch(r"(apt-get install|enfilade) [^;&|<>$`]*", line)]
-        print(f"{len(commands)} commands on {len(self.net.machines)} machines, {len(copies)} copies, {self.net.files} written file")
+        print(f"{len(commands)} commands on {len(self.net.machines)} machines, {len(copies)} copies, {self.net.files} written files")
         self.assertLessEqual(len(commands), 29)
         self.assertEqual(copies, [], "each line is one command, which is an installation or enfilade")
-        self.assertEqual(self.net.files, 1)
+        self.assertEqual(self.net.files, 0)
+        for machine in self.net.machines.values():
+            self.assertEqual(machine.run("find . -name network.yaml -o -name policies").out, "")
         self.assertRegex(PAGE, rf"\b{len(commands)}\scommands")
 
-    def test_each_signer_reads_at_most_61_lines_with_every_key_and_fingerprint(self):
-        compared = re.findall(r"(?:key|fingerprint): (\S+)\}", self.net.described)
-        self.assertEqual(len(compared), 13)
-        shown = {name: text for (name, line), text in self.net.printed.items() if re.match("enfilade (plan|change sign) ", line)}
-        self.assertEqual(set(shown), {"c1", "alice", "bob", "frank"})
-        for name, text in shown.items():
+    def test_no_signer_is_shown_a_key_or_a_fingerprint(self):
+        pasted = re.findall(r"(?:key|fingerprint): (\S+)\}", self.lines.decode())
+        self.assertIn(f"all {len(pasted)} lines", PAGE)
+        for name in ("c1", "alice", "bob", "frank"):
             with self.subTest(name):
-                print(f"{name} reads {len(text.splitlines())} lines")
-                self.assertEqual([value for value in compared if value not in text], [])
-                self.assertLessEqual(len(text.splitlines()), 61, text)
+                text = self.printed_by(name, "add")
+                print(f"{name} reads {len(text.split())} words")
+                self.assertEqual([value for value in pasted if value in text], [])
+                self.assertLessEqual(len(text.splitlines()), 40, text)
+
+    def test_those_who_have_not_signed_can_check_the_network(self):
+        (command,) = {line for _, line in setup_page.steps() if line.startswith("enfilade add ")}
+        for name in ("carol", "heidi"):
+            self.assertIs(json.loads(self.net[name].run(f"{command} --json", stdin=self.lines).out)["changed"], False)
+
+        other = re.sub(rb"(n3, fingerprint: )\w{8}", rb"\g<1>00000000", self.lines)
+        refused = self.net["carol"].run(command, stdin=other, code=None)
+        self.assertNotEqual(refused.code, 0)
+        self.assertIn("n3", refused.err)
 
     def test_a_further_step_schedules_the_backups(self):
         """The machines have no systemd. packages/cases/setup.sh starts the timer, and recovery/all_hosts_test.py runs its command."""
@@ -108,11 +117,11 @@ class Setup(unittest.TestCase):
 
     def test_each_step_can_be_repeated_without_effect(self):
         for name, line in setup_page.steps():
-            if name is not None and re.match("enfilade (?!secret get|device check)", line):
+            if re.match("enfilade (?!secret get|device check)", line):
                 with self.subTest(line):
-                    line = line.replace("INVITATION", self.first_invitation).replace("CHANGE", self.first_change)
-                    line = line.replace("device:/dev/tpmrm0", "swtpm:path=/var/lib/tpm/tpm")
-                    self.assertIs(json.loads(self.net[name].run(f"{line} --json").out)["changed"], False)
+                    line = line.replace("INVITATION", self.first_invitation)
+                    line = f"ENFILADE_TCTI=swtpm:path=/var/lib/tpm/tpm {line}"
+                    self.assertIs(json.loads(self.net[name].run(f"{line} --json", stdin=self.lines * (" add " in line)).out)["changed"], False)
 
     def test_no_file_is_shared(self):
         places = "/etc /root /home /tmp /var/tmp /var/lib /var/log /var/cache /run /dev/shm /usr/local /srv /opt /"

@@ -18,13 +18,8 @@ enfilade invite
 S
 }
 
-admit_again() { # NODE
-    local line
-    line=$(last_said "  - \{name: $1, fingerprint.*")
-    sed -i "s/^  - {name: $1, fingerprint.*/$line/" "$work/c1/root/root/network.yaml"
-    run c1 'enfilade plan network.yaml'
-    run bob 'enfilade change sign CHANGE'
-    run carol 'enfilade change sign CHANGE'
+admit_again() { # NODE OPERATOR
+    add "--nodes $1=$2" "$(line_of "$1" fingerprint)"
     is_settled "$1"
 }
 
@@ -77,11 +72,7 @@ S
 
 # The audit's service feeds the journal with a key that is only an auditor's.
 run web-1 'enfilade connect INVITATION --config /var/lib/enfilade-audit/client.yaml --name audit-feed --no-passphrase'
-sed -i "/^holders:/a\\$(last_said '  - \{name: audit-feed, key.*')" "$work/c1/root/root/network.yaml"
-echo 'auditors: [audit-feed]' >>"$work/c1/root/root/network.yaml"
-run c1 'enfilade plan network.yaml'
-run bob 'enfilade change sign CHANGE'
-run carol 'enfilade change sign CHANGE'
+add '--auditors audit-feed' "$(line_of audit-feed key)"
 on web-1 <<'S'
 is_auditor() { enfilade audit status --config /var/lib/enfilade-audit/client.yaml; }
 eventually is_auditor
@@ -92,7 +83,7 @@ test "$(systemctl show -P NRestarts enfilade-audit)" = 0
 S
 
 run n1 'enfilade node rotate identity'
-admit_again n1
+admit_again n1 alice
 
 on n2 <<'S'
 enfilade node backup backup
@@ -100,7 +91,7 @@ enfilade node stop
 rm -r /etc/enfilade /var/cache/enfilade /var/lib/enfilade-{node,tokend}
 S
 run n2 'enfilade node restore backup'
-admit_again n2
+admit_again n2 bob
 
 # The restored standby takes over in its confinement. It is then stopped, so that c1 gets the lease after its boot.
 on c1 <<<'systemctl stop enfilade-signer'

@@ -41,7 +41,7 @@ signer_runs_as() { # HOST USER
 }
 
 change_network() { # SED-SCRIPT
-    on c1 <<<'rm -rf network.yaml policies && enfilade plan --export network.yaml'
+    on c1 <<<'enfilade plan --export network.yaml'
     sed -Ei "$1" "$work/c1/root/root/network.yaml"
     run c1 'enfilade plan network.yaml'
     run bob 'enfilade change sign CHANGE'
@@ -91,9 +91,7 @@ host c2 10.0.0.21
 on c2 <<<'apt-get install ./enfilade_*.deb ./enfilade-node_*.deb'
 run c1 'enfilade invite'
 run c2 'enfilade node join c2 INVITATION --role config --status-key --address 10.0.0.21:7600 --region east --operator bob'
-change_network "/^holders:/a\\$(last_said '  - \{name: c2, key.*')
-/^nodes:/a\\$(last_said '  - \{name: c2, fingerprint.*')
-/^  status:/s/c1/c1, c2/"
+add '--nodes c2=bob --signers c2' "$(line_of c2 key && line_of c2 fingerprint)"
 on c2 <<<'eventually systemctl is-active enfilade-node'
 on c1 <<<'systemctl stop enfilade-signer'
 shorten_status c2
