@@ -103,6 +103,7 @@ ROWS = {
     "keys in the directory": "publish/keyring.h:KEYRING_MAX",
     "cases": "CASES_MAX",
     "walks that `audit report` lists": "audit_report.c:LISTED_MAX",
+    "entries in a proof": "PROOF_ENTRIES_MAX",
 }
 
 Macros = dict[str, dict[str, str]]  # name: file: replacement text

@@ -12,10 +12,11 @@ import yaml
 import builds
 import founded
 import proofs
-from enfilade_ref import note, proof, proto, th, tree, walk as formulas
+import wording
+from enfilade_ref import note, proof, proto, strict, th, tree, walk as formulas
 from enfilade_ref.refuse import Refused
 from proof_history import HOUR_S, NODES, History
-from proof_twin import Twin
+from proof_twin import Twin, signed_like
 from proofs import Parts
 
 SEED = int(os.environ.get("ENFILADE_SEED", "1"))
@@ -25,7 +26,7 @@ START, GRANT, DENY, FRONTIER, CLOCK = 1, 2, 4, 7, 11
 Grant = collections.namedtuple("Grant", "policy node time_ms walk secret_id workload")
 Result = collections.namedtuple("Result", "code summary gaps walks")
 WALK_KEYS = ("walk", "policy_hash", "first_ms", "time_ms", "outcome", "nodes", "approvers", "grants", "owner", "secret_id", "secret", "workload",
-             "workload_key")
+             "workload_key", "denied", "lacks_salt")
 
 
 def setUpModule():
@@ -40,9 +41,19 @@ def row_of(walk):
     return row | {key: row[key] or None for key in ("secret", "workload")}
 
 
-def reference(data, root):
+def options_of(question):
+    written = zip(("--roster", "--policy", "--since", "--until"), (bytes.hex, str, strict.time_text, strict.time_text), question)
+    return [word for option, write, value in written if value is not None for word in (option, write(value))]
+
+
+def pinning(parts):
+    """The question of an outsider for whom the operators have confirmed this proof's last roster."""
+    return proof.Question(th.sha256(note.parse(parts.documents[-1])[0]))
+
+
+def reference(data, root, question):
     try:
-        verdict = proof.verify(data, bytes.fromhex(root), history.now_ms())
+        verdict = proof.verify(data, bytes.fromhex(root), history.now_ms(), question)
     except Refused as error:
         return Result(GAP if isinstance(error, proof.Stopped) else ALTERED, {}, set(), [])
     return Result(GAP if verdict.gaps else COMPLETE, verdict._asdict(), verdict.gaps, [row_of(walk) for walk in verdict.walks])
@@ -125,6 +136,13 @@ def without_grants(entries):
     return [{"type": START, "time_ms": entry["time_ms"]} if entry["type"] == GRANT else entry for entry in entries]
 
 
+def forged_network():
+    twin = Twin(history.proofs["first"])
+    for node, log in twin.logs.items():
+        twin.rewrite(node, [entry | {"items": []} for entry in without_grants(log.entries())])
+    return twin
+
+
 class PlainDumper(yaml.SafeDumper):
     """Writes the strings that BaseLoader has read without aliases, and without quotes around numbers and times."""
     yaml_implicit_resolvers = {}
@@ -135,6 +153,7 @@ class PlainDumper(yaml.SafeDumper):
 
 class Case(unittest.TestCase):
     maxDiff = None
+    question = proof.Question()
 
     @classmethod
     def setUpClass(cls):
@@ -154,8 +173,8 @@ class Case(unittest.TestCase):
 
     def agreed(self, data, root=None):
         root = root or getattr(data, "root", history.root)
-        result = proofs.verify(w, bytes(data), root=root)
-        self.assertEqual(comparable(result), comparable(reference(bytes(data), root)), "the product (-) and the reference (+) differ")
+        result = proofs.verify(w, bytes(data), *options_of(self.question), root=root)
+        self.assertEqual(comparable(result), comparable(reference(bytes(data), root, self.question)), "the product (-) and the reference (+) differ")
         return result
 
     def verify(self, data, root=None):
@@ -164,14 +183,23 @@ class Case(unittest.TestCase):
             self.assertEqual(self.hidden(result), [], "a complete proof hides these grants")
         return result
 
+    def without(self, mutant, data, root=None):
+        """Verifies without this rule. Returns None unless the build with mutants is there."""
+        if "ENFILADE_BUILDS" not in os.environ:
+            return None
+        return proofs.verify(w, bytes(data), *options_of(self.question), root=root or getattr(data, "root", history.root),
+                             programs=builds.folder(), env={"ENFILADE_MUTANT": mutant})
+
+    def first_lines(self, data):
+        """What the verifier prints before its list of walks."""
+        return proofs.run(w, bytes(data), *options_of(self.question), root=getattr(data, "root", history.root)).out.split("Each walk follows")[0]
+
     def assert_fails(self, data, code, gap=None, mutant=None, root=None):
         result = self.verify(data, root)
         self.assertEqual(result.code, code, result.gaps)
         if gap:
             self.assertIn(gap, result.gaps)
-        if mutant and "ENFILADE_BUILDS" in os.environ:
-            root = root or getattr(data, "root", history.root)
-            fooled = proofs.verify(w, bytes(data), root=root, programs=builds.folder(), env={"ENFILADE_MUTANT": mutant})
+        if mutant and (fooled := self.without(mutant, data, root)):
             self.assertEqual(fooled.code, COMPLETE, f"without {mutant}, the proof is complete: {fooled.gaps}")
             self.assertTrue(self.hidden(fooled), f"without {mutant}, a grant is hidden")
 
@@ -196,7 +224,15 @@ class Honest(Case):
                 for walk in granted:
                     self.assertTrue(any(done.secret == walk["secret"] and done.began_ms <= walk["time_ms"] <= done.ended_ms for done in opens))
 
-    def test_the_salts_of_a_node_that_left_are_a_gap(self):
+    def test_the_pin_changes_no_honest_result(self):
+        for name in ("first", "settled", "left", "after"):
+            with self.subTest(name):
+                self.question = proof.Question()
+                unpinned = comparable(self.verify(history.proofs[name]))
+                self.question = pinning(self.parts(name))
+                self.assertEqual(comparable(self.verify(history.proofs[name])), unpinned)
+
+    def test_a_walk_that_only_a_former_node_could_name_is_a_gap(self):
         self.assertEqual(self.verify(history.proofs["left"]).gaps, {("salt", "n5")})
 
     def test_the_tools_of_the_attacks_change_nothing_by_themselves(self):
@@ -291,6 +327,13 @@ class Logs(Case):
         relabel(twin, until_ms=self.target.time_ms + 1)
         self.assert_fails(twin, GAP, ("end", None), "PROOF_FRONTIER")
 
+    def test_a_log_exceeds_the_limit(self):
+        twin = Twin(history.proofs["first"])
+        head = twin.logs["n1"].head
+        checkpoint = tree.checkpoint_read(note.parse(head["checkpoint"])[0])
+        head["checkpoint"] = signed_like(head["checkpoint"], tree.checkpoint_text(checkpoint._replace(size=proof.ENTRIES_MAX)))
+        self.assert_fails(twin, GAP)
+
     def rewritten(self):
         """The target's node was honest when it granted. Its key has been stolen since."""
         twin = Twin(history.proofs["first"])
@@ -373,7 +416,7 @@ class Documents(Case):
             with self.subTest(left_out):
                 parts = self.parts("settled")
                 parts.documents = [signed for signed in parts.documents if th.sha256(note.parse(signed)[0]).hex() != left_out]
-                self.assert_fails(parts, ALTERED, root=left_out)
+                self.assert_fails(parts, GAP, root=left_out)
                 self.assertEqual(self.verify(parts, kept).code, COMPLETE, "the same administrators have signed under both")
                 del parts.logs["n5"]
                 self.assert_fails(parts, GAP, ("log", "n5"), root=kept)
@@ -381,17 +424,11 @@ class Documents(Case):
     def test_a_roster_is_changed(self):
         self.assert_fails(history.proofs["first"].replace(b"region: r4", b"region: r5"), ALTERED)
 
-    def forged_network(self):
-        twin = Twin(history.proofs["first"])
-        for node, log in twin.logs.items():
-            twin.rewrite(node, [entry | {"items": []} for entry in without_grants(log.entries())])
-        return twin
-
     def test_the_maker_has_a_root_of_its_own(self):
-        self.assert_fails(self.forged_network(), ALTERED, mutant="PROOF_ROOT", root=history.root)
+        self.assert_fails(forged_network(), GAP, mutant="PROOF_ROOT", root=history.root)
 
     def test_the_makers_root_comes_before_or_after_the_true_ones(self):
-        twin, true = self.forged_network(), [signed for signed in self.parts().documents if signed.startswith(b"enfilade: root/")]
+        twin, true = forged_network(), [signed for signed in self.parts().documents if signed.startswith(b"enfilade: root/")]
         roots, rosters = twin.of_type("root"), twin.of_type("roster")
         cases = (roots + true, GAP), (true + roots, ALTERED), (true[:-1] + roots[-1:], ALTERED), (true, ALTERED)
         for number, (documents, code) in enumerate(cases):
@@ -414,6 +451,98 @@ class Documents(Case):
         self.assert_fails(twin, GAP, ("log", "n5"), "PROOF_OTHER_LOG")
         twin.logs = {"n5": twin.logs["n5"]} | twin.logs  # it is now read before the logs that name it
         self.assert_fails(twin, GAP, ("log", "n5"), "PROOF_OTHER_LOG")
+
+
+class PinnedRoster(Case):
+    """The maker has the administrators' keys, and those of all former nodes. The twin's root is the true one here."""
+
+    def assert_needs_the_pin(self, twin):
+        self.question = proof.Question()
+        fooled = self.agreed(twin)
+        self.assertTrue(fooled.code == COMPLETE and self.hidden(fooled), fooled.gaps)
+        self.assertIn("the administrators and all former nodes", self.first_lines(twin))
+
+    def test_the_administrators_sign_a_roster_with_made_up_nodes(self):
+        for later in (-1, 0):
+            twin = forged_network()
+            self.assert_needs_the_pin(twin)
+            true = twin.roster_of_others(later)
+            self.question = proof.Question(th.sha256(note.parse(true)[0]))
+            self.assert_fails(twin, GAP, mutant="PROOF_ROSTER")
+            twin.documents.insert(-1, true)
+            self.assert_fails(twin, GAP, mutant="PROOF_ROSTER")
+
+    def test_nodes_that_were_replaced_sign_empty_logs(self):
+        twin = forged_network()
+        self.assert_needs_the_pin(twin)
+        twin.documents.append(twin.roster_of_others(1))
+        self.question = pinning(twin)
+        self.assert_fails(twin, GAP, ("end", None))
+        twin.documents.pop()
+        self.assert_fails(twin, GAP, mutant="PROOF_ROSTER")
+
+    def test_the_mirrors_of_another_roster_confirm_a_late_date(self):
+        """A disputed log ends the period with its last confirmed entry, which this maker dates after the period."""
+        twin = Twin(history.proofs["left"])
+        log = twin.logs["n5"]
+        entries = [{"type": START, "time_ms": 1}] + [{"type": START, "time_ms": history.now_ms()}] * len(log.entries())
+        twin.rewrite("n5", entries[:2])
+        confirmed = log.subtrees["confirmed"]
+        twin.rewrite("n5", entries)
+        log.subtrees["confirmed"] = confirmed
+
+        self.assert_needs_the_pin(twin)
+        self.question = pinning(twin)
+        self.assert_fails(twin, GAP, ("end", None), "PROOF_MIRRORS")
+
+
+class LostSalts(Case):
+    """One node of the target's walk logs another secret and workload, and the maker omits the salt of the honest one."""
+
+    def setUp(self):
+        self.twin = twin = Twin(history.proofs["first"])
+        self.honest = self.target.node
+        self.liar, = {grant.node for grant in self.grants if grant.walk == self.target.walk} - {self.honest}
+        details = {"owner": bytes(32), "id": bytes(16), "device": "web-2", "device_key": bytes(32)}
+        lie = {"secret": formulas.commit_secret(bytes(32), bytes(32), bytes(16)), "subject": formulas.commit_subject(bytes(32), "web-2", bytes(32))}
+        for node, log in twin.logs.items():
+            entries = [entry | {"items": []} for entry in log.entries()]
+            for entry in (entry for entry in entries if entry["walk_id"].hex() == self.target.walk):
+                frame = next(frame for frame in log.frames if frame[0] == "Salts" and frame[1]["salts"][0]["index"] == entry["index"])
+                if node == self.liar:
+                    entry.update(lie)
+                    frame[1]["salts"][0].update(salt=bytes(32), details=proto.pack("EntryDetails", details))
+                else:
+                    log.frames.remove(frame)
+            twin.rewrite(node, entries)
+        self.question = pinning(twin)
+
+    def remove(self, *nodes):
+        self.twin.documents.append(self.twin.roster_with([node for node in NODES if node not in nodes]))
+        for log in self.twin.logs.values():
+            log.subtrees["confirmed"] = self.twin.cosigned(log.head["checkpoint"])
+        self.question = pinning(self.twin)
+
+    def test_the_honest_node_still_runs(self):
+        self.assert_fails(self.twin, GAP, ("salt", self.honest), "PROOF_LOST")
+
+    def test_the_liar_is_not_in_the_pinned_roster(self):
+        self.remove(self.honest, self.liar)
+        self.assert_fails(self.twin, GAP, ("salt", self.honest), "PROOF_MEMBER")
+        self.assertEqual(len(self.agreed(self.twin).gaps), 1)
+
+    def test_only_a_roster_that_is_not_pinned_says_that_it_has_left(self):
+        self.remove(self.honest)
+        self.question = proof.Question()
+        self.assert_fails(self.twin, GAP, ("salt", self.honest), "PROOF_LOST")
+
+    def test_the_lie_is_totalled_apart_once_the_honest_node_has_left(self):
+        self.remove(self.honest)
+        result = self.agreed(self.twin)
+        self.assertEqual(result.code, COMPLETE, result.gaps)
+        self.assertEqual(sorted((total["workload"], total["lacks_salt"], total["granted"]) for total in result.summary["totals"]),
+                         [("web-1", False, 1), ("web-1", False, 1), ("web-2", True, 1)])
+        self.assertRegex(self.first_lines(self.twin), f"web-2 .*{wording.NAMES_IN_DOUBT}.*: 1 granted")
 
 
 class SaltsAndPolicies(Case):
@@ -446,6 +575,15 @@ class SaltsAndPolicies(Case):
         edit_details(parts, name="")
         self.assertEqual({walk["secret"] for walk in self.verify(parts).walks}, {None})
         self.assertIn(f"{self.target.secret_id} (name not given)", proofs.run(w, bytes(parts), root=history.root).out)
+
+    def test_the_first_lines_count_a_blanked_name(self):
+        parts = self.parts()
+        self.assertNotIn("has no name", self.first_lines(parts))
+        for row in salt_rows(parts):
+            details = proto.unpack("EntryDetails", row["details"])
+            row["details"] = proto.pack("EntryDetails", details | {"name": details["name"].replace("shop/db", "")})
+        self.assertIn("has no name in 1 of the walks", self.first_lines(parts))
+        self.assertEqual(self.verify(parts).summary["unnamed"], 1)
 
     def test_one_salt_with_the_name_is_enough(self):
         names = [walk["secret"] for walk in self.verify(self.parts()).walks]
@@ -533,6 +671,21 @@ class Outcome(Case):
             fooled = proofs.verify(w, bytes(twin), root=twin.root, programs=builds.folder(), env={"ENFILADE_MUTANT": "PROOF_PARTIAL"})
             self.assertEqual(self.outcome(fooled), "partial")
 
+    def test_a_walk_with_a_denial_is_not_granted(self):
+        """So it looks if two nodes of the first stage grant, and an approver refuses. The denial is logged for one of the two secrets."""
+        twin = Twin(history.proofs["first"])
+        entries = twin.logs[self.target.node].entries()
+        grant = next(entry for entry in entries if entry["walk_id"].hex() == self.target.walk)
+        denial = {key: grant[key] for key in ("walk_id", "policy_hash")} | {"type": DENY, "code": 1, "time_ms": entries[-1]["time_ms"]}
+        twin.rewrite(self.target.node, entries + [denial])
+
+        result = self.verify(twin)
+        self.assertEqual(self.outcome(result), "unknown")
+        self.assertEqual({total["secret"]: (total["granted"], total["denied"]) for total in result.summary["totals"]},
+                         {"shop/db": (1, 0), "shop/a": (0, 1), "shop/b": (0, 1)})
+        if fooled := self.without("PROOF_DENIED", twin):
+            self.assertEqual(self.outcome(fooled), "granted")
+
     def test_a_walk_that_lacks_two_stages_is_partial(self):
         self.assertEqual(self.outcome(self.verify(self.longer_walk())), "partial")
 
@@ -554,6 +707,47 @@ class FirstLine(Case):
         self.assert_fails(parts, ALTERED)
         drop_salts(parts)
         self.assert_fails(parts, GAP, ("salt", self.target.node))
+
+    def assert_other_question(self, parts, **asked):
+        self.question = proof.Question(**asked)
+        self.assertEqual(self.agreed(parts)[:2], (GAP, {}))
+        if fooled := self.without("PROOF_QUESTION", parts):
+            self.assertEqual(fooled.code, COMPLETE)
+
+    def test_the_policy_never_existed(self):
+        parts = self.parts()
+        self.assertNotIn("occurs in no entry", self.first_lines(parts))
+        relabel(parts, policy="franks")
+        drop_salts(parts)
+        parts.policies += [text.replace(b"\nname: frank\n", b"\nname: franks\n") for text in parts.policies]
+        self.assertIn("occurs in no entry", self.first_lines(parts))
+        self.assert_other_question(parts, policy="frank")
+
+    def test_the_outsider_means_another_period(self):
+        parts = self.parts()
+        since_ms = int(parts.header.split()[2])
+        self.assert_other_question(parts, since_ms=since_ms - 1000)
+        self.question = proof.Question(until_ms=since_ms + proof.DAY_MS)
+        self.assert_fails(parts, GAP, ("end", None))
+
+        relabel(parts, until_ms=since_ms + 1)
+        drop_salts(parts)
+        self.assert_other_question(parts, until_ms=since_ms + proof.DAY_MS)
+
+    def test_complete_counts_only_the_walks_of_the_covered_period(self):
+        twin = Twin(history.proofs["first"])
+        end_ms = min(grant.time_ms for grant in self.grants if grant.walk[:30] == self.target.walk[:30])
+        for node, log in twin.logs.items():
+            twin.rewrite(node, [{"type": START, "time_ms": entry["time_ms"]} if entry["type"] == FRONTIER and entry["time_ms"] > end_ms
+                                else entry | {"items": []} for entry in log.entries()])
+        lines = self.first_lines(twin)
+        self.assertRegex(lines, r"^Complete: 1 walk .* from \S+Z to \S+Z\n")
+        self.assertIn("2 more from outside that period", lines)
+
+    def test_line_ends_are_converted(self):
+        done = proofs.run(w, history.proofs["first"].replace(b"\n", b"\r\n"), root=history.root)
+        self.assertEqual(done.code, ALTERED)
+        self.assertIn("CRLF", done.err)
 
     def test_a_narrowed_period_is_reported_as_such(self):
         for narrowed, key in (({"until_ms": self.target.time_ms}, "covered_until_ms"), ({"since_ms": self.target.time_ms + 1}, "covered_since_ms")):
@@ -601,7 +795,7 @@ class Reset(Case):
         parts = self.parts("ahead")
         documents = self.parts("after").documents
         root = th.sha256(note.parse([signed for signed in documents if signed.startswith(b"enfilade: root/")][-1])[0]).hex()
-        self.assert_fails(parts, ALTERED, root=root)
+        self.assert_fails(parts, GAP, root=root)
 
         parts.documents = documents
         for trusted in (root, history.root):
@@ -674,6 +868,7 @@ class RandomEdits(Case):
 
             walks = {grant.walk for grant in self.grants if grant.policy == policy and grant.time_ms >= since_ms}
             drop_salts(parts, lambda entry: entry["walk_id"].hex() not in walks)
+            self.question = pinning(parts) if number % 2 else proof.Question()
             with self.subTest(number):
                 self.codes[self.verify(parts, history.first_root).code] += 1
 

@@ -31,7 +31,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     struct proof *p = NULL;
     struct err err = {0};
-    const int rc = proof_read(file, data, PROOF_NO_END, &p, &err);
+    const struct proof_question question = {data, .since_ms = PROOF_NO_END, .until_ms = PROOF_NO_END};
+    const int rc = proof_read(file, &question, PROOF_NO_END, &p, &err);
     (void)fclose(file);
     if (rc != 0 && rc != ERR_INTEGRITY && rc != ERR_UNAVAILABLE)
         abort();

@@ -4,7 +4,12 @@
     proofs.verify(w, bytes(twin), root=twin.root)
 
 Each key is derived from its name. The entries stay as they are, so the other logs still name the true history."""
+import base64
 import re
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
 
 import proofs
 from enfilade_ref import cosign, documents, note, proto, th, tree
@@ -32,6 +37,14 @@ def signed_like(signed, text):
             private, key = key_pair(name)
             ours += cosign.line(key, cosign.sign(text, 1, private))
     return ours
+
+
+def other_identity(match):
+    """Makes a certificate like that of n1, for m1."""
+    old, key = x509.load_der_x509_certificate(base64.b64decode(match[0])), ec.generate_private_key(ec.SECP256R1())
+    name = x509.Name([x509.NameAttribute(part.oid, re.sub(r"\bn(\d)\b", r"m\1", part.value)) for part in old.subject])
+    new = x509.CertificateBuilder(name, name, key.public_key(), 1, old.not_valid_before, old.not_valid_after, list(old.extensions))
+    return base64.b64encode(new.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.DER))
 
 
 class Twin(proofs.Parts):
@@ -63,11 +76,32 @@ class Twin(proofs.Parts):
         log.head["checkpoint"] = note.sign(text, key_pair(origin))
         log.subtrees["confirmed"] = signed_like(log.subtrees["confirmed"], text)
 
-    def keep_only(self, node):
-        """As if the network had once had a roster with only this node, and the maker showed nothing else."""
+    def cosigned(self, checkpoint):
+        """Returns the checkpoint with the signatures of its author and of all other nodes."""
+        text = note.parse(checkpoint)[0]
+        origin = tree.checkpoint_read(text).origin
+        network, author, _ = origin.split("/")
+        mirrors = [key_pair(f"{network}/{node}/mirror") for node in self.logs if node != author]
+        return note.sign(text, key_pair(origin)) + b"".join(cosign.line(key, cosign.sign(text, 1, private)) for private, key in mirrors)
+
+    def roster_with(self, nodes):
+        """Returns the last roster with only these nodes."""
         signed = self.of_type("roster")[-1]
         rows = re.split(rb"(?m)^(?=  - |[a-z#])", note.parse(signed)[0])
-        text = b"".join(row for row in rows if not row.startswith((b"  - ", b"#")) or re.search(rb"name: \"?%s\b" % node.encode(), row))
-        assert [row["name"] for row in documents.parse(text)["nodes"]] == [node]
-        self.documents = self.of_type("root") + [signed_like(signed, text)]
+        names = "|".join(nodes).encode()
+        text = b"".join(row for row in rows if not row.startswith((b"  - ", b"#")) or re.search(rb"name: \"?(%s)\b" % names, row))
+        assert [row["name"] for row in documents.parse(text)["nodes"]] == nodes
+        return signed_like(signed, text)
+
+    def roster_of_others(self, later):
+        """Returns a roster that has m1 to m4 in place of n1 to n4, and whose version is this much higher."""
+        signed = self.of_type("roster")[-1]
+        text = re.sub(rb'(name: "?|example.net/)n(\d)\b', rb"\1m\2", note.parse(signed)[0])
+        text = re.sub(rb"(?<=identity: )\S+", other_identity, text)
+        text = re.sub(rb"(?m)^version: (\d+)", lambda found: b"version: %d" % (int(found[1]) + later), text)
+        return signed_like(signed, with_our_keys(text))
+
+    def keep_only(self, node):
+        """As if the network had once had a roster with only this node, and the maker showed nothing else."""
+        self.documents = self.of_type("root") + [self.roster_with([node])]
         self.logs = {node: self.logs[node]}

@@ -11,6 +11,7 @@ import base64
 import json
 import os
 import pathlib
+import re
 import tempfile
 from typing import NamedTuple
 
@@ -72,6 +73,11 @@ def root_of(invitation):
     return invitation.rpartition("/")[2]
 
 
+def hashes_in(status):
+    """Returns the hashes of the root and the roster from the output of `network status --local`."""
+    return re.search(r"--root (\w+) --roster (\w+)", status).groups()
+
+
 def run(w, data, *options, root=None, programs=world.BIN, env=None):
     """Runs `audit verify` on a machine without a configuration, but with the network's clock."""
     with tempfile.TemporaryDirectory(dir=w.dir) as home:
@@ -80,8 +86,8 @@ def run(w, data, *options, root=None, programs=world.BIN, env=None):
         return world.execute(arguments, w.env | {"HOME": home} | (env or {}), 60, b"", home)
 
 
-def verify(w, data, **how):
-    return result_of(run(w, data, "--json", **how))
+def verify(w, data, *options, **how):
+    return result_of(run(w, data, "--json", *options, **how))
 
 
 def save_seed(w, name, data):

@@ -36,6 +36,7 @@ KEY_WITHOUT_STATEMENT = "no statement is about the node's key"
 UNKNOWN_VENDOR_ROOT = "not a known root of"
 
 # Nodes and their logs
+NAMES_IN_DOUBT = "one node could have lied about these names"
 ALL_FIVE_SERVE = "5 of 5 nodes serve"
 REFUSES_ALL = "refuses every workload"
 WAITING_FOR_TOKEND = "waiting for tokend"

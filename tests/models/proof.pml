@@ -7,6 +7,7 @@
  * node's key, it may forge an unconfirmed end, or let the log begin after a later reset of the clock that the other logs do not
  * reach. With RESET, the clocks were ahead and have been reset before the grant, and the trusted root counts that reset. The maker
  * may then end any logs before the reset, with a FRONTIER entry that is dated after the release.
+ * The verifier has pinned the roster. The mirrors of another roster may confirm a forged beginning with a late date (postdated).
  *
  * Left out: signatures and Merkle trees, which bind confirmed entries to their places; policies and salts, which are hashed
  * in the entries; committees; and changes of the roster other than the one that adds or removes node 0.
@@ -30,7 +31,7 @@
 #define QUORUM(w) (((w) + ((w) - 1) / 3) / 2 + 1)
 #define NEVER 99
 
-mtype = { whole, cut, omitted, forged, backdated };
+mtype = { whole, cut, omitted, forged, backdated, postdated };
 mtype shown; /* the log of node 0 */
 #define SIZE (shown == omitted -> 0 : (shown == cut -> 1 : 2))
 
@@ -96,6 +97,9 @@ inline verify(first)
 #ifndef MUT_DISPUTED
         until_at = ((shown == cut || shown == forged) && last_named[m] == 2 -> 0 : until_at);
 #endif
+#ifndef MUT_MIRRORS
+        until_at = (shown == postdated && last_named[m] == 2 -> 0 : until_at);
+#endif
         skip
     }
 
@@ -109,7 +113,7 @@ active proctype network()
 {
     byte m, k, named, need, later, until_at;
     bool has_gap;
-    if :: shown = whole :: shown = cut :: shown = omitted :: shown = forged :: shown = backdated fi;
+    if :: shown = whole :: shown = cut :: shown = omitted :: shown = forged :: shown = backdated :: shown = postdated fi;
 
     if :: is_skipping = true :: skip fi;
 #ifdef RESET

@@ -122,5 +122,6 @@ void lint_promises(const struct policy_context *s, struct diagnostics *r)
     diagnostics_note(r, TOPIC_PROMISES, "status-key", "",
                      "whoever is root on a signer's host has a status key, and can stop all releases alone");
     diagnostics_note(r, TOPIC_PROMISES, "false-proof", "",
-                     "the signers of the roster could make a false audit proof with nodes that they have made up");
+                     "the signers of the roster could make a false audit proof with nodes that they have made up, "
+                     "unless its verifier pins the roster");
 }

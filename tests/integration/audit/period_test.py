@@ -49,7 +49,7 @@ class Period(unittest.TestCase):
         world.until(lambda: self.w.on("web-1", "secret", "get", "shop/db", code=None).code == 0, 20, "the secret opens")
         copies.settle(self.w, HSM_NODES, seconds=60)
 
-    def report(self, since_ms, edit=lambda _: None, code=0, first_page=None):
+    def report(self, since_ms, edit=lambda _: None, code=0, first_page=None, until_ms=None):
         """Returns the walks, and the number of entries that n1 has sent. `edit` changes its Subtrees, and first_page replaces its first page."""
         counts = []
 
@@ -64,12 +64,13 @@ class Period(unittest.TestCase):
         config = usual.with_name("proxied.yaml")
         with control_proxy.serving(self.w, "n1", change) as path:
             config.write_text(f"{usual.read_text()}nodes:\n  - {{node: n1, control: {path}}}\n")
-            done = self.w.on("alice", "audit", "report", "--json", "--since", strict.time_text(since_ms), "--config", config, code=code)
+            until = ("--until", strict.time_text(until_ms)) if until_ms else ()
+            done = self.w.on("alice", "audit", "report", "--json", "--since", strict.time_text(since_ms), *until, "--config", config, code=code)
         return json.loads(done.out), sum(counts)
 
-    def from_whole_logs(self, since_ms):
+    def from_whole_logs(self, since_ms, until_ms=2**63):
         walks = json.loads(self.w.on("alice", "audit", "report", "--json").out)
-        return [walk for walk in walks if any(entry["time_ms"] >= since_ms for entry in walk["entries"])]
+        return [walk for walk in walks if any(since_ms <= entry["time_ms"] < until_ms for entry in walk["entries"])]
 
     def check_cost(self):
         def measure():
@@ -105,6 +106,22 @@ class Period(unittest.TestCase):
         self.restart(220, write)
         self.open()
         self.assertEqual(self.report(began_ms + 199_000)[0], self.from_whole_logs(began_ms + 199_000))
+
+    def check_later_entries(self):
+        """Returns a period that is followed by a quiet day, and then by many entries."""
+        self.restart(25 * HOUR)
+        since_ms = self.now_ms()
+        self.open()
+        until_ms = self.now_ms() + 1000
+        self.restart(25 * HOUR)
+        self.restart(0, self.fill_n1)
+        self.open()
+
+        walks, count = self.report(since_ms, until_ms=until_ms)
+        self.assertIn("granted", [walk["outcome"] for walk in walks])
+        self.assertEqual(walks, self.from_whole_logs(since_ms, until_ms))
+        self.assertLess(count, FILLED / 10)
+        return since_ms, until_ms
 
     def check_reset(self):
         w = self.w
@@ -145,21 +162,24 @@ class Period(unittest.TestCase):
                 walks, _ = self.report(since_ms, lambda answer, cut=cut: answer.update(hashes=answer["hashes"][cut]), code=5)
                 self.assertEqual(walks, expected, "a mirror's copy is read instead")
 
-    def check_false_pruning(self):
+    def check_false_pruning(self, since_ms, until_ms=None):
         """n1 answers as if it had pruned the first tile of its log."""
         tile, page = (copies.ask(self.w, "n1", "LogGet", {"author": "n1", "from": first, "count": TILE}) for first in (0, TILE))
         hashes = [tree.leaf_hash(one["entry"]) for one in tile["entries"]]
         while len(hashes) > 1:
             hashes = list(map(tree.node_hash, hashes[::2], hashes[1::2]))
-        since_ms = self.now_ms() - 24 * HOUR * 1000
-        walks, _ = self.report(since_ms, first_page=page | {"range": [{"hash": hashes[0]}]})
-        self.assertTrue(walks == self.from_whole_logs(since_ms), "a mirror's copy is read instead")
+        walks, _ = self.report(since_ms, first_page=page | {"range": [{"hash": hashes[0]}]}, until_ms=until_ms)
+        self.assertTrue(walks == self.from_whole_logs(since_ms, until_ms or 2**63), "a mirror's copy is read instead")
 
     def test_a_period(self):
+        first_ms = self.now_ms() - HOUR * 1000
         self.check_cost()
-        self.check_false_pruning()
+        self.check_false_pruning(first_ms)
         self.check_walk_that_began_earlier()
+        since_ms, until_ms = self.check_later_entries()
+        self.check_false_pruning(first_ms, until_ms)
         self.check_false_answers(*self.check_reset())
+        self.assertGreater(self.report(since_ms, until_ms=until_ms)[1], FILLED, "after a reset, the later entries are read")
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@ import unittest
 import yaml
 
 import builds
+import control_proxy
 import founded
 import proofs
 import releases
@@ -200,12 +201,35 @@ class Proof(unittest.TestCase):
         for name, attack in attacks.items():
             with self.subTest(name):
                 self.assert_noticed(*attack)
-        self.assert_noticed("PROOF_ROOT", data, root="11" * 32)
+        self.assertEqual(proofs.verify(self.w, data, root="11" * 32)[:2], (4, {}))
+        self.without("PROOF_ROOT", data, root="11" * 32)
 
         hidden_ms = honest.walks[-1]["first_ms"]
         self.assertLess(proofs.verify(self.w, bytes(shorter)).summary["covered_until_ms"], hidden_ms)
         fooled = self.without("PROOF_NAMED,PROOF_DISPUTED", shorter)
         self.assertTrue(fooled is None or fooled.summary["covered_until_ms"] > hidden_ms)
+
+    def check_limit(self, *options):
+        """The maker reads a log's head twice, and n1 answers the second time that its log has grown beyond the limit."""
+        w, asked = self.w, []
+
+        def change(question, answer):
+            if answer[0] != control_proxy.ENTRIES:
+                return answer
+            asked.append(proto.unpack("LogGet", question[1:]))
+            page = proto.unpack("Entries", answer[1:])
+            if asked.count({"author": "n1", "from": 0, "count": 1}) > 1:
+                page["checkpoint"] = re.sub(rb"\n\d+\n", b"\n40000000\n", page["checkpoint"], count=1)
+            return answer[:1] + proto.pack("Entries", page)
+
+        usual = w.home("alice") / ".config/enfilade/client.yaml"
+        config = usual.with_name("proxied.yaml")
+        with control_proxy.serving(w, "n1", change) as path:
+            config.write_text(f"{usual.read_text()}nodes:\n  - {{node: n1, control: {path}}}\n")
+            done = w.on("alice", "audit", "report", "--policy", "frank", *options, "--config", config, code=4)
+        self.assertEqual({question["count"] for question in asked}, {1}, "no log was downloaded")
+        self.assertIn("limit of 33554432", done.err)
+        self.assertEqual(list(w.home("alice").glob("wrong.proof*")), [])
 
     def step_4_wrong_use(self):
         w = self.w
@@ -218,6 +242,13 @@ class Proof(unittest.TestCase):
         self.assertEqual(proofs.run(w, self.kept["proof"], root="12").code, 2)
         self.assertIn("--root", w.on("alice", "audit", "verify", "made.proof", code=2).err)
         w.on("alice", "audit", "verify", ".", "--root", "11" * 32, code=2)
+        w.on("alice", "audit", "verify", "--since", "1h", code=2)
+        root = proofs.root_of(w.invitation)
+        for pasted in (w.invitation, w.invitation + "\r", f" {root.upper()}\r\n"):
+            self.verify(self.kept["proof"], root=pasted)
+        for options in (("--roster", ""), ("--roster", root + "0"), ("--since", "March"), ("--policy", "frank", "--policy", "asked")):
+            self.assertEqual(proofs.run(w, self.kept["proof"], *options).code, 2, options)
+        self.check_limit(*usual)
 
         later = strict.time_text(self.now_ms() + HOUR * 1000)
         self.verify(proofs.make(w, "frank", self.kept["since"], "--until", later), [("end", None)])

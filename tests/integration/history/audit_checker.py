@@ -177,9 +177,10 @@ def judge_proof(walks, period, policy, result):
     violations = repeated([key_of(row) for row in listed])
     for row in listed:
         walk = known.get(key_of(row))
+        granted = "unknown" if row["denied"] else "granted"
         if walk is None or not any(period.has(grant.span) for grant in walk.grants):
             violations.append(Violation("invented", str(row), walk))
-        elif row["outcome"] != ("granted" if walk.outcome == "granted" else "all-but-last") and not (walk.may_be_cut and "start" in kinds):
+        elif row["outcome"] != (granted if walk.outcome == "granted" else "all-but-last") and not (walk.may_be_cut and "start" in kinds):
             violations.append(Violation("wrong", f"the outcome of {row}", walk))
         elif row["walk"] == walk.id and walk.denial and not row["denied"] and not walk.may_be_cut:
             violations.append(Violation("omitted", "its denial", walk))

@@ -17,6 +17,7 @@ import unittest
 from fake_evidence import every, pki
 import machines
 import platform_page
+import proofs
 import setup_page
 import verdicts
 import wording
@@ -381,7 +382,8 @@ class Partnership:
 
     def check_proofs(self, block):
         net = self.net
-        make, verify = block.replace("START", self.start).replace("ROOT", self.root).splitlines()[-2:]
+        root, roster = proofs.hashes_in(net.do(self.hosts[self.honest][0], "network status --local", code=None).out)
+        make, verify = block.replace("START", self.start).replace("ROOT", root).replace("ROSTER", roster).splitlines()[-2:]
 
         def covering(company):
             net[company].run(make, code=None, seconds=60)

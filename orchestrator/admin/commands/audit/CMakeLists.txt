@@ -34,6 +34,9 @@ target_sources(enfilade-admin PRIVATE
   proof_make.c
   proof_print.c
   proof_read.c
+  proof_summary.c
+  proof_verify.c
+  proof_walks.c
   temp_file.c
   verify_continuity.c
   verify_copies.c

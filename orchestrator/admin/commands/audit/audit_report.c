@@ -21,8 +21,7 @@
 
 /* ---- options */
 
-/* Reads a time, a date or an age. A date means the start of that day, or with is_end the start of the next. */
-static int read_moment(const char *text, const char *option, bool is_end, uint64_t *ret_ms, struct err *err)
+int report_read_moment(const char *text, const char *option, bool is_end, uint64_t *ret_ms, struct err *err)
 {
     char moment[CLOCK_TEXT_LEN + 1];
     uint64_t span_ms = 0, now_ms = cli_now_s_ms();
@@ -66,8 +65,8 @@ static int read_filter(const struct audit_given *g, struct walk_history_filter *
     if (g->use != NULL && !str_equal(g->use, "open") && !str_equal(g->use, "sign") && !str_equal(g->use, "decrypt"))
         return err_set(err, ERR_USAGE, "--use: '%s' is not open, sign or decrypt", g->use);
 
-    TRY(read_moment(g->since, "--since", false, &ret->since_ms, err));
-    TRY(read_moment(g->until, "--until", true, &ret->until_ms, err));
+    TRY(report_read_moment(g->since, "--since", false, &ret->since_ms, err));
+    TRY(report_read_moment(g->until, "--until", true, &ret->until_ms, err));
     if (ret->since_ms >= ret->until_ms)
         return err_set(err, ERR_USAGE, "audit report: --since must be earlier than --until");
 

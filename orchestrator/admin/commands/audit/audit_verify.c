@@ -358,18 +358,29 @@ static int verify_work(const struct audit_given *g, struct loader *shelf, struct
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct audit_given *g = arguments;
-    if (g->root == NULL && !(operands.count == 1 && proof_is_file(operands.at[0])))
+    const bool has_period = g->since != NULL || g->until != NULL;
+    const bool asks_about_proof = g->root != NULL || g->roster != NULL || has_period;
+    if (!asks_about_proof && !(operands.count == 1 && proof_is_file(operands.at[0])))
         return audit_run(arguments, operands, AUDIT_NEEDS_TRUST, verify_work, err);
 
-    if (operands.count != 1 || g->policies.count > 0 || g->without.count > 0)
-        return err_set(err, ERR_USAGE, "audit verify: a proof is one file, and takes neither --policy nor --without");
-    return proof_verify_file(operands.at[0], g->root, g->json, err);
+    if (operands.count != 1 || g->policies.count > 1 || g->without.count > 0)
+        return err_set(err, ERR_USAGE,
+                       "audit verify: --root, --roster, --since and --until are for a proof, which is one file, has "
+                       "one --policy, and takes no --without");
+    return proof_verify_file(operands.at[0], g, err);
 }
 
 static const struct command_option options[] = {
-    OPTION_TEXT(struct audit_given, root, "root", "HASH",
-                "Verify the proof in FILE offline, and list its walks. HASH is the root that you trust."),
-    AUDIT_POLICY_ROW,
+    OPTION_TEXT(
+        struct audit_given, root, "root", "HASH",
+        "Verify the proof in FILE offline, and list its walks. HASH is the root that you trust, or an invitation."),
+    OPTION_TEXT(struct audit_given, roster, "roster", "HASH",
+                "The proof's newest roster must be this one, which the nodes' operators have confirmed."),
+    OPTION_TEXT(struct audit_given, since, "since", "TIME", "The proof's period must begin at this date or time."),
+    OPTION_TEXT(struct audit_given, until, "until", "TIME", "It must end at this time. A date includes that day."),
+    OPTION_LIST(struct audit_given, policies, "policy", "FILE",
+                "Verify offline against this C2SP tlog-policy and its quorum. Can be repeated. For a proof, give the "
+                "name of the policy that it must be about."),
     OPTION_FLAG(struct audit_given, all, "all", "Also read the entries that an earlier run has verified."),
     OPTION_TEXT(struct audit_given, state, "state", "DIR",
                 "Remember the run here. Default: the `state` of client.yaml, or else that file's directory."),
@@ -391,11 +402,13 @@ const struct command command_audit_verify = {
                    "entries for 30 days.\n"
                    "\n"
                    "With --root, it verifies a proof from `audit report --proof`, and prints its walks and the period "
-                   "that it covers. That needs no configuration.",
+                   "that it covers. That needs no configuration. Each operator prints both hashes with `enfilade "
+                   "network status --local`.",
     .notes = audit_notes,
     .example = "enfilade audit verify\n"
                "enfilade audit verify export/n1 --policy n1.policy",
     .exit_codes = "0 verified, 2 usage, 4 a log is missing, a node does not answer, or the network was restored since "
-                  "the last run, 5 a log was altered or rolled back.",
+                  "the last run, or a proof has a gap or other hashes, policy or period than you gave, 5 a log or a "
+                  "proof was altered or rolled back.",
     .run = run,
 };

@@ -387,7 +387,7 @@ int follow_start(struct follow *f, struct follow_log *log, const struct client_n
     struct search s = {.since_ms = since_ms};
     struct audit_copy copy = {.range = &s.range};
     struct checkpoint head;
-    const struct log_period period = {&f->history, holder, log->covered->author, since_ms, find_first, &s};
+    const struct log_period period = {&f->history, holder, log->covered->author, since_ms, find_first, &s, 0};
     int rc = log_period_read(&period, &copy, err);
     if (rc == 0)
         rc = open_head(log, buf_view(&copy.note), &head, err);

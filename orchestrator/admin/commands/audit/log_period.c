@@ -102,11 +102,45 @@ static void add_last_old(struct proof *f, uint64_t first, uint64_t end)
         f->boundaries[f->count++] = found;
 }
 
+/* Adds an early entry that is later than the period, and the last confirmed one. Those between them are skipped.
+ * Returns the end of the entries before them. */
+static uint64_t add_first_late(struct proof *f, uint64_t first)
+{
+    const uint64_t end = f->confirmed.size;
+    struct boundary found = {.index = end - 1}, last = {0};
+    while (found.index - first > SEARCH_STEP) {
+        struct boundary tried;
+        const int rc = fetch_boundary(f->period, first + (found.index - first) / 2, &tried);
+        if (rc == 0 && tried.parsed->entry.time_ms >= f->period->until_ms) {
+            boundary_done(&found);
+            found = tried;
+        } else {
+            first = tried.index;
+            boundary_done(&tried);
+        }
+    }
+
+    if (found.page == NULL || fetch_boundary(f->period, end - 1, &last) != 0) {
+        boundary_done(&found);
+        boundary_done(&last);
+        return end;
+    }
+
+    last.skip_from = found.index + 1;
+    f->boundaries[f->count++] = last;
+    f->boundaries[f->count++] = found;
+    return found.index;
+}
+
 /* Goes back from one CLOCK entry to the one before it, as long as no number is missing. */
 static void find_boundaries(struct proof *f, uint64_t minimum)
 {
     uint64_t end = f->confirmed.size, index = f->reset_index;
-    for (uint64_t number = f->period->history->status->status.clock_resets; number > 0; number--) {
+    const uint64_t resets = f->period->history->status->status.clock_resets;
+    if (f->period->until_ms > 0 && resets == 0) /* after a reset, entries of the period can follow later ones */
+        end = add_first_late(f, minimum);
+
+    for (uint64_t number = resets; number > 0; number--) {
         if (index < minimum || index >= end || f->count + 3 > BOUNDARIES_MAX)
             return;
 
@@ -148,7 +182,7 @@ static int read_with_skips(const struct proof *f, struct merkle_range *range, st
         CLEANUP_POINTER(message_free) struct message *m = NULL;
         TRY(ask_subtrees(p, b->skip_from, b->index, &m, err));
         if (!subtrees_append(range, b->index, m->subtrees.hashes))
-            return err_set(err, ERR_INTEGRITY, "it sent the wrong number of hashes for its older entries");
+            return err_set(err, ERR_INTEGRITY, "it sent the wrong number of hashes for the skipped entries");
         TRY(p->visit(p->arg, b->index, b->page->entries.entries.at[0].entry, err));
     }
     TRY(read_up_to(p, range, f->confirmed.size, err));
@@ -163,7 +197,8 @@ static int read_with_skips(const struct proof *f, struct merkle_range *range, st
 int log_period_read(const struct log_period *p, struct audit_copy *io, struct err *err)
 {
     CLEANUP(proof_release) struct proof f = {.period = p};
-    const bool is_ordered = p->since_ms > 0 && knows_all_resets(p->history) && fetch_confirmed(&f) == 0;
+    const bool has_period = p->since_ms > 0 || p->until_ms > 0;
+    const bool is_ordered = has_period && knows_all_resets(p->history) && fetch_confirmed(&f) == 0;
     TRY(audit_read_head(p->holder, p->author->name, io, err));
 
     if (is_ordered && io->minimum < f.confirmed.size && f.confirmed.size <= io->size) {

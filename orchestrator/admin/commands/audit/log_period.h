@@ -1,4 +1,4 @@
-/* log_period: reads a copy of a log, and skips the entries that are proven to be older than a given time.
+/* log_period: reads a copy of a log, and skips the entries that are proven to lie outside a period.
  *
  * PROTOCOL.md has the conditions, under "Reading a period of a log". */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_LOG_PERIOD_H
@@ -11,9 +11,10 @@ struct log_period {
     const struct history *history;
     const struct client_node *holder;
     const struct roster_node *author;
-    uint64_t since_ms; /* 0: the whole log */
+    uint64_t since_ms; /* 0: from the start */
     audit_visit visit; /* must append each entry to the copy's range */
     void *arg;
+    uint64_t until_ms; /* 0: to the end */
 };
 
 /* Like audit_read with an empty range, to which it appends the hashes of what it skips. Nothing is proven until the

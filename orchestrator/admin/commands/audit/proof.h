@@ -14,8 +14,17 @@
 
 #define PROOF_HEADER "enfilade-proof/v1 %s %" PRIu64 " %" PRIu64 "\n" /* the policy, since_ms and until_ms */
 #define PROOF_NO_END ((uint64_t)INT64_MAX)
-#define PROOF_MARGIN_MS DAY_MS /* a walk's other entries are looked for this long before and after the period */
-#define PROOF_ITEMS_MAX 4096u  /* each of roots, rosters, logs and policies */
+#define PROOF_MARGIN_MS DAY_MS         /* a walk's other entries are looked for this long before and after the period */
+#define PROOF_ITEMS_MAX 4096u          /* each of roots, rosters, logs and policies */
+#define PROOF_ENTRIES_MAX 33554432u    /* of all logs together */
+#define PROOF_BYTES_MAX (SIZE_MAX / 2) /* for memory that the number of entries already limits */
+
+struct proof_question { /* what the outsider trusts, and what they ask about */
+    const uint8_t *root_hash;
+    const uint8_t *roster_hash;  /* may be NULL */
+    const char *policy;          /* may be NULL */
+    uint64_t since_ms, until_ms; /* PROOF_NO_END if it is not given */
+};
 
 struct proof_item { /* of a FRONTIER entry */
     struct proof_log *log;
@@ -28,14 +37,17 @@ struct proof_log {
     struct checkpoint head, confirmed; /* a size of 0: there is none */
     struct merkle_range range;         /* of the entries that were skipped or read so far */
     struct entry_order order;
-    uint64_t from;               /* the first entry in the proof */
-    size_t roots_at;             /* in proof.tree_roots, the offset of the root that ends with that entry */
-    uint64_t first_ms, begin_ms; /* the time of that entry, and the time from which the log covers the period */
-    uint64_t confirmed_ms;       /* of the last confirmed entry */
-    uint64_t frontier_ms;        /* of the last complete and confirmed FRONTIER entry */
-    uint64_t reset_ms;           /* of a CLOCK entry that makes a gap, or 0 */
-    uint64_t missing_salts;
-    bool is_new; /* the proof has its very first entry, or the first after a restore */
+    uint64_t from;                     /* the first entry in the proof */
+    size_t roots_at;                   /* in proof.tree_roots, the offset of the root that ends with that entry */
+    uint64_t first_ms, begin_ms;       /* the time of that entry, and the time from which the log covers the period */
+    uint64_t confirmed_ms;             /* of the last confirmed entry */
+    uint64_t frontier_ms;              /* of the last complete and confirmed FRONTIER entry */
+    uint64_t reset_ms;                 /* of a CLOCK entry that makes a gap, or 0 */
+    uint64_t missing_salts;            /* only those that make a gap */
+    bool is_member;                    /* of the newest roster */
+    uint64_t lost_until_ms;            /* the proof shows that its node cannot supply the salts from before this time */
+    uint64_t start_ms, roster_version; /* of its last START entry, and of the newest roster that it has logged */
+    bool is_new;                       /* the proof has its very first entry, or the first after a restore */
     uint64_t new_until_ms;
 
     /* What the other logs say about it. A time is UINT64_MAX if there is no such FRONTIER entry. */
@@ -58,16 +70,27 @@ struct proof_event { /* a grant or a denial that counts */
     uint64_t time_ms;
     bool is_grant, is_in_period; /* the second only for a grant */
     bool has_name;               /* of the secret, in `details` */
-    const struct proof_log *log;
+    struct proof_log *log;
     const struct proof_policy *policy; /* NULL without its text */
     struct bytes entry;                /* only if it names approvers */
     struct bytes details;              /* an EntryDetails that matches the entry, or empty */
+    struct bytes total_key;            /* the secret and the workload's name in `details`, or empty */
     uint8_t opened[HASH_LEN];          /* a hash of the secret and the workload in `details`, or zero */
+};
+
+enum proof_outcome { PROOF_GRANTED, PROOF_ALL_BUT_LAST, PROOF_UNKNOWN, PROOF_PARTIAL };
+
+struct proof_walk {
+    const struct proof_event *first, *end; /* all with its walk id and policy */
+    const struct proof_event *opened;      /* the one whose details are shown */
+    uint64_t first_ms, time_ms;            /* of its first and last grant */
+    enum proof_outcome outcome;
+    bool is_denied, lacks_salt;
 };
 
 struct proof_gap {
     const char *kind, *node; /* node: may be NULL */
-    char text[256];
+    char text[384];
 };
 
 struct proof {
@@ -79,11 +102,16 @@ struct proof {
     size_t trusted_root;                         /* its index in `roots` */
     unsigned clock_resets;                       /* the highest count of that root and the later ones */
     size_t newest_root;                          /* the last one of `roots` that verifies all its rosters */
+    bool is_pinned;                              /* the outsider has given the newest roster's hash */
+    bool shows_policy;                           /* an entry has the hash of a text with the policy's name */
     bool has_local_stage;
     uint64_t missing_policies; /* grants in the period whose policy has no text */
     struct buf gaps;           /* an array of struct proof_gap */
+    struct proof_walk *walks;
+    size_t walk_count, unnamed_count;
 
     struct document *roots[PROOF_ITEMS_MAX], *rosters[PROOF_ITEMS_MAX];
+    bool is_ignored[PROOF_ITEMS_MAX]; /* for each roster: only roots before the trusted one verify it */
     struct proof_policy policies[PROOF_ITEMS_MAX];
     struct proof_log logs[PROOF_ITEMS_MAX]; /* first those with a head, and then those that are only named */
     size_t root_count, roster_count, policy_count, head_count, log_count;
@@ -98,10 +126,12 @@ static inline bool proof_is_grant(const struct msg_entry *e)
     return e->type == ENTRY_GRANT || e->type == ENTRY_REISSUE;
 }
 
-/* proof_read.c: verifies the file, and finds its gaps. ERR_UNAVAILABLE: a log's key is not known. ERR_IO, ERR_NOMEM.
- * Every other error means that the proof was altered. */
-MUST_CHECK int proof_read(FILE *file, const uint8_t root_hash[HASH_LEN], uint64_t now_ms, struct proof **ret,
+/* proof_read.c: verifies the file, and finds its walks and gaps. ERR_UNAVAILABLE: it does not answer this question,
+ * lacks a log's key, or exceeds a limit. ERR_INTEGRITY: it was altered. ERR_IO, ERR_NOMEM. */
+MUST_CHECK int proof_read(FILE *file, const struct proof_question *q, uint64_t now_ms, struct proof **ret,
                           struct err *err);
+/* Adds a log's entries to *io_total. ERR_UNAVAILABLE beyond PROOF_ENTRIES_MAX. */
+MUST_CHECK int proof_count_entries(uint64_t count, uint64_t *io_total, struct err *err);
 void proof_free(struct proof *p);
 /* Does the roster give this node a log, and has a quorum of its mirrors cosigned this checkpoint of it? */
 bool proof_is_confirmed(const struct document *roster, const char *node, struct bytes note);
@@ -109,18 +139,28 @@ bool proof_is_confirmed(const struct document *roster, const char *node, struct 
 /* proof_logs.c */
 /* Adds the log if it is new. Returns NULL if there are too many. */
 struct proof_log *proof_log_of(struct proof *p, struct bytes name);
-/* Takes each entry of a log in order, after its position has been checked. ERR_INTEGRITY, ERR_TOO_LONG. */
+/* Takes each entry of a log in order, after its position has been checked. ERR_INTEGRITY, ERR_UNAVAILABLE. */
 MUST_CHECK int proof_logs_add(struct proof *p, struct proof_log *log, const struct msg_entry *e, struct err *err);
 /* Sets the covered period and the gaps, after the last entry. ERR_NOMEM. */
 MUST_CHECK int proof_logs_judge(struct proof *p, uint64_t now_ms, struct err *err);
 
-/* proof_print.c. This and proof_make.c return what command.run returns. */
+/* proof_walks.c: sets the walks, in no particular order, and each log's missing_salts. */
+void proof_walks_find(struct proof *p);
+
+/* proof_summary.c: appends the first lines, or the first row of the JSON. It reorders the walks. ERR_NOMEM. */
+MUST_CHECK int proof_summary(struct proof *p, bool json, bool with_trust, struct buf *out, struct err *err);
+
+/* proof_print.c. This, proof_verify.c and proof_make.c return what command.run returns. */
 int proof_print(struct proof *p, bool with_walks, bool json, struct err *err);
+struct json;
+void proof_put_text(struct json *j, const char *key, struct bytes text); /* null if it is empty */
+
+/* proof_verify.c */
+struct audit_given;
 bool proof_is_file(const char *path); /* an export is a directory */
-int proof_verify_file(const char *path, const char *root_hash, bool json, struct err *err);
+int proof_verify_file(const char *path, const struct audit_given *g, struct err *err);
 
 /* proof_make.c: until_ms may be UINT64_MAX. */
-struct audit_given;
 int proof_make(const struct audit_given *g, uint64_t since_ms, uint64_t until_ms, struct err *err);
 
 #endif

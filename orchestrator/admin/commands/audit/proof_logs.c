@@ -29,7 +29,7 @@ static int add_item(struct proof *p, const struct msg_frontier_item *item, uint6
 {
     struct proof_log *log = proof_log_of(p, item->node);
     if (log == NULL)
-        return err_set(err, ERR_TOO_LONG, "it names more than %u logs", PROOF_ITEMS_MAX);
+        return err_set(err, ERR_UNAVAILABLE, "it names more than %u logs", PROOF_ITEMS_MAX);
 
     log->named_ms = min_u64(log->named_ms, time_ms);
     if (item->size > log->head.size)
@@ -58,6 +58,21 @@ static void end_log(struct proof *p)
     }
 }
 
+/* A node that starts with an empty store has lost its salts, and logs its roster a second time. */
+static void add_document(const struct proof *p, struct proof_log *log, const struct msg_entry *e)
+{
+    for (size_t i = 0; i < p->roster_count; i++) {
+        const struct document *roster = p->rosters[i];
+        if (!bytes_equal(e->document_hash, BYTES_OF(roster->hash)))
+            continue;
+
+        const bool is_old = roster->version <= log->roster_version || roster->issued_ms < log->first_ms;
+        if (is_old && e->time_ms < log->start_ms + NEW_LOG_MS)
+            log->lost_until_ms = log->start_ms;
+        log->roster_version = max_u64(log->roster_version, roster->version);
+    }
+}
+
 int proof_logs_add(struct proof *p, struct proof_log *log, const struct msg_entry *e, struct err *err)
 {
     if (e->index == log->from)
@@ -65,6 +80,10 @@ int proof_logs_add(struct proof *p, struct proof_log *log, const struct msg_entr
     if (e->index == log->from + 1 && log->is_new) /* the first entry of a restored log has the roster's date */
         log->new_until_ms = e->time_ms + NEW_LOG_MS;
 
+    if (e->type == ENTRY_START)
+        log->start_ms = e->time_ms;
+    if (e->type == ENTRY_DOCUMENT)
+        add_document(p, log, e);
     if (e->type == ENTRY_CLOCK) {
         const bool is_old_reset = e->time_ms >= log->order.last_ms && e->time_ms < log->new_until_ms;
         if (e->time_ms >= p->since_ms && !is_old_reset)
@@ -186,12 +205,27 @@ static void judge_log(struct proof *p, const struct proof_log *log, uint64_t nam
                 "the dates in the log of %s contradict those of its mirrors. If a mirror has just returned, make the "
                 "proof again later",
                 name);
+}
 
-    if (log->missing_salts > 0)
-        add_gap(p, "salt", name,
-                "%" PRIu64 " grants of %s lack their salts. Only that node has them, unless they were erased, and it "
-                "shows them only to an auditor or the secret's owner",
-                log->missing_salts, name);
+/* Salts that are not known to be lost must be shown, because the maker could otherwise choose which node names each
+ * walk. */
+static void judge_salts(struct proof *p, uint64_t named_until_ms)
+{
+    for (struct proof_log *log = p->logs; log < p->logs + p->head_count; log++) {
+        const bool has_stopped = log->order.last_ms + CLOCK_SKEW_MS < named_until_ms;
+        if (has_stopped || (p->is_pinned && !log->is_member) || mutant("PROOF_LOST"))
+            log->lost_until_ms = UINT64_MAX;
+    }
+
+    proof_walks_find(p);
+    for (const struct proof_log *log = p->logs; log < p->logs + p->head_count; log++)
+        if (log->missing_salts > 0)
+            add_gap(p, "salt", log->name,
+                    "%" PRIu64 " grants of %s lack their salts, the values that reveal their secrets and workloads. "
+                    "Only that node has them, unless they were erased, and it "
+                    "shows them only to an auditor or the secret's owner. If it has just stopped, make the proof again "
+                    "later",
+                    log->missing_salts, log->name);
 }
 
 int proof_logs_judge(struct proof *p, uint64_t now_ms, struct err *err)
@@ -206,6 +240,7 @@ int proof_logs_judge(struct proof *p, uint64_t now_ms, struct err *err)
     p->covered_until_ms = min_u64(p->until_ms, named_until_ms);
     for (size_t i = 0; i < p->log_count; i++)
         judge_log(p, &p->logs[i], named_until_ms);
+    judge_salts(p, named_until_ms);
 
     const bool ends_early = p->until_ms != PROOF_NO_END && p->covered_until_ms < p->until_ms;
     if (ends_early || p->covered_until_ms <= p->since_ms)

@@ -1,5 +1,6 @@
 /* proof_make: collects a proof from the nodes, and verifies it before it saves it. */
 #include "common/base/cleanup.h"
+#include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/minmax.h"
 #include "common/documents/shelf_roots.h"
@@ -42,6 +43,7 @@ struct making {
     FILE *file;
     char path[PATH_MAX];          /* of that file, until it is renamed */
     uint8_t first_root[HASH_LEN]; /* its hash */
+    uint64_t entry_count;         /* according to the heads that were written */
     struct proof *proof;
 
     size_t log;            /* the one that is being copied */
@@ -154,6 +156,7 @@ static int write_head(struct making *m, size_t log, struct err *err)
     }
     s->size = copy.size;
     s->from = find_start(m, s, name, copy.minimum, c.size);
+    TRY(proof_count_entries(s->size - s->from, &m->entry_count, err));
 
     CLEANUP_POINTER(message_free) struct message *skipped = NULL;
     TRY(ask_subtrees(s->holder, name, range.size, s->from, &skipped, err));
@@ -237,24 +240,26 @@ static const struct document *roster_for(const struct making *m, size_t log)
     return history_roster_of(&m->history, name);
 }
 
+/* A log shows the loss of its store by an entry for the roster of that day, so all since the period began are needed.
+ */
 static int write_rosters(const struct making *m, struct err *err)
 {
-    const struct document *written[COVERAGE_LOGS_MAX + 1] = {m->history.roster};
-    size_t count = 1;
-    for (size_t log = 0; log < m->coverage.keyed_count; log++) {
-        if (m->sources[log].holder == NULL)
-            continue;
+    const struct document *of_log[COVERAGE_LOGS_MAX], *current = m->history.roster;
+    size_t count = 0;
+    for (size_t log = 0; log < m->coverage.keyed_count; log++)
+        if (m->sources[log].holder != NULL)
+            of_log[count++] = roster_for(m, log);
 
-        size_t at = 0;
-        written[count] = roster_for(m, log);
-        while (!hash_equal(written[at]->hash, written[count]->hash))
-            at++;
-        count += at == count;
+    const struct rosters *all = &m->history.rosters;
+    for (size_t i = 0; i < all->count; i++) {
+        const bool is_recent = i + 1 < all->count && all->at[i + 1]->issued_ms >= m->request->since_ms;
+        bool is_needed = is_recent && all->at[i]->version < current->version;
+        for (size_t k = 0; k < count; k++)
+            is_needed |= of_log[k] == all->at[i];
+        if (is_needed && !hash_equal(all->at[i]->hash, current->hash))
+            TRY(write_note(m, all->at[i]->note, err));
     }
-
-    while (count-- > 0)
-        TRY(write_note(m, written[count]->note, err));
-    return 0;
+    return write_note(m, current->note, err);
 }
 
 /* Writes the text of this policy if this node has it. */
@@ -385,6 +390,7 @@ static int write_all(struct making *m, struct err *err)
         return file_fault(m->path, errno, "written", err);
     TRY(write_roots(m, err));
     TRY(write_rosters(m, err));
+    m->entry_count = 0;
     for (size_t log = 0; log < count; log++)
         if (m->sources[log].holder != NULL)
             TRY(write_head(m, log, err));
@@ -400,7 +406,9 @@ static int write_all(struct making *m, struct err *err)
     if (m->proof != NULL)
         proof_free(m->proof);
     m->proof = NULL;
-    return proof_read(m->file, m->first_root, cli_now_s_ms(), &m->proof, err);
+
+    const struct proof_question question = {m->first_root, m->history.roster->hash, NULL, q->since_ms, q->until_ms};
+    return proof_read(m->file, &question, cli_now_s_ms(), &m->proof, err);
 }
 
 /* ---- the command */
@@ -496,6 +504,21 @@ static void making_free(struct making *m)
 }
 DEFINE_CLEANUP_POINTER(struct making, making_free)
 
+static void print_command(const struct proof *p, const char *path)
+{
+    char root[2 * HASH_LEN + 1], roster[2 * HASH_LEN + 1], since[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
+    hex_encode(BYTES_OF(p->roots[p->root_count - 1]->hash), root);
+    hex_encode(BYTES_OF(p->roster->hash), roster);
+    clock_text(p->since_ms, since);
+    clock_text(p->until_ms != PROOF_NO_END ? p->until_ms : max_u64(p->covered_until_ms, p->since_ms + 1000), until);
+
+    printf("\nSaved. The outsider should now have the nodes' operators confirm both hashes with `enfilade network "
+           "status --local`,\n"
+           "and keep them with the proof. This command verifies it and lists the walks:\n"
+           "  enfilade audit verify %s --policy %s --since %s --until %s --root %s --roster %s\n",
+           path, p->policy, since, until, root, roster);
+}
+
 static int work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
 {
     CLEANUP_POINTER(making_free) struct making *m = alloc_zeroed(1, sizeof(*m));
@@ -508,13 +531,8 @@ static int work(const struct audit_given *g, struct loader *shelf, struct json *
         return exit_code;
     *ret_exit = exit_code;
 
-    const struct document *root = m->proof->roots[m->proof->newest_root];
-    char hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(root->hash), hash);
     if (!m->request->json)
-        printf("Saved. To verify it with root version %" PRIu64 " and list the walks, run:\n"
-               "  enfilade audit verify %s --root %s\n",
-               root->version, g->proof, hash);
+        print_command(m->proof, g->proof);
     (void)j;
     return 0;
 }

@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/documents/secret_name.h"
 #include "common/ledger/cosign.h"
@@ -13,7 +14,6 @@
 #include <stdlib.h>
 
 #define DOCUMENTS_BYTES_MAX ((size_t)64 << 20) /* of the roots and rosters together */
-#define EVENTS_BYTES_MAX ((size_t)1 << 30)     /* for each array, and for what the events point to */
 
 struct reading {
     struct proof *proof;
@@ -22,7 +22,8 @@ struct reading {
     uint8_t block[16384];
     struct bytes unread;   /* in the block */
     struct message *frame; /* the next one to be taken; NULL at the end of the file */
-    const uint8_t *root_hash;
+    const struct proof_question *question;
+    uint64_t entry_count;
     size_t document_bytes;
 };
 
@@ -41,10 +42,34 @@ static int read_header(struct reading *r, struct err *err)
     }
     (void)snprintf(canonical, sizeof(canonical), PROOF_HEADER, p->policy, p->since_ms, p->until_ms);
 
+    if (p->until_ms > 0 && strstr(line, "\r\n") != NULL)
+        return err_set(err, ERR_FORMAT,
+                       "its line ends were converted to CRLF. A proof is a binary file, so have it sent again, for "
+                       "example in a zip archive");
+
     const bool has_period = p->since_ms < p->until_ms && p->until_ms <= PROOF_NO_END;
     if (!str_equal(line, canonical) || !name_ok(bytes_str(p->policy)) || !has_period)
         return err_set(err, ERR_FORMAT, "it is not a proof; `enfilade audit report --proof` makes one");
     return 0;
+}
+
+/* A proof that was made without an end can answer for any end that it covers. */
+static int check_question(const struct proof *p, const struct proof_question *q, struct err *err)
+{
+    const bool is_open = p->until_ms == PROOF_NO_END;
+    const bool has_policy = q->policy == NULL || str_equal(q->policy, p->policy);
+    const bool has_since = q->since_ms == PROOF_NO_END || q->since_ms == p->since_ms;
+    const bool has_until =
+        q->until_ms == PROOF_NO_END || (is_open ? q->until_ms > p->since_ms : q->until_ms == p->until_ms);
+    if ((has_policy && has_since && has_until) || mutant("PROOF_QUESTION"))
+        return 0;
+
+    char since[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
+    clock_text(p->since_ms, since);
+    clock_text(p->until_ms, until);
+    return err_set(err, ERR_UNAVAILABLE,
+                   "it is about the policy %s from %s until %s. Ask its maker for a proof of the %s that you mean",
+                   p->policy, since, is_open ? "it was made" : until, has_policy ? "period" : "policy");
 }
 
 static bool is_allowed(void *arg, enum message_type type)
@@ -92,7 +117,7 @@ static int check_room(struct reading *r, size_t count, struct bytes note, struct
 {
     r->document_bytes += note.len;
     if (count == PROOF_ITEMS_MAX || r->document_bytes > DOCUMENTS_BYTES_MAX)
-        return err_set(err, ERR_TOO_LONG, "it has too many documents");
+        return err_set(err, ERR_UNAVAILABLE, "it has too many documents");
     return 0;
 }
 
@@ -108,7 +133,7 @@ static int read_roots(struct reading *r, struct err *err)
         const struct document *root = p->roots[p->root_count++];
         if (before != NULL && root->version <= before->version)
             return err_set(err, ERR_ORDER, "its roots are out of order");
-        if (before == NULL && (hash_equal(root->hash, r->root_hash) || mutant("PROOF_ROOT")))
+        if (before == NULL && (hash_equal(root->hash, r->question->root_hash) || mutant("PROOF_ROOT")))
             p->trusted_root = p->root_count - 1;
         if (p->trusted_root != SIZE_MAX && root->root.clock_resets > p->clock_resets)
             p->clock_resets = root->root.clock_resets;
@@ -116,9 +141,9 @@ static int read_roots(struct reading *r, struct err *err)
     }
 
     if (p->trusted_root == SIZE_MAX)
-        return err_set(err, ERR_SIGNATURE,
-                       "it has no root with that hash. It is from another network, or that root is newer than the "
-                       "proof or older than its first one");
+        return err_set(err, ERR_UNAVAILABLE,
+                       "it has no root with that hash. Use the hashes that you got when the proof was made. If you "
+                       "did, it is not a proof of that network");
     p->newest_root = p->root_count - 1;
     return 0;
 }
@@ -133,14 +158,34 @@ static int add_roster(struct reading *r, struct bytes note, struct err *err)
         (void)!document_open(note, (struct document_trust){.root = p->roots[judge]}, "", &roster, NULL);
     if (roster == NULL)
         return err_set(err, ERR_SIGNATURE, "none of its roots verifies one of its rosters");
+
+    p->is_ignored[p->roster_count] = judge < p->trusted_root;
+    p->rosters[p->roster_count++] = document_ref(roster);
     if (judge < p->trusted_root)
         return 0;
 
-    p->rosters[p->roster_count++] = document_ref(roster);
     if (judge < p->newest_root)
         p->newest_root = judge;
-    if (p->roster == NULL || roster->version >= p->roster->version)
+    if (p->roster == NULL || p->is_pinned || roster->version >= p->roster->version)
         p->roster = roster;
+    return 0;
+}
+
+static int read_rosters(struct reading *r, struct err *err)
+{
+    struct proof *p = r->proof;
+    p->is_pinned = r->question->roster_hash != NULL;
+    for (struct bytes note; (note = next_note(r, DOCUMENT_ROSTER)).len > 0;) {
+        TRY(add_roster(r, note, err));
+        TRY(advance(r, err));
+    }
+    if (p->roster == NULL)
+        return err_set(err, ERR_UNAVAILABLE, "it has no roster that this root verifies; try an older root");
+
+    if (p->is_pinned && !hash_equal(p->roster->hash, r->question->roster_hash) && !mutant("PROOF_ROSTER"))
+        return err_set(err, ERR_UNAVAILABLE,
+                       "its newest roster does not have that hash. Use the hashes that you got when the proof was "
+                       "made. If you did, do not trust it, and ask for a new proof");
     return 0;
 }
 
@@ -156,7 +201,7 @@ static int add_policy(struct proof *p, struct bytes text, struct err *err)
 {
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (p->policy_count == PROOF_ITEMS_MAX)
-        return err_set(err, ERR_TOO_LONG, "it has too many policies");
+        return err_set(err, ERR_UNAVAILABLE, "it has too many policies");
     TRY(document_parse(text, "a policy", &d, err));
 
     struct proof_policy *added = &p->policies[p->policy_count++];
@@ -190,11 +235,24 @@ static const struct roster_node *author_in(const struct document *roster, const 
     return node != NULL && (node->roles & NODE_HSM) != 0 ? node : NULL;
 }
 
-static int find_key(const struct proof *p, const char *name, const struct note_key **ret, struct err *err)
+/* The rosters that listed a former node may have been signed by administrators who have left too. */
+static int find_former_key(const struct document *roster, const char *name, struct note_key *ret, struct err *err)
+{
+    char origin[NOTE_NAME_MAX + 1];
+    (void)snprintf(origin, sizeof(origin), "%s/%s/log", roster->network, name);
+    for (size_t i = roster->roster.former_count; i-- > 0;)
+        if (str_equal(roster->roster.former[i].name, name))
+            return note_key_make(origin, roster->roster.former[i].log_key, ret);
+
+    return err_set(err, ERR_UNAVAILABLE,
+                   "no roster that this root verifies has the key of the log of %s; try an older root", name);
+}
+
+static int find_key(const struct proof *p, const char *name, struct note_key *ret, struct err *err)
 {
     const struct note_key *key = NULL;
     for (size_t i = 0; i < p->roster_count; i++) {
-        const struct roster_node *node = author_in(p->rosters[i], name);
+        const struct roster_node *node = p->is_ignored[i] ? NULL : author_in(p->rosters[i], name);
         if (node != NULL && key != NULL && memcmp(key->public, node->log.public, sizeof(key->public)) != 0)
             return err_set(err, ERR_UNAVAILABLE, "its rosters give %s two different logs", name);
         if (node != NULL)
@@ -202,9 +260,8 @@ static int find_key(const struct proof *p, const char *name, const struct note_k
     }
 
     if (key == NULL)
-        return err_set(err, ERR_UNAVAILABLE,
-                       "no roster that this root verifies has the key of the log of %s; try an older root", name);
-    *ret = key;
+        return find_former_key(p->roster, name, ret, err);
+    *ret = *key;
     return 0;
 }
 
@@ -223,14 +280,30 @@ static int take_subtrees(const struct proof *p, struct proof_log *log, const str
     struct checkpoint claimed = {0};
     if (s->confirmed.len > 0)
         TRY(checkpoint_open(s->confirmed, key, &claimed, err));
-    for (size_t i = 0; i < p->roster_count && log->confirmed.size < claimed.size; i++)
-        if (proof_is_confirmed(p->rosters[i], log->name, s->confirmed) || mutant("PROOF_QUORUM"))
+
+    /* The mirrors of any roster but the pinned one may be made up, or may have left. */
+    for (size_t i = 0; i < p->roster_count && log->confirmed.size < claimed.size; i++) {
+        const bool is_trusted =
+            p->is_pinned && !mutant("PROOF_MIRRORS") ? p->rosters[i] == p->roster : !p->is_ignored[i];
+        if ((is_trusted && proof_is_confirmed(p->rosters[i], log->name, s->confirmed)) || mutant("PROOF_QUORUM"))
             log->confirmed = claimed;
+    }
 
     const uint64_t end = log->confirmed.size > 0 ? log->confirmed.size : log->head.size;
     const bool is_in_order = log->from < end && claimed.size <= log->head.size && log->head.size < MERKLE_SIZE_MAX;
     if (!is_in_order || !subtrees_append(&log->range, log->from, s->hashes))
         return err_set(err, ERR_INTEGRITY, "the sizes and hashes in the head of %s do not fit together", log->name);
+    return 0;
+}
+
+int proof_count_entries(uint64_t count, uint64_t *io_total, struct err *err)
+{
+    if (count > PROOF_ENTRIES_MAX - *io_total)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "a proof holds every entry from a day before its period until it is made, and these are more "
+                       "than its limit of %u. Make it with a later --since, and use saved proofs for the time before",
+                       PROOF_ENTRIES_MAX);
+    *io_total += count;
     return 0;
 }
 
@@ -247,15 +320,17 @@ static int read_head(struct reading *r, struct err *err)
     if (log == NULL || p->log_count != ++p->head_count)
         return err_set(err, ERR_FORMAT, "a log has two heads, or an invalid name");
 
-    const struct note_key *key = NULL;
+    struct note_key key;
     TRY(find_key(p, log->name, &key, err));
-    TRY(checkpoint_open(r->frame->entries.checkpoint, key, &log->head, err));
+    TRY(checkpoint_open(r->frame->entries.checkpoint, &key, &log->head, err));
     log->from = r->frame->entries.from;
+    log->is_member = author_in(p->roster, log->name) != NULL;
 
     TRY(advance(r, err));
     if (!is_next(r, MESSAGE_SUBTREES))
         return err_set(err, ERR_FORMAT, "the head of %s is incomplete", log->name);
-    TRY(take_subtrees(p, log, key, &r->frame->subtrees, err));
+    TRY(take_subtrees(p, log, &key, &r->frame->subtrees, err));
+    TRY(proof_count_entries(log->head.size - log->from, &r->entry_count, err));
     return advance(r, err);
 }
 
@@ -317,12 +392,15 @@ static int read_salt(struct reading *r, const struct msg_entry *e, struct proof_
     if (!opens(r->proof, e, row->salt, d) && !mutant("PROOF_SALT"))
         return err_set(err, ERR_INTEGRITY, "it does not commit to the secret and the workload that the proof states");
 
-    const struct message proven = {
-        .type = MESSAGE_ENTRY_DETAILS,
-        .entry_details = {.owner = d->owner, .id = d->id, .device = d->device, .device_key = d->device_key}};
+    const struct message proven = {.type = MESSAGE_ENTRY_DETAILS,
+                                   .entry_details = {.owner = d->owner, .id = d->id, .device = d->device}};
     CLEANUP(buf_done) struct buf packed;
     buf_init(&packed, row->details.len);
     TRY(message_pack(&proven, &packed, err));
+    TRY(keep(r->proof, buf_view(&packed), &event->total_key, err));
+    buf_put(&packed, d->device_key);
+    if (!buf_ok(&packed))
+        return err_nomem(err);
     sha256(buf_view(&packed), event->opened);
     event->has_name = d->name.len > 0;
 
@@ -343,6 +421,7 @@ static int read_event(struct reading *r, struct proof_log *log, const struct msg
     if (event.policy != NULL ? event.policy->is_other : mutant("PROOF_POLICY"))
         return advance(r, err);
 
+    p->shows_policy |= event.policy != NULL;
     memcpy(event.walk_id, e->walk_id.p, WALK_ID_LEN);
     memcpy(event.policy_hash, e->policy_hash.p, HASH_LEN);
     if (event.is_grant && e->approvers.count > 0)
@@ -350,12 +429,10 @@ static int read_event(struct reading *r, struct proof_log *log, const struct msg
     TRY(advance(r, err));
 
     if (event.is_grant && e->time_ms >= p->since_ms && e->time_ms < p->until_ms) {
-        event.is_in_period = true;
-        p->missing_policies += event.policy == NULL;
+        event.is_in_period = e->time_ms < r->question->until_ms;
+        p->missing_policies += event.is_in_period && event.policy == NULL;
         if (is_next(r, MESSAGE_SALTS))
             TRY(read_salt(r, e, &event, err));
-        else
-            log->missing_salts++;
     }
 
     buf_put(&p->events, BYTES(&event, sizeof(event)));
@@ -404,15 +481,10 @@ static int read_all(struct reading *r, struct err *err)
 {
     struct proof *p = r->proof;
     TRY(read_header(r, err));
+    TRY(check_question(p, r->question, err));
     TRY(advance(r, err));
     TRY(read_roots(r, err));
-
-    for (struct bytes note; (note = next_note(r, DOCUMENT_ROSTER)).len > 0;) {
-        TRY(add_roster(r, note, err));
-        TRY(advance(r, err));
-    }
-    if (p->roster == NULL)
-        return err_set(err, ERR_UNAVAILABLE, "it has no roster that this root verifies; try an older root");
+    TRY(read_rosters(r, err));
 
     while (is_next(r, MESSAGE_ENTRIES) && r->frame->entries.entries.count == 0)
         TRY(read_head(r, err));
@@ -425,19 +497,21 @@ static int read_all(struct reading *r, struct err *err)
                 return err_wrap(err, rc, "entry %" PRIu64 " of %s", index, log->name);
         }
     }
+
+    p->until_ms = min_u64(p->until_ms, r->question->until_ms);
     return r->frame == NULL ? 0 : err_set(err, ERR_ORDER, "it has a frame that does not belong there");
 }
 
-int proof_read(FILE *file, const uint8_t root_hash[HASH_LEN], uint64_t now_ms, struct proof **ret, struct err *err)
+int proof_read(FILE *file, const struct proof_question *q, uint64_t now_ms, struct proof **ret, struct err *err)
 {
     struct proof *p = alloc_zeroed(1, sizeof(*p));
-    p->memory.max = EVENTS_BYTES_MAX;
-    buf_init(&p->events, EVENTS_BYTES_MAX);
-    buf_init(&p->gaps, EVENTS_BYTES_MAX);
-    buf_init(&p->last_items, EVENTS_BYTES_MAX);
-    buf_init(&p->tree_roots, EVENTS_BYTES_MAX);
+    p->memory.max = PROOF_BYTES_MAX;
+    buf_init(&p->events, PROOF_BYTES_MAX);
+    buf_init(&p->gaps, PROOF_BYTES_MAX);
+    buf_init(&p->last_items, PROOF_BYTES_MAX);
+    buf_init(&p->tree_roots, PROOF_BYTES_MAX);
 
-    struct reading r = {.proof = p, .file = file, .root_hash = root_hash};
+    struct reading r = {.proof = p, .file = file, .question = q};
     int rc = frame_reader_new(is_allowed, NULL, &r.frames) == 0 ? read_all(&r, err) : err_nomem(err);
     message_free(r.frame);
     frame_reader_free(r.frames);
@@ -462,6 +536,7 @@ void proof_free(struct proof *p)
     for (size_t i = 0; i < p->roster_count; i++)
         document_unref(p->rosters[i]);
 
+    free(p->walks);
     buf_done(&p->events);
     buf_done(&p->gaps);
     buf_done(&p->last_items);

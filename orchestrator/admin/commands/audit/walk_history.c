@@ -172,13 +172,15 @@ bool walk_history_is_altered(const struct log_source *s)
     return is_altered(s->err.code);
 }
 
-static int read_copy(struct reading *r, const struct client_node *holder, uint64_t since_ms, struct err *err)
+static int read_copy(struct reading *r, const struct client_node *holder, uint64_t since_ms, uint64_t until_ms,
+                     struct err *err)
 {
     struct walk_history *c = r->walks;
     *r = (struct reading){.walks = c, .node = r->node, .copy.range = &r->range, .span = {UINT64_MAX, 0}};
     temp_file_truncate(&c->event_file, c->source[r->node].at);
 
-    const struct log_period period = {&c->history, holder, c->coverage.logs[r->node].author, since_ms, on_entry, r};
+    const struct log_period period = {&c->history, holder,  c->coverage.logs[r->node].author, since_ms, on_entry,
+                                      r,           until_ms};
     int rc = log_period_read(&period, &r->copy, err);
     if (rc == 0)
         rc = verify_log(r, buf_view(&r->copy.note), err);
@@ -192,15 +194,18 @@ static bool has_skipped(const struct reading *r)
 }
 
 /* A node could hide entries of the period by claiming that they were pruned. So the log must say so itself, unless
- * they lie before skipped entries, and the clock was never reset. */
+ * they lie before a confirmed entry that is older than the period, and the clock was never reset. */
 static int read_period(struct reading *r, const struct client_node *holder, struct err *err)
 {
     const struct walk_history *c = r->walks;
-    TRY(read_copy(r, holder, c->filter.since_ms - min_u64(c->lead_ms, c->filter.since_ms), err));
+    const uint64_t since_ms = c->filter.since_ms - min_u64(c->lead_ms, c->filter.since_ms);
+    const uint64_t until_ms =
+        c->filter.until_ms < c->coverage.now_ms ? c->filter.until_ms + max_u64(c->lead_ms, WALK_TRAIL_MS) : 0;
+    TRY(read_copy(r, holder, since_ms, until_ms, err));
     if (has_skipped(r) && r->copy.minimum > r->pruned_below) {
-        if (c->history.status->status.clock_resets == 0)
+        if (c->history.status->status.clock_resets == 0 && r->first_ms < since_ms)
             return 0;
-        TRY(read_copy(r, holder, 0, err));
+        TRY(read_copy(r, holder, 0, 0, err));
     }
 
     if (r->copy.minimum > r->pruned_below)

@@ -18,8 +18,9 @@
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/remote/remote_secret.h"
 
-#define WALK_HISTORY_BATCH ((size_t)131072) /* events */
-#define WALK_LONGEST_MS (32 * DAY_MS)       /* more than any policy's chain_lifetime_s */
+#define WALK_HISTORY_BATCH ((size_t)131072)    /* events */
+#define WALK_TRAIL_MS (DAY_MS + CLOCK_SKEW_MS) /* entries are read for at least this long after the period */
+#define WALK_LONGEST_MS (32 * DAY_MS)          /* more than any policy's chain_lifetime_s */
 
 enum outcome {
     OUTCOME_GRANTED,
@@ -203,11 +204,11 @@ struct walk_history {
     size_t most;               /* the most walks to list */
     struct log_source *source; /* one for each log in the coverage that has a key */
     struct time_span span;     /* of the events within the filter's time */
-    uint64_t lead_ms;          /* entries are read from this long before since_ms */
-    uint64_t needed_lead_ms;   /* to find the beginning of every walk that may have been cut */
+    uint64_t lead_ms;          /* entries are read from this long before since_ms, and after until_ms */
+    uint64_t needed_lead_ms;   /* to find both ends of every walk that may have been cut */
     uint64_t pruned_ms;        /* entries up to this time may be gone; 0 if none are */
     uint64_t reset_ms;         /* when the clock was last reset, or 0 */
-    bool has_skipped;          /* some older entries */
+    bool has_skipped;          /* some entries outside the period */
     struct temp_file event_file, entries;
     struct walk_record *walk_records; /* the newest walks that match the filter, newest first */
     size_t walk_record_count;

@@ -246,6 +246,21 @@ static void take_record(void *naming, const struct msg_explain *x)
         p->device = walk_history_batch_text(n->walks, x->device);
 }
 
+struct denials_source {
+    const struct client_node *node;
+    uint64_t until_ms;
+};
+
+/* Ends the reading at until_ms. A denial's id begins with 48 bits of time. */
+static int ask_denials(const void *source, const struct message *question, struct message **ret, struct err *err)
+{
+    const struct denials_source *s = source;
+    uint64_t after_ms = 0;
+    for (size_t i = 0; i < 6; i++)
+        after_ms = after_ms << 8 | question->denials_get.after.p[i];
+    return after_ms > s->until_ms ? ERR_NOT_FOUND : node_access_ask_denials(s->node, question, ret, err);
+}
+
 static int ask_node(struct naming *n, size_t node, struct err *err)
 {
     struct walk_history *c = n->walks;
@@ -260,15 +275,18 @@ static int ask_node(struct naming *n, size_t node, struct err *err)
     /* A node that does not support History runs an older release, which would refuse a request for inputs. */
     TRY(read_salts(n, own, c->history.nodes[own - c->shelf->config->nodes].held != NULL, err));
 
+    struct denials_source source = {.node = own};
     uint64_t first_denial_ms = UINT64_MAX;
     for (size_t i = 0; i < n->count; i++)
-        if (n->events[i]->type == ENTRY_DENY && n->events[i]->walk_record->wants_names)
+        if (n->events[i]->type == ENTRY_DENY && n->events[i]->walk_record->wants_names) {
             first_denial_ms = min_u64(first_denial_ms, n->events[i]->time_ms);
+            source.until_ms = max_u64(source.until_ms, n->events[i]->time_ms + WALK_TRAIL_MS);
+        }
 
     const uint64_t start_ms = min_u64(c->filter.since_ms, first_denial_ms);
     const uint64_t since_ms = start_ms - min_u64(c->lead_ms, start_ms);
     if (first_denial_ms != UINT64_MAX)
-        (void)!denials_each(&(struct denials_reader){node_access_ask_denials, own, take_record, n}, since_ms, NULL);
+        (void)!denials_each(&(struct denials_reader){ask_denials, &source, take_record, n}, since_ms, NULL);
     return 0;
 }
 

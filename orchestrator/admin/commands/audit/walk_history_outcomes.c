@@ -338,6 +338,8 @@ uint64_t walk_history_needed_lead_ms(const struct walk_history *c, const struct 
         return 0;
 
     const uint64_t longest_ms = walk_history_longest_ms(p);
+    if (first->time_ms + longest_ms - WALK_TRAIL_MS > c->filter.until_ms)
+        return longest_ms;
     return longest_ms - min_u64(p->last_ms - c->filter.since_ms, longest_ms);
 }
 

@@ -1,4 +1,4 @@
-/* walk_history_passes: reads the logs a second time if a walk may have begun among the entries that were skipped. */
+/* walk_history_passes: reads the logs a second time if a walk may have begun or ended among the skipped entries. */
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/base/alloc.h"

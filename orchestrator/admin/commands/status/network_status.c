@@ -34,6 +34,22 @@ static void print_row(const struct msg_status *s)
                PRINTF_BYTES(s->refuses));
 }
 
+/* Prints the options with which an outsider verifies a proof. A node lists its newest root last. */
+static void print_hashes(const struct msg_status *s)
+{
+    char root[2 * HASH_LEN + 1] = "", roster[2 * HASH_LEN + 1] = "";
+    for (size_t i = 0; i < s->documents.count; i++) {
+        const struct msg_document_version *d = &s->documents.at[i];
+        if (d->hash.len == HASH_LEN && bytes_is(d->type, "root"))
+            hex_encode(d->hash, root);
+        if (d->hash.len == HASH_LEN && bytes_is(d->type, "roster"))
+            hex_encode(d->hash, roster);
+    }
+
+    if (roster[0] != '\0')
+        printf("%-14s for proofs: --root %s --roster %s\n", "", root, roster);
+}
+
 static void put_failure(struct json *j, const char *node, const struct err *err)
 {
     json_open(j, NULL, '{');
@@ -44,8 +60,8 @@ static void put_failure(struct json *j, const char *node, const struct err *err)
 }
 
 /* Returns the exit code. */
-static int ask_node(const struct client_node *n, bool is_connected, const struct exposure_report *exposed, size_t place,
-                    struct json *j, struct health_report *sum)
+static int ask_node(const struct client_node *n, bool is_connected, bool with_hashes,
+                    const struct exposure_report *exposed, size_t place, struct json *j, struct health_report *sum)
 {
     struct message question = {.type = MESSAGE_STATUS_GET}, *answer = NULL;
     struct err err = {0};
@@ -79,6 +95,8 @@ static int ask_node(const struct client_node *n, bool is_connected, const struct
         health_report_print_node(s, health);
         if (endings != NULL)
             health_report_print_endings(&endings->endings);
+        if (with_hashes)
+            print_hashes(s);
     }
 
     message_free(more);
@@ -87,7 +105,7 @@ static int ask_node(const struct client_node *n, bool is_connected, const struct
     return well ? EXIT_DONE : EXIT_UNAVAILABLE;
 }
 
-static int show_nodes(const struct client_config *c, const struct cli_list *lost, bool json)
+static int show_nodes(const struct client_config *c, const struct cli_list *lost, bool with_hashes, bool json)
 {
     struct buf b;
     struct json j;
@@ -104,7 +122,7 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
 
     int exit_code = EXIT_DONE;
     for (size_t i = 0; i < c->node_count; i++) {
-        int rc = ask_node(&c->nodes[i], c->is_connected, &exposed, i, json ? &j : NULL, &sum);
+        int rc = ask_node(&c->nodes[i], c->is_connected, with_hashes, &exposed, i, json ? &j : NULL, &sum);
         if (rc != EXIT_DONE)
             exit_code = rc;
     }
@@ -145,7 +163,7 @@ static int show_local(const struct client_config *c, const struct survey_options
         return network_watch(c);
     if (o->envelopes)
         return margin_report_list(c, &o->without, o->json);
-    return show_nodes(c, &o->without, o->json);
+    return show_nodes(c, &o->without, o->local, o->json);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
@@ -176,8 +194,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_FLAG(struct survey_options, all, "all", "Report on the whole network, with either kind of client.yaml."),
-    OPTION_FLAG(struct survey_options, local, "local",
-                "Report on the nodes of this host, with either kind of client.yaml."),
+    OPTION_FLAG(
+        struct survey_options, local, "local",
+        "Report on the nodes of this host, with either kind of client.yaml, and print the hashes that verify a proof."),
     OPTION_TEXT(struct survey_options, key, "key", "KEY", "Log in at the nodes with this key. Implies --all."),
     OPTION_TEXT(struct survey_options, html, "html", "FILE",
                 "Also write the report as one page that needs no other file. Implies --all."),

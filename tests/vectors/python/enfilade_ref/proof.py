@@ -1,6 +1,6 @@
 # proof: verifies a proof that a list of walks is complete ("A proof that a list of walks is complete" in PROTOCOL.md).
 """verify(data, root_hash, now_ms) returns a Verdict. It raises Refused if the proof is altered, and its subclass Stopped if the proof
-lacks a roster that the rest depends on. The whole proof is kept in memory."""
+lacks a document that the rest depends on, or does not answer the Question. The whole proof is kept in memory."""
 import collections
 import dataclasses
 import functools
@@ -14,11 +14,14 @@ DAY_MS = 86_400_000
 SKEW_MS = 120_000
 NEW_LOG_MS = 600_000
 NO_UNTIL = (1 << 63) - 1
+ENTRIES_MAX = 1 << 25
 FRAME_TYPES = {0x05: "Documents", 0x25: "Entries", 0x35: "Subtrees", 0x3D: "Salts"}
 GRANTS = ("GRANT", "REISSUE")
 
 Verdict = collections.namedtuple("Verdict", "network policy since_ms until_ms covered_since_ms covered_until_ms logs gaps walks trusted_root")
-Walk = collections.namedtuple("Walk", "walk policy_hash first_ms time_ms outcome nodes approvers grants owner secret_id secret workload workload_key")
+Walk = collections.namedtuple("Walk", "walk policy_hash first_ms time_ms outcome nodes approvers grants denied lacks_salt "
+                                      "owner secret_id secret workload workload_key")
+Question = collections.namedtuple("Question", "roster_hash policy since_ms until_ms", defaults=(None,) * 4)
 
 parse = functools.lru_cache(maxsize=256)(documents.parse)  # tests verify many edits of one proof
 
@@ -96,7 +99,8 @@ def read_roots(frames, root_hash):
             documents.threshold(note, trusted[-1], "root", "root, by the keys before it")
             need(root["version"] > trusted[-1]["version"] and root["network"] == trusted[0]["network"], "integrity", "root: does not follow")
         (trusted if trusted or root.hash == root_hash else earlier).append(root)
-    need(trusted, "signature", "no root has the trusted hash")
+    if not trusted:
+        raise Stopped("no root has the trusted hash")
     return earlier, trusted
 
 
@@ -113,9 +117,11 @@ def holds(check, *arguments):
 
 
 def read_rosters(frames, earlier, trusted):
-    rosters = []
+    """-> (the rosters that are not ignored, all by their hashes)"""
+    rosters, by_hash = [], {}
     for note in frames.take_documents(b"roster"):
         roster = parse(notes.parse(note)[0])
+        by_hash[roster.hash] = roster
         if any(holds(documents.threshold, note, root, "roster", "roster") for root in trusted):
             need(roster["network"] == trusted[0]["network"], "format", "roster: of another network")
             rosters.append(roster)
@@ -123,7 +129,7 @@ def read_rosters(frames, earlier, trusted):
             need(any(holds(documents.threshold, note, root, "roster", "roster") for root in earlier), "threshold", "roster: no root verifies it")
     if not rosters:
         raise Stopped("no roster that the trusted root or a later one verifies")
-    return rosters
+    return rosters, by_hash
 
 
 def with_role(roster, role):
@@ -132,7 +138,7 @@ def with_role(roster, role):
 
 # ---- heads and entries
 
-def read_head(frames, network, rosters, logs):
+def read_head(frames, network, rosters, confirming, newest, logs):
     head = frames.take("Entries")
     match = re.fullmatch(re.escape(network) + "/([^/]+)/log", tree.checkpoint_read(notes.parse(head["checkpoint"])[0]).origin)
     need(match and proto.name_ok(match[1]) and match[1] not in logs, "format", "head: another origin, or a node's second")
@@ -140,6 +146,9 @@ def read_head(frames, network, rosters, logs):
 
     listing = [roster for roster in rosters if node in with_role(roster, "hsm")]
     keys = {with_role(roster, "hsm")[node]["log"] for roster in listing}
+    former = dict(line.split() for line in newest.comments("former-node"))
+    if not keys and node in former:
+        keys = {notes.Key(match[0], bytes.fromhex(former[node]))}
     if len(keys) != 1:
         raise Stopped(f"the rosters have {len(keys)} keys for the log of {node}")
     key = keys.pop()
@@ -150,12 +159,14 @@ def read_head(frames, network, rosters, logs):
     if subtrees["confirmed"]:
         claimed = tree.checkpoint_open(subtrees["confirmed"], key)
         need(claimed.size <= checkpoint.size, "proof", f"{node}: more is confirmed than there is")
-        if any(holds(cosign.confirmed, subtrees["confirmed"], cosign.mirrors_of(roster, node)) for roster in listing):
+        if any(holds(cosign.confirmed, subtrees["confirmed"], cosign.mirrors_of(roster, node)) for roster in listing if roster.hash in confirming):
             confirmed = claimed
 
     hashes = subtrees["hashes"]
     need(start < (confirmed.size or checkpoint.size), "proof", f"{node}: begins after its end")
     need(len(hashes) == 32 * start.bit_count(), "proof", f"{node}: number of hashes")
+    if checkpoint.size - start + sum(log.head.size - log.start for log in logs.values()) > ENTRIES_MAX:
+        raise Stopped("too many entries")
     return Log(node, start, [hashes[at:at + 32] for at in range(0, len(hashes), 32)], checkpoint, confirmed)
 
 
@@ -194,21 +205,30 @@ def check_log(log):
 class Proof:
     """A proof that has the format and breaks no rule. It may have gaps."""
 
-    def __init__(self, data, root_hash):
+    def __init__(self, data, root_hash, question=Question()):
         line, newline, rest = data.partition(b"\n")
         need(newline, "format", "no first line")
         self.policy, self.since_ms, self.until_ms = read_header(line)
+        until_ms = question.until_ms or self.until_ms
+        has_period = question.since_ms in (None, self.since_ms) and self.until_ms in (until_ms, NO_UNTIL) and self.since_ms < until_ms
+        if question.policy not in (None, self.policy) or not has_period:
+            raise Stopped("another policy or period")
+        self.counts_until_ms = self.until_ms + DAY_MS
         frames = Frames(rest)
 
         earlier, trusted = read_roots(frames, root_hash)
         self.network, self.trusted_root = trusted[0]["network"], trusted[0]["version"]
         self.resets = max(map(resets_of, trusted))
-        rosters = read_rosters(frames, earlier, trusted)
-        self.newest = max(reversed(rosters), key=lambda roster: roster["version"])
+        rosters, self.all_rosters = read_rosters(frames, earlier, trusted)
+        self.is_pinned = question.roster_hash is not None
+        self.newest = rosters[-1] if self.is_pinned else max(reversed(rosters), key=lambda roster: roster["version"])
+        if self.is_pinned and self.newest.hash != question.roster_hash:
+            raise Stopped("the newest roster is not the pinned one")
+        confirming = {self.newest.hash} if self.is_pinned else {roster.hash for roster in rosters}
 
         self.logs, self.texts = {}, {}
         while frames.is_at_head():
-            log = read_head(frames, self.network, rosters, self.logs)
+            log = read_head(frames, self.network, rosters, confirming, self.newest, self.logs)
             self.logs[log.node] = log
         for log in self.logs.values():
             for index in range(log.start, log.head.size):
@@ -216,6 +236,7 @@ class Proof:
                 log.entries.append(self.read_entry(frames, log.node, index))
             check_log(log)
         need(frames.next_type() is None, "format", "frames after the last entry")
+        self.until_ms = until_ms
 
     def read_entry(self, frames, node, index):
         """`text` is the entry's policy if that has come before it, and `details` those of its Salts."""
@@ -243,9 +264,9 @@ class Proof:
         return details
 
     def counts(self, entry):
-        is_of_a_walk = entry["kind"] in GRANTS or (entry["kind"] == "DENY" and entry["walk_id"])
+        is_of_a_walk = entry["kind"] in GRANTS or (entry["kind"] == "DENY" and entry["walk_id"] and entry["policy_hash"])
         is_of_another_policy = entry["text"] is not None and entry["text"]["name"] != self.policy
-        return is_of_a_walk and not is_of_another_policy and entry["time_ms"] < self.until_ms + DAY_MS
+        return is_of_a_walk and not is_of_another_policy and entry["time_ms"] < self.counts_until_ms
 
     def is_due(self, entry):
         """A grant that counts and is dated in the period."""
@@ -336,9 +357,30 @@ def gaps_of_clocks(proof, quorum_ms, now_ms):
         yield "clock", None
 
 
-def gaps_of_grants(proof):
+def lost_until(proof, log, quorum_ms):
+    """The salts of this log's earlier grants are lost."""
+    has_left = proof.is_pinned and log.node not in with_role(proof.newest, "hsm")
+    if has_left or log.entries[-1]["time_ms"] + SKEW_MS < quorum_ms:
+        return NO_UNTIL
+
+    start_ms = emptied_ms = version = 0
+    for entry in log.entries:
+        if entry["kind"] == "START":
+            start_ms = entry["time_ms"]
+        elif entry["kind"] == "DOCUMENT" and (roster := proof.all_rosters.get(entry["document_hash"])):
+            if (roster["version"] <= version or roster["issued"] < log.entries[0]["time_ms"]) and entry["time_ms"] < start_ms + NEW_LOG_MS:
+                emptied_ms = start_ms
+            version = max(version, roster["version"])
+    return emptied_ms
+
+
+def gaps_of_grants(proof, quorum_ms):
+    members = with_role(proof.newest, "hsm")
+    named = {(entry["walk_id"], entry["policy_hash"]) for entry in proof.entries() if entry["details"] and entry["node"] in members}
+    lost_ms = {node: lost_until(proof, log, quorum_ms) for node, log in proof.logs.items()}
     for entry in filter(proof.is_due, proof.entries()):
-        if entry["details"] is None:
+        is_excused = (entry["walk_id"], entry["policy_hash"]) in named and entry["time_ms"] < lost_ms[entry["node"]]
+        if entry["details"] is None and not is_excused:
             yield "salt", entry["node"]
         if entry["text"] is None:
             yield "policy", None
@@ -352,12 +394,12 @@ def may_lack_grants(proof, policy, first_ms):
     return is_local or first_ms < whole_since_ms + 1000 * policy["chain_lifetime_s"] + 2 * SKEW_MS
 
 
-def outcome(proof, policy, granted_count, first_ms):
+def outcome(proof, policy, granted_count, first_ms, is_denied):
     if policy is None:
         return "unknown"
     needs = [[stage["need"] for stage in template["stages"]] for template in documents.templates(policy).values()]
     if any(granted_count >= sum(stages) for stages in needs):
-        return "granted"
+        return "unknown" if is_denied else "granted"
     if any(granted_count >= sum(stages[:-1]) for stages in needs):
         return "all-but-last"
     return "unknown" if may_lack_grants(proof, policy, first_ms) else "partial"
@@ -383,11 +425,13 @@ def variants(grants):
 
 
 def walks(proof):
-    groups, granting = collections.defaultdict(list), collections.defaultdict(set)
+    groups, granting, denied = collections.defaultdict(list), collections.defaultdict(set), set()
     for entry in filter(proof.counts, proof.entries()):
         groups[entry["walk_id"], entry["policy_hash"]].append(entry)
         if entry["kind"] in GRANTS:
             granting[entry["walk_id"][:15]].add(entry["node"])
+        else:
+            denied.add(entry["walk_id"][:15])
 
     for (walk_id, policy_hash), group in groups.items():
         grants = [entry for entry in group if entry["kind"] in GRANTS]
@@ -397,19 +441,20 @@ def walks(proof):
         nodes = sorted({grant["node"] for grant in grants})
         approvers = sorted({approver["name"] for grant in grants for approver in grant["approvers"]})
         times = [grant["time_ms"] for grant in grants]
-        found = outcome(proof, text, len(granting[walk_id[:15]]), min(times))
+        is_denied, lacks_salt = walk_id[:15] in denied, any(proof.is_due(grant) and not grant["details"] for grant in grants)
+        found = outcome(proof, text, len(granting[walk_id[:15]]), min(times), is_denied)
         for variant in variants(grants):
             statements = [statement(grant, variant) for grant in grants]
-            yield Walk(walk_id, policy_hash, min(times), max(times), found, nodes, approvers, statements, *variant)
+            yield Walk(walk_id, policy_hash, min(times), max(times), found, nodes, approvers, statements, is_denied, lacks_salt, *variant)
 
 
-def verify(data, root_hash, now_ms):
-    proof = Proof(data, root_hash)
+def verify(data, root_hash, now_ms, question=Question()):
+    proof = Proof(data, root_hash, question)
     logs, quorum_ms = proof.logs.values(), quorum_time(proof)
     begins_ms = max([proof.since_ms, *map(beginning, logs)])
     ends_ms = min([proof.until_ms, quorum_ms, *(confirmed_time(log) for log in logs if is_disputed(proof, log))])
 
-    gaps = {*gaps_of_logs(proof, quorum_ms), *gaps_of_clocks(proof, quorum_ms, now_ms), *gaps_of_grants(proof)}
+    gaps = {*gaps_of_logs(proof, quorum_ms), *gaps_of_clocks(proof, quorum_ms, now_ms), *gaps_of_grants(proof, quorum_ms)}
     gaps |= {("start", log.node) for log in logs if beginning(log) > proof.since_ms}
     if ends_ms <= proof.since_ms or ends_ms < proof.until_ms != NO_UNTIL:
         gaps.add(("end", None))

@@ -1,0 +1,245 @@
+/* proof_summary: tells an outsider what a verified proof shows, before its list of walks. */
+#include "common/base/cleanup.h"
+#include "common/base/clock.h"
+#include "common/base/minmax.h"
+#include "orchestrator/admin/commands/audit/audit.h"
+#include "orchestrator/admin/commands/audit/proof.h"
+#include <stdlib.h>
+
+enum column { GRANTED, DENIED, POSSIBLE, PARTIAL, COLUMN_COUNT };
+
+static const struct {
+    const char *key, *words;
+} columns[COLUMN_COUNT] = {
+    {"granted", "granted"},
+    {"denied", "denied by a node but possibly opened"},
+    {"possible", "possibly opened"},
+    {"partial", "not opened"},
+};
+
+struct total {
+    const struct proof_walk *walk; /* one with the secret's name, if any has it */
+    uint64_t counts[COLUMN_COUNT];
+};
+
+/* ---- totals */
+
+static int by_total(const void *a, const void *b)
+{
+    const struct proof_walk *x = a, *y = b;
+    const struct bytes left = x->opened->total_key, right = y->opened->total_key;
+    if (bytes_equal(left, right))
+        return x->lacks_salt - y->lacks_salt;
+
+    const size_t len = min_size(left.len, right.len);
+    const int order = len > 0 ? memcmp(left.p, right.p, len) : 0;
+    return order != 0 ? order : (int)left.len - (int)right.len;
+}
+
+static enum column column_of(const struct proof_walk *w)
+{
+    if (w->is_denied)
+        return DENIED;
+    if (w->outcome == PROOF_GRANTED)
+        return GRANTED;
+    return w->outcome == PROOF_PARTIAL ? PARTIAL : POSSIBLE;
+}
+
+static void put_total(const struct total *t, const struct msg_entry_details *d, struct json *j)
+{
+    json_open(j, NULL, '{');
+    proof_put_text(j, "secret", d->name);
+    json_hex(j, "secret_id", d->id);
+    proof_put_text(j, "workload", d->device);
+    json_flag(j, "lacks_salt", t->walk->lacks_salt);
+    for (size_t i = 0; i < COLUMN_COUNT; i++)
+        json_number(j, columns[i].key, t->counts[i]);
+    json_close(j, '}');
+}
+
+static void write_total(const struct total *t, const struct msg_entry_details *d, struct buf *out)
+{
+    if (d->id.len == 0) {
+        buf_str(out, "  Unknown workloads asked for unknown secrets");
+    } else {
+        buf_str(out, d->device.len > 0 ? "  Workload " : "  Unidentified guests");
+        buf_printable(out, d->device);
+        buf_str(out, d->name.len > 0 ? " asked for " : " asked for the unnamed secret ");
+        buf_printable(out, d->name);
+        buf_hex(out, d->name.len > 0 ? BYTES_NONE : d->id);
+        buf_str(out, t->walk->lacks_salt ? " (one node could have lied about these names)" : "");
+    }
+
+    const size_t before = out->len;
+    for (size_t i = 0; i < COLUMN_COUNT; i++)
+        if (t->counts[i] > 0)
+            buf_printf(out, "%s %" PRIu64 " %s", out->len == before ? ":" : ",", t->counts[i], columns[i].words);
+    buf_str(out, "\n");
+}
+
+/* Writes text to `out` if j is NULL. */
+static int add_totals(struct proof *p, struct json *j, struct buf *out, struct err *err)
+{
+    qsort(p->walks, p->walk_count, sizeof(*p->walks), by_total);
+    for (const struct proof_walk *w = p->walks, *end = w + p->walk_count; w < end;) {
+        struct total total = {.walk = w};
+        for (; w < end && by_total(total.walk, w) == 0; w++) {
+            total.counts[column_of(w)]++;
+            if (w->opened->has_name)
+                total.walk = w;
+        }
+
+        CLEANUP_POINTER(message_free) struct message *m = NULL;
+        TRY(message_unpack(MESSAGE_ENTRY_DETAILS, total.walk->opened->details, &m, err));
+        if (j != NULL)
+            put_total(&total, &m->entry_details, j);
+        else
+            write_total(&total, &m->entry_details, out);
+    }
+    return 0;
+}
+
+/* ---- the first lines */
+
+static void write_verdict(const struct proof *p, struct buf *out)
+{
+    const bool covers_some = p->covered_since_ms < p->covered_until_ms;
+    size_t count = 0;
+    for (const struct proof_walk *w = p->walks; w < p->walks + p->walk_count; w++)
+        count += !covers_some || (w->first_ms < p->covered_until_ms && w->time_ms >= p->covered_since_ms);
+
+    char since[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
+    clock_text(p->covered_since_ms, since);
+    clock_text(p->covered_until_ms, until);
+    buf_printf(out, "%s: %zu %s under the policy %s of %s", p->gaps.len == 0 ? "Complete" : "INCOMPLETE", count,
+               count == 1 ? "walk" : "walks", p->policy, p->roster->network);
+    if (covers_some)
+        buf_printf(out, " from %s to %s\n", since, until);
+    else
+        buf_str(out, "\nThe logs cover no part of the period.\n");
+
+    buf_str(out, "A walk is one attempt by a program, called a workload, to open a secret.\n");
+    if (count < p->walk_count)
+        buf_printf(out,
+                   "The totals and the list include %zu more from outside that period, where others may be missing.\n",
+                   p->walk_count - count);
+    if (p->unnamed_count > 0)
+        buf_printf(
+            out,
+            "WARNING: The secret has no name in %zu of the walks, so it could be the one that you are asking about.\n",
+            p->unnamed_count);
+    if (!p->shows_policy)
+        buf_str(out, "WARNING: This policy occurs in no entry of the period. It was not used, or it does not exist.\n");
+    if (p->has_local_stage)
+        buf_str(out, "The policy has a stage with `audit: local`, whose grants the proof does not cover.\n");
+}
+
+static bool has_joined_later(const struct proof *p, const char *node)
+{
+    for (const struct proof_log *log = p->logs; log < p->logs + p->head_count; log++)
+        if (str_equal(log->name, node))
+            return log->is_new && log->first_ms > p->since_ms;
+    return true;
+}
+
+static int by_operator(const void *a, const void *b)
+{
+    const struct roster_node *x = *(const struct roster_node *const *)a, *y = *(const struct roster_node *const *)b;
+    const int order = strcmp(x->operator_, y->operator_);
+    return order != 0 ? order : strcmp(x->name, y->name);
+}
+
+static void write_mirrors(const struct proof *p, struct buf *out)
+{
+    const struct roster *roster = &p->roster->roster;
+    const struct roster_node *mirrors[PROOF_ITEMS_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < roster->count; i++)
+        if ((roster->nodes[i].roles & NODE_MIRROR) != 0)
+            mirrors[count++] = &roster->nodes[i];
+    qsort((void *)mirrors, count, sizeof(const struct roster_node *), by_operator);
+
+    buf_printf(out, "To hide a walk, a third of %sthese nodes would have to lie:",
+               count > COMMITTEE_MAX ? "a committee of 16 of " : "");
+    bool has_later = false;
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || !str_equal(mirrors[i]->operator_, mirrors[i - 1]->operator_))
+            buf_printf(out, "\n  operator %s:", mirrors[i]->operator_);
+        const bool is_later = has_joined_later(p, mirrors[i]->name);
+        buf_printf(out, " %s%s", mirrors[i]->name, is_later ? "*" : "");
+        has_later |= is_later;
+    }
+    buf_str(
+        out,
+        has_later
+            ? "\n  * It joined after the period began. For the time before, you also trust the nodes of that time.\n"
+            : "\n");
+}
+
+static void write_trust(const struct proof *p, struct buf *out)
+{
+    if (p->is_pinned)
+        write_mirrors(p, out);
+    else
+        buf_str(out, "WARNING: Without --roster, you trust not only the nodes, but also the administrators and all "
+                     "former nodes.\n");
+
+    char issued[CLOCK_TEXT_LEN + 1];
+    clock_text(p->roots[p->trusted_root]->issued_ms, issued);
+    buf_printf(out, "This trusts root version %" PRIu64 " of %s, which should have been in force after the period.\n",
+               p->roots[p->trusted_root]->version, issued);
+}
+
+static void put_summary(const struct proof *p, struct json *j)
+{
+    json_text(j, "type", "proof");
+    json_text(j, "network", p->roster->network);
+    json_text(j, "policy", p->policy);
+    json_number(j, "since_ms", p->since_ms);
+    if (p->until_ms == PROOF_NO_END)
+        json_text(j, "until_ms", NULL);
+    else
+        json_number(j, "until_ms", p->until_ms);
+
+    json_number(j, "covered_since_ms", min_u64(p->covered_since_ms, INT64_MAX));
+    json_number(j, "covered_until_ms", min_u64(p->covered_until_ms, INT64_MAX));
+    json_flag(j, "complete", p->gaps.len == 0);
+    json_flag(j, "audit_local", p->has_local_stage);
+    json_number(j, "trusted_root", p->roots[p->trusted_root]->version);
+    json_number(j, "trusted_root_ms", p->roots[p->trusted_root]->issued_ms);
+    json_number(j, "oldest_root", p->roots[0]->version);
+    json_number(j, "newest_root", p->roots[p->newest_root]->version);
+    json_number(j, "walks", p->walk_count);
+    json_number(j, "unnamed", p->unnamed_count);
+    json_flag(j, "policy_occurs", p->shows_policy);
+    json_hex(j, "roster", BYTES_OF(p->roster->hash));
+    json_flag(j, "roster_pinned", p->is_pinned);
+
+    json_open(j, "logs", '[');
+    for (size_t i = 0; i < p->head_count; i++)
+        json_text(j, NULL, p->logs[i].name);
+    json_close(j, ']');
+}
+
+int proof_summary(struct proof *p, bool json, bool with_trust, struct buf *out, struct err *err)
+{
+    if (!json) {
+        write_verdict(p, out);
+        if (with_trust)
+            write_trust(p, out);
+        buf_str(out, p->walk_count > 0 ? "\nTotals:\n" : "");
+        return add_totals(p, NULL, out, err);
+    }
+
+    struct json j;
+    buf_str(out, "[");
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    put_summary(p, &j);
+
+    json_open(&j, "totals", '[');
+    TRY(add_totals(p, &j, out, err));
+    json_close(&j, ']');
+    json_close(&j, '}');
+    return 0;
+}
