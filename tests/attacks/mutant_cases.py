@@ -38,6 +38,8 @@ GROUPS = {
         Row("RolledBack.test_verify_notices_a_shorter_log", "VERIFY_SHORTER", "self.verify(5)", EXIT_0),
         Row("RolledBack.test_verify_notices_a_rewritten_log", "VERIFY_REWRITTEN", "self.verify(5)", EXIT_0),
         Row("RolledBack.test_the_feed", "FOLLOW_POSITION", "self.follow(5)", EXIT_0)]),
+    "audit_rules": ("integration/audit/follow_rules_test.py", [
+        Row("Rules.step_2", "FOLLOW_MISSED", '[-1]["combined"]', "False is not true")]),
     "boot_program": ("integration/evidence/boot_program_test.py", [
         Row("BootProgram.step_1", "BOOT_REGISTER", 'self.assertFalse(self.opens("shop/db"))', "True is not false")]),
     "builds": ("integration/signed_builds/tpm_test.py", [

@@ -41,6 +41,14 @@ def select(events, **wanted):
     return [event for event in events if all(event.get(key) == value for key, value in wanted.items())]
 
 
+def alerts(events):
+    """Returns the names of audit.md's alerts that these events trigger. It needs jq."""
+    filters = re.findall(r"(?m)^# (\w+): .*\n(select.*)", (world.TOP / "deploy/manual/audit.md").read_text())
+    assert len(filters) == 5, filters
+    lines = "\n".join(["enfilade: a warning in the journal", *map(json.dumps, events)])
+    return {name for name, text in filters if subprocess.check_output(["jq", "-cR", f"fromjson? | {text}"], input=lines, text=True)}
+
+
 def once(w, *options, code=0):
     """Returns the events up to now. Without --since and --cursor, a command that starts only after its --until is refused and runs again."""
     def attempt():

@@ -1,6 +1,7 @@
 /* alloc: reports a failed allocation through the dispatcher, and exits. */
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/alloc_exit.h"
 #include "orchestrator/cli/dispatch.h"
 #include <limits.h>
 #include <stdlib.h>
@@ -10,6 +11,12 @@
 
 static void *reserve;
 static char temporary[PATH_MAX];
+static void (*report_exit)(int code, const char *text);
+
+void alloc_report_on_exit(void (*report)(int code, const char *text))
+{
+    report_exit = report;
+}
 
 void alloc_remove_on_exit(const char *path)
 {
@@ -28,6 +35,8 @@ static void *or_exit(void *allocated)
 
     struct err err;
     const int exit_code = dispatch_finish(err_nomem(&err), &err);
+    if (report_exit != NULL)
+        report_exit(err.code, err.text);
     (void)fflush(stdout);
     _exit(exit_code); /* exit() would tear down OpenSSL while other threads may use it */
 }

@@ -36,6 +36,7 @@ target_sources(enf_admin PRIVATE
   describe_owners.c
   describe_pcrs.c
   describe_policy.c
+  describe_published.c
   describe_root.c
   describe_short.c
   describe_teams.c

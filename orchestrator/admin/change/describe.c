@@ -67,7 +67,7 @@ static int describe_node(const struct change *c, const struct change_document *d
                          struct change_words *w, struct err *err)
 {
     const struct roster_node *old = roster_find(d->before, bytes_str(n->name));
-    const bool is_first = c->base_root->root.is_founding;
+    const bool is_first = c != NULL && c->base_root->root.is_founding;
     const bool is_new_hsm = (n->roles & NODE_HSM) != 0 && (old == NULL || (old->roles & NODE_HSM) == 0);
     if (is_new_hsm && !is_first)
         change_words_add(w, WORDS_WEAKER, "Node %s of operator %s can receive shares of secrets from now on.", n->name,
@@ -107,8 +107,7 @@ static void describe_retention(uint64_t before_days, uint64_t next_days, struct 
                          "Log entries are pruned after %" PRIu64 " days.", next_days);
 }
 
-static int describe_roster(const struct change *c, const struct change_document *d, struct change_words *w,
-                           struct err *err)
+int describe_roster(const struct change *c, const struct change_document *d, struct change_words *w, struct err *err)
 {
     assert(d->before != NULL); /* the base of a change has a roster */
     const struct roster *before = &d->before->roster, *next = &d->next->roster;
@@ -244,8 +243,7 @@ static int describe_device(void *arg, const struct device *before, const struct 
     return 0;
 }
 
-static int describe_inventory(struct remote *r, const struct change_document *d, struct change_words *w,
-                              struct err *err)
+int describe_inventory(struct remote *r, const struct change_document *d, struct change_words *w, struct err *err)
 {
     struct workloads k = {.network = d->next->network, .remote = r, .words = w};
     const int rc = change_devices_each(d, describe_device, &k, err);

@@ -23,11 +23,14 @@ static int verify(const struct change *c, const struct roster_node *n, struct ke
 int describe_attestation(const struct change *c, const struct roster_node *before, const struct roster_node *n,
                          struct change_words *w, struct err *err)
 {
-    const struct roster *last = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
     if (before != NULL && roster_attestation_exists(before) && !roster_attestation_exists(n))
         change_words_add(w, WORDS_WEAKER, "Node %s no longer has a key attestation.", n->name);
     if (!roster_attestation_is_new(before, n))
         return 0;
+    if (c == NULL) {
+        change_words_add(w, WORDS_CHANGES, "Node %s has a new key attestation.", n->name);
+        return 0;
+    }
 
     struct key_statement s = {.is_vendor_root = false};
     TRY(verify(c, n, &s, err));
@@ -42,6 +45,7 @@ int describe_attestation(const struct change *c, const struct roster_node *befor
                          "root of %s.",
                          n->name, root, s.vendor);
 
+    const struct roster *last = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
     for (size_t i = 0; i < last->count; i++)
         if (roster_attestation_shares_device(n, &last->nodes[i]))
             change_words_add(w, WORDS_WEAKER, "Node %s uses the same device as %s, so no secret can be sealed to both.",

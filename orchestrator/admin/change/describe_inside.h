@@ -30,6 +30,12 @@ void describe_certificates_of_policy(const struct root *before, const struct roo
                                      struct change_words *w);
 
 void describe_former(const struct roster *before, const struct roster *next, struct change_words *w);
+MUST_CHECK int describe_inventory(struct remote *r, const struct change_document *d, struct change_words *w,
+                                  struct err *err);
+
+/* In the next three, `c` is NULL for a document that is already published. */
+MUST_CHECK int describe_roster(const struct change *c, const struct change_document *d, struct change_words *w,
+                               struct err *err);
 MUST_CHECK int describe_policy(const struct change *c, const struct change_document *d, struct change_words *w,
                                struct err *err);
 /* `before` is NULL for a new node. Errors: ERR_DOCUMENTS, and those of key_attestation_verify. */

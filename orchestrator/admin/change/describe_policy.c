@@ -107,12 +107,11 @@ static void add_whole(const struct document *policy, const char *reason, struct 
 /* The policy role alone can publish a version. Differences from such a version would hide what it has changed. */
 static const char *reason_to_show_all(const struct change *c, const struct change_document *d)
 {
-    const struct status *status = &c->base_status->status;
-    const struct policy *next = &d->next->policy;
-
-    if (mutant("SHOWS_WHOLE_POLICY"))
+    if (c == NULL || mutant("SHOWS_WHOLE_POLICY"))
         return NULL;
 
+    const struct status *status = &c->base_status->status;
+    const struct policy *next = &d->next->policy;
     bool is_current = false;
     for (size_t i = 0; i < status->document_count; i++)
         is_current = is_current || status_entry_names(&status->documents[i], d->before);

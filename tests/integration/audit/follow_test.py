@@ -13,12 +13,15 @@ import connected
 import control_proxy
 import copies
 import following
+import installed
 import testnet
 import world
 from enfilade_ref import proto
 from following import AUDITOR, once, select
 from story import story
 from world import until
+
+installed.require("jq")
 
 HSM_NODES = ("n1", "n2", "n3", "n4")
 GRANT = 2
@@ -63,6 +66,7 @@ class Follow(unittest.TestCase):
         self.feed.wait(event="document", action="remove", secret="shop/db")
         self.feed.wait(event="document", type="policy", name="backups", version=1)
         self.feed.wait(event="document", type="status")
+        self.feed.wait(event="change", type="policy", name="backups", routine=False, combined=False)
         self.assertEqual(len(self.feed.events(action="put", secret="shop/db", version=1)), 1, "four nodes have logged it")
         self.assertEqual(collections.Counter(one["id"] for one in self.feed.events()).most_common(1)[0][1], 1)
         self.w.on(AUDITOR, "audit", "report", "--json")  # the details of other documents are no false ones
@@ -152,6 +156,7 @@ class Follow(unittest.TestCase):
         for option in (("--secret", "shop/db"), ("--node", "n1"), ("--without", "n1"), ("--offline",)):
             self.assertIn(f"combined with {option[0]}", w.on(AUDITOR, *follow, *option, code=2).err)
         self.assertIn("needs --follow", w.on(AUDITOR, "audit", "report", "--cursor", "x", code=2).err)
+        self.assertIn("needs --follow", w.on(AUDITOR, "audit", "report", "--heartbeat", code=2).err)
         self.assertIn("--since", w.on(AUDITOR, *follow, "--until", "1h", code=2).err)
         w.on(AUDITOR, *follow, "--cursor", "no/such/cursor", code=2)
         w.on(AUDITOR, "secret", "put", "shop/db", stdin=b"x", code=3)
@@ -186,6 +191,7 @@ class Follow(unittest.TestCase):
             events = self.through_proxy(node, control_proxy.editing(*edit))
             self.assertEqual({one["holder"] for one in select(events, event="altered")}, {node})
             self.assertEqual(select(events, workload="web-9"), [])
+            self.assertIn("tampering", following.alerts(events))
             self.assertEqual({(one["node"], one["index"]): one["walk"] for one in select(events, event="grant")}, logged)
 
     def step_9_a_backlog_of_several_pages_is_complete_and_missing_names_are_a_gap(self):
@@ -197,6 +203,7 @@ class Follow(unittest.TestCase):
         events = once(w, "--cursor", self.feed.cursor, code=4)
         self.assertEqual(len({one["id"] for one in select(events, event="grant", policy_hash=following.FILLED_POLICY)}), FILLED)
         self.assertEqual({(one["node"], one["cause"]) for one in select(events, event="gap")}, {("n1", "unnamed")})
+        self.assertIn("loss", following.alerts(events))
         self.assertEqual(once(w, "--cursor", self.feed.cursor), [])
 
 

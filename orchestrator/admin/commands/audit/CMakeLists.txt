@@ -16,8 +16,10 @@ target_sources(enfilade-admin PRIVATE
   audit_verify.c
   candidates.c
   coverage.c
+  follow_changes.c
   follow_cursor.c
   follow_events.c
+  follow_names.c
   follow_read.c
   history.c
   html_changes.c

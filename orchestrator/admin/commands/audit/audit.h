@@ -20,7 +20,7 @@ struct audit_given {
     bool json, pairs, all, is_offline;
     struct operands words;
     const char *cursor;
-    bool follows;
+    bool follows, has_heartbeat;
 };
 
 #define AUDIT_NODE_ROWS                                                                                                \

@@ -9,8 +9,10 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/alloc_exit.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "proto/level.h"
 #include <stdlib.h>
@@ -18,6 +20,7 @@
 #include <time.h>
 
 #define PAUSE_S 2
+#define HEARTBEAT_MS 60000u
 #define ANSWER_MS 3000u                /* a node that takes longer for its checkpoint is absent in this round */
 #define TURN_MS 500u                   /* for the backlog of one log in one round */
 #define SIGNED_MS 1000u                /* an entry is signed within this time */
@@ -29,6 +32,7 @@ struct feed {
     const struct audit_given *given;
     struct remote *remote;
     uint64_t since_ms, round, loaded_change_count;
+    uint64_t next_heartbeat_ms, incomplete_since_ms; /* monotonic; the second is 0 while all nodes can be read */
 };
 
 static void unload(struct follow *f)
@@ -42,9 +46,13 @@ static void unload(struct follow *f)
 
 static void feed_done(struct feed *d)
 {
+    for (struct document **seen = d->follow.seen; *seen != NULL; seen++)
+        document_unref(*seen);
+
     unload(&d->follow);
     remote_close(d->remote);
     free(d->follow.logs);
+    free(d->follow.policies);
     free(d->follow.documents);
 }
 
@@ -64,8 +72,10 @@ static int ask_checkpoints(struct feed *d, struct err *err)
     node_access_skip_failed();
 
     size_t refusing = 0;
-    for (size_t i = 0; i < r->count; i++)
-        refusing += r->nodes[i]->rights != 0 && (r->nodes[i]->rights & LOGIN_AUDIT) == 0;
+    for (size_t i = 0; i < r->count; i++) {
+        const struct remote_node *n = r->nodes[i];
+        refusing += n->err.code == ERR_REFUSED || (n->rights != 0 && (n->rights & LOGIN_AUDIT) == 0);
+    }
     if (refusing >= r->majority)
         return err_set(err, ERR_REFUSED,
                        "--follow needs the key of an auditor or an administrator. Add this key to `auditors` in the "
@@ -119,6 +129,9 @@ static int load(struct feed *d, struct err *err)
     const struct loader_source source = {
         .mode = LOADER_WITH_EXPIRED, .remote = d->remote, .requires_pinned_root = true};
     unload(f);
+    follow_select_policies(f, d->remote);
+    (void)!remote_policies_sync(d->remote, NULL); /* the next round tries again */
+
     TRY(loader_open(&source, &f->shelf, err));
     TRY(node_access_open(&f->shelf, &d->given->without, err));
     TRY(ask_checkpoints(d, err));
@@ -126,16 +139,20 @@ static int load(struct feed *d, struct err *err)
     TRY(history_load_with_names(&f->shelf, true, &f->history, err));
     coverage_init(&f->coverage, &f->history, &d->given->without);
     d->loaded_change_count = d->remote->change_count;
+
+    TRY(follow_changes(f, d->remote, err));
+    follow_select_policies(f, d->remote);
     return list_logs(d, err);
 }
 
-/* Without a majority, the feed continues with the documents that it has. */
+/* Without a majority, the feed continues with the documents that it has. Once it runs, only a majority can refuse it.
+ */
 static int update(struct feed *d, struct err *err)
 {
     struct follow *f = &d->follow;
     struct err why = {0};
     const int rc = remote_sync(d->remote, &why);
-    if (rc == ERR_REFUSED)
+    if (rc == ERR_REFUSED && d->round == 0)
         return err_set(err, rc, "%s", why.text);
     if (rc != 0 && rc != f->shelf.sync_error.code)
         (void)fprintf(stderr, "enfilade: warning: the documents may be out of date: %s\n", why.text);
@@ -262,7 +279,7 @@ static int save(struct feed *d, struct err *err)
 {
     struct follow *f = &d->follow;
     if (f->has_output_failed)
-        return err_set(err, ERR_IO, "the events cannot be written to the standard output");
+        return follow_flush(f, err);
     if (d->given->cursor != NULL && f->has_moved)
         TRY(follow_cursor_write(f, d->given->cursor, err));
 
@@ -288,13 +305,24 @@ static int run_round(struct feed *d, struct err *err)
     return save(d, err);
 }
 
-static int exit_code_of(const struct follow *f)
+static bool is_complete(const struct follow *f)
 {
-    bool is_complete = f->shelf.sync_error.code == 0;
     for (const struct follow_log *log = f->logs; log < f->logs + f->count; log++)
         if (log->covered != NULL && log->covered->left_ms == UINT64_MAX && log->failure.code != 0)
-            is_complete = false;
-    return f->exit_code != EXIT_DONE || is_complete ? f->exit_code : EXIT_UNAVAILABLE;
+            return false;
+    return f->shelf.sync_error.code == 0;
+}
+
+static void print_heartbeat_if_due(struct feed *d)
+{
+    const uint64_t now_ms = clock_system_monotonic_ms();
+    const uint64_t since_ms = d->incomplete_since_ms != 0 ? d->incomplete_since_ms : now_ms;
+    d->incomplete_since_ms = is_complete(&d->follow) ? 0 : since_ms;
+    if (!d->given->has_heartbeat || now_ms < d->next_heartbeat_ms)
+        return;
+
+    follow_print_heartbeat(&d->follow, (now_ms - since_ms) / 1000);
+    d->next_heartbeat_ms = now_ms + HEARTBEAT_MS;
 }
 
 /* ---- the command */
@@ -302,7 +330,7 @@ static int exit_code_of(const struct follow *f)
 /* A filter would move the cursor past events that were never printed. */
 static int refuse_filters(const struct command *c, const struct audit_given *g, struct err *err)
 {
-    static const char *const allowed[] = {"follow", "cursor", "since", "until", "config", "key", "json"};
+    static const char *const allowed[] = {"follow", "cursor", "heartbeat", "since", "until", "config", "key", "json"};
     for (const struct command_option *o = c->options; o < c->options + c->option_count; o++) {
         const void *value = (const char *)g + o->offset;
         bool is_refused = o->kind == OPTION_KIND_FLAG   ? *(const bool *)value
@@ -323,14 +351,18 @@ static int run(struct feed *d, uint64_t until_ms, struct err *err)
     f->hidden_from_ms = g->cursor == NULL ? until_ms : UINT64_MAX;
     f->logs = alloc_zeroed(COVERAGE_LOGS_MAX, sizeof(*f->logs));
     f->documents = alloc_zeroed(FOLLOW_DOCUMENTS_MAX, sizeof(*f->documents));
+    f->policies = alloc_zeroed(FOLLOW_POLICIES_MAX, sizeof(*f->policies));
 
     const struct remote_source source = {
         .config = cli_config(g->config), .key = g->key, .is_quiet = true, .is_selective = true};
     TRY(remote_open(&source, &d->remote, err));
     remote_voters_include_revoked(d->remote, true); /* whoever can revoke a node must not be able to hide its log */
     f->network = d->remote->network;
-    if (g->cursor != NULL)
+    if (g->cursor != NULL) {
         TRY(follow_cursor_read(f, g->cursor, err));
+        TRY(follow_changes_open(f, g->cursor, err));
+    }
+    f->begins_earlier = f->count > 0 || g->since != NULL;
 
     char since[CLOCK_TEXT_LEN + 1];
     clock_text(d->since_ms, since);
@@ -340,10 +372,11 @@ static int run(struct feed *d, uint64_t until_ms, struct err *err)
     for (;;) {
         const bool is_last = clock_system_now_ms() - SIGNED_MS >= until_ms;
         TRY(run_round(d, err));
+        print_heartbeat_if_due(d);
         if (f->has_more)
             continue;
         if (is_last)
-            return exit_code_of(f);
+            return f->exit_code != EXIT_DONE || is_complete(f) ? f->exit_code : EXIT_UNAVAILABLE;
         (void)nanosleep(&(struct timespec){.tv_sec = PAUSE_S}, NULL);
     }
 }
@@ -353,12 +386,15 @@ int audit_follow(const struct command *c, const struct audit_given *g, uint64_t 
 {
     struct feed d = {.given = g, .since_ms = g->since != NULL ? since_ms : cli_now_s_ms()};
     if (!g->follows)
-        return err_set(err, ERR_USAGE, "--cursor needs --follow");
+        return err_set(err, ERR_USAGE, "--%s needs --follow", g->cursor != NULL ? "cursor" : "heartbeat");
     if (g->cursor == NULL && d.since_ms >= until_ms)
         return err_set(err, ERR_USAGE, "--follow begins now, which is after --until; give --since too");
     TRY(refuse_filters(c, g, err));
 
+    alloc_report_on_exit(follow_print_stopped);
     const int rc = run(&d, until_ms, err);
+    if (rc < 0)
+        follow_print_stopped(rc, err->text);
     feed_done(&d);
     return rc;
 }

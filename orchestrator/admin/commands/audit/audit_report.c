@@ -453,7 +453,8 @@ extern const struct command command_audit_report;
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct audit_given *g = arguments;
-    const bool is_feed = g->follows || g->cursor != NULL, is_proof = g->proof != NULL || g->policy != NULL;
+    const bool is_feed = g->follows || g->cursor != NULL || g->has_heartbeat,
+               is_proof = g->proof != NULL || g->policy != NULL;
     if (!is_feed && !is_proof)
         return audit_run(arguments, operands, AUDIT_NEEDS_DOCUMENTS, report_work, err);
 
@@ -472,10 +473,11 @@ static const struct command_option options[] = {
                 "Only walks that are granted, refused or unfinished."),
     OPTION_TEXT(struct audit_given, use, "use", "USE", "Only walks with this use: open, sign or decrypt."),
     OPTION_FLAG(struct audit_given, follows, "follow",
-                "Print one JSON line for each grant, denial and new document, from now or --since on, and keep running "
-                "unless --until is given. It needs an auditor's key, and takes no filter."),
+                "Print one JSON line for each grant, denial, new document and change of the rules, from now or --since "
+                "on, and keep running unless --until is given. It needs an auditor's key, and takes no filter."),
     OPTION_TEXT(struct audit_given, cursor, "cursor", "FILE",
-                "With --follow: save the position in this file, and resume there if it exists."),
+                "With --follow: save the position in this file and the rules in FILE.seen, and resume there."),
+    OPTION_FLAG(struct audit_given, has_heartbeat, "heartbeat", "With --follow: also print an event once a minute."),
     OPTION_TEXT(struct audit_given, proof, "proof", "FILE",
                 "Save a proof that lists all walks under --policy from --since on, for `audit verify`."),
     OPTION_TEXT(struct audit_given, policy, "policy", "NAME", "The policy that the proof is about."),

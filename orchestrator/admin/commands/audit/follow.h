@@ -9,6 +9,8 @@
 #define FOLLOW_NOT_STARTED UINT64_MAX
 #define FOLLOW_DOCUMENTS_MAX 65536u
 #define FOLLOW_ID_LEN 16u
+#define FOLLOW_SEEN_MAX (2 * SHELF_POLICIES_MAX)
+#define FOLLOW_POLICIES_MAX 4096u
 
 /* The position in one log. Only its author has the salts, so what a mirror has supplied is read again from the author.
  *
@@ -41,6 +43,23 @@ struct follow {
     bool has_more;                       /* the next round should begin at once */
     bool has_output_failed;              /* so the cursor must not be saved */
     int exit_code;
+
+    struct document *seen[FOLLOW_SEEN_MAX + 1]; /* references to the versions that were compared last, then NULL */
+    char directory[PATH_MAX];                   /* where those are saved; "" without a cursor */
+    bool begins_earlier;                        /* at a cursor or at --since */
+    struct status_entry *policies;              /* a ring of FOLLOW_POLICIES_MAX names and hashes */
+    size_t policy_count;                        /* of all that were ever added to it */
+};
+
+struct follow_change {
+    const struct document *before, *next; /* `before` may be NULL */
+    const struct document *lift;          /* a status of the root role between the two, or NULL */
+    bool is_combined;
+};
+
+struct follow_signers {
+    const char *names[NOTE_SIGNATURES_MAX]; /* borrowed from the documents */
+    size_t count;
 };
 
 struct follow_entry {       /* a verified entry, and what its author has stored with it */
@@ -82,11 +101,32 @@ void follow_print_loss(struct follow *f, const struct follow_log *log, uint64_t 
 /* Prints that the holder's data is false from that entry on, also on stderr, and sets the exit code. */
 void follow_print_altered(struct follow *f, const struct follow_log *log, uint64_t index, const char *holder,
                           const char *text);
+/* `sentences` has one on each line. Many are divided among several events. */
+void follow_print_change(struct follow *f, const struct follow_change *c, struct bytes sentences);
+void follow_print_heartbeat(struct follow *f, uint64_t incomplete_s);
+void follow_print_stopped(int code, const char *text);
+
+/* follow_changes.c */
+/* Reads the documents that were saved next to this cursor. Errors: ERR_CONFIG, ERR_IO. */
+MUST_CHECK int follow_changes_open(struct follow *f, const char *cursor, struct err *err);
+/* Makes the next sync fetch only the policies that have changed, or that an owner may still sign. */
+void follow_select_policies(struct follow *f, struct remote *r);
+/* Prints and saves each of the remote's documents that has changed. It fails only if it cannot write. */
+MUST_CHECK int follow_changes(struct follow *f, const struct remote *r, struct err *err);
+
+/* follow_names.c. An unknown name is "". */
+const char *follow_policy_name(const struct follow *f, struct bytes hash);
+void follow_remember_policy(struct follow *f, const uint8_t hash[HASH_LEN], const char *name);
+void follow_fetch_policy(struct follow *f, const struct client_node *holder, struct bytes hash);
+const char *follow_owner_name(const struct follow *f, const uint8_t key[ED25519_PUBLIC_LEN]);
+void follow_add_signers(const struct follow *f, const struct document *d, struct follow_signers *to);
 
 /* follow_cursor.c */
 /* Leaves f->count 0 if there is no such file. ERR_CONFIG if it is damaged, or belongs to another network. */
 MUST_CHECK int follow_cursor_read(struct follow *f, const char *path, struct err *err);
-/* First makes the output durable, if that is a file. */
+/* Makes the output durable, if that is a file. ERR_IO, also if an event could not be written. */
+MUST_CHECK int follow_flush(const struct follow *f, struct err *err);
+/* Calls follow_flush first. */
 MUST_CHECK int follow_cursor_write(const struct follow *f, const char *path, struct err *err);
 
 #endif

@@ -72,10 +72,18 @@ static void put_range(struct buf *out, const struct merkle_range *r)
     buf_put(out, BYTES(r->hash, (size_t)r->count * HASH_LEN));
 }
 
-int follow_cursor_write(const struct follow *f, const char *path, struct err *err)
+int follow_flush(const struct follow *f, struct err *err)
 {
+    if (f->has_output_failed)
+        return err_set(err, ERR_IO, "the events cannot be written to the standard output");
     if (fsync(STDOUT_FILENO) != 0 && errno != EINVAL && errno != EROFS) /* those mean that it is not a file */
         return err_set(err, ERR_IO, "the events cannot be written: %s", strerror(errno));
+    return 0;
+}
+
+int follow_cursor_write(const struct follow *f, const char *path, struct err *err)
+{
+    TRY(follow_flush(f, err));
 
     CLEANUP(buf_done) struct buf out;
     buf_init(&out, CURSOR_MAX);

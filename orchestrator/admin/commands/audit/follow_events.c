@@ -12,6 +12,7 @@
 
 #define LINE_MAX_LEN ((size_t)256 * 1024)
 #define TEXT_MAX_LEN 2048u
+#define SENTENCES_MAX_LEN 8192u /* in one event, because the journal splits a line after 48 KiB */
 #define ID_MAX_LEN 256u
 #define ID_HASH_LEN 8u
 
@@ -54,7 +55,7 @@ static struct json *line_begin(struct line *l, const char *id, const char *event
     json_text(j, "id", id);
     json_text(j, "event", event);
     json_number(j, "time_ms", time_ms);
-    json_text(j, "node", log->covered->name);
+    json_text(j, "node", log != NULL ? log->covered->name : "");
     json_number(j, "index", index);
     return j;
 }
@@ -106,6 +107,81 @@ void follow_print_altered(struct follow *f, const struct follow_log *log, uint64
     f->exit_code = EXIT_INTEGRITY;
 }
 
+/* ---- events that come from no log */
+
+static struct json *line_begin_now(struct line *l, const char *event)
+{
+    char id[ID_MAX_LEN];
+    (void)snprintf(id, sizeof(id), "%s/%" PRIu64, event, clock_system_now_ms());
+    return line_begin(l, id, event, cli_now_s_ms(), NULL, 0);
+}
+
+void follow_print_heartbeat(struct follow *f, uint64_t incomplete_s)
+{
+    struct line l;
+    json_number(line_begin_now(&l, "heartbeat"), "incomplete_s", incomplete_s);
+    line_end(f, &l);
+}
+
+void follow_print_stopped(int code, const char *text)
+{
+    struct line l;
+    struct json *j = line_begin_now(&l, "stopped");
+    json_text(j, "code", err_name(code));
+    json_number(j, "exit_code", err_exit(code));
+    json_text(j, "text", text);
+    line_end(&(struct follow){.has_output_failed = ferror(stdout) != 0}, &l);
+}
+
+static void put_change(const struct follow *f, struct json *j, const struct follow_change *c)
+{
+    const struct document *d = c->next;
+    json_text(j, "type", document_type_name(d->type));
+    put_text(j, "name", bytes_str(d->name));
+    put_number(j, "version", d->version);
+    put_number(j, "issued_ms", d->issued_ms);
+    put_number(j, "expires_ms", d->expires_ms);
+    json_hex(j, "document_hash", BYTES_OF(d->hash));
+    json_flag(j, "combined", c->is_combined);
+
+    struct follow_signers signers = {.count = 0};
+    follow_add_signers(f, d, &signers);
+    if (c->lift != NULL)
+        follow_add_signers(f, c->lift, &signers);
+
+    json_open(j, "signers", '[');
+    for (size_t i = 0; i < signers.count; i++)
+        json_text(j, NULL, signers.names[i]);
+    json_close(j, ']');
+}
+
+void follow_print_change(struct follow *f, const struct follow_change *c, struct bytes sentences)
+{
+    uint8_t hash[HASH_LEN];
+    char hex[2 * FOLLOW_ID_LEN + 1], id[ID_MAX_LEN];
+    struct th *t = th_begin("audit-event");
+    th_add(t, c->next->note);
+    th_add(t, sentences);
+    th_finish(t, hash);
+    hex_encode(BYTES(hash, FOLLOW_ID_LEN), hex);
+
+    struct cursor rest = {sentences};
+    for (unsigned part = 1; part == 1 || (rest.left.len > 0 && !f->has_output_failed); part++) {
+        struct line l;
+        (void)snprintf(id, sizeof(id), "change/%s/%u", hex, part);
+        struct json *j = line_begin(&l, id, "change", cli_now_s_ms(), NULL, 0);
+        put_change(f, j, c);
+        json_flag(j, "routine", sentences.len == 0 && c->lift == NULL);
+
+        struct bytes one;
+        json_open(j, "changes", '[');
+        for (size_t len = 0; len < SENTENCES_MAX_LEN && cursor_line(&rest, &one) == 0; len += one.len)
+            put_text(j, NULL, one);
+        json_close(j, ']');
+        line_end(f, &l);
+    }
+}
+
 /* ---- details */
 
 static bool is_grant(const struct msg_entry *e)
@@ -147,18 +223,19 @@ static struct message *open_details(struct follow *f, const struct follow_log *l
     return NULL;
 }
 
-static void put_details(struct json *j, const struct msg_entry_details *d)
+static void put_details(const struct follow *f, struct json *j, const struct msg_entry_details *d)
 {
     const bool is_envelope =
         bytes_is(d->action, "put") || bytes_is(d->action, "reseal") || bytes_is(d->action, "renew");
     const bool is_record = d->action.len > 0 && !is_envelope;
+    const bool is_by_owner = d->action.len > 0 && d->signer.len == 0 && d->owner.len == ED25519_PUBLIC_LEN;
     put_text(j, "action", d->action);
     put_text(j, "type", d->type);
     put_text(j, d->type.len > 0 ? "name" : "secret", d->name);
     put_number(j, is_record ? "record" : "version", d->version);
     put_hex(j, "secret_id", d->id);
     put_hex(j, "owner_key", d->owner);
-    put_text(j, "signer", d->signer);
+    put_text(j, "signer", is_by_owner ? bytes_str(follow_owner_name(f, d->owner.p)) : d->signer);
     put_text(j, "operation", d->operation);
     put_number(j, "stage", d->stage);
     put_text(j, "workload", d->device);
@@ -270,11 +347,12 @@ bool follow_print_entry(struct follow *f, const struct follow_log *log, const st
     if (is_visit && is_copy)
         json_flag(j, "provisional", true);
     put_hex(j, "walk", entry->walk_id);
+    put_text(j, "policy", bytes_str(follow_policy_name(f, entry->policy_hash)));
     put_hex(j, "policy_hash", entry->policy_hash);
     put_hex(j, "document_hash", entry->document_hash);
     put_number(j, "count", entry->count);
     if (details != NULL)
-        put_details(j, &details->entry_details);
+        put_details(f, j, &details->entry_details);
     if (entry->type == ENTRY_DENY)
         put_denial(j, e);
     const bool has_false_approver = is_visit && !put_approvers(j, e);

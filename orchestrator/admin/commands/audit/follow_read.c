@@ -22,6 +22,7 @@
 #define UNCONFIRMED_MS 20000u /* the longest time for hashing the entries after a page */
 #define DENIAL_LEAD_MS 10000u /* a denial's record is dated before its entry */
 #define DENIAL_PAGES_MAX 16u
+#define POLICY_LOOKUPS_MAX 16u
 #define JOINING_MS 600000u
 
 struct page {
@@ -250,6 +251,21 @@ static int fetch_denials(struct page *p, struct err *err)
     return rc == ERR_FULL ? 0 : rc;
 }
 
+/* Entries may name versions that were replaced before the feed saw them. */
+static void fetch_policies(const struct page *p)
+{
+    struct bytes asked = BYTES_NONE;
+    for (size_t i = 0, count = 0; i < p->count && count < POLICY_LOOKUPS_MAX; i++) {
+        const struct bytes hash = p->entries[i].parsed != NULL ? p->entries[i].parsed->entry.policy_hash : BYTES_NONE;
+        if (hash.len == 0 || bytes_equal(hash, asked) || follow_policy_name(p->follow, hash)[0] != '\0')
+            continue;
+
+        follow_fetch_policy(p->follow, p->holder, hash);
+        asked = hash;
+        count++;
+    }
+}
+
 /* ---- printing */
 
 static void print_skip(const struct page *p, uint64_t from)
@@ -333,6 +349,7 @@ static int read_page(struct page *p, struct merkle_range *position, bool may_ski
         TRY(fetch_rows(p, err));
         TRY(fetch_denials(p, err));
     }
+    fetch_policies(p);
     print_page(p, position);
     if (!p->is_copy && p->head.size < p->log->recorded_size)
         return err_set(err, ERR_UNAVAILABLE, "it shows fewer entries than another log records for it");

@@ -1,0 +1,89 @@
+/* follow_names: finds the names behind the hashes, keys and signatures in the feed's events. */
+#include "common/documents/policy_owners.h"
+#include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/change/describe_published.h"
+#include "orchestrator/admin/commands/audit/follow.h"
+#include "orchestrator/admin/commands/audit/node_access.h"
+#include <string.h>
+
+/* ---- policies */
+
+const char *follow_policy_name(const struct follow *f, struct bytes hash)
+{
+    for (size_t i = 0; i < f->policy_count && i < FOLLOW_POLICIES_MAX; i++)
+        if (bytes_equal(hash, BYTES_OF(f->policies[i].hash)))
+            return f->policies[i].name;
+    return "";
+}
+
+void follow_remember_policy(struct follow *f, const uint8_t hash[HASH_LEN], const char *name)
+{
+    if (follow_policy_name(f, BYTES(hash, HASH_LEN))[0] != '\0')
+        return;
+
+    struct status_entry *e = &f->policies[f->policy_count++ % FOLLOW_POLICIES_MAX];
+    memcpy(e->hash, hash, HASH_LEN);
+    WORDS_COPY(e->name, name);
+}
+
+/* The name is stored under the hash of the text that has it, so a node cannot rename a policy. */
+void follow_fetch_policy(struct follow *f, const struct client_node *holder, struct bytes hash)
+{
+    struct msg_document_want want = {.type = bytes_str("policy"), .hash = hash};
+    const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
+    if (node_access_ask(holder, &question, MESSAGE_DOCUMENTS, &m, NULL) != 0 || m->documents.notes.count == 0)
+        return;
+
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    if (document_parse_note(m->documents.notes.at[0].text, holder->node, &d, NULL) == 0)
+        follow_remember_policy(f, d->hash, d->name);
+}
+
+/* ---- signers */
+
+const char *follow_owner_name(const struct follow *f, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    for (size_t i = shelf_roots_count(f->shelf.shelf); i-- > 0;) {
+        const char *name = describe_published_member(&shelf_roots_at(f->shelf.shelf, i)->root, key);
+        if (name != NULL)
+            return name;
+    }
+
+    for (struct document *const *d = f->seen; *d != NULL; d++)
+        if (policy_owners_find(*d, key) != NULL)
+            return policy_owners_find(*d, key)->name;
+    return "";
+}
+
+static void add_if_signed(const struct document *d, const struct note_key *key, struct follow_signers *to)
+{
+    for (size_t i = 0; i < to->count; i++)
+        if (str_equal(to->names[i], key->name))
+            return;
+
+    bool has_signed = false;
+    struct bytes text;
+    if (to->count < NOTE_SIGNATURES_MAX && note_verify(d->note, key, 1, &has_signed, &text, NULL) == 0 && has_signed)
+        to->names[to->count++] = key->name;
+}
+
+/* Anybody can append a line with any name to a note, so each signature is verified. */
+void follow_add_signers(const struct follow *f, const struct document *d, struct follow_signers *to)
+{
+    for (size_t i = 0; i < shelf_roots_count(f->shelf.shelf); i++) {
+        const struct role_keys *roles = shelf_roots_at(f->shelf.shelf, i)->root.role;
+        for (enum role role = 0; role < ROLE_COUNT; role++)
+            for (size_t k = 0; k < roles[role].count; k++)
+                add_if_signed(d, &roles[role].keys[k], to);
+    }
+    if (d->type != DOCUMENT_POLICY)
+        return;
+
+    for (size_t i = 0; i < d->policy.owner_count; i++)
+        add_if_signed(d, &d->policy.owners[i], to);
+
+    const struct root *root = &shelf_root(f->shelf.shelf)->root;
+    for (size_t i = 0; i < root->team_line_count; i++)
+        add_if_signed(d, &root->team_lines[i].key, to);
+}
