@@ -64,7 +64,7 @@ ADMIN(command_plan, "plan", TOPIC_CHANGES, SHOWN,
 GROUP("change", TOPIC_CHANGES, "Review and sign the changes that `plan` has proposed")
 ADMIN(command_change_list, "change list", TOPIC_CHANGES, HIDDEN,
     "List the pending changes, and who has yet to sign them")
-ADMIN(command_change_show, "change show", TOPIC_CHANGES, SHOWN, "Say in words what a change does")
+ADMIN(command_change_show, "change show", TOPIC_CHANGES, HIDDEN, "Say in words what a change does")
 ADMIN(command_change_sign, "change sign", TOPIC_CHANGES, SHOWN, "Show a change and sign it")
 ADMIN(command_change_send, "change send", TOPIC_CHANGES, HIDDEN, "Send a change and its signatures to the nodes")
 ADMIN(command_change_cancel, "change cancel", TOPIC_CHANGES, HIDDEN, "Cancel a change that has not been applied")

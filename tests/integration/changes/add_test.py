@@ -7,6 +7,7 @@ import shutil
 import unittest
 
 import adding
+import wording
 from adding import EVERYBODY, FIRST
 from story import story
 from terminal import Terminal
@@ -69,13 +70,13 @@ class Add(unittest.TestCase):
         self.addCleanup(terminal.close)
         terminal.shows(r"(?s)own sender.*Ctrl-D")
         terminal.types(lines + "\x04")
-        shown = terminal.shows(r"(?s)(A change of .*)Sign this change")[1]
+        shown = terminal.shows(r"(?s)(A change of .*)\nSign .* alice\?")[1]
         terminal.types("y\n")
         self.assertEqual(terminal.ends(), 0, terminal.seen)
         print(shown)
         self.assertNotRegex(shown, HASH)
         self.assertLess(sum(len(part.split()) for part in shown.split("\n\n") if not part.startswith("Warnings")), 170)
-        for words in ("add alice, bob and carol", "frank operates: add n4", "web-1 can now open", "2 of alice, bob, carol; and frank"):
+        for words in ("add alice, bob and carol", "frank operates: add n4", f"web-1 {wording.CAN_NOW_OPEN}", "2 of alice, bob, carol; and frank"):
             self.assertIn(words, shown)
 
         (w.dir / "lines").write_text(lines)
@@ -111,7 +112,7 @@ class Add(unittest.TestCase):
         w.enroll("pay-1")
         command = "add --team pay/=ivan --writers pay/=ci.bot --workloads pay-1"
         self.assertIn("--for", self.refuses(command, "ivan ci.bot pay-1"))
-        self.assertIn("Already in force", self.agree((*TWO, "ivan"), command + " --for pay/", "ivan ci.bot pay-1"))
+        self.assertIn("in force\n", self.agree((*TWO, "ivan"), command + " --for pay/", "ivan ci.bot pay-1"))
 
         w.on("ci.bot", "secret", "put", "pay/key", stdin=b"two")
         self.assertEqual(w.on("pay-1", "secret", "get", "pay/key").out, "two")
@@ -171,7 +172,7 @@ class Add(unittest.TestCase):
         w.on("c1", "revoke", "n2")
         shown = self.agree(("alice", "carol"), "add --replace bob=dave,n2=n5 --nodes n5=op5 --signers n5", "dave n5")
         print(shown)
-        for words in ("add dave; remove bob", "`enfilade repair`", "keys of n5", "no secret needs n2"):
+        for words in ("add dave; remove bob", "`enfilade repair`", "keys of n5", "n2, destroy"):
             self.assertIn(words, shown)
         self.assertIn("holders: [c1, n5]", self.file)
 

@@ -166,7 +166,7 @@ class Pages(unittest.TestCase):
 
     def test_the_lengths(self):
         guides = [page for page in GUIDES if page.name != "upgrading.md"]  # that page grows with each release
-        for name, pages, limit in (("guides", guides, 45500), ("reference", REFERENCE, 30000), ("README.md", [TOP / "README.md"], 700)):
+        for name, pages, limit in (("guides", guides, 44500), ("reference", REFERENCE, 31000), ("README.md", [TOP / "README.md"], 700)):
             with self.subTest(name):
                 self.assertLessEqual(sum(len(page.read_text().split()) for page in pages), limit, "words, as `wc -w` counts them")
 

@@ -405,7 +405,7 @@ const struct command command_add = {
         "`connect`, `node join`, `network found` and `enroll` each print a line with a key or a fingerprint. Give the "
         "lines for the names in your arguments on standard input, and take each line from its own sender. Any other "
         "line is an error. People whom the network knows need no line. To give an enrolled workload a further prefix, "
-        "run its `enroll` command again for a line with its present measurements.\n\n" EDIT_SESSION_HELP "\n\n"
+        "edit the policy of that prefix.\n\n" EDIT_SESSION_HELP "\n\n"
         "The first change is proposed on the host that founded the network. Its arguments name the whole network, "
         "including that host.",
     .notes = USER_KEY_HELP,
