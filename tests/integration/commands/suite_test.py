@@ -4,6 +4,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import time
 import unittest
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
@@ -79,6 +80,17 @@ class Suite(unittest.TestCase):
         code, ran, output = self.run_suite("ci")
         self.assertEqual((code, ran), (0, ["walk.a", "walk.a"]))
         self.assertRegex(output, r"\nflaky .*: walk\.a\n")
+
+    def test_only_the_turn_is_left_out_for_lack_of_time(self):
+        self.add("walk.a")
+        self.add("load.b", "test -e fails && exit 1; exec sleep 600")
+        for seconds, expected in ((-1, ["walk.a"]), (15, ["load.b", "walk.a"])):
+            code, ran, output = self.run_suite("ci", "--seed", 0, "--stop-turn-at", int(time.time()) + seconds)
+            self.assertEqual((code, ran), (0, expected))
+            self.assertRegex(output, r"WARNING: .*: load\.b\n$")
+
+        (self.top / "fails").touch()
+        self.assertEqual(self.run_suite("ci", "--seed", 0, "--stop-turn-at", int(time.time()) + 600)[0], 1)
 
     def test_a_test_that_fails_twice_fails(self):
         self.add("walk.a", "false")
