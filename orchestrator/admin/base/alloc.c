@@ -33,7 +33,7 @@ static void *or_exit(void *allocated)
     free(reserve);
     cli_remove_folder(temporary);
 
-    struct err err;
+    struct err err = {0};
     const int exit_code = dispatch_finish(err_nomem(&err), &err);
     if (report_exit != NULL)
         report_exit(err.code, err.text);

@@ -73,7 +73,10 @@ static int check_previous_phase(const struct remote *r, const struct change *c, 
         const struct remote_node *node = r->nodes[i];
         bool is_running = node->view != NULL && node->view->view.is_catching_up == 0;
         if (!remote_voters_is_revoked(r, node) && !is_running && roster_find(first, bytes_str(node->name)) == NULL)
-            return err_set(err, ERR_BUSY, "waiting for the new node %s to start", node->name);
+            return err_set(
+                err, ERR_BUSY,
+                "waiting for the new node %s to start; if it never will, run `enfilade revoke %s` on a signer's host",
+                node->name, node->name);
     }
 
     if (!change_apply_is_stored(r))

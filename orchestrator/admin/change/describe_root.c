@@ -95,7 +95,8 @@ static void describe_auditors(const struct document *before, const struct docume
             change_words_add(w, WORDS_CHANGES, "Remove the auditor %s.", describe_key(next, &a->auditors[i]).text);
     for (size_t i = 0; i < b->auditor_count; i++)
         if (!has_key(a->auditors, a->auditor_count, &b->auditors[i]))
-            change_words_add(w, WORDS_CHANGES, "Add the auditor %s, who can read all documents and logs.",
+            change_words_add(w, w->is_short ? WORDS_WEAKER : WORDS_CHANGES,
+                             "Add the auditor %s, who can read all documents and logs.",
                              describe_key(next, &b->auditors[i]).text);
 }
 

@@ -276,9 +276,10 @@ void describe_teams(const struct change *c, const struct change_document *root, 
                                 w};
         if (line->role == TEAM_REMOVED)
             describe_removal(&leaver, r);
-        else if (!w->is_short)
-            change_words_add(w, WORDS_ACCESS, "%s becomes a %s of the names %s*, and can %s.",
-                             describe_key(root->next, &line->key).text, team_role_name(line->role), line->prefix,
+        else if (!w->is_short || !root->before->root.is_founding)
+            change_words_add(w, w->is_short ? WORDS_WEAKER : WORDS_ACCESS,
+                             "%s becomes a %s of the names %s*, and can %s.", describe_key(root->next, &line->key).text,
+                             team_role_name(line->role), line->prefix,
                              line->role == TEAM_HOLDER ? "do all that their owner can" : "put new values");
     }
 }

@@ -42,7 +42,10 @@ class Add(unittest.TestCase):
 
     def agree(self, signers, command, names=""):
         seen = adding.agree(self.w, signers, command, names)
-        self.assertIn(NOTHING_TO_DO, adding.run(self.w, signers[0], command, names).out, "the command can be repeated")
+        if "--replace" in command:
+            self.assertIn("left already", self.refuses(command, names))
+        else:
+            self.assertIn(NOTHING_TO_DO, adding.run(self.w, signers[0], command, names).out, "the command can be repeated")
         self.file = self.exported()
         return seen[-1]
 
@@ -126,6 +129,7 @@ class Add(unittest.TestCase):
 
     def step_5_a_lost_key_is_replaced_through_a_file(self):
         w = self.w
+        self.assertIn("old line", self.refuses("add --replace carol=carol", "carol"))
         w.home("carol").rename(w.dir / "thief")
         w.connect("carol")
         self.assertIn("--replace carol=carol", self.refuses("add --admins carol", "carol"))

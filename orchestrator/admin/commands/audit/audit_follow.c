@@ -78,8 +78,8 @@ static int ask_checkpoints(struct feed *d, struct err *err)
     }
     if (refusing >= r->majority)
         return err_set(err, ERR_REFUSED,
-                       "--follow needs the key of an auditor or an administrator. Add this key to `auditors` in the "
-                       "network file, or use `audit report --secret NAME` for a secret of your own");
+                       "--follow needs the key of an auditor or an administrator. Add this key to the `auditors` with "
+                       "`enfilade add --auditors`, or use `audit report --secret NAME` for a secret of your own");
     return 0;
 }
 

@@ -200,7 +200,8 @@ static int reset_run(struct host *h, struct err *err)
     buf_init(&remains, KEY_PLACES_MAX);
     buf_str(&remains, "run `enfilade node join` or `enfilade network found`");
     if (has_node(h)) {
-        buf_str(&remains, ". If a roster still has this node, its administrators run `enfilade remove`");
+        buf_str(&remains, ". Tell the signers that this host's earlier lines are void. If a roster still has this "
+                          "node, its administrators run `enfilade remove`");
         TRY(reset_node(h, &remains, err));
         result.node = h->name;
         result.change = NODE_CHANGED;

@@ -200,7 +200,8 @@ static int refuse(const struct planning *p, struct bytes items, struct err *err)
     }
 
     (void)snprintf(text, sizeof(text),
-                   "%.120s lacks something that the network has. If a colleague has added it, get the newest file. To "
+                   "%.120s lacks something that the network has. If a colleague has added it, get the newest file, or "
+                   "run `enfilade plan --export`. To "
                    "remove it, give --allow-removals, or add to the file's list `removed: [%.*s]`",
                    p->options->path, PRINTF_BYTES(items));
 

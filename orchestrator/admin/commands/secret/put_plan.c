@@ -77,8 +77,8 @@ static int find_only_policy(const struct remote *r, const struct put_plan *plan,
 
     if (found == NULL)
         return err_set(err, ERR_POLICY,
-                       "no active policy lists your key as an owner: add one to the network with `enfilade plan`, "
-                       "which writes a first policy for the workloads that have your prefix under `for`");
+                       "no active policy lists your key as an owner: add one to the network with `enfilade plan`. "
+                       "`enfilade add --workloads NAME --for PREFIX` writes a first policy for a new workload");
     if (signed_count > 1)
         return err_set(err, ERR_USAGE, "you have several policies, so choose one with --policy: %s", names);
     *ret_name = found;

@@ -52,7 +52,8 @@ int change_signing_check_conflicts(const struct change_session *s, const struct 
             continue;
         if (p->progress.state == CHANGE_WAITING || !change_guard_is_urgent(s->chosen->change))
             return err_set(err, ERR_USAGE,
-                           "%s has signed change %s, which conflicts with this one; cancel that first with `enfilade "
+                           "%s has signed change %s, which conflicts with this one; let that finish first, or cancel "
+                           "it with `enfilade "
                            "change cancel %s`",
                            change_key_name(p->change->network, key), p->change->id, p->change->id);
     }

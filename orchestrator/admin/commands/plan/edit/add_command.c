@@ -200,6 +200,19 @@ static int add_holder(struct adding *a, const char *name, struct err *err)
 
 /* ---- editing the network */
 
+static int replace_key(struct adding *a, const char *name, struct err *err)
+{
+    const json_t *holder = network_edit_find(a->edit.file, "holders", name);
+    json_auto_t *old = json_incref(json_object_get(holder, "key"));
+    TRY(use_line(a, "holders", "key", name, err));
+    if (is_same_key(old, json_object_get(holder, "key")))
+        return err_set(
+            err, ERR_USAGE,
+            "the line of %s has the key that is in force. Either it is the old line, or the key was replaced already",
+            name);
+    return 0;
+}
+
 static int replace_node(struct adding *a, const char *old, const char *successor, struct err *err)
 {
     json_t *file = a->edit.file;
@@ -218,7 +231,7 @@ static int replace(struct adding *a, const char *old, const char *successor, str
     json_t *file = a->edit.file;
     const bool is_holder = network_edit_find(file, "holders", old) != NULL;
     if (is_holder && str_equal(old, successor))
-        return use_line(a, "holders", "key", old, err);
+        return replace_key(a, old, err);
     if (network_edit_find(file, "nodes", old) != NULL)
         return replace_node(a, old, successor, err);
     if (is_holder) {
@@ -226,12 +239,11 @@ static int replace(struct adding *a, const char *old, const char *successor, str
         return add_holder(a, successor, err);
     }
 
-    /* The command may be repeated after its change. */
-    const bool has_left = network_edit_has_left(a->live, old);
-    if (has_left && roster_find(shelf_roster(a->live), bytes_str(successor)) != NULL)
-        return 0;
-    if (has_left && network_edit_find(file, "holders", successor) != NULL)
-        return add_holder(a, successor, err);
+    if (network_edit_has_left(a->live, old))
+        return err_set(
+            err, ERR_NOT_FOUND,
+            "--replace: %s has left already. If %s has not taken over yet, name it with --admins, --team or --nodes",
+            old, successor);
     return err_set(err, ERR_NOT_FOUND, "--replace: the network has no person or node %s", old);
 }
 

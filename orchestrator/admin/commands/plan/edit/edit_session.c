@@ -68,10 +68,11 @@ static int plan(struct edit_session *e, const struct change *proposal, struct ch
         return check_operators(e, shelf_roster(live->shelf), err);
 
     if (e->is_only_checked)
-        return err_set(err, ERR_INTEGRITY,
-                       "nothing was signed. These arguments describe a whole network, but this one has had its first "
-                       "change, and differs from them; `enfilade plan --export` shows it. Do not use it unless you "
-                       "know who changed it. To extend it, add administrators and nodes in separate commands");
+        return err_set(
+            err, ERR_INTEGRITY,
+            "nothing was signed. These arguments describe a whole network, but this one has had its first "
+            "change, and differs from them; `enfilade plan --export` shows it. That is expected after a later change. "
+            "Otherwise do not use the network. To extend it, add administrators and nodes in separate commands");
     TRY(check_operators(e, change_find(*ret, (*ret)->phase_count, DOCUMENT_ROSTER, ""), err));
     if (e->is_forced)
         TRY(change_impact_list_closing(live, ret, err));

@@ -99,7 +99,8 @@ static int remove_one(struct edit_session *e, const char *operand, struct err *e
     if (count == 0 && !network_edit_has_left(e->session.loader.shelf, name))
         return err_set(err, ERR_NOT_FOUND,
                        "the network has no '%.100s', or it was removed already; `enfilade plan --export` lists the "
-                       "names. To remove a key that only a policy lists, edit that policy",
+                       "names, and `enfilade remove --help` their forms. To remove a key that only a policy lists, "
+                       "edit that policy",
                        operand);
     return 0;
 }
