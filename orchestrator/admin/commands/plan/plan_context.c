@@ -1,8 +1,10 @@
 /* plan_context: the helpers that the parts of a plan share. */
 #include "common/documents/former_nodes.h"
 #include "common/documents/lifetime.h"
+#include "common/documents/revoked.h"
 #include "common/documents/schema.h"
 #include "common/documents/write.h"
+#include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
@@ -79,6 +81,16 @@ struct planned_policy *plan_find_policy(const struct planning *p, const char *na
         if (p->policies[i].document != NULL && str_equal(p->policies[i].document->name, name))
             return &p->policies[i];
     return NULL;
+}
+
+bool plan_policy_differs(const struct planning *p, const struct planned_policy *draft)
+{
+    /* The versions of a removed policy are unknown until its halt is lifted. */
+    if (revoked_is_removed_policy(p->status, bytes_str(draft->document->name)))
+        return false;
+
+    const struct document *newest = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(draft->document->name));
+    return newest == NULL || !policy_draft_is_same(newest, draft->document);
 }
 
 /* A workload also has items under the fingerprint of its key, and a node one under that of its key attestation. */

@@ -21,16 +21,6 @@
 
 #define DEPTH_MAX 8u /* of subdirectories, which also ends a loop of symbolic links */
 
-bool plan_policy_differs(const struct planning *p, const struct planned_policy *draft)
-{
-    /* The versions of a removed policy are unknown until its halt is lifted. */
-    if (revoked_is_removed_policy(p->status, bytes_str(draft->document->name)))
-        return false;
-
-    const struct document *newest = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(draft->document->name));
-    return newest == NULL || !policy_draft_is_same(newest, draft->document);
-}
-
 /* ---- one draft */
 
 /* A policy that is new or loses its end date lasts as long as the root, unless nobody chose the root's date. */
