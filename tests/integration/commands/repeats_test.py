@@ -13,7 +13,8 @@ from world import BIN, TOP, execute
 FIRST, SECOND = "planted-first", "planted-second"
 LONGEST_LIST = 1024
 # These lists of KEY=VALUE lose no value: their commands refuse a repeated key, or use all of its values.
-KEEP_EVERY_VALUE = {("run", "--file"), ("run", "--template"), ("run", "--env"), ("reseal", "--replace"), ("build sign", "--value")}
+KEEP_EVERY_VALUE = {("run", "--file"), ("run", "--template"), ("run", "--env"), ("reseal", "--replace"), ("build sign", "--value"),
+                    ("add", "--nodes"), ("add", "--replace"), ("add", "--team"), ("add", "--writers")}
 
 
 def warning(option, which="last"):
