@@ -44,7 +44,7 @@ def extended(digest):
 class Founded(world.World):
     """fake_clock: all programs run on a clock that starts behind_s in the past, and that `jump` moves. The test needs ${SHIFT} in its environment."""
     first_signers = FIRST_SIGNERS
-    planner = None  # who last called `plan`
+    keeps_record = False  # Otherwise `plan` deletes the file's record, so that `described` overrides all other changes.
 
     def __init__(self, name, nodes=4, *, tpm=True, fake_clock=False, behind_s=0, complete=True):
         self.prepare(name)
@@ -227,9 +227,8 @@ class Founded(world.World):
         """Writes the network file into this person's HOME. The drafts of the policies are with c1, so others plan without them."""
         described = {key: value for key, value in self.described.items() if value and (key != "policies" or who == "c1")}
         (self.home(who) / "network.yaml").write_text(yaml.safe_dump(described, sort_keys=False, width=1000))
-        if self.planner not in (None, who):  # They share one file, and this person's record belongs to an earlier copy of it.
+        if not self.keeps_record:
             (self.home(who) / "network.yaml.record").unlink(missing_ok=True)
-        self.planner = who
         done = self.on(who, "plan", "network.yaml", *options, "--json", **how)
         self.planned = json.loads(done.out)["id"] if done.code == 0 else None
         return done

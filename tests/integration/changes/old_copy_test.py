@@ -22,6 +22,7 @@ class OldCopy(Case):
         cls.w = w = Administered("old-copy", tpm=False)
         cls.addClassCleanup(w.close)
         w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
+        w.keeps_record = True
         cls.record = w.home("c1") / "network.yaml.record"
 
     def apply(self, change):

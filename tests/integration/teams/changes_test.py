@@ -4,6 +4,7 @@ import copy
 import json
 import re
 import unittest
+from unittest import mock
 
 import yaml
 
@@ -65,6 +66,10 @@ class Membership(unittest.TestCase):
         self.w.on("alice", "plan", "--renew", "--sign", "--yes")
         self.w.sign("bob", change=json.loads(self.w.on("bob", "change", "list", "--json").out)["changes"][0]["id"])
         self.w.settle()
+        self.w.connect("judy")
+        with mock.patch.dict(self.w.described, auditors=["judy"]), mock.patch.object(self.w, "keeps_record", True):
+            self.w.plan("alice", "--out", "unused")  # The file's record takes the renewal for no change.
+        self.w.describe("holders", "judy")
         self.w.put("ivan", "shop/ivan", "again")
         self.assertEqual(self.w.get("shop/ivan"), "again")
 

@@ -21,6 +21,7 @@
 #define RECORD_MAX (16u << 20)
 #define KEPT_MAX 64u /* lines of earlier plans, for one document */
 #define ANY_VERSION 0u
+#define TEAM_LINE_WORDS 6u /* "# team: TEAM PREFIX ROLE KEY" */
 
 struct entry {
     char name[80], digest[2 * HASH_LEN + 1];
@@ -111,6 +112,21 @@ static void save(const struct record *r)
 
 /* ---- one document */
 
+/* The first root with a team's new member has the grant among its signatures. Later ones append it to that line. */
+static size_t len_without_grant(struct bytes line)
+{
+    if (!bytes_start_with(line, "# team:"))
+        return line.len;
+
+    unsigned word_count = 0;
+    for (size_t i = 0; i < line.len; i++) {
+        word_count += line.p[i] == ' ';
+        if (word_count == TEAM_LINE_WORDS)
+            return i;
+    }
+    return line.len;
+}
+
 static struct entry entry_of(struct record *r, const struct document *d)
 {
     CLEANUP(buf_done) struct buf body;
@@ -122,7 +138,7 @@ static struct entry entry_of(struct record *r, const struct document *d)
         for (struct cursor c = {d->text}; cursor_line(&c, &line) == 0;) {
             const bool is_date = bytes_start_with(line, "issued:") || bytes_start_with(line, "expires:");
             if (!is_date && !bytes_start_with(line, "version:") && !bytes_start_with(line, "# clock-resets:"))
-                buf_put(&body, BYTES(line.p, line.len + 1));
+                buf_printf(&body, "%.*s\n", (int)len_without_grant(line), (const char *)line.p);
         }
     }
     r->next.failed |= !buf_ok(&body);
