@@ -149,11 +149,11 @@ void proof_walks_find(struct proof *p);
 
 /* proof_summary.c: appends the first lines, or the first row of the JSON. It reorders the walks. ERR_NOMEM. */
 MUST_CHECK int proof_summary(struct proof *p, bool json, bool with_trust, struct buf *out, struct err *err);
+struct json;
+void proof_put_text(struct json *j, const char *key, struct bytes text); /* null if it is empty */
 
 /* proof_print.c. This, proof_verify.c and proof_make.c return what command.run returns. */
 int proof_print(struct proof *p, bool with_walks, bool json, struct err *err);
-struct json;
-void proof_put_text(struct json *j, const char *key, struct bytes text); /* null if it is empty */
 
 /* proof_verify.c */
 struct audit_given;

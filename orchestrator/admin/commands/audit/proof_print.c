@@ -35,13 +35,6 @@ static void put_names(struct json *j, const char *key, const struct buf *names)
     json_close(j, ']');
 }
 
-void proof_put_text(struct json *j, const char *key, struct bytes text)
-{
-    char copy[ENTRY_MAX];
-    WORDS_COPY_BYTES(copy, text);
-    json_text(j, key, text.len > 0 ? copy : NULL);
-}
-
 static void write_field(const char *label, struct bytes text, struct buf *out)
 {
     if (text.len > 0)

@@ -22,6 +22,13 @@ struct total {
     uint64_t counts[COLUMN_COUNT];
 };
 
+void proof_put_text(struct json *j, const char *key, struct bytes text)
+{
+    char copy[ENTRY_MAX];
+    WORDS_COPY_BYTES(copy, text);
+    json_text(j, key, text.len > 0 ? copy : NULL);
+}
+
 /* ---- totals */
 
 static int by_total(const void *a, const void *b)
