@@ -10,6 +10,8 @@
 #include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
+#include "common/documents/team.h"
+#include "common/documents/team_lines.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/cli/description.h"
@@ -21,7 +23,6 @@
 #define RECORD_MAX (16u << 20)
 #define KEPT_MAX 64u /* lines of earlier plans, for one document */
 #define ANY_VERSION 0u
-#define TEAM_LINE_WORDS 6u /* "# team: TEAM PREFIX ROLE KEY" */
 
 struct entry {
     char name[80], digest[2 * HASH_LEN + 1];
@@ -112,19 +113,15 @@ static void save(const struct record *r)
 
 /* ---- one document */
 
-/* The first root with a team's new member has the grant among its signatures. Later ones append it to that line. */
-static size_t len_without_grant(struct bytes line)
+/* A renewal moves these lines, and adds the grants that were among the root's signatures. */
+static void write_teams(const struct root *root, struct buf *out)
 {
-    if (!bytes_start_with(line, "# team:"))
-        return line.len;
-
-    unsigned word_count = 0;
-    for (size_t i = 0; i < line.len; i++) {
-        word_count += line.p[i] == ' ';
-        if (word_count == TEAM_LINE_WORDS)
-            return i;
+    for (size_t i = 0; i < root->team_line_count; i++) {
+        const struct team_line *line = &root->team_lines[i];
+        buf_printf(out, "%s %s\n", line->prefix, team_role_name(line->role));
+        buf_put(out, BYTES_OF(line->team));
+        buf_put(out, BYTES_OF(line->key.public));
     }
-    return line.len;
 }
 
 static struct entry entry_of(struct record *r, const struct document *d)
@@ -137,10 +134,13 @@ static struct entry entry_of(struct record *r, const struct document *d)
         struct bytes line;
         for (struct cursor c = {d->text}; cursor_line(&c, &line) == 0;) {
             const bool is_date = bytes_start_with(line, "issued:") || bytes_start_with(line, "expires:");
-            if (!is_date && !bytes_start_with(line, "version:") && !bytes_start_with(line, "# clock-resets:"))
-                buf_printf(&body, "%.*s\n", (int)len_without_grant(line), (const char *)line.p);
+            const bool is_count = bytes_start_with(line, "version:") || bytes_start_with(line, "# clock-resets:");
+            if (!is_date && !is_count && !bytes_start_with(line, TEAM_LINE))
+                buf_put(&body, BYTES(line.p, line.len + 1));
         }
     }
+    if (d->type == DOCUMENT_ROOT)
+        write_teams(&d->root, &body);
     r->next.failed |= !buf_ok(&body);
 
     struct entry e = {.version = d->version};
