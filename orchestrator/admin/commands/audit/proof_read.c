@@ -68,8 +68,8 @@ static int check_question(const struct proof *p, const struct proof_question *q,
     clock_text(p->since_ms, since);
     clock_text(p->until_ms, until);
     return err_set(err, ERR_UNAVAILABLE,
-                   "it is about the policy %s from %s until %s. Ask its maker for a proof of the %s that you mean",
-                   p->policy, since, is_open ? "it was made" : until, has_policy ? "period" : "policy");
+                   "it is about the policy %s from %s until %s. Ask its maker for a proof of %s that you mean",
+                   p->policy, since, is_open ? "it was made" : until, has_policy ? "the period" : "the policy");
 }
 
 static bool is_allowed(void *arg, enum message_type type)
