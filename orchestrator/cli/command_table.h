@@ -2,7 +2,7 @@
  *
  * A row has the command's path, its topic, whether the short help shows it, and its summary. WORKLOAD rows run in
  * `enfilade`, and ADMIN rows in `enfilade-admin`. Their first column names the `struct command` (command.h) that has
- * the options, operands and example. A GROUP only holds other commands. The short help shows at most 35 commands.
+ * the options, operands and example. A GROUP only holds other commands. The short help shows at most 20 commands.
  *
  * A file that includes this one defines the three macros first, so there is no include guard. */
 /* clang-format off */
@@ -10,10 +10,10 @@ WORKLOAD(command_run, "run", TOPIC_WORKLOADS, SHOWN, "Run a program with secrets
 WORKLOAD(command_open, "open", TOPIC_WORKLOADS, HIDDEN, "Open a secret and write it to stdout, like `secret get`")
 WORKLOAD(command_list, "list", TOPIC_WORKLOADS, HIDDEN,
     "Show which secrets this workload can open, and what the others lack")
-WORKLOAD(command_sign, "sign", TOPIC_WORKLOADS, SHOWN, "Sign with a key that stays in an HSM")
-WORKLOAD(command_decrypt, "decrypt", TOPIC_WORKLOADS, SHOWN, "Decrypt with a key that stays in an HSM")
+WORKLOAD(command_sign, "sign", TOPIC_WORKLOADS, HIDDEN, "Sign with a key that stays in an HSM")
+WORKLOAD(command_decrypt, "decrypt", TOPIC_WORKLOADS, HIDDEN, "Decrypt with a key that stays in an HSM")
 WORKLOAD(command_enroll, "enroll", TOPIC_WORKLOADS, SHOWN, "Enrol this machine as a workload")
-WORKLOAD(command_agent, "agent", TOPIC_WORKLOADS, SHOWN,
+WORKLOAD(command_agent, "agent", TOPIC_WORKLOADS, HIDDEN,
     "Serve secrets to systemd units, encrypted disks and local programs")
 WORKLOAD(command_agent_get, "agent get", TOPIC_WORKLOADS, HIDDEN, "Ask the agent for a secret and write it to stdout")
 WORKLOAD(command_agent_files, "agent files", TOPIC_WORKLOADS, HIDDEN,
@@ -21,23 +21,23 @@ WORKLOAD(command_agent_files, "agent files", TOPIC_WORKLOADS, HIDDEN,
 
 GROUP("secret", TOPIC_SECRETS, "Keep secrets by name")
 ADMIN(command_secret_put, "secret put", TOPIC_SECRETS, SHOWN, "Store a new secret, or the next version of one")
-ADMIN(command_secret_import, "secret import", TOPIC_SECRETS, SHOWN, "Store each entry of a dotenv, JSON or YAML file")
+ADMIN(command_secret_import, "secret import", TOPIC_SECRETS, HIDDEN, "Store each entry of a dotenv, JSON or YAML file")
 WORKLOAD(command_secret_get, "secret get", TOPIC_SECRETS, SHOWN, "Open a secret on a workload and write it to stdout")
 ADMIN(command_secret_list, "secret list", TOPIC_SECRETS, SHOWN, "List the secrets and their current versions")
-ADMIN(command_secret_show, "secret show", TOPIC_SECRETS, SHOWN, "Show the versions of a secret, and who can open it")
+ADMIN(command_secret_show, "secret show", TOPIC_SECRETS, HIDDEN, "Show the versions of a secret, and who can open it")
 ADMIN(command_secret_history, "secret history", TOPIC_SECRETS, HIDDEN, "List the versions of a secret, newest first")
 ADMIN(command_secret_rm, "secret rm", TOPIC_SECRETS, SHOWN, "Remove all versions of a secret")
 ADMIN(command_secret_withdraw, "secret withdraw", TOPIC_SECRETS, HIDDEN, "Withdraw the older versions of a secret")
-ADMIN(command_secret_restore, "secret restore", TOPIC_SECRETS, SHOWN, "Undo the last removal or withdrawal")
+ADMIN(command_secret_restore, "secret restore", TOPIC_SECRETS, HIDDEN, "Undo the last removal or withdrawal")
 ADMIN(command_secret_rollback, "secret rollback", TOPIC_SECRETS, HIDDEN, "Make an earlier version current")
 ADMIN(command_secret_destroy, "secret destroy", TOPIC_SECRETS, HIDDEN,
     "Delete removed versions now, together with the policy role")
 ADMIN(command_reseal, "reseal", TOPIC_SECRETS, HIDDEN, "Open secrets and seal them again for the current nodes")
 
 GROUP("policy", TOPIC_POLICIES, "Write and check policies")
-ADMIN(command_policy_new, "policy new", TOPIC_POLICIES, SHOWN, "Write a first policy")
-ADMIN(command_policy_lint, "policy lint", TOPIC_POLICIES, SHOWN, "Explain what a policy allows before you sign it")
-ADMIN(command_policy_reference, "policy reference", TOPIC_POLICIES, SHOWN,
+ADMIN(command_policy_new, "policy new", TOPIC_POLICIES, HIDDEN, "Write a first policy")
+ADMIN(command_policy_lint, "policy lint", TOPIC_POLICIES, HIDDEN, "Explain what a policy allows before you sign it")
+ADMIN(command_policy_reference, "policy reference", TOPIC_POLICIES, HIDDEN,
     "Turn a machine's evidence into a rule for a policy")
 ADMIN(command_policy_test, "policy test", TOPIC_POLICIES, HIDDEN,
     "Evaluate example workloads with the nodes' own code")
@@ -59,13 +59,13 @@ ADMIN(command_device_certify, "device certify", TOPIC_JOINING, HIDDEN,
 
 ADMIN(command_add, "add", TOPIC_CHANGES, SHOWN, "Add or replace people, nodes and workloads")
 ADMIN(command_remove, "remove", TOPIC_CHANGES, SHOWN, "Remove people, nodes, workloads, teams or policies")
-ADMIN(command_plan, "plan", TOPIC_CHANGES, SHOWN,
+ADMIN(command_plan, "plan", TOPIC_CHANGES, HIDDEN,
     "Compare a network file with the network, and propose the difference as a change")
 GROUP("change", TOPIC_CHANGES, "Review and sign the changes that `plan` has proposed")
 ADMIN(command_change_list, "change list", TOPIC_CHANGES, HIDDEN,
     "List the pending changes, and who has yet to sign them")
 ADMIN(command_change_show, "change show", TOPIC_CHANGES, HIDDEN, "Say in words what a change does")
-ADMIN(command_change_sign, "change sign", TOPIC_CHANGES, SHOWN, "Show a change and sign it")
+ADMIN(command_change_sign, "change sign", TOPIC_CHANGES, HIDDEN, "Show a change and sign it")
 ADMIN(command_change_send, "change send", TOPIC_CHANGES, HIDDEN, "Send a change and its signatures to the nodes")
 ADMIN(command_change_cancel, "change cancel", TOPIC_CHANGES, HIDDEN, "Cancel a change that has not been applied")
 ADMIN(command_change_apply, "change apply", TOPIC_CHANGES, HIDDEN, "Publish a change that has all its signatures")
@@ -75,13 +75,13 @@ ADMIN(command_network_status, "network status", TOPIC_OPERATING, SHOWN,
     "Show whether the nodes serve and the secrets can be opened")
 ADMIN(command_revoke, "revoke", TOPIC_OPERATING, SHOWN, "Revoke a workload, a node, an approver or a build at once")
 ADMIN(command_halt, "halt", TOPIC_OPERATING, SHOWN, "Stop all opens in the network, under a policy or at a node")
-ADMIN(command_repair, "repair", TOPIC_OPERATING, SHOWN,
+ADMIN(command_repair, "repair", TOPIC_OPERATING, HIDDEN,
     "Give the shares of lost, leaving or rotated nodes to their successors")
 ADMIN(command_node_backup, "node backup", TOPIC_OPERATING, SHOWN, "Save this host's node and the network's data")
 
-ADMIN(command_approve, "approve", TOPIC_APPROVING, SHOWN, "List the requests that wait for your approval")
-ADMIN(command_approve_yes, "approve yes", TOPIC_APPROVING, SHOWN, "Approve a request")
-ADMIN(command_approve_no, "approve no", TOPIC_APPROVING, SHOWN, "Refuse a request")
+ADMIN(command_approve, "approve", TOPIC_APPROVING, HIDDEN, "List the requests that wait for your approval")
+ADMIN(command_approve_yes, "approve yes", TOPIC_APPROVING, HIDDEN, "Approve a request")
+ADMIN(command_approve_no, "approve no", TOPIC_APPROVING, HIDDEN, "Refuse a request")
 ADMIN(command_approve_show, "approve show", TOPIC_APPROVING, HIDDEN,
     "Print the exact text that an approval would sign")
 ADMIN(command_approve_standing, "approve standing", TOPIC_APPROVING, HIDDEN, "Approve a number of future requests")
@@ -90,7 +90,7 @@ ADMIN(command_approve_key, "approve key", TOPIC_APPROVING, HIDDEN, "Print your p
 
 GROUP("audit", TOPIC_AUDITING, "Read and verify the nodes' logs")
 ADMIN(command_audit_explain, "audit explain", TOPIC_AUDITING, SHOWN, "Say why a request was denied")
-ADMIN(command_audit_verify, "audit verify", TOPIC_AUDITING, SHOWN, "Verify the nodes' logs and their copies")
+ADMIN(command_audit_verify, "audit verify", TOPIC_AUDITING, HIDDEN, "Verify the nodes' logs and their copies")
 ADMIN(command_audit_status, "audit status", TOPIC_AUDITING, HIDDEN, "Show the state of each log and of its mirrors")
 ADMIN(command_audit_show, "audit show", TOPIC_AUDITING, HIDDEN, "Print entries of a log")
 ADMIN(command_audit_tail, "audit tail", TOPIC_AUDITING, HIDDEN, "Print new entries of a log as they arrive")
@@ -98,14 +98,14 @@ ADMIN(command_audit_receipt, "audit receipt", TOPIC_AUDITING, HIDDEN, "Verify a 
 ADMIN(command_audit_policy, "audit policy", TOPIC_AUDITING, HIDDEN,
     "Print the policy with which other programs verify receipts")
 ADMIN(command_audit_evidence, "audit evidence", TOPIC_AUDITING, HIDDEN, "Verify evidence that a node has misbehaved")
-ADMIN(command_audit_report, "audit report", TOPIC_AUDITING, HIDDEN, "Report who opened what, as text or as a web page")
+ADMIN(command_audit_report, "audit report", TOPIC_AUDITING, SHOWN, "Report who opened what, as text or as a web page")
 ADMIN(command_audit_lookup, "audit lookup", TOPIC_AUDITING, HIDDEN,
     "Find the log entries of a signature or a decryption")
 ADMIN(command_audit_export, "audit export", TOPIC_AUDITING, HIDDEN, "Export the logs for other programs")
 
 GROUP("dev", TOPIC_TRYING, "Run a network for development on this machine")
 ADMIN(command_dev_start, "dev start", TOPIC_TRYING, SHOWN, "Start a network for development on this machine")
-ADMIN(command_dev_stop, "dev stop", TOPIC_TRYING, SHOWN, "Stop a network for development")
+ADMIN(command_dev_stop, "dev stop", TOPIC_TRYING, HIDDEN, "Stop a network for development")
 
 GROUP("node", TOPIC_NODES, "Add, maintain and remove a node")
 ADMIN(command_node_start, "node start", TOPIC_NODES, HIDDEN, "Start or reload the node of this host")
@@ -137,7 +137,7 @@ ADMIN(command_attestation_verify, "attestation verify", TOPIC_NODES, HIDDEN,
 ADMIN(command_attestation_list, "attestation list", TOPIC_NODES, HIDDEN,
     "Verify the key attestation of each HSM node in the roster")
 
-ADMIN(command_node_restore, "node restore", TOPIC_RECOVERY, HIDDEN,
+ADMIN(command_node_restore, "node restore", TOPIC_RECOVERY, SHOWN,
     "Restore a backup or a moved node on an empty host")
 ADMIN(command_node_import, "node import", TOPIC_RECOVERY, HIDDEN,
     "Give the running node the secrets and other data from backups")

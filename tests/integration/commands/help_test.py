@@ -11,7 +11,7 @@ import releases
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 ENFILADE = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")) / "enfilade"
-SHOWN_MAX = 35
+SHOWN_MAX = 20
 WIDTH_MAX = 120
 
 
@@ -48,7 +48,7 @@ class HelpTest(unittest.TestCase):
     def test_the_short_help_is_short(self):
         shown = listed(enfilade("--help").stdout)
         self.assertLessEqual(len(shown), SHOWN_MAX)
-        self.assertLess({"run", "secret put", "plan", "revoke", "halt"}, set(shown))
+        self.assertLess({"run", "secret put", "add", "revoke", "halt"}, set(shown))
         self.assertLess(set(shown), set(self.commands))
 
     def test_the_topics_hold_every_command_once(self):
