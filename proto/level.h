@@ -1,6 +1,6 @@
 /* level: numbers the versions of the protocol and of the stored formats.
  *
- * Each release reads everything up to its LEVEL_NEWEST. A connection uses the highest level that both ends support,
+ * Each release reads everything up to its newest level. A connection uses the highest level that both ends support,
  * and carries no field of a higher level. Data that is stored and passed on cannot be adapted to each reader, so it
  * follows the network's level, which the operator raises in the status document.
  *
@@ -52,8 +52,9 @@
  *       a change's `inventory-parts`, `old-rows`, `new-rows` and `drop-devices`; ids that begin with `dropped.`
  *   6   release 0.6: a status's device ids that begin with `revoked.key.`, also in a change's `lift-device`;
  *       ViewGet.signer_state, View.signers; EntryDetails.address, .evidence, .type and .stage;
- * TokenPublic.counts_fault; SaltsGet.with_details = 3, TokenPublicGet.only_workers = 2;
+ *       TokenPublic.counts_fault; SaltsGet.with_details = 3, TokenPublicGet.only_workers = 2;
  *       a root's line `# clock-resets`, a change's `reset-clock` with a root, a FRONTIER entry's count
+ *   7   release 0.7, for connections only: Request.caller
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -63,7 +64,8 @@
 
 #define LEVEL_FIRST 1u /* assumed for a peer that does not negotiate */
 #define LEVEL_SECOND 2u
-#define LEVEL_NEWEST 6u
+#define LEVEL_NEWEST 6u /* of a network */
+#define LEVEL_NEWEST_CONNECTION 7u
 
 /* The first level that has each feature. It is the network's level, unless the comment says "of a connection". */
 #define LEVEL_ENTRY_RELEASE 2u /* a START entry names its release */
@@ -129,6 +131,8 @@
 #define LEVEL_AUDIT_WATCH 6u      /* an auditor may watch the requests that wait for approval */
 #define LEVEL_AUDIT_PROOF 6u      /* the logs can prove that a list of walks is complete */
 #define LEVEL_COUNTS 6u           /* of tokend: it says whether it counts its releases */
+
+#define LEVEL_REQUEST_CALLER 7u /* of a connection: a request for approval has its evidence */
 
 /* Refuses a feature below its level. Returns 0 if the network's level `present` is at least `needed`, and otherwise
  * `code`, with a text that names both levels and says how to raise the level. `feature` is a printf format for the

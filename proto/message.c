@@ -290,7 +290,7 @@ int message_pack(const struct message *m, struct buf *out, struct err *err)
     struct codec c;
     struct bytes wire;
     codec_init(&c, m->type);
-    c.level = m->level != 0 ? m->level : LEVEL_NEWEST;
+    c.level = m->level != 0 ? m->level : LEVEL_NEWEST_CONNECTION;
     int rc = encode(m, &c, &wire, err);
     if (rc != 0)
         rc = err_wrap(err, rc, "%s", message_name(m->type));

@@ -263,7 +263,7 @@ DEFINE(watch, B(watch, key, KEY_MAX), U(watch, expires_ms), B(watch, signature, 
 DEFINE(request, B(request, chain, 16 * 1024), U(request, stage), B(request, eid, HASH_MAX), B(request, device_key, HASH_MAX),
        B(request, client_nonce, NONCE_MAX), S(request, device, WORD_MAX), B(request, address, 16),
        S(request, from, WORD_MAX), S(request, reason, REASON_MAX), U(request, until_ms), U(request, is_guest),
-       U(request, is_awaited))
+       U(request, is_awaited), SINCE(LEVEL_REQUEST_CALLER, request, caller, BYTES, 2048, NULL))
 DEFINE(uses, B(uses, standing, HASH_MAX), U(uses, count))
 DEFINE(board, L(board, requests, request, 256), L(board, notes, note, 512), L(board, uses, uses, 512))
 DEFINE(post, B(post, note, APPROVAL_MAX))

@@ -14,7 +14,7 @@ static struct bytes name_of(unsigned level, char text[ALPN_NAME_MAX])
 void alpn_offer(struct buf *out)
 {
     char text[ALPN_NAME_MAX];
-    for (unsigned level = LEVEL_NEWEST; level >= LEVEL_FIRST; level--) {
+    for (unsigned level = LEVEL_NEWEST_CONNECTION; level >= LEVEL_FIRST; level--) {
         struct bytes name = name_of(level, text);
         buf_u8(out, (uint8_t)name.len);
         buf_put(out, name);
@@ -25,7 +25,7 @@ void alpn_offer(struct buf *out)
 static unsigned find_level(struct bytes name)
 {
     char text[ALPN_NAME_MAX];
-    unsigned level = LEVEL_NEWEST;
+    unsigned level = LEVEL_NEWEST_CONNECTION;
     while (level > 0 && !bytes_equal(name, name_of(level, text)))
         level--;
     return level;

@@ -74,12 +74,16 @@ static void request_end(struct approval_state *b, struct request *r, int code)
 {
     struct row_key key = key_of(r);
     bool was_announced = r->is_announced;
+    const bool has_caller = r->record->request.caller.len > 0;
     subscriber_deny(r->waiter, code);
     request_free(b, r);
 
     if (!was_announced)
         return;
     approval_table_delete(b->node, &key);
+    key.kind = ROW_CALLER;
+    if (has_caller)
+        approval_table_delete(b->node, &key);
     subscriber_notify_approvers(b);
 }
 
@@ -108,21 +112,25 @@ static void drop_oldest_if_full(struct approval_state *b)
         request_free(b, oldest);
 }
 
-static int pack(const struct msg_request *request, struct buf *ret, struct err *err)
+static int pack(const struct msg_request *request, unsigned level, struct buf *ret, struct err *err)
 {
-    const struct message m = {.type = MESSAGE_REQUEST, .request = *request};
+    const struct message m = {.type = MESSAGE_REQUEST, .level = level, .request = *request};
     buf_init(ret, message_max(MESSAGE_REQUEST));
     return message_pack(&m, ret, err);
+}
+
+static int copy_record(const struct msg_request *request, struct message **ret, struct err *err)
+{
+    CLEANUP(buf_done) struct buf packed;
+    TRY(pack(request, LEVEL_NEWEST_CONNECTION, &packed, err));
+    return message_unpack(MESSAGE_REQUEST, buf_view(&packed), ret, err);
 }
 
 static int file_new(struct approval_state *b, const struct approval_context *c,
                     const struct request_documents *documents, const struct msg_request *request, struct err *err)
 {
     struct message *record = NULL;
-    CLEANUP(buf_done) struct buf packed;
-    int rc = pack(request, &packed, err);
-    if (rc == 0)
-        rc = message_unpack(MESSAGE_REQUEST, buf_view(&packed), &record, err);
+    const int rc = copy_record(request, &record, err);
     if (rc != 0)
         return err_wrap(err, rc, "cannot create a request for approval");
 
@@ -183,11 +191,16 @@ int request_announce(struct approval_state *b, struct request *r)
 {
     TRY(check_bounds(b, r));
 
+    const struct msg_request *request = &r->record->request;
     struct row_key key = key_of(r);
     struct err err = {.code = 0};
     CLEANUP(buf_done) struct buf packed;
-    TRY(pack(&r->record->request, &packed, &err));
-    TRY(approval_table_write(b->node, &key, r->record->request.until_ms, buf_view(&packed), NULL, NULL, NULL));
+    TRY(pack(request, LEVEL_NEWEST, &packed, &err));
+    TRY(approval_table_write(b->node, &key, request->until_ms, buf_view(&packed), NULL, NULL, NULL));
+
+    key.kind = ROW_CALLER;
+    if (request->caller.len > 0)
+        TRY(approval_table_write(b->node, &key, request->until_ms, request->caller, NULL, NULL, NULL));
     r->is_announced = true;
 
     const struct approval *asked = &r->c.asked;
@@ -380,14 +393,31 @@ static int load_request(struct approval_state *b, struct bytes value)
     return rc;
 }
 
-/* The rows of notes sort before those of their uses. A damaged note stops the node from starting, because it may
- * have been a withdrawal. */
+static int load_caller(struct approval_state *b, const struct row_key *key, struct bytes value)
+{
+    for (struct request *r = b->requests; r != NULL; r = r->next) {
+        struct msg_request request = r->record->request;
+        struct message *record = NULL;
+        request.caller = value;
+        if (!hash_equal(key_of(r).hash, key->hash) || copy_record(&request, &record, NULL) != 0)
+            continue;
+
+        message_free(r->record);
+        r->record = record;
+    }
+    return 0;
+}
+
+/* The rows of notes sort before those of their uses, and requests before their callers. A damaged note stops the node
+ * from starting, because it may have been a withdrawal. */
 static int load_row(void *arg, const struct row_key *key, struct bytes value)
 {
     if (key->kind == ROW_NOTE)
         return approval_notes_load(arg, value);
     if (key->kind == ROW_REQUEST)
         return load_request(arg, value);
+    if (key->kind == ROW_CALLER)
+        return load_caller(arg, key, value);
 
     struct approval standing = {.kind = APPROVAL_STANDING};
     struct cursor c = {value};

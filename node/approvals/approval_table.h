@@ -1,17 +1,19 @@
 /* approval_table: stores requests, notes and use counters.
  *
  *   table STORE_BOARD   'r' ‖ TH("request", sid, stage)         u64be end ms ‖ Request
+ *                       's' ‖ the same hash                     u64be end ms ‖ that Request's `caller`
  *                       'n' ‖ TH("note", text's hash, signer)   u64be end ms ‖ signer's key ‖ note
  *                       'u' ‖ a standing approval's hash        u64be end ms ‖ u64be uses
  *
  * "end" is the row's expiry. A row is deleted only when the time of the log's last entry has passed it, so that a
- * clock that jumps ahead cannot delete a counter or a withdrawal. */
+ * clock that jumps ahead cannot delete a counter or a withdrawal. Releases before 0.7 cannot read a Request with
+ * `caller`, but they ignore its separate row. */
 #ifndef ENFILADE_NODE_APPROVALS_APPROVAL_TABLE_H
 #define ENFILADE_NODE_APPROVALS_APPROVAL_TABLE_H
 
 #include "node/base/node.h"
 
-enum row_kind { ROW_NOTE = 'n', ROW_REQUEST = 'r', ROW_USES = 'u' };
+enum row_kind { ROW_NOTE = 'n', ROW_REQUEST = 'r', ROW_CALLER = 's', ROW_USES = 'u' };
 struct row_key {
     uint8_t kind, hash[HASH_LEN];
 };

@@ -1,5 +1,6 @@
 /* denial: refusals as entries for everyone and as explanations for this node's operator. */
 #include "node/release/denial.h"
+#include "common/base/cleanup.h"
 #include "common/net/limits.h"
 #include "node/documents/entry_details.h"
 #include "node/store/salts.h"
@@ -323,6 +324,12 @@ void denial_of_request(void *arg, const struct msg_request *request, const struc
         details = entry_details_of_envelope(envelope);
         details.device = bytes_str(c->asked.device);
         details.device_key = request->device_key;
+    }
+
+    CLEANUP_POINTER(message_free) struct message *caller = NULL;
+    if (has_details && message_unpack(MESSAGE_ENTRY_DETAILS, request->caller, &caller, NULL) == 0) {
+        details.subject = caller->entry_details.subject;
+        details.evidence = caller->entry_details.evidence;
     }
 
     const struct denial_facts f = {.why = why,

@@ -1,5 +1,6 @@
 /* visit_approvals: collects the approvals for a visit, or files a request if some are missing. */
 #include "node/release/visit_approvals.h"
+#include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "node/approvals/approval_state.h"
@@ -214,6 +215,19 @@ void visit_approvals_granted(struct visit *v)
         approval_state_granted(v->visits->approvals, &p->c);
 }
 
+/* Approvers see what the audit will have about the caller. */
+static int pack_caller(const struct visit *v, struct buf *ret, struct err *err)
+{
+    struct msg_entry_details all;
+    buf_init(ret, message_max(MESSAGE_ENTRY_DETAILS));
+    if (!visit_secret_details(v, 0, &all))
+        return 0;
+
+    const struct message m = {.type = MESSAGE_ENTRY_DETAILS,
+                              .entry_details = {.subject = all.subject, .evidence = all.evidence}};
+    return message_pack(&m, ret, err);
+}
+
 /* The request expires no later than the links of the earlier stages. */
 int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms)
 {
@@ -237,6 +251,8 @@ int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms)
         return ERR_APPROVALS;
     }
 
+    CLEANUP(buf_done) struct buf caller;
+    TRY(pack_caller(v, &caller, &v->err));
     const struct msg_request request = {.chain = v->chain->text,
                                         .stage = b->stage,
                                         .eid = BYTES_OF(v->eid),
@@ -247,7 +263,8 @@ int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms)
                                         .from = bytes_str(v->peer.address_text),
                                         .reason = bytes_str(p->c.asked.reason),
                                         .until_ms = min_u64(v->now_ms + wait_ms, v->links_end_ms),
-                                        .is_guest = v->peer.is_guest};
+                                        .is_guest = v->peer.is_guest,
+                                        .caller = buf_view(&caller)};
     const struct request_documents documents = {v->chain, v->policy, v->envelopes, v->peer.not_after_ms};
     return approval_state_add_request(v->visits->approvals, &p->c, &documents, &request, ret_until_ms, &v->err);
 }

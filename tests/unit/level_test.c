@@ -22,7 +22,7 @@ static void the_highest_common_level_is_chosen(void **state)
     (void)state;
     buf_init(&ours, ALPN_OFFER_MAX);
     alpn_offer(&ours);
-    assert_int_equal(agreed(buf_cstr(&ours)), LEVEL_NEWEST);
+    assert_int_equal(agreed(buf_cstr(&ours)), LEVEL_NEWEST_CONNECTION);
     assert_int_equal(agreed("\012enfilade/1\013enfilade/99\012enfilade/2"), 2);
     assert_int_equal(agreed("\002h2\013enfilade/02"), LEVEL_FIRST);
     assert_int_equal(agreed("\077enfilade/2"), LEVEL_FIRST); /* cut off */

@@ -36,7 +36,7 @@ static int evaluate(const struct roster *r, const struct node_probe *all, const 
     buf_init(&silent, ERR_TEXT_MAX / 2);
 
     for (size_t i = 0; i < r->count; i++) {
-        if (all[i].node == NULL || all[i].level >= level || all[i].level == LEVEL_NEWEST)
+        if (all[i].node == NULL || all[i].level >= level || all[i].level >= LEVEL_NEWEST)
             continue;
         if (all[i].level == 0 && is_excused(last, r->nodes[i].name, true, true)) {
             fprintf(stderr,
@@ -116,7 +116,7 @@ int level_check_nodes(const struct client_config *config, const struct shelf *s,
 
 int level_check_signer(const struct msg_signer *signer, uint64_t level, struct err *err)
 {
-    if (signer->level < level && signer->level < LEVEL_NEWEST)
+    if (signer->level < level && signer->level < LEVEL_NEWEST_CONNECTION)
         return err_set(err, ERR_VERSION,
                        "the signer %.*s still runs release 0.%llu; upgrade its host, and run `systemctl restart "
                        "enfilade-signer` there",

@@ -15,11 +15,17 @@ struct signers {
     size_t count;
 };
 
+/* A node of release 0.6 sees level 6 for every later signer, so the higher report replaces that one. */
 static void add_once(struct signers *l, const struct msg_signer *signer)
 {
-    for (size_t i = 0; i < l->count; i++)
-        if (bytes_equal(l->at[i]->name, signer->name) && l->at[i]->level == signer->level)
-            return;
+    for (size_t i = 0; i < l->count; i++) {
+        const bool is_alike = min_u64(l->at[i]->level, LEVEL_SIGNERS) == min_u64(signer->level, LEVEL_SIGNERS);
+        if (!is_alike || !bytes_equal(l->at[i]->name, signer->name))
+            continue;
+        if (signer->level > l->at[i]->level)
+            l->at[i] = signer;
+        return;
+    }
     if (l->count < SIGNERS_MAX)
         l->at[l->count++] = signer;
 }
@@ -37,9 +43,9 @@ static struct signers list_signers(const struct survey *s)
 void survey_signer_find(struct survey *s)
 {
     uint64_t level = UINT64_MAX;
-    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
-        if (n->health != NULL)
-            level = min_u64(level, n->health->health.level);
+    for (size_t i = 0; i < s->remote->count; i++)
+        if (s->remote->nodes[i]->level > 0)
+            level = min_u64(level, s->remote->nodes[i]->level);
 
     const struct signers l = list_signers(s);
     for (size_t i = 0; i < l.count; i++) {
@@ -95,10 +101,10 @@ static bool is_only_signer(const struct survey *s, const struct signers *l)
     return l->count > 0 || shelf_root(s->remote->shelf)->root.role[ROLE_STATUS].count == 1;
 }
 
-/* Nodes know only the level of a signer's connection, and a later release may have no higher one. */
+/* Nodes know only the level of a signer's connection, which their own release may limit. */
 static void write_release(uint64_t level, struct buf *out)
 {
-    buf_printf(out, " (release 0.%" PRIu64 "%s)", level, level >= LEVEL_NEWEST ? " or later" : "");
+    buf_printf(out, " (release 0.%" PRIu64 "%s)", level, level == LEVEL_SIGNERS ? " or later" : "");
 }
 
 void survey_signer_write(const struct survey *s, struct buf *out)
