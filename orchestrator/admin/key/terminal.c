@@ -64,9 +64,17 @@ static bool discard_further_lines(int fd, struct bytes line)
     return has_more;
 }
 
-static bool is_yes(const char *answer)
+enum terminal_answer terminal_read_answer(const char *line)
 {
-    return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
+    char word[5], more = '\0';
+    const int count = sscanf(line, "%4s %c", word, &more);
+    if (count < 1)
+        return TERMINAL_EMPTY;
+    if (count == 1 && (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0))
+        return TERMINAL_YES;
+    if (count == 1 && (strcasecmp(word, "n") == 0 || strcasecmp(word, "no") == 0))
+        return TERMINAL_NO;
+    return TERMINAL_OTHER;
 }
 
 bool terminal_ask(const char *question, char *ret, size_t ret_size)
@@ -80,15 +88,30 @@ bool terminal_ask(const char *question, char *ret, size_t ret_size)
     ret[len > 0 ? len : 0] = '\0';
     if (len < 0)
         return false;
-    if (is_yes(ret)) /* it is complete, so the command need not wait */
+    if (terminal_read_answer(ret) == TERMINAL_YES) /* it is complete, so the command need not wait */
         return true;
     return !discard_further_lines(STDIN_FILENO, bytes_str(ret));
 }
 
 bool terminal_confirm(const char *question)
 {
-    char answer[8];
-    return terminal_ask(question, answer, sizeof(answer)) && is_yes(answer);
+    char line[TERMINAL_ANSWER_MAX];
+    return terminal_ask(question, line, sizeof(line)) && terminal_read_answer(line) == TERMINAL_YES;
+}
+
+bool terminal_declines(const char *question)
+{
+    if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1)
+        return false;
+
+    char line[TERMINAL_ANSWER_MAX] = "";
+    (void)tcflush(STDIN_FILENO, TCIFLUSH);
+    (void)fputs(question, stderr);
+    if (read(STDIN_FILENO, line, sizeof(line) - 1) > 0 && terminal_read_answer(line) == TERMINAL_YES)
+        return false;
+
+    (void)tcflush(STDIN_FILENO, TCIFLUSH); /* a value that was pasted too early must not reach the shell */
+    return true;
 }
 
 static void on_interrupt(int number)

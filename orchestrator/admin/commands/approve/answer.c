@@ -102,7 +102,14 @@ int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_ye
             count++;
     }
 
-    const bool is_gone = !inbox_item_is_standing(m) && !inbox_item_is_still_awaited(m, r);
+    const struct inbox_news news = inbox_item_news(m, r);
+    if (is_yes && news.has_other_report)
+        return err_set(err, ERR_STALE,
+                       "another node has just reported other evidence for %s, so your approval was not sent; read the "
+                       "request again",
+                       m->id);
+
+    const bool is_gone = !inbox_item_is_standing(m) && !news.is_awaited;
     size_t taken = board_client_post(r, &a, to, count);
     for (size_t i = 0; i < count; i++) {
         if (to[i]->why.code != 0 && !as_json)

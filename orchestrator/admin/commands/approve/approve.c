@@ -130,14 +130,25 @@ static int do_show(struct approve_run *d, struct err *err)
 
 /* ---- answering */
 
+/* Returns TERMINAL_OTHER only at the end of the input. */
+static enum terminal_answer ask(const char *question)
+{
+    char line[TERMINAL_ANSWER_MAX];
+    while (terminal_ask(question, line, sizeof(line))) {
+        if (terminal_read_answer(line) != TERMINAL_OTHER)
+            return terminal_read_answer(line);
+        (void)puts("Please type yes or no, or only press Enter.");
+    }
+    return TERMINAL_OTHER;
+}
+
 static int confirm_and_submit(struct approve_run *d, const struct inbox_item *m, bool is_yes, struct err *err)
 {
-    char line[16];
     if (is_interactive(d)) {
         display_print(m);
         const char *refusal = inbox_item_is_standing(m) ? "Withdraw it? [y/N] " : "Refuse it? [y/N] ";
         const char *question = is_yes ? "Approve it? [y/N] " : refusal;
-        if (!terminal_ask(question, line, sizeof(line)) || (!str_equal(line, "y") && !str_equal(line, "yes")))
+        if (ask(question) != TERMINAL_YES)
             return err_set(err, ERR_CANCELLED, "nothing was signed");
     }
     return answer_submit(&d->client, m, is_yes, d->options.comment, d->as_json, err);
@@ -207,6 +218,7 @@ static int do_standing(struct approve_run *d, struct err *err)
 
 struct seen { /* the ids that were displayed, in a ring buffer */
     char id[2 * INBOX_MAX][APPROVAL_SHORT_ID_LEN + 1];
+    size_t report_counts[2 * INBOX_MAX]; /* a request is displayed again if a node reports other evidence */
     size_t count;
     uint8_t warnings[HASH_LEN]; /* hash of the last warnings that were printed */
 };
@@ -225,8 +237,9 @@ static struct inbox_item *next_unseen(const struct inbox *inbox, struct seen *se
         struct inbox_item *m = inbox->items[i];
         bool is_new = inbox_item_waits_for_user(m) || waits_for_others(m);
         for (size_t k = 0; is_new && k < seen->count && k < max; k++)
-            is_new = !str_equal(seen->id[k], m->id);
+            is_new = !str_equal(seen->id[k], m->id) || seen->report_counts[k] < m->report_count;
         if (is_new) {
+            seen->report_counts[seen->count % max] = m->report_count;
             memcpy(seen->id[seen->count++ % max], m->id, sizeof(m->id));
             return m;
         }
@@ -252,14 +265,12 @@ static bool ask_for_comment(approval_string ret)
 static bool ask_about(struct approve_run *d, const struct inbox_item *m)
 {
     struct err err = {0};
-    char line[16];
     approval_string words = "";
-    if (!terminal_ask("Approve it? [y]es, [n]o, Enter to leave it to others: ", line, sizeof(line)))
-        return false;
+    const enum terminal_answer answer = ask("Approve it? [y]es, [n]o, Enter to leave it to others: ");
+    if (answer != TERMINAL_YES && answer != TERMINAL_NO)
+        return answer == TERMINAL_EMPTY;
 
-    bool is_yes = str_equal(line, "y") || str_equal(line, "yes");
-    if (!is_yes && !str_equal(line, "n") && !str_equal(line, "no"))
-        return true;
+    const bool is_yes = answer == TERMINAL_YES;
     if (!is_yes && !ask_for_comment(words))
         return false;
 

@@ -62,18 +62,58 @@ static size_t line_len(struct bytes text)
 }
 
 /* Prints untrusted text in short lines behind a bar, so that it cannot pass for our own output. */
+static void print_untrusted(const char *name, struct bytes text)
+{
+    for (struct bytes left = text; left.len > 0; name = "") {
+        size_t len = line_len(left);
+        struct buf line;
+        buf_init(&line, sizeof(unicode_line_text));
+        unicode_line_isolate(BYTES(left.p, len), &line);
+        label(name);
+        (void)printf("| %s\n", buf_cstr(&line) != NULL ? buf_cstr(&line) : "...");
+        buf_done(&line);
+        left = BYTES(left.p + len, left.len - len);
+    }
+}
+
 static void print_quote(const char *name, const char *words)
 {
     unicode_line_text text;
-    for (struct bytes left = bytes_str(unicode_line_decode(words, text)); left.len > 0; name = "") {
-        size_t len = line_len(left);
-        struct buf line;
-        buf_init(&line, sizeof(text));
-        unicode_line_isolate(BYTES(left.p, len), &line);
-        label(name);
-        (void)printf("| %s\n", buf_cstr(&line) != NULL ? buf_cstr(&line) : words);
-        buf_done(&line);
-        left = BYTES(left.p + len, left.len - len);
+    print_untrusted(name, bytes_str(unicode_line_decode(words, text)));
+}
+
+/* The text ends with a digest, which gets a line of its own so that it can be copied. */
+static void print_input(const char *input)
+{
+    const char *space = strrchr(input, ' ');
+    if (space == NULL)
+        return;
+
+    label("its key");
+    (void)printf("%.*s\n", (int)(space - input), input);
+    label("");
+    (void)puts(space + 1);
+}
+
+static void print_reports(const struct inbox_item *m)
+{
+    for (const struct inbox_report *r = m->reports; r < m->reports + m->report_count; r++) {
+        label(r == m->reports ? "evidence" : "WARNING");
+        (void)fputs(r == m->reports ? "as reported by" : "the nodes disagree; this is reported by", stdout);
+        for (size_t i = 0; i < m->member_count; i++)
+            if (r->is_by[i])
+                (void)printf(" %s", m->members[i].node);
+        (void)puts(":");
+
+        const struct msg_entry_details *d = &r->details->entry_details;
+        for (size_t i = 0; i < d->evidence.count; i++)
+            print_untrusted("", d->evidence.at[i].text);
+        print_untrusted("subject", d->subject);
+    }
+
+    if (m->report_count == 0 && m->c.asked.device[0] == '\0') {
+        label("evidence");
+        (void)puts("none is reported: the stage asks for none, or its nodes are older");
     }
 }
 
@@ -97,9 +137,10 @@ static void print_until(uint64_t until_ms)
 static void print_request(const struct inbox_item *m)
 {
     const struct approval *a = &m->c.asked;
-    print_quote("its key", a->input);
+    print_input(a->input);
     label("who");
     (void)printf("%s%s\n", a->device[0] != '\0' ? "workload " : "a workload that is not enrolled", a->device);
+    print_reports(m);
 
     label("from");
     (void)printf("%s\n", display_source_address(m));
@@ -231,6 +272,28 @@ static void json_members(const struct inbox_item *m, struct json *j)
     json_close(j, ']');
 }
 
+static void json_reports(const struct inbox_item *m, struct json *j)
+{
+    json_open(j, "reports", '[');
+    for (const struct inbox_report *r = m->reports; r < m->reports + m->report_count; r++) {
+        json_open(j, NULL, '{');
+        json_open(j, "nodes", '[');
+        for (size_t i = 0; i < m->member_count; i++)
+            if (r->is_by[i])
+                json_text(j, NULL, m->members[i].node);
+        json_close(j, ']');
+
+        const struct msg_entry_details *d = &r->details->entry_details;
+        json_bytes(j, "subject", d->subject);
+        json_open(j, "evidence", '[');
+        for (size_t i = 0; i < d->evidence.count; i++)
+            json_bytes(j, NULL, d->evidence.at[i].text);
+        json_close(j, ']');
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
 static void json_other_secrets(const struct inbox_item *m, struct json *j)
 {
     json_open(j, "other_secrets", '[');
@@ -255,6 +318,7 @@ static void json_kind(const struct inbox_item *m, struct json *j)
         json_text(j, "from", display_source_address(m));
         json_decoded(j, "reason", a->reason);
         json_flag(j, "awaited", m->is_awaited);
+        json_reports(m, j);
         return;
     }
 

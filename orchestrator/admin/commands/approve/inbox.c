@@ -1,5 +1,6 @@
 /* inbox: fetches documents, verifies notes and requests, and merges what the members report. */
 #include "orchestrator/admin/commands/approve/inbox.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
@@ -236,23 +237,59 @@ static bool is_same_request(const struct shelf *shelf, const struct msg_request 
     struct document *chain = NULL;
     struct approval_context c;
     const bool is_same = approval_context_from_request(shelf, request, &chain, &c) == 0 &&
-                         hash_equal(c.asked.subject, m->c.asked.subject) && str_equal(c.asked.stage, m->c.asked.stage);
+                         hash_equal(c.asked.subject, m->c.asked.subject) &&
+                         str_equal(c.asked.stage, m->c.asked.stage) && str_equal(c.asked.device, m->c.asked.device) &&
+                         str_equal(c.asked.reason, m->c.asked.reason);
     document_unref(chain);
     return is_same;
 }
 
-bool inbox_item_is_still_awaited(const struct inbox_item *m, const struct board_client *r)
+/* Returns report_count if the item lacks this report. */
+static size_t find_report(const struct inbox_item *m, struct bytes caller)
 {
+    uint8_t hash[HASH_LEN];
+    sha256(caller, hash);
+
+    size_t i = 0;
+    while (i < m->report_count && !hash_equal(m->reports[i].hash, hash))
+        i++;
+    return i;
+}
+
+static void add_report(struct inbox_item *m, size_t member, struct bytes caller)
+{
+    const size_t i = find_report(m, caller);
+    if (i == m->report_count) {
+        if (message_unpack(MESSAGE_ENTRY_DETAILS, caller, &m->reports[i].details, NULL) != 0)
+            return;
+        sha256(caller, m->reports[m->report_count++].hash);
+    }
+    m->reports[i].is_by[member] = true;
+}
+
+static bool is_other_report(const struct inbox_item *m, struct bytes caller)
+{
+    CLEANUP_POINTER(message_free) struct message *details = NULL;
+    return caller.len > 0 && find_report(m, caller) == m->report_count &&
+           message_unpack(MESSAGE_ENTRY_DETAILS, caller, &details, NULL) == 0;
+}
+
+struct inbox_news inbox_item_news(const struct inbox_item *m, const struct board_client *r)
+{
+    struct inbox_news news = {.is_awaited = false};
     for (size_t i = 0; i < m->member_count; i++) {
         const struct board_node *s = board_client_find(r, m->members[i].node);
         const size_t count = s != NULL && s->board != NULL ? s->board->board.requests.count : 0;
         for (size_t k = 0; k < count; k++) {
             const struct msg_request *request = &s->board->board.requests.at[k];
-            if (request->is_awaited != 0 && is_same_request(shelf_of(r), request, m))
-                return true;
+            if (!is_same_request(shelf_of(r), request, m))
+                continue;
+
+            news.is_awaited |= request->is_awaited != 0;
+            news.has_other_report |= !m->members[i].shows && is_other_report(m, request->caller);
         }
     }
-    return false;
+    return news;
 }
 
 size_t inbox_item_reporter_count(const struct inbox_item *m)
@@ -352,6 +389,8 @@ static void add_request(struct inbox *d, const struct board_node *s, const struc
     }
 
     struct inbox_member *member = member_of(m, s->node);
+    if (!member->shows && request->caller.len > 0) /* so there is at most one report for each member */
+        add_report(m, (size_t)(member - m->members), request->caller);
     member->shows = true;
     WORDS_COPY_BYTES(member->from, request->from);
 
@@ -479,6 +518,8 @@ int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
 void inbox_done(struct inbox *d)
 {
     for (size_t i = 0; i < d->count; i++) {
+        for (size_t k = 0; k < d->items[i]->report_count; k++)
+            message_free(d->items[i]->reports[k].details);
         document_unref(d->items[i]->policy);
         free(d->items[i]);
     }

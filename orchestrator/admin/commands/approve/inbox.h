@@ -2,8 +2,8 @@
  *
  * A request is accepted only if its session id matches its chain and device key, the signed documents allow the
  * chain, the inventory lists that key under that name, and the node that reports it is a member of the stage. The
- * reason, address and deadline cannot be verified here, so they are compared between members. If a node falsifies
- * the reason, the approval is invalid at every honest member. */
+ * reason, address, evidence and deadline cannot be verified here, so they are compared between members. If a node
+ * falsifies the reason, the approval is invalid at every honest member. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_APPROVE_INBOX_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_APPROVE_INBOX_H
 
@@ -12,6 +12,12 @@
 
 #define INBOX_MAX 1024u /* items */
 #define INBOX_NOTES_MAX 4096u
+
+struct inbox_report { /* what one or more members say about the caller */
+    uint8_t hash[HASH_LEN];
+    struct message *details;
+    bool is_by[SLOT_MAX]; /* for each member */
+};
 
 struct inbox_member { /* a member of the stage, or a node that counts the uses of a standing approval */
     name_text node;
@@ -35,6 +41,8 @@ struct inbox_item { /* a request, or a standing approval */
 
     struct inbox_member members[SLOT_MAX];
     size_t member_count;
+    struct inbox_report reports[SLOT_MAX]; /* several only if the members disagree */
+    size_t report_count;
     uint64_t until_ms;
     bool is_awaited;
     struct approval_tally tally; /* tally.no is the refusal or the withdrawal */
@@ -61,8 +69,11 @@ MUST_CHECK int inbox_find(const struct inbox *d, const char *id, struct inbox_it
  * The envelope may be NULL. */
 void inbox_item_set_secret_name(struct inbox_item *m, const struct shelf *shelf, const struct document *envelope);
 bool inbox_item_waits_for_user(const struct inbox_item *m);
-/* Does a member's current Board, which may be newer than the inbox, say that the item's workload is connected? */
-bool inbox_item_is_still_awaited(const struct inbox_item *m, const struct board_client *r);
+struct inbox_news {        /* from the members' current Boards, which may be newer than the inbox */
+    bool is_awaited;       /* the workload is still connected */
+    bool has_other_report; /* about the caller, which the item lacks */
+};
+struct inbox_news inbox_item_news(const struct inbox_item *m, const struct board_client *r);
 bool inbox_item_is_standing(const struct inbox_item *m);
 size_t inbox_item_reporter_count(const struct inbox_item *m);
 

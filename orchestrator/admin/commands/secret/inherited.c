@@ -4,10 +4,9 @@
 #include "common/base/mutant.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
+#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/warnings.h"
 #include <string.h>
-#include <strings.h>
-#include <termios.h>
 #include <unistd.h>
 
 static const char *const options[PUT_RULES] = {"policy", "operation", "weakest"};
@@ -188,23 +187,16 @@ int inherited_check(struct remote *r, const struct put_plan *plan, struct inheri
     return 0;
 }
 
-/* The question goes to stderr, because stdout may be JSON for another program. */
 int inherited_confirm(bool *needs_answer, struct err *err)
 {
-    const bool asks = *needs_answer && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1;
+    const bool asks = *needs_answer && isatty(STDERR_FILENO) == 1;
     *needs_answer = false;
     if (!asks)
         return 0;
 
-    char answer[8] = "";
     warnings_flush();
-    (void)tcflush(STDIN_FILENO, TCIFLUSH);
-    (void)fputs("Keep these rules? [y/N] ", stderr);
-    (void)!read(STDIN_FILENO, answer, sizeof(answer) - 1);
-    if (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0)
+    if (!terminal_declines("Keep these rules? [y/N] "))
         return 0;
-
-    (void)tcflush(STDIN_FILENO, TCIFLUSH); /* a value that was pasted too early must not reach the shell */
     return err_set(err, ERR_USAGE,
                    "you have not accepted the inherited rules; choose with --policy, --operation or --weakest");
 }
