@@ -65,6 +65,8 @@ class Network(machines.Site):
             else:
                 self.follow(self.machines.get(name) or self.add(name, ADDRESSES.get(name, 100 + len(self.machines))), line)
         self.await_agreement("alice")
+        for name in ("bob", "carol"):  # as the page says under "Check the result"
+            self[name].run("enfilade network status", code=None)
 
     def follow(self, machine, line):
         self.commands.append(line)
