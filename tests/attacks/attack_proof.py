@@ -743,6 +743,7 @@ class FirstLine(Case):
         lines = self.first_lines(twin)
         self.assertRegex(lines, r"^Complete: 1 walk .* from \S+Z to \S+Z\n")
         self.assertIn("2 more from outside that period", lines)
+        self.assertEqual([line.count(": 1 granted") for line in lines.splitlines() if "granted" in line], [1], lines)
 
     def test_line_ends_are_converted(self):
         done = proofs.run(w, history.proofs["first"].replace(b"\n", b"\r\n"), root=history.root)

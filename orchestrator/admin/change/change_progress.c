@@ -102,6 +102,15 @@ static bool is_named(const struct document *status, const struct document *d)
     return e != NULL && e->version >= d->version;
 }
 
+bool change_progress_has_new_edit(const struct change *c, const struct document *before, const struct document *next)
+{
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
+        for (size_t i = 0; i < phase->edit_count; i++)
+            if (has_edit(next, &phase->edits[i]) && !has_edit(before, &phase->edits[i]))
+                return true;
+    return false;
+}
+
 static bool is_done(const struct change_phase *phase, const struct shelf *live)
 {
     const struct document *status = shelf_status(live);

@@ -29,5 +29,7 @@ bool change_progress_was_applied(const struct change_signatures *s, const struct
                                  const struct shelf *proof);
 /* Given that both start from the current documents, does applying one of them make the other outdated? */
 bool change_progress_conflicts(const struct change *a, const struct change *b);
+/* Does the status `next` have a revocation, halt or lift of this change that the status `before` lacks? */
+bool change_progress_has_new_edit(const struct change *c, const struct document *before, const struct document *next);
 
 #endif

@@ -1,19 +1,25 @@
 /* describe_published: uses a change's sentences, except for statuses and teams, which a change describes as edits. */
 #include "orchestrator/admin/change/describe_published.h"
+#include "common/base/cleanup.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/publish/members.h"
+#include "orchestrator/admin/remote/remote_secret.h"
 #include <inttypes.h>
+
+#define LOOKUPS_MAX 64u /* names of withdrawn secrets that are fetched for one status */
 
 /* ---- statuses */
 
 struct comparison { /* finds what `status` has and `other` lacks */
-    const struct document *status, *other, *root;
+    const struct document *status, *other;
+    struct remote *remote;
     const char *adverb;
     struct change_words *words;
+    size_t lookup_count;
 };
 
 static void add_row(const struct comparison *k, const char *verb, const char *kind, const char *name)
@@ -28,7 +34,7 @@ static int compare_device(void *arg, const char *id)
         return 0;
 
     if (revoked_is_member_id(id))
-        add_row(k, "revokes", "member", members_name_of(k->root, id));
+        add_row(k, "revokes", "member", members_name_of(shelf_root(k->remote->shelf), id));
     else
         add_row(k, "revokes", revoked_is_hash_id(id) || revoked_is_policy_id(id) ? "the hash" : "workload", id);
     return 0;
@@ -36,16 +42,22 @@ static int compare_device(void *arg, const char *id)
 
 static int compare_withdrawal(void *arg, const struct withdrawal *row)
 {
-    const struct comparison *k = arg;
+    struct comparison *k = arg;
     uint64_t least = 0;
     TRY(revoked_least_generation(k->other, row->owner, row->envelope, &least, NULL));
+    if (least >= row->least_generation)
+        return 0;
+
+    CLEANUP(remote_secret_done) struct remote_secret s = {.count = 0};
+    if (k->lookup_count++ < LOOKUPS_MAX)
+        (void)!remote_secret_get_latest(k->remote, row->owner, row->envelope, &s, NULL, &(struct err){0});
+    const char *name = s.latest != NULL ? s.latest->envelope.secret_name : "";
 
     char id[2 * ENVELOPE_ID_LEN + 1];
     hex_encode(BYTES_OF(row->envelope), id);
-    if (least < row->least_generation)
-        change_words_add(k->words, WORDS_CHANGES,
-                         "The status %s withdraws the versions below %" PRIu64 " of the secret with the id %s.",
-                         k->adverb, row->least_generation, id);
+    change_words_add(k->words, WORDS_CHANGES,
+                     "The status %s withdraws the versions below %" PRIu64 " of %s with the id %s.", k->adverb,
+                     row->least_generation, name[0] != '\0' ? name : "the secret", id);
     return 0;
 }
 
@@ -83,7 +95,7 @@ static int compare_lists(struct comparison k, struct err *err)
                                  err);
 }
 
-static int describe_status(const struct document *before, const struct document *next, const struct document *root,
+static int describe_status(const struct document *before, const struct document *next, struct remote *r,
                            struct change_words *w, struct err *err)
 {
     if (next->status.level != before->status.level)
@@ -91,8 +103,8 @@ static int describe_status(const struct document *before, const struct document 
     if (next->status.clock_resets != before->status.clock_resets)
         change_words_add(w, WORDS_CHANGES, "The clock was reset.");
 
-    TRY(compare_lists((struct comparison){next, before, root, "now", w}, err));
-    return compare_lists((struct comparison){before, next, root, "no longer", w}, err);
+    TRY(compare_lists((struct comparison){next, before, r, "now", w, 0}, err));
+    return compare_lists((struct comparison){before, next, r, "no longer", w, 0}, err);
 }
 
 /* ---- teams */
@@ -134,8 +146,7 @@ static void describe_lifetime(uint64_t before_ms, uint64_t next_ms, struct chang
                          next_ms > before_ms ? "longer" : "shorter");
 }
 
-int describe_published(const struct change_document *d, const struct document *root, struct change_words *w,
-                       struct err *err)
+int describe_published(const struct change_document *d, struct remote *r, struct change_words *w, struct err *err)
 {
     const struct document *before = d->before, *next = d->next;
     w->is_brief = true;
@@ -146,7 +157,7 @@ int describe_published(const struct change_document *d, const struct document *r
 
     describe_lifetime(lifetime_of(before), lifetime_of(next), w);
     if (next->type == DOCUMENT_STATUS)
-        return describe_status(before, next, root, w, err);
+        return describe_status(before, next, r, w, err);
     if (next->type == DOCUMENT_ROSTER)
         return describe_roster(NULL, d, w, err);
     if (next->type == DOCUMENT_INVENTORY)

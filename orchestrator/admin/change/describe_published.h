@@ -5,10 +5,12 @@
 #include "orchestrator/admin/change/change_types.h"
 #include "orchestrator/admin/change/change_words.h"
 
+struct remote;
+
 /* Compares roots, rosters, inventories, policies or statuses, whose versions need not be consecutive. The result is in
  * WORDS_CHANGES and WORDS_WEAKER, which stay empty for a mere renewal. The versions that a status names are left out.
- * `root` supplies names. ERR_DOCUMENTS if a part is missing, or `before` of anything but a policy. */
-MUST_CHECK int describe_published(const struct change_document *d, const struct document *root, struct change_words *w,
+ * The remote supplies names. ERR_DOCUMENTS if a part is missing, or `before` of anything but a policy. */
+MUST_CHECK int describe_published(const struct change_document *d, struct remote *r, struct change_words *w,
                                   struct err *err);
 /* Returns the name of the owner or the team's member who has this key, or NULL. */
 const char *describe_published_member(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);

@@ -178,7 +178,7 @@ class Exchange(unittest.TestCase):
     def step_5_december(self):
         self.pass_months(6)
         late = self.prove_again("March")
-        self.assertIn("operator op5: n5*\n", self.check(late))
+        self.assertRegex(self.check(late), rf"(?s)op5: n5\*\n.*earlier rosters also list {min(self.first_stage)} [^\n]*, {max(self.first_stage)} ")
 
         for name, saved in self.saved.items():
             with self.subTest(name):

@@ -93,6 +93,7 @@ class Rules(unittest.TestCase):
         w.described["owners"] = [{"prefix": "shop/", "holders": ["frank"], "writers": ["carol"]}]
         w.described["retention_days"] = 100
         w.enroll("web-2", tpm=False)
+        w.enroll("web-3", tpm=False)
         w.plan("alice")
         w.sign("frank", "dave", "alice", "bob")
         w.settle()
@@ -111,6 +112,24 @@ class Rules(unittest.TestCase):
         past = once(w, "--since", "1h")
         self.assertEqual({one["policy"] for one in select(past, event="grant")}, {"frank"})
         self.assertEqual([(one["type"], one["routine"]) for one in select(past, event="change")], [("status", False)])
+
+    def step_4_b_a_removal_and_a_destruction_name_the_administrators_and_a_withdrawal_names_its_secret(self):
+        w = self.w
+        for who in ("carol", "bob"):
+            w.on(who, "remove", "web-3")
+        w.describe("workloads", "web-3")
+        self.assertCountEqual(self.change("status", "now revokes workload web-3")["signers"], names("carol", "bob", "c1"))
+
+        w.on("frank", "secret", "put", "shop/old", stdin=b"value")
+        w.on("frank", "secret", "rm", "shop/old", "--yes")
+        asked = w.on("frank", "secret", "destroy", "shop/old", "--yes", code=3)
+        w.sign("alice", "bob", change=re.search(r"change sign (\w+)", asked.out + asked.err)[1])
+        self.assertCountEqual(self.wait(action="destroy")["signers"], names("alice", "bob"))
+
+        w.on("frank", "recover", "export", "copies")
+        w.on("c1", "document", "status", "--withdraw", next(note for note in w.home("frank").glob("copies/*.note") if "shop/db" in note.read_text()))
+        self.change("status", "below 2 of shop/db ")
+        w.on("frank", "secret", "put", "shop/db", stdin=b"value")
 
     def step_5_it_is_not_routine_if_a_policy_loses_or_gains_its_owners_signature(self):
         keys = StatusKeys(self.w)

@@ -51,15 +51,16 @@ struct follow {
     size_t policy_count;                        /* of all that were ever added to it */
 };
 
+struct follow_signers {
+    const char *names[NOTE_SIGNATURES_MAX]; /* borrowed from the documents */
+    size_t count;
+};
+
 struct follow_change {
     const struct document *before, *next; /* `before` may be NULL */
     const struct document *lift;          /* a status of the root role between the two, or NULL */
     bool is_combined;
-};
-
-struct follow_signers {
-    const char *names[NOTE_SIGNATURES_MAX]; /* borrowed from the documents */
-    size_t count;
+    struct follow_signers requesters; /* of the changes that a status carries out */
 };
 
 struct follow_entry {       /* a verified entry, and what its author has stored with it */
@@ -120,6 +121,10 @@ void follow_remember_policy(struct follow *f, const uint8_t hash[HASH_LEN], cons
 void follow_fetch_policy(struct follow *f, const struct client_node *holder, struct bytes hash);
 const char *follow_owner_name(const struct follow *f, const uint8_t key[ED25519_PUBLIC_LEN]);
 void follow_add_signers(const struct follow *f, const struct document *d, struct follow_signers *to);
+/* These two ask the nodes, and add nobody if those no longer have the change or the record. */
+void follow_add_requesters(const struct follow *f, struct follow_change *c);
+void follow_add_record_signers(const struct follow *f, const struct msg_entry_details *d, struct bytes hash,
+                               struct follow_signers *to);
 
 /* follow_cursor.c */
 /* Leaves f->count 0 if there is no such file. ERR_CONFIG if it is damaged, or belongs to another network. */

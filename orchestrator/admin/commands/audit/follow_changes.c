@@ -164,11 +164,13 @@ static void print_change(struct follow *f, const struct shelf *s, const struct d
     }
 
     if (before != NULL && (has_more_signers(f, before, next) || has_more_signers(f, next, before)))
-        change_words_add(&w, WORDS_CHANGES, "The policy's signers have changed.");
+        change_words_add(&w, WORDS_CHANGES, "Other keys have signed this policy than before.");
 
     struct err why = {0};
-    if (describe_published(&(struct change_document){.next = next, .before = before}, shelf_root(s), &w, &why) != 0)
+    if (describe_published(&(struct change_document){.next = next, .before = before}, f->shelf.remote, &w, &why) != 0)
         change_words_add(&w, WORDS_CHANGES, "The feed cannot tell all that has changed: %s.", why.text);
+    if (next->type == DOCUMENT_STATUS && before != NULL && w.lines[WORDS_CHANGES].len > 0)
+        follow_add_requesters(f, &c);
 
     const bool has_same_text = before != NULL && hash_equal(before->hash, next->hash);
     c.is_combined = !has_same_text && next->version != last + 1 && !mutant("FOLLOW_MISSED");

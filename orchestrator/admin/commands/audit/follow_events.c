@@ -133,6 +133,14 @@ void follow_print_stopped(int code, const char *text)
     line_end(&(struct follow){.has_output_failed = ferror(stdout) != 0}, &l);
 }
 
+static void put_signers(struct json *j, const struct follow_signers *signers)
+{
+    json_open(j, "signers", '[');
+    for (size_t i = 0; i < signers->count; i++)
+        json_text(j, NULL, signers->names[i]);
+    json_close(j, ']');
+}
+
 static void put_change(const struct follow *f, struct json *j, const struct follow_change *c)
 {
     const struct document *d = c->next;
@@ -144,15 +152,11 @@ static void put_change(const struct follow *f, struct json *j, const struct foll
     json_hex(j, "document_hash", BYTES_OF(d->hash));
     json_flag(j, "combined", c->is_combined);
 
-    struct follow_signers signers = {.count = 0};
+    struct follow_signers signers = c->requesters;
     follow_add_signers(f, d, &signers);
     if (c->lift != NULL)
         follow_add_signers(f, c->lift, &signers);
-
-    json_open(j, "signers", '[');
-    for (size_t i = 0; i < signers.count; i++)
-        json_text(j, NULL, signers.names[i]);
-    json_close(j, ']');
+    put_signers(j, &signers);
 }
 
 void follow_print_change(struct follow *f, const struct follow_change *c, struct bytes sentences)
@@ -248,6 +252,19 @@ static void put_details(const struct follow *f, struct json *j, const struct msg
     for (size_t i = 0; i < d->evidence.count; i++)
         put_text(j, NULL, d->evidence.at[i].text);
     json_close(j, ']');
+}
+
+/* These are the records that may need the signatures of the policy role. */
+static void put_record_signers(const struct follow *f, struct json *j, const struct msg_entry_details *d,
+                               struct bytes hash)
+{
+    struct follow_signers signers = {.count = 0};
+    const bool may_have_some =
+        bytes_is(d->action, "destroy") || bytes_is(d->action, "restore") || bytes_is(d->action, "rollback");
+    if (may_have_some && d->type.len == 0)
+        follow_add_record_signers(f, d, hash, &signers);
+    if (signers.count > 0)
+        put_signers(j, &signers);
 }
 
 static void put_denial(struct json *j, const struct follow_entry *e)
@@ -351,8 +368,10 @@ bool follow_print_entry(struct follow *f, const struct follow_log *log, const st
     put_hex(j, "policy_hash", entry->policy_hash);
     put_hex(j, "document_hash", entry->document_hash);
     put_number(j, "count", entry->count);
-    if (details != NULL)
+    if (details != NULL) {
         put_details(f, j, &details->entry_details);
+        put_record_signers(f, j, &details->entry_details, entry->document_hash);
+    }
     if (entry->type == ENTRY_DENY)
         put_denial(j, e);
     const bool has_false_approver = is_visit && !put_approvers(j, e);

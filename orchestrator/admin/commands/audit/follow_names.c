@@ -1,9 +1,11 @@
 /* follow_names: finds the names behind the hashes, keys and signatures in the feed's events. */
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/change/change_pending.h"
 #include "orchestrator/admin/change/describe_published.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/remote/remote_secret.h"
 #include <string.h>
 
 /* ---- policies */
@@ -56,15 +58,19 @@ const char *follow_owner_name(const struct follow *f, const uint8_t key[ED25519_
     return "";
 }
 
-static void add_if_signed(const struct document *d, const struct note_key *key, struct follow_signers *to)
+static bool can_add(const struct follow_signers *to, const struct note_key *key)
 {
     for (size_t i = 0; i < to->count; i++)
         if (str_equal(to->names[i], key->name))
-            return;
+            return false;
+    return to->count < NOTE_SIGNATURES_MAX;
+}
 
+static void add_if_signed(const struct document *d, const struct note_key *key, struct follow_signers *to)
+{
     bool has_signed = false;
     struct bytes text;
-    if (to->count < NOTE_SIGNATURES_MAX && note_verify(d->note, key, 1, &has_signed, &text, NULL) == 0 && has_signed)
+    if (can_add(to, key) && note_verify(d->note, key, 1, &has_signed, &text, NULL) == 0 && has_signed)
         to->names[to->count++] = key->name;
 }
 
@@ -86,4 +92,44 @@ void follow_add_signers(const struct follow *f, const struct document *d, struct
     const struct root *root = &shelf_root(f->shelf.shelf)->root;
     for (size_t i = 0; i < root->team_line_count; i++)
         add_if_signed(d, &root->team_lines[i].key, to);
+}
+
+/* Anybody can write a change with its own root, so the names come from the network's roots. */
+static void add_change_signers(const struct shelf *s, const struct change_signatures *signatures,
+                               struct follow_signers *to)
+{
+    for (size_t i = 0; i < shelf_roots_count(s); i++) {
+        const struct role_keys *roles = shelf_roots_at(s, i)->root.role;
+        for (const struct role_keys *role = roles; role < roles + ROLE_COUNT; role++)
+            for (const struct note_key *key = role->keys; key < role->keys + role->count; key++)
+                if (can_add(to, key) && change_signatures_has(signatures, key->public))
+                    to->names[to->count++] = key->name;
+    }
+}
+
+/* A change from before the last lift is skipped, because the status key may have repeated what was lifted. */
+void follow_add_requesters(const struct follow *f, struct follow_change *c)
+{
+    struct remote *r = f->shelf.remote;
+    const struct document *lift = shelf_baseline(r->shelf, DOCUMENT_STATUS);
+    const uint64_t least = lift != NULL && lift->version <= c->before->version ? lift->version : 0;
+
+    CLEANUP(change_pending_done) struct change_pending list = {.count = 0};
+    (void)!change_pending_read_all(r, r->shelf, &list, &(struct err){0});
+    for (size_t i = 0; i < list.count; i++) {
+        const struct pending_change *p = &list.at[i];
+        const bool has_begun = p->progress.state == CHANGE_APPLYING || p->progress.state == CHANGE_APPLIED;
+        if (has_begun && p->change->base_status->version >= least &&
+            change_progress_has_new_edit(p->change, c->before, c->next))
+            add_change_signers(f->shelf.shelf, &p->signatures, &c->requesters);
+    }
+}
+
+void follow_add_record_signers(const struct follow *f, const struct msg_entry_details *d, struct bytes hash,
+                               struct follow_signers *to)
+{
+    CLEANUP(remote_secret_done) struct remote_secret s = {.count = 0};
+    const int rc = remote_secret_get_latest(f->shelf.remote, d->owner.p, d->id.p, &s, NULL, &(struct err){0});
+    if (rc == 0 && s.record != NULL && bytes_equal(hash, BYTES_OF(s.record->hash)))
+        follow_add_signers(f, s.record, to);
 }

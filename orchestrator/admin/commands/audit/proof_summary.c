@@ -6,7 +6,7 @@
 #include "orchestrator/admin/commands/audit/proof.h"
 #include <stdlib.h>
 
-enum column { GRANTED, DENIED, POSSIBLE, PARTIAL, COLUMN_COUNT };
+enum column { GRANTED, DENIED, POSSIBLE, PARTIAL, OUTSIDE, COLUMN_COUNT };
 
 static const struct {
     const char *key, *words;
@@ -15,6 +15,7 @@ static const struct {
     {"denied", "denied by a node but possibly opened"},
     {"possible", "possibly opened"},
     {"partial", "not opened"},
+    {"outside", "outside that period"},
 };
 
 struct total {
@@ -84,6 +85,13 @@ static void write_total(const struct total *t, const struct msg_entry_details *d
     buf_str(out, "\n");
 }
 
+/* If the logs cover nothing, all walks count. */
+static bool is_counted(const struct proof *p, const struct proof_walk *w)
+{
+    const bool covers_some = p->covered_since_ms < p->covered_until_ms;
+    return !covers_some || (w->first_ms < p->covered_until_ms && w->time_ms >= p->covered_since_ms);
+}
+
 /* Writes text to `out` if j is NULL. */
 static int add_totals(struct proof *p, struct json *j, struct buf *out, struct err *err)
 {
@@ -91,7 +99,7 @@ static int add_totals(struct proof *p, struct json *j, struct buf *out, struct e
     for (const struct proof_walk *w = p->walks, *end = w + p->walk_count; w < end;) {
         struct total total = {.walk = w};
         for (; w < end && by_total(total.walk, w) == 0; w++) {
-            total.counts[column_of(w)]++;
+            total.counts[is_counted(p, w) ? column_of(w) : OUTSIDE]++;
             if (w->opened->has_name)
                 total.walk = w;
         }
@@ -113,7 +121,7 @@ static void write_verdict(const struct proof *p, struct buf *out)
     const bool covers_some = p->covered_since_ms < p->covered_until_ms;
     size_t count = 0;
     for (const struct proof_walk *w = p->walks; w < p->walks + p->walk_count; w++)
-        count += !covers_some || (w->first_ms < p->covered_until_ms && w->time_ms >= p->covered_since_ms);
+        count += is_counted(p, w);
 
     char since[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
     clock_text(p->covered_since_ms, since);
@@ -127,8 +135,7 @@ static void write_verdict(const struct proof *p, struct buf *out)
 
     buf_str(out, "A walk is one attempt by a program, called a workload, to open a secret.\n");
     if (count < p->walk_count)
-        buf_printf(out,
-                   "The totals and the list include %zu more from outside that period, where others may be missing.\n",
+        buf_printf(out, "The list includes %zu more from outside that period, where others may be missing.\n",
                    p->walk_count - count);
     if (p->unnamed_count > 0)
         buf_printf(
@@ -156,6 +163,30 @@ static int by_operator(const void *a, const void *b)
     return order != 0 ? order : strcmp(x->name, y->name);
 }
 
+static bool is_mirror_in(const struct document *roster, const struct roster_node *node)
+{
+    const struct roster_node *same = roster_find(roster, bytes_str(node->name));
+    return same != NULL && (same->roles & NODE_MIRROR) != 0 && str_equal(same->operator_, node->operator_);
+}
+
+static void write_former_mirrors(const struct proof *p, struct buf *out)
+{
+    const size_t before = out->len;
+    for (size_t i = 0; i < p->roster_count; i++) {
+        const struct roster *roster = &p->rosters[i]->roster;
+        for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++) {
+            bool is_listed = (n->roles & NODE_MIRROR) == 0 || is_mirror_in(p->roster, n);
+            for (size_t k = i; k-- > 0 && !is_listed;)
+                is_listed = is_mirror_in(p->rosters[k], n);
+            if (!is_listed)
+                buf_printf(out, "%s %s (operator %s)",
+                           out->len == before ? "    The proof's earlier rosters also list" : ",", n->name,
+                           n->operator_);
+        }
+    }
+    buf_str(out, out->len > before ? ".\n" : "");
+}
+
 static void write_mirrors(const struct proof *p, struct buf *out)
 {
     const struct roster *roster = &p->roster->roster;
@@ -176,11 +207,12 @@ static void write_mirrors(const struct proof *p, struct buf *out)
         buf_printf(out, " %s%s", mirrors[i]->name, is_later ? "*" : "");
         has_later |= is_later;
     }
-    buf_str(
-        out,
-        has_later
-            ? "\n  * It joined after the period began. For the time before, you also trust the nodes of that time.\n"
-            : "\n");
+    buf_str(out, "\n");
+    if (!has_later)
+        return;
+
+    buf_str(out, "  * It joined after the period began. For the time before, you also trust the nodes of that time.\n");
+    write_former_mirrors(p, out);
 }
 
 static void write_trust(const struct proof *p, struct buf *out)
