@@ -1,5 +1,7 @@
 /* remote_secret: lists one secret, and fetches either all its versions or only the wanted one. */
 #include "orchestrator/admin/remote/remote_secret.h"
+#include "common/documents/secret_name.h"
+#include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include <stdlib.h>
@@ -64,6 +66,29 @@ int remote_secret_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
     TRY(remote_batches_fetch(r, ret->list.at, ret->list.count, add_envelope, ret, err));
     conclude(ret);
     return 0;
+}
+
+static struct bytes owner_at(const struct remote *r, size_t index, const char *name)
+{
+    const struct root *root = &shelf_roots_at(r->shelf, index)->root;
+    const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, name);
+    return owner != NULL ? BYTES_OF(owner->key.public) : BYTES_NONE;
+}
+
+int remote_secret_get_by_name(struct remote *r, const char *name, size_t *io_root, struct remote_secret *io,
+                              struct err *err)
+{
+    const struct bytes owner = owner_at(r, *io_root - 1, name);
+    while (*io_root > 0 && bytes_equal(owner, owner_at(r, *io_root - 1, name)))
+        (*io_root)--;
+
+    remote_secret_done(io);
+    if (owner.len == 0)
+        return 0;
+
+    uint8_t id[ENVELOPE_ID_LEN];
+    secret_name_id(r->network, owner.p, name, id);
+    return remote_secret_get(r, owner.p, id, io, NULL, err);
 }
 
 void remote_secret_done(struct remote_secret *s)

@@ -24,6 +24,10 @@ MUST_CHECK int remote_secret_get(struct remote *r, const uint8_t owner[ED25519_P
 MUST_CHECK int remote_secret_get_latest(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
                                         const uint8_t id[ENVELOPE_ID_LEN], struct remote_secret *ret,
                                         bool *ret_complete, struct err *err);
+/* Replaces *io by what one owner of this name has stored. Begin with shelf_roots_count in *io_root, and call again
+ * until that is 0 to get each former owner's. */
+MUST_CHECK int remote_secret_get_by_name(struct remote *r, const char *name, size_t *io_root, struct remote_secret *io,
+                                         struct err *err);
 /* Sends the reads of remote_secret_get_latest ahead (remote_early.h). */
 void remote_secret_ask_early(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
                              const uint8_t id[ENVELOPE_ID_LEN]);

@@ -30,6 +30,7 @@ target_sources(enfilade-admin PRIVATE
   leaves.c
   ledger_export.c
   log_period.c
+  lookup_signature.c
   node_access.c
   progress.c
   proof_logs.c

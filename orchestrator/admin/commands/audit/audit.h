@@ -14,7 +14,7 @@
 struct audit_given {
     const char *config, *key, *from, *count, *node, *author, *entry, *out, *roster;
     const char *since, *until, *device, *operation, *secret, *outcome, *state, *use, *digest, *quorum;
-    const char *subject, *signer;
+    const char *subject, *signer, *signature;
     const char *policy, *proof, *root;
     struct cli_list policies, without, event_logs;
     bool json, pairs, all, is_offline;

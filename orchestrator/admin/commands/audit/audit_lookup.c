@@ -2,8 +2,11 @@
  * input. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
+#include "orchestrator/admin/commands/audit/key_input.h"
+#include "orchestrator/admin/commands/audit/lookup_signature.h"
 #include "orchestrator/seal/jwe.h"
 #include <errno.h>
 #include <inttypes.h>
@@ -48,10 +51,7 @@ static int read_digest(const char *hex, struct input *ret, struct err *err)
 {
     const size_t len = strlen(hex) / 2;
     ret->digest_lens[0] = sign_scheme_takes(SIGN_SCHEME_PKCS1, len) ? (unsigned)len : HASH_LEN;
-    ret->digest_lens[1] = ret->digest_lens[0];
-    TRY(cli_value(text_hex(hex, "--digest", ret->digests[0], ret->digest_lens[0], err), err));
-    memcpy(ret->digests[1], ret->digests[0], SIGN_DIGEST_MAX);
-    return 0;
+    return cli_value(text_hex(hex, "--digest", ret->digests[0], ret->digest_lens[0], err), err);
 }
 
 static int read_file(const char *path, struct input *ret, struct err *err)
@@ -74,6 +74,16 @@ static int read_file(const char *path, struct input *ret, struct err *err)
         jwe_done(&jwe);
     }
     return rc;
+}
+
+static bool matches_input(void *arg, const struct walk_record *p)
+{
+    const struct input *wanted = arg;
+    const struct bytes input = key_input_bytes(&p->input);
+    for (size_t i = 0; i < HASH_COUNT; i++) /* a P-256 key signs the first 32 bytes of a longer digest */
+        if (input.len <= wanted->digest_lens[i] && bytes_equal(input, BYTES(wanted->digests[i], input.len)))
+            return true;
+    return wanted->is_jwe && bytes_equal(input, BYTES_OF(wanted->point));
 }
 
 static void print_walk(const struct walk_history *c, const struct walk_record *p)
@@ -117,31 +127,81 @@ static int conclude(const struct walk_history *c, struct json *j, int exit_code)
     return exit_code != EXIT_DONE ? exit_code : EXIT_DENIED;
 }
 
-static int lookup_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
-                       struct err *err)
+static int search(const struct audit_given *g, struct loader *shelf, struct walk_history *c, struct json *j,
+                  int *ret_exit, struct err *err)
+{
+    TRY(report_gather(g, shelf, c, j, ret_exit, err));
+    for (size_t i = 0; j == NULL && i < c->walk_record_count; i++) {
+        print_walk(c, &c->walk_records[i]);
+        if (g->signature != NULL)
+            report_print_digest(&c->walk_records[i]);
+    }
+    (void)fflush(stdout);
+    return 0;
+}
+
+static int find_input(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
 {
     struct input input = {.is_jwe = false};
-    if ((g->digest != NULL) == (g->words.count > 0))
-        return err_set(err, ERR_USAGE, "audit lookup: name one file, or give --digest HEX");
-
     if (g->digest != NULL)
         TRY(read_digest(g->digest, &input, err));
     else
         TRY(read_file(g->words.at[0], &input, err));
 
-    struct walk_history c = {.filter = {.digest = BYTES(input.digests[0], input.digest_lens[0]),
-                                        .point = input.is_jwe ? BYTES_OF(input.point) : BYTES_NONE,
-                                        .longer = {BYTES(input.digests[1], input.digest_lens[1]),
-                                                   BYTES(input.digests[2], input.digest_lens[2])}}};
+    CLEANUP(walk_history_done) struct walk_history c = {.filter = {.matches_input = matches_input, .arg = &input}};
+    TRY(search(g, shelf, &c, j, ret_exit, err));
+    *ret_exit = conclude(&c, j, *ret_exit);
 
-    int rc = report_gather(g, shelf, &c, j, ret_exit, err);
-    if (rc == 0 && j == NULL)
-        for (size_t i = 0; i < c.walk_record_count; i++)
-            print_walk(&c, &c.walk_records[i]);
-    if (rc == 0)
-        *ret_exit = conclude(&c, j, *ret_exit);
-    walk_history_done(&c);
-    return rc;
+    if (c.walk_record_count == 0 && g->digest == NULL && !input.is_jwe)
+        (void)fputs("enfilade: only the SHA-256, SHA-384 and SHA-512 of the whole file were compared. Certificates, "
+                    "packages and most other formats sign something else; find those with --signature\n",
+                    stderr);
+    return 0;
+}
+
+static int find_signature(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
+                          struct err *err)
+{
+    if (g->secret == NULL || !secret_name_is_valid(g->secret))
+        return err_set(err, ERR_USAGE, "--signature: give the key's name with --secret NAME");
+
+    CLEANUP(lookup_signature_done) struct lookup_signature s = {.lacks_key = false};
+    TRY(lookup_signature_open(&s, g->signature, g->secret, shelf->remote, err));
+    CLEANUP(walk_history_done)
+    struct walk_history c = {.filter = {.matches_input = lookup_signature_matches, .arg = &s}};
+    TRY(search(g, shelf, &c, j, ret_exit, err));
+
+    if (c.walk_record_count > 0)
+        (void)fputs("enfilade: this shows only that the signature belongs to that digest. Verify the signed file too, "
+                    "because a signature can be copied into another file\n",
+                    stderr);
+    else if (*ret_exit == EXIT_INTEGRITY)
+        return 0;
+    else if (s.lacks_key)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "not found, but some walks have used a version of %s whose public key is no longer stored; "
+                       "search with --digest",
+                       g->secret);
+    else if (s.versions.len == 0)
+        return err_set(err, ERR_USAGE, "--secret: no signing key with the name %s was found", g->secret);
+    else if (!s.has_fitting_key)
+        return err_set(err, ERR_USAGE,
+                       "--signature: these %zu bytes are no raw signature for the type of %s; decode any base64, and "
+                       "extract the signature from its container",
+                       s.file.len, g->secret);
+
+    *ret_exit = conclude(&c, j, *ret_exit);
+    return 0;
+}
+
+static int lookup_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
+                       struct err *err)
+{
+    if ((g->digest != NULL) + (g->signature != NULL) + (g->words.count > 0) != 1)
+        return err_set(err, ERR_USAGE, "audit lookup: name one file, or give --digest HEX or --signature FILE");
+    if (g->signature != NULL)
+        return find_signature(g, shelf, j, ret_exit, err);
+    return find_input(g, shelf, j, ret_exit, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
@@ -151,6 +211,10 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_TEXT(struct audit_given, digest, "digest", "HEX", "Look for this SHA-2 digest instead of a file."),
+    OPTION_TEXT(
+        struct audit_given, signature, "signature", "FILE",
+        "Look for the digest that this raw signature signs. For ECDSA it may be DER, or r and s. It needs --secret."),
+    OPTION_TEXT(struct audit_given, secret, "secret", "NAME", "Only walks for this key."),
     REPORT_FILTER_ROWS,
     AUDIT_ROWS,
 };
@@ -159,7 +223,8 @@ const struct command command_audit_lookup = {
     .operands = "[FILE]",
     .operands_max = 1,
     COMMAND_OPTIONS(struct audit_given, options),
-    .description = "Lists the walks that asked a token key to sign this file or digest, or to decrypt this JWE.",
+    .description = "Lists the walks that asked a token key to sign this file or digest, to make this signature, or to "
+                   "decrypt this JWE.",
     .notes = audit_notes,
     .example = "enfilade audit lookup release.tar.gz",
     .exit_codes =

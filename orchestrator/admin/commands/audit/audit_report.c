@@ -424,7 +424,7 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
 
     for (size_t i = 0; i < c->walk_record_count; i++)
         put_walk(j, c, &c->walk_records[i]);
-    if (g->secret != NULL || g->signer != NULL)
+    if (c->filter.matches_input == NULL && (g->secret != NULL || g->signer != NULL))
         for (size_t i = 0; i < c->changes.count; i++)
             put_change(j, &c->changes.at[i]);
     return 0;

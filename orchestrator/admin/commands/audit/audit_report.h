@@ -21,7 +21,7 @@
         OPTION_TEXT(struct audit_given, count, "count", "N", "List the newest N walks. Default: 20000."),              \
         AUDIT_WITHOUT_ROW
 
-/* Reads the logs, and lists the walks that match the options and the digest or point in c->filter. The rest of *c
+/* Reads the logs, and lists the walks that match the options and c->filter.matches_input. The rest of *c
  * must be zeroed. The period and a filter that matches nothing are reported on stderr, and missing and altered logs
  * also in *ret_exit. If j is not NULL, it receives the gaps and then the walks. Call walk_history_done afterwards, also
  * after an error. */
@@ -52,5 +52,6 @@ MUST_CHECK int report_explain_empty_list(const struct audit_given *g, const stru
 
 /* audit_report_text.c: prints the listed walks and the changes. */
 void report_print(const struct walk_history *c);
+void report_print_digest(const struct walk_record *p); /* one indented line, if the walk asked for a signature */
 
 #endif

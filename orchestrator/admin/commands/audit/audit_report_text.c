@@ -41,6 +41,16 @@ static void print_quote(const char *label, const char *text)
     printf(DETAIL "%s: %.*s\n", label, AUDIT_STR(buf_view(&shown)));
 }
 
+void report_print_digest(const struct walk_record *p)
+{
+    if (p->input.use != KEY_USE_SIGN)
+        return;
+
+    char hex[2 * SIGN_DIGEST_MAX + 1];
+    hex_encode(BYTES(p->input.digest, p->input.digest_len), hex);
+    printf(DETAIL "%s: %s\n", p->input.scheme == SIGN_SCHEME_EDDSA ? "SHA-256 of the message" : "digest", hex);
+}
+
 static void print_details(const struct walk_record *p)
 {
     char ended[CLOCK_TEXT_LEN + 1];
@@ -50,6 +60,7 @@ static void print_details(const struct walk_record *p)
         printf(", requested from %s", p->address);
     printf("\n");
 
+    report_print_digest(p);
     if (p->lacks_entries)
         printf(DETAIL "%s\n", WALK_LACKS_ENTRIES);
     for (const struct walk_statement *s = p->statements; s != NULL; s = s->next)

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/audit/key_input.h"
 #include "common/base/cleanup.h"
 #include "common/walk/link.h"
+#include "orchestrator/admin/base/alloc.h"
 #include <string.h>
 
 static bool is_of_walk(const struct msg_key_input *k, const struct msg_link_body *link,
@@ -40,7 +41,7 @@ static int check(const struct msg_key_input *k, const uint8_t link_hash[HASH_LEN
 }
 
 int key_input_open(struct bytes record, const uint8_t link_hash[HASH_LEN], const uint8_t walk_id[WALK_ID_LEN],
-                   struct chain_input *ret, struct err *err)
+                   struct arena *memory, struct chain_input *ret, struct err *err)
 {
     CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(message_unpack(MESSAGE_KEY_INPUT, record, &m, err));
@@ -52,7 +53,10 @@ int key_input_open(struct bytes record, const uint8_t link_hash[HASH_LEN], const
         return err_set(err, ERR_FORMAT, "the stored input is not a chain");
 
     *ret = chain->chain.input;
-    ret->message = BYTES_NONE; /* it is freed with the chain */
+    if (memory != NULL && ret->message.len > 0)
+        ret->message.p = memcpy(alloc_in(memory, ret->message.len, 1), ret->message.p, ret->message.len);
+    else
+        ret->message = BYTES_NONE; /* it is freed with the chain */
     return 0;
 }
 

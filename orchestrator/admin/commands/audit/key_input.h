@@ -9,10 +9,11 @@
 
 #include "common/documents/document.h"
 
-/* `record` is a packed KeyInput. ERR_INTEGRITY (it does not belong to this entry), ERR_FORMAT, ERR_TOO_LONG,
- * ERR_NOMEM. */
+/* `record` is a packed KeyInput. The message for an Ed25519 key is copied to `memory`, or left out if that is NULL.
+ * ERR_INTEGRITY (it does not belong to this entry), ERR_FORMAT, ERR_TOO_LONG, ERR_NOMEM. */
 MUST_CHECK int key_input_open(struct bytes record, const uint8_t link_hash[HASH_LEN],
-                              const uint8_t walk_id[WALK_ID_LEN], struct chain_input *ret, struct err *err);
+                              const uint8_t walk_id[WALK_ID_LEN], struct arena *memory, struct chain_input *ret,
+                              struct err *err);
 /* The digest or the point; empty when the key was not used. */
 struct bytes key_input_bytes(const struct chain_input *input);
 

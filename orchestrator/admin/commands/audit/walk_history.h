@@ -192,8 +192,9 @@ struct walk_history_filter {
     const char *secret;                    /* a name, or NULL */
     enum outcome outcome;                  /* OUTCOME_COUNT: any */
     const char *use;                       /* as walk_history_use_name gives it, or NULL */
-    struct bytes digest, point;            /* the key's input must be one of these, unless digest is empty */
-    struct bytes longer[2];                /* or the start of one of these: the same file's SHA-384 and SHA-512 */
+    /* If it is set, it decides about each walk that has used a token key, and no other walk matches. */
+    bool (*matches_input)(void *arg, const struct walk_record *p);
+    void *arg;
 };
 
 struct walk_history {

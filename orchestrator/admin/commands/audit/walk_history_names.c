@@ -123,16 +123,20 @@ static struct log_event *event_at(const struct naming *n, uint64_t index)
     return e != NULL ? *e : NULL;
 }
 
-static int take_input(const struct log_event *e, struct bytes record, struct err *err)
+static int take_input(struct walk_history *c, const struct log_event *e, struct bytes record, struct err *err)
 {
     struct walk_record *p = e->walk_record;
     struct err why = {0};
     if (record.len == 0 || !p->wants_names)
         return 0;
 
-    int rc = key_input_open(record, e->link_hash, e->walk_id, &p->input, &why);
+    struct chain_input input;
+    struct arena *memory = c->filter.matches_input != NULL && !p->has_input ? &c->batch_memory : NULL;
+    int rc = key_input_open(record, e->link_hash, e->walk_id, memory, &input, &why);
     if (rc == ERR_NOMEM)
         return err_set(err, rc, "out of memory");
+    if (rc == 0 && !p->has_input)
+        p->input = input;
     p->has_input = p->has_input || rc == 0;
     p->has_false_input = p->has_false_input || rc != 0;
     return 0;
@@ -146,7 +150,7 @@ static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *
 
     struct walk_record *p = e->walk_record;
     TRY(name_approvers(n->walks, e, salt->approvals, err));
-    TRY(take_input(e, salt->input, err));
+    TRY(take_input(n->walks, e, salt->input, err));
     p->has_salt = p->has_salt || e->type == ENTRY_GRANT;
     if (p->wants_names && salt->details.len > 0)
         TRY(walk_history_take_details(n->walks, e, salt, err));

@@ -2,7 +2,6 @@
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/walk/link.h"
-#include "orchestrator/admin/commands/audit/key_input.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
 #include <fnmatch.h>
 #include <stdio.h>
@@ -372,7 +371,8 @@ static bool matches_subject(const char *pattern, const struct walk_record *p)
 
 static bool selects_by_names(const struct walk_history_filter *f)
 {
-    return f->device != NULL || f->subject != NULL || f->operation != NULL || f->use != NULL || f->digest.len > 0;
+    return f->device != NULL || f->subject != NULL || f->operation != NULL || f->use != NULL ||
+           f->matches_input != NULL;
 }
 
 bool walk_history_selects_walks(const struct walk_history_filter *f)
@@ -385,22 +385,10 @@ bool walk_history_needs_names(const struct walk_history_filter *f)
     return selects_by_names(f) || f->secret != NULL || f->signer != NULL;
 }
 
-static bool begins_longer_digest(const struct walk_history_filter *f, struct bytes input)
-{
-    for (size_t i = 0; i < 2; i++) /* a P-256 key signs the first 32 bytes of a longer digest */
-        if (input.len <= f->longer[i].len && bytes_equal(input, BYTES(f->longer[i].p, input.len)))
-            return true;
-    return false;
-}
-
 static bool matches_use(const struct walk_history_filter *f, const struct walk_record *p)
 {
-    const struct bytes input = key_input_bytes(&p->input);
-    if (input.len > 0 && begins_longer_digest(f, input))
-        return true;
-
-    if (f->digest.len > 0)
-        return input.len > 0 && (bytes_equal(input, f->digest) || bytes_equal(input, f->point));
+    if (f->matches_input != NULL)
+        return p->input.use != KEY_USE_NONE && f->matches_input(f->arg, p);
     return walk_history_matches(f->use, walk_history_use_name(p));
 }
 
@@ -446,7 +434,7 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
     bool needs_caller = f->device != NULL || f->subject != NULL;
     c->stats.unknown_caller_count += needs_caller && p->outcome == OUTCOME_GRANTED && !p->has_salt;
 
-    bool needs_use = f->use != NULL || f->digest.len > 0;
+    bool needs_use = f->use != NULL || f->matches_input != NULL;
     if (needs_use && p->outcome == OUTCOME_GRANTED && walk_history_use_name(p) == NULL)
         c->stats.unknown_use_count += (p->device == NULL || walk_history_matches(f->device, p->device)) &&
                                       (p->operation == NULL || walk_history_matches(f->operation, p->operation));
