@@ -272,7 +272,7 @@ int key_file_load(const char *path, enum key_file_kind kind, void **ret_pkey, un
     return key_file_load_asking(path, kind, NULL, ret_pkey, ret_uid, err);
 }
 
-/* ---- public keys */
+/* ---- keys of the types in key_type.h */
 
 static EVP_PKEY *parse_public(struct bytes file, enum content *ret_content)
 {
@@ -292,26 +292,56 @@ static EVP_PKEY *parse_public(struct bytes file, enum content *ret_content)
     return key;
 }
 
-int key_file_public(const char *path, enum key_type *ret_type, uint8_t ret_public[KEY_TYPE_PUBLIC_MAX], struct err *err)
+static bool identify(EVP_PKEY *key, enum key_type *ret_type, uint8_t ret_public[KEY_TYPE_PUBLIC_MAX])
 {
-    struct buf file = {0};
-    enum content content = NOTHING;
-    unsigned char *spki = NULL;
-    struct bytes public;
-    int rc = file_read(path, PUBLIC_FILE_MAX, &file, err);
-    EVP_PKEY *key = rc == 0 ? parse_public(buf_view(&file), &content) : NULL;
-
     /* key_type_from_spki accepts only one encoding of each key, so convert the key to that. */
-    if (key != NULL && EVP_PKEY_is_a(key, "EC")) {
+    if (EVP_PKEY_is_a(key, "EC")) {
         (void)EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "uncompressed");
         (void)EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_ENCODING, "named_curve");
     }
-    int len = key != NULL ? i2d_PUBKEY(key, &spki) : 0;
+
+    unsigned char *spki = NULL;
+    struct bytes public;
+    int len = i2d_PUBKEY(key, &spki);
     bool fits = len > 0 && key_type_from_spki(BYTES(spki, (size_t)len), ret_type, &public) == 0;
     if (fits)
         memcpy(ret_public, public.p, public.len);
 
     OPENSSL_free(spki);
+    return fits;
+}
+
+int key_file_parse_any(const struct secret *file, void **ret_pkey, enum key_type *ret_type,
+                       uint8_t ret_public[KEY_TYPE_PUBLIC_MAX], struct err *err)
+{
+    static const char *const advice[COUNT_OF(content_names)] = {
+        [ENCRYPTED_KEY] = "use the output of `openssl pkey -in FILE`",
+        [ARCHIVE] = "use the output of `openssl pkcs12 -in FILE -nocerts -nodes`",
+        [OPENSSH_KEY] = "`ssh-keygen -p -m PKCS8 -f COPY` converts an RSA or ECDSA key"};
+    enum content content = NOTHING;
+    EVP_PKEY *key = parse_key(file, KEY_FILE_P256, &content);
+    const bool fits = key != NULL && identify(key, ret_type, ret_public);
+    ERR_clear_error();
+
+    if (key == NULL)
+        return err_set(err, ERR_CONFIG, "the file is %s; %s", content_names[content],
+                       advice[content] != NULL ? advice[content] : "give a private key in PEM");
+    if (!fits) {
+        EVP_PKEY_free(key);
+        return err_set(err, ERR_CONFIG, "the key's type must be " KEY_TYPE_NAMES ", and RSA's exponent 65537");
+    }
+    *ret_pkey = key;
+    return 0;
+}
+
+int key_file_public(const char *path, enum key_type *ret_type, uint8_t ret_public[KEY_TYPE_PUBLIC_MAX], struct err *err)
+{
+    struct buf file = {0};
+    enum content content = NOTHING;
+    int rc = file_read(path, PUBLIC_FILE_MAX, &file, err);
+    EVP_PKEY *key = rc == 0 ? parse_public(buf_view(&file), &content) : NULL;
+    const bool fits = key != NULL && identify(key, ret_type, ret_public);
+
     EVP_PKEY_free(key);
     buf_done(&file);
     ERR_clear_error();

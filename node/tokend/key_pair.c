@@ -7,6 +7,7 @@
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
 #include "common/crypto/ec.h"
+#include "node/tokend/key_import.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -165,15 +166,8 @@ static void private_template(struct template *t, const struct key_pair *k)
     }
 }
 
-static void public_template(struct template *t, const struct key_pair *k, struct bytes curve)
+static void public_template(struct template *t, const struct key_pair *k)
 {
-    if (key_type_is_rsa(k->type)) {
-        template_number(t, CKA_MODULUS_BITS, 8 * key_type_public_len(k->type));
-        template_bytes(t, CKA_PUBLIC_EXPONENT, KEY_TYPE_RSA_EXPONENT);
-    } else {
-        template_bytes(t, CKA_EC_PARAMS, curve);
-    }
-
     /* NSS tests each new key that may sign. */
     bool may_sign = k->row->usage == USAGE_SIGN || (k->token->accept & WAIVER_BIT(SIGN)) != 0;
     template_flag(t, CKA_VERIFY, may_sign);
@@ -188,6 +182,28 @@ static void public_template(struct template *t, const struct key_pair *k, struct
     template_flag(t, CKA_DERIVE, false);
 }
 
+static void add_parameters(struct template *t, const struct key_pair *k, struct bytes curve)
+{
+    if (key_type_is_rsa(k->type))
+        template_bytes(t, CKA_PUBLIC_EXPONENT, KEY_TYPE_RSA_EXPONENT);
+    else
+        template_bytes(t, CKA_EC_PARAMS, curve);
+}
+
+/* `half` has the public and then the private key. */
+static void finish_templates(struct template half[2], const struct key_pair *k, struct bytes id, bool is_stored)
+{
+    public_template(&half[0], k);
+    private_template(&half[1], k);
+    for (size_t i = 0; i < 2; i++) {
+        template_bytes(&half[i], CKA_LABEL, bytes_str(k->label));
+        template_bytes(&half[i], CKA_ID, id);
+        template_flag(&half[i], CKA_TOKEN, is_stored);
+        if ((k->token->accept & WAIVER_BIT(MODIFIABLE)) == 0) /* must come last for SoftHSM */
+            template_flag(&half[i], CKA_MODIFIABLE, i == 1 && k->token->is_softhsm);
+    }
+}
+
 static CK_RV generate(const struct key_pair *k, CK_MECHANISM_TYPE generator, struct bytes curve, bool is_stored,
                       CK_OBJECT_HANDLE *ret)
 {
@@ -197,16 +213,11 @@ static CK_RV generate(const struct key_pair *k, CK_MECHANISM_TYPE generator, str
     const uint8_t set_id[] = {(uint8_t)(id[0] + ID_SET), (uint8_t)k->set};
     const struct bytes usual_id = k->set > 1 ? BYTES_OF(set_id) : BYTES(id, token->is_softhsm ? 1 : 2);
 
-    struct template half[2] = {{.count = 0}, {.count = 0}}; /* public, private */
-    public_template(&half[0], k, curve);
-    private_template(&half[1], k);
-    for (size_t i = 0; i < 2; i++) {
-        template_bytes(&half[i], CKA_LABEL, bytes_str(k->label));
-        template_bytes(&half[i], CKA_ID, k->id.len > 0 ? k->id : usual_id);
-        template_flag(&half[i], CKA_TOKEN, is_stored);
-        if ((token->accept & WAIVER_BIT(MODIFIABLE)) == 0) /* must come last for SoftHSM */
-            template_flag(&half[i], CKA_MODIFIABLE, i == 1 && token->is_softhsm);
-    }
+    struct template half[2] = {{.count = 0}, {.count = 0}};
+    if (key_type_is_rsa(k->type))
+        template_number(&half[0], CKA_MODULUS_BITS, 8 * key_type_public_len(k->type));
+    add_parameters(&half[0], k, curve);
+    finish_templates(half, k, k->id.len > 0 ? k->id : usual_id, is_stored);
 
     CK_MECHANISM m = {generator, NULL, 0};
     CK_OBJECT_HANDLE public = CK_INVALID_HANDLE;
@@ -255,6 +266,54 @@ int key_pair_create(struct pkcs11 *p, const struct key_pair *k, bool is_stored, 
     return 0;
 }
 
+static CK_RV create_object(const struct partition *token, struct template *t)
+{
+    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
+    const CK_RV rv = token->call->C_CreateObject(token->write_session, t->at, t->count, &made);
+    pkcs11_call_done();
+    return rv;
+}
+
+static int import_with_curve(const struct key_pair *k, const struct key_import *from, struct bytes curve,
+                             struct err *err)
+{
+    const struct bytes public = BYTES(from->public, key_type_public_len(k->type));
+    const CK_KEY_TYPE curve_type = k->type == KEY_TYPE_ED25519 ? CKK_EC_EDWARDS : CKK_EC;
+    struct template half[2] = {{.count = 0}, {.count = 0}};
+    for (size_t i = 0; i < 2; i++) {
+        template_number(&half[i], CKA_CLASS, i == 0 ? CKO_PUBLIC_KEY : CKO_PRIVATE_KEY);
+        template_number(&half[i], CKA_KEY_TYPE, key_type_is_rsa(k->type) ? CKK_RSA : curve_type);
+        add_parameters(&half[i], k, curve);
+        if (key_type_is_rsa(k->type))
+            template_bytes(&half[i], CKA_MODULUS, public);
+    }
+
+    uint8_t point[2 + KEY_TYPE_PUBLIC_MAX] = {0x04, (uint8_t) public.len}; /* a DER OCTET STRING */
+    memcpy(point + 2, public.p, public.len);
+    if (!key_type_is_rsa(k->type))
+        template_bytes(&half[0], CKA_EC_POINT, BYTES(point, 2 + public.len));
+    for (const CK_ATTRIBUTE *a = from->numbers.at; a < from->numbers.at + from->numbers.count; a++)
+        template_bytes(&half[1], a->type, BYTES(a->pValue, a->ulValueLen));
+    finish_templates(half, k, k->id, true);
+
+    /* The public key comes first, because tokend does not start with only a private one. A token may refuse it because
+     * it derives that object itself, so only loading the pair shows whether it is missing. */
+    TRY(key_pair_remove_half(k, CKO_PUBLIC_KEY, err));
+    (void)create_object(k->token, &half[0]);
+    return pkcs11_ok(create_object(k->token, &half[1]), err, "C_CreateObject");
+}
+
+int key_pair_import(const struct key_pair *k, const struct key_import *from, struct err *err)
+{
+    if (k->type != KEY_TYPE_ED25519)
+        return import_with_curve(k, from, nist_curve(k), err);
+
+    int rc = ERR_KEYS;
+    for (size_t i = 0; i < COUNT_OF(spellings) && rc != 0; i++)
+        rc = import_with_curve(k, from, spellings[i], err);
+    return rc;
+}
+
 int key_pair_destroy_half(const struct key_pair *k, CK_OBJECT_HANDLE o, struct err *err)
 {
     CK_RV rv = k->token->call->C_DestroyObject(k->token->write_session, o);
@@ -297,6 +356,10 @@ static int differs(const struct key_pair *k, const char *name, const char *how, 
 static int compare_flag(const struct key_pair *k, const struct value *v, const struct flag *f,
                         struct unmet_rules *unmet, struct err *err)
 {
+    const bool is_about_origin = f->type == CKA_ALWAYS_SENSITIVE || f->type == CKA_NEVER_EXTRACTABLE;
+    if (is_about_origin && k->is_imported)
+        return 0;
+
     bool want = must_be(f, k->row);
     if (v->len == 0 && !f->written && !want)
         return 0; /* an optional restriction that this token does not have */

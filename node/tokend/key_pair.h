@@ -1,4 +1,4 @@
-/* key_pair: finds, generates, verifies and removes one key pair in a token. Only keys.c and keys_owner.c use it. */
+/* key_pair: finds, creates, verifies and removes one key pair in a token. Only keys.c and keys_owner.c use it. */
 #ifndef ENFILADE_NODE_TOKEND_KEY_PAIR_H
 #define ENFILADE_NODE_TOKEND_KEY_PAIR_H
 
@@ -27,8 +27,9 @@ struct key_pair { /* one key, where it lives */
     enum key_type type;
     CK_MECHANISM_TYPE mechanism; /* not for RSA, which has rsa_mechanisms */
     char label[KEY_PAIR_LABEL_MAX];
-    struct bytes id; /* of an owner's key or a successor; else empty */
-    unsigned set;    /* 0 or 1: the label has no number */
+    struct bytes id;  /* of an owner's key or a successor; else empty */
+    unsigned set;     /* 0 or 1: the label has no number */
+    bool is_imported; /* so it has been outside the token */
 };
 
 struct unmet_rules { /* the rules that keys break and `accept` could name */
@@ -46,6 +47,8 @@ MUST_CHECK int key_pair_find(const struct key_pair *k, CK_OBJECT_CLASS class, CK
 
 /* May reload the module, so the caller must not keep handles. */
 MUST_CHECK int key_pair_create(struct pkcs11 *p, const struct key_pair *k, bool is_stored, struct err *err);
+struct key_import;
+MUST_CHECK int key_pair_import(const struct key_pair *k, const struct key_import *from, struct err *err);
 MUST_CHECK int key_pair_destroy_half(const struct key_pair *k, CK_OBJECT_HANDLE o, struct err *err);
 MUST_CHECK int key_pair_remove_half(const struct key_pair *k, CK_OBJECT_CLASS class, struct err *err);
 MUST_CHECK int key_pair_remove(const struct key_pair *k, struct err *err);

@@ -88,6 +88,7 @@ bool keys_confirm(struct pkcs11 *p, const struct keys *k, enum key key);
 struct owner_key {
     enum key_use use;
     enum key_type type;   /* part of the label, except P-256 */
+    bool is_imported;     /* part of the label too */
     uint8_t id[HASH_LEN]; /* CKA_ID */
     CK_OBJECT_HANDLE private;
     bool is_copy;
@@ -102,6 +103,9 @@ MUST_CHECK int keys_owner_list(struct pkcs11 *p, struct owner_key ret[KEYS_OWNER
                                struct err *err);
 /* Generates a key with k's use, type and id. Its attributes, and the errors, are those of `identity` or `kem`. */
 MUST_CHECK int keys_owner_create(struct pkcs11 *p, const struct owner_key *k, struct err *err);
+struct key_import;
+MUST_CHECK int keys_owner_import(struct pkcs11 *p, const struct owner_key *k, const struct key_import *from,
+                                 struct err *err);
 MUST_CHECK int keys_owner_remove(struct pkcs11 *p, const struct owner_key *k, struct err *err); /* of any type */
 MUST_CHECK int keys_owner_load(struct pkcs11 *p, struct owner_key *k, struct err *err);         /* fills in the rest */
 /* Searches the token for a key of this use, type and id. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define OWNER_LABEL_ID_LEN 8 /* bytes of the id that its label repeats */
+#define IMPORTED_SUFFIX "-i" /* some HSMs allow only 40 characters in a label */
 #define RULE_PREFIX KEYS_OWNER_PREFIX "rule-"
 
 /* ---- owners' keys */
@@ -16,14 +17,17 @@ static struct key_pair owner_pair(const struct pkcs11 *p, const struct owner_key
     char hex[2 * OWNER_LABEL_ID_LEN + 1];
     hex_encode(BYTES(key->id, OWNER_LABEL_ID_LEN), hex);
 
+    const char *suffix = key->is_imported ? IMPORTED_SUFFIX : "";
     if (key->type == KEY_TYPE_P256)
-        (void)snprintf(k.label, sizeof(k.label), KEYS_OWNER_PREFIX "%s-%s", context_use_name(key->use), hex);
+        (void)snprintf(k.label, sizeof(k.label), KEYS_OWNER_PREFIX "%s-%s%s", context_use_name(key->use), hex, suffix);
     else /* release 0.2 does not know this label, and refuses to start */
-        (void)snprintf(k.label, sizeof(k.label), KEYS_OWNER_PREFIX "sign-%s-%s", key_type_name(key->type), hex);
+        (void)snprintf(k.label, sizeof(k.label), KEYS_OWNER_PREFIX "sign-%s-%s%s", key_type_name(key->type), hex,
+                       suffix);
 
     if (key->type == KEY_TYPE_ED25519)
         k.mechanism = p->dialect.eddsa;
     k.type = key->type;
+    k.is_imported = key->is_imported;
     k.id = BYTES_OF(key->id);
     return k;
 }
@@ -32,8 +36,9 @@ static struct key_pair owner_pair(const struct pkcs11 *p, const struct owner_key
 static bool find_use_and_type(struct pkcs11 *p, const struct value *id, const struct value *label,
                               struct owner_key *ret)
 {
+    const bool is_imported = memmem(label->at, label->len, IMPORTED_SUFFIX, strlen(IMPORTED_SUFFIX)) != NULL;
     for (enum key_use use = KEY_USE_SIGN; use <= KEY_USE_DECRYPT; use++) {
-        *ret = (struct owner_key){.use = use};
+        *ret = (struct owner_key){.use = use, .is_imported = is_imported};
         memcpy(ret->id, id->at, HASH_LEN);
         for (; ret->type < KEY_TYPE_COUNT; ret->type++) {
             struct key_pair k = owner_pair(p, ret);
@@ -89,9 +94,16 @@ int keys_owner_create(struct pkcs11 *p, const struct owner_key *k, struct err *e
     return key_pair_create(p, &pair, true, err);
 }
 
+int keys_owner_import(struct pkcs11 *p, const struct owner_key *k, const struct key_import *from, struct err *err)
+{
+    const struct key_pair pair = owner_pair(p, k);
+    return key_pair_import(&pair, from, err);
+}
+
 int keys_owner_remove(struct pkcs11 *p, const struct owner_key *k, struct err *err)
 {
-    for (struct owner_key each = {.use = k->use}; each.type < KEY_TYPE_COUNT; each.type++) {
+    for (unsigned i = 0; i < 2 * KEY_TYPE_COUNT; i++) {
+        struct owner_key each = {.use = k->use, .type = i / 2, .is_imported = i % 2 == 1};
         memcpy(each.id, k->id, HASH_LEN);
         struct key_pair pair = owner_pair(p, &each);
         TRY(key_pair_remove(&pair, err));

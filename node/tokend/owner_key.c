@@ -1,9 +1,11 @@
 /* owner_key: creates or removes an owner's key. With SoftHSM it works on a copy of the token directory, which then
  * replaces the original. */
 #include "node/tokend/owner_key.h"
+#include "common/base/cleanup.h"
 #include "node/tokend/canary.h"
 #include "node/tokend/door.h"
 #include "node/tokend/init.h"
+#include "node/tokend/key_import.h"
 #include "node/tokend/softhsm.h"
 #include <openssl/pem.h>
 #include <stdio.h>
@@ -16,6 +18,7 @@ struct key_change {
     uint8_t rule[HASH_LEN]; /* the rule that names that template */
     bool names_type, removes, drops_rules;
     bool has_changed, have_rules_changed;
+    struct key_import import; /* its memory is NULL without --import */
     struct vault vault;
 };
 
@@ -59,6 +62,24 @@ static int identify_rule(const struct owner_key_options *o, struct key_change *j
     job->drops_rules = o->change || o->unprotect || o->remove;
     if (o->weakest != NULL)
         context_key_weakest(job->key.id, bytes_str(o->weakest), job->rule);
+    return 0;
+}
+
+static int read_import(struct key_change *job, struct err *err)
+{
+    if (job->drops_rules)
+        return err_set(err, ERR_USAGE, "--import: cannot be combined with --remove, --change or --unprotect");
+    if (isatty(STDIN_FILENO) == 1)
+        return err_set(err, ERR_USAGE, "--import: give the key in a file or a pipe, because a terminal would show it");
+    if (key_import_read(STDIN_FILENO, &job->import, err) != 0)
+        return err_wrap(err, err->code, "--import");
+
+    const bool needs_type = job->names_type || job->key.use == KEY_USE_DECRYPT;
+    if (needs_type && job->import.type != job->key.type)
+        return err_set(err, ERR_USAGE, "--import: the key has the type %s, but the options ask for %s",
+                       key_type_name(job->import.type), key_type_name(job->key.type));
+    job->key.type = job->import.type;
+    job->key.is_imported = true;
     return 0;
 }
 
@@ -119,13 +140,37 @@ static int test_key(struct key_change *job, struct err *err)
     return canary_owner_key(&job->vault, key, err);
 }
 
+static int check_same_key(struct key_change *job, struct err *err)
+{
+    TRY(test_key(job, err));
+    const struct key_import *from = &job->import;
+    if (job->key.type == from->type && memcmp(job->key.public, from->public, key_type_public_len(from->type)) == 0)
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "--import: the token has another key for this name and policy. Use a new name, or first destroy "
+                   "that key with --remove");
+}
+
+static int create_and_test(struct key_change *job, struct err *err)
+{
+    struct pkcs11 *p = &job->vault.p;
+    const char *type = key_type_name(job->key.type);
+    if (job->key.is_imported && keys_owner_import(p, &job->key, &job->import, err) != 0)
+        return err_wrap(err, err->code,
+                        "this token refuses to import a key of type %s, as many HSMs do in FIPS mode; change its "
+                        "policy, or use another node",
+                        type);
+    if (!job->key.is_imported && keys_owner_create(p, &job->key, err) != 0)
+        return err_wrap(err, err->code, "this token cannot generate a key of type %s", type);
+
+    if (test_key(job, err) != 0)
+        return err_wrap(err, err->code, "this token cannot %s with an owner's key", context_use_name(job->key.use));
+    return 0;
+}
+
 static int create(struct key_change *job, struct err *err)
 {
-    int rc = keys_owner_create(&job->vault.p, &job->key, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "this token cannot generate a key of type %s", key_type_name(job->key.type));
-
-    rc = test_key(job, err);
+    const int rc = create_and_test(job, err);
     if (rc == 0)
         return 0;
 
@@ -133,7 +178,7 @@ static int create(struct key_change *job, struct err *err)
     struct err ignored = {0};
     if (keys_owner_remove(&job->vault.p, &job->key, &ignored) == 0 && job->weakest != NULL)
         (void)!keys_rule_remove(&job->vault.p, &job->key, job->rule, &ignored);
-    return err_wrap(err, rc, "this token cannot %s with an owner's key", context_use_name(job->key.use));
+    return rc;
 }
 
 /* Only the list of keys is read at first, so that a key which fails to load can still be removed. */
@@ -159,6 +204,11 @@ static int change(struct key_change *job, struct err *err)
     if (!exists && v->owner_key_count == KEYS_OWNER_MAX)
         return err_set(err, ERR_FULL, "this token already holds the maximum of %d owners' keys; remove one first",
                        KEYS_OWNER_MAX);
+
+    if (exists && job->import.memory != NULL) {
+        TRY(check_same_key(job, err));
+        return change_rules(job, err);
+    }
 
     TRY(change_rules(job, err)); /* first, so that a new key never exists without its rule */
     if (exists)
@@ -209,8 +259,9 @@ static int print_result(const struct tokend_config *c, const struct key_change *
 {
     static const char *const verbs[2][2] = {{"already has", "has made"}, {"does not have", "has removed"}};
 
-    (void)fprintf(stderr, "tokend: node %s %s this key to %s with\n", c->node, verbs[job->removes][job->has_changed],
-                  context_use_name(job->key.use));
+    const char *verb =
+        job->import.memory != NULL && job->has_changed ? "has imported" : verbs[job->removes][job->has_changed];
+    (void)fprintf(stderr, "tokend: node %s %s this key to %s with\n", c->node, verb, context_use_name(job->key.use));
     if (job->removes)
         return 0;
 
@@ -228,17 +279,25 @@ static int print_result(const struct tokend_config *c, const struct key_change *
 
     uint8_t spki[KEY_TYPE_SPKI_MAX];
     size_t len = key_type_to_spki(job->key.type, job->key.public, spki);
-    if (PEM_write(stdout, PEM_STRING_PUBLIC, "", spki, (long)len) <= 0 || fflush(stdout) != 0)
+    if (PEM_write(stdout, PEM_STRING_PUBLIC, "", spki, (long)len) <= 0 ||
+        fputs(job->key.is_imported ? "imported\n" : "", stdout) < 0 || fflush(stdout) != 0)
         return err_set(err, ERR_IO, "the public key cannot be written; run the same command again");
     return 0;
 }
 
+static void key_change_done(struct key_change *job)
+{
+    key_import_done(&job->import);
+}
+
 int owner_key_run(const struct tokend_config *c, const struct owner_key_options *o, struct err *err)
 {
-    struct key_change job = {.names_type = o->type != NULL, .removes = o->remove};
+    CLEANUP(key_change_done) struct key_change job = {.names_type = o->type != NULL, .removes = o->remove};
     TRY(identify_key(c, o, &job.key, err));
     TRY(identify_rule(o, &job, err));
     TRY(secret_setup(err));
+    if (o->import)
+        TRY(read_import(&job, err));
 
     int lock = -1;
     TRY(softhsm_lock(c, true, &lock, err));

@@ -10,11 +10,11 @@
 
 struct owner_key_options { /* from the command line; NULL or false if not given */
     const char *use, *type, *owner, *policy, *id, *weakest;
-    bool remove, change, unprotect;
+    bool import, remove, change, unprotect;
 };
 
-/* Prints the public key as PEM on stdout, and what was done on stderr. Errors: ERR_USAGE, ERR_BUSY, ERR_FULL, and those
- * of vault_open. */
+/* Prints the public key as PEM on stdout, followed by the line "imported" for such a key, and what was done on stderr.
+ * Errors: ERR_USAGE, ERR_BUSY, ERR_FULL, and those of vault_open. */
 MUST_CHECK int owner_key_run(const struct tokend_config *c, const struct owner_key_options *o, struct err *err);
 
 #endif

@@ -65,6 +65,7 @@ static const char options_help[] =
     "  --use USE           What the key is for: sign or decrypt.\n"
     "  --type TYPE         p256 (the default), p384, ed25519, rsa2048, rsa3072 or rsa4096. Only p256 can decrypt,\n"
     "                      and the others need a network at level 3.\n"
+    "  --import            Read an existing private key from stdin, in place of generating one.\n"
     "  --owner KEY         The envelope's owner, as listed in the policy.\n"
     "  --policy NAME       The name of the envelope's policy.\n"
     "  --id HEX            The envelope's id, as 32 hex digits.\n"
@@ -142,6 +143,7 @@ static int take_arguments(int argc, char **argv, struct arguments *a, struct err
         {"policy", .value = &a->key.policy},
         {"id", .value = &a->key.id},
         {"weakest", .value = &a->key.weakest},
+        {"import", .flag = &a->key.import},
         {"change", .flag = &a->key.change},
         {"unprotect", .flag = &a->key.unprotect},
         {"remove", .flag = &a->key.remove},

@@ -25,9 +25,9 @@ class Ceremony(unittest.TestCase):
         done = execute([BIN / "enfilade-tokend", "init", "--existing", "--config", self.config], self.token.env)
         self.assertEqual(done.code, 0, done.err)
 
-    def key(self, use, *more, owner=note.vkey_text(OWNER), policy="keys", envelope=ID.hex()):
+    def key(self, use, *more, owner=note.vkey_text(OWNER), policy="keys", envelope=ID.hex(), stdin=b""):
         return execute([BIN / "enfilade-tokend", "key", "--config", self.config, "--use", use, "--owner", owner, "--policy", policy,
-                        "--id", envelope, *more], self.token.env)
+                        "--id", envelope, *more], self.token.env, stdin=stdin)
 
     def makes(self, use):
         done = self.key(use)
@@ -64,6 +64,35 @@ class Ceremony(unittest.TestCase):
 
         self.token.vendor_tool("--keypairgen", "--key-type", "EC:prime256v1", "--label", "enf-kept-mine", "--id", "77")
         self.assertIn("did not create", self.key("sign").err)
+
+    def imports(self, use, options="-algorithm ec -pkeyopt group:P-256"):
+        return self.key(use, "--import", stdin=execute(["openssl", "genpkey", *options.split()], self.token.env).out.encode())
+
+    def test_an_imported_key_cannot_leave_and_no_other_key_gets_its_waiver(self):
+        for kind, profile in (("nss", 2), ("softhsm", 1)):
+            self.node(kind, profile)
+            for use in ("decrypt", "sign"):
+                self.assertIn("has imported", self.imports(use).err)
+            self.assertEqual({re.search(r"Access: +(.*)", text)[1] for text in self.kept().values()}, {"sensitive"})
+            self.assertIn("has another key", self.imports("sign").err)
+            self.assertIn("has removed", self.key("sign", "--remove").err)
+            self.assertEqual(len(self.kept()), 1)
+
+        for options, words in (("-algorithm ed448", "type must be"), ("-algorithm ed25519 -aes256 -pass pass:word", "encrypted"), ("", "empty")):
+            self.assertIn(words, self.imports("sign", options).err)
+
+        file = self.token.dir / "planted.pem"
+        execute(["openssl", "genpkey", "-algorithm", "ec", "-pkeyopt", "group:P-256", "-out", file], self.token.env)
+        execute(["openssl", "pkey", "-in", file, "-pubout", "-out", file.with_suffix(".pub")], self.token.env)
+        for path, half in ((file, "privkey"), (file.with_suffix(".pub"), "pubkey")):
+            self.token.vendor_tool("--write-object", path, "--type", half, "--label", "enf-kept-sign-" + "77" * 8, "--id", "77" * 32)
+        self.assertIn("NEVER_EXTRACTABLE", self.key("decrypt").err)
+
+    def test_a_refused_import_is_named_and_leaves_nothing(self):
+        self.node("like-nshield", 1)
+        self.token.begin("no-private-import")
+        self.assertIn("refuses to import", self.imports("sign").err)
+        self.assertNotIn("enf-kept-", self.token.vendor_tool("--list-objects"))
 
     def rules(self):
         """The templates that the token's rules name for the key to sign with."""

@@ -265,6 +265,14 @@ static CK_RV ecdh_readable(CK_SESSION_HANDLE s, CK_ECDH1_DERIVE_PARAMS p, CK_OBJ
     return inner->C_DeriveKey(s, &m, key, at, sizeof(at) / sizeof(at[0]), ret);
 }
 
+static CK_RV create(CK_SESSION_HANDLE s, CK_ATTRIBUTE *at, CK_ULONG count, CK_OBJECT_HANDLE *ret)
+{
+    for (CK_ULONG i = 0; i < count; i++)
+        if (at[i].type == CKA_CLASS && *(CK_OBJECT_CLASS *)at[i].pValue == CKO_PRIVATE_KEY && has("no-private-import"))
+            return CKR_TEMPLATE_INCONSISTENT;
+    return inner->C_CreateObject(s, at, count, ret);
+}
+
 /* Both vendor's numbers are made up. */
 static CK_ULONG kdf_number(void)
 {
@@ -403,6 +411,7 @@ CK_RV C_GetFunctionList(CK_FUNCTION_LIST **function_list)
     mine.C_SetPIN = set_pin;
     mine.C_GetAttributeValue = get_attribute;
     mine.C_GenerateKeyPair = generate;
+    mine.C_CreateObject = create;
     mine.C_DeriveKey = derive;
     mine.C_GetMechanismInfo = mechanism_info;
     mine.C_WrapKey = wrap;
