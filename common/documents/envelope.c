@@ -17,6 +17,7 @@
 #include <string.h>
 
 #define PAYLOAD_LENGTH_MAX (1ull << 48)
+#define IMPORTED_LINE "# key: imported"
 #define WAS_CLASSICAL_LINE "# value: once-classical"
 #define SHARED_SALTS_LINE "# salts: shared" /* a comment, because older workloads refuse unknown keys */
 
@@ -389,6 +390,7 @@ static int read_envelope(struct reader *r, const void *raw_, struct document *d)
     TRY(read_sharings(r, raw, e));
     if (raw->key != NULL)
         TRY(read_key(r, raw->key, e));
+    e->key.is_imported = raw->key != NULL && has_line(r->text, IMPORTED_LINE);
     d->expires_ms = secret_kind_expiry_ms(e, d->expires_ms);
     return 0;
 }
@@ -434,6 +436,8 @@ static void write_envelope(const struct document *d, struct buf *out)
         buf_str(out, SHARED_SALTS_LINE "\n");
     if (e->was_classical)
         buf_str(out, WAS_CLASSICAL_LINE "\n");
+    if (e->key.is_imported)
+        buf_str(out, IMPORTED_LINE "\n");
     if (e->secret_name[0] != '\0')
         buf_printf(out, SECRET_NAME_LINE "%s\n", e->secret_name);
     if (e->origin != 0 && e->origin != e->generation)

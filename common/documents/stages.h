@@ -157,6 +157,7 @@ struct envelope_key { /* in the tokens of the last stage's members */
     enum key_use use; /* KEY_USE_NONE: the envelope has none */
     enum key_type type;
     uint8_t public[KEY_TYPE_PUBLIC_MAX];
+    bool is_imported; /* as its operator has said; no decision depends on it */
 };
 
 #define SECRET_NAME_MAX 128u

@@ -124,7 +124,7 @@ ADMIN(command_node_destroy_keys, "node destroy-keys", TOPIC_NODES, HIDDEN,
     "Permanently destroy the retired kem, seal and peer keys")
 ADMIN(command_node_post_quantum, "node post-quantum", TOPIC_NODES, HIDDEN, "Generate the node's ML-KEM key")
 ADMIN(command_node_key, "node key", TOPIC_NODES, HIDDEN,
-    "Generate a key in this node's HSM, with which workloads sign or decrypt")
+    "Generate or import a key in this node's HSM, with which workloads sign or decrypt")
 ADMIN(command_node_consent, "node consent", TOPIC_NODES, HIDDEN,
     "Allow this node's token to pass shares to a successor")
 ADMIN(command_node_move, "node move", TOPIC_NODES, HIDDEN,

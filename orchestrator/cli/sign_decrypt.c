@@ -235,7 +235,7 @@ static int run_decrypt(void *arguments, struct operands operands, struct err *er
 
 /* clang-format off */
 #define PUBLIC_KEY_ROWS \
-    OPTION_FLAG(struct work, as_pem, "public", "Print the public key as PEM instead. No node is visited."), \
+    OPTION_FLAG(struct work, as_pem, "public", "Print the public key as PEM instead. That needs no walk."), \
     OPTION_FLAG(struct work, as_jwk, "jwk", "Print the public key as a JSON Web Key instead.")
 /* clang-format on */
 

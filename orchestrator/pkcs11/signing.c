@@ -121,7 +121,8 @@ CK_RV signing_new(const CK_MECHANISM *mechanism, enum key_type type, struct sign
     const size_t pss_digest_len = m->family == PSS ? read_pss_parameters(mechanism, m) : 0;
     if (m->family == PSS && pss_digest_len == 0)
         return refuse(CKR_MECHANISM_PARAM_INVALID,
-                      "PSS needs SHA-256, SHA-384 or SHA-512, the same hash in MGF1, and a salt as long as the digest",
+                      "PSS needs SHA-256, SHA-384 or SHA-512, the same hash in MGF1, and a salt as long as the digest; "
+                      "if the program cannot be set to that, use PKCS#1 v1.5",
                       err);
     if (m->family == EDDSA && mechanism->ulParameterLen != 0)
         return refuse(CKR_MECHANISM_PARAM_INVALID, "only pure Ed25519 is supported, without a context", err);

@@ -455,7 +455,7 @@ struct gather_request open_search(struct enf *e, const struct open_order *o)
                                    .health = &e->health,
                                    .spread = draw_spread(e),
                                    .explanation = o->explanation,
-                                   .needs_answer = o->needs_answer,
+                                   .needs_answer = o->needs_answer || o->key_operation.is_public_only,
                                    .asks_any_server = o->asks_any_server};
 }
 

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/change/describe_inside.h"
 #include "proto/level.h"
 #include <inttypes.h>
 #include <stdarg.h>
@@ -60,6 +61,8 @@ static void describe_closing(struct describing *k, const struct guard_version *v
     if (k->closed_count <= GUARD_NAMED_MAX)
         add_line(k->words, WORDS_SECRETS, v, "%s%s: %s", v->effect == IMPACT_UNVERIFIED ? "may close" : "closes",
                  v->effect == IMPACT_OUTAGE ? " until more nodes serve" : "", v->why.text);
+    if (v->effect == IMPACT_CLOSED)
+        describe_stranded_key(v->envelope, k->words);
 }
 
 static void describe_version(void *arg, const struct guard_version *v)

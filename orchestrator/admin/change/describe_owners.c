@@ -6,6 +6,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
+#include <inttypes.h>
 #include <string.h>
 
 #define SECRETS_SHOWN 10u
@@ -70,6 +71,17 @@ static void describe_prefixes(struct comparison *k)
     }
 }
 
+void describe_stranded_key(const struct document *d, struct change_words *w)
+{
+    const struct envelope *e = &d->envelope;
+    if (e->key.use != KEY_USE_NONE)
+        change_words_add(
+            w, WORDS_SECRETS,
+            "The %s key %s (version %" PRIu64 ") becomes unusable, and cannot move to another node, policy or owner%s.",
+            e->key.use == KEY_USE_SIGN ? "signing" : "decryption", e->secret_name[0] != '\0' ? e->secret_name : d->name,
+            d->version, e->key.is_imported ? " unless you import it again" : "");
+}
+
 static int check_secret(void *arg, struct document *d, struct err *err)
 {
     struct comparison *k = arg;
@@ -85,6 +97,7 @@ static int check_secret(void *arg, struct document *d, struct err *err)
                          "Secret %s of %s closes for workloads that do not pin that key, because its name is taken "
                          "from its owner.",
                          e->secret_name, change_key_name(d->network, &was->key));
+    describe_stranded_key(d, k->words);
     return 0;
 }
 

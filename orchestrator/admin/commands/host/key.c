@@ -9,17 +9,18 @@
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/cli/json.h"
 #include <string.h>
+#include <unistd.h>
 
 #define PEM_MAX 2048
 #define OUTPUT_MAX 8192
 
 struct key_command {
     struct node_command host; /* first, because the host points to it */
-    const char *policy, *use, *type, *weakest;
+    const char *policy, *use, *type, *weakest, *import;
     bool change, unprotect, remove;
 };
 
-/* Keeps the base64 between the first and the last line of the PEM text that tokend prints. */
+/* Keeps the base64 between the first and the last line of the PEM text that tokend prints, and the mark after it. */
 static int read_public_key(void *arg, int fd, struct err *err)
 {
     char pem[PEM_MAX] = "", *next = NULL;
@@ -29,7 +30,7 @@ static int read_public_key(void *arg, int fd, struct err *err)
 
     for (const char *line = strtok_r(pem, "\n", &next); line != NULL; line = strtok_r(NULL, "\n", &next))
         if (line[0] != '-')
-            buf_str(arg, line);
+            buf_printf(arg, "%s%s", str_equal(line, "imported") ? ":" : "", line);
     return 0;
 }
 
@@ -46,7 +47,9 @@ static int run_tokend(const struct host *h, const struct key_command *o, const s
     buf_init(&owner_text, OUTPUT_MAX);
     note_key_text(owner, &owner_text);
 
-    struct user_command c = {.words = {cli_program("enfilade-tokend", program), "key"}};
+    /* Only tokend's process reads the private key. It gets the file open, because its user may have no access. */
+    struct user_command c = {.words = {cli_program("enfilade-tokend", program), "key"}, .in = o->import};
+    user_command_add_flag(&c, "--import", o->import != NULL);
     user_command_add_option(&c, "--config", config.text);
     user_command_add_option(&c, "--owner", buf_cstr(&owner_text));
     user_command_add_option(&c, "--id", id_hex);
@@ -121,6 +124,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (o->policy == NULL)
         return err_set(err, ERR_USAGE, "node key: name the policy that will protect the key with --policy");
 
+    if (o->import != NULL && str_equal(o->import, "-"))
+        o->import = "/dev/stdin";
+    if (o->import != NULL && strstr(o->import, "PRIVATE KEY") != NULL)
+        return err_set(err, ERR_USAGE, "--import: give the name of a file, and not the key itself");
+    if (o->import != NULL && access(o->import, R_OK) != 0)
+        return err_errno(err, ERR_USAGE, o->import);
+
     if (o->use == NULL)
         o->use = "sign";
     return host_command_run(&o->host, operands.at[0], HOST_WAIT, key_run, err);
@@ -132,6 +142,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct key_command, use, "use", "USE", "What the key is for: sign (the default) or decrypt."),
     OPTION_TEXT(struct key_command, type, "type", "TYPE",
                 "One of " KEY_TYPE_NAMES ". The default is p256, which is the only type that can decrypt."),
+    OPTION_TEXT(struct key_command, import, "import", "FILE|-",
+                "Import this unencrypted private key in PEM, in place of generating one. The file is not deleted."),
     OPTION_TEXT(struct key_command, weakest, "weakest", "TEMPLATE",
                 "Use the key only under this template of the policy and those that follow it, whatever the owner "
                 "stores. An existing key gains this protection and remains the same key."),
@@ -156,8 +168,8 @@ const struct command command_node_key = {
         "The owner of NAME stores that line with `enfilade secret put NAME --token-key LINE`. The node keeps serving "
         "meanwhile. No other name, owner or policy can reach the key. An HSM that performs ECDH only together with a "
         "KDF cannot hold a decryption key.\n\n"
-        "If HSMs replicate the key themselves, including its label and id, the command prints the same public key on "
-        "each of their nodes. The owner may then list those nodes in NODE, separated by commas.\n\n"
+        "A key is at several nodes if you import it at each, or if their HSMs replicate it with its label and id. The "
+        "owner then gives the lines of all those nodes as one LINE, separated by spaces.\n\n"
         "The token cannot check the name given to --weakest. If the policy has no such template, every use is refused, "
         "so sign something once. Give the option at every node that has the key, and make a new backup, because an "
         "older one would restore the key without protection. `enfilade network status` on this host lists the "

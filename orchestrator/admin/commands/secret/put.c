@@ -67,6 +67,8 @@ static int store(struct put_command *c, struct err *err)
 
     uint64_t planned_ms = clock_system_monotonic_ms();
     TRY(inherited_confirm(&p->notice.needs_answer, err));
+    if (c->key_reference != NULL)
+        TRY(token_key_confirm(&c->token_key, p->remote, p->name, p->plan.held.latest, err));
     if (c->is_dry_run)
         return 0;
 
@@ -182,10 +184,14 @@ static void warn_after_success(const struct put_command *c)
 static int read_token_key(struct put_command *c, struct err *err)
 {
     struct put *p = &c->put;
-    if (c->from != NULL || p->choices.policy != NULL)
-        return err_set(err, ERR_USAGE, "secret put: --token-key takes the place of --from and --policy");
+    if (c->from != NULL)
+        return err_set(err, ERR_USAGE, "secret put: --token-key takes the place of --from");
 
     TRY(token_key_parse(c->key_reference, p->name, &c->token_key, err));
+    if (p->choices.policy != NULL && !str_equal(p->choices.policy, c->token_key.policy))
+        return err_set(err, ERR_USAGE, "--policy: this key works only under the policy %s, which `node key` was given",
+                       c->token_key.policy);
+
     p->choices.token_key = &c->token_key;
     p->choices.policy = c->token_key.policy;
     return 0;
@@ -277,7 +283,8 @@ static const struct command_option options[] = {
         "needs --if-version or --if-absent."),
     OPTION_FLAG(struct put_command, is_text, "text", "With --random, use only letters and digits, as for a password."),
     OPTION_TEXT(struct put_command, key_reference, "token-key", "LINE",
-                "In place of a value, store the reference to a key in an HSM that `enfilade node key` printed."),
+                "In place of a value, store the reference to a key in an HSM that `enfilade node key` printed. "
+                "Separate the lines of several nodes by spaces."),
     OPTION_TEXT(struct put_command, put.choices.policy, "policy", "NAME",
                 "The policy that protects the secret. It is needed only if you have several."),
     OPTION_TEXT(struct put_command, put.choices.operation, "operation", "NAME",

@@ -161,6 +161,9 @@ static void write_text(const struct showing *s, struct buf *out)
         buf_str(out, ". See `enfilade network status`. The rest applies once that is resolved.\n");
     }
 
+    if (s->envelope->envelope.key.is_imported)
+        buf_str(out, "\nIts operator says that this key was imported, so copies may exist outside the HSMs.\n");
+
     write_members(s, out);
     write_workloads(s, out);
 
@@ -262,6 +265,8 @@ static void write_json(const struct showing *s, struct json *j)
     if (s->closed.why[0] != '\0')
         json_text(j, "closed", s->closed.why);
 
+    if (s->envelope->envelope.key.is_imported)
+        json_flag(j, "imported", true);
     if (is_of_team(s))
         json_text(j, "within_team", ACCESS_WITHIN_TEAM);
 

@@ -1,5 +1,9 @@
-/* token_key: reads a reference. */
+/* token_key: reads a reference, and compares it with the previous version. */
 #include "orchestrator/admin/commands/secret/token_key.h"
+#include "common/base/cleanup.h"
+#include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/admin/remote/remote_secret.h"
 #include <string.h>
 #include <unistd.h>
 
@@ -22,6 +26,14 @@ static bool copy_name(struct bytes name, name_text ret)
     return true;
 }
 
+static bool has_holder(const struct token_key *k, const char *node)
+{
+    for (size_t i = 0; i < k->holder_count; i++)
+        if (str_equal(k->holders[i], node))
+            return true;
+    return false;
+}
+
 static bool read_holders(struct bytes list, struct token_key *k)
 {
     do {
@@ -31,7 +43,8 @@ static bool read_holders(struct bytes list, struct token_key *k)
         const struct bytes name = take_field(&list, ',');
         if (!copy_name(name, k->holders[k->holder_count]))
             return false;
-        k->holder_count++;
+        if (!has_holder(k, k->holders[k->holder_count]))
+            k->holder_count++;
     } while (list.len > 0);
     return true;
 }
@@ -50,23 +63,86 @@ static bool read_key(struct bytes use, struct bytes base64, struct envelope_key 
     return bytes_is(use, "sign") || (bytes_is(use, "decrypt") && key->type == KEY_TYPE_P256);
 }
 
-int token_key_parse(const char *text, const char *name, struct token_key *ret, struct err *err)
+static bool is_same_key(const struct envelope_key *a, const struct envelope_key *b)
 {
-    struct bytes rest = bytes_str(text);
+    return a->use == b->use && a->type == b->type && memcmp(a->public, b->public, key_type_public_len(a->type)) == 0;
+}
+
+static int add_line(struct bytes rest, const char *name, struct token_key *all, struct err *err)
+{
     const struct bytes made_for = take_field(&rest, ':');
     const struct bytes policy = take_field(&rest, ':');
     const struct bytes use = take_field(&rest, ':');
     const struct bytes holders = take_field(&rest, ':');
+    const struct bytes public = take_field(&rest, ':');
 
-    struct token_key k = {.holder_count = 0};
-    if (!copy_name(policy, k.policy) || !read_holders(holders, &k) || !read_key(use, rest, &k.key))
+    struct token_key k = *all;
+    const bool has_valid_end = rest.len == 0 || bytes_is(rest, "imported");
+    if (!has_valid_end || !copy_name(policy, k.policy) || !read_holders(holders, &k) || !read_key(use, public, &k.key))
         return err_set(err, ERR_USAGE, "--token-key: give the whole line that `enfilade node key` printed");
     if (!bytes_is(made_for, name))
         return err_set(err, ERR_USAGE,
                        "--token-key: this key was generated for another name than '%s'; the line begins with its name",
                        name);
+    if (all->holder_count > 0 && (!is_same_key(&all->key, &k.key) || !str_equal(all->policy, k.policy)))
+        return err_set(err, ERR_USAGE,
+                       "--token-key: the lines differ in their key, policy or use; import the same file with the same "
+                       "options at each node");
 
-    *ret = k;
+    k.key.is_imported |= rest.len > 0;
+    *all = k;
+    return 0;
+}
+
+int token_key_parse(const char *text, const char *name, struct token_key *ret, struct err *err)
+{
+    static const char spaces[] = " \t\r\n";
+    *ret = (struct token_key){.holder_count = 0};
+    text += strspn(text, spaces);
+    do {
+        const size_t len = strcspn(text, spaces);
+        TRY(add_line(BYTES(text, len), name, ret, err));
+        text += len + strspn(text + len, spaces);
+    } while (*text != '\0');
+    return 0;
+}
+
+/* Returns true if it has warned. */
+static bool warn_of_difference(const struct token_key *k, const struct envelope *old, const struct document *roster)
+{
+    if (!is_same_key(&k->key, &old->key)) {
+        (void)fprintf(
+            stderr,
+            "enfilade: warning: this gives %s another public key, which those who rely on the old one will not accept. "
+            "Only `enfilade node key --import` brings the same key to another node, policy or owner\n",
+            old->secret_name);
+        return true;
+    }
+
+    const struct envelope_stage *last = &old->stages[old->stage_count - 1];
+    for (const struct envelope_member *m = last->members; m < last->members + last->count; m++)
+        if (!has_holder(k, m->node) && roster_find(roster, bytes_str(m->node)) != NULL) {
+            (void)fprintf(stderr,
+                          "enfilade: warning: the key at %s would no longer be used. To keep it, give the lines of all "
+                          "nodes in one --token-key\n",
+                          m->node);
+            return true;
+        }
+    return false;
+}
+
+int token_key_confirm(const struct token_key *k, struct remote *r, const char *name, const struct document *previous,
+                      struct err *err)
+{
+    CLEANUP(remote_secret_done) struct remote_secret former = {.count = 0};
+    for (size_t at = shelf_roots_count(r->shelf); previous == NULL && at > 0; previous = former.latest)
+        TRY(remote_secret_get_by_name(r, name, &at, &former, err));
+
+    if (previous == NULL || previous->envelope.key.use == KEY_USE_NONE)
+        return 0;
+    if (warn_of_difference(k, &previous->envelope, shelf_roster(r->shelf)) &&
+        terminal_declines("Store it anyway? [y/N] "))
+        return err_set(err, ERR_USAGE, "you have not confirmed it, so nothing was stored");
     return 0;
 }
 

@@ -1,6 +1,6 @@
 /* token_key: the reference to a key in a node's token, which `node key` prints and `secret put --token-key` stores.
  *
- *     NAME:POLICY:USE:NODES:PUBLIC
+ *     NAME:POLICY:USE:NODES:PUBLIC[:imported]
  *
  * USE is sign or decrypt, NODES are separated by commas, and PUBLIC is the SubjectPublicKeyInfo in base64. The token
  * derives the key's id from the name, the policy and the use, so a version with any others could never use the key. */
@@ -10,6 +10,8 @@
 #include "orchestrator/admin/commands/secret/value.h"
 #include "orchestrator/seal/seal.h"
 
+struct remote;
+
 struct token_key {
     name_text policy;
     struct envelope_key key;
@@ -17,8 +19,13 @@ struct token_key {
     size_t holder_count;
 };
 
-/* ERR_USAGE if the text is no reference, or one for another name. */
+/* Takes one reference, or those of several nodes separated by white space. ERR_USAGE if one is malformed, or is for
+ * another name or key. */
 MUST_CHECK int token_key_parse(const char *text, const char *name, struct token_key *ret, struct err *err);
+/* Warns if the name had another key, also under a former owner, or if the key loses a node. On a terminal it then asks.
+ * ERR_USAGE if the user declines. */
+MUST_CHECK int token_key_confirm(const struct token_key *k, struct remote *r, const char *name,
+                                 const struct document *previous, struct err *err);
 /* The value of such a version is the public key. ERR_NOMEM. Call value_close also after an error. */
 MUST_CHECK int token_key_value(const struct token_key *k, struct value *ret, struct err *err);
 
