@@ -5,6 +5,8 @@ import os
 import tempfile
 import unittest
 
+from signing_examples import examples
+from terminal import Terminal
 import wording
 import world
 
@@ -51,6 +53,51 @@ class NamedKeys(unittest.TestCase):
         self.assertIn("token key", sh("enfilade secret put again --from message", code=2).err)
         self.assertTrue(signs("again"))
 
+    def test_each_type_is_imported_and_the_audit_finds_a_certificate_that_it_has_signed(self):
+        for name, new in (("p256", "ec -pkeyopt group:P-256"), ("p384", "ec -pkeyopt group:P-384"), ("ed25519", "ed25519"),
+                          ("rsa2048", "rsa:2048"), ("rsa3072", "rsa:3072"), ("rsa4096", "rsa:4096")):
+            with self.subTest(name):
+                sh(f"openssl req -x509 -newkey {new} -nodes -keyout old.pem -subj /CN=old -out code.crt")
+                line = generate(name, options="--import - <old.pem")
+                self.assertEqual(generate(name), line)
+                sh(f"enfilade secret put {name} --policy default --token-key {line}; enfilade sign {name} --in message >other.sig")
+                self.assertEqual(sh(f"enfilade sign {name} --public").out, sh("openssl pkey -in old.pem -pubout").out)
+
+                lookup = examples("Find who asked for a signature")[1].replace("--secret code", f"--secret {name}")
+                sh(lookup, code=3)
+                digest = sh(f"""openssl asn1parse -in code.crt -strparse 4 -noout -out signed
+                    enfilade sign {name} --in signed >/dev/null; sha256sum signed""").out[:64]
+                self.assertRegex(sh(lookup).out, rf"\A.* granted .*\n.*: {digest}\n\Z")
+
+        self.assertIn("was imported", sh("enfilade secret show p256").out)
+        self.assertIn("no raw signature", sh("enfilade audit lookup --secret p256 --signature code.crt", code=2).err)
+
+    def test_the_audit_shows_digests_and_says_what_it_has_compared(self):
+        sh(f"enfilade secret put logged --token-key {generate('logged')}; enfilade sign logged --in message >first.sig")
+        self.assertIn(sh("sha256sum message").out[:64], sh("enfilade audit report --secret logged").out)
+        self.assertIn("of the whole file were compared", sh("enfilade audit lookup first.sig", code=3).err)
+        sh(f"enfilade secret put logged --token-key {generate('logged', 'n4')}")
+        self.assertIn("Verify the signed file too", sh("enfilade audit lookup --secret logged --signature first.sig").err)
+
+    def test_another_public_key_needs_consent_and_is_printed_even_without_the_configuration_server(self):
+        first, second = generate("moved"), generate("moved", "n4")
+        before = sh(f"enfilade secret put moved --token-key {first} >&2; enfilade sign moved --public").out
+        sh(f"enfilade secret put moved --token-key '{first} {second}'", code=2)
+        asked = Terminal([world.BIN / "enfilade", "secret", "put", "moved", "--token-key", second], env)
+        asked.shows(r"another public key.*\n.*\[y/N\] ")
+        asked.types("No\n")
+        self.assertEqual(asked.ends(), 2)
+
+        sh("enfilade node stop --dir demo/net/nodes/c1")
+        self.addCleanup(sh, "enfilade dev start demo")
+        self.assertIn("version 2", sh(f"enfilade secret put moved --token-key {second}").out)
+        self.assertNotEqual(sh("enfilade sign moved --public").out, before)
+
+    def test_plan_names_the_keys_that_would_become_unusable(self):
+        sh(f"enfilade secret put stranded --token-key {generate('stranded', 'n2')}; enfilade plan --export network.yaml")
+        said = sh("sed -i '/name: n2,/d' network.yaml; enfilade plan network.yaml --allow-removals 2>&1", code=2).out
+        self.assertRegex(said, r"The signing key stranded \(version 1\) becomes unusable")
+
     def test_get_gives_the_public_key_with_a_hint(self):
         sh(f"enfilade secret put hinted --token-key {generate('hinted')}")
         got, public = sh("enfilade secret get hinted | openssl pkey -pubin -inform DER"), sh("enfilade sign hinted --public")
@@ -62,7 +109,8 @@ class NamedKeys(unittest.TestCase):
         line = generate("mine")
         for wrong, code, words in ((line.replace("mine", "yours", 1), 2, "another name"), (line[:-8], 2, "whole line"), ("''", 2, "whole line"),
                                    (line.replace(":sign:", ":verify:"), 2, "whole line"), (line.replace(":n3:", ":n9:"), 3, "admit n9"),
-                                   (line.replace(":default:", ":other:"), 2, "no active policy"), (f"{line} --from message", 2, "--from")):
+                                   (line.replace(":default:", ":other:"), 2, "no active policy"), (f"{line} --from message", 2, "--from"),
+                                   (f"{line} --policy other", 2, "only under the policy default")):
             with self.subTest(wrong):
                 self.assertIn(words, sh(f"enfilade secret put mine --token-key {wrong}", code=code).err)
         sh("enfilade secret get mine", code=2)

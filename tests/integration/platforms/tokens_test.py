@@ -5,31 +5,13 @@ import re
 import unittest
 
 from fake_evidence import jwt, pki
-from platform_page import MANUAL, blocks, commands
-from token_page import TokenPageTest
+from platform_page import MANUAL, blocks
+from token_page import PublishersPageTest
 import token_services
 import world
 
 
-def unit_script(name):
-    """Returns what systemd does for enfilade-issuer@NAME.service, as a shell script."""
-    unit = (world.TOP / "deploy/systemd/enfilade-issuer@.service").read_text().replace("\\\n", "").replace("%i", name)
-    keys = dict(re.findall(r"(?m)^(\w+)=(.*)", unit))
-    return "set +u; . {EnvironmentFile}; mkdir /run/{RuntimeDirectory}; {ExecStartPre}; {ExecStart}".format(**keys)
-
-
-class Tokens(TokenPageTest):
-    def on(self, name, command, code=0):
-        timer = re.fullmatch(r"systemctl enable --now enfilade-issuer@(\w+)\.timer", command)
-        script = unit_script(timer[1]) if timer else command
-        return super().on(name, re.sub("/(run|var/lib)/(?=enfilade-issuer)", "./", script), code)
-
-    def add_publishers(self):
-        self.program("hostname", 'basename "$HOME"')
-        for name, command in commands("platforms.md", "Publish issuer keys"):
-            self.machine(name)
-            self.words[name.upper().replace("-", "_")] = re.search(r"key: (\S+)}", self.on(name, command).out)[1]
-
+class Tokens(PublishersPageTest):
     def signers_with_a_role(self, policy):
         remarks = json.loads(self.on("frank", f"enfilade policy lint {policy} --json").out)["remarks"]
         return {re.search(r"the (\w+) role", remark["text"])[1] for remark in remarks if remark["code"] == "issuer-role"}

@@ -51,11 +51,11 @@ def root_hash(ca):
     return hashlib.sha256(ca.above(ROOT)[0]).hexdigest()
 
 
-def github(audience, repository="example/shop", repository_id="4711", ref="refs/heads/main", has_ids=False):
+def github(audience, repository="example/shop", repository_id="4711", ref="refs/heads/main", has_ids=False, **more):
     named = repository.replace("/", "@42/") + f"@{repository_id}" if has_ids else repository
     return {"iss": "https://token.actions.githubusercontent.com", "aud": audience, "sub": f"repo:{named}:ref:{ref}", "ref": ref,
             "repository": repository, "repository_id": repository_id, "repository_owner_id": "42", "event_name": "push",
-            "job_workflow_ref": f"{repository}/.github/workflows/deploy.yml@{ref}", "runner_environment": "github-hosted"}
+            "job_workflow_ref": f"{repository}/.github/workflows/deploy.yml@{ref}", "runner_environment": "github-hosted", **more}
 
 
 def confidential_space(audience, nonces, digest, project="shop-prod", dbgstat="disabled-since-boot", hwmodel="GCP_AMD_SEV"):
