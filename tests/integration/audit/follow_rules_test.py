@@ -113,24 +113,6 @@ class Rules(unittest.TestCase):
         self.assertEqual({one["policy"] for one in select(past, event="grant")}, {"frank"})
         self.assertEqual([(one["type"], one["routine"]) for one in select(past, event="change")], [("status", False)])
 
-    def step_4_b_a_removal_and_a_destruction_name_the_administrators_and_a_withdrawal_names_its_secret(self):
-        w = self.w
-        for who in ("carol", "bob"):
-            w.on(who, "remove", "web-3")
-        w.describe("workloads", "web-3")
-        self.assertCountEqual(self.change("status", "now revokes workload web-3")["signers"], names("carol", "bob", "c1"))
-
-        w.on("frank", "secret", "put", "shop/old", stdin=b"value")
-        w.on("frank", "secret", "rm", "shop/old", "--yes")
-        asked = w.on("frank", "secret", "destroy", "shop/old", "--yes", code=3)
-        w.sign("alice", "bob", change=re.search(r"change sign (\w+)", asked.out + asked.err)[1])
-        self.assertCountEqual(self.wait(action="destroy")["signers"], names("alice", "bob"))
-
-        w.on("frank", "recover", "export", "copies")
-        w.on("c1", "document", "status", "--withdraw", next(note for note in w.home("frank").glob("copies/*.note") if "shop/db" in note.read_text()))
-        self.change("status", "below 2 of shop/db ")
-        w.on("frank", "secret", "put", "shop/db", stdin=b"value")
-
     def step_5_it_is_not_routine_if_a_policy_loses_or_gains_its_owners_signature(self):
         keys = StatusKeys(self.w)
         held = keys.held("n1", "policy")
@@ -172,6 +154,24 @@ class Rules(unittest.TestCase):
         self.change("status", "no earlier version")
         self.wait(event="heartbeat", incomplete_s=0)
         self.assertEqual((len(self.events(event="change")), self.events(event="grant")), (1, []))
+
+    def step_7_b_a_removal_and_a_destruction_name_the_administrators_and_a_withdrawal_names_its_secret(self):
+        w = self.w
+        for who in ("dave", "bob"):
+            w.on(who, "remove", "web-3")
+        w.describe("workloads", "web-3")
+        self.assertCountEqual(self.change("status", "now revokes workload web-3")["signers"], names("dave", "bob", "c1"))
+
+        w.on("frank", "secret", "put", "shop/old", stdin=b"value")
+        w.on("frank", "secret", "rm", "shop/old", "--yes")
+        asked = w.on("frank", "secret", "destroy", "shop/old", "--yes", code=3)
+        w.sign("alice", "bob", change=re.search(r"change sign (\w+)", asked.out + asked.err)[1])
+        self.assertCountEqual(self.wait(action="destroy")["signers"], names("alice", "bob"))
+
+        w.on("frank", "recover", "export", "copies")
+        w.on("c1", "document", "status", "--withdraw", next(note for note in w.home("frank").glob("copies/*.note") if "shop/db" in note.read_text()))
+        self.change("status", "below 2 of shop/db ")
+        w.on("frank", "secret", "put", "shop/db", stdin=b"value")
 
     def step_8_a_removal_and_a_long_absence_trigger_alerts_but_the_signers_renewal_does_not(self):
         w = self.w

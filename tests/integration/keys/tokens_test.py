@@ -73,10 +73,10 @@ class Ceremony(unittest.TestCase):
             self.node(kind, profile)
             for use in ("decrypt", "sign"):
                 self.assertIn("has imported", self.imports(use).err)
-            self.assertEqual({re.search(r"Access: +(.*)", text)[1] for text in self.kept().values()}, {"sensitive"})
-            self.assertIn("has another key", self.imports("sign").err)
-            self.assertIn("has removed", self.key("sign", "--remove").err)
-            self.assertEqual(len(self.kept()), 1)
+        self.assertEqual({re.search(r"Access: +(.*)", text)[1] for text in self.kept().values()}, {"sensitive"})
+        self.assertIn("has another key", self.imports("sign").err)
+        self.assertIn("has removed", self.key("sign", "--remove").err)
+        self.assertEqual(len(self.kept()), 1)
 
         for options, words in (("-algorithm ed448", "type must be"), ("-algorithm ed25519 -aes256 -pass pass:word", "encrypted"), ("", "empty")):
             self.assertIn(words, self.imports("sign", options).err)
