@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# upgrade_test: upgrades a network of each earlier release node by node, downgrades it, and finally raises its level.
+# upgrade_test: upgrades a network of release 0.1, 0.2 or 0.6 node by node, downgrades it, and raises its level if that is below 6.
 """The old programs are built from their commit. Clients walk throughout. Every refusal must be a temporary one, and every answer must have its entry
 in a quorum of copies. After each node's upgrade, its log must reach all mirrors, and the commands of both releases must open the secret."""
 import concurrent.futures
@@ -11,9 +11,11 @@ import shutil
 import tempfile
 import threading
 import unittest
+from unittest import mock
 
 import books
 import copies
+import founded
 import load
 import many_devices
 import mixed_releases
@@ -22,7 +24,9 @@ import testnet
 import tiers
 import wording
 import world
+from connected_upgrade import LEVEL, NODES, PAUSE_S, VALUES, Scripted, store_secrets
 from enfilade_ref import proto
+from story import story
 
 NEW = world.BIN.resolve()
 
@@ -251,6 +255,45 @@ class FromRelease02(Upgrade, mixed_releases.Cases):
         self.assertIn(tiers.MARK, w.client_envelope("bound").read_text())
         done = world.execute([self.old / "enfilade", "open", "bound", "--config", w.config()], w.env)
         self.assertEqual((done.code, done.out), (0, testnet.SECRET), done.err)
+
+
+@story
+class FromRelease06(Scripted):
+    @classmethod
+    def setUpClass(cls):
+        cls.old, cls.new = releases.programs("0.6"), NEW
+        cls.levels = dict.fromkeys(NODES, LEVEL)
+        with mock.patch.object(founded, "BIN", cls.old), mock.patch.object(world, "BIN", cls.old):
+            cls.w = founded.Administered("upgrade06")
+            cls.addClassCleanup(cls.w.close)
+            store_secrets(cls.w)
+
+    def restart_all(self, programs):
+        with self.workloads_opening(PAUSE_S):
+            for node in NODES:
+                self.restart(node, programs)
+                self.assert_status(LEVEL, [])
+
+    def step_1_release_0_6_runs_the_script_and_makes_backups(self):
+        type(self).old_keys = self.run_script(self.old, "shop/script")
+        with self.old_commands():
+            for node in NODES:
+                self.w.node(node, "backup", "old-keys")
+            self.back_up_data()
+
+    def step_2_workloads_open_during_the_upgrade_and_the_status_then_asks_for_no_level(self):
+        self.restart_all(self.new)
+        status = self.w.on("alice", "network", "status").out
+        self.assertIn("(release 0.7)", status)
+        self.assertNotRegex(status, r"[ -]level \d|the level")
+        self.assertEqual(self.old_keys - self.run_script(self.new, "shop/new"), set())
+        self.w.on("frank", "secret", "rm", "shop/new", "--yes")
+
+    def step_3_release_0_6_opens_the_stores_that_the_new_release_has_written(self):
+        self.w.on("frank", "secret", "put", "shop/script", stdin=b"upgraded")
+        self.restart_all(self.old)
+        self.assert_both_releases_open(VALUES | {"shop/script": "upgraded"})
+        self.run_with(self.old, "alice", "audit", "verify")
 
 
 if __name__ == "__main__":
