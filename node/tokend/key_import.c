@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/io.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "common/crypto/key_file.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
@@ -21,6 +22,14 @@ static const struct number {
     {CKA_EXPONENT_2, OSSL_PKEY_PARAM_RSA_EXPONENT2}, {CKA_COEFFICIENT, OSSL_PKEY_PARAM_RSA_COEFFICIENT1},
 };
 
+static bool has_several_keys(struct bytes file)
+{
+    size_t marks = 0;
+    for (size_t i = 0; i < file.len; i++)
+        marks += bytes_start_with(BYTES(file.p + i, file.len - i), "PRIVATE KEY-----");
+    return marks > 2;
+}
+
 static int read_file(int fd, struct secret **ret, struct err *err)
 {
     CLEANUP_POINTER(secret_free) struct secret *room = NULL;
@@ -30,6 +39,8 @@ static int read_file(int fd, struct secret **ret, struct err *err)
     size_t len = 0;
     if (io_read_full(fd, secret_write(room), FILE_MAX, &len) != 0 || len == 0 || len == FILE_MAX)
         return err_set(err, ERR_CONFIG, "the file is empty, too large for a key, or cannot be read");
+    if (has_several_keys(BYTES(secret_borrow(room).p, len)))
+        return err_set(err, ERR_CONFIG, "the file has several private keys; keep only the one to import");
     if (secret_copy(BYTES(secret_borrow(room).p, len), ret) != 0)
         return secret_fault(len, err);
     return 0;

@@ -344,7 +344,7 @@ static const struct access_way ways[] = {
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
      "The policy reserves a stage for them, so more nodes would not prevent that", by_erasing_own_stage},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing a token key in their node",
-     "Such a key is in one HSM by design, so more nodes would not prevent that", by_erasing_token_key},
+     "Only importing such a key at several nodes prevents that", by_erasing_token_key},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
      "Add nodes of other operators or recovery keys, and store the secrets again", by_erasing},
     {"withdraw", ACCESS_DESTROYS, NULL, "by withdrawing it with a status key", "Raise the network's level to 4",

@@ -84,8 +84,11 @@ static void describe_version(void *arg, const struct guard_version *v)
     } else if (v->loses_member && v->margin_after >= 0) {
         k->reduced_count++;
         if (k->reduced_count <= GUARD_NAMED_MAX)
-            add_line(k->words, WORDS_SECRETS, v, "tolerates %d node failures instead of %d, until its owner reseals it",
-                     v->margin_after, v->margin_before);
+            add_line(k->words, WORDS_SECRETS, v, "tolerates %d node failures instead of %d, until its owner %s",
+                     v->margin_after, v->margin_before,
+                     v->envelope->envelope.key.use == KEY_USE_NONE
+                         ? "reseals it"
+                         : "puts the key's lines again, with one from any node that gets the key");
     }
 }
 

@@ -142,7 +142,8 @@ static _Noreturn void execute(const struct user *u, const struct user_command *c
     char *words[USER_WORDS_MAX]; /* execvp changes none of them */
     memcpy(words, c->words, sizeof(words));
 
-    bool is_ready = redirect(c->in, O_RDONLY, STDIN_FILENO);
+    /* /dev/stdin cannot be opened again if it is a socket. */
+    bool is_ready = bytes_is(bytes_str(c->in), "/dev/stdin") || redirect(c->in, O_RDONLY, STDIN_FILENO);
     if (is_ready && !c->prints)
         is_ready = redirect(c->out, O_WRONLY | O_CREAT | O_TRUNC, STDOUT_FILENO);
     is_ready = is_ready && drop_privileges(u) && enter_directory(u, c);

@@ -81,6 +81,7 @@ class Release(PublishersPageTest):
         job = self.start(dict(STEPS)["job"])
         request = self.request(2)
         self.assertCountEqual([report["nodes"] for report in request["reports"]], [["n3"], ["n4"]])
+        self.assertIn("report different evidence", self.on("dave", f"enfilade approve yes {request['id']}").err)
 
         watch = self.terminal("carol", "approve", "--watch")
         watch.shows(rf"(?s) {request['input'].split()[-1]}\n.*commit=\d.*the nodes disagree.*commit=\d")

@@ -96,7 +96,9 @@ class NamedKeys(unittest.TestCase):
     def test_plan_names_the_keys_that_would_become_unusable(self):
         sh(f"enfilade secret put stranded --token-key {generate('stranded', 'n2')}; enfilade plan --export network.yaml")
         said = sh("sed -i '/name: n2,/d' network.yaml; enfilade plan network.yaml --allow-removals 2>&1", code=2).out
-        self.assertRegex(said, r"The signing key stranded \(version 1\) becomes unusable")
+        self.assertRegex(said, r"The signing key stranded \(version 1\) closes")
+        said = sh("enfilade reseal --owner-key demo/net/keys/owner-owner.pem --out resealed --replace n2=n1 --dry-run 2>&1 || :").out
+        self.assertRegex(said, "stranded.*resealing cannot move it")
 
     def test_get_gives_the_public_key_with_a_hint(self):
         sh(f"enfilade secret put hinted --token-key {generate('hinted')}")

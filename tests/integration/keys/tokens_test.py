@@ -83,6 +83,7 @@ class Ceremony(unittest.TestCase):
 
         file = self.token.dir / "planted.pem"
         execute(["openssl", "genpkey", "-algorithm", "ec", "-pkeyopt", "group:P-256", "-out", file], self.token.env)
+        self.assertIn("several private keys", self.key("sign", "--import", stdin=2 * file.read_bytes()).err)
         execute(["openssl", "pkey", "-in", file, "-pubout", "-out", file.with_suffix(".pub")], self.token.env)
         for path, half in ((file, "privkey"), (file.with_suffix(".pub"), "pubkey")):
             self.token.vendor_tool("--write-object", path, "--type", half, "--label", "enf-kept-sign-" + "77" * 8, "--id", "77" * 32)

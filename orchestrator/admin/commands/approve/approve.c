@@ -150,6 +150,8 @@ static int confirm_and_submit(struct approve_run *d, const struct inbox_item *m,
         const char *question = is_yes ? "Approve it? [y/N] " : refusal;
         if (ask(question) != TERMINAL_YES)
             return err_set(err, ERR_CANCELLED, "nothing was signed");
+    } else if (m->report_count > 1) {
+        (void)fprintf(stderr, "enfilade: warning: the nodes report different evidence for %s\n", m->id);
     }
     return answer_submit(&d->client, m, is_yes, d->options.comment, d->as_json, err);
 }

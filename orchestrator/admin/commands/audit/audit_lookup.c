@@ -122,7 +122,7 @@ static int conclude(const struct walk_history *c, struct json *j, int exit_code)
     }
 
     if (exit_code == EXIT_DONE)
-        (void)fprintf(stderr, "enfilade: no granted walk has signed or decrypted this%s\n",
+        (void)fprintf(stderr, "enfilade: this matches the logged input of no granted walk%s\n",
                       c->pruned_ms != 0 ? "; older entries were pruned and could not be searched" : "");
     return exit_code != EXIT_DONE ? exit_code : EXIT_DENIED;
 }

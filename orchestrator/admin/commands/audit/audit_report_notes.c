@@ -172,7 +172,7 @@ int report_explain_empty_list(const struct audit_given *g, const struct walk_his
         return 0;
     if (is_of_other_owner(c))
         return err_set(err, ERR_REFUSED, "'%s' belongs to another owner; ask that owner or an auditor", f->secret);
-    if (f->signer != NULL && c->changes.count > 0)
+    if ((f->signer != NULL && c->changes.count > 0) || (f->matches_input != NULL && f->secret != NULL))
         return 0;
 
     const bool has_other_filter = walk_history_selects_walks(f) || f->node != NULL || f->signer != NULL;

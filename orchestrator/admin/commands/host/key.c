@@ -1,8 +1,10 @@
 /* key: `node key` runs `enfilade-tokend key` as tokend's user, for a key that workloads use by name. */
 #include "common/base/cleanup.h"
 #include "common/base/io.h"
+#include "common/base/macros.h"
 #include "common/crypto/key_type.h"
 #include "common/documents/secret_name.h"
+#include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/host/host_config.h"
@@ -89,6 +91,31 @@ static int print_result(const struct host *h, const struct key_command *o, const
     return cli_print(&out);
 }
 
+/* A former owner's key has another id. It is not destroyed too, because the user may mean only the present one. */
+static void warn_of_former_owners(const struct host *h, const struct key_command *o, const struct note_key *later)
+{
+    for (size_t i = shelf_roots_count(h->loaded.shelf); i-- > 0;) {
+        const struct root *root = &shelf_roots_at(h->loaded.shelf, i)->root;
+        const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, o->host.word);
+        if (owner == NULL || bytes_equal(BYTES_OF(owner->key.public), BYTES_OF(later->public)))
+            continue;
+        later = &owner->key;
+
+        uint8_t id[ENVELOPE_ID_LEN];
+        secret_name_id(h->network, later->public, o->host.word, id);
+        CLEANUP(buf_done) struct buf words;
+        buf_init(&words, OUTPUT_MAX);
+        note_key_text(later, &words);
+        buf_str(&words, "' --id ");
+        buf_hex(&words, BYTES_OF(id));
+        (void)fprintf(stderr,
+                      "enfilade: warning: if the former owner %s had a key of this name here, it still exists. To "
+                      "destroy it, run this as tokend's user: enfilade-tokend key --remove --config %s/tokend.yaml "
+                      "--policy %s --use %s --owner '%.*s\n",
+                      later->name, h->etc.text, o->policy, o->use, PRINTF_BYTES(words));
+    }
+}
+
 static int key_run(struct host *h, struct err *err)
 {
     const struct key_command *o = (const struct key_command *)h->command;
@@ -111,6 +138,8 @@ static int key_run(struct host *h, struct err *err)
     buf_init(&reference, OUTPUT_MAX);
     buf_printf(&reference, "%s:%s:%s:%s:", o->host.word, o->policy, o->use, h->name);
     TRY(run_tokend(h, o, &owner->key, &reference, err));
+    if (o->remove)
+        warn_of_former_owners(h, o, &owner->key);
     if (buf_cstr(&reference) == NULL)
         return err_nomem(err);
     return print_result(h, o, buf_cstr(&reference));

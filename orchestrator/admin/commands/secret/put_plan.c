@@ -270,7 +270,7 @@ static int inherit(const struct remote *r, struct put_plan *plan, struct put_cho
     if (loses_protection && held->current != NULL)
         return err_set(err, ERR_USAGE,
                        "the previous version is pinned to a measurement or refers to a token key: replace it with "
-                       "`enfilade seal --replaces`, or remove it first");
+                       "--token-key or `enfilade seal --replaces`, or remove it first");
 
     if (loses_protection)
         plan->warning = "the removed version was pinned to a measurement or referred to a token key, unlike this one";

@@ -162,6 +162,13 @@ static int replace(const struct choosing *c, size_t stage, const struct envelope
         return 0;
     }
 
+    /* Nothing here can tell whether a successor has the key, but the line that `node key` prints there shows it. */
+    if (holds_key(c, stage) && c->w->envelope->envelope.secret_name[0] != '\0')
+        return err_set(err, ERR_POLICY,
+                       "stage %s: the key is in the token of %s, and resealing cannot move it. Run `enfilade node key` "
+                       "on the successor, with --import if you have a copy, and put the lines of its nodes",
+                       s->name, node);
+
     bool is_named = override != NULL && override->successor[0] != '\0';
     if (!is_named && holds_key(c, stage))
         return err_set(err, ERR_POLICY,

@@ -23,7 +23,7 @@ struct next_members {
 /* Thresholds never change. A member stays unless an override names it, it is revoked, or the roster or policy no longer
  * admits it. A successor is chosen as in members_choose, so that the stage survives the loss of an operator and of a
  * region. The choice is the same for all envelopes of a policy. A member that has the envelope's key in its token is
- * replaced only by a node that an override names. ERR_POLICY. */
+ * replaced only by a node that an override names, and never if the key has a name. ERR_POLICY. */
 MUST_CHECK int next_members_choose(const struct chain_world *w, const struct member_overrides *overrides,
                                    struct next_members *ret, struct err *err);
 /* Is the envelope sealed to these members, with the keys that the roster lists for them? */
