@@ -60,7 +60,7 @@ def alert_section(rule: dict[str, object]) -> str:
     annotations, labels = rule["annotations"], rule["labels"]
     assert isinstance(annotations, dict) and isinstance(labels, dict)
     delay = f"after {rule['for']}" if "for" in rule else "at once"
-    advice = re.sub(r"(?:reference/)?([\w-]+)\.md(?:#[\w-]+)?", r"[\1](../\g<0>)", f"{annotations['description']} {annotations['action']}")
+    advice = re.sub(r"(?:reference/|guides/)?([\w-]+)\.md(?:#[\w-]+)?", r"[\1](../\g<0>)", f"{annotations['description']} {annotations['action']}")
     return f"\n### {rule['alert']}\n\n*{labels['severity'].capitalize()}, {delay}.* {advice.replace('../reference/', '')}\n"
 
 

@@ -67,7 +67,7 @@ groups:
             tokend is down or the HSM fails, so the node cannot release shares or cosign.
           action: >-
             Read `journalctl -u enfilade-tokend`, and start tokend or reconnect the HSM. After a `CKR_PIN_` error, correct the PIN before
-            you restart anything, because failed logins lock the token. See hsms.md#the-pin.
+            you restart anything, because failed logins lock the token. See guides/hsms.md#the-pin.
           runbook: reference/metrics.md#enfiladetokendown
 
       - alert: EnfiladeTokenRestarting
@@ -148,7 +148,7 @@ groups:
             after its last attempt.
           action: >-
             `enfilade network status` names the policy and the cause, and shows auditors and owners the workload. See
-            audit.md#why-was-it-refused.
+            monitoring.md#why-was-it-refused.
           runbook: reference/metrics.md#enfiladeworkloadrefused
 
       - alert: EnfiladeNotCosigning
@@ -161,7 +161,7 @@ groups:
             The node's disk or store is nearly full, or its clock is wrong, so it no longer counts as a mirror.
           action: >-
             `enfilade network status` gives the reason. Check the other nodes too, because equal disks fill at the same time. See
-            monitoring.md#disk-space.
+            guides/maintenance.md#disk-space.
           runbook: reference/metrics.md#enfiladenotcosigning
 
       - alert: EnfiladeNotConfirmed
@@ -241,7 +241,7 @@ groups:
           description: >-
             A node has signed two contradictory logs, because it ran twice or was compromised.
           action: >-
-            `enfilade audit evidence --out DIR` names it and saves the proof. Run `enfilade revoke NODE` at once, and see audit.md#forks.
+            `enfilade audit evidence --out DIR` names it and saves the proof. Run `enfilade revoke NODE` at once, and see guides/audit.md#forks.
             The alert fires while the forked log is stored, so raise the rule's threshold instead of silencing it.
           runbook: reference/metrics.md#enfiladefork
 
@@ -268,7 +268,7 @@ groups:
           description: >-
             At the last day's rate, the store will be three quarters full within 30 days. Old entries may then be pruned.
           action: >-
-            If you need them, raise `limits.store_gib` or export the logs. See monitoring.md#disk-space.
+            If you need them, raise `limits.store_gib` or export the logs. See guides/maintenance.md#disk-space.
           runbook: reference/metrics.md#enfiladestorefilling
 
       - alert: EnfiladeStoreCannotPrune
@@ -280,7 +280,7 @@ groups:
           description: >-
             The store is half full, and next to none of its entries are old enough to prune. It may fill before they are.
           action: >-
-            Look for a workload that opens secrets too often, or give the store more space. See monitoring.md#disk-space.
+            Look for a workload that opens secrets too often, or give the store more space. See guides/maintenance.md#disk-space.
           runbook: reference/metrics.md#enfiladestorecannotprune
 
       - alert: EnfiladeStoreNearlyFull
@@ -293,7 +293,7 @@ groups:
             The store is 83 % full. At seven eighths, the node stops mirroring.
           action: >-
             `enfilade network status` says whether the limit is `limits.store_gib` or the disk. Raise it, or shorten `retention_days`. See
-            monitoring.md#disk-space.
+            guides/maintenance.md#disk-space.
           runbook: reference/metrics.md#enfiladestorenearlyfull
 
       - alert: EnfiladeNoSigner
@@ -322,7 +322,7 @@ groups:
             A document, a certificate, collateral or a set of issuer keys expires within 14 days, or a version of a secret has expired.
           action: >-
             `enfilade network status` names it. For the status, start the signer. For another document, have the holders sign the proposed
-            renewal (changes.md#renew-the-documents). Owners renew or remove their own secrets. For collateral, read `journalctl -u enfilade-collateral`. For
+            renewal (guides/planning.md#renew-the-documents). Owners renew or remove their own secrets. For collateral, read `journalctl -u enfilade-collateral`. For
             issuer keys (`jwt-`), have their signers run `enfilade issuer publish`.
           runbook: reference/metrics.md#enfiladerenewsoon
 

@@ -120,7 +120,7 @@ class Recipe:
     def __init__(self, site, heading, **words):
         """`words` replace the section's placeholders, such as OLD."""
         self.site = site
-        text = (world.TOP / "deploy/manual/bridge.md").read_text().partition(f"## {heading}\n")[2].partition("\n##")[0]
+        text = (world.TOP / "deploy/manual/guides/bridge.md").read_text().partition(f"## {heading}\n")[2].partition("\n##")[0]
         for placeholder, word in words.items():
             text = re.sub(rf"{placeholder}\b", str(word), text)
         self.blocks = [textwrap.dedent(block) for block in re.findall(r"(?ms)^ *```[^\n]*\n(.*?)^ *```$", self.moved(text))]

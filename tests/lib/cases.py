@@ -169,19 +169,28 @@ class Case:
         os.killpg(job.process.pid, signal.SIGTERM)
         job.wait(code=None)
 
-    def repair(self, first, new=("n5",)):
-        """Follows the three steps of a repair, when the new nodes have started. Returns the nodes whose operators have consented."""
+    def repair(self, number, new=("n5",)):
+        """Follows the step that refers to the repair, when the new nodes have started. Returns the nodes whose operators have consented."""
         def have_started():
             report = json.loads(self.net.do("heidi", "network status --json", code=None, seconds=90).out)
             return set(new) <= {node["node"] for node in report["nodes"] if node["state"] == "serving"}
 
         until(have_started, 20, "the new nodes serve")
-        consents = re.findall(CONSENT, self.follow(first, code=3))
-        self.assert_names(first + 1, "run the printed commands")
-        for host, command in consents:
-            self.net[host].run(command)
-        self.follow(first + 2)
-        return {host for host, _ in consents}
+        self.assert_names(number, "nodes.md#repair-the-shares")
+        hosts = repair_shares(self.net, **self.words)
+        self.follow(number)
+        return hosts
+
+
+def repair_shares(net, **words):
+    """Follows the three steps in nodes.md. Returns the nodes whose operators have consented."""
+    case = Case(net, "nodes", **words)
+    consents = re.findall(CONSENT, case.follow(1, code=3))
+    case.assert_names(2, "run the printed commands")
+    for host, command in consents:
+        net[host].run(command)
+    case.follow(3)
+    return {host for host, _ in consents}
 
 
 @contextlib.contextmanager

@@ -1,4 +1,4 @@
-# platform_page: runs the commands of deploy/manual/platforms.md and its cards against a development network and stand-ins for its VMs.
+# platform_page: runs the commands of deploy/manual/guides/platforms.md and its cards against a development network and stand-ins for its VMs.
 """A page has ```sh host blocks, in which a line `# on NAME, NAME` says where the commands below it run. Every command must exit with 0, or
 with 3 if it ends with `# refused`. tests/integration/platforms/README.md lists what the runner replaces."""
 import json
@@ -132,7 +132,7 @@ class PageTest(unittest.TestCase):
         self.words["INVITATION"] = self.on("frank", "enfilade invite").out.strip()
         self.image = self.machine("ci") / "tree/etc/enfilade"
         self.image.parent.mkdir(parents=True)
-        self.follow(commands("platforms.md", "1."))
+        self.follow(commands("guides/platforms.md", "1."))
         report = json.loads(self.status())
         self.earlier_complaints = verdicts.complaints(report)
         self.address = next(node["address"] for node in report["nodes"] if node["node"] == "c1")
@@ -224,7 +224,7 @@ class PageTest(unittest.TestCase):
     def shared_step(self, number, workload="workload"):
         """Returns the commands of one step of platforms.md, for this test's policy and secret."""
         return [(workload if name == "workload" else name, re.sub(r"\bapp\b", self.policy, command))
-                for name, command in commands("platforms.md", f"{number}.")]
+                for name, command in commands("guides/platforms.md", f"{number}.")]
 
     def follow_card(self, card, policy, workload, takes_samples=False):
         """Runs the shared steps with a card such as "aws-snp.md". The secret is shop/POLICY, and the machine `workload` opens it."""

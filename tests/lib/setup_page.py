@@ -2,6 +2,7 @@
 """The test does only what the page tells people to do: it pastes printed lines, and types the secret. It also gives `enroll` a
 software TPM, and `connect` the person's name, because everybody is root here.
 
+`Network()` builds the variation with five people, and `Network(THREE_PEOPLE)` the page as it stands.
 `Network(page_of("0.6"))` follows that release's page instead, in which c1 writes and keeps a network file."""
 import json
 import re
@@ -16,7 +17,9 @@ from world import TOP, until
 ADDRESSES = {"c1": 10, "n1": 11, "n2": 12, "n3": 13, "n4": 14}
 NAME, VALUE = "shop/db", "open sesame"
 ROW = r"(?m)^ *- \{name: ([\w-]+), (key|fingerprint): \S+\}$"
-PAGE = (TOP / "deploy/manual/setup.md").read_text()
+THREE_PEOPLE = (TOP / "deploy/manual/setup.md").read_text()
+FOR_FIVE = dict(re.findall(r"(?m)^-(.*)\n\+(.*)$", THREE_PEOPLE))  # the page's diff
+PAGE = "\n".join(FOR_FIVE.get(line, line) for line in THREE_PEOPLE.split("\n"))
 APPLIED = r"(?m)^Change \w+ is applied"
 
 
@@ -147,7 +150,7 @@ class Network(machines.Site):
         """Follows changes.md for web-2."""
         _, enroll, signing = blocks_of("Add a workload", "changes")[0].split("\n", 2)
         self.enroll(self.add("web-2", 200), enroll.replace("INVITATION", self.invitation))
-        self.follow_block(signing)
+        self.follow_block(signing if self.page == THREE_PEOPLE else signing.replace("carol", "bob, frank"))
         self.await_agreement("alice")
         self.finish_enrolling()
 

@@ -42,6 +42,6 @@ class PublishersPageTest(TokenPageTest):
 
     def add_publishers(self):
         self.program("hostname", 'basename "$HOME"')
-        for name, command in commands("platforms.md", "Publish issuer keys"):
+        for name, command in commands("guides/platforms.md", "Publish issuer keys"):
             self.machine(name)
             self.words[name.upper().replace("-", "_")] = re.search(r"key: (\S+)}", self.on(name, command).out)[1]

@@ -126,7 +126,7 @@ class Watch(unittest.TestCase):
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         self.addCleanup(server.shutdown)
         (self.w.home("pager") / "webhook.curl").write_text(f'url = "http://127.0.0.1:{server.server_port}/hook"\n')
-        self.start("pager", "bash", "-c", *blocks(MANUAL / "approvals.md", "sh host"))
+        self.start("pager", "bash", "-c", *blocks(MANUAL / "guides/approvals.md", "sh host"))
 
         until(lambda: self.waiting_count() == 0, 10, "no request waits")
         for count, reason in enumerate(("second", "third"), 1):

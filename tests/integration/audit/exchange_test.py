@@ -19,7 +19,7 @@ import world
 from enfilade_ref import proof, strict
 from story import story
 
-GUIDE = pathlib.Path(__file__).resolve().parents[3] / "deploy/manual/audit.md"
+GUIDE = pathlib.Path(__file__).resolve().parents[3] / "deploy/manual/guides/audit.md"
 MONTH_S = 30 * 86400
 
 Saved = collections.namedtuple("Saved", "data since_ms until_ms hashes")

@@ -3,7 +3,7 @@
 """`guides_test.py [PAGE...]` runs the ```sh blocks of each page in order, in one shell, in an empty directory with an empty HOME.
 
 Each page has its own namespaces and a fresh development network in `demo`, unless it starts a network itself. Without arguments, all pages
-run, and only the output of those that fail is shown. A PAGE is a name such as `secrets`, or a file; its output is shown for comparison with
+run, and only the output of those that fail is shown. A PAGE is a name such as `guides/audit`, or a file; its output is shown for comparison with
 the page. Blocks with another mark, such as "sh host", need real hosts; other tests run many of them.
 
 At the end of a page, `network status` must say `ok`, unless the page has stopped its network."""

@@ -23,6 +23,8 @@ FORMATS = TOP / "common/documents/FORMATS.md"  # of the documents that nobody wr
 HEAD = {"enfilade", "network", "version", "issued", "expires"}  # FIELDS_HEAD in common/documents/schema.h
 RELEASE_OR_LEVEL = (r"(?i)\b(?:releases?|version|from|since|before|in|of) 0\.[1-9]\b(?![.\d]*\s*(?:s|ms|seconds|%|[KMG]i?B)\b)"
                     r"|\blevels? [1-9]\b|--level\b")
+FURTHER_TERMS = (r"(?i)\b(?:factor|quote|envelope|visit|walk|chain|ledger|roster|inventory|role|holder|template|guest|collateral|tokend|reseal"
+                 r"|checkpoint|quorum|voucher|receipt|witness)(?:e?s)?\b")
 FILE_BASED = r"\bnetwork init\b|\blocalnet\b|(?:enfilade |`)seal\b[^`\n]* --|enfilade seal\b|\bdocument sign\b|\b[0-9a-f]{32}\b|\benvelope: "
 
 
@@ -76,6 +78,15 @@ def links(file):
             yield ((file.parent / path).resolve() if path else file), anchor
 
 
+def main_path():
+    listed = sections((MANUAL / "README.md").read_text())["The main path"]
+    return [TOP / "README.md", *(MANUAL / page for page in re.findall(r"\]\((\S+\.md)\)", listed))]
+
+
+def prose(page):
+    return re.sub(r"`[^`]*`|\]\([^)]*\)", "", without_blocks(page.read_text()))
+
+
 @functools.cache
 def text_files():
     """{file: its text, in which adjacent C strings are joined}, for all text files but the fuzzers' inputs"""
@@ -122,8 +133,8 @@ class Pages(unittest.TestCase):
         """The cards of a directory may be listed on the guide that has its name."""
         index = MANUAL / "README.md"
         listed = {target for target, _ in links(index)} | {index}
-        for directory in {page.parent for page in GUIDES} - {MANUAL}:
-            listed |= {target for target, _ in links(directory.with_suffix(".md")) if target.parent == directory}
+        for guide in (MANUAL / "emergencies.md", MANUAL / "guides/leaving.md", MANUAL / "guides/platforms.md"):
+            listed |= {target for target, _ in links(guide) if target.parent == MANUAL / guide.stem}
         self.assert_none([f"{page} is not in the index" for page in GUIDES + REFERENCE if page not in listed])
 
     def test_links_lead_somewhere(self):
@@ -166,21 +177,36 @@ class Pages(unittest.TestCase):
 
     def test_the_lengths(self):
         guides = [page for page in GUIDES if page.name != "upgrading.md"]  # that page grows with each release
-        for name, pages, limit in (("guides", guides, 44500), ("reference", REFERENCE, 31000), ("README.md", [TOP / "README.md"], 700)):
+        for name, pages, limit in (("main path", main_path(), 9000), ("guides", guides, 41000), ("reference", REFERENCE, 31500),
+                                   ("README.md", [TOP / "README.md"], 700)):
             with self.subTest(name):
                 self.assertLessEqual(sum(len(page.read_text().split()) for page in pages), limit, "words, as `wc -w` counts them")
+
+    def test_the_top_directory_has_only_the_main_path(self):
+        pages = {page.name for page in main_path() if page.parent == MANUAL}
+        others = {"README.md", "upgrading.md", "stages.png", "emergencies", "guides", "leaving", "platforms", "reference"}
+        self.assertLessEqual(len(pages), 9)
+        self.assertEqual({entry.name for entry in MANUAL.iterdir()}, pages | others)
+
+    def test_the_main_path_has_few_terms(self):
+        """A term is in italics where it is explained."""
+        terms = [term.lower().removesuffix("s") for page in main_path() for term in re.findall(r"(?<!\*)\*(\w[\w\s]*)\*(?!\*)", prose(page))]
+        self.assertIn("workload", terms)
+        self.assertLessEqual(len(terms), 25, terms)
+        self.assertCountEqual(terms, set(terms), "each is explained once")
+        self.assert_none([f"{page}: {term}" for page in main_path() for term in re.findall(FURTHER_TERMS, prose(page))])
 
     def only_on(self, allowed, pattern):
         """The programs' output, in ```text blocks, is not searched."""
         self.assertRegex((MANUAL / allowed).read_text(), pattern)
-        self.assert_none([f"{page}: {words}" for page in GUIDES if page.name != allowed
+        self.assert_none([f"{page}: {words}" for page in GUIDES if page != MANUAL / allowed
                           for words in re.findall(pattern, re.sub(r"\s+", " ", without_blocks(page.read_text(), "text")))])
 
     def test_only_the_guide_on_upgrading_names_releases_and_levels(self):
         self.only_on("upgrading.md", RELEASE_OR_LEVEL)
 
     def test_only_the_guide_for_air_gapped_sites_uses_the_file_based_commands(self):
-        self.only_on("air-gapped.md", FILE_BASED)
+        self.only_on("guides/air-gapped.md", FILE_BASED)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# own_node_test: the commands of deploy/manual/air-gapped.md for one node, given as they stand there. It has file systems of its own
+# own_node_test: the commands of deploy/manual/guides/air-gapped.md for one node, given as they stand there. It has file systems of its own
 # over /etc, /run, /usr/local and /var/lib; systemctl is played: it starts what the units say, as their users.
 """To see it fail, leave a signature out of the page."""
 import os
@@ -55,7 +55,7 @@ systemd-tmpfiles --create enfilade.conf
 
 def commands():
     """The page's shell blocks from the keys to the renewal."""
-    page = (TOP / "deploy/manual/air-gapped.md").read_text()
+    page = (TOP / "deploy/manual/guides/air-gapped.md").read_text()
     return "".join(re.findall(r"(?ms)^```sh host\n(.*?)^```$", page[page.index("## Set up the first node"):page.index("## Seal a secret")]))
 
 

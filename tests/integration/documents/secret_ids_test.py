@@ -12,7 +12,7 @@ from world import BIN, TOP, execute, until
 
 def manual_seal(heading):
     """The words of the first `enfilade seal` below a heading."""
-    text = (TOP / "deploy/manual/air-gapped.md").read_text().split(f"## {heading}\n")[1].replace("\\\n", " ")
+    text = (TOP / "deploy/manual/guides/air-gapped.md").read_text().split(f"## {heading}\n")[1].replace("\\\n", " ")
     return shlex.split(re.search(r"^enfilade (seal .*)$", text, re.M)[1])
 
 

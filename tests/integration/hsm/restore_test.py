@@ -164,16 +164,16 @@ class Network(setup_page.Network):
     def follow(self, machine, line):
         if machine.name in ("n3", "n4") and " node join " in line:
             self.set_up_hsm(machine)
-            line += " " + re.search(r"--vendor \w+ --existing", block_with("node join", "Set it up", "hsms"))[0]
+            line += " " + re.search(r"--vendor \w+ --existing", block_with("node join", "Set it up", "guides/hsms"))[0]
         super().follow(machine, line)
 
     def set_up_hsm(self, machine):
         machine.run(NEW_HSM)
-        probe = block_with('"$TOKEN"', "Set it up", "hsms").splitlines()[-1]
+        probe = block_with('"$TOKEN"', "Set it up", "guides/hsms").splitlines()[-1]
         printed = machine.run(f"MODULE={REAL['nss']} TOKEN='NSS Certificate DB'; "
                               f"{AS_TOKEND} {probe} --parameters \"configdir='sql:{NSS_DIRECTORY}'\"").out
 
-        page = (TOP / "deploy/manual/hsms.md").read_text()
+        page = (TOP / "deploy/manual/guides/hsms.md").read_text()
         example = machine.run("cat " + re.search(r"Copy `/usr(\S+tokend.yaml)`", page).expand(r"/usr/local\1")).out
         deleted = re.findall(r"`(\w+)`", re.search(r"(?s)Delete the lines (.*?), and add all", page)[1])
         config = re.sub(rf"(?m)^({'|'.join(deleted)}):.*\n", "", example)

@@ -46,7 +46,7 @@ class Setup(unittest.TestCase):
 
     def test_keys_made_as_the_manual_says(self):
         token = self.make("softhsm")
-        page = (TOP / "deploy/manual/hsms.md").read_text()
+        page = (TOP / "deploy/manual/guides/hsms.md").read_text()
         script = re.search(r"(?s)```sh host\n(key\(\).*?)```", page)[1]
         token.env |= {"MODULE": str(token.inner), "TOKEN": LABEL, "PIN": PIN}
         token.tool("bash", "-ec", script.replace("--login", '--pin "$PIN"'))

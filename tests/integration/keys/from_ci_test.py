@@ -19,7 +19,7 @@ COSIGN = installed.require("cosign")
 installed.require("gnupg-pkcs11-scd")
 APPROVERS = ("carol", "dave")
 COMMIT = "0123456789abcdef" + "f" * 24
-STEPS = list(commands("signing.md", "A release from CI"))
+STEPS = list(commands("guides/signing.md", "A release from CI"))
 
 
 class Jobs:
@@ -71,7 +71,7 @@ class Release(PublishersPageTest):
 
     def import_key(self):
         self.on("user", "openssl ecparam -genkey -name prime256v1 | tee ../n{3,4}/project.pem | openssl pkey -pubout >project.pub")
-        for name, command in commands("signing.md", "Import an existing key"):
+        for name, command in commands("guides/signing.md", "Import an existing key"):
             self.words.setdefault(f"LINE_{name.upper()}", self.node(name, command))
         self.settle()
         self.on("job", "echo 'release 1.4' | tee app.tar.gz >../user/app.tar.gz")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# programs_test: runs the examples of deploy/manual/signing.md with the real OpenSSH, GnuTLS, GnuPG, jarsigner and sbsign.
+# programs_test: runs the examples of deploy/manual/guides/signing.md with the real OpenSSH, GnuTLS, GnuPG, jarsigner and sbsign.
 import glob
 import re
 import shutil

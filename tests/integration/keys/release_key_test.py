@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# release_key_test: runs the release key of deploy/manual/signing.md, with a directory and HOME for the build machine and for each approver.
+# release_key_test: runs the release key of deploy/manual/guides/signing.md, with a directory and HOME for the build machine and for each approver.
 import hashlib
 import json
 import os

@@ -3,7 +3,7 @@ import re
 
 from world import TOP
 
-PAGES = "".join((TOP / path).read_text() for path in ("deploy/manual/signing.md", "orchestrator/pkcs11/README.md"))
+PAGES = "".join((TOP / path).read_text() for path in ("deploy/manual/guides/signing.md", "orchestrator/pkcs11/README.md"))
 
 
 def examples(heading, language="sh"):

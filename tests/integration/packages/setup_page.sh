@@ -52,6 +52,13 @@ add() { # ARGUMENTS LINES
     run carol "enfilade add $1" "$2"
 }
 
+# The page's diff replaces whole lines of its commands.
+commands_for_five() {
+    awk '/^```/ { kind = $0; next }
+        kind == "```diff" { if (/^-/) old = substr($0, 2); else new[old] = substr($0, 2) }
+        NR > FNR && kind == "```sh host" { print (($0 in new) ? new[$0] : $0) }' "$page" "$page"
+}
+
 follow_page() {
     local line lines machines name enrolling
     while IFS= read -r line <&3; do
@@ -78,7 +85,7 @@ follow_page() {
             done
             ;;
         esac
-    done 3< <(sed -n '/^```sh/,/^```$/{/^```/!p}' "$page")
+    done 3< <(commands_for_five)
 }
 
 opens() {

@@ -53,7 +53,7 @@ class Workflow(TokenPageTest):
 
     def prepare_network(self):
         self.program("hostname", 'basename "$HOME"')
-        for name, command in commands("platforms.md", "Publish issuer keys"):
+        for name, command in commands("guides/platforms.md", "Publish issuer keys"):
             self.machine(name)
             command = command.replace("/var/lib/enfilade-issuer", "issuer")
             self.words[name.upper().replace("-", "_")] = re.search(r"key: (\S+)}", self.on(name, command).out)[1]

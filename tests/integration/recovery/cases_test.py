@@ -42,7 +42,7 @@ class Cases(unittest.TestCase):
         self.assertEqual(sorted({page for file in files for page in followed_pages(file)}), PAGES)
 
     def test_every_block_belongs_to_a_step(self):
-        for page in (*ENTRY_POINTS, *PAGES):
+        for page in ("emergencies", "guides/leaving", *PAGES):
             with self.subTest(page):
                 blocks = re.findall(cases.BLOCK, (cases.MANUAL / f"{page}.md").read_text())
                 in_steps = [block for step in cases.steps_of(page).values() for block in step.blocks] if page in PAGES else []

@@ -275,7 +275,7 @@ class Disasters(unittest.TestCase):
         self.assert_outage(*setup_page.ADDRESSES)
 
         case.assert_names(4, "air-gapped.md#replace-the-status-key")
-        everything = blocks_of("Replace the status key", "air-gapped")[0]
+        everything = blocks_of("Replace the status key", "guides/air-gapped")[0]
         self.net.hand_over(everything.replace("--out", "--level 5 --out"), "status.note")
         self.assert_recovered()
         self.net.do("bob", "change list")  # his signer updates the cache only at its next poll

@@ -56,7 +56,7 @@ SOPS_AGE_KEY_CMD='enfilade open shop/age' refused sops decrypt settings.yaml
 
 def script():
     text, checks = SETUP, dict(CHECKS)
-    for section in (TOP / "deploy/manual/programs.md").read_text().split("\n## "):
+    for section in (TOP / "deploy/manual/guides/programs.md").read_text().split("\n## "):
         text += "".join(re.findall(r"(?ms)^```sh host\n(.*?)^```$", section)) + checks.pop(section.partition("\n")[0], "")
     assert not checks, f"the page has no section {list(checks)}"
     return text

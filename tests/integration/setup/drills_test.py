@@ -63,7 +63,7 @@ class Drills(unittest.TestCase):
         self.second_workload()
 
         net.do("alice", "invite")
-        net.follow_block(*blocks_of("Add an owner", "changes"))
+        net.follow_block(blocks_of("Add an owner", "changes")[0].replace("carol", "bob, heidi"))
         net.await_agreement("alice")
         net.do("ivan", "secret put shop/new", stdin=b"from Ivan")
         self.assertEqual(net.opens(name="shop/new").out, "from Ivan")
@@ -79,7 +79,7 @@ class Drills(unittest.TestCase):
         net.await_agreement("alice")
         self.assertTrue(self.is_refused("web-2"))
 
-        _, replace, repair = blocks_of("Replace a node", "nodes")
+        [replace], [(_, repair)] = blocks_of("Replace a node", "nodes"), cases.steps_of("nodes")[3].blocks
         with Opening(net):
             net.follow_block(blocks_of("Add a node", "nodes")[0] + replace)
             until(lambda: re.search(r"(?m)^n5 .* serving ", self.status()), 20, "n5 serves")

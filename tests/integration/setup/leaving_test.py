@@ -161,7 +161,7 @@ class Leaving(unittest.TestCase):
         case.follow(3)
 
     def lift_everything(self, options=""):
-        self.net.hand_over(blocks_of("Replace the status key", "air-gapped")[0].replace("--out", f"{options} --out"), "status.note")
+        self.net.hand_over(blocks_of("Replace the status key", "guides/air-gapped")[0].replace("--out", f"{options} --out"), "status.note")
 
     def assert_edited_baseline_is_refused(self):
         command = "enfilade add --replace bob=dave --file planned.change"

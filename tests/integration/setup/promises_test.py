@@ -61,14 +61,14 @@ class Promises(unittest.TestCase):
         head = re.split(r"(?m)^(?:apart|stages):", first)[0]
         found = {"setup.md": self.lint("frank"),
                  "setup.md with Secure Boot": self.lint_text(re.sub(r"(?m)^ *- index: (?!7\n).*\n *values:\n.*\n", "", first)),
-                 "policies.md": self.lint_commands(quote("policies.md", r"enfilade policy new .*?records.yaml")),
-                 "policies.md's templates": self.lint_text(head + quote("policies.md", r"\ntemplates:\n[^`]*")),
-                 "approvals.md": self.lint_commands(quote("approvals.md", r"for name in .*?>approvers\n")
-                                                    + quote("approvals.md", r"enfilade policy new .*?backups.yaml"))}
+                 "policies.md": self.lint_commands(quote("guides/policies.md", r"enfilade policy new .*?records.yaml")),
+                 "policies.md's templates": self.lint_text(head + quote("guides/policies.md", r"\ntemplates:\n[^`]*")),
+                 "approvals.md": self.lint_commands(quote("guides/approvals.md", r"for name in .*?>approvers\n")
+                                                    + quote("guides/approvals.md", r"enfilade policy new .*?backups.yaml"))}
 
         keys = dict(zip(("ALICE", "BOB", "CAROL"), frank.run("cat approvers").out.split()))
-        found["signing.md"] = self.lint_text(head + re.sub("|".join(keys), lambda name: keys[name[0]], quote("signing.md", r"\napprovers:\n[^`]*")))
-        found["images.md"] = self.lint_commands(quote("images.md", r"cat >factor.yaml.*?web.yaml").replace("CI_KEY", keys["BOB"]))
+        found["signing.md"] = self.lint_text(head + re.sub("|".join(keys), lambda name: keys[name[0]], quote("guides/signing.md", r"\napprovers:\n[^`]*")))
+        found["images.md"] = self.lint_commands(quote("guides/images.md", r"cat >factor.yaml.*?web.yaml").replace("CI_KEY", keys["BOB"]))
         pods = quote("platforms/kubernetes.md", r"enfilade policy new .*?\nEND")
         found["kubernetes.md"] = self.lint_commands(pods.replace("PUBLISHER", keys["BOB"]))
 

@@ -39,7 +39,7 @@ PROGRAM = '#!/bin/sh\ncat "$ACME" "$BOLT"\n'
 
 
 def blocks_of(heading):
-    return setup_page.blocks_of(heading, "two-companies")
+    return setup_page.blocks_of(heading, "guides/two-companies")
 
 
 class Attesting(socketserver.StreamRequestHandler):
@@ -95,7 +95,7 @@ class Network(setup_page.Network):
 
     def prepare_image(self, name):
         self[name].run("mkdir -p tree/etc")
-        self.follow_block(setup_page.blocks_of("1. Prepare the image", "platforms")[0], cast={"ci": name})
+        self.follow_block(setup_page.blocks_of("1. Prepare the image", "guides/platforms")[0], cast={"ci": name})
         attester = f"kind: command, formats: [snp], command: [/usr/bin/python3, -IS, /usr/local/attest, /usr/local/attester, {name}]"
         self[name].run(f"sed -i 's|kind: auto|{attester}|' tree/etc/enfilade/client.yaml")
 

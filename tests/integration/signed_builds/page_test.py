@@ -1,4 +1,4 @@
-# page_test: a CI job admits and the status key revokes builds as deploy/manual/images.md says, and the policy tools explain who can do so.
+# page_test: a CI job admits and the status key revokes builds as deploy/manual/guides/images.md says, and the policy tools explain who can do so.
 import base64
 import hashlib
 import json
@@ -45,7 +45,7 @@ class Builds(PageTest):
             self.words[f"MEASUREMENT_{version}"] = image.hex()
             self.vm(f"vm-{version}", {"snp": lambda bind, image=image: every.evidence(self.ca, "snp", bind, image)})
         self.on("frank", "enfilade-collateral --out collateral . && enfilade collateral import collateral")
-        self.follow(commands("images.md"))
+        self.follow(commands("guides/images.md"))
         self.assertEqual(self.opened, ["vm-41", "vm-42", "vm-42"])
         self.assertIn(f"version 41, but {wording.BUILD_REVOKED}", self.said[-2][2].out)
         self.assertEqual(sorted(path.name for path in (self.machines / "ci").iterdir()), ["ci.pem", "etc", "tree"], "the job keeps no state")

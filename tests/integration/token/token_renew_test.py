@@ -143,7 +143,7 @@ class TokenRenewTest(unittest.TestCase):
         return self.w.net / "nodes" / node / "pin"
 
     def change_pin(self, node):
-        """As deploy/manual/hsms.md tells the operator to. -> the PIN before"""
+        """As deploy/manual/guides/hsms.md tells the operator to. -> the PIN before"""
         old = self.pin(node).read_text()
         done = world.execute([world.BIN / "enfilade-tokend", "pin", "--config", self.w.net / "nodes" / node / "tokend.yaml"], self.w.env)
         self.assertEqual(done.code, 0, done.err)

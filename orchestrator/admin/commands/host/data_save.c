@@ -37,7 +37,7 @@
 #define ATTEMPTS 3u /* a node may be a moment behind the others */
 #define ATTEMPT_PAUSE_S 1u
 #define PROGRESS_MS 1000u
-#define REFETCH_ADVICE "The node now fetches it again. If this error stays, empty its store (nodes.md#empty-a-store)"
+#define REFETCH_ADVICE "The node now fetches it again. If this error stays, empty its store (guides/maintenance.md)"
 #define HEX_LEN ((size_t)2 * HASH_LEN)
 
 static const char *const subdirectories[] = {

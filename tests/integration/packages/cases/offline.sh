@@ -3,7 +3,7 @@
 
 host n1 10.0.0.11
 on n1 <<<'apt-get install ./enfilade_*.deb ./enfilade-node_*.deb softhsm2 openssl'
-blocks air-gapped 'Set up the first node' | on n1
+blocks guides/air-gapped 'Set up the first node' | on n1
 
 # Renewal works in its confinement, and the node takes the new status.
 on n1 <<'S'

@@ -74,7 +74,7 @@ TEES = set(FORMATS) - {"jwt", "tpm2", "nitrotpm", "psa", "nvidia"}
 
 
 def signed_keys(value, keys, path):
-    """The keys whose values the factor leaves to signers (deploy/manual/images.md)."""
+    """The keys whose values the factor leaves to signers (deploy/manual/guides/images.md)."""
     signed = {"pcrs"} if "pcr11_keys" in value else set()
     if "builds" in value:
         builds = BUILDS(value["builds"], f"{path}.builds")

@@ -1,0 +1,109 @@
+#!/usr/bin/python3
+# main_path_test: three people follow setup.md, and then every block of changes.md and nodes.md.
+"""commands.guides runs the main path's blocks for a development network, and recovery.disasters its emergencies."""
+import json
+import re
+import subprocess
+import unittest
+
+import cases
+import machines
+import setup_page
+from setup_page import THREE_PEOPLE, VALUE, blocks_of
+from story import story
+from world import TOP, until
+
+
+@story
+class MainPath(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        subprocess.run("mount -t tmpfs tmpfs /mnt && mkdir /mnt/enfilade", shell=True, check=True)  # all machines inherit it
+        cls.net, cls.followed = setup_page.Network(THREE_PEOPLE), set()
+        cls.operator_key = subprocess.run(["age-keygen"], capture_output=True, check=True).stdout
+
+    def blocks(self, heading, page):
+        self.followed.update(blocks_of(heading, page))
+        return blocks_of(heading, page)
+
+    def change(self, block):
+        self.net.do("alice", "invite")
+        self.net.follow_block(block)
+        self.net.await_agreement("alice")
+
+    def states(self):
+        return {row["node"]: row["state"] for row in json.loads(self.net.do("alice", "network status --json", code=None).out)["nodes"]}
+
+    def replace_node(self, block, old, new):
+        self.change(block)
+        until(lambda: self.states().get(new) == "serving", 30, f"{new} serves")
+        cases.repair_shares(self.net)
+        until(lambda: old not in self.states(), 60, f"{old} has left")
+        self.net.await_agreement("alice")
+        self.assertEqual(self.net.opens().out, VALUE)
+
+    def step_1_the_network_is_as_the_page_says(self):
+        self.assertEqual(self.net.opened, VALUE)
+        self.assertIn(f"in {len(self.net.commands)} commands", THREE_PEOPLE)
+        self.assertIn(f"all {len(self.net.rows)} lines", THREE_PEOPLE)
+        remarks = json.loads(self.net.do("carol", "policy lint carol --json").out)["remarks"]
+        self.assertLessEqual({"no-person", "two-histories"}, {remark["code"] for remark in remarks})
+
+    def step_2_a_workload_is_added_and_removed(self):
+        self.blocks("Add a workload", "changes")
+        self.net.add_second_workload()
+        self.assertEqual(self.net.opens("web-2").out, VALUE)
+        self.change(*self.blocks("Remove something", "changes"))
+        self.assertEqual(self.net.opens("web-2").code, 3)
+
+    def step_3_a_new_kernel_is_admitted(self):
+        self.net["web-1"].run(f"unset LD_PRELOAD; tpm measure /var/lib/tpm 4 {'1' * 64}")
+        self.assertEqual(self.net.opens().code, 3)
+        self.change(*self.blocks("Update a kernel", "changes"))
+        self.assertEqual(self.net.opens().out, VALUE)
+
+    def step_4_the_backups_are_made_and_tested(self):
+        net, unit = self.net, (TOP / "deploy/systemd/enfilade-backup.service").read_text()
+        net["c1"].run(re.search(r"(?m)^ExecStart=(.*)", unit)[1], seconds=90)
+        [backup] = self.blocks("Back up", "nodes")
+        net.follow_block(backup.replace("RECIPIENT", re.search(rb"age1\w+", self.operator_key)[0].decode()))
+        for host in setup_page.ADDRESSES:
+            net[host].run("cat >operator.key", stdin=self.operator_key)
+        net.follow_block(*self.blocks("Test the backups", "nodes"))
+
+    def step_5_a_node_is_restored(self):
+        net, (restore, admit) = self.net, self.blocks("Restore or move a node", "nodes")
+        net.carry("n2", "keys.age", "bob")
+        net["n2"].power_off()
+        host = net.machines["n2"] = net.add("n2-new", 22)
+        host.run("apt-get install enfilade-node; cat >operator.key", stdin=self.operator_key)
+        net.carry("bob", "keys.age", "n2")
+
+        net.notice(host.run(restore, seconds=90))
+        self.change(admit)
+        until(lambda: set(self.states().values()) == {"serving"}, 60, "all nodes serve")
+        self.assertEqual(net.opens().out, VALUE)
+
+    def step_6_a_node_is_replaced(self):
+        self.net.add("n5", 15).run("apt-get install enfilade-node")
+        self.replace_node("".join(self.blocks("Add a node", "nodes") + self.blocks("Replace a node", "nodes")), "n3", "n5")
+
+    def step_7_an_owner_is_added_and_an_administrator_replaced(self):
+        for name, number, heading in (("ivan", 160, "Add an owner"), ("dave", 161, "Replace an administrator")):
+            self.net.add(name, number).run("apt-get install enfilade")
+            self.change(*self.blocks(heading, "changes"))
+            self.net.do(name, f"secret put shop/{name}", stdin=VALUE.encode())
+            self.assertEqual(self.net.opens(name=f"shop/{name}").out, VALUE)
+
+        self.net.add("n6", 16).run("apt-get install enfilade-node")
+        self.replace_node("# on n6\nenfilade node join INVITATION --address 10.0.0.16 --region east --operator dave --status-key\n"
+                          "# on alice, dave\nenfilade add --replace n2=n6 --nodes n6=dave --signers n6\n", "n2", "n6")
+
+    def step_8_no_block_was_left_out(self):
+        pages = "".join((cases.MANUAL / page).read_text() for page in ("changes.md", "nodes.md"))
+        self.assertEqual(set(re.findall(r"(?ms)^```sh host\n(.*?)^```$", pages)), self.followed)
+
+
+if __name__ == "__main__":
+    machines.isolate()
+    unittest.main()
