@@ -67,7 +67,8 @@ class Promises(unittest.TestCase):
                                                     + quote("guides/approvals.md", r"enfilade policy new .*?backups.yaml"))}
 
         keys = dict(zip(("ALICE", "BOB", "CAROL"), frank.run("cat approvers").out.split()))
-        found["signing.md"] = self.lint_text(head + re.sub("|".join(keys), lambda name: keys[name[0]], quote("guides/signing.md", r"\napprovers:\n[^`]*")))
+        rules = quote("guides/signing.md", r"\napprovers:\n[^`]*")
+        found["signing.md"] = self.lint_text(head + re.sub("|".join(keys), lambda name: keys[name[0]], rules))
         found["images.md"] = self.lint_commands(quote("guides/images.md", r"cat >factor.yaml.*?web.yaml").replace("CI_KEY", keys["BOB"]))
         pods = quote("platforms/kubernetes.md", r"enfilade policy new .*?\nEND")
         found["kubernetes.md"] = self.lint_commands(pods.replace("PUBLISHER", keys["BOB"]))
