@@ -199,10 +199,8 @@ class Manual(unittest.TestCase):
         until(lambda: states()[node] == "serving", 30, f"{node} serves")
 
     def admit(self, node):
-        net = self.net
-        net.write(re.sub(rf"(?m)^ *- \{{name: {node}, fingerprint.*", net.rows[node, "fingerprint"], net.described))
-        net.do("c1", "plan network.yaml")
-        net.sign("alice", "bob")
+        operator = {"n3": "carol", "n4": "frank"}[node]
+        self.net.each(("alice", "bob"), f"add --nodes {node}={operator}")
         self.wait_until_serving(node)
 
     def back_up(self, node):
