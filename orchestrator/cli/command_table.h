@@ -23,10 +23,10 @@ GROUP("secret", TOPIC_SECRETS, "Keep secrets by name")
 ADMIN(command_secret_put, "secret put", TOPIC_SECRETS, SHOWN, "Store a new secret, or the next version of one")
 ADMIN(command_secret_import, "secret import", TOPIC_SECRETS, HIDDEN, "Store each entry of a dotenv, JSON or YAML file")
 WORKLOAD(command_secret_get, "secret get", TOPIC_SECRETS, SHOWN, "Open a secret on a workload and write it to stdout")
-ADMIN(command_secret_list, "secret list", TOPIC_SECRETS, SHOWN, "List the secrets and their current versions")
+ADMIN(command_secret_list, "secret list", TOPIC_SECRETS, HIDDEN, "List the secrets and their current versions")
 ADMIN(command_secret_show, "secret show", TOPIC_SECRETS, HIDDEN, "Show the versions of a secret, and who can open it")
 ADMIN(command_secret_history, "secret history", TOPIC_SECRETS, HIDDEN, "List the versions of a secret, newest first")
-ADMIN(command_secret_rm, "secret rm", TOPIC_SECRETS, SHOWN, "Remove all versions of a secret")
+ADMIN(command_secret_rm, "secret rm", TOPIC_SECRETS, HIDDEN, "Remove all versions of a secret")
 ADMIN(command_secret_withdraw, "secret withdraw", TOPIC_SECRETS, HIDDEN, "Withdraw the older versions of a secret")
 ADMIN(command_secret_restore, "secret restore", TOPIC_SECRETS, HIDDEN, "Undo the last removal or withdrawal")
 ADMIN(command_secret_rollback, "secret rollback", TOPIC_SECRETS, HIDDEN, "Make an earlier version current")
@@ -65,7 +65,7 @@ GROUP("change", TOPIC_CHANGES, "Review and sign the changes that `plan` has prop
 ADMIN(command_change_list, "change list", TOPIC_CHANGES, HIDDEN,
     "List the pending changes, and who has yet to sign them")
 ADMIN(command_change_show, "change show", TOPIC_CHANGES, HIDDEN, "Say in words what a change does")
-ADMIN(command_change_sign, "change sign", TOPIC_CHANGES, HIDDEN, "Show a change and sign it")
+ADMIN(command_change_sign, "change sign", TOPIC_CHANGES, SHOWN, "Show a change and sign it")
 ADMIN(command_change_send, "change send", TOPIC_CHANGES, HIDDEN, "Send a change and its signatures to the nodes")
 ADMIN(command_change_cancel, "change cancel", TOPIC_CHANGES, HIDDEN, "Cancel a change that has not been applied")
 ADMIN(command_change_apply, "change apply", TOPIC_CHANGES, HIDDEN, "Publish a change that has all its signatures")
@@ -75,7 +75,7 @@ ADMIN(command_network_status, "network status", TOPIC_OPERATING, SHOWN,
     "Show whether the nodes serve and the secrets can be opened")
 ADMIN(command_revoke, "revoke", TOPIC_OPERATING, SHOWN, "Revoke a workload, a node, an approver or a build at once")
 ADMIN(command_halt, "halt", TOPIC_OPERATING, SHOWN, "Stop all opens in the network, under a policy or at a node")
-ADMIN(command_repair, "repair", TOPIC_OPERATING, HIDDEN,
+ADMIN(command_repair, "repair", TOPIC_OPERATING, SHOWN,
     "Give the shares of lost, leaving or rotated nodes to their successors")
 ADMIN(command_node_backup, "node backup", TOPIC_OPERATING, SHOWN, "Save this host's node and the network's data")
 
