@@ -53,7 +53,7 @@ static int resolve(const void *arg, const struct shelf *s, const char *operand, 
     }
 
     (void)snprintf(ret->undo, sizeof(ret->undo),
-                   "The root holders can undo this with `enfilade plan --lift-halt %s%s%.70s --sign`.", ret->kind,
+                   "The administrators can undo this with `enfilade plan --lift-halt %s%s%.70s --sign`.", ret->kind,
                    is_network ? "" : "/", is_network ? "" : ret->name);
     return 0;
 }
@@ -76,7 +76,7 @@ const struct command command_halt = {
     .description =
         "The nodes release nothing more in the whole network, under that policy, or at that node. Nothing is "
         "deleted. If a name has two meanings, write policy/NAME or node/NAME.\n\n"
-        "The command needs the status key, and can be repeated. Lifting a halt needs the root holders, who "
+        "The command needs the status key, and can be repeated. Lifting a halt needs the administrators, who "
         "sign `enfilade plan --lift-halt`.",
     .example = "enfilade halt network\nenfilade halt policy/shop",
     .exit_codes = EMERGENCY_EXIT_CODES,

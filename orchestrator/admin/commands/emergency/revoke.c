@@ -103,11 +103,11 @@ static int resolve(const void *arguments, const struct shelf *s, const char *nam
         (void)snprintf(
             ret->undo, sizeof(ret->undo),
             "Its stored versions, logins and other signatures count until its key is removed with `enfilade "
-            "plan`. The root holders can undo this with `enfilade plan --lift-revocation member/%.250s --sign`.",
+            "plan`. The administrators can undo this with `enfilade plan --lift-revocation member/%.250s --sign`.",
             name);
     else if (kinds[kind].remedy == NULL)
         (void)snprintf(ret->undo, sizeof(ret->undo),
-                       "The root holders can undo this with `enfilade plan --lift-revocation %s%.70s --sign`.%s",
+                       "The administrators can undo this with `enfilade plan --lift-revocation %s%.70s --sign`.%s",
                        kind == REVOKE_WORKLOAD ? "workload/" : "", name,
                        kind == REVOKE_NODE && has_status_key(s, name)
                            ? " Its status key stays valid until a change removes the node."
@@ -154,7 +154,7 @@ const struct command command_revoke = {
     .description = "The nodes refuse what is revoked at once, even if secrets then no longer open. The command needs "
                    "the status key, and can be repeated. It finds out what NAME is, unless that is a hash or has two "
                    "meanings. Without --member, NAME means a member only if it has no other meaning.\n\n"
-                   "The root holders can undo the revocation of a workload, a node or a member with `enfilade plan "
+                   "The administrators can undo the revocation of a workload, a node or a member with `enfilade plan "
                    "--lift-revocation`. Other revocations cannot be lifted one by one. A revocation does not take back "
                    "a secret that was already opened, so replace those.",
     .example = "enfilade revoke web-1",

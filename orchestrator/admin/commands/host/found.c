@@ -187,7 +187,7 @@ static int start_and_invite(struct host *h, struct err *err)
                                                .change = host_command_change(h)};
     return host_network_print_lines(
         h, result,
-        "give the invitation to four nodes with different operators, three administrators "
+        "give the invitation to four nodes with at least three operators, three administrators "
         "(`enfilade connect INVITATION`), the owners and the workloads. Everybody sends the lines that their command "
         "prints, as you do those below, to those who sign. They give them to `enfilade add`, which you run here first",
         err);

@@ -302,7 +302,7 @@ static int deliver(struct invocation *o, struct err *err)
     if (o->out != NULL) {
         TRY(change_session_write_file(s, o->out, err));
         change_signing_say_missing(s);
-        change_session_say(s, "Wrote %s. Holders run `enfilade change sign %s`.", o->out, o->out);
+        change_session_say(s, "Wrote %s. Those who must sign run `enfilade change sign %s`.", o->out, o->out);
         change_signing_say_last_step(s, o->out);
         return 0;
     }
@@ -310,7 +310,7 @@ static int deliver(struct invocation *o, struct err *err)
     TRY(change_pending_post_requests(s->loader.remote, c, buf_view(&o->requests), err));
     TRY(change_session_post(s, record, err));
 
-    change_session_say(s, "%s Holders run `enfilade change sign %s`.",
+    change_session_say(s, "%s Those who must sign run `enfilade change sign %s`.",
                        s->chosen == &s->own ? "The change is posted." : "This change was pending already.", c->id);
     return change_signing_await(s, &o->signing, err);
 }

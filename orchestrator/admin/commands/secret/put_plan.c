@@ -183,12 +183,12 @@ static int name_halt(const struct put_plan *plan, struct err *err)
     if (status_halts(plan->status, BYTES_NONE, BYTES_NONE))
         return err_set(
             err, ERR_POLICY,
-            "the network is halted; the root holders lift that with `enfilade plan --lift-halt network --sign`");
+            "the network is halted; the administrators lift that with `enfilade plan --lift-halt network --sign`");
 
     for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++)
         if ((n->roles & NODE_HSM) != 0 && status_halts(plan->status, bytes_str(n->name), BYTES_NONE))
             return err_wrap(err, ERR_POLICY,
-                            "node %s is halted until the root holders sign `enfilade plan --lift-halt node/%s`",
+                            "node %s is halted until the administrators sign `enfilade plan --lift-halt node/%s`",
                             n->name, n->name);
     return ERR_POLICY;
 }

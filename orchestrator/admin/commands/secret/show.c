@@ -124,7 +124,7 @@ static void write_enrolled(const struct showing *s, struct buf *out)
 static void write_workloads(const struct showing *s, struct buf *out)
 {
     const bool needs_token = access_subjects_are_required(s->access.policy);
-    buf_printf(out, "\nWorkloads that can open it, if they meet the factors of policy %s\n", s->access.policy->name);
+    buf_printf(out, "\nWorkloads that can open it, if they meet the conditions of policy %s\n", s->access.policy->name);
     if (!needs_token || !admits_unenrolled(s)) /* otherwise the subjects say it all */
         write_enrolled(s, out);
     if (!needs_token && admits_unenrolled(s))

@@ -71,7 +71,7 @@ void survey_findings_write_progress(const struct survey *s, const struct pending
     if (other != NULL)
         buf_printf(out, "; it conflicts with %s", other->change->id);
     if (p->result[0] != '\0')
-        buf_printf(out, "; the last attempt failed: %s", p->result);
+        buf_printf(out, "; the signer reports: %s", p->result);
 }
 
 /* ---- nodes */
@@ -548,7 +548,7 @@ static void find_change_faults(struct survey *s)
             findings_add(s, SURVEY_WARNING, NULL, "the changes %s and %s conflict; cancel one of them",
                          other->change->id, p->change->id);
         if (p->result[0] != '\0')
-            findings_add(s, SURVEY_WARNING, NULL, "change %s could not be applied: %s", p->change->id, p->result);
+            findings_add(s, SURVEY_WARNING, NULL, "change %s is not applied yet: %s", p->change->id, p->result);
     }
 }
 

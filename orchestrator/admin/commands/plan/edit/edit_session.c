@@ -226,7 +226,7 @@ static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
         TRY(change_pending_post_requests(s->loader.remote, s->own.change, buf_view(&e->requests), err));
     TRY(change_session_post(s, record, err));
     if (s->chosen == &s->own)
-        change_session_say(s, "The change is proposed. The other signers run the same command.");
+        change_session_say(s, "The change is proposed. The others who must sign run the same command.");
     return change_signing_await(s, &e->signing, err);
 }
 
