@@ -73,6 +73,8 @@ class MainPath(unittest.TestCase):
 
     def step_5_a_node_is_restored(self):
         net, (restore, admit) = self.net, self.blocks("Restore or move a node", "nodes")
+        [proof] = self.blocks("Save the audit's names", "nodes")
+        until(lambda: "web-1 asked for shop/db" in net.follow_block(proof, code=None), 60, "a proof has the openings")
         net.carry("n2", "keys.age", "bob")
         net["n2"].power_off()
         host = net.machines["n2"] = net.add("n2-new", 22)
@@ -91,13 +93,12 @@ class MainPath(unittest.TestCase):
     def step_7_an_owner_is_added_and_an_administrator_replaced(self):
         for name, number, heading in (("ivan", 160, "Add an owner"), ("dave", 161, "Replace an administrator")):
             self.net.add(name, number).run("apt-get install enfilade")
-            self.change(*self.blocks(heading, "changes"))
+            self.change(self.blocks(heading, "changes")[0])
             self.net.do(name, f"secret put shop/{name}", stdin=VALUE.encode())
             self.assertEqual(self.net.opens(name=f"shop/{name}").out, VALUE)
 
         self.net.add("n6", 16).run("apt-get install enfilade-node")
-        self.replace_node("# on n6\nenfilade node join INVITATION --address 10.0.0.16 --region east --operator dave --status-key\n"
-                          "# on alice, dave\nenfilade add --replace n2=n6 --nodes n6=dave --signers n6\n", "n2", "n6")
+        self.replace_node(self.blocks("Replace an administrator", "changes")[1], "n2", "n6")
 
     def step_8_no_block_was_left_out(self):
         pages = "".join((cases.MANUAL / page).read_text() for page in ("changes.md", "nodes.md"))
