@@ -177,7 +177,7 @@ class Pages(unittest.TestCase):
 
     def test_the_lengths(self):
         guides = [page for page in GUIDES if page.name != "upgrading.md"]  # that page grows with each release
-        for name, pages, limit in (("main path", main_path(), 9000), ("guides", guides, 42000), ("reference", REFERENCE, 31500),
+        for name, pages, limit in (("main path", main_path(), 9000), ("guides", guides, 41000), ("reference", REFERENCE, 34000),
                                    ("README.md", [TOP / "README.md"], 700)):
             with self.subTest(name):
                 self.assertLessEqual(sum(len(page.read_text().split()) for page in pages), limit, "words, as `wc -w` counts them")
