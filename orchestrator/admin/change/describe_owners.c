@@ -78,7 +78,7 @@ void describe_stranded_key(const struct document *d, struct change_words *w)
         change_words_add(
             w, WORDS_SECRETS,
             "The %s key %s (version %" PRIu64 ") closes. It cannot move to another node, policy or owner%s, and stays "
-                                              "in its HSM until the operator destroys it.",
+            "in its HSM until the operator destroys it.",
             e->key.use == KEY_USE_SIGN ? "signing" : "decryption", e->secret_name[0] != '\0' ? e->secret_name : d->name,
             d->version, e->key.is_imported ? " unless you import it again" : "");
 }
