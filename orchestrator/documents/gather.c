@@ -214,8 +214,11 @@ static void count_answer(struct answers *a, const char *who, int rc, const struc
     a->busy += rc == ERR_BUSY;
     a->unreachable += rc == ERR_UNAVAILABLE;
 
+    if (a->fetch_error.code == ERR_REVOKED)
+        return;
+
     size_t used = strlen(a->fetch_error.text);
-    bool explains = rc == ERR_REVOKED || (rc == ERR_CLOCK && a->fetch_error.code != ERR_REVOKED);
+    bool explains = rc == ERR_REVOKED || rc == ERR_CLOCK;
     if (a->fetch_error.code != 0 && !explains && used < FETCH_ERROR_MAX)
         snprintf(a->fetch_error.text + used, FETCH_ERROR_MAX - used, "; nor %s", who);
     else if (a->fetch_error.code == 0 || (explains && a->fetch_error.code != rc))

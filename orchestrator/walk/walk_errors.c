@@ -22,7 +22,7 @@ static int describe_stage(struct walk *w, int code, bool is_at_deadline)
             w->plan.members[i].state == PLAN_LEFT_OUT ? "skipped because of an earlier walk" : "not asked";
         const char *why = a->why[0] != '\0' ? a->why : unasked;
         if (a->client != NULL && !a->lacked_quorum)
-            why = client_awaits(a->client);
+            why = is_at_deadline ? client_awaits(a->client) : "not waited for";
         if (w->plan.members[i].state == PLAN_GOT)
             continue;
 

@@ -60,7 +60,7 @@ class Job:
     """A command that runs in a terminal of its own."""
 
     def __init__(self, machine, line, stdin):
-        self.what = f"{machine.name}: {line}"
+        self.what, self.site = f"{machine.name}: {line}", machine.site
         self.files = [tempfile.TemporaryFile(dir=machine.site.top) for _ in range(3)]
         self.files[0].write(stdin)
         self.files[0].seek(0)
@@ -86,6 +86,7 @@ class Job:
         result = Result(self.process.returncode, self.read(1), self.read(2), 0)
         for file in self.files:
             file.close()
+        self.site.transcript.append((self.what, result))
         assert code in (None, result.code), f"{self.what}\nexit code {result.code}, not {code}:\n{result.out}{result.err}"
         return result
 
@@ -149,6 +150,7 @@ class Site:
         self.top = pathlib.Path(os.environ["ENFILADE_ISOLATED"])
         subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=0755", "tmpfs", self.top], check=True)
         self.programs, self.machines, self.cables, self.ahead_s = self.top / "programs", {}, itertools.count(), 0
+        self.transcript = []  # each finished command with its result
         install("/usr/local", self.top)
         (self.top / "usr/local").rename(self.programs)
         shutil.copy(TOP / "deploy/examples/tpm", self.programs / "bin")

@@ -181,3 +181,7 @@ STORE_CRASHED = "reading it crashed"
 LOG_AT_RISK = "may lose entries of its log"
 PIN_CHANGED = "changed the PIN"
 NOT_BACKED_UP = "were never backed up"
+
+# Neither the pages of the manual's main path nor the output of its commands may have these words.
+FURTHER_TERMS = (r"(?i)\b(?:factor|quote|envelope|visit|walk|chain|ledger|roster|inventory|role|holder|template|guest|collateral|tokend|reseal"
+                 r"|checkpoint|quorum|voucher|receipt|salt|witness)(?:e?s)?\b")

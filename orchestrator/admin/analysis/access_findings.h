@@ -9,9 +9,9 @@
 #define ACCESS_GROUPS_MAX 32u
 #define ACCESS_NOBODY "No single person can read or destroy another's secret"
 #define ACCESS_WITHIN_TEAM                                                                                             \
-    "Within a team, a member who chooses a name's policy can read what a script puts there without --policy, if that " \
-    "policy admits a machine of theirs. A holder can also remove a secret, which the nodes delete unless another "     \
-    "holder restores it in time."
+    "Within a team, whoever chooses a name's policy can read what a script puts there without --policy, if that "      \
+    "policy admits a machine of theirs. An owner can also remove a secret, which the nodes delete unless another "     \
+    "owner restores it in time."
 
 /* ---- what one person can do to somebody else's secret */
 

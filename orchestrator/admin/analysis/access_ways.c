@@ -326,8 +326,8 @@ static const struct access_way ways[] = {
      "Require two signers in the policy", by_own_keys},
     {"inventory", ACCESS_READS, NULL, "by enrolling a machine of their own",
      THRESHOLD_FIX("inventory") ", or add `vouched` to the policy", by_inventory},
-    {"root", ACCESS_READS, NULL, "by using the root role to enrol a machine of their own", THRESHOLD_FIX("root"),
-     by_root},
+    {"root", ACCESS_READS, NULL, "by using their rights as administrators to enrol a machine of their own",
+     THRESHOLD_FIX("root"), by_root},
     {"builds", ACCESS_READS, NULL, "by signing code of their own that a workload then runs",
      "Raise the `threshold` of `builds`", by_build},
     {"shares", ACCESS_READS, NULL, "by using the share in their node",
@@ -339,8 +339,8 @@ static const struct access_way ways[] = {
     {"rules", ACCESS_READS, NULL, "by signing a weaker policy as its owner and as the policy role", OWNER_FIX,
      by_owner},
     {"roster", ACCESS_READS_LATER, NULL, "by adding nodes of their own", THRESHOLD_FIX("roster"), by_roster},
-    {"root-roster", ACCESS_READS_LATER, NULL, "by using the root role to add nodes of their own", THRESHOLD_FIX("root"),
-     by_appointed_roster},
+    {"root-roster", ACCESS_READS_LATER, NULL, "by using their rights as administrators to add nodes of their own",
+     THRESHOLD_FIX("root"), by_appointed_roster},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
      "The policy reserves a stage for them, so more nodes would not prevent that", by_erasing_own_stage},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing a token key in their node",
@@ -351,7 +351,7 @@ static const struct access_way ways[] = {
      by_withdrawal},
     {"destroy", ACCESS_DESTROYS, NULL, "by signing `secret destroy` as its owner and as the policy role", OWNER_FIX,
      by_owner},
-    {"status", ACCESS_HALTS, NULL, "by using a status key, until the root role lifts that", NULL, by_halt},
+    {"status", ACCESS_HALTS, NULL, "by using a status key, until the administrators lift that", NULL, by_halt},
 };
 
 const struct access_way *access_ways_find(const struct access_question *q, enum access_effect effect)

@@ -250,8 +250,9 @@ static void compare_item(struct place p, const char *word, const json_t *sibling
         return;
     }
 
-    description_add(&p.path, " ", "%s %zu", word, number);
-    p.is_new = false;
+    /* A new alternative with several conditions would be too long for one line. */
+    p.is_new = was == NULL && !p.is_new && str_equal(kind, "all");
+    description_add(&p.path, " ", p.is_new ? "new %s %zu:" : "%s %zu", word, number);
     compare(&p, was, now);
 }
 

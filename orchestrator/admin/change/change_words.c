@@ -15,7 +15,7 @@ static const struct {
     {"access", "Who gains and loses access", NULL},
     {"weaker", "What becomes weaker", "Nothing."},
     {"warnings", "Warnings", NULL},
-    {"secrets", "Secrets", "None closes or loses redundancy."},
+    {"secrets", "Secrets", "None becomes unavailable or loses redundancy."},
     {"repair", "Repair", NULL},
     {"afterwards", "What to do afterwards", NULL},
     {"policies", "The text of policies", NULL},

@@ -142,7 +142,7 @@ int describe_roster(const struct change *c, const struct change_document *d, str
 int describe_roster_in_force(const struct document *roster, struct change_words *w, struct err *err)
 {
     for (size_t i = 0; i < roster->roster.count; i++)
-        TRY(add_node("The roster has", roster, &roster->roster.nodes[i], w, err));
+        TRY(add_node("The network has", roster, &roster->roster.nodes[i], w, err));
     describe_retention(0, roster->roster.retention_days, w);
     return 0;
 }
@@ -281,14 +281,15 @@ static int describe_document(const struct change *c, struct remote *r, const str
                              struct change_words *w, struct err *err)
 {
     if (d == change_kept_baseline(c)) {
-        change_words_add(w, WORDS_CHANGES,
-                         "The root role signs its last status again, for workloads and nodes that have missed it.");
+        change_words_add(
+            w, WORDS_CHANGES,
+            "The administrators sign their last status again, for workloads and nodes that have missed it.");
         return 0;
     }
     if (d->next->type == DOCUMENT_STATUS) {
         const struct status *s = &d->next->status;
         change_words_add(w, WORDS_CHANGES,
-                         "The root role signs a status with %zu revocation%s, %zu halt%s and %zu withdrawal%s%s.",
+                         "The administrators sign a status with %zu revocation%s, %zu halt%s and %zu withdrawal%s%s.",
                          s->revocation_count, description_plural(s->revocation_count), s->halt_count,
                          description_plural(s->halt_count), s->withdrawal_count,
                          description_plural(s->withdrawal_count), d->next->parts != NULL ? ", and more in parts" : "");
@@ -371,7 +372,7 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
         change_words_add(w, WORDS_CHANGES, "Revoke workload %s. Its name and TPM stay taken until it is dropped.",
                          e->name);
     if (e->kind == CHANGE_HALT_POLICY)
-        change_words_add(w, WORDS_CHANGES, "Halt policy %s. Only the root role can lift a halt.", e->name);
+        change_words_add(w, WORDS_CHANGES, "Halt policy %s. Only the administrators can lift a halt.", e->name);
 
     if (e->kind == CHANGE_LIFT_REVOCATION) {
         change_words_add(w, WORDS_CHANGES, "Lift the revocation of node %s. All other revocations stay.", e->name);
@@ -408,7 +409,7 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
     if (e->kind == CHANGE_LIFT_HALT) {
         change_words_add(w, WORDS_CHANGES, "Lift the halt of %s, as listed in status %" PRIu64 " of %s.", e->name,
                          c->base_status->version, issued);
-        change_words_add(w, WORDS_WEAKER, "Secrets that the halt of %s has closed can be opened again.", e->name);
+        change_words_add(w, WORDS_WEAKER, "Secrets that the halt of %s has stopped can be opened again.", e->name);
     }
 }
 
@@ -423,7 +424,7 @@ static void describe_lasting(const struct change *c, enum change_edit_kind kind,
                 access_names_add(&names, phase->edits[i].name);
 
     if (names.count > 0)
-        change_words_add(w, WORDS_WEAKER, "Only the root role can undo the %s %s.", what,
+        change_words_add(w, WORDS_WEAKER, "Only the administrators can undo the %s %s.", what,
                          access_names_describe(&names).text);
 }
 

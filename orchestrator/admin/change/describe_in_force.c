@@ -52,8 +52,8 @@ static void list_members(struct listing *k, const struct document *root, const s
     const struct note_key *members[TEAM_MEMBERS_MAX];
     const size_t count = team_members(&root->root, o, role, members);
     for (size_t i = 0; i < count; i++)
-        change_words_add(&k->words, WORDS_CHANGES, "The names %s* have the %s %s.", o->prefix, team_role_name(role),
-                         describe_key(root, members[i]).text);
+        change_words_add(&k->words, WORDS_CHANGES, "The names %s* have the %s %s.", o->prefix,
+                         role == TEAM_HOLDER ? "owner" : "writer", describe_key(root, members[i]).text);
 }
 
 static void list_owners(struct listing *k, const struct document *root)

@@ -188,7 +188,7 @@ int describe_policy(const struct change *c, const struct change_document *d, str
     w->is_short &= d->before == NULL || reason == NULL;
     if (is_edited && w->is_short)
         change_words_add(w, WORDS_WEAKER,
-                         "Policy %s accepts the measurements that each named workload has enrolled with, under that "
+                         "Policy %s accepts the PCR values that each named workload has enrolled with, under that "
                          "workload's name.",
                          d->next->name);
     else if (is_edited)

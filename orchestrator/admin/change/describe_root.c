@@ -17,27 +17,41 @@ static bool has_key(const struct note_key *keys, size_t count, const struct note
     return false;
 }
 
+static const struct {
+    const char *people, *subject;
+} role_words[ROLE_COUNT] = {
+    [ROLE_ROOT] = {"The administrators", "keys"},
+    [ROLE_ROSTER] = {"The holders of the roster role", "nodes"},
+    [ROLE_INVENTORY] = {"The holders of the inventory role", "workloads"},
+    [ROLE_POLICY] = {"The holders of the policy role", "policies"},
+    [ROLE_STATUS] = {"The signers of the status", "the status"},
+};
+
+static bool repeats_root_role(const struct document *root, enum role role)
+{
+    const struct role_keys *a = &root->root.role[ROLE_ROOT], *b = &root->root.role[role];
+    return a != b && a->threshold == b->threshold && a->count == b->count &&
+           memcmp(a->keys, b->keys, b->count * sizeof(*b->keys)) == 0;
+}
+
 /* The founder alone chose the keys of the founding root. Its successor is therefore described in full. */
 static void describe_first_roles(const struct document *next, struct change_words *w)
 {
-    const struct role_keys *root = &next->root.role[ROLE_ROOT];
-    struct access_names alike = {.count = 0};
+    struct access_names subjects = {.count = 0};
     for (enum role role = 0; role < ROLE_COUNT; role++) {
-        const struct role_keys *b = &next->root.role[role];
-        if (b != root && b->threshold == root->threshold && b->count == root->count &&
-            memcmp(b->keys, root->keys, b->count * sizeof(*b->keys)) == 0) {
-            access_names_add(&alike, role_name(role));
+        if (repeats_root_role(next, role)) {
+            access_names_add(&subjects, role_words[role].subject);
             continue;
         }
 
+        const struct role_keys *b = &next->root.role[role];
         for (size_t i = 0; i < b->count; i++)
-            change_words_add(w, WORDS_CHANGES, "The %s role (%u of %zu) has the key of %s.", role_name(role),
+            change_words_add(w, WORDS_CHANGES, "%s (%u of %zu must sign) include %s.", role_words[role].people,
                              b->threshold, b->count, describe_key(next, &b->keys[i]).text);
     }
 
-    if (alike.count > 0)
-        change_words_add(w, WORDS_CHANGES, "These roles have the keys and the threshold of the root role: %s.",
-                         access_names_describe(&alike).text);
+    if (subjects.count > 0)
+        change_words_add(w, WORDS_CHANGES, "The administrators decide on %s.", access_names_describe(&subjects).text);
 }
 
 static void describe_role(const struct document *before, const struct document *next, enum role role,
@@ -66,10 +80,12 @@ static void describe_role(const struct document *before, const struct document *
     if (role == ROLE_STATUS && b->count == 1 && a->count > 1)
         change_words_add(w, WORDS_WEAKER,
                          "Only one status key remains, so all secrets close within days if its signer stops.");
-    if (new_count > 0 && !before->root.is_founding)
-        change_words_add(w, WORDS_WEAKER, "The %s role trusts %zu new key%s%s.", name, new_count,
-                         new_count == 1 ? "" : "s",
-                         new_count >= b->threshold ? ", which is enough to sign without any earlier holder" : "");
+
+    const bool is_repeated = repeats_root_role(before, role) && repeats_root_role(next, role);
+    if (new_count > 0 && !before->root.is_founding && !is_repeated)
+        change_words_add(w, WORDS_WEAKER, "%s have %zu new key%s%s.", role_words[role].people, new_count,
+                         description_plural(new_count),
+                         new_count >= b->threshold ? ", which is enough to sign without any earlier key" : "");
 }
 
 /* A change that leaves such a role as it is weakens nothing. `network status` keeps warning of it. */
@@ -151,7 +167,7 @@ static void describe_admission(const struct root *before, const struct root *nex
     if (before->admits_enrolled_keys || !next->admits_enrolled_keys)
         return;
 
-    change_words_add(w, WORDS_CHANGES, "Nodes admit the keys that the inventory lists, without a device CA.");
+    change_words_add(w, WORDS_CHANGES, "Enrolled workloads connect with their keys, and need no certificate.");
     if (!before->is_founding)
         change_words_add(w, WORDS_WEAKER,
                          "The inventory role alone admits a workload, even if its certificate has expired or its CA "

@@ -98,7 +98,7 @@ class Access(changes.Case):
         self.w.described["workloads"].insert(0, {"name": "web-1"})
         self.assertEqual(change["access"], [f"web-2 {wording.CAN_NOW_OPEN} shop/ (policy frank).", "web-1 can no longer open shop/ (policy frank)."])
         self.says(change, "weaker", "More workloads can open shop/")
-        self.says(change, "weaker", "Only the root role can undo the revocation of workload web-1.")
+        self.says(change, "weaker", "Only the administrators can undo the revocation of workload web-1.")
         self.says(change, "warnings", "Policy frank: Who could open alone: vendor softhsm")
         change = self.planned("--dry-run")
         self.assertEqual((change["access"], change["weaker"], change["warnings"]), (["No policy admits web-2 yet."], [], []))

@@ -21,7 +21,7 @@ class Keys(Case):
         self.replace("root", "carol", "heidi")
         change = self.planned()
         self.says(change, "changes", "The root role loses carol")
-        self.says(change, "weaker", "The root role trusts 1 new key.")
+        self.says(change, "weaker", "The administrators have 1 new key.")
         self.assert_signers(change, root_role=(2, ["alice", "bob", "carol"]), new_root_role=(2, ["alice", "bob", "heidi"]))
         self.assertIn("may not cancel", w.on("carol", "change", "cancel", change["id"], code=2).err)
         w.sign("alice", "heidi")

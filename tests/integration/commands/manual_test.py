@@ -6,6 +6,8 @@ import re
 import sys
 import unittest
 
+from wording import FURTHER_TERMS
+
 TOP = pathlib.Path(__file__).resolve().parents[3]
 sys.path.append(str(TOP / "deploy/man"))
 import reference  # noqa: E402
@@ -23,8 +25,6 @@ FORMATS = TOP / "common/documents/FORMATS.md"  # of the documents that nobody wr
 HEAD = {"enfilade", "network", "version", "issued", "expires"}  # FIELDS_HEAD in common/documents/schema.h
 RELEASE_OR_LEVEL = (r"(?i)\b(?:releases?|version|from|since|before|in|of) 0\.[1-9]\b(?![.\d]*\s*(?:s|ms|seconds|%|[KMG]i?B)\b)"
                     r"|\blevels? [1-9]\b|--level\b")
-FURTHER_TERMS = (r"(?i)\b(?:factor|quote|envelope|visit|walk|chain|ledger|roster|inventory|role|holder|template|guest|collateral|tokend|reseal"
-                 r"|checkpoint|quorum|voucher|receipt|witness)(?:e?s)?\b")
 FILE_BASED = r"\bnetwork init\b|\blocalnet\b|(?:enfilade |`)seal\b[^`\n]* --|enfilade seal\b|\bdocument sign\b|\b[0-9a-f]{32}\b|\benvelope: "
 
 

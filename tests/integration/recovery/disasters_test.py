@@ -324,11 +324,11 @@ class Disasters(unittest.TestCase):
         self.assert_opens()
 
     def revoke_workload(self):
-        with cases.whole(self.net, "emergencies/workload") as case:
+        with cases.whole(self.net, "emergencies/workload", carol="frank") as case:
             case.follow(1)
             self.assertEqual(self.net.opens().code, 3)
             case.follow(2, 3, stdin=VALUE.encode())
-            self.assertIn("shop/db", self.net["carol"].run("cat web-1.html").out)
+            self.assertIn("shop/db", self.net["alice"].run("cat web-1.html").out)
             case.follow(4)
         self.assert_opens()
 

@@ -34,7 +34,7 @@ class Connect(unittest.TestCase):
         self.assertRegex(self.net.invitation, r"^[a-z0-9.:,@/-]+$")
         self.assertEqual(person.key.stat().st_mode & 0o777, 0o600)
         self.assertEqual(person.vkey, person.run("document", "vkey", "--key", person.key, "--name", f"{self.w.domain}/dana").out.strip())
-        self.assertIn("no role yet", person.connected.err)
+        self.assertIn("no rights yet", person.connected.err)
         self.assertEqual(sorted(file.name for file in person.cache.iterdir()), ["root-1.note", "roster.note"])
         self.assertIn(wording.KEY_WITHOUT_ROLE, person.run("document", "status", code=3).err)
 

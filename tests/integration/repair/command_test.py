@@ -43,7 +43,7 @@ class Repair(unittest.TestCase):
         self.assertEqual(self.w.run("open", name, config="client", code=code).out, "" if code else testnet.SECRET)
 
     def step_1_a_healthy_network_needs_nothing(self):
-        self.assertEqual(self.person.run("repair").out, f"Envelopes checked: {MANY + 4}. Shares repaired: 0. Shares left: 0.\n")
+        self.assertEqual(self.person.run("repair").out, f"Versions checked: {MANY + 4}. Shares repaired: 0. Shares left: 0.\n")
         for wrong, why in (("n9", "has no node n9"), ("n1=c1", wording.OTHER_HSM_NODE), ("n1=n1", wording.OTHER_HSM_NODE), ("=n5", "name of a node")):
             self.assertIn(why, self.person.run("repair", "--replace", wrong, code=2).err)
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# main_path_test: three people follow setup.md, and then every block of changes.md and nodes.md.
-"""commands.guides runs the main path's blocks for a development network, and recovery.disasters its emergencies."""
+# main_path_test: three people follow setup.md, and then every block of changes.md, nodes.md and the common emergencies.
+"""commands.guides runs the main path's blocks for a development network."""
 import json
 import re
 import subprocess
@@ -11,7 +11,11 @@ import machines
 import setup_page
 from setup_page import THREE_PEOPLE, VALUE, blocks_of
 from story import story
+from wording import FURTHER_TERMS
 from world import TOP, until
+
+UNCHECKED = r"apt-get|--json|--proof"  # a proof explains its own term, because outsiders read it
+FIXED_WORDS = r"^holders:$|^node +role|^  factor "  # scripts for earlier releases read these
 
 
 @story
@@ -28,8 +32,9 @@ class MainPath(unittest.TestCase):
 
     def change(self, block):
         self.net.do("alice", "invite")
-        self.net.follow_block(block)
+        said = self.net.follow_block(block)
         self.net.await_agreement("alice")
+        return said
 
     def states(self):
         return {row["node"]: row["state"] for row in json.loads(self.net.do("alice", "network status --json", code=None).out)["nodes"]}
@@ -42,27 +47,31 @@ class MainPath(unittest.TestCase):
         self.net.await_agreement("alice")
         self.assertEqual(self.net.opens().out, VALUE)
 
-    def step_1_the_network_is_as_the_page_says(self):
+    def step_01_the_network_is_as_the_page_says(self):
         self.assertEqual(self.net.opened, VALUE)
         self.assertIn(f"in {len(self.net.commands)} commands", THREE_PEOPLE)
         self.assertIn(f"all {len(self.net.rows)} lines", THREE_PEOPLE)
         remarks = json.loads(self.net.do("carol", "policy lint carol --json").out)["remarks"]
         self.assertLessEqual({"no-person", "two-histories"}, {remark["code"] for remark in remarks})
 
-    def step_2_a_workload_is_added_and_removed(self):
+    def step_02_a_workload_is_added_and_removed(self):
         self.blocks("Add a workload", "changes")
         self.net.add_second_workload()
         self.assertEqual(self.net.opens("web-2").out, VALUE)
         self.change(*self.blocks("Remove something", "changes"))
         self.assertEqual(self.net.opens("web-2").code, 3)
 
-    def step_3_a_new_kernel_is_admitted(self):
+    def step_03_a_new_kernel_is_admitted(self):
         self.net["web-1"].run(f"unset LD_PRELOAD; tpm measure /var/lib/tpm 4 {'1' * 64}")
         self.assertEqual(self.net.opens().code, 3)
-        self.change(*self.blocks("Update a kernel", "changes"))
+        self.assertIn("new alternative 2: PCR 4 ", self.change(*self.blocks("Update a kernel", "changes")))
         self.assertEqual(self.net.opens().out, VALUE)
 
-    def step_4_the_backups_are_made_and_tested(self):
+        for command in ("secret list shop/", "secret history shop/db", "secret show shop/db", "audit report --secret shop/db", "audit verify",
+                        "network status --without n2", "secret rm shop/db --yes", "secret restore shop/db"):
+            self.net.do("carol", command, code=None if "--without" in command else 0)
+
+    def step_04_the_backups_are_made_and_tested(self):
         net, unit = self.net, (TOP / "deploy/systemd/enfilade-backup.service").read_text()
         net["c1"].run(re.search(r"(?m)^ExecStart=(.*)", unit)[1], seconds=90)
         [backup] = self.blocks("Back up", "nodes")
@@ -71,7 +80,7 @@ class MainPath(unittest.TestCase):
             net[host].run("cat >operator.key", stdin=self.operator_key)
         net.follow_block(*self.blocks("Test the backups", "nodes"))
 
-    def step_5_a_node_is_restored(self):
+    def step_05_a_node_is_restored(self):
         net, (restore, admit) = self.net, self.blocks("Restore or move a node", "nodes")
         [proof] = self.blocks("Save the audit's names", "nodes")
         until(lambda: "web-1 asked for shop/db" in net.follow_block(proof, code=None), 60, "a proof has the openings")
@@ -86,21 +95,47 @@ class MainPath(unittest.TestCase):
         until(lambda: set(self.states().values()) == {"serving"}, 60, "all nodes serve")
         self.assertEqual(net.opens().out, VALUE)
 
-    def step_6_a_node_is_replaced(self):
+    def step_06_a_node_is_replaced(self):
         self.net.add("n5", 15).run("apt-get install enfilade-node")
         self.replace_node("".join(self.blocks("Add a node", "nodes") + self.blocks("Replace a node", "nodes")), "n3", "n5")
 
-    def step_7_an_owner_is_added_and_an_administrator_replaced(self):
+    def step_07_an_owner_is_added_and_an_administrator_replaced(self):
         for name, number, heading in (("ivan", 160, "Add an owner"), ("dave", 161, "Replace an administrator")):
             self.net.add(name, number).run("apt-get install enfilade")
             self.change(self.blocks(heading, "changes")[0])
             self.net.do(name, f"secret put shop/{name}", stdin=VALUE.encode())
             self.assertEqual(self.net.opens(name=f"shop/{name}").out, VALUE)
 
+        self.assertIn("the former administrator bob still operates n2", self.net.do("dave", "network status").out)
         self.net.add("n6", 16).run("apt-get install enfilade-node")
         self.replace_node(self.blocks("Replace an administrator", "changes")[1], "n2", "n6")
+        self.assertNotIn("former administrator", self.net.do("dave", "network status", code=None).out)
 
-    def step_8_no_block_was_left_out(self):
+    def step_08_the_common_emergencies(self):
+        net = self.net
+        with cases.whole(net, "emergencies/halt", bob="dave") as case:
+            case.follow(1)
+            self.assertEqual(net.opens().code, 3)
+            case.follow(3)
+
+        with cases.whole(net, "emergencies/workload", bob="dave") as case:
+            case.follow(1)
+            self.assertRegex(net.opens().err, r"the workload is revoked\n$")
+            self.assertRegex(case.follow(2, code=4), "MISSING: The caller of", "n2 was restored, and it and n3 were replaced")
+            case.follow(3, 4, stdin=VALUE.encode())
+
+        net["dave"].run("rm -r .config/enfilade")
+        with cases.whole(net, "emergencies/administrator-key", bob="dave") as case:
+            case.follow(1, 2)
+        net.do("dave", "secret put shop/db", stdin=VALUE.encode())
+        self.assertEqual(net.opens().out, VALUE)
+
+    def step_09_the_output_has_no_further_terms(self):
+        said = "".join(done.out + done.err for command, done in self.net.transcript if done.code == 0 and not re.search(UNCHECKED, command))
+        self.assertIn("Who must sign", said)
+        self.assertEqual({line for line in said.splitlines() if re.search(FURTHER_TERMS, re.sub(FIXED_WORDS, "", line))}, set())
+
+    def step_10_no_block_was_left_out(self):
         pages = "".join((cases.MANUAL / page).read_text() for page in ("changes.md", "nodes.md"))
         self.assertEqual(set(re.findall(r"(?ms)^```sh host\n(.*?)^```$", pages)), self.followed)
 

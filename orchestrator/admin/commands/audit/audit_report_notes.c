@@ -20,6 +20,11 @@ void report_print_period(const struct walk_history_filter *f)
 
 /* ---- gaps: those of the logs, and then the report's own */
 
+static bool may_see_all_names(void)
+{
+    return !node_access_was_refused() && node_access_owner() == NULL;
+}
+
 /* Returns why the report has fewer names than it could have, or NULL. */
 static const char *names_note(const struct walk_history *c)
 {
@@ -84,9 +89,9 @@ struct report_gaps report_list_gaps(const struct walk_history *c)
                 "salts were erased or their nodes did not show them.",
                 c->stats.unknown_attempt_count);
     if (c->stats.unknown_caller_count > 0)
-        add_gap(&g, false,
-                "The caller of %" PRIu64 " granted walks is not known, so the filter omits them. Their salts were "
-                "erased or their nodes did not show them.",
+        add_gap(&g, may_see_all_names(),
+                "The caller of %" PRIu64 " granted walks is not known, so the filter omits them. Their nodes have "
+                "lost, erased or withheld the names. To skip older walks, use --since.",
                 c->stats.unknown_caller_count);
     if (names_note(c) != NULL)
         add_gap(&g, false, "%s", names_note(c));

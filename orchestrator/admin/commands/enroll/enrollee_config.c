@@ -60,12 +60,12 @@ static int check_listed(struct enrollee *e, const struct shelf *s, struct err *e
         TRY(shelf_fresh(s, now_ms(), err));
     if (inventory == NULL || !is_named_by(status, inventory) ||
         devices_by_key(inventory, e->row.key_hash, &listed, err) != 0 || !str_equal(listed.id, e->row.id))
-        return err_set(err, ERR_DEVICE, "the inventory does not list it yet");
+        return err_set(err, ERR_DEVICE, "the network does not list it yet");
 
     /* An attester may also use a TPM that is not enrolled, with `ak_roots`. */
     const bool may_lack_tpm = e->has_configured_tpm && bytes_is_zero(BYTES_OF(listed.ak_hash));
     if (e->options->tpm.tcti != NULL && !may_lack_tpm && !hash_equal(listed.ak_hash, e->row.ak_hash))
-        return err_set(err, ERR_DEVICE, "the inventory does not list this TPM yet");
+        return err_set(err, ERR_DEVICE, "the network does not list this TPM yet");
     e->listed = listed;
     return 0;
 }
@@ -98,7 +98,7 @@ static int ask_nodes(struct enrollee *e, const struct remote *r, struct depot *d
         WORDS_COPY(at.node, r->nodes[i]->name);
         rc = depot_fetch_now(d, wants, COUNT_OF(wants), &at, loop_now_ms(loop) + FETCH_MS, err);
         if (rc == ERR_DEVICE)
-            (void)err_set(err, rc, "the inventory does not list it yet");
+            (void)err_set(err, rc, "the network does not list it yet");
         if (rc == 0)
             rc = check_listed(e, depot_shelf(d), err);
         if (rc == 0)

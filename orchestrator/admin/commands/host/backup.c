@@ -290,10 +290,11 @@ static int backup_data_only(struct host *h, struct err *err)
 
     const struct node_command_result result = {
         .node = h->name, .state = "saved", .file = to.text, .add_json = add_counts, .arg = &saved};
-    return node_command_finish(h->command, result, err,
-                               "run this regularly; the backup has %zu envelopes and %zu large values, and %zu files "
-                               "were new",
-                               saved.envelope_count, saved.payload_count, saved.written_count);
+    return node_command_finish(
+        h->command, result, err,
+        "run this regularly; the backup has %zu versions of secrets and %zu large values, and %zu files "
+        "were new",
+        saved.envelope_count, saved.payload_count, saved.written_count);
 }
 
 static void add_import_counts(const void *arg, struct json *j)

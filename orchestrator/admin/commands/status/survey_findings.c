@@ -62,7 +62,7 @@ void survey_findings_write_progress(const struct survey *s, const struct pending
     const struct pending_change *other = change_pending_conflict(&s->changes, p);
     if (p->progress.state == CHANGE_WAITING) {
         buf_str(out, "needs ");
-        change_signatures_write_missing(&p->signatures, out);
+        change_signatures_write_missing_names(&p->signatures, out);
     } else {
         buf_printf(out, "has all signatures, and %zu of %zu steps are applied", p->progress.phases_done,
                    p->change->phase_count);

@@ -2,9 +2,12 @@
 #include "orchestrator/admin/commands/status/survey_losses.h"
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
+#include "common/documents/shelf_roots.h"
+#include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/status/findings.h"
+#include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_withdrawn.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -43,6 +46,55 @@ static void find_former_readers(struct survey *s)
                  "secret show NAME` names them. Have the owners put new values, because a reseal keeps the value",
                  s->secret_total > s->secret_count ? "at least " : "", names.count, description_plural(names.count),
                  access_names_describe(&names).text);
+}
+
+/* ---- former administrators */
+
+static bool has_name(const struct note_key *keys, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++)
+        if (members_has_name(&keys[i], name))
+            return true;
+    return false;
+}
+
+static bool has_any_key(const struct root *root, const char *name)
+{
+    bool has_key = has_name(root->auditors, root->auditor_count, name);
+    for (enum role role = 0; role < ROLE_COUNT; role++)
+        has_key |= has_name(root->role[role].keys, root->role[role].count, name);
+
+    for (size_t i = 0; i < root->owner_count; i++) {
+        const struct note_key *owners[TEAM_MEMBERS_MAX];
+        const size_t count = team_members(root, &root->owners[i], TEAM_HOLDER, owners);
+        for (size_t k = 0; k < count; k++)
+            has_key |= members_has_name(owners[k], name);
+    }
+    return has_key;
+}
+
+static bool was_administrator(const struct shelf *shelf, const char *name)
+{
+    for (size_t i = 0; i < shelf_roots_count(shelf); i++) {
+        const struct root *root = &shelf_roots_at(shelf, i)->root;
+        if (!root->is_founding && has_name(root->role[ROLE_ROOT].keys, root->role[ROLE_ROOT].count, name))
+            return true;
+    }
+    return false;
+}
+
+static void find_removed_operators(struct survey *s)
+{
+    const struct shelf *shelf = s->remote->shelf;
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        const char *name = n->entry->operator_;
+        if (n->state != SURVEY_REVOKED && was_administrator(shelf, name) &&
+            !has_any_key(&shelf_root(shelf)->root, name))
+            findings_add(s, SURVEY_WARNING, NULL,
+                         "the former administrator %s still operates %s; replace that node with `enfilade add "
+                         "--replace`. If that person stays as its operator, add them with `enfilade add --auditors`",
+                         name, n->entry->name);
+    }
 }
 
 /* ---- withdrawals */
@@ -114,6 +166,7 @@ void survey_losses_find(struct survey *s)
 {
     find_missing_spare_key(s);
     find_former_readers(s);
+    find_removed_operators(s);
 
     struct err why = {.code = 0};
     if (s->sync_error.code == 0 && s->secrets_error.code == 0 && find_withdrawn(s, &why) != 0)

@@ -283,11 +283,30 @@ void change_session_say(const struct change_session *s, const char *format, ...)
     (void)fflush(stdout);
 }
 
+static bool is_of_administrators(const struct change *c, const struct change_need *n)
+{
+    const struct role_keys *role = &c->base_root->root.role[ROLE_ROOT];
+    bool is_same = n->threshold == role->threshold && n->count == role->count;
+    for (size_t i = 0; i < n->count; i++)
+        is_same &= change_keys_include(role->keys, role->count, n->keys[i].public);
+    return is_same;
+}
+
+/* The administrators get one line for all of their roles. */
 static void write_signers(const struct change_signatures *s, struct buf *out)
 {
     buf_str(out, "\nWho must sign\n");
+    bool has_administrators = false;
     for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++) {
-        buf_printf(out, "  %s: ", n->what);
+        const char *who = str_equal(n->what, "holder") ? "owners" : n->what;
+        if (is_of_administrators(s->change, n)) {
+            if (has_administrators)
+                continue;
+            has_administrators = true;
+            who = "administrators";
+        }
+
+        buf_printf(out, "  %s: ", who);
         if (n->count > 1 && n->threshold > 0)
             buf_printf(out, "%u of ", n->threshold);
         for (size_t i = 0; i < n->count; i++) {

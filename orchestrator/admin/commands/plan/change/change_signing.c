@@ -287,7 +287,7 @@ void change_signing_say_missing(const struct change_session *s)
 {
     struct buf missing;
     buf_init(&missing, CHANGE_MAX);
-    if (s->words.is_short)
+    if (s->words.is_brief)
         change_signatures_write_missing_names(&s->chosen->signatures, &missing);
     else
         change_signatures_write_missing(&s->chosen->signatures, &missing);

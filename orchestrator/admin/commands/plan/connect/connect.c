@@ -328,10 +328,9 @@ static int report(const struct connecting *c)
     }
 
     (void)fprintf(stderr, "enfilade: connected to %s; your configuration is %s\n", c->invitation.network, c->config);
-    (void)fputs((c->rights & LOGIN_READ) != 0
-                    ? "enfilade: the network already knows your key:\n"
-                    : "enfilade: your key has no role yet. Send this to those who sign, who give it to "
-                      "`enfilade add`. A key that is to publish issuer keys goes into a policy instead:\n",
+    (void)fputs((c->rights & LOGIN_READ) != 0 ? "enfilade: the network already knows your key:\n"
+                                              : "enfilade: your key has no rights yet. Send this line to those who "
+                                                "sign, who give it to `enfilade add`:\n",
                 stderr);
 
     buf_printf(&out, "holders:\n  - {name: %s, key: %.*s}\n", c->name, PRINTF_BYTES(c->vkey));

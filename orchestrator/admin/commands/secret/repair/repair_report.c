@@ -208,7 +208,7 @@ static size_t left_count(const struct repair_report *r)
 
 static void write_text(const struct repair_report *r, bool is_dry_run, struct buf *out)
 {
-    buf_printf(out, "Envelopes checked: %zu. Shares %s: %zu. Shares left: %zu", r->envelope_count,
+    buf_printf(out, "Versions checked: %zu. Shares %s: %zu. Shares left: %zu", r->envelope_count,
                is_dry_run ? "that can be repaired now" : "repaired", r->counts[REPAIR_DONE], left_count(r));
     if (r->counts[REPAIR_NEEDS_CONSENT] > 0)
         buf_printf(out, ", of which %zu need consent", r->counts[REPAIR_NEEDS_CONSENT]);
