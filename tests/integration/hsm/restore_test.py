@@ -258,7 +258,7 @@ class Manual(unittest.TestCase):
     def step_4_an_older_node_is_corrected_lost_and_restored(self):
         net = self.net
         self.assertIn("as softhsm_conf", net.do("n4", "node backup keys", code=2).err)
-        remedy = block_with("TOKEN_DIRECTORY", "If you used release 0.6 or earlier", "upgrading")
+        remedy = block_with("TOKEN_DIRECTORY", "Move a SoftHSM token", "guides/maintenance")
         net["n4"].run(remedy.replace("TOKEN_DIRECTORY", "/var/lib/softhsm/tokens/*"), seconds=90)
         self.wait_until_serving("n4")
         self.assertEqual(self.back_up("n4"), SHARE_KEYS)
