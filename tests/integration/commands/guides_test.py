@@ -4,7 +4,8 @@
 
 Each page has its own namespaces and a fresh development network in `demo`, unless it starts a network itself. Without arguments, all pages
 run, and only the output of those that fail is shown. A PAGE is a name such as `guides/audit`, or a file; its output is shown for comparison with
-the page. Blocks with another mark, such as "sh host", need real hosts; other tests run many of them.
+the page. Blocks with another mark, such as "sh host", need real hosts; other tests run many of them, and `debian13` runs README.md's
+deploy/quickstart.
 
 At the end of a page, `network status` must say `ok`, unless the page has stopped its network."""
 import json
@@ -65,7 +66,7 @@ def commands(page):
     for line in page.read_text().splitlines():
         if line.strip() == "```":
             indent = None
-        lines.append("" if indent is None else line.removeprefix(indent))
+        lines.append("" if indent is None or line.startswith("deploy/quickstart") else line.removeprefix(indent))
         if line.strip() == "```sh":
             indent = line.partition("`")[0]
     return lines
@@ -117,6 +118,7 @@ def main(names):
         pages = [pathlib.Path(name) if os.path.isfile(name) else MANUAL / f"{name.removesuffix('.md')}.md" for name in names]
     else:
         pages = [page for page in sorted(MANUAL.rglob("*.md")) if any(commands(page))]
+        pages.append(TOP / "README.md")
         assert len(pages) >= 10, "the pages have lost their commands"
     pages = only_case.select(pages, lambda page: page.name)
     failed = []

@@ -124,9 +124,10 @@ class MainPath(unittest.TestCase):
             self.assertRegex(case.follow(2, code=4), "MISSING: The caller of", "n2 was restored, and it and n3 were replaced")
             case.follow(3, 4, stdin=VALUE.encode())
 
+        net.do("c1", "revoke --member dave")
         net["dave"].run("rm -r .config/enfilade")
         with cases.whole(net, "emergencies/administrator-key", bob="dave") as case:
-            case.follow(1, 2)
+            self.assertIn("enfilade secret rm shop/dave", case.follow(1, 2))
         net.do("dave", "secret put shop/db", stdin=VALUE.encode())
         self.assertEqual(net.opens().out, VALUE)
 
