@@ -1,6 +1,8 @@
 /* part: converts between the lines of a part and its packed rows. */
 #include "common/documents/part.h"
 #include "common/base/cleanup.h"
+#include "common/base/decimal.h"
+#include "common/base/split.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -113,27 +115,9 @@ unsigned part_number(uint16_t shard_key, unsigned of)
 
 /* ---- reading */
 
-/* Returns the bytes up to the next `end`, or all that remain. */
-static struct bytes next_word(struct bytes *left, char end)
-{
-    const uint8_t *at = left->len > 0 ? memchr(left->p, end, left->len) : NULL;
-    struct bytes word = BYTES(left->p, at != NULL ? (size_t)(at - left->p) : left->len);
-    *left = at != NULL ? BYTES(at + 1, left->len - word.len - 1) : BYTES_NONE;
-    return word;
-}
-
 static bool read_number(struct bytes word, uint64_t *ret)
 {
-    *ret = 0;
-    if (word.len == 0 || word.len > DIGITS_MAX || (word.p[0] == '0' && word.len > 1))
-        return false;
-
-    for (size_t i = 0; i < word.len; i++) {
-        if (word.p[i] < '0' || word.p[i] > '9')
-            return false;
-        *ret = *ret * 10 + (uint64_t)(word.p[i] - '0');
-    }
-    return true;
+    return word.len <= DIGITS_MAX && decimal_parse(word, ret) == 0;
 }
 
 static int read_heading(struct cursor *c, struct part *ret)
@@ -143,7 +127,9 @@ static int read_heading(struct cursor *c, struct part *ret)
     TRY(cursor_line(c, &line));
 
     /* The second line is like "devices: 12/256". */
-    struct bytes word = next_word(&line, ':'), gap = next_word(&line, ' '), before = next_word(&line, '/');
+    struct bytes word = bytes_take_until(&line, ':');
+    struct bytes gap = bytes_take_until(&line, ' ');
+    struct bytes before = bytes_take_until(&line, '/');
     ret->list = bytes_is(word, layouts[PART_DEVICES].word) ? PART_DEVICES : PART_REVOKED;
     if (!bytes_is(first, PART_FIRST_LINE) || !bytes_is(word, layouts[ret->list].word) || gap.len > 0)
         return ERR_FORMAT;
@@ -209,7 +195,7 @@ static const char *read_row(enum part_list list, struct bytes line, uint8_t *ret
 
     for (unsigned i = 0; i < l->columns; at += 1 + *at, i++) {
         bool has_ended = line.len == 0;
-        struct bytes word = next_word(&line, ' ');
+        struct bytes word = bytes_take_until(&line, ' ');
         *at = 0;
         bool is_absent = has_ended || (line.len > 0 && bytes_is(word, ABSENT));
         if (i >= l->required && is_absent)

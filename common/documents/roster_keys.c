@@ -88,13 +88,12 @@ static int read_line(struct reader *r, struct bytes value, struct roster *roster
 
 int roster_keys_read(struct reader *r, struct roster *roster)
 {
-    const size_t head = strlen(LINE);
     struct cursor c = {r->text};
     struct bytes line;
     reader_at(r, "%s", "");
     while (cursor_line(&c, &line) == 0)
-        if (bytes_start_with(line, LINE))
-            TRY(read_line(r, BYTES(line.p + head, line.len - head), roster));
+        if (bytes_take_prefix(&line, LINE))
+            TRY(read_line(r, line, roster));
     return 0;
 }
 

@@ -1,5 +1,6 @@
 /* build_terms: reads and compares the terms under which signers decide on measurements. */
 #include "common/evidence/build_terms.h"
+#include "common/crypto/note_keys.h"
 #include "common/evidence/pcr_signature.h"
 #include <string.h>
 
@@ -136,10 +137,7 @@ bool build_terms_name_signer(const struct build_terms *t, const uint8_t key[ED25
     if (t == NULL)
         return false;
 
-    for (size_t i = 0; i < t->signer_count; i++)
-        if (memcmp(t->signers[i].public, key, ED25519_PUBLIC_LEN) == 0)
-            return true;
-    return false;
+    return note_keys_find(t->signers, t->signer_count, key) != NULL;
 }
 
 bool build_terms_name_pcr11_key(const struct build_terms *t, struct bytes key)

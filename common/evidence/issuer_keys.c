@@ -2,6 +2,7 @@
 #include "common/evidence/issuer_keys.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/crypto/hash.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -89,9 +90,8 @@ static int take_key(struct cursor *c, struct issuer_key *ret, struct err *err)
     struct bytes line = BYTES("", 0);
     TRY(take_value(c, "key", &line, err));
 
-    const uint8_t *space = memchr(line.p, ' ', line.len);
-    ret->base64 = BYTES(line.p, space != NULL ? (size_t)(space - line.p) : line.len);
-    ret->id = space != NULL ? BYTES(space + 1, line.len - ret->base64.len - 1) : BYTES_NONE;
+    ret->base64 = bytes_take_until(&line, ' ');
+    ret->id = line;
 
     uint8_t der[KEY_DER_MAX];
     size_t len = 0;

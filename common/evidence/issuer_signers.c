@@ -1,5 +1,6 @@
 /* issuer_signers: keeps the signers in the claim `issuer_keys`, as {NAME: {PUBLIC KEY IN HEX: SIGNER'S NAME}}. */
 #include "common/evidence/issuer_signers.h"
+#include "common/crypto/note_keys.h"
 #include "common/evidence/issuer_keys.h"
 #include <jansson.h>
 #include <string.h>
@@ -34,10 +35,7 @@ int issuer_signers_read(struct reader *r, const void *raw, const struct issuer_s
 
 bool issuer_signers_have(const struct issuer_signers *s, const uint8_t public[ED25519_PUBLIC_LEN])
 {
-    for (size_t i = 0; i < s->count; i++)
-        if (memcmp(s->signers[i].public, public, ED25519_PUBLIC_LEN) == 0)
-            return true;
-    return false;
+    return note_keys_find(s->signers, s->count, public) != NULL;
 }
 
 bool issuer_signers_use_item(const struct issuer_signers *s, const char *item_name)

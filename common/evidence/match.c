@@ -2,6 +2,7 @@
  * RULE_IF_PRESENT. */
 #include "common/evidence/match.h"
 #include "common/base/mutant.h"
+#include "common/base/word_list.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/evidence/token_rules.h"
 #include <inttypes.h>
@@ -19,10 +20,7 @@ static bool is_among(const char *text, const char *const *texts, size_t count)
     if (text == NULL)
         return false;
 
-    for (size_t i = 0; i < count; i++)
-        if (str_equal(texts[i], text))
-            return true;
-    return false;
+    return word_list_has(texts, count, text);
 }
 
 /* Explains a mismatch, and returns false. */

@@ -1,6 +1,7 @@
 /* reference: answers what a reference requires of attesters, verifiers and the network's level. */
 #include "common/evidence/reference.h"
 #include "common/base/minmax.h"
+#include "common/base/word_list.h"
 #include "common/evidence/issuer_signers.h"
 #include "proto/level.h"
 #include <string.h>
@@ -110,10 +111,7 @@ bool reference_allows(const struct reference *want, const struct caveat *caveat)
     if (!want->allow.is_given)
         return false;
 
-    for (size_t i = 0; i < want->allow.lists->count; i++)
-        if (str_equal(want->allow.lists->texts[i], caveat->name))
-            return true;
-    return false;
+    return word_list_has(want->allow.lists->texts, want->allow.lists->count, caveat->name);
 }
 
 uint64_t reference_devices(const struct reference *want)

@@ -1,5 +1,6 @@
 /* reference_compare: interprets the rules as match.c does, with a second reference in place of the claims. */
 #include "common/evidence/reference_compare.h"
+#include "common/base/word_list.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/evidence/token_rules.h"
 #include <inttypes.h>
@@ -12,10 +13,7 @@ static bool lists(const struct value_list *l, const char *text)
     if (l == NULL)
         return false;
 
-    for (size_t i = 0; i < l->count; i++)
-        if (str_equal(l->texts[i], text))
-            return true;
-    return false;
+    return word_list_has(l->texts, l->count, text);
 }
 
 /* Returns the list with this index, or NULL. A rule with a single list has it at index 0. */

@@ -1,6 +1,7 @@
 /* key: wraps OpenSSL's keys and signature verification. */
 #include "common/evidence/kit/key.h"
 #include "common/base/macros.h"
+#include "common/base/word_list.h"
 #include "common/crypto/curve.h"
 #include "common/crypto/hash.h"
 #include "common/evidence/kit/field.h"
@@ -154,10 +155,7 @@ bool key_is_published(EVP_PKEY *key)
 
     char x[2 * 16 + 1];
     hex_encode(BYTES(point + 1, 16), x);
-    for (size_t i = 0; i < COUNT_OF(published); i++)
-        if (str_equal(published[i], x))
-            return true;
-    return false;
+    return word_list_has(published, COUNT_OF(published), x);
 }
 
 static bool verify(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes data, struct bytes signature)
