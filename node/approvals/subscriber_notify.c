@@ -1,5 +1,6 @@
 /* subscriber_notify: builds and sends the messages that subscribers receive. */
 #include "common/base/mutant.h"
+#include "common/crypto/note_keys.h"
 #include "node/approvals/approval_internal.h"
 #include <string.h>
 
@@ -68,10 +69,7 @@ bool subscriber_is_auditor(const struct shelf *s, const uint8_t key[ED25519_PUBL
     if (root == NULL || shelf_level(s) < LEVEL_AUDIT_WATCH)
         return false;
 
-    for (size_t i = 0; i < root->root.auditor_count; i++)
-        if (memcmp(root->root.auditors[i].public, key, ED25519_PUBLIC_LEN) == 0)
-            return true;
-    return false;
+    return note_keys_find(root->root.auditors, root->root.auditor_count, key) != NULL;
 }
 
 static void send_board(struct subscriber *l, struct note_list *s, uint64_t now_ms)

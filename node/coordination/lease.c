@@ -2,6 +2,7 @@
 #include "node/coordination/lease.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/crypto/note_keys.h"
 #include <string.h>
 
 bool lease_is_held(const struct lease *l, const struct document *root, uint64_t now_ms)
@@ -10,10 +11,7 @@ bool lease_is_held(const struct lease *l, const struct document *root, uint64_t 
         return false;
 
     const struct role_keys *role = &root->root.role[ROLE_STATUS];
-    for (size_t i = 0; i < role->count; i++)
-        if (memcmp(role->keys[i].public, l->key, sizeof(l->key)) == 0)
-            return true;
-    return false;
+    return note_keys_find(role->keys, role->count, l->key) != NULL;
 }
 
 static bool is_name(struct bytes name, size_t size)

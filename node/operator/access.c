@@ -7,6 +7,7 @@
 #include "common/base/mutant.h"
 #include "common/collateral/collateral_builds.h"
 #include "common/collateral/collateral_issuers.h"
+#include "common/crypto/note_keys.h"
 #include "common/documents/approval_check.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
@@ -21,20 +22,12 @@
 
 /* ---- rights */
 
-static bool has_key(const struct note_key *keys, size_t count, const uint8_t *key)
-{
-    for (size_t i = 0; i < count; i++)
-        if (memcmp(keys[i].public, key, ED25519_PUBLIC_LEN) == 0)
-            return true;
-    return false;
-}
-
 static unsigned rights_in_root(const struct root *root, const uint8_t *key)
 {
     static const unsigned extra[ROLE_COUNT] = {[ROLE_ROOT] = LOGIN_AUDIT, [ROLE_STATUS] = LOGIN_STATUS};
-    unsigned rights = has_key(root->auditors, root->auditor_count, key) ? LOGIN_READ | LOGIN_AUDIT : 0;
+    unsigned rights = note_keys_find(root->auditors, root->auditor_count, key) != NULL ? LOGIN_READ | LOGIN_AUDIT : 0;
     for (size_t role = 0; role < ROLE_COUNT; role++)
-        if (has_key(root->role[role].keys, root->role[role].count, key))
+        if (note_keys_find(root->role[role].keys, root->role[role].count, key) != NULL)
             rights |= LOGIN_READ | LOGIN_PUBLISH | LOGIN_ROLE | extra[role];
 
     if (team_has_member(root, NULL, key, TEAM_HOLDER))
@@ -56,7 +49,7 @@ static unsigned rights_in_policies(const struct shelf *shelf, const struct docum
         if (p == NULL || !status_entry_names(e, p))
             continue;
 
-        if (may_own && has_key(p->policy.owners, p->policy.owner_count, key))
+        if (may_own && note_keys_find(p->policy.owners, p->policy.owner_count, key) != NULL)
             return OWNER_RIGHTS;
         if (approval_find_approver(p, key) != NULL &&
             !status_revokes(status, REVOKED_APPROVER, BYTES(key, ED25519_PUBLIC_LEN)))

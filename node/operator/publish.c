@@ -10,6 +10,7 @@
 #include "common/admission/enrolled_keys.h"
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
+#include "common/crypto/note_keys.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_parts.h"
 #include "node/documents/envelope_store.h"
@@ -117,10 +118,7 @@ static bool is_new_status_key(const struct publication *p)
         return false;
 
     const struct role_keys *role = &p->new_root->root.role[ROLE_STATUS];
-    for (size_t i = 0; i < role->count; i++)
-        if (memcmp(role->keys[i].public, p->who->key, ED25519_PUBLIC_LEN) == 0)
-            return true;
-    return false;
+    return note_keys_find(role->keys, role->count, p->who->key) != NULL;
 }
 
 /* Anybody else's status is checked alone, so that a bad note beside it cannot hold back a revocation. */

@@ -314,7 +314,7 @@ void denial_of_request(void *arg, const struct msg_request *request, const struc
 {
     char from[APPROVAL_FROM_MAX + 1];
     uint8_t walk_id[WALK_ID_LEN];
-    (void)snprintf(from, sizeof(from), "%.*s", (int)request->from.len, (const char *)request->from.p);
+    WORDS_COPY_BYTES(from, request->from);
     context_walk_id(c->asked.subject, walk_id);
 
     const struct denials *d = arg;

@@ -279,8 +279,7 @@ static void on_session(struct mesh_call *c, struct message *answer)
 
     memcpy(o->session, answer->gossip_session.session.p, HELLO_SESSION_LEN);
     const struct bytes release = answer->gossip_session.release;
-    (void)snprintf(o->release, sizeof(o->release), "%.*s", (int)release.len,
-                   release.len > 0 ? (const char *)release.p : "");
+    WORDS_COPY_BYTES(o->release, release);
 
     o->session_state = SESSION_OPEN;
     o->told = 0;

@@ -26,6 +26,14 @@ struct reading {
     void *arg;
 };
 
+static void deliver(struct reading *r, const struct message *answer)
+{
+    if (r->err.code == 0)
+        r->done(r->arg, answer, NULL);
+    else
+        r->done(r->arg, NULL, &r->err);
+}
+
 static void reading_free(struct reading *r)
 {
     buf_done(&r->data);
@@ -118,7 +126,7 @@ static void entries_done(struct worker_job *worker, bool cancelled)
     answer.entries.range.count = r->range_count;
     answer.entries.entries.at = at;
     answer.entries.entries.count = r->piece_count;
-    r->done(r->arg, r->err.code == 0 ? &answer : NULL, r->err.code == 0 ? NULL : &r->err);
+    deliver(r, &answer);
     free(at);
     reading_free(r);
     mesh_leave(m);
@@ -199,7 +207,7 @@ static void subtrees_done(struct worker_job *worker, bool cancelled)
 
     const struct message answer = {.type = MESSAGE_SUBTREES,
                                    .subtrees = {buf_view(&r->data), buf_view(&r->note), r->reset_index}};
-    r->done(r->arg, r->err.code == 0 ? &answer : NULL, r->err.code == 0 ? NULL : &r->err);
+    deliver(r, &answer);
     reading_free(r);
     mesh_leave(m);
 }
@@ -246,7 +254,7 @@ static void forks_done(struct worker_job *worker, bool cancelled)
     struct message answer = {.type = MESSAGE_FORKS};
     answer.forks.forks.at = at;
     answer.forks.forks.count = r->piece_count;
-    r->done(r->arg, r->err.code == 0 ? &answer : NULL, r->err.code == 0 ? NULL : &r->err);
+    deliver(r, &answer);
     reading_free(r);
     mesh_leave(m);
 }

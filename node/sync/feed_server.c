@@ -1,6 +1,7 @@
 /* feed_server: builds the pages of this node's feed, and keeps the requests that wait for a change. */
 #include "node/sync/feed_server.h"
 #include "common/base/minmax.h"
+#include "node/documents/secret_listing.h"
 #include "node/sync/feed_items.h"
 #include "node/sync/reservation_copy.h"
 #include <stdlib.h>
@@ -177,12 +178,7 @@ static bool on_row(void *arg, const struct feed_row *found)
     *row = *found;
     struct msg_secret_version *entry =
         row->type == DOCUMENT_RECORD ? &f->records[f->record_count++] : &f->envelopes[f->envelope_count++];
-    *entry = (struct msg_secret_version){.owner = BYTES_OF(row->owner),
-                                         .id = BYTES_OF(row->id),
-                                         .generation = row->version,
-                                         .hash = BYTES_OF(row->hash),
-                                         .repairs = feed_store_repairs(row),
-                                         .origin = row->origin};
+    *entry = secret_listing_entry(row);
     return true;
 }
 
