@@ -219,9 +219,9 @@ static int identify_operation(const struct raw_operation *from, const struct cli
 
     const char *operation = from->operation != NULL ? from->operation : from->name;
     TRY(text_name(operation, "operations: operation", err));
-    snprintf(to->name, sizeof(to->name), "%s", operation);
+    WORDS_COPY(to->name, operation);
     if (!str_equal(operation, from->name))
-        snprintf(to->alias, sizeof(to->alias), "%s", from->name);
+        WORDS_COPY(to->alias, from->name);
 
     TRY(text_hex(from->envelope, "operations: envelope", to->envelope, sizeof(to->envelope), err));
     int rc = note_key_parse(from->owner, &to->owner, err);
@@ -272,7 +272,7 @@ static int convert_owner(const struct raw_owner *from, struct client_config *c, 
     if (rc != 0)
         return err_wrap(err, rc, "owners: owner of '%s'", prefix);
 
-    snprintf(to->prefix, sizeof(to->prefix), "%s", prefix);
+    WORDS_COPY(to->prefix, prefix);
     c->owner_count++;
     return 0;
 }
@@ -327,7 +327,7 @@ static int convert_servers(const struct raw *raw, struct client_config *c, struc
         const struct raw_server *from = &raw->config_servers[i];
         struct client_server *to = &c->servers[i];
         TRY(text_name(from->node, "config_servers: node", err));
-        snprintf(to->node, sizeof(to->node), "%s", from->node);
+        WORDS_COPY(to->node, from->node);
 
         if (from->address != NULL && strlen(from->address) >= sizeof(to->address))
             return err_set(err, ERR_CONFIG, "config_servers: address of '%s' is too long", to->node);
@@ -336,7 +336,7 @@ static int convert_servers(const struct raw *raw, struct client_config *c, struc
         if (rc != 0)
             return err_wrap(err, rc, "config_servers: address of '%s'", to->node);
 
-        snprintf(to->address, sizeof(to->address), "%s", from->address != NULL ? from->address : "");
+        WORDS_COPY(to->address, from->address);
         c->server_count++;
     }
     return 0;
@@ -354,7 +354,7 @@ static int convert_nodes(const char *path, const struct raw *raw, struct client_
     for (unsigned i = 0; i < raw->nodes_count; i++) {
         struct client_node *to = &c->nodes[c->node_count++];
         TRY(text_name(raw->nodes[i].node, "nodes: node", err));
-        snprintf(to->node, sizeof(to->node), "%s", raw->nodes[i].node);
+        WORDS_COPY(to->node, raw->nodes[i].node);
         TRY(path_beside(path, raw->nodes[i].control, &to->control));
         TRY(path_beside(path, raw->nodes[i].config, &to->config));
     }
@@ -369,7 +369,7 @@ static int convert_source(const char *source, struct client_config *c, struct er
 
     if (inet_pton(AF_INET, source, address) != 1 && inet_pton(AF_INET6, source, address) != 1)
         return err_set(err, ERR_CONFIG, "source: '%s' is not a numeric IP address", source);
-    snprintf(c->source, sizeof(c->source), "%s", source);
+    WORDS_COPY(c->source, source);
     return 0;
 }
 
@@ -456,7 +456,7 @@ static int convert(const char *path, const struct raw *raw, struct client_config
     if (!str_equal(raw->enfilade, "client/v1"))
         return err_set(err, ERR_CONFIG, "enfilade: must be client/v1 here, not '%s'", raw->enfilade);
     TRY(text_name(raw->network, "network", err));
-    snprintf(c->network, sizeof(c->network), "%s", raw->network);
+    WORDS_COPY(c->network, raw->network);
     TRY(text_hex(raw->root_hash, "root_hash", c->root_hash, sizeof(c->root_hash), err));
 
     TRY(path_beside(path, raw->root, &c->root));
@@ -610,7 +610,7 @@ int config_resolve(const struct client_config *c, const char *name, struct clien
                        name);
 
     *ret = (struct client_operation){.needs = c->needs, .owner = owner->key, .is_derived = true};
-    snprintf(ret->alias, sizeof(ret->alias), "%s", name);
+    WORDS_COPY(ret->alias, name);
     secret_name_id(c->network, owner->key.public, name, ret->envelope);
     return 0;
 }

@@ -1,6 +1,7 @@
 /* depot: folders and offered documents in, one shelf of documents out. */
 #include "orchestrator/documents/depot.h"
 #include "common/base/clock.h"
+#include "common/base/prefix.h"
 #include "common/documents/folder.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/restore_floor.h"
@@ -96,8 +97,7 @@ static void forget_large_values(struct depot *d)
 /* An outdated roster counts too, although it is never verified. At worst, a signed address replaces client.yaml's. */
 static void note_listed_servers(struct depot *d, struct bytes note)
 {
-    static const char first[] = "enfilade: roster/";
-    if (note.len < strlen(first) || memcmp(note.p, first, strlen(first)) != 0)
+    if (!bytes_start_with(note, "enfilade: roster/"))
         return;
 
     for (size_t i = 0; i < d->config->server_count; i++) {

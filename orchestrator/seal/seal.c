@@ -467,9 +467,9 @@ static int fill_header(struct sealing *s, struct err *err)
 
     if (strlen(o->operation) > NAME_MAX_LEN)
         return err_set(err, ERR_FORMAT, "operation: name too long");
-    snprintf(e->operation, sizeof(e->operation), "%s", o->operation);
-    snprintf(e->secret_name, sizeof(e->secret_name), "%s", o->secret_name != NULL ? o->secret_name : "");
-    snprintf(e->bridge_key, sizeof(e->bridge_key), "%s", o->bridge_key != NULL ? o->bridge_key : "");
+    WORDS_COPY(e->operation, o->operation);
+    WORDS_COPY(e->secret_name, o->secret_name);
+    WORDS_COPY(e->bridge_key, o->bridge_key);
     memcpy(e->policy_name, o->policy->policy.name, sizeof(e->policy_name));
     memcpy(e->policy_hash, o->policy->hash, HASH_LEN);
 

@@ -2,20 +2,13 @@
  * need. */
 #include "common/admission/post_quantum.h"
 #include "common/admission/rules.h"
+#include "common/documents/policy_owners.h"
 #include "orchestrator/admin/analysis/diff_inside.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/recovery_findings.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/cli/description.h"
 #include <string.h>
-
-static const struct note_key *find_owner(const struct policy *p, const uint8_t key[ED25519_PUBLIC_LEN])
-{
-    for (size_t i = 0; i < p->owner_count; i++)
-        if (memcmp(p->owners[i].public, key, ED25519_PUBLIC_LEN) == 0)
-            return &p->owners[i];
-    return NULL;
-}
 
 static bool has_signed(struct bytes file, const struct note_key *owner)
 {
@@ -65,7 +58,7 @@ static void report_envelope(const struct policy_context *s, const struct envelop
     const struct document *d = kind->envelope;
     const struct policy *p = &s->policy->policy;
     const struct envelope *e = &d->envelope;
-    const struct note_key *owner = find_owner(p, e->owner);
+    const struct note_key *owner = policy_owners_find(s->policy, e->owner);
     struct err why = {.code = 0};
     struct description who = {""};
     size_t fitting = 0;
@@ -118,7 +111,7 @@ void diff_envelopes(const struct policy_context *s, const struct document *was, 
         return;
     diagnostics_note(r, TOPIC_ENVELOPES, "none", "", "no envelopes are known: name their directory with --documents");
     for (size_t i = 0; i < old->owner_count; i++) {
-        const struct note_key *owner = find_owner(&s->policy->policy, old->owners[i].public);
+        const struct note_key *owner = policy_owners_find(s->policy, old->owners[i].public);
         if (owner != NULL && !has_signed(file, owner))
             diagnostics_note(r, TOPIC_ENVELOPES, "owner", owner->name,
                              "the envelopes of %s open only when that key has signed this version", owner->name);

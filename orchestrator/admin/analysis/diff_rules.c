@@ -6,6 +6,7 @@
 #include "common/admission/rules.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
+#include "common/crypto/note_keys.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/policy_end.h"
 #include "common/factors/leaves.h"
@@ -320,13 +321,9 @@ static void compare_policies(const struct pass *p, const struct document *from, 
     for (size_t i = 0; i < b->operation_count; i++)
         if (!precheck_filter_allows((struct trait_filter){a->operations, a->operation_count}, b->operations[i]))
             allows(p, "operation", "operation", b->operations[i]);
-    for (size_t i = 0; i < b->owner_count; i++) {
-        size_t j = 0;
-        while (j < a->owner_count && memcmp(a->owners[j].public, b->owners[i].public, ED25519_PUBLIC_LEN) != 0)
-            j++;
-        if (j == a->owner_count)
+    for (size_t i = 0; i < b->owner_count; i++)
+        if (note_keys_find(a->owners, a->owner_count, b->owners[i].public) == NULL)
             allows(p, "owner", "envelopes of a key named", b->owners[i].name);
-    }
 
     loosens(p, b->chain_lifetime_ms > a->chain_lifetime_ms, "chain_lifetime_s", a->chain_lifetime_ms / 1000,
             b->chain_lifetime_ms / 1000);

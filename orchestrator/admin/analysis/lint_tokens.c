@@ -1,4 +1,5 @@
 /* lint_tokens: reports what a policy's signed tokens and SPIFFE ids do not prove, and who could forge them. */
+#include "common/crypto/note_keys.h"
 #include "common/documents/approval_check.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/team.h"
@@ -133,14 +134,6 @@ static void report_signers(const struct issuer_signers *s, const struct document
                              s->signers[i].name, s->name);
 }
 
-static bool has_key(const struct note_key *keys, size_t count, const uint8_t *key)
-{
-    for (size_t i = 0; i < count; i++)
-        if (memcmp(keys[i].public, key, ED25519_PUBLIC_LEN) == 0)
-            return true;
-    return false;
-}
-
 /* Returns the first role that the policy or the root gives to the key, or NULL. */
 static const char *role_of(const struct policy_context *s, const uint8_t *key)
 {
@@ -153,14 +146,14 @@ static const char *role_of(const struct policy_context *s, const uint8_t *key)
 
     const struct root *root = &s->root->root;
     for (enum role role = 0; role < ROLE_COUNT; role++)
-        if (has_key(root->role[role].keys, root->role[role].count, key))
+        if (note_keys_find(root->role[role].keys, root->role[role].count, key) != NULL)
             return role_name(role);
 
     if (team_has_member(root, NULL, key, TEAM_HOLDER))
         return "owner";
     if (team_has_member(root, NULL, key, TEAM_WRITER))
         return "writer";
-    return has_key(root->auditors, root->auditor_count, key) ? "auditor" : NULL;
+    return note_keys_find(root->auditors, root->auditor_count, key) != NULL ? "auditor" : NULL;
 }
 
 static void report_roles(const struct policy_context *s, const struct issuer_signers *issuer, struct diagnostics *r)

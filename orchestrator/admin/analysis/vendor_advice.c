@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/macros.h"
+#include "common/base/word_list.h"
 #include "common/evidence/format.h"
 #include "common/evidence/reference.h"
 #include <jansson.h>
@@ -42,10 +43,7 @@ static bool sets(const struct reference *want, const char *key)
 
 static bool lists(const struct rule_value *t, const char *text)
 {
-    for (size_t i = 0; t->is_given && i < t->lists->count; i++)
-        if (str_equal(t->lists->texts[i], text))
-            return true;
-    return false;
+    return t->is_given && word_list_has(t->lists->texts, t->lists->count, text);
 }
 
 static bool admits(const struct reference *want, const char *key, const char *text)

@@ -1,6 +1,7 @@
 /* host_tokens: runs enfilade-tokend as its own user, and reads what it prints. */
 #include "orchestrator/admin/host/host_tokens.h"
 #include "common/base/cleanup.h"
+#include "common/base/io.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "proto/key_places.h"
@@ -9,14 +10,8 @@
 
 static int read_answer(void *answer, int fd, struct err *err)
 {
-    uint8_t part[4096];
-    for (ssize_t len = 1; len != 0 && buf_ok(answer);) {
-        len = read(fd, part, sizeof(part));
-        if (len < 0 && errno != EINTR)
-            return err_errno(err, ERR_IO, "the output of enfilade-tokend");
-        if (len > 0)
-            buf_put(answer, BYTES(part, (size_t)len));
-    }
+    if (io_read_all(fd, answer) == ERR_IO)
+        return err_errno(err, ERR_IO, "the output of enfilade-tokend");
     return buf_ok(answer) ? 0 : err_set(err, ERR_TOO_LONG, "the output of enfilade-tokend is too long");
 }
 

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/publish/renew.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/word_list.h"
 #include "common/documents/devices.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/status_order.h"
@@ -47,9 +48,8 @@ static bool lifts_removal(const struct renew_changes *c, const char *id)
 static bool is_removed(const struct filling *f, const char *policy)
 {
     const struct renew_changes *c = f->changes;
-    for (size_t i = 0; i < c->removed_policy_count; i++)
-        if (str_equal(c->removed_policies[i], policy))
-            return true;
+    if (word_list_has(c->removed_policies, c->removed_policy_count, policy))
+        return true;
     if (c->first || !revoked_is_removed_policy(shelf_last_status(f->shelf), bytes_str(policy)))
         return false;
 
@@ -404,9 +404,8 @@ static bool lifts_device(const struct renew_changes *c, const char *id)
 
     if (c->dropped_devices != NULL && row_set_find(c->dropped_devices, bytes_str(id)) != NULL)
         return true;
-    for (size_t i = 0; i < c->lifted_device_count; i++)
-        if (str_equal(c->lifted_devices[i], id))
-            return true;
+    if (word_list_has(c->lifted_devices, c->lifted_device_count, id))
+        return true;
     return c->lift_revocations;
 }
 

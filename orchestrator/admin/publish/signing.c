@@ -1,14 +1,13 @@
 /* signing: opens each key, signs with it and closes it. */
 #include "orchestrator/admin/publish/signing.h"
+#include "common/crypto/note_keys.h"
 #include "orchestrator/admin/key/user_key.h"
 #include <string.h>
 
 const char *signing_find_name(const struct note_key *keys, size_t count, const uint8_t public[ED25519_PUBLIC_LEN])
 {
-    for (size_t i = 0; i < count; i++)
-        if (memcmp(keys[i].public, public, ED25519_PUBLIC_LEN) == 0)
-            return keys[i].name;
-    return NULL;
+    const struct note_key *found = note_keys_find(keys, count, public);
+    return found != NULL ? found->name : NULL;
 }
 
 const char *signing_name_of(const struct required_signers *who, const uint8_t public[ED25519_PUBLIC_LEN])

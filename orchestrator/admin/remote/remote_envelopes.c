@@ -1,5 +1,6 @@
 /* remote_envelopes: merges the nodes' lists of envelopes, applies the owners' records, and caches the result. */
 #include "orchestrator/admin/remote/remote_envelopes.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
@@ -536,21 +537,17 @@ static void remove_unlisted(const char *directory, const struct remote_envelopes
 int remote_envelopes_sync(struct remote *r, struct err *err)
 {
     struct path directory = path_in(r->config->documents, "envelopes");
-    struct remote_envelopes list;
     size_t missing = 0;
     TRY(file_make_folder(directory.text, 0700, err));
 
-    int rc = remote_envelopes_list(r, NULL, NULL, &list, err);
-    if (rc == 0 && list.count > 0)
+    CLEANUP(remote_envelopes_done) struct remote_envelopes list;
+    TRY(remote_envelopes_list(r, NULL, NULL, &list, err));
+    if (list.count > 0)
         qsort(list.at, list.count, sizeof(*list.at), compare_names);
-    if (rc == 0)
-        remove_unlisted(directory.text, &list);
+    remove_unlisted(directory.text, &list);
 
-    for (size_t i = 0; rc == 0 && i < list.count; i++)
+    for (size_t i = 0; i < list.count; i++)
         if (!is_cached(directory.text, &list.at[i]))
             list.at[missing++] = list.at[i];
-    if (rc == 0)
-        rc = remote_batches_fetch(r, list.at, missing, save_envelope, directory.text, err);
-    remote_envelopes_done(&list);
-    return rc;
+    return remote_batches_fetch(r, list.at, missing, save_envelope, directory.text, err);
 }

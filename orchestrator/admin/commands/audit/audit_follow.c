@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/word_list.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/alloc_exit.h"
 #include "orchestrator/admin/commands/audit/follow.h"
@@ -333,12 +334,10 @@ static int refuse_filters(const struct command *c, const struct audit_given *g, 
     static const char *const allowed[] = {"follow", "cursor", "heartbeat", "since", "until", "config", "key", "json"};
     for (const struct command_option *o = c->options; o < c->options + c->option_count; o++) {
         const void *value = (const char *)g + o->offset;
-        bool is_refused = o->kind == OPTION_KIND_FLAG   ? *(const bool *)value
-                          : o->kind == OPTION_KIND_TEXT ? *(const char *const *)value != NULL
-                                                        : ((const struct cli_list *)value)->count > 0;
-        for (size_t i = 0; i < COUNT_OF(allowed); i++)
-            is_refused = is_refused && !str_equal(o->name, allowed[i]);
-        if (is_refused)
+        bool is_given = o->kind == OPTION_KIND_FLAG   ? *(const bool *)value
+                        : o->kind == OPTION_KIND_TEXT ? *(const char *const *)value != NULL
+                                                      : ((const struct cli_list *)value)->count > 0;
+        if (is_given && !word_list_has(allowed, COUNT_OF(allowed), o->name))
             return err_set(err, ERR_USAGE, "--follow prints all events, so it cannot be combined with --%s", o->name);
     }
     return 0;

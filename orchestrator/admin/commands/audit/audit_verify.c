@@ -360,7 +360,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     const struct audit_given *g = arguments;
     const bool has_period = g->since != NULL || g->until != NULL;
     const bool asks_about_proof = g->root != NULL || g->roster != NULL || has_period;
-    if (!asks_about_proof && !(operands.count == 1 && proof_is_file(operands.at[0])))
+    if (!asks_about_proof && !(operands.count == 1 && path_is_file(operands.at[0]))) /* an export is a directory */
         return audit_run(arguments, operands, AUDIT_NEEDS_TRUST, verify_work, err);
 
     if (operands.count != 1 || g->policies.count > 1 || g->without.count > 0)

@@ -3,6 +3,7 @@
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/word_list.h"
 #include "common/documents/restore_floor.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -190,14 +191,6 @@ void coverage_mark_read(struct coverage *c, const char *node, uint64_t size)
 
 /* ---- gaps */
 
-static bool is_excluded(const struct coverage *c, const struct covered_log *log)
-{
-    for (size_t i = 0; i < c->without->count; i++)
-        if (str_equal(c->without->at[i], log->name))
-            return true;
-    return false;
-}
-
 static bool is_past_retention(const struct coverage *c, const struct covered_log *log)
 {
     uint64_t days = c->history->roster->roster.retention_days;
@@ -266,7 +259,7 @@ static bool find_gap(const struct coverage *c, const struct covered_log *log, st
         return log->disconnected_from != NULL;
     }
 
-    if (is_excluded(c, log))
+    if (word_list_has(c->without->at, c->without->count, log->name))
         (void)snprintf(ret->text, sizeof(ret->text), "The log of %s is not covered, as --without allows.", log->name);
     else if (!log->is_read && is_past_retention(c, log))
         (void)snprintf(ret->text, sizeof(ret->text),

@@ -1,5 +1,6 @@
 /* node_access: remembers which nodes are down, because each further attempt could take seconds. */
 #include "orchestrator/admin/commands/audit/node_access.h"
+#include "common/base/word_list.h"
 #include "common/documents/login.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/control.h"
@@ -18,10 +19,7 @@ static bool is_listed(const struct client_config *c, const struct cli_list *with
     for (size_t i = 0; i < c->node_count; i++)
         if (str_equal(c->nodes[i].node, node))
             return true;
-    for (size_t i = 0; i < without->count; i++)
-        if (str_equal(without->at[i], node))
-            return true;
-    return false;
+    return word_list_has(without->at, without->count, node);
 }
 
 int node_access_open(struct loader *l, const struct cli_list *without, struct err *err)

@@ -157,7 +157,6 @@ int proof_print(struct proof *p, bool with_walks, bool json, struct err *err);
 
 /* proof_verify.c */
 struct audit_given;
-bool proof_is_file(const char *path); /* an export is a directory */
 int proof_verify_file(const char *path, const struct audit_given *g, struct err *err);
 
 /* proof_make.c: until_ms may be UINT64_MAX. */

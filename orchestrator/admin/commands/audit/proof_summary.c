@@ -35,13 +35,8 @@ void proof_put_text(struct json *j, const char *key, struct bytes text)
 static int by_total(const void *a, const void *b)
 {
     const struct proof_walk *x = a, *y = b;
-    const struct bytes left = x->opened->total_key, right = y->opened->total_key;
-    if (bytes_equal(left, right))
-        return x->lacks_salt - y->lacks_salt;
-
-    const size_t len = min_size(left.len, right.len);
-    const int order = len > 0 ? memcmp(left.p, right.p, len) : 0;
-    return order != 0 ? order : (int)left.len - (int)right.len;
+    const int order = bytes_compare(x->opened->total_key, y->opened->total_key);
+    return order != 0 ? order : x->lacks_salt - y->lacks_salt;
 }
 
 static enum column column_of(const struct proof_walk *w)

@@ -1,20 +1,14 @@
 /* proof_verify: reads the outsider's question from the options of `audit verify`. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "orchestrator/admin/commands/audit/proof.h"
 #include "orchestrator/admin/remote/invitation.h"
 #include <errno.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 DEFINE_CLEANUP_POINTER(struct proof, proof_free)
-
-bool proof_is_file(const char *path)
-{
-    struct stat found;
-    return stat(path, &found) == 0 && S_ISREG(found.st_mode);
-}
 
 /* Pasting may add white space at either end. */
 static int read_hash(const char *text, const char *option, uint8_t ret[HASH_LEN], struct err *err)
@@ -28,7 +22,7 @@ int proof_verify_file(const char *path, const struct audit_given *g, struct err 
 {
     if (g->root == NULL)
         return err_set(err, ERR_USAGE, "to verify %s as a proof, add --root HASH", path);
-    if (!proof_is_file(path) && access(path, F_OK) == 0)
+    if (!path_is_file(path) && access(path, F_OK) == 0)
         return err_set(err, ERR_USAGE, "%s is not a plain file, so it is not a proof", path);
 
     struct invitation trusted;

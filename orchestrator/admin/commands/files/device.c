@@ -372,29 +372,21 @@ static int accept_files(const struct given *g, const char *request_path, const s
 static int enroll_accept(void *arguments, struct operands operands, struct err *err)
 {
     const struct given *g = arguments;
-    struct enroll_file request, answer, kept;
     if (g->secret == NULL || g->ca_cert == NULL || g->ca_key == NULL || g->certificate == NULL ||
         g->inventory == NULL || g->inventory_out == NULL)
         return cli_usage(
             "device enroll accept: give --secret, --ca-cert, --ca-key, --certificate, --inventory and --inventory-out");
 
     silence_tpm_library();
+    CLEANUP(enroll_file_done) struct enroll_file request, answer, kept;
     enroll_file_init(&request);
     enroll_file_init(&answer);
     enroll_file_init(&kept);
 
-    int rc = enroll_file_read(operands.at[0], "request", &request, err);
-    if (rc == 0)
-        rc = enroll_file_read(operands.at[1], "answer", &answer, err);
-    if (rc == 0)
-        rc = enroll_file_read(g->secret, "secret", &kept, err);
-    if (rc == 0)
-        rc = accept_files(g, operands.at[0], &request, &answer, &kept, err);
-
-    enroll_file_done(&request);
-    enroll_file_done(&answer);
-    enroll_file_done(&kept);
-    return rc;
+    TRY(enroll_file_read(operands.at[0], "request", &request, err));
+    TRY(enroll_file_read(operands.at[1], "answer", &answer, err));
+    TRY(enroll_file_read(g->secret, "secret", &kept, err));
+    return accept_files(g, operands.at[0], &request, &answer, &kept, err);
 }
 
 static const struct command_option accept_options[] = {

@@ -375,21 +375,20 @@ static void remove_all(struct init *in)
 
 static int fill_folder(struct init *in, struct err *err)
 {
-    struct document *policy = NULL;
     TRY(make_role_keys(in, err));
     TRY(make_device_ca(in, err));
     TRY(make_devices(in, err));
     TRY(make_nodes(in, err));
 
-    int rc = issue_documents(in, &policy, err);
-    for (size_t i = 0; rc == 0 && i < in->spec.node_count; i++)
-        rc = network_node_config(&in->hosts[i], in->root_hash, err);
-    if (rc == 0)
-        rc = write_client(in, policy, err);
-    if (rc == 0 && !in->options.is_for_development)
+    CLEANUP_POINTER(document_unref) struct document *policy = NULL;
+    TRY(issue_documents(in, &policy, err));
+    for (size_t i = 0; i < in->spec.node_count; i++)
+        TRY(network_node_config(&in->hosts[i], in->root_hash, err));
+    TRY(write_client(in, policy, err));
+
+    if (!in->options.is_for_development)
         fault_tolerance_print(policy, in->c.shelf);
-    document_unref(policy);
-    return rc;
+    return 0;
 }
 
 static int make_all(struct init *in, struct err *err)

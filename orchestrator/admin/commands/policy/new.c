@@ -8,6 +8,7 @@
 #include "common/base/duration.h"
 #include "common/base/macros.h"
 #include "common/base/normalize.h"
+#include "common/base/word_list.h"
 #include "common/evidence/format.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/commands/policy/new_defaults.h"
@@ -337,24 +338,16 @@ static int read_evidence(struct answers *a, struct err *err)
     return 0;
 }
 
-static bool is_listed(const struct cli_list *list, const char *item)
-{
-    for (size_t i = 0; i < list->count; i++)
-        if (str_equal(list->at[i], item))
-            return true;
-    return false;
-}
-
 /* Returns the answer to the question EVIDENCE: one of the files, "none", or NULL if no option answers it. */
 static const char *select_evidence_files(const struct cli_list *given, struct cli_list *files)
 {
     for (size_t i = 0; i < given->count; i++)
-        if (!str_equal(given->at[i], "none") && !is_listed(files, given->at[i]))
+        if (!str_equal(given->at[i], "none") && !word_list_has(files->at, files->count, given->at[i]))
             files->at[files->count++] = given->at[i];
 
     if (files->count == 0)
         return given->count > 0 ? "none" : NULL;
-    if (is_listed(given, "none"))
+    if (word_list_has(given->at, given->count, "none"))
         warnings_add("--evidence none has no effect beside another --evidence; every file is required");
     return files->at[0];
 }

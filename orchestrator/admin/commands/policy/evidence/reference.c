@@ -1,5 +1,6 @@
 /* reference: `enfilade policy reference`, which prints a policy factor that matches some evidence or an image. */
 #include "common/base/macros.h"
+#include "common/base/word_list.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/format.h"
 #include "common/evidence/suggest.h"
@@ -92,14 +93,6 @@ static bool is_allowable(const struct evidence_format *f, const char *caveat)
     return false;
 }
 
-static bool is_among(const char *const *names, size_t count, const char *name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (str_equal(names[i], name))
-            return true;
-    return false;
-}
-
 static void write_allowed(struct request *r, const struct evidence_format *f, struct buf *out)
 {
     size_t count = 0;
@@ -107,7 +100,7 @@ static void write_allowed(struct request *r, const struct evidence_format *f, st
         if (!is_allowable(f, r->allow.at[i]))
             continue;
         r->is_allowed[i] = true;
-        if (!is_among(r->allow.at, i, r->allow.at[i]))
+        if (!word_list_has(r->allow.at, i, r->allow.at[i]))
             buf_printf(out, "%s%s", count++ == 0 ? "  allow: [" : ", ", r->allow.at[i]);
     }
     buf_str(out, count > 0 ? "]\n" : "");
@@ -155,7 +148,7 @@ static void write_hints(const struct request *r, const struct claims *c, struct 
         bool can_allow = is_allowable(t->format, caveat->name);
         /* Nodes may have the collateral or the key. */
         if (caveat->check == CHECK_COLLATERAL || caveat == &caveat_unknown_key ||
-            (can_allow && is_among(r->allow.at, r->allow.count, caveat->name)))
+            (can_allow && word_list_has(r->allow.at, r->allow.count, caveat->name)))
             continue;
 
         (void)snprintf(line, sizeof(line),

@@ -1,6 +1,7 @@
 /* request_command: `enfilade recover request` and `show`. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/crypto/note_keys.h"
 #include "common/documents/recovery.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
@@ -27,10 +28,7 @@ struct requesting {
 static bool is_of_owner(void *arg, const struct envelope_header *header)
 {
     const struct requesting *q = arg;
-    for (size_t i = 0; i < q->owners.count; i++)
-        if (memcmp(q->owner_keys[i].public, header->owner, ED25519_PUBLIC_LEN) == 0)
-            return true;
-    return q->owners.count == 0;
+    return q->owners.count == 0 || note_keys_find(q->owner_keys, q->owners.count, header->owner) != NULL;
 }
 
 static int verify(void *arg, const struct indexed_envelope *e, struct err *err)
