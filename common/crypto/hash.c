@@ -117,7 +117,8 @@ void th_add_str(struct th *t, const char *text)
 void th_add_u64(struct th *t, uint64_t v)
 {
     uint8_t out[8];
-    u64be_put(v, out);
+    for (size_t i = 0; i < sizeof(out); i++)
+        out[i] = (uint8_t)(v >> (8 * (7 - i)));
     th_add(t, BYTES_OF(out));
 }
 

@@ -63,7 +63,8 @@ void payload_free(struct payload *p)
 
 static void make_nonce(uint64_t counter, bool last, uint8_t ret[NONCE_LEN])
 {
-    u64be_put(counter, ret);
+    for (unsigned i = 0; i < 8; i++)
+        ret[i] = (uint8_t)(counter >> (8 * (7 - i)));
     for (unsigned i = 8; i < NONCE_LEN; i++)
         ret[i] = 0;
     ret[NONCE_LEN - 1] = last;

@@ -5,7 +5,6 @@
  * which has the same hash, would be taken as already known. Any held policy of the right name
  * admits it to the shelf; chain_check decides whether the policy in force opens it. */
 #include "common/base/mutant.h"
-#include "common/base/prefix.h"
 #include "common/crypto/mlkem.h"
 #include "common/documents/recovery.h"
 #include "common/documents/schema.h"
@@ -306,16 +305,16 @@ static bool has_line(struct bytes text, const char *wanted)
 static int read_comment(struct reader *r, const char *key, char ret[SCALAR_MAX + 1], bool *ret_is_there)
 {
     char head[32];
-    (void)snprintf(head, sizeof(head), "# %s: ", key);
+    const size_t head_len = (size_t)snprintf(head, sizeof(head), "# %s: ", key);
     struct cursor c = {r->text};
     struct bytes line;
     *ret_is_there = false;
     while (cursor_line(&c, &line) == 0) {
-        if (!bytes_take_prefix(&line, head))
+        if (line.len < head_len || memcmp(line.p, head, head_len) != 0)
             continue;
         if (*ret_is_there)
             return read_fail(r, ERR_FORMAT, key, "an envelope has only one such line");
-        words_copy_bytes(ret, SCALAR_MAX + 1, line);
+        (void)snprintf(ret, SCALAR_MAX + 1, "%.*s", (int)(line.len - head_len), (const char *)line.p + head_len);
         *ret_is_there = true;
     }
     return 0;

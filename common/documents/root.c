@@ -1,5 +1,4 @@
 /* root: the schema of the document that says who may sign what. */
-#include "common/base/prefix.h"
 #include "common/documents/schema.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team_lines.h"
@@ -74,11 +73,12 @@ static int read_role(struct reader *r, const struct raw_role *raw, struct root *
  * invalid. */
 static bool next_value(struct cursor *c, const char *head, char ret[SCALAR_MAX + 1])
 {
+    const size_t head_len = strlen(head);
     struct bytes line;
     while (cursor_line(c, &line) == 0) {
-        if (!bytes_take_prefix(&line, head))
+        if (line.len < head_len || memcmp(line.p, head, head_len) != 0)
             continue;
-        words_copy_bytes(ret, SCALAR_MAX + 1, line);
+        (void)snprintf(ret, SCALAR_MAX + 1, "%.*s", (int)(line.len - head_len), (const char *)line.p + head_len);
         return true;
     }
     return false;

@@ -1,5 +1,4 @@
 /* roster: the schema of the document that says who the nodes are. */
-#include "common/base/prefix.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_keys.h"
@@ -201,7 +200,7 @@ static int read_attestation(struct reader *r, struct bytes value, struct roster 
 {
     static const char key[] = "key-attestation";
     char words[SCALAR_MAX + 1], *left = words;
-    WORDS_COPY_BYTES(words, value);
+    (void)snprintf(words, sizeof(words), "%.*s", (int)value.len, (const char *)value.p);
     const char *name = strsep(&left, " "), *device = strsep(&left, " ");
     struct roster_node *node = roster->nodes;
     while (node < roster->nodes + roster->count && strcmp(node->name, name) != 0)
@@ -215,12 +214,13 @@ static int read_attestation(struct reader *r, struct bytes value, struct roster 
 
 static int read_attestations(struct reader *r, struct roster *roster)
 {
+    const size_t head = strlen(ROSTER_ATTESTATION_LINE);
     struct cursor c = {r->text};
     struct bytes line;
     reader_at(r, "%s", "");
     while (roster->count > 0 && cursor_line(&c, &line) == 0)
-        if (bytes_take_prefix(&line, ROSTER_ATTESTATION_LINE))
-            TRY(read_attestation(r, line, roster));
+        if (line.len >= head && memcmp(line.p, ROSTER_ATTESTATION_LINE, head) == 0)
+            TRY(read_attestation(r, BYTES(line.p + head, line.len - head), roster));
     return 0;
 }
 

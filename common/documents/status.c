@@ -214,11 +214,11 @@ static bool revoked_line(struct cursor *c, enum revoked_kind *ret_kind, struct b
             continue;
         for (enum revoked_kind kind = REVOKED_APPROVER; kind <= REVOKED_PCR11; kind++) {
             char head[40];
-            (void)snprintf(head, sizeof(head), REVOKED_LINE "%s: ", revoked_kind_name(kind));
-            if (!bytes_take_prefix(&line, head))
+            size_t len = (size_t)snprintf(head, sizeof(head), REVOKED_LINE "%s: ", revoked_kind_name(kind));
+            if (line.len < len || memcmp(line.p, head, len) != 0)
                 continue;
             *ret_kind = kind;
-            *ret_hex = line;
+            *ret_hex = BYTES(line.p + len, line.len - len);
             return true;
         }
     }
@@ -312,13 +312,14 @@ static int read_withdrawn(struct reader *r, const struct raw_status *raw, struct
  * keys that they do not know. It is signed like the rest. */
 static int read_number_line(struct reader *r, const char *head, const char *key, uint64_t max, uint64_t *io_number)
 {
+    const size_t len = strlen(head);
     struct cursor c = {r->text};
     struct bytes line;
     while (cursor_line(&c, &line) == 0) {
         char number[24];
-        if (!bytes_take_prefix(&line, head))
+        if (line.len < len || memcmp(line.p, head, len) != 0)
             continue;
-        WORDS_COPY_BYTES(number, line);
+        (void)snprintf(number, sizeof(number), "%.*s", (int)(line.len - len), (const char *)line.p + len);
         TRY(read_u64(r, key, number, 1, max, io_number));
     }
     return 0;

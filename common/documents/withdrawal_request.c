@@ -1,7 +1,6 @@
 /* withdrawal_request: accepts a request only if writing its values again gives the same text. */
 #include "common/documents/withdrawal_request.h"
 #include "common/base/cleanup.h"
-#include "common/base/split.h"
 #include "common/documents/schema.h"
 #include <stdio.h>
 #include <string.h>
@@ -45,8 +44,8 @@ static struct bytes next_value(struct cursor *c)
     struct bytes line;
     if (cursor_line(c, &line) != 0 || line.len == 0)
         return BYTES_NONE;
-    (void)bytes_take_until(&line, ' '); /* the key */
-    return line;
+    const uint8_t *space = memchr(line.p, ' ', line.len);
+    return space != NULL ? BYTES(space + 1, line.len - (size_t)(space + 1 - line.p)) : BYTES_NONE;
 }
 
 static int read_values(struct bytes text, struct withdrawal *w)

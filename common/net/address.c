@@ -1,6 +1,5 @@
 /* address: reads "host:port" and "[v6]:port", and says what is wrong with others. */
 #include "common/net/address.h"
-#include "common/base/decimal.h"
 #include <arpa/inet.h>
 #include <assert.h>
 #include <stdio.h>
@@ -10,8 +9,15 @@
 
 static int parse_port(const char *text, uint16_t *ret)
 {
-    uint64_t port = 0;
-    TRY(decimal_parse(bytes_str(text), &port));
+    unsigned long port = 0;
+    size_t len = strlen(text);
+    if (len == 0 || len > 5 || (text[0] == '0' && len > 1))
+        return ERR_FORMAT;
+    for (const char *p = text; *p != '\0'; p++) {
+        if (*p < '0' || *p > '9')
+            return ERR_FORMAT;
+        port = port * 10 + (unsigned long)(*p - '0');
+    }
     if (port > 65535)
         return ERR_FORMAT;
     *ret = (uint16_t)port;

@@ -2,7 +2,6 @@
  *
  * The report is a GET_MEASUREMENTS request followed by its response. Source: DMTF DSP0274 (SPDM) 1.1. */
 #include "common/evidence/nvidia/nvidia.h"
-#include "common/base/split.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -101,7 +100,8 @@ static int read_report(struct verification *q, struct bytes data, struct report 
 
 static struct bytes before(struct bytes text, char end)
 {
-    return bytes_take_until(&text, end);
+    const uint8_t *at = text.len > 0 ? memchr(text.p, end, text.len) : NULL;
+    return at != NULL ? BYTES(text.p, (size_t)(at - text.p)) : text;
 }
 
 static void describe(struct verification *q, const struct report *r)

@@ -2,7 +2,6 @@
 #include "orchestrator/admin/commands/secret/import/yaml_json.h"
 #include "common/base/macros.h"
 #include "common/base/secret.h"
-#include "common/base/word_list.h"
 #include <stdio.h>
 #include <string.h>
 #include <yaml.h>
@@ -61,7 +60,10 @@ static bool is_known_tag(const yaml_char_t *tag)
     if (tag == NULL)
         return true;
 
-    return word_list_has(known, COUNT_OF(known), (const char *)tag);
+    for (size_t i = 0; i < COUNT_OF(known); i++)
+        if (str_equal((const char *)tag, known[i]))
+            return true;
+    return false;
 }
 
 static bool has_marker(const yaml_event_t *e)
