@@ -100,11 +100,11 @@ static int resolve(const void *arguments, const struct shelf *s, const char *nam
     ret->also = find_other_meaning(s, kind, name);
 
     if (kind == REVOKE_MEMBER)
-        (void)snprintf(
-            ret->undo, sizeof(ret->undo),
-            "Its stored versions, logins and other signatures count until its key is removed with `enfilade "
-            "plan`. The administrators can undo this with `enfilade plan --lift-revocation member/%.250s --sign`.",
-            name);
+        (void)snprintf(ret->undo, sizeof(ret->undo),
+                       "Its stored versions, logins and other signatures count until its key is removed with `enfilade "
+                       "remove` or replaced. The administrators can undo this with `enfilade plan --lift-revocation "
+                       "member/%.250s --sign`.",
+                       name);
     else if (kinds[kind].remedy == NULL)
         (void)snprintf(ret->undo, sizeof(ret->undo),
                        "The administrators can undo this with `enfilade plan --lift-revocation %s%.70s --sign`.%s",
