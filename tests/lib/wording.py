@@ -109,7 +109,7 @@ NOBODY_ALONE = "No single person can read or destroy another's secret"
 SOMEBODY_ALONE = "A single person can read or destroy another's secret"
 WAITING_FOR_NEW_NODE = "waiting for the new node"
 SIGNER_ACTIVE = "active as"
-SECRETS_CLOSE = "all secrets close at"
+SECRETS_CLOSE = "all secrets stop opening at"
 SIGNER_FAULT = "reports a fault"
 WITHOUT_CACHE = "without its cache"
 

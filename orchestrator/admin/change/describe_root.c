@@ -79,7 +79,7 @@ static void describe_role(const struct document *before, const struct document *
                          a->threshold, a->count);
     if (role == ROLE_STATUS && b->count == 1 && a->count > 1)
         change_words_add(w, WORDS_WEAKER,
-                         "Only one status key remains, so all secrets close within days if its signer stops.");
+                         "Only one status key remains, so all secrets stop opening within days if its signer stops.");
 
     const bool is_repeated = repeats_root_role(before, role) && repeats_root_role(next, role);
     if (new_count > 0 && !before->root.is_founding && !is_repeated)

@@ -186,7 +186,7 @@ class Drills(unittest.TestCase):
         self.net.do("n2", "node start")
         self.await_signers("example.net/c1 .*; standby: example.net/n2 ")
         warning = self.net.do("alice", "network status --envelopes --without c1 --without n2", code=None).err
-        self.assertRegex(warning, r"c1 runs the only status signer.* all secrets close when the status expires at \d{4}-")
+        self.assertRegex(warning, r"c1 runs the only status signer.* all secrets stop opening when the status expires at \d{4}-")
         self.assertNotIn("signer", self.net.do("alice", "network status --envelopes --without n1").err)
         self.assertIn("c1 runs the active status signer", self.status("--without c1"))
 
@@ -231,7 +231,7 @@ class Drills(unittest.TestCase):
 
         self.net["n2"].run("kill $(cat /run/enfilade-signer.pid)")
         self.await_signers("none")
-        end = re.search(r"all secrets close when the status expires at (\d{4}-\S+Z); on a host", self.status())[1]
+        end = re.search(r"all secrets stop opening when the status expires at (\d{4}-\S+Z); on a host", self.status())[1]
         self.assertIn(f"Without a signer, {wording.SECRETS_CLOSE} {end}.", self.status().splitlines()[-1])
 
     def pass_days(self, days):

@@ -11,7 +11,7 @@ import machines
 import setup_page
 from setup_page import THREE_PEOPLE, VALUE, blocks_of
 from story import story
-from wording import FURTHER_TERMS
+from wording import FURTHER_TERMS, WORKLOAD_REVOKED
 from world import TOP, until
 
 UNCHECKED = r"apt-get|--json|--proof"  # a proof explains its own term, because outsiders read it
@@ -120,8 +120,8 @@ class MainPath(unittest.TestCase):
 
         with cases.whole(net, "emergencies/workload", bob="dave") as case:
             case.follow(1)
-            self.assertRegex(net.opens().err, r"the workload is revoked\n$")
-            self.assertRegex(case.follow(2, code=4), "MISSING: The caller of", "n2 was restored, and it and n3 were replaced")
+            self.assertRegex(net.opens().err, f"{WORKLOAD_REVOKED}$")
+            self.assertRegex(case.follow(2, code=4), "MISSING: .* so the filter omits them", "n2 was restored, and it and n3 were replaced")
             case.follow(3, 4, stdin=VALUE.encode())
 
         net.do("c1", "revoke --member dave")

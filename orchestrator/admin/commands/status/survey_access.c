@@ -167,6 +167,11 @@ void survey_access_find(struct survey *s)
 
 void survey_access_write(const struct survey *s, struct buf *out)
 {
+    if (s->is_development) {
+        buf_str(out, "\nThis is a development network. Whoever can read its directory can read every secret.\n");
+        return;
+    }
+
     buf_printf(out, "\n%s\n", summary_of(s).text);
     for (const struct access_finding *f = s->access.at; f < s->access.at + s->access.count; f++)
         buf_printf(out, "  %s. %s.\n", access_findings_describe(f).text, f->way->fix);

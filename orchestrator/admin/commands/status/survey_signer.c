@@ -71,7 +71,7 @@ void survey_signer_find_absence(struct survey *s)
         char end[CLOCK_TEXT_LEN + 1];
         clock_text(s->status->expires_ms, end);
         findings_add(s, SURVEY_WARNING, NULL,
-                     "no status signer is active, so changes and withdrawals wait, and all secrets close when the "
+                     "no status signer is active, so changes and withdrawals wait, and all secrets stop opening when the "
                      "status expires at %s; %s",
                      end, remedy);
     } else if (s->status != NULL) {
@@ -89,7 +89,7 @@ void survey_signer_write_verdict(const struct survey *s, struct buf *out)
 
     char end[CLOCK_TEXT_LEN + 1];
     clock_text(s->status->expires_ms, end);
-    buf_printf(out, " Without a signer, all secrets close at %s.", end);
+    buf_printf(out, " Without a signer, all secrets stop opening at %s.", end);
 }
 
 /* Older nodes list no signers, so the keys decide then. */
@@ -122,7 +122,7 @@ void survey_signer_write(const struct survey *s, struct buf *out)
         }
 
     if (s->signer[0] != '\0' && is_only_signer(s, &l))
-        buf_str(out, "; no standby, so all secrets close within days if this signer stops");
+        buf_str(out, "; no standby, so all secrets stop opening within days if this signer stops");
 }
 
 void survey_signer_write_json(const struct survey *s, struct json *j)
@@ -171,7 +171,7 @@ bool survey_signer_describe_loss(const struct survey *s, char ret_text[SURVEY_TE
     char end[CLOCK_TEXT_LEN + 1];
     clock_text(s->status->expires_ms, end);
     (void)snprintf(ret_text, SURVEY_TEXT_MAX,
-                   "%s runs the %s, changes wait, and all secrets close when the status expires at %s",
+                   "%s runs the %s, changes wait, and all secrets stop opening when the status expires at %s",
                    host->entry->name,
                    may_have_standby(s) ? "active status signer; check that a standby runs. Without one"
                                        : "only status signer; add a standby, or bring it back in time. Without it",
