@@ -51,7 +51,7 @@ struct place {
     struct description stage; /* "gate", "template/" or "template/gate"; empty at the top level */
     struct description path;  /* "alternative 2 PCR 7"; the parser's limits keep both far below their size */
     const char *key;          /* the innermost one */
-    bool is_factor;
+    bool is_factor, is_in_new_item;
     bool is_new; /* the old version has nothing here, and each part gets its own line */
 };
 
@@ -162,7 +162,7 @@ static void compare(const struct place *p, json_t *was, json_t *now)
     } else if (was == NULL && !p->is_new) {
         say(p, "is added:", now, NULL);
     } else {
-        say(p, p->comparison->is_whole ? "=" : "is now", now, was);
+        say(p, p->comparison->is_whole || p->is_in_new_item ? "=" : "is now", now, was);
     }
 }
 
@@ -252,6 +252,7 @@ static void compare_item(struct place p, const char *word, const json_t *sibling
 
     /* A new alternative with several conditions would be too long for one line. */
     p.is_new = was == NULL && !p.is_new && str_equal(kind, "all");
+    p.is_in_new_item = p.is_new;
     description_add(&p.path, " ", p.is_new ? "new %s %zu:" : "%s %zu", word, number);
     compare(&p, was, now);
 }

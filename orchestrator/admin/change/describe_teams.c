@@ -240,7 +240,8 @@ static void describe_if_trusted(void *arg, struct document *d)
 
 static void describe_removal(struct leaver *k, struct remote *r)
 {
-    change_words_add(k->words, WORDS_ACCESS, "%s can no longer sign for the names %s*. That cannot be undone.",
+    change_words_add(k->words, WORDS_ACCESS,
+                     "The present key of %s can no longer sign for the names %s*. That cannot be undone.",
                      describe_key(k->root, &k->line->key).text, k->line->prefix);
     describe_granted(k);
     shelf_each(k->change->base, describe_if_trusted, k);

@@ -317,7 +317,7 @@ static void explain_silence(const struct survey *s, struct survey_node *n)
     else
         (void)snprintf(n->why, sizeof(n->why),
                        "%s does not answer from here, but %zu other node%s connected to it; check the firewall and "
-                       "the address for workloads",
+                       "the address for workloads. If it has just failed, they notice within a minute",
                        n->entry->addresses[0], peer_count, peer_count == 1 ? " is" : "s are");
 }
 

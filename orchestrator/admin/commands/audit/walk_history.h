@@ -151,7 +151,7 @@ struct walk_stats {
     struct outcome_counts column[TIME_STEP_COUNT][COLUMNS_MAX], week[WEEKS_MAX]; /* ring buffers of the newest slots */
     struct denial_stats reason[CODES_MAX];                                       /* of denials, by code */
     uint64_t invalid_approval_count, false_input_count, false_details_count;
-    uint64_t unknown_secret_count;  /* granted walks that a filter by secret could not decide */
+    uint64_t unknown_secret_count;  /* granted walks that a filter by name could not decide */
     uint64_t unknown_caller_count;  /* likewise for a filter by workload or subject */
     uint64_t unknown_use_count;     /* granted walks that a filter by use or input could not decide */
     uint64_t unknown_attempt_count; /* refused or unfinished walks that a filter by secret could not decide */

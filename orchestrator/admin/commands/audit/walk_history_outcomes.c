@@ -406,6 +406,13 @@ bool walk_history_may_pass(const struct walk_history *c, const struct walk_recor
     return has_node && p->is_in_period && f->outcome != impossible;
 }
 
+/* No node has shown its details or its explanation, which a restored or removed node has lost. */
+static bool is_nameless_denial(const struct walk_record *p)
+{
+    const bool has_names = p->has_salt || p->version != 0 || p->device != NULL;
+    return p->outcome == OUTCOME_REFUSED && !has_names && p->message == NULL;
+}
+
 bool walk_history_classify(struct walk_history *c, struct walk_record *p)
 {
     const struct walk_history_filter *f = &c->filter;
@@ -427,12 +434,14 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
         if (p->outcome == OUTCOME_GRANTED)
             c->stats.unknown_secret_count += is_unknown;
         else
-            c->stats.unknown_attempt_count += is_unknown && p->events[0]->type == ENTRY_GRANT;
+            c->stats.unknown_attempt_count +=
+                is_unknown && (p->events[0]->type == ENTRY_GRANT || is_nameless_denial(p));
         return false;
     }
 
     bool needs_caller = f->device != NULL || f->subject != NULL;
     c->stats.unknown_caller_count += needs_caller && p->outcome == OUTCOME_GRANTED && !p->has_salt;
+    c->stats.unknown_attempt_count += needs_caller && is_nameless_denial(p);
 
     bool needs_use = f->use != NULL || f->matches_input != NULL;
     if (needs_use && p->outcome == OUTCOME_GRANTED && walk_history_use_name(p) == NULL)

@@ -21,6 +21,7 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
 #include "proto/counts_state.h"
 #include <errno.h>
@@ -292,9 +293,9 @@ static int backup_data_only(struct host *h, struct err *err)
         .node = h->name, .state = "saved", .file = to.text, .add_json = add_counts, .arg = &saved};
     return node_command_finish(
         h->command, result, err,
-        "run this regularly; the backup has %zu versions of secrets and %zu large values, and %zu files "
+        "run this regularly; the backup has %zu version%s of secrets and %zu large values, and %zu files "
         "were new",
-        saved.envelope_count, saved.payload_count, saved.written_count);
+        saved.envelope_count, description_plural(saved.envelope_count), saved.payload_count, saved.written_count);
 }
 
 static void add_import_counts(const void *arg, struct json *j)

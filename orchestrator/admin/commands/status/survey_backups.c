@@ -107,12 +107,23 @@ static const char *data_warning(const struct survey *s)
     return NULL;
 }
 
+/* The second timer is easily forgotten when its host is replaced. A node that does not answer may have one. */
+static bool has_single_data_backup(const struct survey *s)
+{
+    size_t count = 0;
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        count += n->status == NULL || health_report_backup_ms(&n->status->status) + DAY_MS > s->now_ms;
+    return count == 1 && shelf_level(s->remote->shelf) >= LEVEL_RESTORE;
+}
+
 void survey_backups_find(struct survey *s)
 {
     if (s->is_development || !has_any_report(s))
         return;
     if (data_warning(s) != NULL)
         findings_add(s, SURVEY_WARNING, NULL, "%s", data_warning(s));
+    else if (has_single_data_backup(s))
+        findings_add(s, SURVEY_OK, NULL, "only one host saves the data; enable enfilade-backup.timer on a second one");
 
     for (size_t i = 0; i < COUNT_OF(node_warnings); i++) {
         struct buf line;

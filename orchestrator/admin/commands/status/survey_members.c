@@ -9,7 +9,8 @@ void survey_members_find(struct survey *s)
     for (size_t at = 0; (key = members_next_revoked(shelf_root(s->remote->shelf), s->status, &at)) != NULL;) {
         findings_add(s, SURVEY_WARNING, NULL,
                      "the member %s is revoked and cannot put or remove secrets, but its stored versions, logins and "
-                     "other signatures still count; remove its key with `enfilade remove`, or undo a wrong revocation "
+                     "other signatures still count; use `enfilade remove` or `enfilade add --replace`, or undo a wrong "
+                     "revocation "
                      "with `enfilade plan --lift-revocation`",
                      key->name);
 

@@ -112,10 +112,10 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
     else if (r->policy.len == 0)
         findings_add(s, SURVEY_WARNING, NULL, "%s %s refused under every policy: %.*s", who.text, verb, TEXT(r->cause));
     else
-        findings_add(s, SURVEY_WARNING, NULL,
-                     "%s that passed policy %.*s before %s refused: %.*s. `enfilade audit report` lists the "
-                     "denials%s",
-                     who.text, TEXT(r->policy), verb, TEXT(r->cause), advice_for(r->cause));
+        findings_add(
+            s, SURVEY_WARNING, NULL,
+            "%s that passed policy %.*s before %s refused: %.*s. `enfilade audit explain --workload NAME` says why%s",
+            who.text, TEXT(r->policy), verb, TEXT(r->cause), advice_for(r->cause));
 }
 
 static void find_refusals(struct survey *s)
