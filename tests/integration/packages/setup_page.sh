@@ -88,6 +88,13 @@ follow_page() {
     done 3< <(commands_for_five)
 }
 
+# Either signer may have got the lease first.
+give_lease_to_c1() {
+    on n2 <<<'systemctl stop enfilade-signer'
+    signer_is_active c1
+    on n2 <<<'systemctl start enfilade-signer'
+}
+
 opens() {
     on web-1 <<'S'
 has_value() { test "$(enfilade secret get shop/db)" = 'open sesame'; }

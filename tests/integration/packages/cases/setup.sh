@@ -29,6 +29,7 @@ for name in c1 n1 n2 n3 n4; do
     is_settled $name
 done
 
+give_lease_to_c1
 signer_is_confined c1
 root_can_stop_releases c1
 
