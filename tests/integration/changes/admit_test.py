@@ -236,7 +236,7 @@ class Admit(Case):
                           "counted": {"all": [quota, {"any": [old, {"all": [named("web-1"), new]}]}]},
                           "signed": policies["signed"], "uki": policies["uki"]})
         self.says(change, "not_applied", "policy frank is not edited: its refusal is from an earlier boot")
-        self.says(change, "weaker", "Policy counted: gate, vault: condition 2 new alternative 2: device_name is now web-1")
+        self.says(change, "weaker", "Policy counted: gate, vault: condition 2 new alternative 2: device_name = web-1")
         self.assertNotIn(wording.NO_LONGER_CHECKED, str(change["weaker"]))
         self.sign(change)
         until(lambda: self.opens(name="shop/near") and self.opens(name="shop/counted"), 10, "both open")

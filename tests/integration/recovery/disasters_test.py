@@ -291,8 +291,8 @@ class Disasters(unittest.TestCase):
         self.net["bob"].run("rm -r .config")
         self.net.do("thief", "secret list --all")
 
-        with cases.whole(self.net, "emergencies/administrator-key") as case, Opening(self.net):
-            case.follow(1, 2)
+        with Opening(self.net):
+            cases.Case(self.net, "emergencies/administrator-key").follow(2, 3)  # here Bob owns no secret
         self.net.do("thief", "secret list --all", code=3)
 
         self.net.do("c1", "halt network")

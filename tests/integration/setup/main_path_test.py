@@ -64,8 +64,11 @@ class MainPath(unittest.TestCase):
     def step_03_a_new_kernel_is_admitted(self):
         self.net["web-1"].run(f"unset LD_PRELOAD; tpm measure /var/lib/tpm 4 {'1' * 64}")
         self.assertEqual(self.net.opens().code, 3)
-        self.assertIn("new alternative 2: PCR 4 ", self.change(*self.blocks("Update a kernel", "changes")))
+        self.assertIn("new alternative 2: PCR 4 = ", self.change(*self.blocks("Update a kernel", "changes")))
         self.assertEqual(self.net.opens().out, VALUE)
+
+        for name, lacks_names in (("alice", False), ("c1", True)):  # the nodes show no names to a status key
+            self.assertEqual("refused or unfinished" in self.net.do(name, "audit report --json --workload web-1").err, lacks_names)
 
         for command in ("secret list shop/", "secret history shop/db", "secret show shop/db", "audit report --secret shop/db", "audit verify",
                         "network status --without n2", "secret rm shop/db --yes", "secret restore shop/db"):
@@ -74,6 +77,7 @@ class MainPath(unittest.TestCase):
     def step_04_the_backups_are_made_and_tested(self):
         net, unit = self.net, (TOP / "deploy/systemd/enfilade-backup.service").read_text()
         net["c1"].run(re.search(r"(?m)^ExecStart=(.*)", unit)[1], seconds=90)
+        until(lambda: "only one host saves the data" in net.do("alice", "network status").out, 20, "the status asks for the second timer")
         [backup] = self.blocks("Back up", "nodes")
         net.follow_block(backup.replace("RECIPIENT", re.search(rb"age1\w+", self.operator_key)[0].decode()))
         for host in setup_page.ADDRESSES:
@@ -82,7 +86,7 @@ class MainPath(unittest.TestCase):
 
     def step_05_a_node_is_restored(self):
         net, (restore, admit) = self.net, self.blocks("Restore or move a node", "nodes")
-        [proof] = self.blocks("Save the audit's names", "nodes")
+        [proof] = self.blocks("Save who opened what", "nodes")
         until(lambda: "web-1 asked for shop/db" in net.follow_block(proof, code=None), 60, "a proof has the openings")
         net.carry("n2", "keys.age", "bob")
         net["n2"].power_off()
@@ -124,11 +128,12 @@ class MainPath(unittest.TestCase):
             self.assertRegex(case.follow(2, code=4), "MISSING: .* so the filter omits them", "n2 was restored, and it and n3 were replaced")
             case.follow(3, 4, stdin=VALUE.encode())
 
-        net.do("c1", "revoke --member dave")
+        net.do("dave", "secret put shop/db", stdin=b"the thief's value")
         net["dave"].run("rm -r .config/enfilade")
         with cases.whole(net, "emergencies/administrator-key", bob="dave") as case:
-            self.assertIn("enfilade secret rm shop/dave", case.follow(1, 2))
-        net.do("dave", "secret put shop/db", stdin=VALUE.encode())
+            said = case.follow(1, 2, 3)
+            case.assert_names(4, "Undo:")
+            net["carol"].run(re.search(r"Undo: `([^`]* shop/db[^`]*)`", said)[1])
         self.assertEqual(net.opens().out, VALUE)
 
     def step_09_the_output_has_no_further_terms(self):
