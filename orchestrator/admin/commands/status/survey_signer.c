@@ -70,10 +70,11 @@ void survey_signer_find_absence(struct survey *s)
     if (is_status_valid(s)) {
         char end[CLOCK_TEXT_LEN + 1];
         clock_text(s->status->expires_ms, end);
-        findings_add(s, SURVEY_WARNING, NULL,
-                     "no status signer is active, so changes and withdrawals wait, and all secrets stop opening when the "
-                     "status expires at %s; %s",
-                     end, remedy);
+        findings_add(
+            s, SURVEY_WARNING, NULL,
+            "no status signer is active, so changes and withdrawals wait, and all secrets stop opening when the "
+            "status expires at %s; %s",
+            end, remedy);
     } else if (s->status != NULL) {
         findings_add(s, SURVEY_OUTAGE, NULL, "no status signer is active, so the status has expired; %s", remedy);
     } else {
