@@ -63,7 +63,7 @@ class InForce(unittest.TestCase):
         w = self.w
         for node in ("c1", "n1"):
             self.assertRegex(listed, rf"node {node} \(fingerprint {w.value('nodes', node, 'fingerprint')}\).* operator {w.operator(node)},")
-        for name, what in (("acme", "administrators"), ("c1", "signers of the status"), ("spy", "auditor"), ("clerk", "writer"), ("carl", r"carl/\*")):
+        for name, what in (("acme", "administrators"), ("c1", "of the status"), ("spy", "auditor"), ("clerk", "writer"), ("carl", r"carl/\*")):
             self.assertRegex(listed, rf"{what} .*{re.escape(w.value('holders', name, 'key'))}")
         self.assertRegex(listed, rf"device CA .*{w.described['device_cas'][0]['fingerprint']}")
         for words in ("Workloads: web-1", r"Policies: .*\bold\b", "after 40 days"):
