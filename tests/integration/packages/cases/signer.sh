@@ -175,6 +175,7 @@ for pid in "${restoring[@]}"; do
     wait "$pid"
 done
 shorten_status c1
+give_lease_to_c1
 signer_is_confined c1
 signer_renews c1
 
