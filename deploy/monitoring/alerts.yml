@@ -304,7 +304,7 @@ groups:
           summary: >-
             {{ $labels.instance }} has lost contact with the signer service
             {{- with printf "time() + enfilade_document_remaining_seconds{type='status',instance=%q}" $labels.instance | query }};
-            without a signer, all secrets close at {{ . | first | value | humanizeTimestamp }}{{ end }}
+            without a signer, all secrets stop opening at {{ . | first | value | humanizeTimestamp }}{{ end }}
           description: >-
             No status signer is active. If all nodes report this, changes wait, and all secrets close when the status expires. The alert has that time.
           action: >-
