@@ -72,6 +72,8 @@ class ReportTest(unittest.TestCase):
             wanted = [t.id for t in self.truth if fits(t)]
             self.assertTrue(0 < len(wanted) < len(self.truth), words)
             code = 5 if "400d" in words or any(fits(t) and t.approver and t.approver[2] == "wrong" for t in self.truth) else 0
+            if "--device" in words:  # one granted walk has lost its names, so the list begins with a row that says so
+                wanted, code = ["", *wanted], code or 4
             self.assertEqual([r["walk"] for r in json.loads(audit("report", "--json", *words, code=code).out)], wanted, words)
         for words in (["--since", "24.12.2026"], ["--outcome", "ok"], ["--since", "1d", "--until", "2d"]):
             self.assertIn(words[0], audit("report", "--json", *words, code=2).err)

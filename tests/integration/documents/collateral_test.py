@@ -54,7 +54,7 @@ class Collateral(unittest.TestCase):
             self.w.jump(80)
             with contextlib.suppress(world.Late):
                 return world.within(condition, seconds, what)
-        self.fail(what)
+        self.fail(f"{what}; the log of n2 ends with:\n{self.w.log('n2')[-2000:]}")
 
     def fetched(self, node):
         return sum(map(int, re.findall(r"(\d+) new items of collateral from c1", self.w.log(node))))

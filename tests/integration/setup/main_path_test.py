@@ -125,7 +125,8 @@ class MainPath(unittest.TestCase):
         with cases.whole(net, "emergencies/workload", bob="dave") as case:
             case.follow(1)
             self.assertRegex(net.opens().err, f"{WORKLOAD_REVOKED}$")
-            self.assertRegex(case.follow(2, code=4), "MISSING: .* so the filter omits them", "n2 was restored, and it and n3 were replaced")
+            case.follow(2, code=None)  # It exits with 4 if only n2 and n3, which are gone, took part in an opening.
+            self.assertIn("shop/db", net["alice"].run("cat web-1.html").out)
             case.follow(3, 4, stdin=VALUE.encode())
 
         net.do("dave", "secret put shop/db", stdin=b"the thief's value")
