@@ -66,7 +66,7 @@ class Page(unittest.TestCase):
         (pending,) = self.s.report()["changes"]
         self.assertIn(pending["id"], change.out)
         self.assertIn("root role", pending["missing"])
-        self.assertIn(pending["missing"], self.browser.text(".pair"))
+        self.assertIn("needs 2 of root/a, root/b, root/c; and roster; and inventory", self.browser.text(".pair"))
         self.assertIn(pending["id"], self.s.watcher.run("network", "status").out)
         self.browser.picture("damaged-narrow-dark", 420, 2600, "dark")
         self.browser.call("Emulation.setDeviceMetricsOverride", width=420, height=800, deviceScaleFactor=1, mobile=False)
