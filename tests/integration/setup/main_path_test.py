@@ -14,7 +14,7 @@ from story import story
 from wording import FURTHER_TERMS, WORKLOAD_REVOKED
 from world import TOP, until
 
-UNCHECKED = r"apt-get|--json|--proof"  # a proof explains its own term, because outsiders read it
+UNCHECKED = r"apt-get|--json|--proof|\.html"  # proofs, the audit's web page and its notes on gaps use the further guides' terms
 FIXED_WORDS = r"^holders:$|^node +role|^  factor "  # scripts for earlier releases read these
 
 
