@@ -15,13 +15,13 @@ __attribute__((visibility("hidden"))) _Noreturn void __wrap__exit(int status);
 
 #define PAGE_LEN 4096u
 
-/* SoftHSM leaks the curve's name, an ASN.1 string, with each Ed25519 signature. A suppression could tell that from
- * other leaks only with slow stack traces, because OpenSSL has no frame pointers. */
+/* SoftHSM leaks the curve's name, an ASN.1 string or object, with each Ed25519 key and signature. A suppression could
+ * tell that from other leaks only with slow stack traces, because OpenSSL has no frame pointers. */
 static void *allocate(size_t len, const char *file, int line)
 {
     (void)line;
     void *p = malloc(len);
-    if (p != NULL && file != NULL && strstr(file, "/asn1_lib.c") != NULL)
+    if (p != NULL && file != NULL && (strstr(file, "/asn1_lib.c") != NULL || strstr(file, "/a_object.c") != NULL))
         __lsan_ignore_object(p);
     return p;
 }
