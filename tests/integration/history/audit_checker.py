@@ -116,7 +116,7 @@ def judge_report_row(walk, period, row):
 def judge_report(walks, period, rows, errors, stopped):
     """Mirrors have the log of a stopped node, but not its salts. So --secret may omit a walk that only this node granted, if it says so."""
     known, listed = each_secret(walks), list(with_names([row for row in rows if row["walk"]], walks, stopped))
-    unselected = stopped if "so --secret omits them" in errors else []
+    unselected = stopped if "unfinished walks is not known" in errors else []
     lost = re.search(r"before (\S+) may be missing", errors)
     intact = Period(max(period.since_ms, strict.time_ms(lost[1], "") if lost else 0), period.until_ms)
 
