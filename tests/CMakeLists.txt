@@ -33,6 +33,8 @@ target_sources(PkgConfig::CMOCKA INTERFACE $<TARGET_OBJECTS:case_filter>)
 # adds a ctest with ENFILADE_BIN set. A PYTHON file runs through tests/py. The default label is "integration".
 # A build with a sanitizer has the test too, unless it is UNSANITIZED. That is for tests that check wiping, memory or time, that run
 # packages, containers or virtual machines, or that run none of that build's programs.
+# `tests/run --all` runs only the sanitized copy, unless the test has the label `also-optimised`. The labels `release` and `bench` move a
+# test to the release step.
 function(enf_test name)
   cmake_parse_arguments(PARSE_ARGV 1 test "UNSANITIZED" "PYTHON;COMMAND;TIMEOUT" "ARGS;LABELS;ENV;PROPERTIES")
   if(SANITIZE AND test_UNSANITIZED)
@@ -163,5 +165,5 @@ enf_test(lint.cache PYTHON lint_test.py LABELS lint)
 if(BUILDS)
   enf_test(catalog COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/catalog ARGS ${CMAKE_BINARY_DIR} check LABELS machine quick)
   add_test(NAME debian13 COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/debian13 ${BUILDS}/debian13)
-  set_tests_properties(debian13 PROPERTIES LABELS machine TIMEOUT 2700 COST 2000) # begins first: it downloads
+  set_tests_properties(debian13 PROPERTIES LABELS "machine;release" TIMEOUT 2700 COST 2000) # begins first: it downloads
 endif()

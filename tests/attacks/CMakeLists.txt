@@ -1,7 +1,7 @@
 # Each file attacks a network of its own. ATTACKS.md lists the attacks.
 set(env ENFILADE_BUILDS=${BUILDS})
-foreach(name input begin evidence documents)
-  enf_test(attack.${name} PYTHON attack_${name}.py LABELS attack TIMEOUT 900 ENV ${env})
+foreach(name input begin evidence documents) # Only without a sanitizer can these limit a node's memory and CPU time.
+  enf_test(attack.${name} PYTHON attack_${name}.py LABELS attack also-optimised TIMEOUT 900 ENV ${env})
 endforeach()
 if(BUILDS) # these need the mutants that tests/run builds
   enf_test(attack.skip PYTHON attack_skip.py LABELS attack TIMEOUT 360 ENV ${env})

@@ -24,12 +24,13 @@ class Test(NamedTuple):
     def labels(self) -> "list[str]":
         return list(self.properties.get("LABELS", []))
 
+    def with_properties(self, **changed: Any) -> "Test":
+        return self._replace(properties=self.properties | changed)
+
 
 class Output(NamedTuple):
     name: str
     lines: "list[str]"
-    seconds: float
-    cpu_seconds: float
     has_failed: bool
 
     @property
@@ -82,7 +83,5 @@ def read_outputs(directory: pathlib.Path) -> "list[Output]":
     parts = re.split(r"(?m)^\d+/\d+ Test: (\S+)$", log.read_text(errors="replace") if log.exists() else "")
     for name, text in zip(parts[1::2], parts[2::2]):
         output, _, ending = text.rpartition("<end of output>")
-        seconds = re.search(r"Test time = +([\d.]+)", ending)
-        cpu_seconds = re.findall(r"(?m)^CPU time: ([\d.]+) s$", output) or ["0"]
-        outputs.append(Output(name, output.splitlines(), float(seconds[1]) if seconds else 0, float(cpu_seconds[-1]), "Test Fail" in ending))
+        outputs.append(Output(name, output.splitlines(), "Test Fail" in ending))
     return outputs

@@ -2,6 +2,7 @@
 """    old = releases.programs("0.3")          # the directory with enfilade, enfilade-node and the others of that release"""
 import fcntl
 import hashlib
+import os
 import pathlib
 import re
 import shutil
@@ -28,8 +29,17 @@ def build_type_of(programs: pathlib.Path) -> str:
     return "".join(re.findall(r"(?m)^CMAKE_BUILD_TYPE:\w+=(.*)", settings)) or "Release"
 
 
+def require_commit(commit: str) -> None:
+    command = ["git", "-c", f"safe.directory={cache.TOP}", "-C", str(cache.TOP), "cat-file", "-e", f"{commit}^{{commit}}"]
+    if subprocess.run(command, stderr=subprocess.DEVNULL, check=False).returncode != 0:
+        raise RuntimeError(f"this test needs commit {commit}, which git does not find here; in a shallow clone, run git fetch --unshallow")
+
+
 def programs(release: str, build_type: str = "None") -> pathlib.Path:
     """Takes the number of a release, or any commit. Tests that run at the same time wait for one build. The default is unoptimised."""
+    if os.environ.get("ENFILADE_IN_CI"):
+        raise RuntimeError(f"this test needs release {release}, but CI builds no earlier release; remove its mark `ci` in tests/times")
+
     commit = COMMITS.get(release, release)
     script = BUILD.replace("BUILD_TYPE=None", f"BUILD_TYPE={build_type}")
     recipe = hashlib.sha256(script.encode() + subprocess.check_output(["cc", "--version"])).hexdigest()[:16]
@@ -37,6 +47,7 @@ def programs(release: str, build_type: str = "None") -> pathlib.Path:
     with open(folder.with_suffix(".lock"), "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not ((folder / "complete").exists() and loads(folder / "build/bin")):
+            require_commit(commit)
             shutil.rmtree(folder, ignore_errors=True)
             folder.mkdir()
             subprocess.run(["bash", "-c", script, "bash", cache.TOP, commit], cwd=folder, check=True)

@@ -3,7 +3,7 @@ enf_test(boot.node_startup PYTHON node_startup_test.py LABELS integration quick 
 foreach(name agent disks host)
   enf_test(boot.${name} PYTHON ${name}_test.py TIMEOUT 600 ENV ${SHIFT})
 endforeach()
-enf_test(boot.uefi PYTHON uefi_test.py UNSANITIZED TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(boot.uefi PYTHON uefi_test.py UNSANITIZED LABELS machine release TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 if(LONG)
   enf_test(boot.recipe PYTHON recipe_test.py UNSANITIZED LABELS machine TIMEOUT 600)
   foreach(name machine systemd fleet phases grub)

@@ -5,7 +5,7 @@ endif()
 enf_test(ledger.firewall PYTHON firewall_test.py TIMEOUT 300)
 enf_test(ledger.majority PYTHON majority_test.py TIMEOUT 600)
 enf_test(ledger.slow_tokens PYTHON slow_tokens_test.py TIMEOUT 300)
-enf_test(ledger.long_logs PYTHON long_logs_test.py TIMEOUT 900)
+enf_test(ledger.long_logs PYTHON long_logs_test.py LABELS integration also-optimised TIMEOUT 900)
 enf_test(ledger.prune PYTHON prune_test.py TIMEOUT 900 ENV ${SHIFT})
 enf_test(ledger.storage PYTHON storage_test.py TIMEOUT 900 ENV ${FAILIO} PROPERTIES COST 300)
 # These two need a real disk.
