@@ -37,19 +37,31 @@ struct collateral_poll {
         size_t next_label, asked, taken;
         uint8_t digest[HASH_LEN]; /* of the first page */
         bool lacks_policy;        /* it skipped a signed item that a later policy may name */
-        struct err why;           /* the first thing that went wrong */
+        struct err why;           /* why the transfer has failed */
+        struct err refusal;       /* the first item that was not accepted */
     } call;
 };
+
+static void log_failure(struct collateral_poll *r, const struct err *why)
+{
+    if (why->code != 0 && log_once_is_new_failure(&r->logged, r->call.server, why->code))
+        log_warn("cannot fetch collateral from %s: %s; retrying periodically", r->call.server, why->text);
+}
+
+static bool has_failed(const struct call *c)
+{
+    return c->why.code != 0 || c->refusal.code != 0;
+}
 
 static void end_call(struct collateral_poll *r)
 {
     struct call *c = &r->call;
     if (c->taken > 0)
         log_info("%zu new items of collateral from %s", c->taken, c->server);
-    if (c->why.code == 0)
+    if (!has_failed(c))
         log_once_forget(&r->logged, c->server);
-    else if (log_once_is_new(&r->logged, c->server))
-        log_warn("cannot fetch collateral from %s: %s; retrying periodically", c->server, c->why.text);
+    log_failure(r, &c->refusal);
+    log_failure(r, &c->why);
 
     dial_ask_close(&c->ask);
     message_free(c->page);
@@ -132,8 +144,8 @@ static void on_stored(void *arg, const struct msg_collateral_taken *taken)
     for (size_t i = 0; i < taken->outcomes.count; i++) {
         const struct msg_collateral_outcome *o = &taken->outcomes.at[i];
         c->taken += o->is_new;
-        if (o->code != 0 && c->why.code == 0)
-            (void)err_set(&c->why, err_from_wire((unsigned)o->code), "an item was not accepted: %.*s",
+        if (o->code != 0 && c->refusal.code == 0)
+            (void)err_set(&c->refusal, err_from_wire((unsigned)o->code), "an item was not accepted: %.*s",
                           PRINTF_BYTES(o->text));
     }
 
@@ -170,7 +182,7 @@ static void on_page(struct collateral_poll *r, struct message *m)
         return;
     }
 
-    if (c->why.code == 0 && !c->lacks_policy)
+    if (!has_failed(c) && !c->lacks_policy)
         memcpy(r->known_digests[r->tried], c->digest, HASH_LEN);
     end_call(r);
 }

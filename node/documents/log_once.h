@@ -13,6 +13,9 @@ struct log_once { /* zeroed, it is empty */
 
 /* Returns true if the text has not been seen, and remembers it. */
 bool log_once_is_new(struct log_once *s, const char *text);
+/* The same for each error code of a subject such as a server, so that one kind of failure does not hide another. */
+bool log_once_is_new_failure(struct log_once *s, const char *subject, int code);
+/* Forgets a text, or all failures of a subject. */
 void log_once_forget(struct log_once *s, const char *text);
 
 #endif

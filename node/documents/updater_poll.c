@@ -96,10 +96,10 @@ static void answered(struct updater_poll *a, unsigned accepted)
         end_round(a);
 }
 
-/* Logs once until the server answers again. The next tick polls the next server. */
+/* Logs each kind of failure once until the server answers again. The next tick polls the next server. */
 static void failed(struct updater_poll *a, const struct err *err)
 {
-    if (log_once_is_new(&a->logged, a->server))
+    if (log_once_is_new_failure(&a->logged, a->server, err->code))
         log_warn("cannot fetch newer documents from %s: %s; retrying periodically", a->server, err->text);
     end_poll(a);
     a->tried++;

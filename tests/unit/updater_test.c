@@ -256,6 +256,14 @@ static void everything_is_said_once(void **state)
     assert_false(log_once_is_new(&said, "a"));
     log_once_forget(&said, "a");
     assert_true(log_once_is_new(&said, "a"));
+
+    for (int round = 0; round < 2; round++) {
+        assert_true(log_once_is_new_failure(&said, "c1", ERR_CLOSED));
+        assert_true(log_once_is_new_failure(&said, "c1", ERR_TLS));
+        assert_false(log_once_is_new_failure(&said, "c1", ERR_CLOSED));
+        log_once_forget(&said, "c1");
+    }
+
     for (unsigned i = 0; i < LOG_ONCE_MAX; i++) {
         (void)snprintf(text, sizeof(text), "%u", i);
         assert_true(log_once_is_new(&said, text));

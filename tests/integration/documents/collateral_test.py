@@ -71,6 +71,7 @@ class Collateral(unittest.TestCase):
 
     def step_2_thousands_reach_the_nodes_that_believe_them(self):
         self.w.localnet("stop", "c1")  # It started without items, so it would fetch those of n2.
+        self.after_minutes(lambda: re.search("cannot fetch collateral from c1: (?!an item)", self.w.log("n3")), "n3 logs the outage")
         self.w.localnet("start", "c1", env=VENDOR)
 
         items = [item(f"snp-{i:04}", size=120000 if i < 20 else 600) for i in range(CHIPS)]
@@ -78,11 +79,7 @@ class Collateral(unittest.TestCase):
         done = self.give("c1", items)
         self.assertIn(f"{CHIPS} new, 0 known", done.out, done.err)
         self.after_minutes(lambda: self.fetched("n2") == CHIPS - 1, "n2 fetches all but its own")
-
-        self.w.localnet("stop", "n3")  # It logs only its first failure, which may have been the restart or a jump.
-        self.w.localnet("start", "n3")
-        world.until(lambda: "an item was not accepted" in self.w.log("n3"), 30, "n3 refuses")
-
+        self.after_minutes(lambda: "an item was not accepted" in self.w.log("n3"), "n3 refuses")
         self.give("c1", [item("snp-2000", serial=2)])
         self.after_minutes(lambda: self.fetched("n2") == CHIPS, "n2 fetches the renewed one")
         self.assertEqual(self.held("n2"), {**self.held("c1"), "snp-0030": 7})

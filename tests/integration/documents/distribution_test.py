@@ -85,7 +85,8 @@ class SupplyTest(unittest.TestCase):
         for _ in range(3):
             self.w.jump(TURN_S)
             world.until(lambda: words in self.w.log("n1"), 20, "n1 says it")
-        self.assertEqual(self.w.log("n1").count(words), 1)
+        reasons = re.findall(f"{words}(.*)", self.w.log("n1"))  # A poll that the stop has interrupted has a reason of its own.
+        self.assertEqual(len(reasons), len(set(reasons)), reasons)
         self.w.localnet("start", "c1")
         self.publish()
         self.arrives("c1")
