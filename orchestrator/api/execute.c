@@ -698,6 +698,7 @@ uint64_t execute_request(struct enf_request *r, uint64_t ms, struct outcome *ret
 
     buf_init(&ret->explanation, EXPLANATION_MAX);
     order.explanation = r->kind == REQUEST_UNSEAL && !r->is_simple_call ? &ret->explanation : NULL;
+    t.e->was_server_busy = false;
 
     if (r->items != NULL)
         return execute_items(&t, &order);

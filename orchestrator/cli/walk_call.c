@@ -103,6 +103,7 @@ static int unseal(struct waiting w, const struct open_order *given, struct walk_
         order.busy_wait = (struct walk_busy_wait){on_busy, &w};
 
     for (;;) {
+        e->was_server_busy = false;
         int rc = open_unseal(e, &order, err);
         uint64_t spent_ms = loop_now_ms(e->loop) - w.began_ms;
         uint64_t pause_ms = retry_pause_ms(spent_ms, named_pause_ms(r, rc), now_ms());

@@ -28,6 +28,7 @@ struct gather_result { /* references are the caller's */
     bool is_spread;         /* the order of members is not binding: each walk picks its own */
     bool is_confirmed;      /* a configuration server has answered */
     bool is_absent;         /* set on failure: the secret does not exist, or was removed */
+    bool was_busy;          /* set on failure too: a server has answered Busy */
 };
 
 /* Uses the chain in the file `path`. Without one, it uses the configuration server's chain if that is admissible and

@@ -199,6 +199,7 @@ static bool is_stopped(const struct gather_request *s, const struct client_opera
 struct answers { /* the results of one round of requests */
     unsigned asked, failed, unreachable, busy;
     bool is_confirmed;
+    bool was_busy; /* in this round or an earlier one */
     struct err fetch_error;
 };
 
@@ -315,12 +316,15 @@ static uint64_t roster_version(const struct gather_request *s)
 /* At boot, the network may come up after this process, and many hosts may ask at once. */
 static struct answers fetch(const struct gather_request *s, const struct client_operation *op, const char *envelope_hex)
 {
+    bool was_busy = false;
     for (uint64_t began_ms = loop_now_ms(s->loop);;) {
         const uint64_t old_version = depot_has_old_roster(s->depot) ? roster_version(s) : UINT64_MAX;
         struct answers a = ask_round(s, op, envelope_hex);
         if (roster_version(s) > old_version && !has_enough(s, op))
             a = ask_round(s, op, envelope_hex); /* the new roster may name other nodes to ask */
 
+        was_busy |= a.busy > 0;
+        a.was_busy = was_busy;
         if (a.busy > 0 && !has_enough(s, op) && back_off(s, began_ms))
             continue;
 
@@ -450,8 +454,11 @@ int gather_documents(const struct gather_request *s, const char *operation, cons
     begin_secret(s, op, hex);
 
     struct answers answers = fetch(s, op, hex); /* the local documents may be enough */
+    ret->was_busy = answers.was_busy;
     if (needs_approvals(s, op) && depot_need_inventory(s->depot) && !has_enough(s, op))
         answers = fetch(s, op, hex);
+    ret->was_busy |= answers.was_busy;
+
     if (answers.is_confirmed && !op->is_derived && shelf_level(depot_shelf(s->depot)) >= LEVEL_ONLINE)
         (void)depot_remember_chain(s->depot, op->name);
 

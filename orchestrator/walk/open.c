@@ -388,7 +388,9 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct g
 
 bool open_was_busy(const struct enf *e, int code)
 {
-    return code == ERR_BUSY || (code == ERR_DEADLINE && e->walk != NULL && walk_has_failure(e->walk, ERR_BUSY));
+    if (code != ERR_DEADLINE)
+        return code == ERR_BUSY;
+    return e->was_server_busy || (e->walk != NULL && walk_has_failure(e->walk, ERR_BUSY));
 }
 
 static struct open_order usual_order(const struct enf *e)
@@ -505,6 +507,7 @@ int open_find_papers(struct enf *e, const struct open_order *o, struct gather_re
     e->doing = "the search for documents and chain (a server, the state directory or the chain's file)";
     int rc = gather_documents(&s, o->wanted.name, o->chain_path, ret, err);
     e->is_secret_absent = rc != 0 && ret->is_absent;
+    e->was_server_busy |= ret->was_busy;
 
     notify_unsaved_state(e);
     if (rc == 0)

@@ -31,6 +31,7 @@ struct enf {
     struct recheck *recheck;   /* while a walk runs on stored documents */
     struct document *envelope; /* the one that the last open_unseal found; NULL if it failed before that */
     bool is_secret_absent;     /* the last search for documents found that its secret does not exist */
+    bool was_server_busy;      /* a search for documents has met a Busy; whoever retries clears it for each attempt */
 
     enf_observer observer; /* of open_key, and of orders unless they name another */
     void *observer_arg;
@@ -100,7 +101,8 @@ MUST_CHECK int open_order_init(const struct enf *e, const char *name, struct ope
 /* Carries out the order, and passes the result to its sink. Returns ERR_CANCELLED after loop_cancel. */
 MUST_CHECK int open_unseal(struct enf *e, const struct open_order *order, struct err *err);
 
-/* Returns true if the last call has failed with this code because nodes were busy. */
+/* Returns true if the last call has failed with this code because nodes were busy. That includes a deadline of
+ * which a busy server has used up a part. */
 bool open_was_busy(const struct enf *e, int code);
 
 /* Reads the files that have changed. open_unseal does this itself. */

@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 # documents_test: a client among documents that are old, that are another's, or whose secret is too long for it.
 """The nodes are cut off from each other, so that each has only the documents that the test or the workload gives it."""
+import concurrent.futures
 import os
 import re
 import unittest
 
+import own_clocks
 import wording
 import world
 import load
@@ -88,11 +90,8 @@ class DocumentsTest(unittest.TestCase):
         return sum(row["counters"]["releases"] for row in self.w.status().values() if "releases" in row["counters"])
 
     def walk_without_cache(self):
-        """A workload that has documents does not ask the configuration server first.
-
-        A server that starts without its peers answers Busy for 30 seconds, which is as long as the default deadline."""
-        text = re.sub(r"(?m)^(documents|state|deadline_s):.*\n", "", self.w.config("load").read_text())
-        self.w.config("bare").write_text(text + "deadline_s: 120\n")
+        """A workload that has documents does not ask the configuration server first."""
+        self.w.config("bare").write_text(re.sub(r"(?m)^(documents|state):.*\n", "", self.w.config("load").read_text()))
         return self.w.walk("load", "bare")
 
     def step_1_another_owner_takes_the_same_id(self):
@@ -194,6 +193,23 @@ class DocumentsTest(unittest.TestCase):
         done, report = self.walk_without_cache()
         self.assertEqual((done.code, done.out), (0, SECRET), done.err)
         self.assertIn(f"\nenvelope: {renewed}\n", report["chain"])
+
+    def step_4_run_goes_on_after_a_busy_server_has_used_up_its_deadline(self):
+        """A server that starts without its peers answers Busy for 30 seconds. The workloads' deadlines pass during one of their pauses."""
+        self.w.localnet("stop", "c1")
+        self.start("c1")
+        env, advance = own_clocks.advancing(self.w, "workloads")
+        env = self.w.env | env | {"ENFILADE_CONFIG": str(self.w.config("bare"))}
+
+        def busy_count():
+            return self.w.status()["c1"]["counters"]["busy"]
+
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            before, forms = busy_count(), (["load"], ["--env", "V=load"])  # The second form goes through the library's requests.
+            runs = [threads.submit(world.execute, [world.BIN / "enfilade", "run", *form, "--", "true"], env) for form in forms]
+            world.until(lambda: busy_count() >= before + 4 * len(runs), 5, "the workloads are told to wait")
+            advance(31)
+        self.assertEqual([run.result().code for run in runs], [0, 0], [run.result().err for run in runs])
 
     def step_4_a_configuration_server_that_lags(self):
         """The nodes have a newer status than the only server; it answers, and knows nothing of it."""

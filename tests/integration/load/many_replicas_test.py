@@ -5,7 +5,6 @@ import fcntl
 import pathlib
 import re
 import socket
-import struct
 import subprocess
 import time
 import unittest
@@ -14,12 +13,12 @@ import bridges
 import concurrent_opens
 import costs
 import metered_token
+import own_clocks
 import secret_sets
 import wording
 import world
 
 WORKERS = 6
-NEVER = 2**63 - 1
 NAMES = [f"shop/s{number}" for number in range(12)]
 
 
@@ -63,27 +62,6 @@ class Replicas(unittest.TestCase):
     def counted(self, counter):
         return concurrent_opens.counted(self.w, counter)
 
-    def own_clock(self, name):
-        """Returns an environment, and a function that lets time pass in it without changing the time of day."""
-        file, passed = self.w.dir / f"clock-{name}", [0]
-
-        def advance(seconds):
-            passed[0] += seconds
-            self.w.set_clock(-passed[0], passed[0], file)
-        advance(0)
-        return self.w.shifted | {"ENFILADE_SHIFT_FILE": str(file)}, advance
-
-    def stoppable(self, env):
-        """Returns that environment with shims/stop_clock.c, and a function that sets the nanosecond at which its clock stops."""
-        file = self.w.dir / "stop"
-        file.touch()
-
-        def stop_at(ns):
-            with open(file, "r+b") as opened:
-                opened.write(struct.pack("q", ns))
-        stop_at(NEVER)
-        return env | {"LD_PRELOAD": f"{world.SHIMS}/libstop_clock.so {env['LD_PRELOAD']}", "ENFILADE_STOP_CLOCK": str(file)}, stop_at
-
     def test_a_node_uses_all_workers_after_single_opens(self):
         meter, file = metered_token.attach(self.w, "n3"), self.w.net / "nodes/n3/tokend.yaml"
         file.write_text(re.sub(r"(?m)^workers:.*\n", "", file.read_text()) + f"workers: {WORKERS}\nspare_workers: 0\ntimeout_s: 120\n")
@@ -107,13 +85,13 @@ class Replicas(unittest.TestCase):
     def store_on_limited_node(self, name, limit):
         """The last stage is n4 alone. Returns the functions that advance and stop its clock."""
         self.sets.store(name, members={"gate": (1, ["n1"]), "final": (1, ["n4"])})
-        node_env, advance_node = self.own_clock("node")
-        node_env, stop_node_at = self.stoppable(node_env)
+        node_env, advance_node = own_clocks.advancing(self.w, "node")
+        node_env, stop_node_at = own_clocks.stoppable(self.w, node_env)
         self.addCleanup(self.restart, "n4")
         self.addCleanup(self.w.node_yaml("n4").write_text, self.w.node_yaml("n4").read_text())
         self.w.configure("n4", f"limits: {{{limit}: 1}}\n")
         self.restart("n4", env=node_env)
-        self.addCleanup(stop_node_at, NEVER)
+        self.addCleanup(stop_node_at, own_clocks.NEVER)
         return advance_node, stop_node_at
 
     def test_only_run_outlasts_its_deadline_while_a_node_is_busy(self):
@@ -122,7 +100,7 @@ class Replicas(unittest.TestCase):
         run = ("run", *variables([name]))
         commands = [((*run, "--", "true"), ""), (("run", name, "--", "true"), ""),
                     ((*run, "--wait=30s", "--", "true"), ""), ((*run, "--", "true"), "deadline_s: 30\n"), (("secret", "get", name), "")]
-        env, advance = self.own_clock("workloads")
+        env, advance = own_clocks.advancing(self.w, "workloads")
         before, started = self.counted("releases"), []
         for (arguments, more), config in zip(commands, concurrent_opens.hosts(self.w, len(commands))):
             self.w.run("secret", "get", name, config=config.stem)  # uses up the address's ration
@@ -140,7 +118,7 @@ class Replicas(unittest.TestCase):
             world.until(lambda: self.counted("busy")["n4"] >= busy + len(started), 10, "the workloads ask again")
         self.assertEqual([one.poll() for one in started], [None, None, 4, 4, 4], [one.log() for one in started])
 
-        stop_node_at(NEVER)
+        stop_node_at(own_clocks.NEVER)
         advance_node(60)
         self.assertEqual([one.wait(300) for one in patient], [0, 0])
         self.assertEqual((self.counted("releases") - before)["n1"], 2 * len(commands), "a workload has repeated the first stage")
@@ -149,7 +127,7 @@ class Replicas(unittest.TestCase):
         name = "shop/crowded"
         _, stop_node_at = self.store_on_limited_node(name, "connections_per_address")
         stop_node_at(time.monotonic_ns())  # so that no connection counts as idle
-        env, advance = self.own_clock("crowd")
+        env, advance = own_clocks.advancing(self.w, "crowd")
         runs, occupants = [], []
         for arguments, config in zip([variables([name]), [name], [name]], concurrent_opens.hosts(self.w, 3)):
             config.write_text(re.sub(r"(?m)^deadline_s:.*\n", "", config.read_text()))
@@ -204,7 +182,7 @@ class Replicas(unittest.TestCase):
     def test_replicas_that_start_together_do_not_restart_together(self):
         name = "shop/spread"
         self.sets.store(name)
-        env, advance = self.own_clock("replicas")
+        env, advance = own_clocks.advancing(self.w, "replicas")
         watching = ("run", *variables([name]), "--on-change", "restart", "--check-every", "1h", "--", "sh", "-c", "echo $V0; exec sleep 900")
         runs = [self.start(*watching, config=config, env=env) for config in concurrent_opens.hosts(self.w, 30)]
 
@@ -222,7 +200,7 @@ class Replicas(unittest.TestCase):
     def test_a_round_of_the_bridge_asks_for_all_secrets_at_once(self):
         names = [f"shop/b{number}" for number in range(20)]
         self.sets.store(*names)
-        env, advance = self.own_clock("bridge")
+        env, advance = own_clocks.advancing(self.w, "bridge")
         options = [word for name in names for word in ("--secret", name)]
         bridge = bridges.Bridge([bridges.PROGRAM, "vault", "--socket", self.w.dir / "vault", "--config", self.w.config(), *options],
                                 costs.counting(self.w.env | env, self.w.tmp), self.w.dir / "bridge.log")
