@@ -3,6 +3,7 @@
 """Whatever comes before a good Begin closes the connection, or is refused in the handshake: no denial, no entry, no memory."""
 import sys
 
+import own_clocks
 import wording  # noqa: E402
 import world as worlds  # noqa: E402  (sets the path of enfilade_ref)
 from attacker import GROWTH_MAX, Missed, attack, closed, denied, main, must
@@ -14,6 +15,7 @@ from enfilade_ref import proto, wire
 from enfilade_ref.refuse import Refused
 from logins import error_name
 from OpenSSL import SSL, crypto
+import contextlib
 import ctypes
 import os
 import random
@@ -377,33 +379,32 @@ def slow_ones(a):
 @attack("46 47", "SHARE")
 def frames_half_sent(a):
     """Every connection of an address holds back the last byte of the largest frame there is: what comes above 64 MiB is closed."""
-    before, said = a.resident("n1"), len(a.world.log("n1"))
-    s, most = a.session(), wire.types()["Documents"][1]
+    # The node's clock stands still, so that no frame times out however slowly this machine sends. n1 keeps the connection of challenge_made.
+    env, stop_clock_at = own_clocks.stoppable(a.world, {})
+    a.world.localnet("stop", "n2")
+    a.world.localnet("start", "n2", env=env)
+    before, said = a.resident("n2"), len(a.world.log("n2"))
+    s, most, lines = a.session(), wire.types()["Documents"][1], []
 
-    def hold_back():
-        """-> the connections, or None: on a busy machine they may all be closed for being slow before there is too much"""
-        lines = [s.connect("n1") for _ in range(24)]
+    stop_clock_at(time.monotonic_ns())
+    try:
+        for _ in range(24):
+            lines.append(s.connect("n2"))
+            with contextlib.suppress(wire.Closed, OSError, SSL.Error):
+                lines[-1].send_raw(frame(0x05, b"\x0a" * (most - 1), most + 1))
+        worlds.until(lambda: "too much input is buffered on all connections together" in a.world.log("n2")[said:], 3, "one is closed")
+
+        a.move()
+        a.answers("n2")
+        grown = a.resident("n2") - before
+    except worlds.Late as late:
+        raise Missed("no connection is closed for too much") from late
+    finally:
         for line in lines:
-            try:
-                line.send_raw(frame(0x05, b"\x0a" * (most - 1), most + 1))
-            except (wire.Closed, OSError, SSL.Error):
-                pass
-        try:
-            worlds.until(lambda: "too much input is buffered on all connections together" in a.world.log("n1")[said:], 3, "one is closed")
-            return lines
-        except worlds.Late:
-            for line in lines:
-                line.raw.close()
-            return None
+            line.raw.close()
+        stop_clock_at(own_clocks.NEVER)
 
-    lines = worlds.patiently(hold_back, lambda lines: lines is None)
-    must(lines is not None, "no connection is closed for too much")
-    a.move()
-    a.answers("n1")
-    grown = a.resident("n1") - before
-    for line in lines:
-        line.raw.close()
-    worlds.until(lambda: a.resident("n1") - before < GROWTH_MAX, 5, f"memory is given back ({grown >> 20} MiB were held)")
+    worlds.until(lambda: a.resident("n2") - before < GROWTH_MAX, 5, f"memory is given back ({grown >> 20} MiB were held)")
     must(grown < (64 << 20) + 24 * 65536 + GROWTH_MAX, f"{grown >> 20} MiB for {len(lines)} frames of {most >> 20} MiB")
 
 

@@ -196,8 +196,9 @@ class Connection(Stream):
 
     def send_raw(self, data):
         until = time.monotonic() + WAIT_S
+        data = memoryview(data)  # so that the rest is not copied after each record
         while data:
-            part = data[:16384]
+            part = bytes(data[:16384])
             sent = self.drive(lambda p=part: self.tls.send(p), until)
             data = data[sent:]
 
