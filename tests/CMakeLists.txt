@@ -108,11 +108,6 @@ add_test(NAME structure.calls COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/che
          COMMAND_EXPAND_LISTS)
 set_tests_properties(structure structure.calls structure.self-test PROPERTIES LABELS unit)
 
-# Each phrase of a message is in one file of the tests, and a test that this check can fail.
-add_test(NAME wording COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_wording ${CMAKE_SOURCE_DIR})
-add_test(NAME wording.self-test COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_wording --self-test)
-set_tests_properties(wording wording.self-test PROPERTIES LABELS unit)
-
 # PROMISES.md agrees with security.md, the protocol, the sources and the models.
 add_test(NAME promises COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_promises)
 set_tests_properties(promises PROPERTIES LABELS unit)

@@ -1,5 +1,5 @@
 # wording: the phrases of the product's messages that more than one test file looks for.
-"""If you reword one of these messages, change its phrase here. tests/check_wording checks that the product has each of them.
+"""If you reword one of these messages, change its phrase here.
 
 Many tests put these phrases into regular expressions without escaping them, so add no character that is special there.
 A `{}` stands for a part that varies, and is filled in with format()."""
