@@ -5,9 +5,6 @@ export HOME=$d/home
 trap stop_development_network EXIT
 web=(--config workloads/web/client.yaml)
 
-# as PERSON ARGUMENT...: this person's `enfilade ARGUMENT...` succeeds
-as() { exits 0 "${@:2}" --config "people/$1/client.yaml"; }
-
 check_secrets() {
     local name
     exits 0 open shop/db "${web[@]}" --wait=90s

@@ -4,14 +4,8 @@
 export HOME=$d/home
 trap stop_development_network EXIT
 
-# as PERSON ARGUMENT...: this person's `enfilade ARGUMENT...` succeeds
-as() { exits 0 "${@:2}" --config "people/$1/client.yaml"; }
-
 # Prints how many releases the tokends of all nodes have recorded.
 counted_releases() { cat dev/net/nodes/n?/counts | tr -d '\0' | awk '$1 != "began" { n += $4 } END { print n + 0 }'; }
-
-# walks_in FILE: prints the walks that have a grant in this output of the feed
-walks_in() { python3 -c 'import json, sys; print(*{e["walk"] for e in map(json.loads, sys.stdin) if e["event"] == "grant"}, sep="\n")' <"$1"; }
 
 exits 0 audit verify kept/team.proof --root "$(cat kept/root)"
 [ "$(grep -c 'shop/by-.* web' answer)" = 3 ] || fail "the saved proof does not list its three walks"
@@ -32,15 +26,7 @@ as feed audit verify
 as feed audit report --secret shop/by-frank
 [ "$(grep -c 'from 127\.' answer)" -ge 3 ] || fail "the callers' addresses are gone"
 
-# The feed resumes at its cursor: it has the two new walks, and none of the old ones.
-: >new.jsonl
-deadline=$((SECONDS + 60))
-until [ "$(walks_in new.jsonl | wc -l)" -ge 2 ]; do
-    [ $SECONDS -lt $deadline ] || fail "the feed lacks the new walks"
-    back_then enfilade audit report --follow --cursor kept/cursor --until "$(back_then date -u +%FT%TZ)" --config people/feed/client.yaml \
-        >>new.jsonl 2>answer || fail "the feed fails: $(tail -n 1 answer)"
-done
-! grep -qxFf <(walks_in new.jsonl) <(walks_in kept/feed.jsonl) || fail "the feed does not resume at its cursor"
+feed_resumes_with 2
 
 exits 0 node backup --check kept/data
 
