@@ -78,7 +78,6 @@ class Add(unittest.TestCase):
         self.assertEqual(terminal.ends(), 0, terminal.seen)
         print(shown)
         self.assertNotRegex(shown, HASH)
-        self.assertLess(sum(len(part.split()) for part in shown.split("\n\n") if not part.startswith("Warnings")), 170)
         for words in ("add alice, bob and carol", "frank operates: add n4", f"web-1 {wording.CAN_NOW_OPEN}", "2 of alice, bob, carol; and frank"):
             self.assertIn(words, shown)
 

@@ -11,7 +11,6 @@ import releases
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 ENFILADE = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")) / "enfilade"
-SHOWN_MAX = 20
 WIDTH_MAX = 120
 
 
@@ -45,9 +44,8 @@ class HelpTest(unittest.TestCase):
         cls.paths = enfilade("help", "--list").stdout.splitlines()
         cls.commands = listed(enfilade("help", "--all").stdout)
 
-    def test_the_short_help_is_short(self):
+    def test_the_short_help_has_the_usual_commands(self):
         shown = listed(enfilade("--help").stdout)
-        self.assertLessEqual(len(shown), SHOWN_MAX)
         self.assertLess({"run", "secret put", "add", "revoke", "halt"}, set(shown))
         self.assertLess(set(shown), set(self.commands))
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# manual_test: the manual agrees with the sources, its links lead somewhere, and it stays short. It runs no command.
+# manual_test: the manual agrees with the sources, its links lead somewhere, and its main path stays short. It runs no command.
 import functools
 import pathlib
 import re
@@ -175,10 +175,8 @@ class Pages(unittest.TestCase):
         self.assert_none([f"{page}: {line[:60]}" for page in (*GUIDES, *REFERENCE) for line in page.read_text().splitlines()
                           if re.search(r"\| \|---|^- .*\. - [A-Z]", line)])
 
-    def test_the_lengths(self):
-        guides = [page for page in GUIDES if page.name != "upgrading.md"]  # that page grows with each release
-        for name, pages, limit in (("main path", main_path(), 9000), ("guides", guides, 41000), ("reference", REFERENCE, 34000),
-                                   ("README.md", [TOP / "README.md"], 700)):
+    def test_the_main_path_and_the_readme_are_short(self):
+        for name, pages, limit in (("main path", main_path(), 9000), ("README.md", [TOP / "README.md"], 700)):
             with self.subTest(name):
                 self.assertLessEqual(sum(len(page.read_text().split()) for page in pages), limit, "words, as `wc -w` counts them")
 

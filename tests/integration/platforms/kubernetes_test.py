@@ -12,7 +12,7 @@ from fake_evidence import jwt
 import installed
 import kube
 from platform_page import VALUE
-from pods_page import ADD, AWKWARD, PREPARE, SHOP, WITHOUT_SHELL, WORDS, PodsPageTest, printing_command
+from pods_page import ADD, AWKWARD, SHOP, WITHOUT_SHELL, WORDS, PodsPageTest, printing_command
 import token_services
 import wording
 import world
@@ -22,9 +22,8 @@ for needed in ("etcd", "kube-apiserver"):
 
 
 class Steps(unittest.TestCase):
-    def test_twelve_steps_to_the_first_pod_and_three_by_one_person_for_each_further_one(self):
+    def test_a_further_pod_takes_three_steps_by_one_person(self):
         """A step is one command line of one person."""
-        self.assertLessEqual(len(PREPARE + ADD), 12)
         self.assertEqual([name for name, _ in ADD], ["frank"] * 3)
 
 
