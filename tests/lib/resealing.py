@@ -1,4 +1,4 @@
-# resealing: seals numbered envelopes and reseals them, for the tests and the benchmark of `enfilade reseal`.
+# resealing: seals numbered envelopes and reseals them, for the tests of `enfilade reseal`.
 import json
 import re
 

@@ -3,16 +3,13 @@
  *
  * Usage: fill_envelopes ENVELOPE KEY KEY-NAME COUNT STORE...
  *
- * For sizes that nodes would take a quarter of an hour to verify. No ledger gets entries for them. If the envelope
- * has a name, each copy has its number in place of the last eight characters. */
+ * For sizes that nodes would take a quarter of an hour to verify. No ledger gets entries for them. */
 #include "common/base/yaml.h"
-#include "common/documents/secret_name.h"
 #include "node/documents/envelope_store.h"
 #include <stdio.h>
 #include <string.h>
 
-#define STORES_MAX 5
-#define NUMBER_LEN 8
+#define STORES_MAX 4
 #define PER_COMMIT 100000u
 #define MAP_BYTES ((size_t)64 << 30)
 
@@ -22,7 +19,6 @@ struct collateral_set_order {
     struct document *envelope; /* id, hash and note are those of the last copy */
     struct buf text, note;
     uint8_t *id_in_text;
-    unsigned number; /* of the last copy with a name */
     struct store *stores[STORES_MAX];
     size_t store_count;
 };
@@ -41,30 +37,11 @@ static int read_original(struct collateral_set_order *o, const char *path, struc
                : err_set(err, ERR_USAGE, "%s is no envelope", path);
 }
 
-static int next_name(struct collateral_set_order *o, struct err *err)
-{
-    struct envelope *e = &o->envelope->envelope;
-    const size_t len = strlen(e->secret_name);
-    uint8_t *in_text = memmem(o->text.p, o->text.len, e->secret_name, len);
-    if (len < NUMBER_LEN || in_text == NULL)
-        return err_set(err, ERR_USAGE, "the name %s has no room for a number", e->secret_name);
-
-    o->number++;
-    (void)snprintf(e->secret_name + len - NUMBER_LEN, NUMBER_LEN + 1, "%08x", o->number);
-    memcpy(in_text, e->secret_name, len);
-    secret_name_id(o->envelope->network, e->owner, e->secret_name, e->id);
-    return 0;
-}
-
-/* Without a name, each id is the beginning of the hash of the copy before. */
+/* Each id is the beginning of the hash of the copy before. */
 static int next_copy(struct collateral_set_order *o, struct err *err)
 {
     struct document *d = o->envelope;
-    if (d->envelope.secret_name[0] != '\0')
-        TRY(next_name(o, err));
-    else
-        memcpy(d->envelope.id, d->hash, ENVELOPE_ID_LEN);
-
+    memcpy(d->envelope.id, d->hash, ENVELOPE_ID_LEN);
     hex_encode(BYTES_OF(d->envelope.id), d->name);
     memcpy(o->id_in_text, d->name, (size_t)2 * ENVELOPE_ID_LEN);
     sha256(buf_view(&o->text), d->hash);
