@@ -84,7 +84,7 @@ endforeach()
 
 # What tests in any directory may run, besides the product and tests/lib.
 add_custom_target(test_programs)
-add_dependencies(test_programs disk_bench flip-entry walk_bench receipts test-enfilade test-enfilade-node test-enfilade-collateral
+add_dependencies(test_programs disk_bench flip-entry receipts test-enfilade test-enfilade-node test-enfilade-collateral
                  test-enfilade-manifest)
 
 if(SANITIZE) # the remaining tests check sources, models and object files, or use the other builds
