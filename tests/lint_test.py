@@ -32,8 +32,8 @@ class Cache(unittest.TestCase):
     def configure(self, flags=""):
         subprocess.run(["cmake", "-G", "Ninja", "-B", "build/gcc", f"-DCMAKE_C_FLAGS={flags}"], cwd=self.top, stdout=subprocess.DEVNULL, check=True)
 
-    def lint(self, code, text, part="1/1"):
-        done = subprocess.run([self.top / "tests/lint", "--part", part], env=os.environ | {"ENFILADE_CACHE": str(self.folder / "cache")},
+    def lint(self, code, text, part="1/1", options=()):
+        done = subprocess.run([self.top / "tests/lint", "--part", part, *options], env=os.environ | {"ENFILADE_CACHE": str(self.folder / "cache")},
                               capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         self.assertIn(text, done.stdout)
@@ -44,6 +44,14 @@ class Cache(unittest.TestCase):
         self.top = shutil.copytree(self.top, self.folder / "second", ignore=shutil.ignore_patterns("build"))
         self.configure()
         self.lint(0, "2 of 2 files were unchanged")
+
+    def test_since_checks_only_the_changed_files_and_their_headers(self):
+        for words in ("add .", "-c user.name=test -c user.email=test@example.net commit -qm second"):
+            subprocess.run(["git", *words.split()], cwd=self.top, check=True)
+        (self.top / "b.c").write_text("int c;\n")
+        self.lint(0, "b.c: nothing\nclang-tidy: 0 of 1 files", options=["--since", "HEAD"])
+        (self.top / "divisor.h").write_text(HEADER % 0)
+        self.lint(1, "Division by zero", options=["--since", "HEAD"])
 
     def test_a_changed_header_option_or_configuration_is_checked_again(self):
         self.lint(0, "0 of 2 files")
