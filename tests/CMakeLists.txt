@@ -152,7 +152,7 @@ set_tests_properties(units PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 enf_test(lint.scripts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ARGS --part scripts LABELS lint)
 foreach(part RANGE 1 4)
   enf_test(lint.c.${part} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ARGS --part ${part}/4 --jobs 1 ${CMAKE_BINARY_DIR}
-           LABELS lint TIMEOUT 3000 PROPERTIES COST 600)
+           LABELS lint TIMEOUT 3000)
 endforeach()
 enf_test(lint.cache PYTHON lint_test.py LABELS lint)
 

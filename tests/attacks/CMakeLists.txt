@@ -7,8 +7,7 @@ if(BUILDS) # these need the mutants that tests/run builds
   enf_test(attack.skip PYTHON attack_skip.py LABELS attack TIMEOUT 360 ENV ${env})
   enf_test(attack.operating PYTHON attack_operating.py LABELS attack TIMEOUT 600 ENV ${env} ${SHIFT})
   # Without the defence ORDER, an attack crashes the node.
-  enf_test(attack.mutants PYTHON attack_mutants.py UNSANITIZED LABELS attack TIMEOUT 900 ENV ${env} ENFILADE_EXPECTED_CRASH=SIGSEGV
-           PROPERTIES COST 400)
+  enf_test(attack.mutants PYTHON attack_mutants.py UNSANITIZED LABELS attack TIMEOUT 900 ENV ${env} ENFILADE_EXPECTED_CRASH=SIGSEGV)
 
   # One test for each group of mutant_cases.py.
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS mutant_cases.py)

@@ -1,10 +1,8 @@
 """suite_test: how tests/suite chooses, repeats and resumes tests, shown with small ctest projects."""
 import pathlib
-import re
 import shutil
 import subprocess
 import tempfile
-import time
 import unittest
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
@@ -18,6 +16,8 @@ class Suite(unittest.TestCase):
         for build in ("gcc", "asan", "tsan"):
             (self.top / build).mkdir()
             (self.top / build / "CTestTestfile.cmake").touch()
+        self.table = self.top / "times"
+        self.table.touch()
 
     def add(self, name, script="true", build="gcc", labels="integration"):
         """The test appends its name to the file "ran"."""
@@ -30,8 +30,9 @@ class Suite(unittest.TestCase):
         """Returns the exit code, the names of the tests that ran, and the output."""
         ran = self.top / "ran"
         ran.write_text("")
-        done = subprocess.run([TESTS / "suite", self.top / "gcc", *map(str, options)], capture_output=True, text=True, check=False)
-        return done.returncode, sorted(ran.read_text().split()), done.stdout
+        done = subprocess.run([TESTS / "suite", self.top / "gcc", "--times", self.table, *map(str, options)],
+                              capture_output=True, text=True, check=False)
+        return done.returncode, sorted(ran.read_text().split()), done.stdout + done.stderr
 
     def add_three(self):
         self.add("walk.a")
@@ -50,16 +51,16 @@ class Suite(unittest.TestCase):
         self.assertIn("All 3 tests are done, but 1 of them could not run on this machine.", output)
         self.assertEqual(self.run_suite("all")[:2], (0, ["fuzz.b", "sim.c", "walk.a"]))
 
-    def test_a_part_reports_what_is_left(self):
+    def test_a_partial_run_reports_what_is_left(self):
         self.add_three()
-        code, ran, output = self.run_suite("long", "--part", "main")
+        code, ran, output = self.run_suite("long", "--only", "walk")
         self.assertEqual((code, ran), (0, ["walk.a"]))
         self.assertIn("2 of 3 tests are left", output)
 
     def test_a_record_that_was_interrupted_in_a_line_can_be_resumed(self):
         self.add_three()
         (self.top / "fixed").touch()
-        self.run_suite("all", "--part", "main")
+        self.run_suite("all", "--only", "walk")
         with (self.top / "gcc/results/all/record.jsonl").open("a") as record:
             record.write('\n{"test": "fuzz.b", "outco')
         self.assertEqual(self.run_suite("all", "--resume")[:2], (0, ["fuzz.b", "sim.c"]))
@@ -70,35 +71,24 @@ class Suite(unittest.TestCase):
 
     def test_wrong_usage_is_refused_before_anything_is_built(self):
         for options, reason in ((["--only"], "needs a value"), (["--only", "--all"], "needs a value"), (["--only", "("], "no regular expression"),
-                                (["--all", "--part", "mian"], "invalid choice"), (["--list", "--ci"], "only with --long")):
+                                (["--resume"], "needs --ci"), (["--list", "--ci"], "only with --long")):
             done = subprocess.run([TESTS / "run", *options], capture_output=True, text=True, check=False, timeout=30)
             self.assertEqual(done.returncode, 2, done.stderr)
             self.assertIn(reason, done.stderr)
 
     def test_a_test_that_passes_alone_is_listed_as_flaky(self):
         self.add("walk.a", FAILS_ONCE)
-        code, ran, output = self.run_suite("ci")
+        code, ran, output = self.run_suite("all")
         self.assertEqual((code, ran), (0, ["walk.a", "walk.a"]))
         self.assertRegex(output, r"\nflaky .*: walk\.a\n")
 
-    def test_only_the_turn_is_left_out_for_lack_of_time(self):
-        self.add("walk.a")
-        self.add("load.b", "test -e fails && exit 1; exec sleep 600")
-        for seconds, expected in ((-1, ["walk.a"]), (15, ["load.b", "walk.a"])):
-            code, ran, output = self.run_suite("ci", "--seed", 0, "--stop-turn-at", int(time.time()) + seconds)
-            self.assertEqual((code, ran), (0, expected))
-            self.assertRegex(output, r"WARNING: .*: load\.b\n$")
-
-        (self.top / "fails").touch()
-        self.assertEqual(self.run_suite("ci", "--seed", 0, "--stop-turn-at", int(time.time()) + 600)[0], 1)
-
     def test_a_test_that_fails_twice_fails(self):
         self.add("walk.a", "false")
-        self.assertEqual(self.run_suite("ci")[:2], (1, ["walk.a", "walk.a"]))
+        self.assertEqual(self.run_suite("all")[:2], (1, ["walk.a", "walk.a"]))
 
     def test_a_test_that_fails_and_is_then_skipped_fails(self):
         self.add("walk.a", f"{FAILS_ONCE}; exit 77")
-        self.assertEqual(self.run_suite("ci")[:2], (1, ["walk.a", "walk.a"]))
+        self.assertEqual(self.run_suite("all")[:2], (1, ["walk.a", "walk.a"]))
 
     def test_crashes_attacks_and_histories_get_no_second_attempt(self):
         self.add("walk.a", CRASHES_ONCE)
@@ -112,29 +102,70 @@ class Suite(unittest.TestCase):
         self.add("walk.a", "test -L hung || { ln -s $ENFILADE_REPORTS hung; echo ERROR: AddressSanitizer >hung/report; exec sleep 60; }")
         with open(self.top / "gcc/CTestTestfile.cmake", "a", encoding="utf-8") as file:
             file.write("set_tests_properties(walk.a PROPERTIES TIMEOUT 8)\n")
-        code, ran, _ = self.run_suite("ci")
+        code, ran, _ = self.run_suite("all")
         shutil.rmtree((self.top / "hung").readlink())  # ctest has killed tests/measure
         self.assertEqual((code, ran), (1, ["walk.a"]))
 
-    def test_eight_turns_run_every_test_and_say_what_they_left_out(self):
-        always = {"lint.a", "models.a", "asan.unit.a", "unit.optimised_only", "fuzz.corpus", "attack.a", "walk.a", "released"}
-        in_turn = {"unit.a", "asan.walk.a", "tsan.walk.a", "fuzz.a", "debian13", "docker.images", "docker.walk", "attack.mutants", "setup.drills.a"}
-        for name in always | in_turn:
-            build, _, rest = name.partition(".") if re.match("[at]san", name) else ("gcc", "", name)
-            self.add(rest, f"echo $ENFILADE_SEED >{name}.seed", build, "threads")
+    def add_each_kind(self):
+        for name in ("walk.a", "walk.b"):
+            for build in ("gcc", "asan", "tsan"):
+                self.add(name, build=build, labels="integration;threads" if name == "walk.a" else "integration")
+        for build in ("gcc", "asan"):
+            self.add("attack.a", build=build, labels="attack;also-optimised")
+        self.add("lint.a", "echo $ENFILADE_SEED >seed")
         self.add("walk.a.quick", labels="quick;excerpt")
+        self.add("docker.a", labels="release")
+        self.add("bench.a", labels="bench")
 
-        added = []
-        for seed in range(16, 24):
-            code, ran, output = self.run_suite("ci", "--seed", seed)
-            self.assertEqual((code, always - set(ran), (self.top / "walk.a.seed").read_text()), (0, set(), f"{seed}\n"))
-            self.assertEqual({name for line in re.findall(r"(?m)^left out of .*: (.*)", output) for name in line.split()}, in_turn - set(ran))
-            self.assertEqual("docker.images" in ran, "docker.walk" in ran)
-            self.assertTrue(output.endswith(f"tests/run --ci --seed {seed}\n"), output)
-            added += set(ran) - always
-        self.assertEqual(sorted(added), sorted(in_turn))
-        self.assertEqual(self.run_suite("ci", "--seed", 23)[1], ran)
+    def test_each_run_has_a_fixed_content(self):
+        self.add_each_kind()
+        self.table.write_text("lint.a 1 ci\nasan.walk.a 1 ci\nasan.walk.b 1\n")
+        for seed in (1, 2):
+            self.assertEqual(self.run_suite("ci", "--seed", seed)[:2], (0, ["asan.walk.a", "lint.a"]))
+            self.assertEqual((self.top / "seed").read_text(), f"{seed}\n")
+        self.assertEqual(self.run_suite("all")[1], ["asan.attack.a", "asan.walk.a", "asan.walk.b", "attack.a", "lint.a", "tsan.walk.a"])
+        self.assertEqual(self.run_suite("release")[1], ["bench.a", "docker.a"])
         self.assertEqual(self.run_suite("quick")[1], ["walk.a.quick"])
+        self.assertEqual(self.run_suite("only", "--only", "^walk")[1], ["walk.a", "walk.b"])
+
+    def test_ci_says_what_it_leaves_to_the_other_runs(self):
+        self.add_each_kind()
+        self.table.write_text("lint.a 1 ci\nasan.walk.a 1 ci\nasan.walk.b 1\nattack.a 1\ntsan.walk.a 1\n")
+        output = self.run_suite("ci")[2]
+        self.assertEqual((self.top / "gcc/results/ci/left-to-all.txt").read_text().split(),
+                         ["asan.attack.a", "asan.walk.b", "attack.a", "tsan.walk.a"])
+        for words in ("CI leaves 4 tests to tests/run --all", "no row in tests/times yet: asan.attack.a\n", "has 2 further tests"):
+            self.assertIn(words, output)
+
+    def test_ci_refuses_a_table_from_which_it_would_lose_a_test(self):
+        self.add("walk.a")
+        for row, reason in (("walk.gone 1 ci", "do not exist"), ("walk.b 1 CI", "times:2: a row must"), ("walk.a 2", "already has a row")):
+            self.table.write_text(f"walk.a 1 ci\n{row}\n")
+            code, ran, output = self.run_suite("ci")
+            self.assertEqual((code, ran), (2, []))
+            self.assertIn(reason, output)
+
+    def test_ci_builds_no_earlier_release(self):
+        self.add("walk.a", f"""PYTHONPATH={TESTS}/lib python3 -Bc 'import releases; releases.programs("no-commit")'""")
+        self.table.write_text("walk.a 1 ci\n")
+        self.assertIn("CI builds no earlier release", self.run_suite("ci")[2])
+
+    def test_a_slow_test_is_named_and_passes(self):
+        self.add("walk.a")
+        self.table.write_text("walk.a 4 ci\nwalk.b 1\n")
+        self.run_suite("ci")
+        with (self.top / "gcc/results/ci/record.jsonl").open("a") as record:
+            record.write('\n{"test": "walk.a", "outcome": "passed", "cpu_seconds": 19, "commit": "x"}')
+
+        code, _, output = self.run_suite("ci", "--resume")
+        self.assertEqual(code, 0)
+        self.assertIn("slow: walk.a took 19 s of CPU time, and tests/times says 4 s", output)
+        self.assertRegex((self.top / "gcc/results/ci/times").read_text(), r"\nwalk\.a +19\.0 ci\nwalk\.b +1\.0\n$")
+
+    def test_the_cpu_time_of_a_test_is_recorded(self):
+        self.add("walk.a", "python3 -c 'while __import__(\"time\").process_time() < 0.5: pass'")
+        self.run_suite("all")
+        self.assertGreaterEqual(float((self.top / "gcc/results/all/times").read_text().split()[-1]), 0.5)
 
 
 if __name__ == "__main__":
