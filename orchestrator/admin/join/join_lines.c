@@ -67,6 +67,11 @@ int join_lines_parse(struct bytes text, json_t *lines, struct err *err)
     return 0;
 }
 
+const json_t *join_lines_find(const json_t *lines, const char *field, const char *name)
+{
+    return json_object_get(lines, label_of(field, name).text);
+}
+
 json_t *join_lines_take(json_t *lines, const char *field, const char *name)
 {
     const struct label label = label_of(field, name);

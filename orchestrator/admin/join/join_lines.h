@@ -16,7 +16,9 @@
 /* Adds members such as "key of alice" and "fingerprint of n1" to the object `lines`. Their names and values are valid.
  * ERR_USAGE: a line is damaged, or two lines for one name differ. Also ERR_NOMEM. */
 MUST_CHECK int join_lines_parse(struct bytes text, json_t *lines, struct err *err);
-/* `field` is "key" or "fingerprint". Removes that line and returns its value, which the caller owns, or NULL. */
+/* `field` is "key" or "fingerprint". Returns the value of that line, which is borrowed, or NULL. */
+const json_t *join_lines_find(const json_t *lines, const char *field, const char *name);
+/* Removes that line and returns its value, which the caller owns, or NULL. */
 json_t *join_lines_take(json_t *lines, const char *field, const char *name);
 
 #endif

@@ -98,6 +98,16 @@ class Add(unittest.TestCase):
         self.assertEqual(w.on("web-1", "secret", "get", "shop/db").out, "one")
         self.assertIn(NOTHING_TO_DO, adding.run(w, "carol", FIRST, EVERYBODY).out)
 
+    def step_2_then_a_key_in_force_may_be_pasted_with_its_hosts_line(self):
+        """A signer's host prints both of its lines whenever it gets a new fingerprint."""
+        w, command = self.w, "add --nodes n2=bob"
+        self.assertIn(NOTHING_TO_DO, adding.run(w, "alice", command, "n2 bob").out)
+
+        key, fingerprint = adding.lines(w, "n2").splitlines()
+        of_c1 = adding.lines(w, "c1").splitlines()[0]
+        for line, name in ((of_c1.replace("name: c1", "name: n2"), "n2"), (key.replace("name: n2", "name: n9"), "n9")):
+            self.assertIn(f"a line has the key of {name}, which no argument names", self.refuses(command, more=fingerprint + line))
+
     def step_3_what_would_do_harm_needs_force(self):
         for names, words in (("carol", "no spare key"), ("n2 n3 n4", "would close"), ("frank heidi", "their owner"),
                              ("team/shop/", "their owner"), ("policy/frank", "would close")):

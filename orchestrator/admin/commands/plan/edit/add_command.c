@@ -339,6 +339,19 @@ static int choose_only_prefix(struct adding *a, struct err *err)
     return 0;
 }
 
+/* A signer's host prints its status key beside each new fingerprint. Any other key stays among the lines. */
+static void skip_keys_in_force(struct adding *a)
+{
+    const json_t *holders = json_object_get(a->edit.file, "holders");
+    for (size_t i = 0; i < json_array_size(holders); i++) {
+        const json_t *holder = json_array_get(holders, i);
+        const char *name = json_string_value(json_object_get(holder, "name"));
+        const json_t *line = join_lines_find(a->lines, "key", name);
+        if (line != NULL && is_same_key(line, json_object_get(holder, "key")))
+            json_decref(join_lines_take(a->lines, "key", name));
+    }
+}
+
 static int edit(struct adding *a, struct err *err)
 {
     if (a->counts[ONLY_SIGNERS] > 0)
@@ -353,6 +366,7 @@ static int edit(struct adding *a, struct err *err)
     if (a->counts[WORKLOADS] == 0 && !may_replace_owner)
         (void)json_object_del(a->edit.file, "policies");
 
+    skip_keys_in_force(a);
     if (json_object_size(a->lines) == 0)
         return 0;
     return err_set(err, ERR_USAGE,
@@ -416,7 +430,8 @@ const struct command command_add = {
     .description =
         "`connect`, `node join`, `network found` and `enroll` each print a line with a key or a fingerprint. Give the "
         "lines for the names in your arguments on standard input, and take each line from its own sender. Any other "
-        "line is an error. People whom the network knows need no line. To give an enrolled workload a further prefix, "
+        "line is an error, unless it has a key that is in force. People whom the network knows need no line. To give "
+        "an enrolled workload a further prefix, "
         "edit the policy of that prefix.\n\n" EDIT_SESSION_HELP "\n\n"
         "The first change is proposed on the host that founded the network. Its arguments name the whole network, "
         "including that host.",
