@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # connect_test: `enfilade connect` and `invite`, where commands find their configuration, and what --offline does.
 import json
+import os
+import pwd
 import re
 import shutil
 import unittest
@@ -37,6 +39,20 @@ class Connect(unittest.TestCase):
         self.assertIn("no rights yet", person.connected.err)
         self.assertEqual(sorted(file.name for file in person.cache.iterdir()), ["root-1.note", "roster.note"])
         self.assertIn(wording.KEY_WITHOUT_ROLE, person.run("document", "status", code=3).err)
+
+    def step_a_no_name_is_invented(self):
+        connect = ("connect", self.net.invitation, "--json")
+        for login in ("J Doe", "EXAMPLE\\jdoe", "j" * 65):
+            home, done = self.newcomer("jdoe", *connect, code=2, USER=login)
+            self.assertIn("give --name", done.err)
+            self.assertEqual(list(home.iterdir()), [])
+
+        for environment, name in (({"USER": "JDoe"}, "jdoe"), ({}, pwd.getpwuid(os.geteuid()).pw_name)):
+            self.assertEqual(json.loads(self.newcomer("jdoe", *connect, **environment)[1].out)["name"], name)
+        self.assertIn("give --name", self.newcomer("jdoe", *connect, code=2, USER="J Doe")[1].err, "the network does not know that key")
+
+        known = self.newcomer("job", *connect, "--key", self.w.key_file("policy"), USER="J Doe")[1]
+        self.assertEqual(json.loads(known.out)["name"], "policy")
 
     def step_b_connecting_again_keeps_the_key_and_added_lines(self):
         person = self.net.person("status")

@@ -5,6 +5,8 @@
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/admin/join/join_ca.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote.h"
@@ -12,6 +14,7 @@
 #include "orchestrator/cli/json.h"
 #include <ctype.h>
 #include <errno.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -118,17 +121,50 @@ static int check_existing(struct connecting *c, struct err *err)
 
 /* ---- the key */
 
+/* Containers and some services have no $USER. */
+static const char *login_name(void)
+{
+    const char *user = getenv("USER");
+    if (user != NULL && user[0] != '\0')
+        return user;
+
+    const struct passwd *account = getpwuid(geteuid());
+    return account != NULL ? account->pw_name : "";
+}
+
+/* The name stays empty if the login is no valid name. */
 static int choose_name(struct connecting *c, struct err *err)
 {
-    const char *name = c->name_option != NULL ? c->name_option : getenv("USER");
     if (c->name_option != NULL)
         TRY(cli_value(text_name(c->name_option, "--name", err), err));
 
-    WORDS_COPY(c->name, name != NULL ? name : "");
+    const char *name = c->name_option != NULL ? c->name_option : login_name();
+    if (strlen(name) > NAME_MAX_LEN)
+        return 0;
+
+    WORDS_COPY(c->name, name);
     for (char *at = c->name; *at != '\0'; at++)
         *at = (char)tolower((unsigned char)*at);
     if (!name_ok(bytes_str(c->name)))
-        WORDS_COPY(c->name, "me");
+        c->name[0] = '\0';
+    return 0;
+}
+
+static int ask_for_name(struct err *err)
+{
+    return err_set(err, ERR_USAGE, "your login name '%.80s' cannot be your name in the network: give --name",
+                   login_name());
+}
+
+/* A key that has a role has a name already, so scripts can connect it under any login. */
+static int take_name_of_key(struct connecting *c, struct err *err)
+{
+    const struct note_key *known = plan_root_find(&shelf_root(c->remote->shelf)->root, c->key.signer.public);
+    const char *name = known != NULL ? change_key_name(c->invitation.network, known) : "";
+    if (!name_ok(bytes_str(name)))
+        return ask_for_name(err);
+
+    WORDS_COPY(c->name, name);
     return 0;
 }
 
@@ -187,6 +223,8 @@ static int choose_key(struct connecting *c, const char **ret_setting, struct err
     c->key_path = path_in(c->directory.text, KEY_FILE);
     if (path_exists(c->directory.text, KEY_FILE))
         return user_key_open(c->key_path.text, &c->key, err);
+    if (c->name[0] == '\0')
+        return ask_for_name(err);
     return make_key(c, err);
 }
 
@@ -272,6 +310,8 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
     TRY(check_existing(c, err));
 
     TRY(choose_key(c, &key_setting, err));
+    if (c->name[0] == '\0')
+        TRY(take_name_of_key(c, err));
     TRY(describe_key(c, err));
 
     if (c->replaces)
@@ -369,7 +409,7 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct connecting, no_passphrase, "no-passphrase",
                 "Write a new key without encryption. Without a terminal that happens anyway, with a warning."),
     OPTION_TEXT(struct connecting, name_option, "name", "NAME",
-                "Your name in the printed line (default: your login name)."),
+                "Your name in the printed line, and as --operator of your nodes (default: your login name)."),
     OPTION_FLAG(struct connecting, makes_ca, "device-ca",
                 "Also make a device CA and print its line, for a network whose workloads need certificates."),
     OPTION_TEXT(struct connecting, config, "config", "FILE",
