@@ -124,12 +124,12 @@ class PageTest(unittest.TestCase):
         self.opened, self.said = [], []  # the machines that got the secret; (machine, command, Result)
         for name, text in PROGRAMS.items():
             self.program(name, text)
-        self.person("frank", self.dev / "net/keys/owner-owner.pem")
-        self.on("frank", "enfilade plan --export network.yaml")
+        self.person("carol", self.dev / "net/keys/owner-owner.pem")
+        self.on("carol", "enfilade plan --export network.yaml")
         for name, key in ADMINISTRATORS.items():
             self.person(name, self.dev / f"net/keys/{key}.pem")
-            self.words[name.upper()] = re.search(rf"name: {key}, key: ([^}}]+)", (self.machines / "frank/network.yaml").read_text())[1]
-        self.words["INVITATION"] = self.on("frank", "enfilade invite").out.strip()
+            self.words[name.upper()] = re.search(rf"name: {key}, key: ([^}}]+)", (self.machines / "carol/network.yaml").read_text())[1]
+        self.words["INVITATION"] = self.on("carol", "enfilade invite").out.strip()
         self.image = self.machine("ci") / "tree/etc/enfilade"
         self.image.parent.mkdir(parents=True)
         self.follow(commands("guides/platforms.md", "1."))
@@ -191,7 +191,7 @@ class PageTest(unittest.TestCase):
         return result
 
     def status(self):
-        return self.on("frank", "enfilade network status --json", code=None).out
+        return self.on("carol", "enfilade network status --json", code=None).out
 
     def nodes(self):
         return json.loads(self.status())["nodes"]
@@ -207,7 +207,7 @@ class PageTest(unittest.TestCase):
         world.until(agree, 20, "all nodes have the same status and policies")
 
     def sign_change(self):
-        """The administrators sign the change that Frank has planned."""
+        """The administrators sign the change that Carol has planned."""
         self.follow((name, "enfilade change sign CHANGE") for name in ADMINISTRATORS)
 
     def follow(self, steps):
@@ -237,12 +237,12 @@ class PageTest(unittest.TestCase):
         self.assert_ok()
 
     def update(self, workload, factor_commands):
-        """The machine is refused until Frank has written the factor with these commands and published it."""
+        """The machine is refused until Carol has written the factor with these commands and published it."""
         get = f"enfilade secret get shop/{self.policy}"
-        self.follow([(workload, get + " # refused"), *(("frank", command) for command in factor_commands), *self.shared_step(3), (workload, get)])
+        self.follow([(workload, get + " # refused"), *(("carol", command) for command in factor_commands), *self.shared_step(3), (workload, get)])
 
     def refusal(self, name, secret):
         """Checks that the nodes refuse this machine, and returns their explanation."""
         self.words.pop("DENIAL", None)
         self.assertEqual(self.on(name, f"enfilade secret get {secret}", code=3).out, "")
-        return self.on("frank", "enfilade audit explain DENIAL").out
+        return self.on("carol", "enfilade audit explain DENIAL").out

@@ -50,11 +50,11 @@ class Callers(PageTest):
 
     def add_secret(self, name, factor):
         """Adds the secret shop/NAME, under a policy of its own."""
-        drafted = self.on("frank", f"enfilade policy new --defaults --network example.net --owners OWNER --name {name} --workloads x").out
-        (self.machines / f"frank/policies/{name}.yaml").write_text(drafted.replace('device_name: {patterns: ["x"]}', json.dumps(factor)))
-        self.on("frank", "enfilade plan network.yaml --sign")
+        drafted = self.on("carol", f"enfilade policy new --defaults --network example.net --owners OWNER --name {name} --workloads x").out
+        (self.machines / f"carol/policies/{name}.yaml").write_text(drafted.replace('device_name: {patterns: ["x"]}', json.dumps(factor)))
+        self.on("carol", "enfilade plan network.yaml --sign")
         self.sign_change()
-        self.on("frank", f"enfilade secret put shop/{name} --policy {name}")
+        self.on("carol", f"enfilade secret put shop/{name} --policy {name}")
         self.settle()
 
     def token_factor(self):
@@ -114,8 +114,8 @@ class Callers(PageTest):
         self.assertEqual([line.split()[2] for line in lines["127.0.8.3"]], ["pod=web"])
 
     def factor_of(self, name):
-        sample = every.write(self.machines / f"frank/{name}", every.evidence(self.ca, name, bytes(64)))
-        text = self.on("frank", f"enfilade policy reference --format {name} --from {sample}").out
+        sample = every.write(self.machines / f"carol/{name}", every.evidence(self.ca, name, bytes(64)))
+        text = self.on("carol", f"enfilade policy reference --format {name} --from {sample}").out
         factor, signer = yaml.safe_load(text), {"cca": tokens.CPAK, "psa": tokens.IAK, "ear": tokens.VERIFIER}.get(name)
         if signer:
             factor["evidence"]["keys"] = [base64.b64encode(self.ca.spki(signer)).decode()]
@@ -123,7 +123,7 @@ class Callers(PageTest):
 
     def step_3_every_format_has_a_line(self):
         self.assertEqual(set(LINES), set(every.FORMATS))
-        self.on("frank", f"enfilade collateral import {self.top}/collateral")
+        self.on("carol", f"enfilade collateral import {self.top}/collateral")
         factors = {name: self.factor_of(name) for name in every.FORMATS}
         gpus = {"all": [factors["nitro"], factors.pop("nvidia")]}
         self.add_secret("vms", {"any": [*factors.values(), gpus]})
@@ -143,13 +143,13 @@ class Callers(PageTest):
         self.assertEqual(self.rows(level=5), [details | omitted for details in self.rows() if not details["type"]])
 
         old = releases.programs("0.5") / "enfilade"
-        done = self.on("frank", f"{old} audit report --secret shop/tokens --json")
+        done = self.on("carol", f"{old} audit report --secret shop/tokens --json")
         self.assertEqual([row["subject"] for row in json.loads(done.out) if row.get("outcome") == "granted"].count(ACCOUNT), 5)
-        self.on("frank", f"{old} audit report --out report.html; {old} secret show shop/tokens; {old} secret list")
+        self.on("carol", f"{old} audit report --out report.html; {old} secret show shop/tokens; {old} secret list")
 
     def step_5_the_report_names_the_callers(self):
         def granted(secret):
-            rows = json.loads(self.on("frank", f"enfilade audit report --secret shop/{secret} --json").out)
+            rows = json.loads(self.on("carol", f"enfilade audit report --secret shop/{secret} --json").out)
             return {row["address"]: "\n".join(row["evidence"]) for row in rows if row.get("outcome") == "granted"}
 
         callers = granted("tokens") | granted("vms")
@@ -164,9 +164,9 @@ class Callers(PageTest):
         nodes = [node["node"] for node in self.nodes() if node["node"] != "c1"]
         stores = [self.dev / f"net/nodes/{node}/state" for node in nodes]
         self.assertTrue(any(world.files_find(store, needles) for store in stores))
-        self.on("frank", f"enfilade dev stop {self.dev}")
+        self.on("carol", f"enfilade dev stop {self.dev}")
         for node in nodes:
-            self.on("frank", f"cd {self.dev}/net; enfilade-node erase-salts --config nodes/{node}/node.yaml --below 1000000")
+            self.on("carol", f"cd {self.dev}/net; enfilade-node erase-salts --config nodes/{node}/node.yaml --below 1000000")
         self.assertEqual([world.files_find(store, needles) for store in stores], [[]] * len(nodes))
 
 

@@ -13,7 +13,7 @@ import yaml
 
 import wording
 from fake_evidence import boot
-from founded import Administered
+from founded import OWNER, Administered
 from platform_page import COMMAND, MANUAL
 from system import sh
 from world import until
@@ -30,14 +30,15 @@ FASTER = "norandmaps nokaslr mitigations=off cryptomgr.notests no_timer_check ts
 
 
 def commands(page, heading):
-    """Returns (machine, command) for the section of a page in deploy/manual/platforms whose heading starts with these words."""
+    """Returns (machine, command) for the section of a page in deploy/manual/platforms whose heading starts with these words.
+    The fixture's owner takes the place of the page's Carol."""
     (section,) = [text for text in (MANUAL / "platforms" / page).read_text().split("\n## ") if text.startswith(heading)]
     found = []
     for command in re.findall(COMMAND, "".join(re.findall(r"(?ms)^```sh host\n(.*?)^```$", section))):
         if command.startswith("# on "):
             machines = command.removeprefix("# on ").split(", ")
         else:
-            found += [(machine, command) for machine in machines]
+            found += [(machine.replace("carol", OWNER), command.replace("carol:", f"{OWNER}:")) for machine in machines]
     assert found, f"{page}: {heading}"
     return found
 

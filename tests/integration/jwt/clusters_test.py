@@ -20,15 +20,15 @@ def named(text):
 
 class Clusters(TokenPageTest):
     def set_up_policy(self):
-        signer = self.on("frank", "enfilade document vkey --key etc/key.pem --name frank").out.strip()
+        signer = self.on("carol", "enfilade document vkey --key etc/key.pem --name carol").out.strip()
         factors = [{"all": [{"evidence": {"format": "jwt", "issuer": [url], "subject": [ACCOUNT],
                                           "issuer_keys": {"name": name, "threshold": 1, "signers": [signer]}}},
                             {"own_secrets": {"prefix": prefix, "subject": ACCOUNT}}]} for name, (url, prefix) in CLUSTERS.items()]
-        (self.machines / "frank/factor.yaml").write_text(yaml.safe_dump({"any": factors}))
-        self.on("frank", "enfilade policy new --defaults --guests --evidence factor.yaml --name pods >policies/pods.yaml")
-        self.on("frank", "enfilade plan network.yaml --sign")
+        (self.machines / "carol/factor.yaml").write_text(yaml.safe_dump({"any": factors}))
+        self.on("carol", "enfilade policy new --defaults --guests --evidence factor.yaml --name pods >policies/pods.yaml")
+        self.on("carol", "enfilade plan network.yaml --sign")
         self.sign_change()
-        self.follow(("frank", f"enfilade secret put {secret} --policy pods") for secret in set(SECRETS.values()))
+        self.follow(("carol", f"enfilade secret put {secret} --policy pods") for secret in set(SECRETS.values()))
         for name, (url, _) in CLUSTERS.items():
             self.pod(name, f"p256 {name}", url)
 
@@ -36,8 +36,8 @@ class Clusters(TokenPageTest):
         self.vm(name, {"jwt": lambda bind: jwt.token(self.issuer, bind, {"iss": url}, key=key)})
 
     def publish(self, name, key=None, options="", code=0):
-        (self.machines / "frank/jwks.json").write_text(jwt.jwks(self.issuer, key or f"p256 {name}"))
-        return self.on("frank", f"enfilade issuer publish --name {name} --issuer {CLUSTERS[name][0]} --jwks jwks.json {options}", code=code)
+        (self.machines / "carol/jwks.json").write_text(jwt.jwks(self.issuer, key or f"p256 {name}"))
+        return self.on("carol", f"enfilade issuer publish --name {name} --issuer {CLUSTERS[name][0]} --jwks jwks.json {options}", code=code)
 
     def opens(self, *names):
         self.follow((name, f"enfilade secret get {SECRETS[name]}") for name in names)
@@ -92,12 +92,12 @@ class Clusters(TokenPageTest):
 
     def advice_on_names_has_each_prefix(self):
         self.assertIn("shop/ITS-NAME/ or shop/managed/ITS-NAME/", self.on("managed", "enfilade secret get shop/web/db", code=3).err)
-        self.assertIn("shop/CALLER/db or shop/managed/CALLER/db,", self.on("frank", "enfilade secret put shop/db --policy pods", code=3).err)
+        self.assertIn("shop/CALLER/db or shop/managed/CALLER/db,", self.on("carol", "enfilade secret put shop/db --policy pods", code=3).err)
 
     def only_keys_that_verify_the_token_are_published(self):
         def write(key, url):
             token = jwt.sign(self.issuer, {"iss": url}, key)
-            (self.machines / "frank/token").write_text(token + "\r\n")
+            (self.machines / "carol/token").write_text(token + "\r\n")
             return token
 
         token = write("p256 east", SHARED_URL)
@@ -105,7 +105,7 @@ class Clusters(TokenPageTest):
         refused = self.publish("east", "p256 former", "--token token --out saved", code=3)
         self.assertRegex(refused.err, "no key in jwks.json has signed the token")
         self.assertNotIn(token.rpartition(".")[2], refused.out + refused.err)
-        self.assertFalse((self.machines / "frank/saved").exists())
+        self.assertFalse((self.machines / "carol/saved").exists())
 
         write("p256 former", OWN_URL)
         self.assertIn("correct --issuer", self.publish("east", "p256 former", "--token token", code=3).err)

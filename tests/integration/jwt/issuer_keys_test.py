@@ -16,16 +16,16 @@ OLD, NEW = jwt.KEY, "p256 Next"
 
 
 class IssuerKeys(TokenPageTest):
-    """Frank, Alice and Henry are the signers, and two are needed. Henry has no other role."""
+    """Carol, Alice and Henry are the signers, and two are needed. Henry has no other role."""
 
     def publish(self, who, *keys, options="", code=0, issuer=jwt.ISSUER, name="ci"):
         (self.machines / who / "jwks.json").write_text(jwt.jwks(self.issuer, *keys))
         return self.on(who, f"enfilade issuer publish --name {name} --issuer {issuer} --jwks jwks.json {options}", code=code)
 
     def imported(self, note):
-        """Gives Frank's nodes a note that the command would not have signed."""
-        (self.machines / "frank/item").write_bytes(pki.pack(("jwt", {"issuer-keys.note": note.encode()})))
-        done = self.on("frank", "enfilade collateral import item", code=None)
+        """Gives Carol's nodes a note that the command would not have signed."""
+        (self.machines / "carol/item").write_bytes(pki.pack(("jwt", {"issuer-keys.note": note.encode()})))
+        done = self.on("carol", "enfilade collateral import item", code=None)
         self.assertNotEqual(done.code, 0)
         return done.err
 
@@ -41,29 +41,29 @@ class IssuerKeys(TokenPageTest):
 
     def set_up_policy(self):
         for name in ("henry", "mallory"):
-            self.on("frank", f"openssl genpkey -algorithm ed25519 -out {name}.pem")
-            self.person(name, self.machines / f"frank/{name}.pem")
+            self.on("carol", f"openssl genpkey -algorithm ed25519 -out {name}.pem")
+            self.person(name, self.machines / f"carol/{name}.pem")
         self.vkeys = {name: self.on(name, f"enfilade document vkey --key etc/key.pem --name {name}").out.strip()
-                      for name in ("frank", "alice", "henry", "mallory")}
-        keys = {"name": "ci", "threshold": 2, "signers": [self.vkeys[name] for name in ("frank", "alice", "henry")]}
-        (self.machines / "frank/factor.yaml").write_text(
+                      for name in ("carol", "alice", "henry", "mallory")}
+        keys = {"name": "ci", "threshold": 2, "signers": [self.vkeys[name] for name in ("carol", "alice", "henry")]}
+        (self.machines / "carol/factor.yaml").write_text(
             f'evidence:\n  format: jwt\n  issuer: ["{jwt.ISSUER}"]\n  subject: ["{jwt.SUBJECT}"]\n  issuer_keys: {json.dumps(keys)}\n')
-        self.on("frank", "enfilade policy new --defaults --guests --evidence factor.yaml --network example.net --owners OWNER --name ci "
+        self.on("carol", "enfilade policy new --defaults --guests --evidence factor.yaml --network example.net --owners OWNER --name ci "
                          "--operations ci >policies/ci.yaml && enfilade plan network.yaml --sign")
         self.sign_change()
-        self.on("frank", "enfilade secret put shop/ci --policy ci")
+        self.on("carol", "enfilade secret put shop/ci --policy ci")
         self.settle()
         for name, key in (("old", OLD), ("new", NEW), ("thief", "p256 Thief")):
             self.vm(name, {"jwt": lambda bind, key=key: jwt.token(self.issuer, bind, key=key)})
 
     def two_signers_are_needed(self):
         self.assertIn("has not published the issuer keys ci", self.refusal("old", "shop/ci"))
-        self.assertRegex(self.on("frank", "enfilade network status --json", code=None).out, "(?s)collateral-missing.*enfilade issuer publish")
+        self.assertRegex(self.on("carol", "enfilade network status --json", code=None).out, "(?s)collateral-missing.*enfilade issuer publish")
         self.publish("henry", OLD, "p256 Thief", options="--out first")
         self.assertIn("published as ci by only henry", self.refusal("old", "shop/ci"))
         other = self.note("alice", issuer="https://other.example", key=base64.b64encode(self.issuer.spki(OLD)).decode())
-        (self.machines / "frank/item").write_bytes(pki.pack(("jwt", {"issuer-keys.note": other.encode()})))
-        self.on("frank", "enfilade collateral import item")
+        (self.machines / "carol/item").write_bytes(pki.pack(("jwt", {"issuer-keys.note": other.encode()})))
+        self.on("carol", "enfilade collateral import item")
         self.assertIn("by only henry", self.refusal("old", "shop/ci"))
         self.assertEqual(json.loads(self.publish("alice", OLD, options="--json").out)["keys"][0]["id"], jwt.key_id(OLD))
         self.opens("old")
@@ -92,19 +92,19 @@ class IssuerKeys(TokenPageTest):
         self.opens("old")
 
     def status_names_a_policy_without_pcr_12(self):
-        before = self.on("frank", "enfilade network status", code=None)
+        before = self.on("carol", "enfilade network status", code=None)
         self.assertNotIn("PCR 12", before.out)
         pcrs = [{"index": index, "values": ["ab" * 32]} for index in (4, 11)]
-        (self.machines / "frank/boot.yaml").write_text(f"evidence:\n  format: tpm2\n  pcrs: {json.dumps(pcrs)}\n")
-        self.on("frank", "enfilade policy new --defaults --evidence boot.yaml --network example.net --owners OWNER --name boot "
+        (self.machines / "carol/boot.yaml").write_text(f"evidence:\n  format: tpm2\n  pcrs: {json.dumps(pcrs)}\n")
+        self.on("carol", "enfilade policy new --defaults --evidence boot.yaml --network example.net --owners OWNER --name boot "
                          "--operations boot >policies/boot.yaml && enfilade plan network.yaml --sign")
         self.sign_change()
-        self.assertRegex(self.on("frank", "enfilade network status", code=before.code).out, rf"policy boot: {wording.PCR_11_WITHOUT_12}\s+12")
+        self.assertRegex(self.on("carol", "enfilade network status", code=before.code).out, rf"policy boot: {wording.PCR_11_WITHOUT_12}\s+12")
 
     def a_rotation_needs_no_policy_and_cannot_be_undone(self):
         self.assertIn("if the issuer has a new key", self.refusal("new", "shop/ci"))
         self.publish("henry", NEW)
-        self.publish("frank", NEW)
+        self.publish("carol", NEW)
         self.opens("new")
         self.assertIn("1 older", self.on("henry", "enfilade collateral import first").out)
         self.assertIn("by only alice", self.refusal("old", "shop/ci"))
@@ -123,23 +123,23 @@ class IssuerKeys(TokenPageTest):
         self.refusal("thief", "shop/ci")
 
     def a_set_expires(self):
-        self.publish("frank", NEW, options="--out a --valid 1h")
-        self.publish("henry", NEW, options="--out ../frank/b --valid 2h")
+        self.publish("carol", NEW, options="--out a --valid 1h")
+        self.publish("henry", NEW, options="--out ../carol/b --valid 2h")
         for later_s, code, expected in ((1, 0, "accept"), (3700, 3, "by only henry"), (7300, 3, "have expired")):
             parts = jwt.token(self.issuer, bytes(64), key=NEW, now=int(time.time()) + later_s)
-            (self.machines / "frank/token.jwt").write_bytes(parts["token.jwt"])
-            self.assertIn(expected, self.on("frank", "cat a b >both && enfilade evidence verify --format jwt --policy factor.yaml --collateral both "
+            (self.machines / "carol/token.jwt").write_bytes(parts["token.jwt"])
+            self.assertIn(expected, self.on("carol", "cat a b >both && enfilade evidence verify --format jwt --policy factor.yaml --collateral both "
                                                      f"--at {int(time.time()) + later_s} token.jwt", code=code).out)
 
     def a_node_that_missed_a_set_fetches_it(self):
         def issued(node):
-            listed = json.loads(self.on("frank", "enfilade collateral list --json").out)
+            listed = json.loads(self.on("carol", "enfilade collateral list --json").out)
             return next(str(one["items"]) for one in listed if one["node"] == node)
         pid = int((self.dev / "run/n1.pid").read_text())
         os.kill(pid, signal.SIGTERM)
         world.until(lambda: not world.is_alive(pid), 30, "n1 has stopped")
         self.assertIn("some nodes lack the issuer keys", self.publish("henry", NEW, options="--valid 3h", code=4).err)
-        self.on("frank", f"enfilade dev start {self.dev}")
+        self.on("carol", f"enfilade dev start {self.dev}")
         world.until(lambda: issued("n1") == issued("c1"), 150, "n1 has the newest sets")
 
     def a_revoked_signer_does_not_count(self):
@@ -147,8 +147,8 @@ class IssuerKeys(TokenPageTest):
         self.person("status", self.dev / "net/keys/status.pem")
         self.on("status", "enfilade document status --revoke-issuer-signer henry")
         self.settle()
-        self.assertRegex(self.refusal("new", "shop/ci"), r"(?s)henry \(revoked\).*by only frank")
-        self.assertIn("henry is revoked", self.on("frank", "enfilade policy lint policies/ci.yaml", code=None).out)
+        self.assertRegex(self.refusal("new", "shop/ci"), r"(?s)henry \(revoked\).*by only carol")
+        self.assertIn("henry is revoked", self.on("carol", "enfilade policy lint policies/ci.yaml", code=None).out)
         self.assertIn("or the key is revoked", self.imported(self.note("henry")))
 
     def test_nodes_follow_the_signers(self):
@@ -169,8 +169,8 @@ class IssuerKeys(TokenPageTest):
                                ([], "no signing key"), ([good | {"use": "enc"}], "no signing key"), ([good, good | {"d": "AA"}], "key 2.*private"),
                                ([good | {"n": good["n"][:172]}], "2048 to 4096"), ([good | {"kid": "a\nkey: AAAA"}], "its kid"),
                                ([good] * 33, "at most 32")):
-            (self.machines / "frank/jwks.json").write_text(text if isinstance(text, str) else json.dumps({"keys": text}))
-            self.assertRegex(self.on("frank", "enfilade issuer publish --name ci --issuer x --jwks jwks.json", code=2).err, expected)
+            (self.machines / "carol/jwks.json").write_text(text if isinstance(text, str) else json.dumps({"keys": text}))
+            self.assertRegex(self.on("carol", "enfilade issuer publish --name ci --issuer x --jwks jwks.json", code=2).err, expected)
 
 
 unittest.main()

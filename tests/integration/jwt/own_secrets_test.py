@@ -20,15 +20,15 @@ class OwnSecrets(TokenPageTest):
 
     def add_policy(self, name, factor):
         """Returns the description of the change."""
-        drafted = self.on("frank", f"enfilade policy new --defaults --network example.net --owners OWNER --name {name} --workloads x").out
-        (self.machines / f"frank/policies/{name}.yaml").write_text(drafted.replace('device_name: {patterns: ["x"]}', json.dumps(factor)))
-        said = self.on("frank", "enfilade plan network.yaml --sign")
+        drafted = self.on("carol", f"enfilade policy new --defaults --network example.net --owners OWNER --name {name} --workloads x").out
+        (self.machines / f"carol/policies/{name}.yaml").write_text(drafted.replace('device_name: {patterns: ["x"]}', json.dumps(factor)))
+        said = self.on("carol", "enfilade plan network.yaml --sign")
         self.sign_change()
         return " ".join((said.out + said.err).split())
 
     def put(self, policy, *names):
         for name in names:
-            self.on("frank", f"printf {name} | enfilade secret put {name} --policy {policy}")
+            self.on("carol", f"printf {name} | enfilade secret put {name} --policy {policy}")
         self.settle()
 
     def pod(self, name, *tokens):
@@ -39,7 +39,7 @@ class OwnSecrets(TokenPageTest):
 
     def closed(self):
         """Returns {name: reason} for the secrets that the status reports as closed."""
-        secrets = json.loads(self.on("frank", "enfilade network status --json", code=None).out)["secrets"]
+        secrets = json.loads(self.on("carol", "enfilade network status --json", code=None).out)["secrets"]
         return {secret["name"]: secret["reason"] for secret in secrets if secret["lacks"]}
 
     def await_closed(self, count):
@@ -72,28 +72,28 @@ class OwnSecrets(TokenPageTest):
             self.assertEqual(self.refusal("mixed", "shop/web/db").count("factor evidence:jwt: met"), 2)
 
         with self.subTest("the owner's commands know who can open a name"):
-            self.assertIn("policy pods\n  The service account web of the namespace shop", self.on("frank", "enfilade secret show shop/web/db").out)
-            self.assertEqual(json.loads(self.on("frank", "enfilade secret show shop/api/db --json").out)["subjects"], [ACCOUNT + "api"])
-            self.assertIn("shop/CALLER/db", self.on("frank", "enfilade secret put shop/web --policy pods", code=3).err)
+            self.assertIn("policy pods\n  The service account web of the namespace shop", self.on("carol", "enfilade secret show shop/web/db").out)
+            self.assertEqual(json.loads(self.on("carol", "enfilade secret show shop/api/db --json").out)["subjects"], [ACCOUNT + "api"])
+            self.assertIn("shop/CALLER/db", self.on("carol", "enfilade secret put shop/web --policy pods", code=3).err)
 
     def test_enrolled_workloads(self):
         self.add_policy("hosts", {"own_secrets": {"prefix": "shop/"}})
         self.put("hosts", "shop/device-1/db", "shop/device-10/db")
         config = f"--config {self.dev}/client.yaml"
-        self.assertEqual(self.on("frank", f"enfilade secret get shop/device-1/db {config}").out, "shop/device-1/db")
-        self.assertEqual(self.on("frank", f"enfilade secret get shop/device-10/db {config}", code=3).out, "")
+        self.assertEqual(self.on("carol", f"enfilade secret get shop/device-1/db {config}").out, "shop/device-1/db")
+        self.assertEqual(self.on("carol", f"enfilade secret get shop/device-10/db {config}", code=3).out, "")
         for name, workloads in (("shop/device-1/db", ["device-1"]), ("shop/device-10/db", [])):
-            self.assertEqual(json.loads(self.on("frank", f"enfilade secret show {name} --json").out)["workloads"], workloads)
+            self.assertEqual(json.loads(self.on("carol", f"enfilade secret show {name} --json").out)["workloads"], workloads)
         self.assertEqual(self.closed(), {})
 
         with self.subTest("an envelope without a name is refused, whatever the workload calls it"):
-            sealed = self.on("frank", "printf x | enfilade seal --operation open --policy hosts --stage gate:1:n1,n3 --stage vault:1:n2,n4 "
+            sealed = self.on("carol", "printf x | enfilade seal --operation open --policy hosts --stage gate:1:n1,n3 --stage vault:1:n2,n4 "
                                       "--new --in -")
             entry = {"name": "device-1", "operation": "open", "envelope": re.search(r"[0-9a-f]{32}", sealed.err)[0], "owner": self.owner}
             (self.dev / "unnamed.yaml").write_text(f"{self.owner_config}operations: [{json.dumps(entry)}]\n")
             self.await_closed(1)
-            self.assertEqual(self.on("frank", f"enfilade secret get device-1 --config {self.dev}/unnamed.yaml", code=3).out, "")
-            self.assertIn("a secret without a name", self.on("frank", "enfilade audit explain DENIAL").out)
+            self.assertEqual(self.on("carol", f"enfilade secret get device-1 --config {self.dev}/unnamed.yaml", code=3).out, "")
+            self.assertIn("a secret without a name", self.on("carol", "enfilade audit explain DENIAL").out)
             self.assertIn("below no caller's name", self.closed()[""])
 
         with self.subTest("a secret closes with its caller, although the policy admits another workload"):

@@ -17,9 +17,16 @@ from world import LONG_S, until
 
 COSIGN = installed.require("cosign")
 installed.require("gnupg-pkcs11-scd")
-APPROVERS = ("carol", "dave")
+APPROVERS = ("erin", "dave")
 COMMIT = "0123456789abcdef" + "f" * 24
-STEPS = list(commands("guides/signing.md", "A release from CI"))
+
+
+def steps_of(heading):
+    """The page has the network of five people, and the fixture calls its owner Carol."""
+    return [(name.replace("frank", "carol"), command) for name, command in commands("guides/signing.md", heading)]
+
+
+STEPS = steps_of("A release from CI")
 
 
 class Jobs:
@@ -41,7 +48,7 @@ class Release(PublishersPageTest):
 
     def request(self, nodes):
         def shown():
-            rows = json.loads(self.on("carol", "enfilade approve --json").out)
+            rows = json.loads(self.on("erin", "enfilade approve --json").out)
             return [row for row in rows if row["waits_for_you"] and sum(member["shows"] for member in row["members"]) == nodes]
         return until(shown, 20, "the approvers see a request")[0]
 
@@ -71,7 +78,7 @@ class Release(PublishersPageTest):
 
     def import_key(self):
         self.on("user", "openssl ecparam -genkey -name prime256v1 | tee ../n{3,4}/project.pem | openssl pkey -pubout >project.pub")
-        for name, command in commands("guides/signing.md", "Import an existing key"):
+        for name, command in steps_of("Import an existing key"):
             self.words.setdefault(f"LINE_{name.upper()}", self.node(name, command))
         self.settle()
         self.on("job", "echo 'release 1.4' | tee app.tar.gz >../user/app.tar.gz")
@@ -83,7 +90,7 @@ class Release(PublishersPageTest):
         self.assertCountEqual([report["nodes"] for report in request["reports"]], [["n3"], ["n4"]])
         self.assertIn("report different evidence", self.on("dave", f"enfilade approve yes {request['id']}").err)
 
-        watch = self.terminal("carol", "approve", "--watch")
+        watch = self.terminal("erin", "approve", "--watch")
         watch.shows(rf"(?s) {request['input'].split()[-1]}\n.*commit=\d.*the nodes disagree.*commit=\d")
         for prompt, answer in (("to others: ", "yes please"), ("to others: ", "No"), ("Why not.*: ", "two commits")):
             watch.shows(prompt)
@@ -115,13 +122,13 @@ class Release(PublishersPageTest):
         self.follow(step for step in STEPS if step[0] == "user")
         self.on("user", "echo >>app.tar.gz; " + STEPS[-1][1], code=1)
 
-        walk, = json.loads(self.on("frank", "enfilade audit lookup --secret shop/release --signature ../job/app.sig --json").out)[:1]
+        walk, = json.loads(self.on("carol", "enfilade audit lookup --secret shop/release --signature ../job/app.sig --json").out)[:1]
         self.assertEqual((walk["outcome"], walk["evidence"]), ("granted", request["reports"][0]["evidence"]))
 
     def sign_twice_with_gnupg(self):
         self.on("job", "openssl req -x509 -newkey rsa:2048 -nodes -keyout ../n4/code.pem -subj '/CN=Example Releases' -out etc/code.crt")
         line = self.node("n4", "enfilade node key shop/code --policy release --import code.pem")
-        self.follow([("frank", f"enfilade secret put shop/code --token-key {line}")])
+        self.follow([("carol", f"enfilade secret put shop/code --token-key {line}")])
         self.on("job", "echo 'operations: [{name: shop/code, certificate: code.crt}]' | tee message >>etc/client.yaml")
         self.addCleanup(self.on, "job", "gpgconf --homedir gnupg --kill all")
 

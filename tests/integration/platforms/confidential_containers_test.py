@@ -43,7 +43,7 @@ class Pods(PageTest):
         for name, rules in (("vm-1", "allow exec"), ("vm-2", "allow exec"), ("pod", "only the shop's images")):
             self.pod(name, kind, rules)
         annotation = base64.b64encode(gzip.compress(initdata("only the shop's images"))).decode()
-        (self.machines / "frank/pod.yaml").write_text(
+        (self.machines / "carol/pod.yaml").write_text(
             yaml.safe_dump({"metadata": {"annotations": {"io.katacontainers.config.hypervisor.cc_init_data": annotation}}}))
 
         self.follow_card(CARD, kind, "pod", takes_samples=True)

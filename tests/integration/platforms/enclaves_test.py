@@ -141,17 +141,17 @@ class Enclaves(PageTest):
         guest.auxblob = table(vcek=every.evidence(self.ca, "snp", bytes(64))["leaf.der"],
                               **dict(zip(("ask", "ark"), self.ca.above(*amd.signers("Genoa", False)))))
         self.vm("vm", json.dumps({"kind": "tsm", "tsm": guest.tsm, "sev_guest": guest.sev_guest}, default=str), environment=guest.env)
-        self.on("frank", f"""enfilade-collateral --out collateral . && enfilade collateral import collateral
+        self.on("carol", f"""enfilade-collateral --out collateral . && enfilade collateral import collateral
             echo 'evidence: {{format: snp, measurement: [{every.MEASUREMENT.hex()}]}}' >factor.yaml
             enfilade policy new --defaults --guests --evidence factor.yaml --network example.net --owners OWNER \\
                 --name slow --operations slow >policies/slow.yaml
             enfilade plan network.yaml --sign""")
         self.sign_change()
-        self.on("frank", "enfilade secret put shop/slow --policy slow")
+        self.on("carol", "enfilade secret put shop/slow --policy slow")
         self.settle()
         self.assertEqual(self.on("vm", "enfilade secret get shop/slow").out, VALUE)
         for i in range(10):  # together they need longer than the deadline of one
-            self.on("frank", f"enfilade secret put shop/slow-{i} --policy slow")
+            self.on("carol", f"enfilade secret put shop/slow-{i} --policy slow")
         self.settle()
         options = " ".join(f"--env V{i}=shop/slow-{i}" for i in range(10))
         self.assertEqual(self.on("vm", f"enfilade run {options} -- printenv V0 V9").out, f"{VALUE}\n" * 2)

@@ -63,8 +63,8 @@ class Workflow(TokenPageTest):
         for name in ("publisher-1", "publisher-2"):
             self.on(name, "enfilade issuer publish --config issuer/client.yaml --name github --jwks ../jwks.json "
                           "--issuer https://token.actions.githubusercontent.com")
-        (self.machines / "frank/value").write_bytes(SECRET.encode())
-        self.follow([("frank", "enfilade secret put shop/app --policy app <value")])
+        (self.machines / "carol/value").write_bytes(SECRET.encode())
+        self.follow([("carol", "enfilade secret put shop/app --policy app <value")])
 
     def run_job(self, name, url, digest, credential="main"):
         """Returns the exit code and the log of the last step that ran, and what it added to PATH."""

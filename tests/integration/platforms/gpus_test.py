@@ -57,13 +57,13 @@ class Gpus(PageTest):
             self.vendors.add_amd("Genoa", every.evidence(self.ca, "snp", bytes(64), chip=chip))
 
     def run_timer(self):
-        """Runs the unit's commands on Frank's machine, with its directories in his home."""
+        """Runs the unit's commands on Carol's machine, with its directories in her home."""
         unit = (world.TOP / "deploy/systemd/enfilade-collateral.service").read_text().replace("\\\n", "")
-        self.on("frank", "rm -rf run; mkdir -p run state; cp etc/client.yaml etc/operator.yaml")
+        self.on("carol", "rm -rf run; mkdir -p run state; cp etc/client.yaml etc/operator.yaml")
         for line in re.findall(r"(?m)^Exec\w+=[-!]*(.*)", unit):
-            self.on("frank", "OPTIONS=; " + line.replace("/run/enfilade-collateral", "run").replace("/var/lib/enfilade-collateral", "state"))
+            self.on("carol", "OPTIONS=; " + line.replace("/run/enfilade-collateral", "run").replace("/var/lib/enfilade-collateral", "state"))
 
-    def missing(self, machine="frank"):
+    def missing(self, machine="carol"):
         return {name for node in json.loads(self.on(machine, "enfilade collateral missing --json").out) for name in node["missing"]}
 
     def test_the_page_and_the_timer(self):
@@ -76,7 +76,7 @@ class Gpus(PageTest):
         both = second[-1].replace("all:", "any:").replace("vm.yaml gpus.yaml", "1.yaml 2.yaml")
         self.update("vm-new", ["mv factor.yaml 1.yaml", *second, "mv factor.yaml 2.yaml", both])
         self.assertEqual(self.opened, ["vm-1", "vm-new"])
-        self.on("frank", "mkdir etc/samples; cp manifests/*DRIVER* manifests-2/* etc/samples")
+        self.on("carol", "mkdir etc/samples; cp manifests/*DRIVER* manifests-2/* etc/samples")
 
         # Nobody has a sample of this machine. Its GPUs are verified only once its VCEK is there.
         self.gpu_vm("gpu-2", range(8, 16), chip=b"\x22" * 64)

@@ -36,7 +36,7 @@ class Pods(PodsPageTest):
         self.cluster.start_node()
 
     def kubectl(self, words, code=0):
-        return self.on("frank", f"kubectl -n shop {words}", code)
+        return self.on("carol", f"kubectl -n shop {words}", code)
 
     def wait(self, what, condition):
         deadline = time.monotonic() + WAIT_S
@@ -67,7 +67,7 @@ class Pods(PodsPageTest):
         self.assertEqual((self.log(name, name), self.pod(name)["status"]["containerStatuses"][0]["restartCount"]), (VALUE + "\n", 0))
 
     def check_new_version(self, value):
-        self.on("frank", f"printf {value} | enfilade secret put shop/web/db")
+        self.on("carol", f"printf {value} | enfilade secret put shop/web/db")
         self.wait(f"web has the {value} value", lambda: self.inside("web", "web", f"cat {FILE}") == value)
 
     def check_separation(self):
@@ -76,11 +76,11 @@ class Pods(PodsPageTest):
             self.inside(name, name, f"test -O {FILE}", code=1)
             self.assertEqual(self.inside(name, "enfilade", f"enfilade secret get shop/{name}/db"), VALUE)
             self.assertEqual(self.inside(name, "enfilade", f"enfilade secret get shop/{other}/db", code=3), "")
-            self.assertIn("own_secrets", self.on("frank", "enfilade audit explain DENIAL").out)
+            self.assertIn("own_secrets", self.on("carol", "enfilade audit explain DENIAL").out)
         self.assertIn("enfilade-tokens", self.kubectl("create token web", code=1).err)
 
     def check_killed_sidecar_in_an_outage(self):
-        self.on("frank", f"enfilade dev stop {self.dev}")
+        self.on("carol", f"enfilade dev stop {self.dev}")
         before = self.sidecar("web")
         self.cluster.ctr("tasks", "kill", "--all", "--signal", "SIGKILL", before["containerID"].removeprefix("containerd://"))
         self.assertEqual(self.inside("web", "web", f"cat {FILE}"), "second")
@@ -88,7 +88,7 @@ class Pods(PodsPageTest):
         self.wait("it warns, and the pod is ready", lambda: "warning" in self.log("web", "enfilade") and self.is_ready("web"))
         self.assertEqual([self.inside(name, name, f"cat {FILE}") for name in ("web", "mail")], ["second", VALUE])
 
-        self.on("frank", f"enfilade dev start {self.dev}")
+        self.on("carol", f"enfilade dev start {self.dev}")
         self.check_new_version("third")
         self.assertEqual(self.sidecar("web")["restartCount"], before["restartCount"] + 1)
 
@@ -125,7 +125,7 @@ class Pods(PodsPageTest):
         _, write, apply = ((name, re.sub(r"\bweb\b", "api", command)) for name, command in ADD)
         self.put("shop/api/db", AWKWARD.encode())
         self.follow([write])
-        file = self.machines / "frank/api.yaml"
+        file = self.machines / "carol/api.yaml"
         objects = list(yaml.safe_load_all(file.read_text().replace("--file=db.password=", "--file=DB_PASSWORD=")))
         objects[-1]["spec"]["template"]["spec"]["containers"][0]["command"] = printing_command("; exec sleep infinity")
         file.write_text(yaml.safe_dump_all(objects))

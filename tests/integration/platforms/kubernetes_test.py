@@ -25,7 +25,7 @@ class Steps(unittest.TestCase):
     def test_twelve_steps_to_the_first_pod_and_three_by_one_person_for_each_further_one(self):
         """A step is one command line of one person."""
         self.assertLessEqual(len(PREPARE + ADD), 12)
-        self.assertEqual([name for name, _ in ADD], ["frank"] * 3)
+        self.assertEqual([name for name, _ in ADD], ["carol"] * 3)
 
 
 class Kubernetes(PodsPageTest):
@@ -70,7 +70,7 @@ class Kubernetes(PodsPageTest):
         return process, volume
 
     def publish(self, **variables):
-        return self.cluster.run_issuer_job(self.top / "job", self.environments["frank"], **variables)
+        return self.cluster.run_issuer_job(self.top / "job", self.environments["carol"], **variables)
 
     def check_outside_url(self):
         def respond(request, _):
@@ -155,7 +155,7 @@ class Kubernetes(PodsPageTest):
         self.program("docker", 'while [ "$1" != -f ]; do shift; done; test -f "$2"')
         self.prepare(self.cluster)
         self.assertEqual(self.cluster.must("GET", SHOP)["metadata"]["labels"]["enfilade/tokens"], "own")
-        self.on("frank", "enfilade enroll INVITATION --configmap --dir pods", code=2)
+        self.on("carol", "enfilade enroll INVITATION --configmap --dir pods", code=2)
         published = self.publish()
         self.assertEqual(published.code, 0, published.err)
         sidecars = {}
@@ -188,7 +188,7 @@ class Kubernetes(PodsPageTest):
         self.vm("thief", {"jwt": lambda bind: {"token.jwt": (self.machines / "web/token").read_bytes()}})
         self.assertIn(wording.OTHER_SESSION, self.refusal("thief", "shop/web/db"))
 
-        self.on("frank", "kubectl -n shop delete serviceaccount migrate && kubectl -n shop create serviceaccount migrate")
+        self.on("carol", "kubectl -n shop delete serviceaccount migrate && kubectl -n shop create serviceaccount migrate")
         self.await_rejection("migrate", "shop/migrate/db")
 
 

@@ -44,8 +44,8 @@ class PodsPageTest(TokenPageTest):
         return re.search(r"key: \"?([^\s\"}]+)", self.said[-1][2].out)[1]
 
     def put(self, name, value):
-        (self.machines / "frank/value").write_bytes(value)
-        self.follow([("frank", f"enfilade secret put {name} --policy pods <value")])
+        (self.machines / "carol/value").write_bytes(value)
+        self.follow([("carol", f"enfilade secret put {name} --policy pods <value")])
 
     def add_second_cluster(self):
         """Follows the steps that do not need kubectl. A stand-in signs that cluster's tokens, and its pod opens shop/web/db."""
@@ -56,8 +56,8 @@ class PodsPageTest(TokenPageTest):
             if command.startswith("enfilade connect"):
                 self.words["PUBLISHER_2"] = self.printed_key()
 
-        (self.machines / "frank/jwks.json").write_text(jwt.jwks(self.issuer, jwt.KEY))
-        self.on("frank", f"enfilade issuer publish --config issuer/client.yaml --name second-cluster --issuer {kube.ISSUER} --jwks jwks.json")
+        (self.machines / "carol/jwks.json").write_text(jwt.jwks(self.issuer, jwt.KEY))
+        self.on("carol", f"enfilade issuer publish --config issuer/client.yaml --name second-cluster --issuer {kube.ISSUER} --jwks jwks.json")
         self.vm("second", {"jwt": lambda bind: jwt.token(self.issuer, bind, {"iss": kube.ISSUER})})
         self.assertEqual(self.on("second", "enfilade secret get shop/web/db").out, VALUE)
 

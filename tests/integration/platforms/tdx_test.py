@@ -15,16 +15,16 @@ class Tdx(VmPageTest):
 
     def test_own_host(self):
         self.check("own-tdx", "own-host.md", "own")
-        self.assertRegex((self.machines / "frank/policies/own.yaml").read_text(), r"(?m)^ +checks: \[current-tcb, td-attributes\]")
+        self.assertRegex((self.machines / "carol/policies/own.yaml").read_text(), r"(?m)^ +checks: \[current-tcb, td-attributes\]")
 
 
 class Recovery(VmPageTest):
     def imports(self, parts):
-        (self.machines / "frank/items").write_bytes(pki.pack(("tdx", parts)))
-        self.assertIn("1 new", self.on("frank", "enfilade collateral import items").out)
+        (self.machines / "carol/items").write_bytes(pki.pack(("tdx", parts)))
+        self.assertIn("1 new", self.on("carol", "enfilade collateral import items").out)
 
     def is_warned(self):
-        status = json.loads(self.on("frank", "enfilade network status --json", code=None).out)
+        status = json.loads(self.on("carol", "enfilade network status --json", code=None).out)
         is_listed = any(expiry["type"] == "tcb-recovery" for expiry in status["expiries"])
         self.assertEqual("a TCB recovery is coming" in json.dumps(status), is_listed)
         return is_listed
@@ -37,7 +37,7 @@ class Recovery(VmPageTest):
         self.policy, get = "recovery", "enfilade secret get shop/recovery"
         factor = f"printf 'evidence: {{format: tdx, mrtd: [\"{'00' * 48}\"]%s}}' >factor.yaml"
         self.imports(intel.collateral(self.ca))
-        self.follow([("frank", factor % ""), *self.shared_step(3), *self.shared_step(4, "old")])
+        self.follow([("carol", factor % ""), *self.shared_step(3), *self.shared_step(4, "old")])
         self.assertFalse(self.is_warned())
 
         later = {"tcbEvaluationDataNumber": 19}

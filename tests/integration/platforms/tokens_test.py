@@ -13,7 +13,7 @@ import world
 
 class Tokens(PublishersPageTest):
     def signers_with_a_role(self, policy):
-        remarks = json.loads(self.on("frank", f"enfilade policy lint {policy} --json").out)["remarks"]
+        remarks = json.loads(self.on("carol", f"enfilade policy lint {policy} --json").out)["remarks"]
         return {re.search(r"the (\w+) role", remark["text"])[1] for remark in remarks if remark["code"] == "issuer-role"}
 
     def test_github_actions(self):
@@ -28,14 +28,14 @@ class Tokens(PublishersPageTest):
         self.assertEqual(self.on("older", "enfilade secret get shop/deploy").out, "open sesame")
         self.assertIn("sub = repo:example/shop:ref:refs/heads/mine", self.refusal("branch", "shop/deploy"))
         self.assertIn("repository_id = 666", self.refusal("same-name", "shop/deploy"))
-        history = self.on("frank", "enfilade audit report --secret shop/deploy").out
+        history = self.on("carol", "enfilade audit report --secret shop/deploy").out
         self.assertRegex(history, r"granted +1 +subject repo:example\S*/shop\S*\n")
-        chosen = json.loads(self.on("frank", "enfilade audit report --json --subject 'repo:*/mine'").out)
+        chosen = json.loads(self.on("carol", "enfilade audit report --json --subject 'repo:*/mine'").out)
         self.assertEqual({(walk["outcome"], walk["subject"]) for walk in chosen}, {("refused", "repo:example/shop:ref:refs/heads/mine")})
         self.assertRegex(history, r"refused +1 +subject \S+:ref:refs/heads/mine ")
 
         self.assertEqual(self.signers_with_a_role("deploy"), set())
-        self.on("frank", "sed 's|PUBLISHER_1|BOB|; s|PUBLISHER_2|OWNER|' policies/deploy.yaml >people.yaml")
+        self.on("carol", "sed 's|PUBLISHER_1|BOB|; s|PUBLISHER_2|OWNER|' policies/deploy.yaml >people.yaml")
         self.assertEqual(self.signers_with_a_role("people.yaml"), {"roster", "owner"})
 
     def test_confidential_space(self):

@@ -21,18 +21,18 @@ class VmPageTest(PageTest):
         self.follow(self.shared_step(5))
         logs = {"aws-snp": "nitrotpm", "google-snp": "tpm2", "google-tdx": "tdx", "azure-snp": "azure", "azure-tdx": "azure"}.get(platform)
         if logs:
-            explained = self.on("frank", f"enfilade audit explain DENIAL --event-log vm-1/{logs} --event-log vm-new/{logs}").out
+            explained = self.on("carol", f"enfilade audit explain DENIAL --event-log vm-1/{logs} --event-log vm-new/{logs}").out
             self.assertIn(f"\n    changed: EFI application {boot.LOADER}\n", explained)
         self.update("vm-new", [self.factor_steps[-1][1].replace(" >", " --from vm-new >")])
         self.assertEqual(self.opened, ["vm-3", "vm-new"])
         if platform == "own-snp":
-            history = self.on("frank", f"enfilade audit report --secret {secret}").out
+            history = self.on("carol", f"enfilade audit report --secret {secret}").out
             images = re.findall(r"granted +\d+ +guest\n +ended \S+, requested from 127\S+\n +evidence: snp measurement=(\w+)", history)
             self.assertEqual(len(set(images)), 2, history)
         self.assertRegex(self.refusal("stranger", secret), r"NOT MET; expected (PCR 4|rtmr1|measurement) = ")
         if platform == "google-tdx":
             self.assertRegex(explained, r"got PCR 4 = \w+\n    no event log leads to that value.*\n    not used: .*no SHA-256 digests")
-            [said] = json.loads(self.on("frank", "enfilade audit explain DENIAL --json --event-log ../stranger/sys/" + boot.TPM_LOG).out)
+            [said] = json.loads(self.on("carol", "enfilade audit explain DENIAL --json --event-log ../stranger/sys/" + boot.TPM_LOG).out)
             self.assertEqual(said["factors"][1]["components"], ["measured: separator", f"measured: EFI application {boot.LOADER}"])
         if platform.startswith("google"):
             self.vm("copy", *boot.Vm(self.ca, "copy", "shop 1", project="strangers").on(platform))

@@ -44,24 +44,24 @@ class Builds(PageTest):
         for version, image in IMAGES.items():
             self.words[f"MEASUREMENT_{version}"] = image.hex()
             self.vm(f"vm-{version}", {"snp": lambda bind, image=image: every.evidence(self.ca, "snp", bind, image)})
-        self.on("frank", "enfilade-collateral --out collateral . && enfilade collateral import collateral")
+        self.on("carol", "enfilade-collateral --out collateral . && enfilade collateral import collateral")
         self.follow(commands("guides/images.md"))
         self.assertEqual(self.opened, ["vm-41", "vm-42", "vm-42"])
         self.assertIn(f"version 41, but {wording.BUILD_REVOKED}", self.said[-2][2].out)
         self.assertEqual(sorted(path.name for path in (self.machines / "ci").iterdir()), ["ci.pem", "etc", "tree"], "the job keeps no state")
 
-        listed = json.loads(self.on("frank", "enfilade build list web --json").out)
+        listed = json.loads(self.on("carol", "enfilade build list web --json").out)
         self.assertEqual([(b["version"], b["state"], b["signer"]) for b in listed], [(41, "revoked", "ci"), (42, "valid", "ci")])
-        self.on("frank", "enfilade audit report --json >report.json", code=None)
-        report = (self.machines / "frank/report.json").read_text()
+        self.on("carol", "enfilade audit report --json >report.json", code=None)
+        report = (self.machines / "carol/report.json").read_text()
         for statement in listed:
             self.assertIn(statement["hash"], report)
         [name] = {row["secret"] for row in json.loads(report) if "builds" in row}
-        self.assertRegex(self.on("frank", f"enfilade audit report --secret {name}", code=None).out, r"granted +1 .*build web@42")
+        self.assertRegex(self.on("carol", f"enfilade audit report --secret {name}", code=None).out, r"granted +1 .*build web@42")
         self.check_signing(listed[1]["hash"])
         self.person("signer", self.machines / "ci/ci.pem")
         self.on("signer", "enfilade build list")
-        self.assertIn("does not have the right", self.on("signer", "enfilade collateral import ../frank/collateral", code=3).err)
+        self.assertIn("does not have the right", self.on("signer", "enfilade collateral import ../carol/collateral", code=3).err)
 
         self.on("c1", "enfilade document status --revoke-build wbe@42", code=2)
         self.publish_a_policy_whose_signer_is_also_called_ci()
@@ -72,8 +72,8 @@ class Builds(PageTest):
 
     def publish_a_policy_whose_signer_is_also_called_ci(self):
         namesake = note.vkey_text(note.seed_key(bytes(32), "ci")[1])
-        (self.machines / "frank/factor.yaml").write_text(f"evidence: {{{builds((namesake,), 1, name='db')}}}\n")
-        self.on("frank", "enfilade policy new --defaults --guests --evidence factor.yaml --network example.net --owners OWNER --name db "
+        (self.machines / "carol/factor.yaml").write_text(f"evidence: {{{builds((namesake,), 1, name='db')}}}\n")
+        self.on("carol", "enfilade policy new --defaults --guests --evidence factor.yaml --network example.net --owners OWNER --name db "
                          "--operations db >policies/db.yaml && enfilade plan network.yaml --sign")
         self.sign_change()
 
@@ -83,17 +83,17 @@ class Builds(PageTest):
         self.assertEqual(self.sign("web 42 --format snp --value measurement=MEASUREMENT_41 --json", code=5).error, "equivocation")
         offline = ("enfilade build sign web 42 --format snp --value measurement=MEASUREMENT_{} --key ../ci/ci.pem --network example.net "
                    "--expires 90d --out web.build && enfilade collateral import web.build")
-        self.assertIn("this key has already published web 42", self.on("frank", offline.format(41), code=5).err)
-        self.on("frank", offline.format(42))
+        self.assertIn("this key has already published web 42", self.on("carol", offline.format(41), code=5).err)
+        self.on("carol", offline.format(42))
         self.assertIn(wording.SIGNER_NOT_LISTED, self.sign("db 1 --format snp --value measurement=MEASUREMENT_41", code=3).err)
         self.assertIn(f"96 {wording.HEX_DIGITS}", self.sign("web 43 --format snp --value measurement=abcd", code=2).err)
         self.assertIn("which has: measurement", self.sign("web 43 --format snp --value mrtd=MEASUREMENT_41", code=2).err)
         self.on("ci", "openssl genpkey -algorithm ed25519 -out stranger.pem")
         self.assertIn("builds.signers", self.sign("web 43 --format snp --value measurement=MEASUREMENT_41", code=3, key="stranger.pem").err)
-        (self.machines / "frank/values.yaml").write_text(f'evidence:\n  format: snp\n  id_key_digest: ["{IMAGES[41].hex()}"]\n  min_snp: 3\n')
-        incomplete = self.on("frank", "enfilade build sign web 43 --from values.yaml --key ../ci/ci.pem")
+        (self.machines / "carol/values.yaml").write_text(f'evidence:\n  format: snp\n  id_key_digest: ["{IMAGES[41].hex()}"]\n  min_snp: 3\n')
+        incomplete = self.on("carol", "enfilade build sign web 43 --from values.yaml --key ../ci/ci.pem")
         self.assertIn("also requires a value for measurement", incomplete.err)
-        self.assertIn("also requires a value for measurement", self.sign("web 43 --from ../frank/values.yaml").err)
+        self.assertIn("also requires a value for measurement", self.sign("web 43 --from ../carol/values.yaml").err)
 
 
 class Tools(unittest.TestCase):
