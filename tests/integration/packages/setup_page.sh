@@ -4,7 +4,7 @@
 
 page=$top/deploy/manual/setup.md
 tcti=swtpm:path=/run/tpm/socket
-holders=(alice bob carol frank heidi)
+holders=(alice bob carol)
 host c1 10.0.0.10
 for i in 1 2 3 4; do
     host n$i 10.0.0.1$i
@@ -52,11 +52,8 @@ add() { # ARGUMENTS LINES
     run carol "enfilade add $1" "$2"
 }
 
-# The page's diff replaces whole lines of its commands.
-commands_for_five() {
-    awk '/^```/ { kind = $0; next }
-        kind == "```diff" { if (/^-/) old = substr($0, 2); else new[old] = substr($0, 2) }
-        NR > FNR && kind == "```sh host" { print (($0 in new) ? new[$0] : $0) }' "$page" "$page"
+page_commands() {
+    awk '/^```/ { kind = $0; next } kind == "```sh host"' "$page"
 }
 
 follow_page() {
@@ -85,7 +82,7 @@ follow_page() {
             done
             ;;
         esac
-    done 3< <(commands_for_five)
+    done 3< <(page_commands)
 }
 
 # Either signer may have got the lease first.

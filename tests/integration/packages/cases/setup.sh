@@ -18,8 +18,9 @@ enfilade invite
 S
 }
 
+# A signer's host also prints the line of its status key.
 admit_again() { # NODE OPERATOR
-    add "--nodes $1=$2" "$(line_of "$1" fingerprint)"
+    add "--nodes $1=$2" "$(line_of "$1" fingerprint; line_of "$1" key || :)"
     is_settled "$1"
 }
 
@@ -35,7 +36,7 @@ root_can_stop_releases c1
 
 # The bridge and the collateral timer do their work in their confinement.
 on people <<<'apt-get install ./libenfilade0_*.deb ./enfilade-bridge_*.deb'
-run frank 'enfilade-bridge key shop/sops'
+run carol 'enfilade-bridge key shop/sops'
 on web-1 <<'S'
 apt-get install ./libenfilade0_*.deb ./enfilade-bridge_*.deb
 (umask 077; echo 0123456789abcdef >/etc/enfilade/bridge/token)
