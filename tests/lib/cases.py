@@ -4,8 +4,8 @@
         assert net.opens().code == 3
         case.follow(3)
 
-A step has three kinds of block. The commands of `sh host` run on the machines that their comments name, and `add` gets the lines
-that were printed for it. A `diff` edits the file that its first line names. Each line of a `text` must be a line of what the commands
+A step has three kinds of block. The commands of `sh host` run on the machines that their comments name, and `add` gets the output
+of those whom it names. A `diff` edits the file that its first line names. Each line of a `text` must be a line of what the commands
 before it have printed, with any text in place of `…`.
 
 `whole` fails unless the test has followed every block of the page, and `recovery.cases` checks that each page has such a test. Further
@@ -172,7 +172,7 @@ class Case:
     def repair(self, number, new=("n5",)):
         """Follows the step that refers to the repair, when the new nodes have started. Returns the nodes whose operators have consented."""
         def have_started():
-            report = json.loads(self.net.do("heidi", "network status --json", code=None, seconds=90).out)
+            report = json.loads(self.net.do(self.fill_in("carol", {}), "network status --json", code=None, seconds=90).out)
             return set(new) <= {node["node"] for node in report["nodes"] if node["state"] == "serving"}
 
         until(have_started, 20, "the new nodes serve")

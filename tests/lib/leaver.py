@@ -20,7 +20,7 @@ JWKS = '{"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "a", "x": "11qYAYKxCrf
 # They run on each machine that has a key of the leaver's.
 WITH_KEY = {
     "recover export": ["copies"],
-    "secret put": ["shop/db", "shop/planted --policy frank"],
+    "secret put": ["shop/db", "shop/planted --policy carol"],
     "secret import": ["!echo DB=planted | enfilade secret import shop/ --replace"],
     "secret rollback": ["shop/db 1 --restore"],
     "secret withdraw": ["shop/db --before 2"],
@@ -28,10 +28,10 @@ WITH_KEY = {
     "secret destroy": ["shop/key --yes"],
     "secret restore": ["shop/gone"],
     "reseal": ["--owner-key $KEY --out resealed --all --publish copies"],
-    "seal": ["--operation open --policy $CACHE/policy-frank*.note --owner-key $KEY "
-             "--stage gate:1:n1 --stage vault:1:n2 --new --in - --out sealed.note"],
+    "seal": ["--operation open --policy $CACHE/policy-carol*.note --owner-key $KEY "
+             "--stage vault:2:n1,n2,n3 --new --in - --out sealed.note"],
     "document record": ["$(ls copies/*.note | head -1) --remove --key $KEY --out record.note"],
-    "policy object": ["frank"],
+    "policy object": ["carol"],
 
     # A workload of the leaver's own asks for web-1's name, and for the secrets.
     "enroll": ["$INVITATION --name web-1 --dir fake --wait 0"],
@@ -72,7 +72,7 @@ WITH_KEY = {
 
     # What the status key can do comes last, because it would hide the effect of the rest.
     "signer": ["!timeout 1 enfilade signer --status 6s"],
-    "document status": ["--withdraw-older --halt-policy frank --revoke-pcr11 $(printf %064d 1) --allow-outage", "--lift-halts --lift-revocations"],
+    "document status": ["--withdraw-older --halt-policy carol --revoke-pcr11 $(printf %064d 1) --allow-outage", "--lift-halts --lift-revocations"],
     "halt": ["network", "node/n3"],
     "revoke": ["web-1", "n2 n3 n4"],
 }
@@ -83,7 +83,7 @@ ON_HOST = {
     "node import": ["/root/early --allow-incomplete"],
     "collateral import": ["/etc/enfilade/node.yaml"],
     "node consent": ["--replace n4 --successor n5=$(printf %064d 1)"],
-    "node key": ["shop/key --policy frank"],
+    "node key": ["shop/key --policy carol"],
     "node attest": ["/etc/enfilade/node.yaml --vendor yubihsm"],
     "node post-quantum": [""],
     "node rotate": ["pin"],

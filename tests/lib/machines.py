@@ -65,7 +65,8 @@ class Job:
         self.files[0].write(stdin)
         self.files[0].seek(0)
         enter = ["nsenter", "--target", str(machine.init), "--mount", "--net", "--pid", "--uts"]
-        self.process = subprocess.Popen([*enter, "bash", "-euo", "pipefail", "-c", "cd; " + line], env=machine.site.environment,
+        environment = machine.site.environment | machine.environment
+        self.process = subprocess.Popen([*enter, "bash", "-euo", "pipefail", "-c", "cd; " + line], env=environment,
                                         stdin=self.files[0], stdout=self.files[1], stderr=self.files[2], start_new_session=True)
 
     def read(self, number):
@@ -95,6 +96,7 @@ class Machine:
     def __init__(self, site, name, number):
         self.site, self.name, self.number, self.address = site, name, number, f"10.0.0.{number}"
         self.disk = site.top / "disks" / name
+        self.environment = {"USER": name}  # Every command runs as root, but a person's machine has that person's login name.
         for place in ("etc", "etc.work", *DISK):
             (self.disk / place).mkdir(parents=True)
         self.boot()

@@ -1,8 +1,9 @@
 # setup_page: builds the network of deploy/manual/setup.md by running that page, with a separate machine for each host and person.
-"""The test does only what the page tells people to do: it pastes printed lines, and types the secret. It also gives `enroll` a
-software TPM, and `connect` the person's name, because everybody is root here.
+"""The test does only what the page tells people to do. It types each command as the page has it, pastes the whole output of the commands that have
+printed a line, and types the secret. The machines have no TPM, so `enroll` finds a software TPM in its environment, and `device check`
+gets it as options.
 
-`Network()` builds the variation with five people, and `Network(THREE_PEOPLE)` the page as it stands.
+`Network()` builds the page as it stands, and `Network(FIVE_PEOPLE)` its variation with five people.
 `Network(page_of("0.6"))` follows that release's page instead, in which c1 writes and keeps a network file."""
 import json
 import re
@@ -17,9 +18,9 @@ from world import TOP, until
 ADDRESSES = {"c1": 10, "n1": 11, "n2": 12, "n3": 13, "n4": 14}
 NAME, VALUE = "shop/db", "open sesame"
 ROW = r"(?m)^ *- \{name: ([\w-]+), (key|fingerprint): \S+\}$"
-THREE_PEOPLE = (TOP / "deploy/manual/setup.md").read_text()
-FOR_FIVE = dict(re.findall(r"(?m)^-(.*)\n\+(.*)$", THREE_PEOPLE))  # the page's diff
-PAGE = "\n".join(FOR_FIVE.get(line, line) for line in THREE_PEOPLE.split("\n"))
+PAGE = (TOP / "deploy/manual/setup.md").read_text()
+FOR_FIVE = dict(re.findall(r"(?m)^-(.*)\n\+(.*)$", PAGE))  # the page's diff
+FIVE_PEOPLE = "\n".join(FOR_FIVE.get(line, line) for line in PAGE.split("\n"))
 APPLIED = r"(?m)^Change \w+ is applied"
 
 
@@ -51,11 +52,10 @@ class Network(machines.Site):
     def __init__(self, page=PAGE):
         super().__init__()
         self.page = page
-        self.new_rows = {}  # those of `rows` that were printed since the last change
+        self.messages = {}  # for each name, the whole output of the last command that has printed its lines since the last change
         self.rows, self.enrolling, self.commands, self.later, self.files = {}, [], [], [], 0
         self.invitation = self.change = self.opened = ""
         self.printed = {}  # by machine and command
-        self.tctis = {}  # of the TPMs that were started before `enroll`, by machine
         self.follow_page()
 
     def follow_page(self):
@@ -75,40 +75,47 @@ class Network(machines.Site):
         self.commands.append(line)
         step, line = line, line.replace("INVITATION", self.invitation).replace("CHANGE", self.change)
         if " device check" in line:
-            self.tctis[machine.name] = machine.start_tpm()
-            line += f" --attester tpm2 --set device={self.tctis[machine.name]}"
+            line += f" --attester tpm2 --set device={self.tpm_of(machine)}"
         if " enroll " in line:
             self.enroll(machine, line)
         elif " secret get " in line:
             self.finish_enrolling()
             self.opened = machine.run(line).out
         else:
-            done = machine.run(line + f" --name {machine.name}" * (" connect " in line), stdin=self.typed_for(line))
+            done = machine.run(line, stdin=self.typed_for(line))
             self.printed[machine.name, step] = self.notice(done).out
 
     def typed_for(self, command):
-        """What a person enters: the secret for `put`, and for `add` the new lines of those whom it names."""
+        """What a person enters: the secret for `put`, and for `add` the messages of those whom it names."""
         if "enfilade add " in command:
             names = re.split(r"[\s,=]", command)
-            return "".join(f"{row}\n" for (name, _), row in self.new_rows.items() if name in names).encode()
+            return "".join(message for name, message in self.messages.items() if name in names).encode()
         return VALUE.encode() * (" put " in command and "<" not in command)
 
     def notice(self, result):
-        """Remembers the lines that a person would pass on."""
-        said = result.out + result.err
+        """Remembers what a person would pass on. An output with the lines of several names is an exported file, which nobody sends."""
+        said = result.err + result.out
         rows = {(row[1], row[2]): "  " + row[0].strip() for row in re.finditer(ROW, said)}
-        self.new_rows |= {key: row for key, row in rows.items() if row != self.rows.get(key)}
         self.rows |= rows
+        senders = {name for name, _ in rows}
+        if len(senders) == 1:
+            self.messages[senders.pop()] = said
         if re.search(APPLIED, said, re.IGNORECASE):
-            self.new_rows = {}
+            self.messages = {}
 
         self.invitation = (re.findall(r"\benfilade:\S{64,}", said) or [self.invitation])[0]
         self.change = (re.findall(r"enfilade change sign ([0-9a-f]{8,})", said) or [self.change])[0]
         return result
 
+    @staticmethod
+    def tpm_of(machine):
+        """Returns the TCTI of the machine's TPM, which the first call starts."""
+        if "ENFILADE_TCTI" not in machine.environment:
+            machine.environment["ENFILADE_TCTI"] = machine.start_tpm()
+        return machine.environment["ENFILADE_TCTI"]
+
     def enroll(self, machine, line):
-        tcti = self.tctis.pop(machine.name, None) or machine.start_tpm()
-        job = machine.start(f"export ENFILADE_TCTI={tcti}; " + line.replace("device:/dev/tpmrm0", tcti))
+        job = machine.start(line.replace("device:/dev/tpmrm0", self.tpm_of(machine)))  # the page of release 0.6 names the device
         until(lambda: re.search(ROW, job.output()) or job.has_ended(), 10, f"{machine.name} prints its line")
         assert not job.has_ended(), job.output()
         self.notice(machines.Result(0, job.output(), "", 0))
@@ -150,7 +157,7 @@ class Network(machines.Site):
         """Follows changes.md for web-2."""
         _, enroll, signing = blocks_of("Add a workload", "changes")[0].split("\n", 2)
         self.enroll(self.add("web-2", 200), enroll.replace("INVITATION", self.invitation))
-        self.follow_block(signing if self.page == THREE_PEOPLE else signing.replace("carol", "bob, frank"))
+        self.follow_block(signing)
         self.await_agreement("alice")
         self.finish_enrolling()
 
@@ -183,6 +190,10 @@ class Network(machines.Site):
             self.follow_block(step)
             if "carol" in step:
                 self.carry("carol", file, "bob")
+
+    def stages(self, person="carol", name=NAME):
+        """Returns the stages of a secret, each with its `need` and its `members`."""
+        return json.loads(self.do(person, f"secret show {name} --json", code=None, seconds=90).out)["stages"]
 
     def opens(self, workload="web-1", name=NAME):
         return self[workload].run(f"enfilade secret get {name}", code=None)

@@ -30,7 +30,7 @@ def vendor_keys(check):
 def partners(shown, node):
     """Takes the result of `secret show --json`. Without these nodes, the secret opens only if `node` releases its share."""
     [stage] = [stage for stage in json.loads(shown.out)["stages"] if node in stage["members"]]
-    return [member for member in stage["members"] if member != node]
+    return [member for member in stage["members"] if member != node][stage["need"] - 1:]
 
 
 class Directory(unittest.TestCase):
@@ -159,10 +159,10 @@ def block_with(text, heading, page):
 
 
 class Network(setup_page.Network):
-    """n3 follows hsms.md. n4 also has a log token of its own without softhsm_conf, as that page said in release 0.6."""
+    """n3 follows hsms.md. n1 also has a log token of its own without softhsm_conf, as that page said in release 0.6."""
 
     def follow(self, machine, line):
-        if machine.name in ("n3", "n4") and " node join " in line:
+        if machine.name in ("n3", "n1") and " node join " in line:
             self.set_up_hsm(machine)
             line += " " + re.search(r"--vendor \w+ --existing", block_with("node join", "Set it up", "guides/hsms"))[0]
         super().follow(machine, line)
@@ -180,7 +180,7 @@ class Network(setup_page.Network):
         config = re.sub(r"(?m)^node: .*", f"node: {machine.name}", config)
         config = re.sub(r"(?m)^uid: .*\n", "uid: " + machine.run("id -u enfilade-node").out, config)
         machine.run("cat >/etc/enfilade/tokend.yaml", stdin=(config + printed).encode())
-        if machine.name == "n4":
+        if machine.name == "n1":
             machine.run(OWN_LOG_TOKEN)
 
 
@@ -199,7 +199,7 @@ class Manual(unittest.TestCase):
         until(lambda: states()[node] == "serving", 30, f"{node} serves")
 
     def admit(self, node):
-        operator = {"n3": "carol", "n4": "frank"}[node]
+        operator = {"n3": "carol", "n1": "alice"}[node]
         self.net.each(("alice", "bob"), f"add --nodes {node}={operator}")
         self.wait_until_serving(node)
 
@@ -227,7 +227,7 @@ class Manual(unittest.TestCase):
         net.notice(host.run(restore, seconds=90))
         self.admit(node)
 
-        others = partners(net.do("frank", "secret show shop/db --json"), node)
+        others = partners(net.do("carol", "secret show shop/db --json"), node)
         for other in others:
             net.do(other, "node stop")
         until(lambda: net.opens().out == VALUE, 30, f"{node} releases its share")
@@ -257,12 +257,12 @@ class Manual(unittest.TestCase):
 
     def step_4_an_older_node_is_corrected_lost_and_restored(self):
         net = self.net
-        self.assertIn("as softhsm_conf", net.do("n4", "node backup keys", code=2).err)
+        self.assertIn("as softhsm_conf", net.do("n1", "node backup keys", code=2).err)
         remedy = block_with("TOKEN_DIRECTORY", "Move a SoftHSM token", "guides/maintenance")
-        net["n4"].run(remedy.replace("TOKEN_DIRECTORY", "/var/lib/softhsm/tokens/*"), seconds=90)
-        self.wait_until_serving("n4")
-        self.assertEqual(self.back_up("n4"), SHARE_KEYS)
-        self.lose_and_restore("n4", 24)
+        net["n1"].run(remedy.replace("TOKEN_DIRECTORY", "/var/lib/softhsm/tokens/*"), seconds=90)
+        self.wait_until_serving("n1")
+        self.assertEqual(self.back_up("n1"), SHARE_KEYS)
+        self.lose_and_restore("n1", 21)
 
 
 if __name__ == "__main__":

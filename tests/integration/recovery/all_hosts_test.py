@@ -36,7 +36,7 @@ class AllHosts(unittest.TestCase):
                 self.said += self.net[name].run(script, seconds=90).out
 
     def put_large(self, name):
-        return self.net["frank"].run(f"head -c 700000 /dev/urandom >large; enfilade secret put {name} <large >&2; sha256sum <large").out
+        return self.net["carol"].run(f"head -c 700000 /dev/urandom >large; enfilade secret put {name} <large >&2; sha256sum <large").out
 
     def get_large(self, name):
         return self.net["web-1"].run(f"enfilade secret get {name} | sha256sum").out
@@ -82,7 +82,7 @@ class AllHosts(unittest.TestCase):
 
     def return_to_the_original(self):
         net = self.net
-        net.do("frank", "secret put shop/db", stdin=b"only in the copy")
+        net.do("carol", "secret put shop/db", stdin=b"only in the copy")
         self.assertEqual(net.opens().out, "only in the copy")
         for name, original in self.originals.items():
             net[name].power_off()
@@ -92,12 +92,12 @@ class AllHosts(unittest.TestCase):
         for job in [original.start("enfilade node start") for original in self.originals.values()]:
             job.wait(code=None, seconds=90)
         until(lambda: net.do("c1", "network status", code=None).code == 0, 30, "the original is in order")
-        self.assertNotEqual(net.do("frank", "secret list", code=None, seconds=90).code, 0)
+        self.assertNotEqual(net.do("carol", "secret list", code=None, seconds=90).code, 0)
 
         with cases.whole(net, "emergencies/restored-copy") as case:
             case.follow(3)
         self.assertEqual(net.opens().out, VALUE)
-        net.do("frank", "secret put shop/db", stdin=b"in the original")
+        net.do("carol", "secret put shop/db", stdin=b"in the original")
         self.assertEqual(net.opens().out, "in the original")
 
     def test_all_hosts_lost(self):
@@ -106,8 +106,8 @@ class AllHosts(unittest.TestCase):
         net["bob"].run("cp -r ~/.config/enfilade copy")  # it still pins the founding root
         self.follow(with_keys)
         large, old_large = self.put_large("shop/large"), self.put_large("shop/newer")
-        net.do("frank", "secret put shop/removed", stdin=b"removed")
-        net.do("frank", "secret rm shop/removed --yes", seconds=90)
+        net.do("carol", "secret put shop/removed", stdin=b"removed")
+        net.do("carol", "secret rm shop/removed --yes", seconds=90)
         self.follow(timer)
         self.assertRegex(net.do("carol", "network status", code=None).out, r"Last backup: \d+ minutes? ago")
         [drill] = blocks_of("Test the backups", "nodes")
@@ -132,7 +132,7 @@ class AllHosts(unittest.TestCase):
         self.assertEqual(self.get_large("shop/newer"), old_large, "the newest version in the backup")
         self.assertNotEqual(net.opens(name="shop/removed").code, 0)
         self.assertEqual(self.put_large("shop/newer"), self.get_large("shop/newer"))
-        versions = {row["name"]: row["version"] for row in json.loads(net.do("frank", "secret list --json").out)["secrets"]}
+        versions = {row["name"]: row["version"] for row in json.loads(net.do("carol", "secret list --json").out)["secrets"]}
         self.assertGreater(versions["shop/newer"], 2, "version 2 was used after the backup")
         net.export("c1")
         self.assertIn(wording.NO_CHANGES, net.do("c1", "plan exported/network.yaml").out)

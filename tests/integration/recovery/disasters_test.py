@@ -28,18 +28,11 @@ class Disasters(unittest.TestCase):
     def add(self, name, number, package="enfilade"):
         self.net.add(name, number).run(f"apt-get install {package}")
 
-    def edit_policies(self, script, options=""):
+    def edit_policies(self, script):
         self.net.export("c1")
         self.net["c1"].run(f"cd exported; {script}")
-        self.net.do("c1", f"plan exported/network.yaml {options}", seconds=90)
-        self.net.sign("alice", "bob", "frank")
-
-    def fix_members(self):
-        """`secret put` chooses the members freely, but the drills need n1 and n2 in one stage, and n3 and n4 in the other."""
-        self.edit_policies(r"sed -i -e '/name: gate/a\    operators: [alice, bob]' "
-                           r"-e '/name: vault/a\    operators: [carol, frank]' policies/frank.yaml", options="--allow-outage")
-        self.net.do("frank", "secret put shop/db", stdin=VALUE.encode())
-        self.net.do("frank", "secret withdraw shop/db --before 2", seconds=90)
+        self.net.do("c1", "plan exported/network.yaml", seconds=90)
+        self.net.sign("alice", "carol")
 
     def assert_opens(self):
         try:
@@ -50,8 +43,7 @@ class Disasters(unittest.TestCase):
     # ---- lost nodes
 
     def test_lost_region(self):
-        self.fix_members()
-        self.net["frank"].power_off()
+        """n4 has no share, but the logs lack mirrors without it. setup/five_people_test.py loses a member of each of two stages."""
         for lost, name, number in (("n2", "n5", 15), ("n4", "n6", 16)):
             self.net[lost].power_off()
             self.add(name, number, "enfilade-node")
@@ -59,16 +51,13 @@ class Disasters(unittest.TestCase):
         case = cases.Case(self.net, "emergencies/replace-nodes")
         case.follow(1, n2="n2 n4", compare=False)
         case.follow(2)
-        case.follow(2, options=cases.WITHOUT_STATUS_KEY, **{"n2": "n4", "n5": "n6", "15": "16", "east": "south", "bob": "frank"})
-        case.follow(3, options={"n2=n5": "n2=n5,n4=n6", "n5=bob": "n5=bob,n6=frank"})
+        case.follow(2, options=cases.WITHOUT_STATUS_KEY, **{"n2": "n4", "n5": "n6", "15": "16", "east": "south", "bob": "carol"})
+        case.follow(3, options={"n2=n5": "n2=n5,n4=n6", "n5=bob": "n5=bob,n6=carol"})
         self.assert_opens()
         self.assertEqual(case.repair(4, new=("n5", "n6")), {"n1", "n3"})
 
-        for survivor, successor in (("n1", "n5"), ("n3", "n6")):
-            self.net[survivor].power_off()
-            self.assertEqual(self.net.opens().out, VALUE, f"{successor} has the share")
-            self.net[survivor].boot()
-            self.net.do(survivor, "node start", seconds=90)
+        self.net["n1"].power_off()
+        self.assertEqual(self.net.opens().out, VALUE, "n5 has the share")
 
     def lose_after_backup(self, host, successor, number):
         """The successor is an empty host with the encrypted keys."""
@@ -84,50 +73,49 @@ class Disasters(unittest.TestCase):
 
     def test_lost_stage(self):
         """The stage is lost twice. The second time, its members have been removed before anybody restores one."""
-        self.fix_members()
-        self.lose_after_backup("n4", "n4-new", 24)
-        self.net["n3"].power_off()
-        self.assertRegex(self.net.do("alice", "secret show shop/db", code=None, seconds=90).out, r"vault needs 1 of n[34] .*, n[34] ")
-        self.assertIn("stage vault needs 1 of its 2 members", self.net.do("alice", "network status", code=4, seconds=90).out)
+        self.lose_after_backup("n1", "n1-new", 21)
+        self.net["n2"].power_off()
+        self.assertRegex(self.net.do("alice", "secret show shop/db", code=None, seconds=90).out, r"vault needs 2 of n[123] .*, n[123] .*, n[123] ")
+        self.assertIn("stage vault needs 2 of its 3 members", self.net.do("alice", "network status", code=4, seconds=90).out)
 
         with cases.whole(self.net, "emergencies/lost-stage") as case:
             case.follow(2, 3)
-            self.lose_after_backup("n4-new", "n4-newer", 34)
-            self.net.each(("alice", "bob"), "remove n3 n4 --force")
+            self.lose_after_backup("n1-new", "n1-newer", 31)
+            self.net.each(("alice", "bob"), "remove n2 n1 --force")
             self.assertEqual(self.net.opens().out, "")
 
-            removed = {"options": {"--down n3": "--removed"}, "new": "newer", "24": "34"}
-            self.assertIn("--lift-revocation n4", case.follow(2, code=2, compare=False, options={" --down n3": ""}, new="newer"))
+            removed = {"options": {"--down n2": "--removed"}, "new": "newer", "21": "31"}
+            self.assertIn("--lift-revocation n1", case.follow(2, code=2, compare=False, options={" --down n2": ""}, new="newer"))
             case.follow(1)
-            self.assertIn("has no revoked node 'n4'", self.net.do("alice", "plan --lift-revocation n4 --dry-run", code=2).err)
-            other = self.net.do("alice", "plan --lift-revocation n3 --dry-run").out
-            self.assertIn("node n3", other, "the other revocation stays")
+            self.assertIn("has no revoked node 'n1'", self.net.do("alice", "plan --lift-revocation n1 --dry-run", code=2).err)
+            other = self.net.do("alice", "plan --lift-revocation n2 --dry-run").out
+            self.assertIn("node n2", other, "the other revocation stays")
             self.assertNotIn(wording.LOG_AT_RISK, other)
             case.follow(2, **removed)
-            case.follow(3, options={"n4=frank": "n4=frank --force"})
+            case.follow(3, options={"n1=alice": "n1=alice --force"})
 
         self.assert_opens()
         self.net.do("carol", "audit verify", seconds=90)  # a fork would make it fail
-        self.assertRegex(self.net["n4-newer"].run("cat /var/log/enfilade*node*").out, rf"{wording.RESTORED_ENTRIES} 0 to \d+ from n[12]")
+        self.assertRegex(self.net["n1-newer"].run("cat /var/log/enfilade*node*").out, rf"{wording.RESTORED_ENTRIES} 0 to \d+ from n[34]")
 
-        # Now only n1 can show the log of n3, and the two other mirrors would be a quorum.
-        self.net.partition("n2")
-        self.assertIn("could start without them", self.net.do("alice", "plan --lift-revocation n3 --dry-run", code=2, seconds=90).err)
-        self.assertIn(f"Node n3 {wording.LOG_AT_RISK}", self.net.do("alice", "plan --lift-revocation n3 --lose-log --dry-run", seconds=90).out)
+        # Now only n3 can show the log of n2, and the two other mirrors would be a quorum.
+        self.net.partition("n4")
+        self.assertIn("could start without them", self.net.do("alice", "plan --lift-revocation n2 --dry-run", code=2, seconds=90).err)
+        self.assertIn(f"Node n2 {wording.LOG_AT_RISK}", self.net.do("alice", "plan --lift-revocation n2 --lose-log --dry-run", seconds=90).out)
 
     # ---- a break-in at the nodes
 
     def replace_n2(self):
         self.add("n5", 15, "enfilade-node")
-        case = cases.Case(self.net, "emergencies/replace-nodes")
-        case.follow(1, 2, 3)
-        case.repair(4)
+        with cases.whole(self.net, "emergencies/replace-nodes") as case:
+            case.follow(1, 2, 3)
+            case.repair(4)
 
     def test_break_in(self):
         """token/break_in_test.py has the release that no log shows, and the other gaps in the records."""
         net, hosts = self.net, ("c1", "n1", "n5", "n3", "n4")
         since = net["alice"].run("TZ=Etc/GMT-14 date +%FT%T%:z").out.strip()
-        net.do("frank", "secret put shop/idle", stdin=b"never opened")
+        net.do("carol", "secret put shop/idle", stdin=b"never opened")
         self.replace_n2()
 
         for host in hosts:
@@ -194,22 +182,22 @@ class Disasters(unittest.TestCase):
         verdict = "degraded" if lost else "warning"  # there are no backups
         expected = {name: "unreachable" if name in lost else "serving" for name in setup_page.ADDRESSES}
         until(lambda: self.report() == (verdict, True, expected), 20, "the status shows the recovery")
-        self.net.do("frank", "secret put shop/new", stdin=b"new", seconds=90)
+        self.net.do("carol", "secret put shop/new", stdin=b"new", seconds=90)
         self.assertEqual(self.net.opens(name="shop/new").out, "new")
 
     def test_stolen_status_key(self):
         """The thief revokes the other people's nodes, and switches off Alice's.
 
         Bob has once helped to lift a halt. That status is valid again when he gets the role, but must not undo what came after it."""
-        self.net.do("frank", "secret put shop/db", stdin=VALUE.encode())
+        self.net.do("carol", "secret put shop/db", stdin=VALUE.encode())
         self.net.do("c1", "halt network")
         self.net.do("bob", "plan --lift-halt network --sign", seconds=90)
         self.net.sign("carol")
 
         self.net.do("c1", "document status --withdraw-older --halt-network --revoke-device web-1")
         self.net.do("c1", "revoke n2 n3 n4")
-        self.assertEqual(self.net.opens().out, "")  # the workload and Frank now have her status
-        self.assertEqual(self.net.do("frank", "secret rm shop/db --yes --json", code=4).error, "unavailable", "her two nodes are no majority")
+        self.assertEqual(self.net.opens().out, "")  # the workload and Carol now have her status
+        self.assertEqual(self.net.do("carol", "secret rm shop/db --yes --json", code=4).error, "unavailable", "her two nodes are no majority")
         for name in ("c1", "n1", "n2"):
             self.net[name].power_off()
         self.net["n2"].boot()
@@ -264,7 +252,7 @@ class Disasters(unittest.TestCase):
         nodes = "".join(f"  - {{kind: node, id: {name}}}\n" for name in setup_page.ADDRESSES)
         self.publish_edited_status([last_version, (r"level: \d+", "level: 9999"), (r"(type: root\s+version:) \d+", r"\1 999"),
                                     (r"(type: roster\s+version: \d+\s+hash:) \w+", rf"\1 {'cd' * 32}"),
-                                    ("name: frank", "name: none"), (r"halts: \[\]", "halts: [{policy: frank}]"),
+                                    ("name: carol", "name: none"), (r"halts: \[\]", "halts: [{policy: carol}]"),
                                     (r"revocations: \[\]\n", f"# revoked-approver: {'ab' * 32}\nrevocations:\n{nodes}")], code=0)
         self.assert_outage(*setup_page.ADDRESSES)
 
@@ -292,7 +280,7 @@ class Disasters(unittest.TestCase):
         self.net.do("thief", "secret list --all")
 
         with Opening(self.net):
-            cases.Case(self.net, "emergencies/administrator-key").follow(2, 3)  # here Bob owns no secret
+            cases.Case(self.net, "emergencies/administrator-key").follow(1, 2, 3)
         self.net.do("thief", "secret list --all", code=3)
 
         self.net.do("c1", "halt network")
@@ -304,9 +292,9 @@ class Disasters(unittest.TestCase):
             self.net[name].run("rm -r .config")
         self.net["c1"].run("enfilade node stop; enfilade node start", seconds=90)
         self.net.await_agreement("bob")
-        self.net.do("frank", "secret put shop/new", stdin=b"new", seconds=90)
+        self.net.do("bob", "secret put shop/new", stdin=b"new", seconds=90)
         self.assertEqual(self.net.opens(name="shop/new").out, "new")
-        self.net.do("frank", "secret rm shop/new --yes", seconds=90)
+        self.net.do("bob", "secret rm shop/new --yes", seconds=90)
 
         self.net.do("c1", "revoke web-1", seconds=90)
         self.net.do("c1", "halt network", seconds=90)
@@ -324,7 +312,7 @@ class Disasters(unittest.TestCase):
         self.assert_opens()
 
     def revoke_workload(self):
-        with cases.whole(self.net, "emergencies/workload", carol="frank") as case:
+        with cases.whole(self.net, "emergencies/workload") as case:
             case.follow(1)
             self.assertEqual(self.net.opens().code, 3)
             case.follow(2, 3, stdin=VALUE.encode())
@@ -335,14 +323,14 @@ class Disasters(unittest.TestCase):
     def lose_data(self):
         """The nodes delete a secret that the backup still has."""
         def set_window(seconds):
-            self.edit_policies(f"sed -i '/^recovery_window_s:/d' policies/frank.yaml; echo 'recovery_window_s: {seconds}' >>policies/frank.yaml")
+            self.edit_policies(f"sed -i '/^recovery_window_s:/d' policies/carol.yaml; echo 'recovery_window_s: {seconds}' >>policies/carol.yaml")
 
-        self.net.do("frank", "secret put shop/backup", stdin=b"lost")
+        self.net.do("carol", "secret put shop/backup", stdin=b"lost")
         until(lambda: self.net["c1"].run("enfilade node backup --data-only /mnt/enfilade && grep -r shop/backup /mnt/enfilade", code=None).code == 0,
               20, "the backup has it")
-        self.net.do("frank", "secret rm shop/backup --yes")
+        self.net.do("carol", "secret rm shop/backup --yes")
         set_window(1)
-        until(lambda: "shop/backup" not in self.net.do("frank", "secret list --removed").out, 20, "the nodes have deleted it")
+        until(lambda: "shop/backup" not in self.net.do("carol", "secret list --removed").out, 20, "the nodes have deleted it")
         set_window(30 * DAY_S)
 
         with cases.whole(self.net, "emergencies/lost-data") as case:
@@ -402,7 +390,7 @@ class Disasters(unittest.TestCase):
         self.net.do("c1", "invite")
         self.net.do("erin", f"connect {self.net.invitation} --name erin")
         self.edit_policies(f"enfilade policy new --defaults --name backups --approvers {key_of('erin')} --approvals 1 --out policies/backups.yaml")
-        self.net.do("frank", "secret put shop/approved --policy backups", stdin=b"approved")
+        self.net.do("carol", "secret put shop/approved --policy backups", stdin=b"approved")
 
         with cases.whole(self.net, "leaving/policy-keys") as case:
             case.follow(1, 2)
@@ -441,16 +429,25 @@ class Disasters(unittest.TestCase):
 
     def test_all_nodes_lost(self):
         self.set_up_recovery_keys()
-        large = self.net["frank"].run("head -c 700000 /dev/urandom >large; enfilade secret put shop/large <large >&2; sha256sum <large").out
+        large = self.net["carol"].run("head -c 700000 /dev/urandom >large; enfilade secret put shop/large <large >&2; sha256sum <large").out
         self.net.do("carol", "recover export copies")
-        for name in (*setup_page.ADDRESSES, "frank", "sam"):
+        for name in (*setup_page.ADDRESSES, "bob", "sam"):
             self.net[name].power_off()
         self.recover("carol")
         self.assertEqual(self.net["carol"].run("cat recovered/shop/db@2").out, VALUE)
         self.assertEqual(self.net["carol"].run("sha256sum <recovered/shop/large@1").out, large)
 
+    def hand_shop_to_erin_and_judy(self):
+        self.net.do("alice", "invite")
+        for name, number in (("erin", 161), ("judy", 162)):
+            self.add(name, number)
+            self.net.follow_block(blocks_of("Add an owner", "changes")[0].replace("ivan", name))
+            self.net.await_agreement("alice")
+        self.net.each(("alice", "carol"), "remove member/shop/carol member/shop/bob")
+
     def test_departed_owner(self):
         self.set_up_recovery_keys()
+        self.hand_shop_to_erin_and_judy()
         self.add("ivan", 160)
         with cases.whole(self.net, "leaving/new-owner") as case:
             with Opening(self.net):
@@ -461,7 +458,7 @@ class Disasters(unittest.TestCase):
             self.assertEqual(self.net.do("ivan", "network status", code=None).code, 4)
             case.follow(7)
 
-        self.net.do("frank", "secret put shop/db", stdin=b"from the departed owner", code=3)
+        self.net.do("erin", "secret put shop/db", stdin=b"from the departed owner", code=3)
         self.assertEqual(self.net.opens().out, VALUE)
         self.net.do("ivan", "secret put shop/db", stdin=b"a new value")
         self.assertEqual(self.net.opens().out, "a new value")

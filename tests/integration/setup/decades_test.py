@@ -18,7 +18,6 @@ from world import Late, until
 DAY_S = 86400
 YEAR_S = 366 * DAY_S
 HSM_NODES = ("n1", "n2", "n3", "n4")
-PEOPLE = ("alice", "bob", "carol", "frank", "heidi")
 JUMPS_YEARS = (1,) * 30 if os.environ.get("ENFILADE_LONG") == "ON" else (2, 9, 19)  # each passes a date of release 0.6
 OLD = "/usr/local/old"
 STEPS = "Remove the dates that nobody chose"
@@ -61,7 +60,7 @@ class Decades(unittest.TestCase):
 
     def abandon(self):
         self.net["c1"].power_off()
-        for person in PEOPLE:
+        for person in self.net.machines.keys() - {*setup_page.ADDRESSES, "web-1"}:
             self.net[person].run("rm -r .config/enfilade")
             self.net[person].power_off()
 
@@ -122,7 +121,7 @@ class Decades(unittest.TestCase):
                          "sed s/old-state/image-state/ /etc/enfilade/old.yaml >/etc/enfilade/image.yaml")
 
         renewal, rotation = setup_page.blocks_of(STEPS, "upgrading")
-        net.follow_block(renewal)
+        net.follow_block(renewal.replace("CHANGE\n", "CHANGE\n# on frank\n").replace("carol", "bob, frank"))  # in 0.6's setup, Frank is the owner
         net.invitation = net.do("alice", "invite").out.strip()
         join, = (line for name, line in setup_page.steps() if name == "n2" and " node join " in line)
         net.notice(net["n2"].run(join.replace("INVITATION", net.invitation), seconds=90))

@@ -65,7 +65,7 @@ def settings_of(node, control, workload, person, environment):
 def of_setup_page(net):
     n1 = net["n1"].disk
     return settings_of(n1 / "etc/enfilade", n1 / "var/lib/enfilade-node/control", net["web-1"].disk / "etc/enfilade/client.yaml",
-                       net["frank"].disk / "root/.config/enfilade/client.yaml", net.environment)
+                       net["carol"].disk / "root/.config/enfilade/client.yaml", net.environment)
 
 
 def of_dev():

@@ -63,7 +63,7 @@ class Drills(unittest.TestCase):
         self.second_workload()
 
         net.do("alice", "invite")
-        net.follow_block(blocks_of("Add an owner", "changes")[0].replace("carol", "bob, heidi"))
+        net.follow_block(blocks_of("Add an owner", "changes")[0])
         net.await_agreement("alice")
         net.do("ivan", "secret put shop/new", stdin=b"from Ivan")
         self.assertEqual(net.opens(name="shop/new").out, "from Ivan")
@@ -101,7 +101,7 @@ class Drills(unittest.TestCase):
         self.second_workload()
         c1, backup = self.net["c1"], self.net["c1"].save_disk()
         with Opening(self.net):
-            self.net.do("frank", "secret put shop/new", stdin=b"after the backup")
+            self.net.do("carol", "secret put shop/new", stdin=b"after the backup")
             for _ in range(3):
                 self.net.do("c1", "document status")
             c1.power_off()
@@ -137,7 +137,7 @@ class Drills(unittest.TestCase):
 
     def test_two_operators(self):
         plans = {}
-        for name, auditor in (("alice", "carol"), ("bob", "frank")):
+        for name, auditor in (("alice", "carol"), ("bob", "bob")):
             self.net.do(name, "plan network.yaml --export")
             self.net[name].run(f"sed -i 's/^auditors:.*/auditors: [{auditor}]/' network.yaml")
         with Opening(self.net):
@@ -150,7 +150,7 @@ class Drills(unittest.TestCase):
             self.net.do("carol", f"change sign {plans['alice']}")
             self.assertNotEqual(self.net.do("carol", f"change sign {plans['bob']}", code=None).code, 0)
             self.assertRegex(self.net.do("alice", "plan network.yaml").out, f"(?i){wording.NO_CHANGES}")
-            self.assertRegex(self.net.do("bob", "plan network.yaml --dry-run").out, "(?i)frank.*audit|audit.*frank")
+            self.assertRegex(self.net.do("bob", "plan network.yaml --dry-run").out, "(?i)bob.*audit|audit.*bob")
 
     def test_kill_during_apply(self):
         """The services are stopped, and `change apply` is killed a little later each time, until it gets through."""
@@ -193,7 +193,7 @@ class Drills(unittest.TestCase):
         with Opening(self.net):
             self.net["c1"].power_off()
             self.await_signers("example.net/n2 .*; no standby")
-            self.net.do("frank", "secret put shop/new", stdin=b"new")
+            self.net.do("carol", "secret put shop/new", stdin=b"new")
             until(lambda: self.net.opens(name="shop/new").out == "new", 5, "a new secret takes effect")
 
             self.net.add("c2", 20).run("apt-get install enfilade-node")

@@ -26,14 +26,15 @@ class Leaving(unittest.TestCase):
     def begin(self, person, keys, hosts):
         """`keys` are the machines with the leaver's keys, and `hosts` are the leaver's nodes."""
         self.net, self.person, self.keys, self.hosts, self.round = setup_page.Network(), person, keys, hosts, 0
+        self.owner = "bob" if person == "carol" else "carol"  # who stays
         for name, value in (("shop/db", VALUES["shop/db"]), ("shop/key", VALUES["shop/key"]), ("shop/gone", "removed value")):
-            self.net.do("frank", f"secret put {name}", stdin=value.encode())
+            self.net.do("carol", f"secret put {name}", stdin=value.encode())
         for host in hosts:
             self.net.do(host, "node backup --data-only early")
-        self.net.do("frank", "secret rm shop/gone --yes")
+        self.net.do("carol", "secret rm shop/gone --yes")
 
         self.net.add("dave", 160).run("apt-get install enfilade")
-        for name, number in (("n5", 15), ("c2", 20)):
+        for name, number in (("n5", 15), ("n6", 16), ("c2", 20)):
             self.net.add(name, number).run("apt-get install enfilade-node")
 
     # ---- the leaver
@@ -82,7 +83,7 @@ class Leaving(unittest.TestCase):
     @contextlib.contextmanager
     def resisting(self):
         """Before the last signature on a change, the leaver tries to cancel it."""
-        machine, tries = self.net["bob" if self.person == "carol" else "carol"], []
+        machine, tries = self.net[self.owner], []
         plain = machine.run
 
         def cancel_first(line, **how):
@@ -95,13 +96,13 @@ class Leaving(unittest.TestCase):
             yield
         self.assertNotIn(tries, ([], [0]))
 
-    def repair(self, case, first):
-        until(lambda: self.nodes().get("n5") == "serving", 20, "n5 serves")
+    def repair(self, case, first, new=("n5",)):
+        until(lambda: all(self.nodes().get(node) == "serving" for node in new), 20, "the new nodes serve")
         self.assertEqual(self.margins(), {0}, "no secret has a spare member before the repair")
-        self.assertFalse(case.repair(first) & set(self.hosts))
+        self.assertFalse(case.repair(first, new) & set(self.hosts))
 
     def undo_damage(self, case, described, good_versions, planted):
-        """Heidi learns the names from the change that the administrators have signed."""
+        """The owner who stays learns the names from the change that the administrators have signed."""
         actions = " ".join(re.findall(rf"(?s){wording.RECENT_ACTIONS.format(30)}.*?\.\n", described))
         for name in (*good_versions, *planted):
             self.assertIn(name, actions)
@@ -113,8 +114,13 @@ class Leaving(unittest.TestCase):
         for number in set(re.findall(r"of ([0-9a-f]{32})\. Undo", described)):
             case.follow(6, ID=number)
 
+    def undo_owners_damage(self, case, described):
+        self.undo_damage(case, described, {"shop/db": 2, "shop/key": 1}, ["shop/gone"])
+        case.assert_names(3, "runs the command after `Undo:`")
+        self.net[self.owner].run(re.search(r"of shop/planted\. .* close it: `(.*)`", described)[1] + " --yes")
+
     def report(self):
-        return json.loads(self.net.do("heidi", "network status --json", code=None, seconds=90).out)
+        return json.loads(self.net.do(self.owner, "network status --json", code=None, seconds=90).out)
 
     def nodes(self):
         return {node["node"]: node["state"] for node in self.report()["nodes"]}
@@ -126,7 +132,8 @@ class Leaving(unittest.TestCase):
         self.assertEqual(self.net.opens().err, "")
         self.assertEqual({name: self.net.opens(name=name).out for name in VALUES}, VALUES)
 
-    def assert_unharmed(self, nodes):
+    def assert_in_order(self, nodes):
+        """Returns the pending changes."""
         def settled_report():
             """A node replaces a connection that was silent for two seconds, and forgets the signer's lease in a restart."""
             report = self.report()
@@ -138,19 +145,24 @@ class Leaving(unittest.TestCase):
         report = until(settled_report, 20, "exactly these nodes serve, all are connected, and the signer is active")
         faults = [finding["text"] for finding in report["findings"] if finding["state"] != "ok"]
         self.assertEqual([text for text in faults if "backed up" not in text], [])
-        self.assertEqual((report["has_majority"], report["changes"], {secret["bears"] for secret in report["secrets"]}), (True, [], {1}))
-        _, powers = self.net.do("heidi", "secret show shop/db").out.split("\n\n", 1)  # the versions name their signers
+        self.assertEqual((report["has_majority"], {secret["bears"] for secret in report["secrets"]}), (True, {1}))
+        self.net.do(self.owner, "audit verify", seconds=90)
+        return report["changes"]
+
+    def assert_unharmed(self, nodes):
+        self.assertEqual(self.assert_in_order(nodes), [])
+        _, powers = self.net.do(self.owner, "secret show shop/db").out.split("\n\n", 1)  # the versions name their signers
         shares = r"(?m)^.*(?:still has a valid share\.|by using the shares in their nodes)$"
         self.assertNotRegex(re.sub(shares, "", powers), rf"(?<!policy )\b({'|'.join((self.person, *self.hosts))})\b")
         self.assertEqual(self.person in "".join(re.findall(shares, powers)), bool(self.hosts), "a former operator keeps the shares")
         self.assertNotEqual(self.misuse(self.person, "enfilade secret list --all"), 0)
-        self.net.do("bob" if self.person == "carol" else "carol", "audit verify", seconds=90)
 
-        # The status says that each secret tolerates a failure. Without its old partner, n5 must have the share.
+        # The status says that each secret tolerates a failure. Without one of its partners, n5 must have the share.
         if "n5" not in nodes:
             return
-        partner = re.search(r"\b(n[1-4])\b[^\n]*\bn5\b|\bn5\b[^\n]*\b(n[1-4])\b", self.net.do("heidi", "secret show shop/db").out)
-        self.net[partner[1] or partner[2]].power_off()
+        [stage] = self.net.stages(self.owner)
+        self.assertEqual((stage["need"], len(stage["members"]), "n5" in stage["members"]), (2, 3, True))
+        self.net[min(stage["members"])].power_off()
         self.assertEqual(self.net.opens().out, VALUES["shop/db"])
 
     # ---- the cases
@@ -166,8 +178,8 @@ class Leaving(unittest.TestCase):
     def assert_edited_baseline_is_refused(self):
         command = "enfilade add --replace bob=dave --file planned.change"
         self.net["alice"].run(command, stdin=self.net.typed_for(command))
-        before, _, after = self.net["alice"].run("cat planned.change").out.rpartition("name: frank")
-        self.net["carol"].run("cat >edited.change", stdin=f"{before}name: frunk{after}".encode())
+        before, _, after = self.net["alice"].run("cat planned.change").out.rpartition("name: carol")
+        self.net["carol"].run("cat >edited.change", stdin=f"{before}name: coral{after}".encode())
         self.assertIn("has not signed before", self.net.do("carol", "change sign edited.change", code=5).err)
 
     def test_every_command_is_considered(self):
@@ -186,8 +198,10 @@ class Leaving(unittest.TestCase):
             case.follow(1, 2)
             self.assert_edited_baseline_is_refused()
             with self.resisting():
-                case.follow(3)
+                described = case.follow(3)
             self.repair(case, 4)
+            case.assert_names(5, "member.md#undo-what-she-has-done")
+            self.undo_owners_damage(cases.Case(self.net, "leaving/member", bob="carol"), described)
         self.keys.append("n2")
         self.attack()
         for node in ("c1", "n1", "n3", "n4", "n5"):  # they have stored the baseline
@@ -195,16 +209,19 @@ class Leaving(unittest.TestCase):
         self.assert_unharmed({"c1", "n1", "n3", "n4", "n5"})
 
     def test_carol(self):
-        self.begin("carol", keys=["carol"], hosts=["n3"])
+        """Her key is the team's first, she has signed all secrets and the policy, and she operates half of the HSM nodes."""
+        self.begin("carol", keys=["carol"], hosts=["n3", "n4"])
         self.attack()
-        self.assert_values()
         case = cases.Case(self.net, "leaving/administrator", n2="n3", bob="carol", carol="bob")
-        case.follow(1, 2, options=cases.WITHOUT_STATUS_KEY)
+        case.follow(1, n2="n3 n4", compare=False)
+        case.follow(2, options=cases.WITHOUT_STATUS_KEY)
+        case.follow(2, options=cases.WITHOUT_STATUS_KEY, **{"n5": "n6", "15": "16", "east": "south"})
         with self.resisting():
-            case.follow(3, options=cases.WITHOUT_STATUS_KEY)
-        self.repair(case, 4)
+            described = case.follow(3, options=cases.WITHOUT_STATUS_KEY | {"n2=n5": "n2=n5,n4=n6", "n5=dave": "n5=dave,n6=dave"})
+        self.repair(case, 4, new=("n5", "n6"))
+        self.undo_owners_damage(cases.Case(self.net, "leaving/member"), described)
         self.attack()
-        self.assert_unharmed({"c1", "n1", "n2", "n4", "n5"})
+        self.assert_unharmed({"c1", "n1", "n2", "n5", "n6"})
 
     def test_alice(self):
         """The workload sees her halt, and then nothing until the key that has lifted it is gone too."""
@@ -228,33 +245,28 @@ class Leaving(unittest.TestCase):
         self.attack()
         self.assert_unharmed({"c2", "n2", "n3", "n4", "n5"})
 
-    def test_frank(self):
-        """He is a holder and an operator. His key is the team's first, and he has signed all secrets and the policy."""
-        self.begin("frank", keys=["frank"], hosts=["n4"])
+    def test_first_owner(self):
+        """Carol leaves only the team. Her key is its first, so she can also seal a secret without a name."""
+        self.begin("carol", keys=["carol"], hosts=[])
         self.attack()
-        self.net.do("frank", "network publish round-1/sealed.note")  # a secret without a name
+        self.net.do("carol", "network publish round-1/sealed.note")
 
         with cases.whole(self.net, "leaving/member") as case:
-            described = case.follow(1, 2)
-            self.undo_damage(case, described, {"shop/db": 2, "shop/key": 1}, ["shop/gone"])
-            case.assert_names(3, "runs the command after `Undo:`")
-            self.net["heidi"].run(re.search(r"of shop/planted\. .* close it: `(.*)`", described)[1] + " --yes")
-
-        with cases.whole(self.net, "emergencies/replace-nodes", n2="n4", bob="dave") as case:
-            case.follow(1, 2, 3, options=cases.WITHOUT_STATUS_KEY)
-            self.repair(case, 4)
+            self.undo_owners_damage(case, case.follow(1, 2))
         self.attack()
-        self.assert_unharmed({"c1", "n1", "n2", "n3", "n5"})
+        proposed = self.assert_in_order({"c1", "n1", "n2", "n3", "n4"})
+        self.assertEqual({change["state"] for change in proposed}, {"waiting"}, "as an administrator, she can still propose")
+        self.assertEqual(self.misuse("carol", "enfilade secret put shop/db"), 3)
 
     def test_ci(self):
         self.begin("ci", keys=["ci"], hosts=[])
         self.net.add("ci", 161).run("apt-get install enfilade")
         self.net.do("ci", f"connect {self.net.invitation} --name ci")
-        self.net.each(("alice", "bob", "heidi"), "add --writers shop/=ci")
+        self.net.each(("alice", "bob"), "add --writers shop/=ci")
 
         self.attack()
-        case = cases.Case(self.net, "leaving/member", frank="ci")
-        self.undo_damage(case, case.follow(2), {"shop/db": 2}, ["shop/planted"])
+        case = cases.Case(self.net, "leaving/member", carol="ci")
+        self.undo_damage(case, case.follow(2, options={"member/shop/": ""}), {"shop/db": 2}, ["shop/planted"])
         self.attack()
         self.assert_unharmed({"c1", "n1", "n2", "n3", "n4"})
 

@@ -9,7 +9,7 @@ import unittest
 import cases
 import machines
 import setup_page
-from setup_page import THREE_PEOPLE, VALUE, blocks_of
+from setup_page import PAGE, VALUE, blocks_of
 from story import story
 from wording import FURTHER_TERMS, WORKLOAD_REVOKED
 from world import TOP, until
@@ -23,7 +23,7 @@ class MainPath(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         subprocess.run("mount -t tmpfs tmpfs /mnt && mkdir /mnt/enfilade", shell=True, check=True)  # all machines inherit it
-        cls.net, cls.followed = setup_page.Network(THREE_PEOPLE), set()
+        cls.net, cls.followed = setup_page.Network(), set()
         cls.operator_key = subprocess.run(["age-keygen"], capture_output=True, check=True).stdout
 
     def blocks(self, heading, page):
@@ -49,8 +49,8 @@ class MainPath(unittest.TestCase):
 
     def step_01_the_network_is_as_the_page_says(self):
         self.assertEqual(self.net.opened, VALUE)
-        self.assertIn(f"in {len(self.net.commands)} commands", THREE_PEOPLE)
-        self.assertIn(f"all {len(self.net.rows)} lines", THREE_PEOPLE)
+        self.assertIn(f"in {len(self.net.commands)} commands", PAGE)
+        self.assertIn(f"all {len(self.net.rows)} lines", PAGE)
         remarks = json.loads(self.net.do("carol", "policy lint carol --json").out)["remarks"]
         self.assertLessEqual({"no-person", "two-histories"}, {remark["code"] for remark in remarks})
 

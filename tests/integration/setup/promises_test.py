@@ -13,6 +13,8 @@ from story import story
 from world import TOP, until
 
 REPORTED = re.findall(r"`([\w-]+)` \(([^)]+)\)", " ".join(re.findall(r"Lint reports [^|<]*", (TOP / "tests/PROMISES.md").read_text())))
+# These examples need a last stage with `need: 1`, so five_people_test.py has them.
+SIGNING_KEY, ONE_APPROVING_NODE = "signing.md's key", "approvals.md with five people"
 BACKUP_UNIT = (TOP / "deploy/systemd/enfilade-backup.service").read_text()
 PLACES = "/etc/enfilade /run /var/lib"
 FIND_KEYS = (f"grep -rlsI -D skip -e '^-----BEGIN .*PRIVATE KEY' {PLACES} || :; "
@@ -43,52 +45,41 @@ class Promises(unittest.TestCase):
         cls.net = setup_page.Network()
 
     def lint(self, policy, options=""):
-        return {remark["code"] for remark in json.loads(self.net.do("frank", f"policy lint {policy} {options} --json").out)["remarks"]}
+        return {remark["code"] for remark in json.loads(self.net.do("carol", f"policy lint {policy} {options} --json").out)["remarks"]}
 
     def lint_text(self, text):
-        self.net["frank"].run("cat >draft.yaml", stdin=text.encode())
+        self.net["carol"].run("cat >draft.yaml", stdin=text.encode())
         return self.lint("draft.yaml")
 
     def lint_commands(self, commands):
         """Runs a guide's commands, the last of which writes a policy."""
-        self.net["frank"].run("mkdir -p policies; rm -f policies/*\n" + commands)
+        self.net["carol"].run("mkdir -p policies; rm -f policies/*\n" + commands)
         return self.lint("policies/*.yaml")
 
     def lint_examples(self):
-        frank = self.net["frank"]
+        carol = self.net["carol"]
         self.net.export("c1")
-        first = self.net["c1"].run("cat exported/policies/frank.yaml").out.replace("name: frank\n", "name: other\n")
+        first = self.net["c1"].run("cat exported/policies/carol.yaml").out.replace("name: carol\n", "name: other\n")
         head = re.split(r"(?m)^(?:apart|stages):", first)[0]
-        found = {"setup.md": self.lint("frank"),
+        found = {"setup.md": self.lint("carol"),
                  "setup.md with Secure Boot": self.lint_text(re.sub(r"(?m)^ *- index: (?!7\n).*\n *values:\n.*\n", "", first)),
                  "policies.md": self.lint_commands(quote("guides/policies.md", r"enfilade policy new .*?records.yaml")),
                  "policies.md's templates": self.lint_text(head + quote("guides/policies.md", r"\ntemplates:\n[^`]*")),
                  "approvals.md": self.lint_commands(quote("guides/approvals.md", r"for name in .*?>approvers\n")
                                                     + quote("guides/approvals.md", r"enfilade policy new .*?backups.yaml"))}
 
-        keys = dict(zip(("ALICE", "BOB", "CAROL"), frank.run("cat approvers").out.split()))
+        keys = dict(zip(("ALICE", "BOB", "CAROL"), carol.run("cat approvers").out.split()))
         rules = quote("guides/signing.md", r"\napprovers:\n[^`]*")
         found["signing.md"] = self.lint_text(head + re.sub("|".join(keys), lambda name: keys[name[0]], rules))
-        found["images.md"] = self.lint_commands(quote("guides/images.md", r"cat >factor.yaml.*?web.yaml").replace("CI_KEY", keys["BOB"]))
+        of_ci = carol.run(quote("guides/images.md", r"enfilade document key .*?ci.pem")).out.strip()
+        found["images.md"] = self.lint_commands(quote("guides/images.md", r"cat >factor.yaml.*?web.yaml").replace("CI_KEY", of_ci))
         pods = quote("platforms/kubernetes.md", r"enfilade policy new .*?\nEND")
         found["kubernetes.md"] = self.lint_commands(pods.replace("PUBLISHER", keys["BOB"]))
 
-        lines = frank.run("for name in rita sam tom; do enfilade recover key $name --new --key $name.pem --no-passphrase; done").out
+        lines = carol.run("for name in rita sam tom; do enfilade recover key $name --new --key $name.pem --no-passphrase; done").out
         found["recovery-keys.md"] = self.lint_text(first + "recovery: {need: 2, keys: [%s]}\n" % ", ".join(re.findall(r"\{name:.*\}", lines)))
 
-        nodes = "".join(f'  - {{name: n{i}, role: hsm, address: "10.0.0.1{i}:7600", region: r{i}, operator: {name}}}\n'
-                        for i, name in enumerate(("alice", "bob", "carol", "carol"), 1))
-        frank.run("cat >spec.yaml", stdin=f"enfilade: spec/v1\nnetwork: example.net\nnodes:\n{nodes}".encode())
-        found["setup.md with three people"] = self.lint("draft.yaml", "--spec spec.yaml")
-
-        member = self.members()["vault"][0]
-        line = self.net.do(member, "node key shop/release --policy frank").out.strip()
-        self.net.do("frank", f"secret put shop/release --token-key '{line}'")
-        return found | {"signing.md's key": self.lint("frank")}
-
-    def members(self):
-        shown = self.net.do("frank", "secret show shop/db").out
-        return {stage: nodes for stage, *nodes in re.findall(r"(gate|vault) needs 1 of (n\d) .*?, (n\d) ", shown)}
+        return found
 
     def step_1_the_backup_works_and_sees_no_key(self):
         self.net["n2"].run("cp -a /var/lib/enfilade-tokend/tokens /run/enfilade/copy")  # a worker has such a copy only while it starts
@@ -103,25 +94,26 @@ class Promises(unittest.TestCase):
 
     def step_2_lint_reports_each_stated_condition_and_only_where_it_is_not_met(self):
         found = self.lint_examples()
-        self.assertEqual({example for _, example in REPORTED}, set(found))
-        self.assertEqual([(code, example) for code, example in REPORTED if code not in found[example]], [])
+        self.assertEqual({example for _, example in REPORTED}, {*found, SIGNING_KEY, ONE_APPROVING_NODE})
+        self.assertEqual([(code, example) for code, example in REPORTED if example in found and code not in found[example]], [])
 
         only_elsewhere = {code for code, _ in REPORTED} - {code for code, example in REPORTED if example == "setup.md"}
         self.assertEqual(found["setup.md"] & only_elsewhere, set())
         self.assertIn("no-person", found["setup.md"])
+        self.assertNotIn("approval-node", found["approvals.md"])
 
     def step_3_one_owner_can_remove_a_secret_but_not_destroy_it(self):
-        self.net.do("heidi", "secret rm shop/db --yes", seconds=90)
+        self.net.do("bob", "secret rm shop/db --yes", seconds=90)
         self.assertNotEqual(self.net.opens().code, 0)
-        self.net.do("heidi", "secret destroy shop/db --yes", code=3, seconds=90)
-        self.net.do("frank", "secret restore shop/db", seconds=90)
+        self.net.do("bob", "secret destroy shop/db --yes", code=3, seconds=90)
+        self.net.do("carol", "secret restore shop/db", seconds=90)
         until(lambda: self.net.opens().out == VALUE, 20, "the secret opens again")
 
-    def step_4_one_node_cannot_block_a_walk_but_one_of_each_stage_can(self):
-        members = self.members()
-        self.net.do(members["gate"][0], "node stop")
+    def step_4_one_node_cannot_block_a_walk_but_two_mirrors_can(self):
+        """The stage keeps enough members throughout."""
+        self.net.do("n3", "node stop")
         self.assertEqual(self.net.opens().out, VALUE)
-        self.net.do(members["vault"][0], "node stop")
+        self.net.do("n4", "node stop")
         refused = self.net["web-1"].run(f"enfilade secret get {NAME}", code=4, seconds=90)
         self.assertIn(wording.TOO_FEW_COSIGNATURES, refused.err)
 

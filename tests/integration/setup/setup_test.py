@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# setup_test: deploy/manual/setup.md opens a secret as it stands, with at most 29 commands, no written or copied file, and no hash to compare.
+# setup_test: deploy/manual/setup.md opens a secret as it stands, with at most 25 commands, no written or copied file, and no hash to compare.
 """To see it fail, leave a signer out of the page, add a command to it, or change a word in one of its outputs."""
 import json
 import re
@@ -61,7 +61,7 @@ class Setup(unittest.TestCase):
 
     def test_the_outputs_on_the_page_are_the_real_ones(self):
         joined = self.printed_by("n1", "node join") + self.printed_by("alice", "connect") + self.net.rows["web-1", "fingerprint"]
-        outputs = [self.printed_by("c1", "network found"), joined, self.printed_by("bob", "add"), self.printed_by("frank", "add"), self.first_status]
+        outputs = [self.printed_by("c1", "network found"), joined, self.printed_by("bob", "add"), self.printed_by("carol", "add"), self.first_status]
         values = {}
         for example, output in zip(re.findall(r"(?ms)^```text\n(.*?)^```$", PAGE), outputs, strict=True):
             self.assertIsNone(missing_line(example, output, values), output)
@@ -70,6 +70,10 @@ class Setup(unittest.TestCase):
     def test_the_workload_gets_the_secret(self):
         self.assertEqual(self.net.opened, setup_page.VALUE)
 
+    def test_three_operators_get_one_stage(self):
+        [stage] = self.net.stages()
+        self.assertEqual((stage["need"], sorted(stage["members"])), (2, ["n1", "n2", "n3"]))
+
     def test_the_check_of_the_workload_has_tested_its_tpm(self):
         self.assertRegex(self.net.printed["web-1", "enfilade device check"], r"(?m)^ok +challenge ")
 
@@ -77,7 +81,7 @@ class Setup(unittest.TestCase):
         commands = self.net.commands
         copies = [line for line in commands if not re.fullmatch(r"(apt-get install|enfilade) [^;&|<>$`]*", line)]
         print(f"{len(commands)} commands on {len(self.net.machines)} machines, {len(copies)} copies, {self.net.files} written files")
-        self.assertLessEqual(len(commands), 29)
+        self.assertLessEqual(len(commands), 25)
         self.assertEqual(copies, [], "each line is one command, which is an installation or enfilade")
         self.assertEqual(self.net.files, 0)
         for machine in self.net.machines.values():
@@ -87,16 +91,16 @@ class Setup(unittest.TestCase):
     def test_no_signer_is_shown_a_key_or_a_fingerprint(self):
         pasted = re.findall(r"(?:key|fingerprint): (\S+)\}", self.lines.decode())
         self.assertIn(f"all {len(pasted)} lines", PAGE)
-        for name in ("c1", "alice", "bob", "frank"):
+        for name in ("c1", "alice", "bob", "carol"):
             with self.subTest(name):
                 text = self.printed_by(name, "add")
                 print(f"{name} reads {len(text.split())} words")
                 self.assertEqual([value for value in pasted if value in text], [])
                 self.assertLessEqual(len(text.splitlines()), 40, text)
 
-    def test_those_who_have_not_signed_can_check_the_network(self):
+    def test_the_same_command_checks_the_network_afterwards(self):
         (command,) = {line for _, line in setup_page.steps() if line.startswith("enfilade add ")}
-        for name in ("carol", "heidi"):
+        for name in ("bob", "carol"):
             self.assertIs(json.loads(self.net[name].run(f"{command} --json", stdin=self.lines).out)["changed"], False)
 
         other = re.sub(rb"(n3, fingerprint: )\w{8}", rb"\g<1>00000000", self.lines)
@@ -146,13 +150,13 @@ class Setup(unittest.TestCase):
             self.assertIn("Permission denied", refused.err)
 
     def test_a_new_value_and_a_new_secret_take_one_command_each(self):
-        self.net.do("frank", "secret put shop/mail", stdin=b"one")
+        self.net.do("carol", "secret put shop/mail", stdin=b"one")
         self.assertEqual(self.net.opens(name="shop/mail").out, "one")
-        self.net.do("heidi", "secret put shop/mail", stdin=b"two")
+        self.net.do("bob", "secret put shop/mail", stdin=b"two")
         self.assertEqual(self.net.opens(name="shop/mail").out, "two")
 
     def test_the_network_can_be_checked_from_anywhere(self):
-        for name in ("carol", "frank", "c1", "n2", "n3"):
+        for name in ("carol", "bob", "c1", "n2", "n3"):
             with self.subTest(name):
                 shown = self.net.do(name, "network status").out
                 for node in setup_page.ADDRESSES:
