@@ -8,7 +8,7 @@
 Every person and host has its own HOME, and no file passes between them. Only lines of output do. Hosts run their programs in the
 background with `--dir`, and ENFILADE_CONFIG stands in for /etc/enfilade. With complete=False, only c1 exists at first.
 
-Founded has a holder for each role, and a device CA. Administered is the network of setup.md, in which any two of ADMINS sign."""
+Founded has a holder for each role, and a device CA. Administered is like the five people of setup.md, and any two of ADMINS sign."""
 import atexit
 import contextlib
 import hashlib
@@ -272,7 +272,7 @@ class Founded(world.World):
 
 
 class Administered(Founded):
-    """The network of setup.md: three administrators, no device CA, one owner, and four operators. `change("alice", "bob")` signs."""
+    """Like the five people of setup.md: three administrators, no device CA, one owner, and four operators. `change("alice", "bob")` signs."""
     first_signers = ("alice", "bob", OWNER)
     administrators_options = ()
 

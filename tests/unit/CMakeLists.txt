@@ -218,7 +218,7 @@ if(NOT SANITIZE)
            --errors-for-leak-kinds=definite,indirect --error-exitcode=3 $<TARGET_FILE:nng_load_test> 50 6 1)
   set_tests_properties(unit.nng.valgrind PROPERTIES LABELS "unit;slow")
 endif()
-set_property(TEST unit.segment APPEND PROPERTY LABELS slow)
+set_property(TEST unit.item_quota unit.segment APPEND PROPERTY LABELS slow)
 
 enf_unit(approval_notes enf_node)
 enf_unit(punycode enf_node)

@@ -1,4 +1,5 @@
-# The network of the manual's setup.md, with ten workloads. A host with `enfilade_dir` keeps its files there, and needs no root.
+# The manual's network with five people (setup.md), and ten workloads.
+# A host with `enfilade_dir` keeps its files there, and needs no root.
 all:
   vars: {network: example.net, network_file: /root/network.yaml}
   children:

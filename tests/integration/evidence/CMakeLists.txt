@@ -1,9 +1,10 @@
 # The verifiers, through the commands that users run.
 set(skip PROPERTIES SKIP_RETURN_CODE 77)
-foreach(name samples hardware nitrotpm pitfalls commands suggest event_log image)
+foreach(name samples hardware nitrotpm commands suggest event_log image)
   enf_test(evidence.${name} PYTHON ${name}_test.py LABELS evidence quick ${skip})
 endforeach()
 enf_test(evidence.vendors PYTHON vendors_test.py LABELS evidence quick ENV ${SHIFT} ${skip})
+enf_test(evidence.pitfalls PYTHON pitfalls_test.py LABELS evidence sanitized-commands ${skip})
 enf_test(evidence.malformed PYTHON malformed_test.py LABELS evidence ${skip})
 foreach(name walk chip boot_program)
   enf_test(evidence.${name} PYTHON ${name}_test.py LABELS evidence integration ${skip})

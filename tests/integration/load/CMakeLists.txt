@@ -10,6 +10,6 @@ enf_test(load.open_costs PYTHON open_costs_test.py TIMEOUT 600
          ENV ${SHIFT} ENFILADE_TALLY_LIBRARY=$<TARGET_FILE:count_handshakes> ENFILADE_WALKER=$<TARGET_FILE:warm_walks>)
 enf_test(load.many_replicas PYTHON many_replicas_test.py TIMEOUT 900
          ENV ${SHIFT} COUNT_BYTES=$<TARGET_FILE:count_bytes> METER=$<TARGET_FILE:pkcs11_meter> STOP=$<TARGET_FILE:stop_clock>)
-if(LONG) # takes an hour, in the part "soak"
+if(LONG) # takes an hour
   enf_test(load.soak PYTHON soak_test.py UNSANITIZED TIMEOUT 5400)
 endif()

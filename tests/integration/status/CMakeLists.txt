@@ -1,6 +1,6 @@
 enf_test(status.init PYTHON init_test.py LABELS integration quick TIMEOUT 120)
 enf_test(status.auditor PYTHON auditor_test.py LABELS integration quick TIMEOUT 180)
-enf_test(status.dev PYTHON dev_test.py LABELS integration quick TIMEOUT 300)
+enf_test(status.dev PYTHON dev_test.py LABELS integration sanitized-commands TIMEOUT 300)
 enf_test(status.large PYTHON large_test.py LABELS integration TIMEOUT 300)
 enf_test(status.templates PYTHON templates_test.py TIMEOUT 300)
 enf_test(status.survey.healthy PYTHON survey_test.py ARGS Healthy LABELS integration quick TIMEOUT 300)
