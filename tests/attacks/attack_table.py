@@ -62,7 +62,7 @@ class Table(unittest.TestCase):
         self.assertEqual(in_sources() - set(re.findall(NAME, tests)), set())
 
     def test_the_cases_and_their_checks_exist(self):
-        """Most runs of CI do not run the mutants, and so would not notice a renamed case."""
+        """CI does not run the mutants, and so would not notice a renamed case."""
         mutants = in_sources() | {""}
         for file, rows in GROUPS.values():
             text = (TOP / "tests" / file).read_text(encoding="utf-8")

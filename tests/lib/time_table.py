@@ -20,7 +20,7 @@ Table = dict[str, Row]
 def read(path: pathlib.Path = PATH) -> Table:
     """Raises ValueError for a line that is no row, so that a typing error takes no test out of CI."""
     table: Table = {}
-    for number, line in enumerate(path.read_text(encoding="utf-8-sig").splitlines(), 1):
+    for number, line in enumerate(path.read_text(encoding="utf-8-sig", errors="replace").splitlines(), 1):
         if not line.strip() or line.startswith("#"):
             continue
 

@@ -128,6 +128,14 @@ class Suite(unittest.TestCase):
         self.assertEqual(self.run_suite("quick")[1], ["walk.a.quick"])
         self.assertEqual(self.run_suite("only", "--only", "^walk")[1], ["walk.a", "walk.b"])
 
+    def test_a_pattern_chooses_sanitized_tests_too_and_keeps_the_results_of_the_others(self):
+        self.add_each_kind()
+        self.run_suite("all")
+        code, ran, output = self.run_suite("all", "--only", "^walk[.]")
+        self.assertEqual((code, ran), (0, ["asan.walk.a", "asan.walk.b", "tsan.walk.a"]))
+        self.assertIn("All 6 tests are done.", output)
+        self.assertIn("only tests/run --release runs them: docker.a\n", self.run_suite("only", "--only", "^(lint|docker)")[2])
+
     def test_ci_says_what_it_leaves_to_the_other_runs(self):
         self.add_each_kind()
         self.table.write_text("lint.a 1 ci\nasan.walk.a 1 ci\nasan.walk.b 1\nattack.a 1\ntsan.walk.a 1\n")
