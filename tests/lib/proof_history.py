@@ -118,11 +118,20 @@ class History:
         world.until(lambda: proofs.has_frontiers_after(proofs.make(self.w, "frank", since_ms), self.first_root, since_ms), 20,
                     "every log has a confirmed FRONTIER entry")
 
+    def pass_a_day(self):
+        """A mirror that names the logs before it has caught up causes a gap until its next FRONTIER entry, which follows within a second here."""
+        self.restart(("c1", *NODES), 25 * HOUR_S)
+        since_ms = self.next_second_ms()
+        self.await_frontiers(since_ms)
+        world.until(lambda: not proofs.verify(self.w, proofs.make(self.w, "frank", since_ms), root=self.first_root).gaps, 20,
+                    "every mirror has caught up")
+
     def join_and_leave(self):
         w = self.w
+        self.pass_a_day()
         w.kill("n4")
-        restarted_ms = self.now_ms() + 24 * HOUR_S * 1000
-        self.restart(("c1", "n1", "n2", "n3"), 25 * HOUR_S, frontier_s=HOUR_S)
+        restarted_ms = self.now_ms() + HOUR_S * 1000
+        self.restart(("c1", "n1", "n2", "n3"), 2 * HOUR_S, frontier_s=HOUR_S)
         self.start_n4_ahead()
         self.await_frontiers(restarted_ms)
 
