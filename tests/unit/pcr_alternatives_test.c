@@ -216,7 +216,8 @@ static int enter(unsigned host, unsigned value)
 {
     json_auto_t *name = name_of(host);
     json_auto_t *values = value == 0 ? json_object() : json_pack("{so}", "pcrs.7", json_sprintf("%064x", value));
-    return pcr_alternatives_enter(policy, json_string_value(name), values, NULL, NULL, &(struct err){0});
+    const struct pcr_newcomer newcomer = {.workload = json_string_value(name), .values = values};
+    return pcr_alternatives_enter(policy, &newcomer, &(struct err){0});
 }
 
 static void test_32_hosts_have_room_for_their_own_values(void **state)
@@ -288,7 +289,8 @@ static void test_a_workload_enters_only_at_a_clear_place(void **state)
         begin(factor_of(rows[i].before));
         const int rc = enter(2, rows[i].value);
         json_auto_t *wanted = factor_of(rows[i].after != NULL ? rows[i].after : rows[i].before);
-        if (rc != (rows[i].after != NULL ? 0 : ERR_CONFIG) || !json_equal(json_object_get(stage, "factors"), wanted))
+        const bool is_refused = rc == ERR_CONFIG || rc == ERR_EVIDENCE;
+        if ((rows[i].after != NULL ? rc != 0 : !is_refused) || !json_equal(json_object_get(stage, "factors"), wanted))
             fail_msg("row %zu: %d, %s", i, rc, json_dumps(stage, 0));
         tear_down(state);
     }

@@ -31,7 +31,10 @@ target_sources(enf_admin PRIVATE
   policy_context.c
   policy_devices.c
   policy_draft.c
+  policy_entries.c
+  policy_prefix.c
   policy_shape.c
+  prefix_policies.c
   recovery_findings.c
   secret_tolerance.c
 )

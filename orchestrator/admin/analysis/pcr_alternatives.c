@@ -42,6 +42,11 @@ static uint32_t signed_pcrs(json_t *evidence)
     return bits;
 }
 
+static json_t *as_list(json_t *value)
+{
+    return json_is_array(value) ? json_incref(value) : json_pack("[O]", value);
+}
+
 /* Returns a copy in which each PCR that was quoted has only that value. All other conditions stay. */
 static json_t *with_values(struct edit *e, json_t *evidence, json_t *ret_pinned)
 {
@@ -60,7 +65,7 @@ static json_t *with_values(struct edit *e, json_t *evidence, json_t *ret_pinned)
             if (index == NULL || value == NULL)
                 continue;
 
-            e->has_failed |= json_object_set_new(pcr, "values", json_pack("[O]", value)) != 0;
+            e->has_failed |= json_object_set_new(pcr, "values", as_list(value)) != 0;
             if (ret_pinned != NULL)
                 e->has_failed |= json_object_set(ret_pinned, key, value) != 0;
         }
@@ -282,12 +287,8 @@ static void make_room(struct edit *e, json_t *stage, json_t *any, json_t *worklo
 
 static json_t *list_stages(struct edit *e, json_t *policy)
 {
-    const json_t *templates = json_object_get(policy, "templates");
-    json_t *stages = json_array();
-    for (size_t i = 0; i == 0 || i < json_array_size(templates); i++) {
-        json_t *owner = templates != NULL ? json_array_get(templates, i) : policy;
-        e->has_failed |= json_array_extend(stages, json_object_get(owner, "stages")) != 0;
-    }
+    json_t *stages = pcr_factors_stages(policy);
+    e->has_failed |= stages == NULL;
     return stages;
 }
 
@@ -372,8 +373,7 @@ bool pcr_alternatives_add(json_t *policy, json_t *workloads)
 
 struct entry {
     struct edit edit;
-    pcr_name_test must_leave;
-    const void *arg;
+    const struct pcr_newcomer *newcomer;
     bool adds_evidence; /* to the copy of an alternative that has none */
 };
 
@@ -410,13 +410,13 @@ static bool names_workload(json_t *alternative, const char *workload)
 static json_t *enrolled_evidence(struct edit *e, json_t *model)
 {
     json_t *evidence = model != NULL ? with_values(e, model, NULL) : json_pack("{ss}", "format", "tpm2");
-    if (signed_pcrs(model) != 0)
+    if (signed_pcrs(model) != 0 || json_object_size(e->values) == 0)
         return evidence;
 
     json_t *pcrs = json_array();
     for (EACH_MEMBER(i, e->values)) {
         const char *index = strchr(json_object_iter_key(i), '.') + 1;
-        json_t *pcr = json_pack("{sss[O]}", "index", index, "values", json_object_iter_value(i));
+        json_t *pcr = json_pack("{ssso}", "index", index, "values", as_list(json_object_iter_value(i)));
         e->has_failed |= json_array_append_new(pcrs, pcr) != 0;
     }
     e->has_failed |= json_object_set_new(evidence, "pcrs", pcrs) != 0;
@@ -437,9 +437,11 @@ static json_t *copy_conditions(struct entry *n, json_t *alternative, enum fit *b
     if (model == NULL && index != json_array_size(conditions))
         return NULL;
 
-    const bool has_tpm = json_object_size(e->values) > 0;
+    const bool has_tpm = json_object_size(e->values) > 0 || n->newcomer->source != NULL;
     e->lacking.text[0] = '\0';
     json_auto_t *evidence = enrolled_evidence(e, model);
+    if (n->newcomer->source != NULL)
+        e->has_failed |= json_object_update_missing(evidence, n->newcomer->source) != 0;
     (void)json_array_remove(conditions, index);
     if (has_tpm && n->adds_evidence)
         e->has_failed |= json_array_insert_new(conditions, index, json_pack("{sO}", "evidence", evidence)) != 0;
@@ -451,18 +453,21 @@ static json_t *copy_conditions(struct entry *n, json_t *alternative, enum fit *b
     return json_incref(conditions);
 }
 
-/* The alternatives that name the workload, or else all that select hosts, must give the same copy. Returns it or NULL.
- */
+/* The alternatives that name the workload must give the same copy, or else all that check a TPM, or else all that
+ * select hosts. So one workload without a TPM sets no example for the next. Returns the copy or NULL. */
 static json_t *agreed_conditions(struct entry *n, const json_t *any, enum fit *best)
 {
-    bool is_named = false;
-    for (size_t i = 0; i < json_array_size(any); i++)
+    bool is_named = false, checks_tpm = false;
+    for (size_t i = 0; i < json_array_size(any); i++) {
         is_named |= names_workload(json_array_get(any, i), n->edit.workload);
+        checks_tpm |= has_tpm_factor(json_array_get(any, i)) && !mutant("ENTER_EXCEPTION");
+    }
 
     json_auto_t *agreed = NULL;
     for (size_t i = 0; i < json_array_size(any); i++) {
         json_t *alternative = json_array_get(any, i);
-        const bool is_model = is_named ? names_workload(alternative, n->edit.workload) : selects_hosts(alternative);
+        const bool is_example = checks_tpm ? has_tpm_factor(alternative) : selects_hosts(alternative);
+        const bool is_model = is_named ? names_workload(alternative, n->edit.workload) : is_example;
         if (!is_model)
             continue;
 
@@ -480,7 +485,7 @@ static void remove_names(const struct entry *n, json_t *any)
     for (size_t i = json_array_size(any); i-- > 0;) {
         json_t *names = names_of(json_array_get(any, i));
         for (size_t k = json_array_size(names); k-- > 0;)
-            if (n->must_leave(n->arg, json_string_value(json_array_get(names, k))))
+            if (n->newcomer->must_leave(n->newcomer->arg, json_string_value(json_array_get(names, k))))
                 (void)json_array_remove(names, k);
         if (names != NULL && json_array_size(names) == 0)
             (void)json_array_remove(any, i);
@@ -495,19 +500,21 @@ static int enter_list(struct entry *n, json_t *any, struct err *err)
     if (conditions == NULL)
         return err_set(err, ERR_CONFIG,
                        "its alternatives are nested, or differ in more than names and PCRs, so it has no clear place");
-    if (fit == FIT_LACKS_PCR && json_object_size(e->values) == 0)
-        return err_set(err, ERR_CONFIG,
-                       "it requires a TPM, and the workload has enrolled without one. Run `enfilade enroll` there "
-                       "again, with --tcti");
-    if (fit == FIT_LACKS_PCR && !mutant("ENTER_PINNED_PCRS"))
-        return err_set(err, ERR_CONFIG,
+
+    const bool is_too_weak = fit == FIT_LACKS_PCR && !n->newcomer->may_be_weaker;
+    if (is_too_weak && json_object_size(e->values) == 0)
+        return err_set(err, ERR_EVIDENCE,
+                       "it requires a TPM, and the workload has enrolled without one. If it has a TPM, run `enfilade "
+                       "enroll` there again, with --tcti");
+    if (is_too_weak && !mutant("ENTER_PINNED_PCRS"))
+        return err_set(err, ERR_EVIDENCE,
                        "it pins %s, which the workload has not reported. Run `enfilade enroll` there again, and list "
                        "all pinned PCRs with --pcrs",
                        e->lacking.text);
     if (fit == FIT_ADMITS)
         return 0;
 
-    if (n->must_leave != NULL)
+    if (n->newcomer->must_leave != NULL)
         remove_names(n, any);
     add_name(e, any, conditions, e->workload);
     return 0;
@@ -555,13 +562,12 @@ static int enter_factor(struct entry *n, json_t *factor, struct err *err)
     return 0;
 }
 
-int pcr_alternatives_enter(json_t *policy, const char *workload, json_t *values, pcr_name_test must_leave,
-                           const void *arg, struct err *err)
+int pcr_alternatives_enter(json_t *policy, const struct pcr_newcomer *newcomer, struct err *err)
 {
     if (json_array_size(json_object_get(policy, "templates")) > 1)
         return err_set(err, ERR_CONFIG, "it has several templates, so it has no clear place");
 
-    struct entry n = {.edit = {.workload = workload, .values = values}, .must_leave = must_leave, .arg = arg};
+    struct entry n = {.edit = {.workload = newcomer->workload, .values = newcomer->values}, .newcomer = newcomer};
     json_auto_t *stages = list_stages(&n.edit, policy);
     const bool has_evidence = mentions(stages, "evidence");
     for (size_t i = 0; i < json_array_size(stages); i++) {

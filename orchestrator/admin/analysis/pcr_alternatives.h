@@ -25,11 +25,19 @@ enum pcr_need pcr_alternatives_check(json_t *policy, const char *workload, json_
  * first. The result may still exceed a policy's limits. Returns false if memory runs out. */
 bool pcr_alternatives_add(json_t *policy, json_t *workloads);
 
-typedef bool (*pcr_name_test)(const void *arg, const char *name);
-/* Admits a workload that the policy need not name yet, with all of its `values` and the conditions that the others
- * have. Unless `must_leave` is NULL, the stages that change lose the names that it selects. The result may
- * exceed a policy's limits. Errors: ERR_CONFIG if a PCR is lacking or there is no clear place, ERR_NOMEM. */
-MUST_CHECK int pcr_alternatives_enter(json_t *policy, const char *workload, json_t *values, pcr_name_test must_leave,
-                                      const void *arg, struct err *err);
+struct pcr_newcomer {
+    const char *workload;
+    json_t *values;     /* empty without a TPM; a value may also be a list */
+    json_t *source;     /* NULL, or the factor that has these values elsewhere; its other keys are added */
+    bool may_be_weaker; /* it may lack a TPM, or PCRs that the policy pins for the others */
+    /* Unless this is NULL, the stages that change lose the names that it selects. */
+    bool (*must_leave)(const void *arg, const char *name);
+    const void *arg;
+};
+
+/* Admits a workload that the policy need not name yet, with all of its values and the conditions that the others have.
+ * The result may exceed a policy's limits. Errors: ERR_EVIDENCE if it would be checked less than the others,
+ * ERR_CONFIG if there is no clear place, ERR_NOMEM. */
+MUST_CHECK int pcr_alternatives_enter(json_t *policy, const struct pcr_newcomer *newcomer, struct err *err);
 
 #endif

@@ -32,6 +32,18 @@ static const char *const measured[PCR_COUNT] = {
 
 /* ---- finding factors */
 
+json_t *pcr_factors_stages(json_t *policy)
+{
+    const json_t *templates = json_object_get(policy, "templates");
+    json_auto_t *stages = json_array();
+    for (size_t i = 0; i == 0 || i < json_array_size(templates); i++) {
+        json_t *list = json_object_get(templates != NULL ? json_array_get(templates, i) : policy, "stages");
+        if (list != NULL && json_array_extend(stages, list) != 0)
+            return NULL;
+    }
+    return json_incref(stages);
+}
+
 /* `f` has the factor and its surroundings. */
 static void collect(struct pcr_factor f, struct pcr_factors *to)
 {
@@ -99,15 +111,22 @@ bool pcr_factors_join_lists(json_t *stage)
 
 /* ---- a workload's values */
 
+json_t *pcr_factors_values(const json_t *evidence)
+{
+    const json_t *pcrs = json_object_get(evidence, "pcrs");
+    json_t *values = json_object(), *list = NULL;
+    const char *index = NULL;
+    for (size_t i = 0; json_unpack(json_array_get(pcrs, i), "{ssso}", "index", &index, "values", &list) == 0; i++) {
+        json_t *value = json_array_size(list) == 1 ? json_array_get(list, 0) : list;
+        (void)json_object_update_new(values, json_pack("{s+O}", "pcrs.", index, value));
+    }
+    return values;
+}
+
 json_t *pcr_factors_enrolled(struct bytes evidence)
 {
     json_auto_t *factor = evidence.len > 0 ? policy_body_tree(evidence) : NULL;
-    const json_t *pcrs = json_object_get(json_object_get(factor, "evidence"), "pcrs");
-    json_t *values = json_object(), *value = NULL;
-    const char *index = NULL;
-    for (size_t i = 0; json_unpack(json_array_get(pcrs, i), "{sss[o]}", "index", &index, "values", &value) == 0; i++)
-        (void)json_object_update_new(values, json_pack("{s+O}", "pcrs.", index, value));
-    return values;
+    return pcr_factors_values(json_object_get(factor, "evidence"));
 }
 
 bool pcr_factors_read_quoted(struct bytes name, struct bytes actual, json_t *values)
@@ -176,7 +195,7 @@ static uint32_t changed_for(const struct pcr_factors *before, json_t *evidence, 
 
 /* ---- sentences */
 
-static uint32_t listed_pcrs(json_t *evidence)
+uint32_t pcr_factors_listed(json_t *evidence)
 {
     uint32_t bits = 0;
     for (unsigned index = 0; index < PCR_COUNT; index++)
@@ -188,7 +207,7 @@ static uint32_t listed_pcrs(json_t *evidence)
 /* Returns a bit for each PCR of a factor that has only the keys `format` and `pcrs`. */
 static uint32_t exact_pcrs(json_t *evidence)
 {
-    return json_object_size(evidence) == 2 ? listed_pcrs(evidence) : 0;
+    return json_object_size(evidence) == 2 ? pcr_factors_listed(evidence) : 0;
 }
 
 /* Returns the PCRs that the factor lacks, although all factors that the workload had before list them. */
@@ -197,8 +216,8 @@ static uint32_t dropped_for(const struct pcr_factors *before, json_t *evidence, 
     uint32_t common = UINT32_MAX;
     for (const struct pcr_factor *old = before->at; old < before->at + before->count; old++)
         if (workload == NULL || pcr_factors_is_for(old, workload))
-            common &= listed_pcrs(old->evidence);
-    return common == UINT32_MAX ? 0 : common & ~listed_pcrs(evidence);
+            common &= pcr_factors_listed(old->evidence);
+    return common == UINT32_MAX ? 0 : common & ~pcr_factors_listed(evidence);
 }
 
 /* Returns whether the workload keeps some factor, but none with the old one's values. */

@@ -26,14 +26,19 @@ struct pcr_factors {
     size_t count;
 };
 
+/* Returns a new list of the stages of all templates, or NULL if memory runs out. `policy` may be NULL. */
+json_t *pcr_factors_stages(json_t *policy);
 /* Lists the evidence factors of format tpm2. `stage` may be NULL. */
 void pcr_factors_list(json_t *stage, struct pcr_factors *ret);
 bool pcr_factors_is_for(const struct pcr_factor *f, const char *workload);
+uint32_t pcr_factors_listed(json_t *evidence); /* a bit for each PCR of the SHA-256 bank */
 /* Returns a bit for each PCR that both `evidence` objects list, and for which `now` has a value that `was` lacks. */
 uint32_t pcr_factors_changed(json_t *was, json_t *now);
 
 /* Returns the values in a request's `evidence`, like {"pcrs.7": HEX}. Without memory, some may be missing. */
 json_t *pcr_factors_enrolled(struct bytes evidence);
+/* The same for an `evidence` object. A PCR with several values gets their list. */
+json_t *pcr_factors_values(const json_t *evidence);
 /* Adds the value to `values` and returns true if this row of a refusal is from the quote of an enrolled TPM. */
 bool pcr_factors_read_quoted(struct bytes name, struct bytes actual, json_t *values);
 

@@ -11,5 +11,7 @@ enum device_admission {
 };
 
 enum device_admission policy_devices_admission(const struct document *policy, const char *name);
+/* Does each template have a stage that no caller can pass, whoever is enrolled? */
+bool policy_devices_admits_nobody(const struct document *policy);
 
 #endif

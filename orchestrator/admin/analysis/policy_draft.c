@@ -57,6 +57,7 @@ static int read_text(struct bytes text, struct policy_draft *d, struct err *err)
     CLEANUP(draft_done) struct draft whole;
     TRY(draft_convert(text, &whole, err));
     TRY(read_head(buf_view(&whole.text), policy_end_is_marked(text), d, err));
+    d->prefix = policy_prefix_read(text, d->name);
     return policy_body_of_draft(&whole, &d->body, err);
 }
 
@@ -132,6 +133,10 @@ static int write_text(const struct policy_draft *d, const char *source, uint64_t
     buf_printf(&out->text, "version: %" PRIu64 "\n", version);
     TRY(write_dates(d, source, now_ms, &out->text, err));
     buf_put(&out->places, BYTES_OF(added));
+    if (d->prefix.is_claimed) {
+        policy_prefix_write(d->name, d->prefix.text, &out->text);
+        buf_put(&out->places, BYTES_OF_VALUE(added[0]));
+    }
     buf_put(&out->text, lines.left);
     buf_put(&out->places, places.left);
 
@@ -201,6 +206,7 @@ int policy_draft_replace(struct document **policy, const json_t *rules, uint64_t
     struct document *next = NULL;
     TRY(policy_draft_read(buf_view(&json), "the edited policy", &d, err));
     d.lifetime_ms = lifetime_of(*policy);
+    d.prefix = policy_prefix_of(*policy);
     TRY(policy_draft_document(&d, "the edited policy", (*policy)->version, now_ms, &next, err));
 
     document_unref(*policy);
@@ -210,7 +216,7 @@ int policy_draft_replace(struct document **policy, const json_t *rules, uint64_t
 
 bool policy_draft_is_same(const struct document *a, const struct document *b)
 {
-    if (policy_end_ms(a) != policy_end_ms(b))
+    if (policy_end_ms(a) != policy_end_ms(b) || !policy_prefix_is_same(a, b))
         return false;
     if (policy_body_is_same(a->text, b->text))
         return true;

@@ -5,10 +5,12 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_DRAFT_H
 
 #include "common/documents/draft.h"
+#include "orchestrator/admin/analysis/policy_prefix.h"
 
 struct policy_draft {
     struct draft body;       /* see policy_body.h */
     name_text network, name; /* "" if the key is missing */
+    struct policy_prefix prefix;
     /* The value of `expires` if it stands alone, or is marked as an end date (policy_end.h). */
     char end[64];
     bool has_end;
@@ -30,15 +32,16 @@ MUST_CHECK int policy_draft_document(const struct policy_draft *d, const char *s
 void policy_draft_warn_of_start(const struct policy_draft *d, const char *source, uint64_t now_ms);
 void policy_draft_done(struct policy_draft *d);
 
-/* Appends a draft with the policy's rules and its end date. */
+/* Appends a draft with the policy's rules, its prefix and its end date. */
 void policy_draft_write(const struct document *policy, struct buf *out);
 struct json_t;
 struct json_t *policy_draft_tree(const struct document *policy); /* the same as a JSON tree; NULL without memory */
-/* Replaces *policy with a document that has these rules, and the same version and lifetime. After an error, *policy
- * stays. Errors: ERR_CONFIG, ERR_NOMEM. */
+/* Replaces *policy with a document that has these rules, and the same version, prefix and lifetime. After an error,
+ * *policy stays. Errors: ERR_CONFIG, ERR_NOMEM. */
 MUST_CHECK int policy_draft_replace(struct document **policy, const struct json_t *rules, uint64_t now_ms,
                                     struct err *err);
-/* Returns whether two versions have the same rules and the same end date. Comments and layout make no difference. */
+/* Returns whether two versions have the same rules, prefix and end date. Other comments and the layout make no
+ * difference. */
 bool policy_draft_is_same(const struct document *a, const struct document *b);
 
 #endif

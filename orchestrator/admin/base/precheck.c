@@ -93,6 +93,18 @@ static int check_usable(void *arg, const struct policy_location *at, struct err 
     return evidence_check_usable(at->factor, &why) == 0 ? 0 : policy_location_fail(at, NULL, err, "%s", why.text);
 }
 
+bool precheck_stage_is_empty(const struct document *policy, const struct policy_stage *s)
+{
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    const size_t count = factors_leaves(&s->factors, leaves);
+    for (size_t i = 0; i < count; i++) {
+        const struct device_name_terms *t = leaves[i]->type == &device_name_factor ? leaves[i]->terms : NULL;
+        if (t != NULL && t->count == 1 && str_equal(t->patterns[0].head, PRECHECK_NOBODY_ELSE))
+            return solver_can_meet(&s->factors, NULL, time_zones_span(policy)) == ANSWER_NO;
+    }
+    return false;
+}
+
 /* Reports the smallest subtree that cannot be met. */
 static int check_tree(struct policy_location at, struct span when, struct err *err)
 {
@@ -179,7 +191,8 @@ int precheck_document(const struct document *d, const char *source, struct err *
     for (size_t i = 0; i < d->policy.template_count; i++) {
         const struct policy_template *t = &d->policy.templates[i];
         for (const struct policy_stage *s = t->stages; s < t->stages + t->stage_count; s++) {
-            TRY(check_tree((struct policy_location){d, source, s, &s->factors}, time_zones_span(d), err));
+            if (!precheck_stage_is_empty(d, s))
+                TRY(check_tree((struct policy_location){d, source, s, &s->factors}, time_zones_span(d), err));
             for (enum trait trait = 0; trait < TRAIT_COUNT; trait++)
                 TRY(check_filter(&(struct policy_location){d, source, s, NULL}, t, trait, err));
         }

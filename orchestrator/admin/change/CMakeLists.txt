@@ -29,6 +29,7 @@ target_sources(enf_admin PRIVATE
   describe_afterwards.c
   describe_attestation.c
   describe_certificates.c
+  describe_evidence.c
   describe_former.c
   describe_in_force.c
   describe_key.c
@@ -36,10 +37,12 @@ target_sources(enf_admin PRIVATE
   describe_owners.c
   describe_pcrs.c
   describe_policy.c
+  describe_prefixes.c
   describe_published.c
   describe_root.c
   describe_short.c
   describe_teams.c
+  describe_workloads.c
   own_removal.c
   restore_losses.c
   restore_merge.c

@@ -1,6 +1,7 @@
 /* change_words: keeps each section as lines of text, and prints them under headings or as JSON. */
 #include "orchestrator/admin/change/change_words.h"
 #include "common/base/macros.h"
+#include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +33,16 @@ void change_words_done(struct change_words *w)
 {
     for (size_t i = 0; i < WORDS_SECTIONS; i++)
         buf_done(&w->lines[i]);
+    json_decref(w->grants);
+    w->grants = NULL;
+}
+
+void change_words_add_grant(struct change_words *w, const char *workloads, const char *prefix, const char *policy)
+{
+    if (w->grants == NULL)
+        w->grants = json_array();
+    if (json_array_append_new(w->grants, json_pack("[sss]", workloads, prefix, policy)) != 0)
+        w->lines[WORDS_ACCESS].failed = true;
 }
 
 void change_words_add(struct change_words *w, enum words_section section, const char *format, ...)

@@ -24,6 +24,8 @@ struct change_words {
     bool takes_names;                 /* a secret's name is taken from its owner, or that could not be checked */
     bool keeps_other_versions;        /* a removal's list is not what the leaver had signed before the change's date */
     bool edits_unaccepted_policy;     /* the version before it is not in force, or lacks an owner's signature */
+    bool has_unlisted_versions;       /* workloads may gain or lose more prefixes than the lines say */
+    struct json_t *grants;            /* NULL, or [[WORKLOADS, PREFIX, POLICY]]: what they gain by existing policies */
     bool is_short; /* for describe_short.h; describe_change clears it if the signer must read a whole policy */
     bool is_brief; /* leave out the examples, the text of policies, hashes that a fingerprint covers and old warnings */
 };
@@ -33,6 +35,7 @@ void change_words_done(struct change_words *w);
 /* Adds one line, and escapes everything in it but printable ASCII. A failure makes the output fail later. */
 void change_words_add(struct change_words *w, enum words_section section, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+void change_words_add_grant(struct change_words *w, const char *workloads, const char *prefix, const char *policy);
 
 void change_words_write(const struct change_words *w, struct buf *out);
 void change_words_write_json(const struct change_words *w, struct json *j); /* one array for each section */

@@ -52,8 +52,7 @@ static void describe_hosts(const struct change *c, const struct document *root, 
                              before->roster.nodes[i].name);
 }
 
-static void describe_prefix(const struct root *before, const struct root_owner *o, bool has_policy,
-                            struct change_words *w)
+static void describe_prefix(const struct root *before, const struct root_owner *o, struct change_words *w)
 {
     const struct root_owner *old = secret_name_owner(before->owners, before->owner_count, o->prefix);
     if (before->is_founding || (old != NULL && change_keys_include(&old->key, 1, o->key.public)))
@@ -61,10 +60,6 @@ static void describe_prefix(const struct root *before, const struct root_owner *
 
     if (old != NULL)
         change_words_add(w, WORDS_AFTERWARDS, "The new owner puts each secret of %s* again.", o->prefix);
-    else if (!has_policy)
-        change_words_add(w, WORDS_AFTERWARDS,
-                         "Secrets of %s* need a policy, which `enfilade add --workloads` writes if the owner has none.",
-                         o->prefix);
     change_words_add(w, WORDS_AFTERWARDS,
                      "On each existing workload that needs %s*, run `enfilade enroll`, so that it learns the owner.",
                      o->prefix);
@@ -74,10 +69,6 @@ void describe_afterwards(const struct change *c, struct change_words *w)
 {
     const struct document *root = c->phases[c->phase_count - 1].root;
     describe_hosts(c, root, w);
-
-    bool has_policy = false;
-    for (size_t i = 0; i < c->document_count; i++)
-        has_policy |= c->documents[i].next->type == DOCUMENT_POLICY;
     for (size_t i = 0; i < root->root.owner_count; i++)
-        describe_prefix(&c->base_root->root, &root->root.owners[i], has_policy, w);
+        describe_prefix(&c->base_root->root, &root->root.owners[i], w);
 }

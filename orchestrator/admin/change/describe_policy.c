@@ -6,6 +6,7 @@
 #include "orchestrator/admin/analysis/diff.h"
 #include "orchestrator/admin/analysis/diff_conditions.h"
 #include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include <inttypes.h>
@@ -180,18 +181,24 @@ int describe_all_conditions(const struct document *policy, const char *reason, s
     return 0;
 }
 
+static void describe_claim(const struct document *policy, struct change_words *w)
+{
+    const struct policy_prefix claim = policy_prefix_of(policy);
+    if (claim.is_claimed)
+        change_words_add(w, WORDS_CHANGES, "Policy %s serves the names %s*.", policy->name, claim.text);
+    else
+        change_words_add(w, WORDS_CHANGES, "Policy %s no longer says which names it serves.", policy->name);
+}
+
 int describe_policy(const struct change *c, const struct change_document *d, struct change_words *w, struct err *err)
 {
     const char *reason = d->before != NULL ? reason_to_show_all(c, d) : "it is new";
     const bool is_edited = d->before != NULL && !bytes_equal(d->before->text, d->next->text);
     w->edits_unaccepted_policy |= is_edited && reason != NULL;
     w->is_short &= d->before == NULL || reason == NULL;
-    if (is_edited && w->is_short)
-        change_words_add(w, WORDS_WEAKER,
-                         "Policy %s accepts the PCR values that each named workload has enrolled with, under that "
-                         "workload's name.",
-                         d->next->name);
-    else if (is_edited)
+    if (!policy_prefix_is_same(reason == NULL ? d->before : NULL, d->next))
+        describe_claim(d->next, w);
+    if (is_edited && !w->is_short)
         TRY(add_changed_conditions(d, w, err));
     if (reason != NULL)
         TRY(describe_all_conditions(d->next, reason, w, err));

@@ -31,6 +31,7 @@ target_sources(enf_admin PRIVATE
   remote_rosters.c
   remote_secret.c
   remote_state.c
+  remote_stored.c
   remote_sync.c
   remote_voters.c
   remote_withdrawn.c

@@ -7,6 +7,8 @@ target_sources(enfilade-admin PRIVATE
   plan_context.c
   plan_drop.c
   plan_enter.c
+  plan_leave.c
+  plan_targets.c
   plan_first_policy.c
   plan_inventory.c
   plan_lookup.c

@@ -3,12 +3,12 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/devices.h"
-#include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
 #include "common/documents/roster_successors.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -34,6 +34,7 @@ struct exporting {
         const struct note_key *key;
     } holders[HOLDERS_MAX];
     size_t holder_count, workload_count;
+    struct prefix_policies policies;
     struct buf body, workloads; /* `body` follows the holders, which are collected while it is written */
 };
 
@@ -183,18 +184,17 @@ static const struct document *exported_policy(const struct shelf *s, size_t entr
     return change_has_halt(status, halt) ? NULL : policy;
 }
 
-/* The network does not store the key `for`, so this names the owners whose policies admit the workload. */
+/* The network does not store the key `for`, so this names the prefixes whose policies admit the workload. */
 static void write_for(struct exporting *e, const char *workload)
 {
     const struct root *root = &e->root->root;
     bool is_for[ROOT_OWNERS_MAX] = {false};
     size_t count = 0;
-    for (size_t i = 0; i < e->status->status.document_count; i++) {
-        const struct document *policy = exported_policy(e->shelf, i);
-        if (policy == NULL || policy_devices_admission(policy, workload) != DEVICE_ADMITTED)
+    for (const struct prefix_policy *p = e->policies.at; p != NULL && p < e->policies.at + e->policies.count; p++) {
+        if (policy_devices_admission(p->document, workload) != DEVICE_ADMITTED)
             continue;
         for (size_t k = 0; k < root->owner_count; k++)
-            is_for[k] |= policy_owners_find(policy, root->owners[k].key.public) != NULL;
+            is_for[k] |= prefix_policies_may_serve(&e->policies, p, &root->owners[k]);
     }
 
     for (size_t k = 0; k < root->owner_count; k++) {
@@ -233,7 +233,10 @@ static int write_workloads(struct exporting *e, const struct document *inventory
     }
 
     if (e->workload_count > 0)
-        buf_str(&e->body, "# `for` names the owners whose policies admit a workload now.\n");
+        buf_str(
+            &e->body,
+            "# `for` names the prefixes whose policies admit a workload now. Editing it changes no policy.\n"
+            "# For that, use `enfilade add --workloads NAME --for PREFIX` or `enfilade remove NAME --for PREFIX`.\n");
     buf_str(&e->body, e->workload_count > 0 ? "workloads:\n" : "workloads: []\n");
     buf_put(&e->body, buf_view(&e->workloads));
     return 0;
@@ -289,6 +292,7 @@ static int write_file(struct exporting *e, bool has_directory, struct buf *out, 
         return err_set(err, ERR_DOCUMENTS, "an export needs the network's root, roster, inventory and status");
 
     /* The body is written first, because that collects the holders, which precede it in the file. */
+    prefix_policies_open(&e->policies, e->shelf);
     write_root(e);
     TRY(write_nodes(e, roster, err));
     TRY(write_workloads(e, inventory, err));
@@ -326,6 +330,7 @@ static int write_text(const struct shelf *s, bool has_directory, struct buf *ret
     buf_init(ret_text, NETWORK_FILE_MAX);
 
     int rc = write_file(e, has_directory, ret_text, err);
+    prefix_policies_done(&e->policies);
     buf_done(&e->workloads);
     buf_done(&e->body);
     free(e);

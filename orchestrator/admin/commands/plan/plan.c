@@ -54,6 +54,7 @@ static int compare(struct planning *p, struct err *err)
         TRY(plan_read_policies(p, err));
         TRY(plan_first_policies(p, err));
         TRY(plan_enter(p, err));
+        TRY(plan_leave(p, err));
     }
 
     TRY(plan_check_removals(p, err));

@@ -5,12 +5,25 @@
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/loader/loader.h"
 
+struct json_t;
+struct plan_access {         /* what `add` and `remove` ask of the policies; each member is a JSON object or NULL */
+    struct json_t *targets;  /* {PREFIX or policy/NAME: true} */
+    struct json_t *entering; /* {WORKLOAD: the policy whose PCR values it keeps, or ""} */
+    struct json_t *weaker;   /* {WORKLOAD: true}: they may be checked less than the others */
+    struct json_t *leaving;  /* {WORKLOAD: true} */
+    struct json_t *teams;    /* {PREFIX: true}: it gets its own policy if it has none */
+};
+
+/* Returns NAME if the target is policy/NAME, and otherwise NULL. */
+const char *plan_target_policy(const char *target);
+
 struct plan_options {
     const char *path; /* of the network file; NULL only with `renews` */
     /* If this is not empty, it takes the place of the file, and `path` only names it in messages. The drafts are then
      * the policies in force, except for those under `removed`, and no file is read or written. */
     struct bytes text;
-    uint64_t now_ms; /* the date of the change, or 0 for now */
+    const struct plan_access *access; /* only with `text`, and NULL otherwise */
+    uint64_t now_ms;                  /* the date of the change, or 0 for now */
     const struct change
         *proposal;      /* NULL, or a change whose lists of kept versions are copied; the caller checks them */
     const char *admits; /* NULL, or a pattern of the workloads whose refused PCR values the policies get */

@@ -1,20 +1,119 @@
-/* plan_enter: puts each workload that a command adds into its owner's policy, with the PCR values of its request. */
-#include "common/documents/policy_owners.h"
+/* plan_enter: admits the workloads of `enfilade add` to the policies that its --for names.
+ *
+ * A new workload brings its PCR values in its request. An enrolled one keeps those that another policy has for it. */
+#include "common/base/cleanup.h"
+#include "common/base/mutant.h"
+#include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_alternatives.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
-
-#define BY_HAND "To edit the policies by hand, run `enfilade plan --export network.yaml`"
+#include "orchestrator/admin/commands/plan/plan_targets.h"
+#include <string.h>
 
 struct newcomer {
     const struct planning *plan;
-    const struct file_member *workload;
-    const struct device *device;
-    json_t *values;
+    struct device device;
+    json_t *reported;   /* the values of its request, or NULL without one */
+    json_t *sources;    /* {POLICY: [EVIDENCE]} */
+    const char *chosen; /* the source that the arguments name, or "" */
+    bool may_be_weaker;
 };
+
+static void newcomer_done(struct newcomer *n)
+{
+    json_decref(n->reported);
+    json_decref(n->sources);
+}
+
+/* ---- the evidence of an enrolled workload */
+
+/* The policy role alone can publish a policy, and could otherwise choose the values that an owner then signs. */
+static bool is_signed_by_owner(const struct prefix_policies *s, const struct prefix_policy *p)
+{
+    for (size_t i = 0; i < s->root->owner_count; i++)
+        if (prefix_policies_is_signed(s, p, &s->root->owners[i]))
+            return true;
+    return mutant("SOURCE_SIGNED");
+}
+
+/* These keys make a factor accept more, which the next policy's owners have not chosen. */
+static bool has_exceptions(const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *evidence = json_array_get(list, i);
+        if (json_object_get(evidence, "allow") != NULL || json_object_get(evidence, "ak_roots") != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Returns {WORKLOAD: {POLICY: [EVIDENCE]}} for the workloads of the arguments. */
+static json_t *list_sources(const struct planning *p)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies in_force;
+    prefix_policies_open(&in_force, p->live->shelf);
+
+    json_t *sources = json_object();
+    for (size_t i = 0; i < in_force.count; i++) {
+        const struct document *policy = in_force.at[i].document;
+        json_auto_t *entries = NULL;
+        for (EACH_MEMBER(w, p->options->access->entering)) {
+            const char *name = json_object_iter_key(w);
+            if (entries == NULL && memmem(policy->text.p, policy->text.len, name, strlen(name)) != NULL)
+                entries = is_signed_by_owner(&in_force, &in_force.at[i]) ? policy_entries_list(policy) : json_object();
+
+            json_t *list = json_object_get(entries, name);
+            if (json_array_size(list) == 0 || has_exceptions(list))
+                continue;
+            json_auto_t *part = json_pack("{s{sO}}", name, policy->name, list);
+            (void)json_object_update_recursive(sources, part);
+        }
+    }
+    return sources;
+}
+
+/* The line of a workload that has been updated since still has the values of its enrolment. */
+static bool repeats_source(const struct newcomer *n)
+{
+    for (EACH_MEMBER(i, n->sources))
+        for (size_t k = 0; k < json_array_size(json_object_iter_value(i)); k++) {
+            json_auto_t *values = pcr_factors_values(json_array_get(json_object_iter_value(i), k));
+            if (json_equal(values, n->reported))
+                return true;
+        }
+    return false;
+}
+
+/* *ret is borrowed, and NULL if no policy has values for the workload. */
+static int choose_source(const struct newcomer *n, json_t **ret, struct err *err)
+{
+    const char *name = n->device.id;
+    if (n->chosen[0] != '\0') {
+        *ret = json_object_get(n->sources, n->chosen);
+        if (*ret == NULL)
+            return err_set(err, ERR_CONFIG, "no signed policy %s names %s with PCR values that can be copied",
+                           n->chosen, name);
+        return 0;
+    }
+
+    struct description policies = {""};
+    bool is_agreed = true;
+    *ret = json_object_iter_value(json_object_iter(n->sources));
+    for (EACH_MEMBER(i, n->sources)) {
+        description_add(&policies, ", ", "%s", json_object_iter_key(i));
+        is_agreed &= policy_entries_have_same_pcrs(*ret, json_object_iter_value(i));
+    }
+    if (!is_agreed)
+        return err_set(err, ERR_CONFIG,
+                       "the policies %.300s have different PCR values for %s. Choose one under which it opens secrets "
+                       "now, as in --workloads %s=%s",
+                       policies.text, name, name, json_object_iter_key(json_object_iter(n->sources)));
+    return 0;
+}
 
 /* ---- editing one policy */
 
@@ -25,16 +124,22 @@ static bool gives_room(const void *newcomer, const char *name)
     for (size_t i = 0; i < n->plan->revocation_count; i++)
         if (str_equal(n->plan->revocations[i].name, name))
             return true;
-    return str_equal(name, n->device->id) ||
+    return (n->reported != NULL && str_equal(name, n->device.id)) ||
            revoked_check_device(n->plan->status, bytes_str(name), NULL) == ERR_REVOKED;
 }
 
-static int edit(const struct newcomer *n, struct planned_policy *draft, struct err *err)
+static int edit(const struct newcomer *n, struct pcr_newcomer entry, struct planned_policy *draft, struct err *err)
 {
     struct err why = {0};
     for (int attempt = 0; attempt < 2; attempt++) {
         json_auto_t *rules = policy_draft_tree(draft->document);
-        TRY(pcr_alternatives_enter(rules, n->device->id, n->values, attempt > 0 ? gives_room : NULL, n, err));
+        entry.must_leave = attempt > 0 ? gives_room : NULL;
+        if (!policy_entries_open_placeholder(rules))
+            return err_nomem(err);
+        TRY(pcr_alternatives_enter(rules, &entry, err));
+        if (!policy_entries_close_placeholder(rules))
+            return err_nomem(err);
+
         if (policy_draft_replace(&draft->document, rules, n->plan->now_ms, &why) == 0)
             return 0;
         if (why.code == ERR_NOMEM)
@@ -43,89 +148,110 @@ static int edit(const struct newcomer *n, struct planned_policy *draft, struct e
     return err_set(err, ERR_CONFIG, "it has no room (%.200s). " PCR_ROOM_ADVICE, why.text);
 }
 
-static int enter_policy(const struct newcomer *n, struct planned_policy *draft, struct err *err)
+static bool admits_by_name(const struct newcomer *n, const struct document *policy, const json_t *values)
 {
-    const struct network_file *f = n->plan->file;
-    for (const struct file_owner *o = f->owners; o < f->owners + f->owners_count; o++)
-        if (policy_owners_find(draft->document, o->team) != NULL && !plan_is_workload_of(n->plan, n->workload, o))
-            return err_set(
-                err, ERR_CONFIG,
-                "it also protects the secrets %s*. If the workload may open those too, add that prefix to --for",
-                o->parsed_prefix);
+    return access_workloads_admission(&policy->policy, NULL, &n->device) == ACCESS_BY_NAME &&
+           access_workloads_match(&policy->policy, &n->device, values) == MATCH_ADMITTED;
+}
 
-    TRY(edit(n, draft, err));
+/* `source` is the factor from which the values come, or NULL. */
+static int enter_values(const struct newcomer *n, json_t *values, json_t *source, struct planned_policy *draft,
+                        struct err *err)
+{
+    if (admits_by_name(n, draft->document, values))
+        return 0;
+    TRY(edit(n, (struct pcr_newcomer){n->device.id, values, source, n->may_be_weaker, .arg = n}, draft, err));
 
-    const bool is_for_guests = policy_devices_admission(draft->document, n->device->id) == DEVICE_IGNORED;
+    const bool is_for_guests = policy_devices_admission(draft->document, n->device.id) == DEVICE_IGNORED;
     const enum access_match needed = is_for_guests ? MATCH_ADMITTED : MATCH_UNKNOWN;
-    if (access_workloads_match(&draft->document->policy, n->device, n->values) < needed)
+    if (access_workloads_match(&draft->document->policy, &n->device, values) < needed)
         return err_set(err, ERR_CONFIG, "it asks for other evidence than the workload has enrolled with");
     return 0;
 }
 
-/* ---- choosing the policy */
-
-enum rank { NO_PLACE, FOR_GUESTS, FOR_ENROLLED, HAS_NAME };
-
-static enum rank rank_of(const struct newcomer *n, const struct file_owner *owner, const struct document *policy)
+static int enter_source(const struct newcomer *n, const json_t *source, struct planned_policy *draft, struct err *err)
 {
-    const bool is_in_force = !plan_is_halted(n->plan, "policy", policy->name) && policy->expires_ms > n->plan->now_ms;
-    if (!is_in_force || policy_owners_find(policy, owner->team) == NULL)
-        return NO_PLACE;
-    if (access_workloads_admission(&policy->policy, NULL, n->device) == ACCESS_BY_NAME)
-        return HAS_NAME;
-    return policy_devices_admission(policy, n->device->id) == DEVICE_IGNORED ? FOR_GUESTS : FOR_ENROLLED;
-}
-
-static int enter_owner(const struct newcomer *n, const struct file_owner *owner, struct err *err)
-{
-    const struct planning *p = n->plan;
-    struct planned_policy *best = NULL, *rival = NULL;
-    enum rank highest = NO_PLACE;
-    for (struct planned_policy *draft = p->policies; draft < p->policies + p->policy_count; draft++) {
-        const enum rank rank = rank_of(n, owner, draft->document);
-        if (rank == HAS_NAME &&
-            access_workloads_match(&draft->document->policy, n->device, n->values) == MATCH_ADMITTED)
-            return 0;
-        if (rank >= highest) {
-            rival = rank == highest ? best : NULL;
-            best = draft;
-            highest = rank;
-        }
+    for (size_t i = 0; i < json_array_size(source); i++) {
+        json_auto_t *values = pcr_factors_values(json_array_get(source, i));
+        TRY(enter_values(n, values, json_array_get(source, i), draft, err));
     }
-
-    if (highest == NO_PLACE)
-        return err_set(err, ERR_CONFIG,
-                       "%s cannot be admitted to %s*, whose policies are halted or have ended. " BY_HAND, n->device->id,
-                       owner->parsed_prefix);
-    if (rival != NULL)
-        return err_set(err, ERR_CONFIG,
-                       "%s has no clear place, because both policy %s and policy %s protect %s*. " BY_HAND,
-                       n->device->id, rival->document->name, best->document->name, owner->parsed_prefix);
-
-    struct err why = {0};
-    if (enter_policy(n, best, &why) != 0)
-        return err_set(err, why.code, "%s cannot enter policy %s: %s. " BY_HAND, n->device->id, best->document->name,
-                       why.text);
     return 0;
 }
 
-static int enter_workload(const struct planning *p, const struct file_member *w, const struct join_request *q,
-                          struct err *err)
+static int enter_without_source(const struct newcomer *n, struct planned_policy *draft, struct err *err)
 {
-    json_auto_t *values = pcr_factors_enrolled(buf_view(&q->evidence));
-    const struct newcomer n = {p, w, &q->device, values};
-    for (const struct file_owner *o = p->file->owners; o < p->file->owners + p->file->owners_count; o++)
-        if (network_file_is_for_prefix(w, o))
-            TRY(enter_owner(&n, o, err));
-    return 0;
-}
-
-int plan_enter(struct planning *p, struct err *err)
-{
-    if (plan_has_files(p))
+    if (access_workloads_admission(&draft->document->policy, NULL, &n->device) == ACCESS_BY_NAME)
         return 0;
 
-    /* A missing request also prevents a first policy, so it is reported before anything else. */
+    const bool has_hardware = !bytes_is_zero(BYTES_OF(n->device.ak_hash)) || n->device.chip_id_len > 0;
+    if (has_hardware && !n->may_be_weaker)
+        return err_set(err, ERR_EVIDENCE,
+                       "no signed policy names it with PCR values. Run `enfilade enroll INVITATION` there again, and "
+                       "give the line that it prints");
+
+    json_auto_t *none = json_object();
+    return enter_values(n, none, NULL, draft, err);
+}
+
+static int explain(const struct newcomer *n, const char *policy, const struct err *why, struct err *err)
+{
+    if (why->code == ERR_EVIDENCE)
+        return err_set(err, ERR_CONFIG, "%s cannot enter policy %s: %s. To admit it as it is, add --weaker-evidence %s",
+                       n->device.id, policy, why->text, n->device.id);
+    return err_set(err, why->code, "%s cannot enter policy %s: %s. " PLAN_BY_HAND, n->device.id, policy, why->text);
+}
+
+static int enter_policy(const struct newcomer *n, struct planned_policy *draft, struct err *err)
+{
+    json_auto_t *entries = n->reported == NULL ? policy_entries_list(draft->document) : NULL;
+    if (json_object_get(entries, n->device.id) != NULL && n->chosen[0] == '\0')
+        return 0;
+
+    json_t *source = NULL;
+    const bool is_known = json_object_get(n->sources, draft->document->name) != NULL;
+    if (n->reported == NULL || n->chosen[0] != '\0' || (!is_known && repeats_source(n)))
+        TRY(choose_source(n, &source, err));
+
+    struct err why = {0};
+    int rc;
+    if (source != NULL)
+        rc = enter_source(n, source, draft, &why);
+    else if (n->reported != NULL)
+        rc = enter_values(n, n->reported, NULL, draft, &why);
+    else
+        rc = enter_without_source(n, draft, &why);
+    return rc == 0 ? 0 : explain(n, draft->document->name, &why, err);
+}
+
+/* ---- all workloads */
+
+static int enter_workload(const struct planning *p, size_t index, json_t *sources, const struct plan_targets *targets,
+                          struct err *err)
+{
+    const struct plan_access *access = p->options->access;
+    const char *name = p->file->workloads[index].name;
+    CLEANUP(newcomer_done)
+    struct newcomer n = {.plan = p,
+                         .sources = json_incref(json_object_get(sources, name)),
+                         .chosen = json_string_value(json_object_get(access->entering, name)),
+                         .may_be_weaker = json_object_get(access->weaker, name) != NULL};
+
+    const struct join_request *q = &p->requests[index];
+    if (q->body.len > 0) {
+        n.device = q->device;
+        n.reported = pcr_factors_enrolled(buf_view(&q->evidence));
+    } else {
+        TRY(devices_by_id(plan_current(p, DOCUMENT_INVENTORY), bytes_str(name), &n.device, err));
+    }
+
+    for (size_t i = 0; i < targets->count; i++)
+        TRY(enter_policy(&n, targets->at[i], err));
+    return 0;
+}
+
+/* A missing request also prevents a first policy, so it is reported before anything else. */
+static int fetch_requests(const struct planning *p, struct err *err)
+{
     const struct file_member *all = p->file->workloads;
     for (size_t i = 0; i < p->file->workloads_count; i++) {
         if (all[i].fingerprint == NULL)
@@ -135,9 +261,22 @@ int plan_enter(struct planning *p, struct err *err)
         if (p->requests[i].body.len == 0)
             TRY(plan_fetch(p, JOIN_WORKLOAD, all[i].name, all[i].fingerprint, &p->requests[i], err));
     }
+    return 0;
+}
 
+int plan_enter(struct planning *p, struct err *err)
+{
+    const struct plan_access *access = p->options->access;
+    if (access == NULL || json_object_size(access->entering) == 0)
+        return 0;
+
+    struct plan_targets targets;
+    TRY(fetch_requests(p, err));
+    TRY(plan_targets_find(p, true, &targets, err));
+
+    json_auto_t *sources = list_sources(p);
     for (size_t i = 0; i < p->file->workloads_count; i++)
-        if (all[i].fingerprint != NULL)
-            TRY(enter_workload(p, &all[i], &p->requests[i], err));
+        if (json_object_get(access->entering, p->file->workloads[i].name) != NULL)
+            TRY(enter_workload(p, i, sources, &targets, err));
     return 0;
 }

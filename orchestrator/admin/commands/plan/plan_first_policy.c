@@ -1,25 +1,39 @@
-/* plan_first_policy: writes a first policy for each owner whom no policy lists. */
+/* plan_first_policy: writes a policy for each prefix that has none. */
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "common/documents/devices.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/pcr_alternatives.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_shape.h"
+#include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/change/change_signatures.h"
-#include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/commands/plan/plan_targets.h"
 #include <stdio.h>
 #include <string.h>
 
 #define GROUPS_MAX (FACTOR_LEAVES_MAX / 2) /* each has names and evidence */
 #define NAMES_MAX 64u                      /* the patterns of device_name */
 
-static bool has_policy(const struct planning *p, const uint8_t *owner)
+/* With a prefix, a policy that claims another one does not count. */
+static bool is_policy_of(const struct document *policy, const uint8_t *owner, const char *prefix)
+{
+    if (policy_owners_find(policy, owner) == NULL)
+        return false;
+
+    const struct policy_prefix claim = policy_prefix_of(policy);
+    return prefix == NULL || !claim.is_claimed || str_equal(claim.text, prefix);
+}
+
+/* Removed policies count too, so that a removal is not undone at once. */
+static bool has_policy(const struct planning *p, const uint8_t *owner, const char *prefix)
 {
     for (size_t i = 0; i < p->policy_count; i++)
-        if (policy_owners_find(p->policies[i].document, owner) != NULL)
+        if (is_policy_of(p->policies[i].document, owner, prefix))
             return true;
     for (size_t i = 0; i < p->status->status.document_count; i++)
-        if (policy_owners_find(change_draft_policy(p->live->shelf, &p->status->status.documents[i]), owner) != NULL)
+        if (is_policy_of(change_draft_policy(p->live->shelf, &p->status->status.documents[i]), owner, prefix))
             return true;
     return false;
 }
@@ -64,7 +78,10 @@ static void write_copy(const struct planned_policy *from, const char *name, stru
     policy_draft_write(from->document, &draft);
     out->failed |= !buf_ok(&draft);
 
-    for (struct cursor c = {buf_view(&draft)}; cursor_line(&c, &line) == 0; buf_str(out, "\n")) {
+    for (struct cursor c = {buf_view(&draft)}; cursor_line(&c, &line) == 0;) {
+        if (line.len > 0 && line.p[0] == '#')
+            continue;
+
         const uint8_t *at = memmem(line.p, line.len, old_key.p, old_key.len);
         if (line.len > 5 && memcmp(line.p, "name:", 5) == 0) {
             buf_printf(out, "name: %s", name);
@@ -75,12 +92,14 @@ static void write_copy(const struct planned_policy *from, const char *name, stru
         } else {
             buf_put(out, line);
         }
+        buf_str(out, "\n");
     }
     buf_done(&draft);
 }
 
+/* The copy claims `prefix`, unless that is NULL. */
 static int copy_policy(struct planning *p, const struct planned_policy *from, const struct note_key *old,
-                       const struct note_key *new, struct err *err)
+                       const struct note_key *new, const char *prefix, struct err *err)
 {
     struct buf old_key, new_key, text;
     name_text name;
@@ -94,51 +113,59 @@ static int copy_policy(struct planning *p, const struct planned_policy *from, co
 
     if (buf_ok(&old_key) && buf_ok(&new_key))
         write_copy(from, name, buf_view(&old_key), buf_view(&new_key), &text);
+    if (prefix != NULL)
+        policy_prefix_write(name, prefix, &text);
     buf_done(&old_key);
     buf_done(&new_key);
     return add(p, &path, &text, err);
 }
 
-static int copy_policies(struct planning *p, const struct root_owner *owner, struct err *err)
+/* A key that has policies already gets only a copy of the prefix's own policy. */
+static int copy_policies(struct planning *p, const struct prefix_policies *before, const struct root_owner *owner,
+                         struct err *err)
 {
-    const struct root *before = &plan_current(p, DOCUMENT_ROOT)->root;
-    const size_t count = p->policy_count;
-    if (before->owners == NULL)
+    const struct root_owner *former = prefix_policies_find_prefix(before, owner->prefix);
+    if (former == NULL || change_keys_include(&former->key, 1, owner->key.public))
         return 0;
 
-    for (const struct root_owner *o = before->owners; o < before->owners + before->owner_count; o++) {
-        if (!str_equal(o->prefix, owner->prefix))
-            continue;
-        for (size_t i = 0; i < count; i++) {
-            const struct note_key *old = policy_owners_find(p->policies[i].document, o->key.public);
-            if (old != NULL)
-                TRY(copy_policy(p, &p->policies[i], old, &owner->key, err));
-        }
+    const struct document *own = prefix_policies_own(before, former);
+    const bool copies_all = !has_policy(p, owner->key.public, NULL);
+    const size_t count = p->policy_count;
+    for (const struct planned_policy *draft = p->policies; draft < p->policies + count; draft++) {
+        const bool is_own = own != NULL && str_equal(own->name, draft->document->name);
+        const bool is_further = !policy_prefix_of(draft->document).is_claimed;
+        const struct note_key *old = policy_owners_find(draft->document, former->key.public);
+        if (old != NULL && (is_own || (copies_all && is_further)))
+            TRY(copy_policy(p, draft, old, &owner->key, is_own ? owner->prefix : NULL, err));
     }
     return 0;
 }
 
-/* ---- any other owner gets a policy for their workloads, as they were measured when they enrolled */
+/* ---- any other prefix gets a policy for its workloads, as they were measured when they enrolled */
 
 struct group { /* workloads with the same measurements */
     struct bytes evidence;
     size_t workloads[NAMES_MAX], count; /* indices in the file */
 };
 
-struct groups { /* of one owner's workloads */
+struct groups { /* of one prefix's workloads */
     struct group at[GROUPS_MAX];
     size_t count;
 };
 
-bool plan_is_workload_of(const struct planning *p, const struct file_member *w, const struct file_owner *owner)
+/* Without files, plan_enter admits the workloads that are enrolled already. */
+static bool is_workload_of(const struct planning *p, const struct file_member *w, const struct file_owner *owner)
 {
-    if (!plan_has_files(p) && (w->fingerprint == NULL || w->owners_count == 0))
-        return false;
+    struct device enrolled;
     if (revoked_check_device(p->status, bytes_str(w->name), NULL) == ERR_REVOKED)
         return false;
-    if (network_file_find_sharer(p->file, owner) != NULL)
+    if (!plan_has_files(p))
+        return w->fingerprint != NULL && json_object_get(p->options->access->targets, owner->parsed_prefix) != NULL &&
+               devices_by_id(plan_current(p, DOCUMENT_INVENTORY), bytes_str(w->name), &enrolled, NULL) != 0;
+
+    if (w->owners_count > 0)
         return network_file_is_for_prefix(w, owner);
-    return !network_file_has_several_owners(p->file) || network_file_is_for(p->file, w, owner);
+    return !network_file_has_several_owners(p->file) && network_file_find_sharer(p->file, owner) == NULL;
 }
 
 /* plan_inventory may have skipped the request of an enrolled workload. */
@@ -154,7 +181,7 @@ static bool fetch_request(const struct planning *p, const struct file_member *w,
 static int find_groups(const struct planning *p, const struct file_owner *owner, struct groups *ret, struct err *why)
 {
     for (size_t i = 0; i < p->file->workloads_count; i++) {
-        if (!plan_is_workload_of(p, &p->file->workloads[i], owner))
+        if (!is_workload_of(p, &p->file->workloads[i], owner))
             continue;
         if (!fetch_request(p, &p->file->workloads[i], &p->requests[i]))
             return err_set(why, ERR_NOT_FOUND,
@@ -177,9 +204,9 @@ static int find_groups(const struct planning *p, const struct file_owner *owner,
             ret->count++;
     }
 
-    if (ret->count > 0)
+    if (ret->count > 0 || !plan_has_files(p))
         return 0;
-    if (!network_file_has_several_owners(p->file) && network_file_find_sharer(p->file, owner) == NULL)
+    if (p->file->owners_count == 1)
         return err_set(why, ERR_NOT_FOUND, "the file lists no workload. Enrol one");
     return err_set(why, ERR_NOT_FOUND,
                    "the file has several owners, and does not say which workloads are this one's. Add `for: [%s]` to "
@@ -207,6 +234,10 @@ static void write_group(const struct planning *p, const struct group *g, int ind
 static void write_factors(const struct planning *p, const struct groups *g, struct buf *out)
 {
     buf_printf(out, "    factors:\n      %s", g->count > 1 ? "any:\n" : "");
+    if (g->count == 0)
+        buf_str(out, "all: [{device_name: {patterns: [" PRECHECK_NOBODY "]}}, "
+                     "{device_name: {patterns: [" PRECHECK_NOBODY_ELSE "]}}]\n");
+
     const bool is_split = g->count > FACTOR_CHILDREN_MAX; /* as pcr_factors_split_list does it */
     const int indent = is_split ? 12 : 8;
     for (size_t i = 0; i < g->count; i++) {
@@ -219,11 +250,12 @@ static void write_factors(const struct planning *p, const struct groups *g, stru
 }
 
 static void write_policy(const struct planning *p, const struct groups *g, const struct policy_shape *shape,
-                         const char *name, const struct note_key *owner, struct buf *out)
+                         const char *name, const struct root_owner *owner, struct buf *out)
 {
-    buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\noperations: [open]\nowners: [", p->file->network,
-               name);
-    note_key_text(owner, out);
+    buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\n", p->file->network, name);
+    policy_prefix_write(name, owner->prefix, out);
+    buf_str(out, "operations: [open]\nowners: [");
+    note_key_text(&owner->key, out);
     buf_str(out, "]\nchain_lifetime_s: 86400\nrepair: allowed\n");
 
     policy_shape_write_head(shape, out);
@@ -233,7 +265,21 @@ static void write_policy(const struct planning *p, const struct groups *g, const
     }
 }
 
-static int add_first(struct planning *p, const struct file_owner *wanted, const struct note_key *key, struct err *err)
+/* A key's first policy is named after its holder, and a later one after the prefix: shop/eu/ becomes shop-eu. */
+static struct path choose_first_name(const struct planning *p, const struct file_owner *wanted,
+                                     const struct root_owner *o, name_text ret)
+{
+    if (o->prefix[0] == '\0' || !has_policy(p, o->key.public, NULL))
+        return choose_name(p, wanted->members[0], ret);
+
+    name_text stem;
+    WORDS_COPY_BYTES(stem, BYTES(o->prefix, strlen(o->prefix) - 1));
+    for (char *slash = strchr(stem, '/'); slash != NULL; slash = strchr(slash, '/'))
+        *slash = '-';
+    return choose_name(p, stem, ret);
+}
+
+static int add_first(struct planning *p, const struct file_owner *wanted, const struct root_owner *o, struct err *err)
 {
     struct groups groups = {.count = 0};
     struct policy_shape shape;
@@ -246,35 +292,77 @@ static int add_first(struct planning *p, const struct file_owner *wanted, const 
         if (!plan_has_files(p)) /* plan_enter reports a request that is missing */
             return 0;
 
+        const bool is_first = !has_policy(p, o->key.public, NULL);
         (void)fprintf(stderr,
-                      "enfilade: owner %s has no policy yet, and gets none: %s, or write a policy into %s with "
+                      "enfilade: owner %s has no policy yet%s%s, and gets none: %s, or write a policy into %s with "
                       "`enfilade policy new`\n",
-                      wanted->members[0], why.text, network_file_path(p->options->path, p->file->policies).text);
+                      wanted->members[0], is_first ? "" : " for ", is_first ? "" : o->prefix, why.text,
+                      network_file_path(p->options->path, p->file->policies).text);
         return 0;
     }
 
-    const struct path path = choose_name(p, wanted->members[0], name);
+    const struct path path = choose_first_name(p, wanted, o, name);
     TRY(policy_shape_choose(plan_final_roster(p), NULL, &shape, err));
     policy_shape_warn(&shape, name);
 
     buf_init(&text, DOCUMENT_MAX);
-    write_policy(p, &groups, &shape, name, key, &text);
+    write_policy(p, &groups, &shape, name, o, &text);
     return add(p, &path, &text, err);
+}
+
+static bool is_named_by_workload(const struct network_file *f, const char *prefix)
+{
+    for (size_t i = 0; i < f->workloads_count; i++)
+        for (size_t k = 0; k < f->workloads[i].owners_count; k++)
+            if (str_equal(f->workloads[i].owners[k], prefix))
+                return true;
+    return false;
+}
+
+/* Prefixes that share a policy of release 0.7 keep it until somebody asks for another. */
+static bool asks_for_policy(const struct planning *p, const struct root_owner *o, bool is_new)
+{
+    if (plan_has_files(p))
+        return !has_policy(p, o->key.public, o->prefix) || (is_new && is_named_by_workload(p->file, o->prefix));
+
+    const struct plan_access *access = p->options->access;
+    const bool is_target =
+        json_object_get(access->targets, o->prefix) != NULL && json_object_size(access->entering) > 0;
+    return json_object_get(access->teams, o->prefix) != NULL || (is_target && !has_policy(p, o->key.public, o->prefix));
+}
+
+static int plan_prefix(struct planning *p, const struct prefix_policies *before, struct prefix_policies *after,
+                       const struct file_owner *wanted, struct err *err)
+{
+    const struct root_owner *o = prefix_policies_find_prefix(after, wanted->parsed_prefix);
+    const struct root_owner *former = prefix_policies_find_prefix(before, wanted->parsed_prefix);
+    if (o == NULL)
+        return 0;
+
+    /* A command never gives a prefix a policy that its new key happens to have. The author of a file may mean that. */
+    const struct document *own = prefix_policies_own(after, o);
+    const bool has_new_key = former == NULL || !change_keys_include(&former->key, 1, o->key.public);
+    if (own != NULL && (plan_has_files(p) || !has_new_key || policy_prefix_of(own).is_claimed))
+        return 0;
+
+    const size_t count = p->policy_count;
+    TRY(copy_policies(p, before, o, err));
+    if (p->policy_count == count && asks_for_policy(p, o, former == NULL))
+        TRY(add_first(p, wanted, o, err));
+
+    for (size_t i = count; i < p->policy_count; i++)
+        prefix_policies_add(after, p->policies[i].document, true);
+    return 0;
 }
 
 int plan_first_policies(struct planning *p, struct err *err)
 {
-    /* Only a next root has its owners in the order of the file, so each is looked up by its prefix. */
-    const struct root *root = &plan_final_root(p)->root;
-    for (const struct file_owner *wanted = p->file->owners;
-         wanted != NULL && wanted < p->file->owners + p->file->owners_count; wanted++)
-        for (const struct root_owner *o = root->owners; o != NULL && o < root->owners + root->owner_count; o++) {
-            if (!str_equal(o->prefix, wanted->parsed_prefix))
-                continue;
-            if (!has_policy(p, o->key.public))
-                TRY(copy_policies(p, o, err));
-            if (!has_policy(p, o->key.public))
-                TRY(add_first(p, wanted, &o->key, err));
-        }
+    CLEANUP(prefix_policies_done) struct prefix_policies before;
+    CLEANUP(prefix_policies_done) struct prefix_policies after;
+    prefix_policies_open(&before, p->live->shelf);
+    plan_targets_open_policies(p, &after);
+
+    for (size_t i = 0; i < p->file->owners_count; i++)
+        TRY(plan_prefix(p, &before, &after, &p->file->owners[i], err));
     return 0;
 }

@@ -67,11 +67,9 @@ MUST_CHECK int plan_roster(struct planning *p, struct err *err);
 MUST_CHECK int plan_inventory(struct planning *p, struct err *err);
 MUST_CHECK int plan_read_policies(struct planning *p, struct err *err);
 MUST_CHECK int plan_first_policies(struct planning *p, struct err *err);
-/* Without files, admits each workload that has a fingerprint to the owners in its `for`. ERR_CONFIG if it cannot. */
+/* These two follow options->access. ERR_CONFIG if they cannot. */
 MUST_CHECK int plan_enter(struct planning *p, struct err *err);
-
-/* Does the workload belong into this owner's policy? Without files, only one that the command adds does. */
-bool plan_is_workload_of(const struct planning *p, const struct file_member *w, const struct file_owner *owner);
+MUST_CHECK int plan_leave(struct planning *p, struct err *err);
 
 /* For plan_root: fills in the owners and the lines about teams, and sets *differs if those change. */
 MUST_CHECK int plan_teams(struct planning *p, struct root *next, bool *differs, struct err *err);

@@ -82,6 +82,14 @@ bool plan_drops_policy(const struct planning *p, const struct status_entry *e)
     return e->type == DOCUMENT_POLICY && p->policies != NULL && plan_find_policy(p, e->name) == NULL;
 }
 
+const char *plan_target_policy(const char *target)
+{
+    static const char word[] = "policy/";
+    if (strncmp(target, word, strlen(word)) != 0 || !name_ok(bytes_str(target + strlen(word))))
+        return NULL;
+    return target + strlen(word);
+}
+
 bool plan_removes_node(const struct planning *p, const char *name)
 {
     for (size_t i = 0; i < p->file->nodes_count; i++)

@@ -50,6 +50,8 @@ static int add_draft(struct planning *p, const char *path, struct policy_draft *
     WORDS_COPY(draft->path.text, path);
     const uint64_t version = restore_floor_next(p->live->shelf, newest != NULL ? newest->version : 0);
     d->lifetime_ms = choose_lifetime(p, newest);
+    if (!d->prefix.is_claimed) /* many tools drop a file's comments */
+        d->prefix = policy_prefix_of(newest);
     TRY(policy_draft_document(d, path, version, p->now_ms, &draft->document, err));
     policy_draft_warn_of_start(d, path, p->now_ms);
     if (d->has_ignored_expiry)

@@ -83,7 +83,7 @@ static bool identifies_owner(const struct root *root, const uint8_t *key)
     return false;
 }
 
-/* Policies name their owners only by first keys, so two prefixes with the same one share their policies. */
+/* Policies name their owners only by first keys, so all teams with the same one must sign each other's policies. */
 static const struct note_key *choose_key(const struct building *b, const struct file_owner *wanted)
 {
     for (size_t i = 0; i < wanted->member_count; i++) {
@@ -126,39 +126,6 @@ static void set_owners(struct building *b)
         for (size_t i = 0; i < f->owners_count; i++)
             if (f->owners[i].member_count == count && b->next->owners[i].key.name[0] == '\0')
                 set_owner(b, i, choose_key(b, &f->owners[i]));
-}
-
-static bool is_new_team(const struct building *b, const struct root_owner *o)
-{
-    const struct root_owner *old = find_prefix(b->before, o->prefix);
-    if (old == NULL || !change_keys_include(&old->key, 1, o->key.public))
-        return true;
-    return change_team_has_lines(b->next, o->key.public, o->prefix) &&
-           !change_team_has_lines(b->before, o->key.public, o->prefix);
-}
-
-static bool has_several_members(const struct file_owner *o)
-{
-    return o->member_count + o->writers_count > 1;
-}
-
-/* A sole owner of several prefixes is no team, and shares policies with nobody. */
-static void warn_of_shared_key(const struct building *b, size_t index)
-{
-    const struct network_file *f = b->plan->file;
-    const struct file_owner *o = &f->owners[index];
-    for (const struct file_owner *other = f->owners; other < f->owners + f->owners_count; other++) {
-        if (other == o || !network_file_is_same_owner(o, other))
-            continue;
-        if (!has_several_members(o) && !has_several_members(other))
-            continue;
-
-        (void)fprintf(stderr,
-                      "enfilade: warning: '%s' and '%s' will share their policies, because the key %s identifies both. "
-                      "A new prefix stays apart if one of its holders has a key that identifies no other owner\n",
-                      o->parsed_prefix, other->parsed_prefix, b->next->owners[index].key.name);
-        return;
-    }
 }
 
 /* A grant or removal covers every name below its prefix that has the same first key. */
@@ -353,9 +320,6 @@ int plan_teams(struct planning *p, struct root *next, bool *differs, struct err 
     TRY(add_grants(&b));
     TRY(add_removals(&b));
     TRY(check_nesting(&b));
-    for (size_t i = 0; i < next->owner_count; i++)
-        if (is_new_team(&b, &next->owners[i]))
-            warn_of_shared_key(&b, i);
 
     *differs |= !has_same_owners(b.before, next);
     return 0;

@@ -1,39 +1,43 @@
-/* plan_workload_owners: warns of workloads that their owner's policies refuse, or that another owner's policy admits.
- */
+/* plan_workload_owners: warns of workloads that their prefix's policies refuse, or that another prefix's policy
+ * admits. */
 #include "orchestrator/admin/commands/plan/plan_workload_owners.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/devices.h"
-#include "common/documents/policy_owners.h"
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
+#include "orchestrator/admin/commands/plan/plan_targets.h"
 #include "orchestrator/cli/description.h"
 #include <stdio.h>
 #include <string.h>
 
 #define KEY "device_name"
 
-struct owned { /* a policy of one owner, as it is after the change */
+struct owned { /* a policy of one prefix, as it is after the change */
     const struct document *policy;
     const char *path; /* NULL if the file does not manage the policies */
 };
 
-static size_t list_policies(const struct planning *p, const uint8_t *key, struct owned ret[SHELF_POLICIES_MAX])
+/* The prefix's own policy comes first. */
+static size_t list_policies(const struct planning *p, const struct prefix_policies *s, const struct root_owner *o,
+                            struct owned ret[SHELF_POLICIES_MAX])
 {
-    const struct status *status = &p->status->status;
+    const struct document *own = prefix_policies_own(s, o);
     size_t count = 0;
-    for (size_t i = 0; i < p->policy_count; i++)
-        if (policy_owners_find(p->policies[i].document, key) != NULL)
-            ret[count++] = (struct owned){p->policies[i].document, p->policies[i].path.text};
-    if (p->policies != NULL)
-        return count;
+    for (size_t i = 0; i < s->count && count < SHELF_POLICIES_MAX; i++) {
+        if (!prefix_policies_may_serve(s, &s->at[i], o))
+            continue;
 
-    for (size_t i = 0; i < status->document_count && count < SHELF_POLICIES_MAX; i++) {
-        const struct document *policy = change_draft_policy(p->live->shelf, &status->documents[i]);
-        if (policy_owners_find(policy, key) != NULL)
-            ret[count++] = (struct owned){policy, NULL};
+        const struct planned_policy *draft = plan_find_policy(p, s->at[i].document->name);
+        const struct owned found = {s->at[i].document, draft != NULL ? draft->path.text : NULL};
+        ret[count++] = found;
+        if (found.policy == own) {
+            ret[count - 1] = ret[0];
+            ret[0] = found;
+        }
     }
     return count;
 }
@@ -63,10 +67,11 @@ static struct description place_of(const struct owned *o)
     return place;
 }
 
-struct checking { /* one owner */
+struct checking { /* one prefix */
     const struct planning *plan;
-    const char *holder;
-    bool is_shared; /* several teams have its key, so it is unknown whose policy each one is */
+    const struct file_owner *owner;
+    const char *holder;  /* how messages call the prefix */
+    bool has_own_policy; /* it is the first of `policies` */
     struct owned policies[SHELF_POLICIES_MAX];
     size_t count;
 };
@@ -102,6 +107,7 @@ static void check_admitted(const struct checking *c, const struct file_member *w
         naming = o;
     }
 
+    const char *prefix = c->owner->parsed_prefix;
     struct description text = {""};
     description_add(&text, "", "%s will not be admitted to the secrets of %s, because", w->name, c->holder);
     if (c->count == 0)
@@ -111,15 +117,16 @@ static void check_admitted(const struct checking *c, const struct file_member *w
                         "it has not enrolled with the PCR values that policy %s requires. `enfilade add --workloads "
                         "%s` admits it with its own",
                         naming->policy->name, w->name);
-    else if (c->is_shared)
+    else if (!c->has_own_policy)
         description_add(&text, " ",
-                        "no policy lists it. Several teams have that first key, so write a policy for this workload's "
-                        "team with `enfilade policy new`, and have the team put with --policy");
+                        "no policy lists it, and that prefix has none of its own. `enfilade add --team %s=%s "
+                        "--workloads %s --for %s` writes one",
+                        prefix, c->owner->members[0], w->name, prefix);
     else
         description_add(&text, " ",
                         "no policy of that owner lists it. Add its name to " KEY " in %s. If it runs other "
-                        "software, add its measurements too. `enfilade add` does both",
-                        place_of(&c->policies[0]).text);
+                        "software, add its measurements too. `enfilade add --workloads %s%s%s` does both",
+                        place_of(&c->policies[0]).text, w->name, prefix[0] != '\0' ? " --for " : "", prefix);
     report(c, w, &text);
 }
 
@@ -127,12 +134,15 @@ static void check_refused(const struct checking *c, const struct file_member *w)
 {
     for (size_t i = 0; i < c->count; i++) {
         struct description text = {""};
-        if (policy_devices_admission(c->policies[i].policy, w->name) != DEVICE_ADMITTED)
+        const bool may_be_shared = !policy_prefix_of(c->policies[i].policy).is_claimed;
+        if (policy_devices_admission(c->policies[i].policy, w->name) != DEVICE_ADMITTED ||
+            (may_be_shared && network_file_is_for(c->plan->file, w, c->owner)))
             continue;
         description_add(&text, "",
                         "%s stays admitted to the secrets of %s, although its `for` does not name that owner. "
-                        "Add the owner there, or exclude the workload with " KEY " in %s",
-                        w->name, c->holder, place_of(&c->policies[i]).text);
+                        "Add the owner there, or exclude the workload with " KEY " in %s. `enfilade remove %s --for "
+                        "policy/%s` does the latter",
+                        w->name, c->holder, place_of(&c->policies[i]).text, w->name, c->policies[i].policy->name);
         report(c, w, &text);
     }
 }
@@ -145,19 +155,17 @@ static bool uses_key(const struct network_file *f)
     return false;
 }
 
-enum { IS_FOR_OWNER = 1, MAY_BE_ADMITTED = 2 }; /* marks, in one byte for each workload of the file */
-
-static void mark_names(const struct network_file *f, const char *head, uint8_t *marks)
+static void mark_names(const struct network_file *f, const char *head, bool *marks)
 {
     const size_t len = strlen(head);
     for (size_t i = network_file_seek_workload(f, head); i < f->workloads_count; i++) {
         if (strncmp(f->sorted_workloads[i]->name, head, len) != 0)
             return;
-        marks[f->sorted_workloads[i] - f->workloads] |= MAY_BE_ADMITTED;
+        marks[f->sorted_workloads[i] - f->workloads] = true;
     }
 }
 
-static void mark_leaf(const struct network_file *f, const struct factor *leaf, uint8_t *marks)
+static void mark_leaf(const struct network_file *f, const struct factor *leaf, bool *marks)
 {
     if (leaf->type == &device_name_factor) {
         const struct device_name_terms *t = leaf->terms;
@@ -170,7 +178,7 @@ static void mark_leaf(const struct network_file *f, const struct factor *leaf, u
 
 /* Evaluating every policy for every workload would take seconds. A policy that needs a name can admit only the
  * workloads whose names begin like one of its patterns. */
-static void mark_candidates(const struct network_file *f, const struct document *policy, uint8_t *marks)
+static void mark_candidates(const struct network_file *f, const struct document *policy, bool *marks)
 {
     if (policy_devices_admission(policy, "") == DEVICE_ADMITTED)
         mark_names(f, "", marks);
@@ -180,17 +188,6 @@ static void mark_candidates(const struct network_file *f, const struct document 
         const size_t count = factors_leaves(&policy->policy.stages[stage].factors, leaves);
         for (size_t i = 0; i < count; i++)
             mark_leaf(f, leaves[i], marks);
-    }
-}
-
-static void mark_owned(const struct network_file *f, const struct file_owner *owner, uint8_t *marks)
-{
-    for (const struct file_owner *o = f->owners; o < f->owners + f->owners_count; o++) {
-        if (!network_file_is_same_owner(o, owner))
-            continue;
-        for (size_t i = 0; i < f->workloads_count; i++)
-            if (network_file_is_for_prefix(&f->workloads[i], o))
-                marks[i] |= IS_FOR_OWNER;
     }
 }
 
@@ -219,27 +216,31 @@ static void check_teams_apart(const struct checking *c, const struct file_owner 
                      policy->policy->name);
 }
 
-static void check_owner(const struct planning *p, const struct file_owner *owner)
+static void check_prefix(const struct planning *p, const struct prefix_policies *s, const struct file_owner *owner,
+                         const struct root_owner *o)
 {
     const struct network_file *f = p->file;
+    struct checking c = {.plan = p, .owner = owner, .has_own_policy = prefix_policies_own(s, o) != NULL};
+    const bool is_only_prefix = prefix_policies_count_prefixes(s, o->key.public) == 1;
+    c.holder = is_only_prefix || o->prefix[0] == '\0' ? owner->members[0] : o->prefix;
+    c.count = list_policies(p, s, o, c.policies);
+
+    const bool is_shared = network_file_find_sharer(f, owner) != NULL && prefix_policies_is_oldest(s, o);
+    bool may_be_admitted[NETWORK_FILE_WORKLOADS_MAX] = {false};
+    for (size_t i = 0; i < c.count; i++) {
+        if (is_shared && !policy_prefix_of(c.policies[i].policy).is_claimed)
+            check_teams_apart(&c, owner, &c.policies[i]);
+        mark_candidates(f, c.policies[i].policy, may_be_admitted);
+    }
+
     const bool is_only_owner = !network_file_has_several_owners(f), has_key = uses_key(f);
-    struct checking c = {.plan = p, .holder = owner->members[0]};
-    c.count = list_policies(p, owner->team, c.policies);
-    c.is_shared = network_file_find_sharer(f, owner) != NULL;
-    for (size_t i = 0; c.is_shared && i < c.count; i++)
-        check_teams_apart(&c, owner, &c.policies[i]);
-
-    uint8_t marks[NETWORK_FILE_WORKLOADS_MAX] = {0};
-    mark_owned(f, owner, marks);
-    for (size_t i = 0; i < c.count; i++)
-        mark_candidates(f, c.policies[i].policy, marks);
-
     for (size_t i = 0; i < f->workloads_count; i++) {
         const struct file_member *w = &f->workloads[i];
-        const bool has_just_enrolled = is_only_owner && p->requests != NULL && p->requests[i].body.len > 0;
-        if ((marks[i] & IS_FOR_OWNER) != 0 || (has_just_enrolled && c.count > 0))
+        const bool is_for_all = is_only_owner && w->owners_count == 0;
+        const bool has_just_enrolled = p->requests != NULL && p->requests[i].body.len > 0;
+        if (network_file_is_for_prefix(w, owner) || (is_for_all && has_just_enrolled && c.count > 0))
             check_admitted(&c, w);
-        else if (!is_only_owner && has_key && (marks[i] & MAY_BE_ADMITTED) != 0)
+        else if (!is_for_all && has_key && may_be_admitted[i])
             check_refused(&c, w);
     }
 }
@@ -249,12 +250,11 @@ void plan_workload_owners(const struct planning *p)
     if (!plan_has_files(p))
         return;
 
-    const struct file_owner *owners = p->file->owners;
+    CLEANUP(prefix_policies_done) struct prefix_policies s;
+    plan_targets_open_policies(p, &s);
     for (size_t i = 0; i < p->file->owners_count; i++) {
-        size_t first = 0;
-        while (!network_file_is_same_owner(&owners[first], &owners[i]))
-            first++;
-        if (first == i)
-            check_owner(p, &owners[i]);
+        const struct root_owner *o = prefix_policies_find_prefix(&s, p->file->owners[i].parsed_prefix);
+        if (o != NULL)
+            check_prefix(p, &s, &p->file->owners[i], o);
     }
 }

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 /* The options that name something, in the order in which they are applied. */
-enum subject { NODES, REPLACE, ADMINS, ONLY_SIGNERS, SIGNERS, AUDITORS, TEAM, WRITERS, WORKLOADS, FOR, SUBJECTS };
+enum subject { NODES, REPLACE, ADMINS, ONLY_SIGNERS, SIGNERS, AUDITORS, TEAM, WRITERS, WORKLOADS, WEAKER, SUBJECTS };
 
 struct item { /* "name", "name=value", or one name of "value=name,name" */
     enum subject subject;
@@ -27,12 +27,11 @@ struct item { /* "name", "name=value", or one name of "value=name,name" */
 
 struct adding {
     struct edit_session edit;
-    struct cli_list given[SUBJECTS];
+    struct cli_list given[SUBJECTS], targets;
     struct item *items;
     size_t item_count, counts[SUBJECTS];
     struct arena memory;
-    json_t *lines;    /* those that no name has needed yet */
-    json_t *prefixes; /* the `for` of all named workloads */
+    json_t *lines; /* those that no name has needed yet */
     const struct shelf *live;
 };
 
@@ -51,13 +50,19 @@ static const struct command_option options[] = {
                              "Add these auditors, who can read all documents and logs."),
     [TEAM] =
         OPTION_LIST(struct adding, given[TEAM], "team", "PREFIX=NAME,...",
-                    "Add owners of the secrets whose names begin with PREFIX. The first one signs for a new team."),
+                    "Add owners of the secrets whose names begin with PREFIX. A new prefix gets its own policy, and "
+                    "the first owner signs for it. To give an existing prefix its own policy, name a present owner."),
     [WRITERS] = OPTION_LIST(struct adding, given[WRITERS], "writers", "PREFIX=NAME,...",
                             "Add keys that can only put new values under PREFIX."),
     [WORKLOADS] = OPTION_LIST(struct adding, given[WORKLOADS], "workloads", "NAME,...",
-                              "Add these workloads, and admit them with the measurements that they enrolled with."),
-    [FOR] = OPTION_LIST(struct adding, given[FOR], "for", "PREFIX,...",
-                        "The secrets that those workloads may open. You need this only if there are several prefixes."),
+                              "Admit these workloads. A new one has the measurements that it enrolled with. An "
+                              "enrolled one keeps those that other policies have for it, and NAME=POLICY chooses one."),
+    [WEAKER] = OPTION_LIST(struct adding, given[WEAKER], "weaker-evidence", "NAME,...",
+                           "Admit these workloads even if they have no TPM, or report fewer PCRs than the policy "
+                           "checks for the others."),
+    OPTION_LIST(struct adding, targets, "for", "PREFIX,...",
+                "The secrets that those workloads may open. You need this only if there are several prefixes. Write "
+                "policy/NAME for a policy that belongs to no prefix."),
     EDIT_SESSION_ROWS(struct adding, edit),
 };
 
@@ -70,12 +75,12 @@ static bool is_of_team(enum subject subject)
 
 static bool is_valid(const struct item *item)
 {
-    if (item->subject == FOR)
-        return item->value == NULL && secret_name_is_prefix(item->name);
     if (!name_ok(bytes_str(item->name)))
         return false;
     if (is_of_team(item->subject))
         return secret_name_is_prefix(item->value);
+    if (item->subject == WORKLOADS && item->value != NULL)
+        return name_ok(bytes_str(item->value));
     return item->subject <= REPLACE ? name_ok(bytes_str(item->value)) : item->value == NULL;
 }
 
@@ -136,9 +141,10 @@ static int parse_arguments(struct adding *a, struct err *err)
             qsort(&a->items[first], a->item_count - first, sizeof(*a->items), compare_items);
     }
 
-    if (a->item_count == 0)
+    TRY(edit_session_parse_targets(&a->edit, &a->targets, err));
+    if (a->item_count == 0 && a->targets.count == 0)
         return err_set(err, ERR_USAGE, "name what to add, as in --workloads web-2; see `enfilade add --help`");
-    if (a->counts[FOR] > 0 && a->counts[WORKLOADS] == 0)
+    if (a->targets.count > 0 && a->counts[WORKLOADS] == 0)
         return err_set(err, ERR_USAGE, "--for needs --workloads");
     return 0;
 }
@@ -247,7 +253,8 @@ static int replace(struct adding *a, const char *old, const char *successor, str
     return err_set(err, ERR_NOT_FOUND, "--replace: the network has no person or node %s", old);
 }
 
-static int add_workload(struct adding *a, const char *name, struct err *err)
+/* `source` is the policy whose PCR values an enrolled workload keeps, or NULL. */
+static int add_workload(struct adding *a, const char *name, const char *source, struct err *err)
 {
     if (revoked_check_device(shelf_last_status(a->live), bytes_str(name), NULL) == ERR_REVOKED)
         return err_set(err, ERR_USAGE,
@@ -257,8 +264,19 @@ static int add_workload(struct adding *a, const char *name, struct err *err)
     if (json_object_get(a->edit.file, "workloads") == NULL)
         return err_set(err, ERR_FULL, "the network has too many workloads for this command; use `enfilade device`");
 
-    (void)json_object_set(network_edit_row(a->edit.file, "workloads", name), "for", a->prefixes);
+    (void)json_object_set_new(a->edit.access.entering, name, json_string(source != NULL ? source : ""));
+    const bool is_enrolled = network_edit_find(a->edit.file, "workloads", name) != NULL;
+    if (is_enrolled && join_lines_find(a->lines, "fingerprint", name) == NULL)
+        return 0;
     return use_line(a, "workloads", "fingerprint", name, err);
+}
+
+static int allow_weaker(struct adding *a, const char *name, struct err *err)
+{
+    if (json_object_get(a->edit.access.entering, name) == NULL)
+        return err_set(err, ERR_USAGE, "--weaker-evidence names %s, which --workloads does not", name);
+    (void)json_object_set_new(a->edit.access.weaker, name, json_true());
+    return 0;
 }
 
 static int check_prefix(const struct adding *a, const char *prefix, struct err *err)
@@ -304,7 +322,7 @@ static int add_person(struct adding *a, const struct item *item, struct err *err
 
 static int apply(struct adding *a, const struct item *item, struct err *err)
 {
-    (void)json_object_set_new(a->edit.names, item->name, json_boolean(item->subject == WORKLOADS));
+    (void)json_object_set_new(a->edit.names, item->name, json_boolean(item->subject >= WORKLOADS));
     switch (item->subject) {
     case NODES:
         (void)json_object_set_new(a->edit.operators, item->name, json_string(item->value));
@@ -312,10 +330,9 @@ static int apply(struct adding *a, const struct item *item, struct err *err)
     case REPLACE:
         return replace(a, item->name, item->value, err);
     case WORKLOADS:
-        return add_workload(a, item->name, err);
-    case FOR:
-        network_edit_include(a->prefixes, item->name);
-        return check_prefix(a, item->name, err);
+        return add_workload(a, item->name, item->value, err);
+    case WEAKER:
+        return allow_weaker(a, item->name, err);
     default:
         return add_person(a, item, err);
     }
@@ -335,7 +352,8 @@ static int choose_only_prefix(struct adding *a, struct err *err)
     if (json_array_size(owners) != 1)
         return err_set(err, ERR_USAGE, "say whose secrets the workloads may open, with %s",
                        json_array_size(owners) == 0 ? "--team PREFIX=NAME" : "--for PREFIX");
-    (void)json_array_append(a->prefixes, json_object_get(json_array_get(owners, 0), "prefix"));
+    const char *prefix = json_string_value(json_object_get(json_array_get(owners, 0), "prefix"));
+    (void)json_object_set_new(a->edit.access.targets, prefix, json_true());
     return 0;
 }
 
@@ -352,18 +370,49 @@ static void skip_keys_in_force(struct adding *a)
     }
 }
 
+static bool is_owner(const json_t *team, const char *name)
+{
+    const json_t *holders = json_object_get(team, "holders");
+    for (size_t i = 0; i < json_array_size(holders); i++)
+        if (str_equal(json_string_value(json_array_get(holders, i)), name))
+            return true;
+    return false;
+}
+
+/* A prefix gets its own policy if it is new, or if --team names only its present owners. */
+static void find_teams_for_policies(struct adding *a)
+{
+    json_t *teams = a->edit.access.teams;
+    for (const struct item *item = a->items; item < a->items + a->item_count; item++)
+        if (item->subject == TEAM && !a->edit.is_only_checked)
+            (void)json_object_set_new(teams, item->value, json_true());
+
+    for (const struct item *item = a->items; item < a->items + a->item_count; item++) {
+        if (item->subject != TEAM)
+            continue;
+
+        const json_t *team = network_edit_find(a->edit.file, "owners", item->value);
+        a->edit.adds_prefix |= team == NULL && a->counts[REPLACE] == 0;
+        if (team != NULL && !is_owner(team, item->name))
+            (void)json_object_del(teams, item->value);
+    }
+    (void)json_object_update(a->edit.names, teams);
+}
+
 static int edit(struct adding *a, struct err *err)
 {
+    find_teams_for_policies(a);
     if (a->counts[ONLY_SIGNERS] > 0)
         remove_signers(a);
     for (size_t i = 0; i < a->item_count; i++)
         TRY(apply(a, &a->items[i], err));
-    if (a->counts[WORKLOADS] > 0 && a->counts[FOR] == 0)
+    if (a->counts[WORKLOADS] > 0 && a->targets.count == 0)
         TRY(choose_only_prefix(a, err));
+    TRY(edit_session_check_targets(&a->edit, err));
 
     /* A thief of the status key decides which policies the status names, so his removal must not depend on them. */
     const bool may_replace_owner = a->counts[REPLACE] > 0 && a->counts[ONLY_SIGNERS] == 0;
-    if (a->counts[WORKLOADS] == 0 && !may_replace_owner)
+    if (a->counts[WORKLOADS] == 0 && json_object_size(a->edit.access.teams) == 0 && !may_replace_owner)
         (void)json_object_del(a->edit.file, "policies");
 
     skip_keys_in_force(a);
@@ -411,15 +460,12 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct adding *a = arguments;
     (void)operands;
-    network_edit_setup();
-    a->edit.names = json_object();
+    edit_session_init(&a->edit);
     a->edit.operators = json_object();
     a->lines = json_object();
-    a->prefixes = json_array();
 
     const int rc = add(a, err);
     json_decref(a->lines);
-    json_decref(a->prefixes);
     free(a->items);
     arena_done(&a->memory);
     return edit_session_finish(&a->edit, rc);
@@ -430,14 +476,14 @@ const struct command command_add = {
     .description =
         "`connect`, `node join`, `network found` and `enroll` each print a line with a key or a fingerprint. Give the "
         "lines for the names in your arguments on standard input, and take each line from its own sender. Any other "
-        "line is an error, unless it has a key that is in force. People whom the network knows need no line. To give "
-        "an enrolled workload a further prefix, "
-        "edit the policy of that prefix.\n\n" EDIT_SESSION_HELP "\n\n"
+        "line is an error, unless it has a key that is in force. People and workloads that the network knows need no "
+        "line."
+        "\n\n" EDIT_SESSION_HELP "\n\n"
         "The first change is proposed on the host that founded the network. Its arguments name the whole network, "
         "including that host.",
     .notes = USER_KEY_HELP,
     .example = "enfilade add --workloads web-2 --for shop/\n"
-               "enfilade add --team pay/=ivan,judy --writers pay/=ci\n"
+               "enfilade add --team pay/=ivan,judy --writers pay/=ci --workloads web-2 --for pay/\n"
                "enfilade add --replace bob=dave,n2=n5 --nodes n5=dave --signers n5",
     .exit_codes = EDIT_SESSION_EXIT_CODES,
     .locks_memory = true,

@@ -1,13 +1,53 @@
 /* edit_session: chooses a change, shows it, checks it, and only then signs it. */
 #include "orchestrator/admin/commands/plan/edit/edit_session.h"
 #include "common/base/macros.h"
+#include "common/base/mutant.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/commands/plan/edit/proposal.h"
-#include "orchestrator/admin/commands/plan/plan.h"
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/cli/diagnostics.h"
+#include <string.h>
 #include <unistd.h>
+
+void edit_session_init(struct edit_session *e)
+{
+    network_edit_setup();
+    e->names = json_object();
+    e->access = (struct plan_access){json_object(), json_object(), json_object(), json_object(), json_object()};
+}
+
+int edit_session_parse_targets(struct edit_session *e, const struct cli_list *given, struct err *err)
+{
+    for (size_t i = 0; i < given->count; i++)
+        for (const char *rest = given->at[i]; rest != NULL;) {
+            const char *comma = strchr(rest, ',');
+            char target[SECRET_NAME_MAX + 2];
+            WORDS_COPY_BYTES(target, BYTES(rest, comma != NULL ? (size_t)(comma - rest) : strlen(rest)));
+            if (!secret_name_is_prefix(target) && plan_target_policy(target) == NULL)
+                return err_set(err, ERR_USAGE,
+                               "--for %.80s: give PREFIX,... without spaces. A prefix ends with a slash, and a policy "
+                               "is written policy/NAME",
+                               given->at[i]);
+            if (json_object_get(e->access.targets, target) != NULL)
+                return err_set(err, ERR_USAGE, "--for names %s twice", target);
+
+            (void)json_object_set_new(e->access.targets, target, json_true());
+            rest = comma != NULL ? comma + 1 : NULL;
+        }
+    return 0;
+}
+
+int edit_session_check_targets(const struct edit_session *e, struct err *err)
+{
+    for (EACH_MEMBER(i, e->access.targets)) {
+        const char *target = json_object_iter_key(i);
+        if (plan_target_policy(target) == NULL && network_edit_find(e->file, "owners", target) == NULL)
+            return err_set(err, ERR_NOT_FOUND, "nobody owns the prefix %s; name its owners with --team", target);
+    }
+    return 0;
+}
 
 int edit_session_open(struct edit_session *e, struct err *err)
 {
@@ -55,6 +95,7 @@ static int plan(struct edit_session *e, const struct change *proposal, struct ch
     const struct loader *live = &e->session.loader;
     const struct plan_options options = {.path = "the planned network",
                                          .text = buf_view(&e->text),
+                                         .access = &e->access,
                                          .now_ms = proposal != NULL ? proposal->created_ms : 0,
                                          .proposal = proposal,
                                          .allows_removals = true,
@@ -173,6 +214,28 @@ static int choose(struct edit_session *e, struct err *err)
     return 0;
 }
 
+/* ---- what nothing allows */
+
+static int check_grants(const struct edit_session *e, struct err *err)
+{
+    const json_t *grants = e->session.words.grants;
+    const char *workloads = NULL, *prefix = NULL, *policy = NULL;
+    for (size_t i = 0; json_unpack(json_array_get(grants, i), "[sss]", &workloads, &prefix, &policy) == 0; i++) {
+        json_auto_t *target = json_sprintf("policy/%s", policy);
+        const bool is_named = json_object_get(e->access.targets, prefix) != NULL ||
+                              json_object_get(e->access.targets, json_string_value(target)) != NULL ||
+                              json_object_get(e->names, prefix) != NULL;
+        if (!is_named && !mutant("UNNAMED_PREFIX"))
+            return err_set(err, ERR_USAGE,
+                           "nothing was signed, because %.200s could also open secrets of %s* under policy %s, which "
+                           "your arguments do not name. If that is intended, add policy/%s to --for. Otherwise "
+                           "separate the prefixes first (manual: Separate two prefixes), or make that policy list its "
+                           "workloads by their exact names",
+                           workloads, prefix, policy, policy);
+    }
+    return 0;
+}
+
 /* ---- what only --force allows */
 
 static int check_harm(const struct edit_session *e, const uint8_t *key, struct err *err)
@@ -188,7 +251,8 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
 
     /* The nodes show no secrets to a newcomer, and the administrators must sign too. */
     const bool is_administrator = change_keys_include(before->keys, before->count, key);
-    if (s->words.is_unchecked && (is_administrator || s->chosen == &s->own))
+    const bool sees_secrets = is_administrator || s->chosen == &s->own;
+    if ((s->words.is_unchecked || s->words.has_unlisted_versions) && sees_secrets)
         return err_set(err, ERR_UNAVAILABLE,
                        "nothing was signed, because the secrets could not be checked; try again, or give --force");
     if (s->words.outage_count > 0 && !s->words.is_unchecked)
@@ -196,6 +260,10 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
                        "nothing was signed, because secrets would close. Give a node a successor with `enfilade add "
                        "--replace OLD=NEW`, or have the owners put the secrets on other nodes or under another policy, "
                        "and withdraw the old versions. --force accepts the loss");
+    if (s->words.takes_names && e->adds_prefix && sees_secrets)
+        return err_set(err, ERR_USAGE,
+                       "nothing was signed, because stored secrets would close for the workloads that learn the new "
+                       "owner of their names. With --force, the new owner must put each of them again");
     if (s->words.takes_names && e->needs_owners)
         return err_set(err, ERR_USAGE,
                        "nothing was signed, because secrets would lose their owner. First add another owner with "
@@ -261,6 +329,7 @@ int edit_session_run(struct edit_session *e, struct err *err)
         return err_set(err, ERR_INTEGRITY,
                        "nothing was signed, because this would also accept a version of the policy that is not in "
                        "force or lacks an owner's signature. Review it with `enfilade plan --export FILE`");
+    TRY(check_grants(e, err));
     if (!e->is_forced)
         TRY(check_harm(e, key->public, err));
     if (e->is_dry_run)
@@ -279,6 +348,11 @@ int edit_session_finish(struct edit_session *e, int rc)
     json_decref(e->file);
     json_decref(e->names);
     json_decref(e->operators);
+    json_decref(e->access.targets);
+    json_decref(e->access.entering);
+    json_decref(e->access.weaker);
+    json_decref(e->access.leaving);
+    json_decref(e->access.teams);
     buf_done(&e->text);
     buf_done(&e->requests);
     buf_done(&e->not_applied);

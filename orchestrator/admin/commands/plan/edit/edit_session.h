@@ -5,6 +5,7 @@
 
 #include "orchestrator/admin/commands/plan/change/change_signing.h"
 #include "orchestrator/admin/commands/plan/edit/network_edit.h"
+#include "orchestrator/admin/commands/plan/plan.h"
 
 /* clang-format off */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `e` is a member's name */
@@ -33,14 +34,23 @@ struct edit_session { /* zeroed at first */
     bool is_forced, is_dry_run;
 
     /* The command sets these, and edit_session_finish releases them. */
-    json_t *file;         /* see network_edit.h */
-    json_t *names;        /* see proposal_concerns */
-    json_t *operators;    /* {NODE: OPERATOR} as the resulting roster must have them, or NULL */
+    json_t *file;      /* see network_edit.h */
+    json_t *names;     /* see proposal_concerns */
+    json_t *operators; /* {NODE: OPERATOR} as the resulting roster must have them, or NULL */
+    struct plan_access access;
     bool is_only_checked; /* the network must be like `file` already */
     bool needs_owners;    /* no secret's name may be taken from its owner */
+    bool adds_prefix;     /* the same, for the names below a new prefix */
 
     struct buf text, requests, not_applied;
 };
+
+/* Creates `names` and the members of `access`. */
+void edit_session_init(struct edit_session *e);
+/* Adds the items of --for to access.targets. ERR_USAGE. */
+MUST_CHECK int edit_session_parse_targets(struct edit_session *e, const struct cli_list *given, struct err *err);
+/* Checks that `file` has the prefixes among them. ERR_NOT_FOUND. */
+MUST_CHECK int edit_session_check_targets(const struct edit_session *e, struct err *err);
 
 /* Connects. Afterwards the shelf has a root, a roster, an inventory and a status. */
 MUST_CHECK int edit_session_open(struct edit_session *e, struct err *err);

@@ -31,11 +31,16 @@ static void search_name(void *search, const char *group, const char *verb, const
     s->is_found |= json_object_get(s->names, name) != NULL;
 }
 
-static bool is_policy_for(const struct change_document *d, const char *workload)
+static bool mentions(const struct document *policy, const char *name)
+{
+    return policy != NULL && memmem(policy->text.p, policy->text.len, name, strlen(name)) != NULL;
+}
+
+static bool is_policy_for(const struct change_document *d, const char *name)
 {
     if (d->next->type != DOCUMENT_POLICY || (d->before != NULL && policy_draft_is_same(d->before, d->next)))
         return false;
-    return memmem(d->next->text.p, d->next->text.len, workload, strlen(workload)) != NULL;
+    return mentions(d->next, name) || mentions(d->before, name);
 }
 
 bool proposal_concerns(const struct change *proposal, json_t *names)

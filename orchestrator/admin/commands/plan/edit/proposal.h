@@ -6,8 +6,8 @@
 #include "orchestrator/admin/loader/loader.h"
 #include <jansson.h>
 
-/* Does the proposal add, update or remove one of these names, or write one of these workloads into a policy? `names`
- * has a member for each name, which is true for a workload that is to be admitted. */
+/* Does the proposal add, update or remove one of these names, or change a policy that mentions one? `names` has a
+ * member for each name, which is true if the policies are searched for it. */
 bool proposal_concerns(const struct change *proposal, json_t *names);
 
 /* Both return NULL, or a clause that says why the proposal must not be signed. The caller has checked that it starts

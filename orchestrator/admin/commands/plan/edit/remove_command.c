@@ -1,4 +1,5 @@
-/* remove_command: `enfilade remove` removes people, nodes, workloads, teams and policies. */
+/* remove_command: `enfilade remove` removes people, nodes, workloads, teams and policies, or takes a prefix from
+ * workloads. */
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/documents/revoked.h"
@@ -7,6 +8,7 @@
 
 struct removing {
     struct edit_session edit;
+    struct cli_list targets;
 };
 
 static void note_name(struct edit_session *e, const char *name)
@@ -112,10 +114,32 @@ static void remove_empty_teams(json_t *owners)
             (void)json_array_remove(owners, i - 1);
 }
 
-static int remove_all(struct edit_session *e, struct operands operands, struct err *err)
+static int take_access(struct edit_session *e, struct operands operands, struct err *err)
 {
+    static const char word[] = "workload/";
+    TRY(edit_session_check_targets(e, err));
+    for (size_t i = 0; i < operands.count; i++) {
+        const char *name = operands.at[i] + (bytes_start_with(bytes_str(operands.at[i]), word) ? strlen(word) : 0);
+        if (network_edit_find(e->file, "workloads", name) == NULL)
+            return err_set(err, ERR_NOT_FOUND,
+                           "with --for, name only workloads; the network has no workload '%.100s', or it is revoked",
+                           name);
+
+        (void)json_object_set_new(e->names, name, json_true());
+        (void)json_object_set_new(e->access.leaving, name, json_true());
+    }
+    return edit_session_run(e, err);
+}
+
+static int remove_all(struct removing *r, struct operands operands, struct err *err)
+{
+    struct edit_session *e = &r->edit;
+    TRY(edit_session_parse_targets(e, &r->targets, err));
     TRY(edit_session_open(e, err));
     TRY(network_edit_export(e->session.loader.shelf, &e->file, err));
+    if (r->targets.count > 0)
+        return take_access(e, operands, err);
+
     for (size_t i = 0; i < operands.count; i++)
         TRY(remove_one(e, operands.at[i], err));
     remove_empty_teams(json_object_get(e->file, "owners"));
@@ -126,14 +150,18 @@ static int remove_all(struct edit_session *e, struct operands operands, struct e
 
 static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct edit_session *e = &((struct removing *)arguments)->edit;
-    network_edit_setup();
-    e->names = json_object();
-    e->needs_owners = true;
-    return edit_session_finish(e, remove_all(e, operands, err));
+    struct removing *r = arguments;
+    edit_session_init(&r->edit);
+    r->edit.needs_owners = true;
+    return edit_session_finish(&r->edit, remove_all(r, operands, err));
 }
 
-static const struct command_option options[] = {EDIT_SESSION_ROWS(struct removing, edit)};
+static const struct command_option options[] = {
+    OPTION_LIST(struct removing, targets, "for", "PREFIX,...",
+                "Take only these secrets from the named workloads, which stay enrolled. Write policy/NAME for a policy "
+                "that belongs to no prefix."),
+    EDIT_SESSION_ROWS(struct removing, edit),
+};
 
 const struct command command_remove = {
     .operands = "NAME...",
@@ -147,7 +175,8 @@ const struct command command_remove = {
         "(signer/n2) or a policy (policy/NAME).\n\n" EDIT_SESSION_HELP,
     .notes = USER_KEY_HELP,
     .example = "enfilade remove frank\n"
-               "enfilade remove web-2 web-3",
+               "enfilade remove web-2 web-3\n"
+               "enfilade remove web-1 --for pay/",
     .exit_codes = EDIT_SESSION_EXIT_CODES,
     .locks_memory = true,
     .run = run,

@@ -1,0 +1,186 @@
+/* prefix_policies: looks for a signed claim, and otherwise ranks the policies that claim nothing. */
+#include "orchestrator/admin/analysis/prefix_policies.h"
+#include "common/base/mutant.h"
+#include "common/documents/policy_owners.h"
+#include "common/documents/revoked.h"
+#include "common/documents/shelf_roots.h"
+#include "common/documents/shelf_team.h"
+#include "orchestrator/admin/analysis/policy_devices.h"
+#include "orchestrator/admin/base/alloc.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- the set */
+
+void prefix_policies_init(struct prefix_policies *s, const struct shelf *shelf, const struct document *root)
+{
+    *s = (struct prefix_policies){.shelf = shelf, .root = &root->root, .network = root->network};
+}
+
+void prefix_policies_add(struct prefix_policies *s, const struct document *policy, bool is_planned)
+{
+    s->at = alloc_resize(s->at, s->count + 1, sizeof(*s->at));
+    s->at[s->count++] = (struct prefix_policy){policy, policy_prefix_of(policy), is_planned};
+}
+
+static bool is_halted(const struct document *status, const char *policy)
+{
+    for (size_t i = 0; i < status->status.halt_count; i++)
+        if (str_equal(status->status.halts[i].policy, policy))
+            return true;
+    return revoked_is_removed_policy(status, bytes_str(policy));
+}
+
+void prefix_policies_open(struct prefix_policies *s, const struct shelf *shelf)
+{
+    const struct document *status = shelf_last_status(shelf);
+    prefix_policies_init(s, shelf, shelf_root(shelf));
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+        const struct status_entry *e = &status->status.documents[i];
+        const struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, e->hash);
+        if (policy != NULL && status_entry_names(e, policy) && !is_halted(status, e->name))
+            prefix_policies_add(s, policy, false);
+    }
+}
+
+void prefix_policies_done(struct prefix_policies *s)
+{
+    free(s->at);
+    *s = (struct prefix_policies){.count = 0};
+}
+
+/* ---- prefixes */
+
+static bool has_key(const struct root_owner *o, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    return o != NULL && memcmp(o->key.public, key, ED25519_PUBLIC_LEN) == 0;
+}
+
+const struct root_owner *prefix_policies_find_prefix(const struct prefix_policies *s, const char *prefix)
+{
+    for (size_t i = 0; i < s->root->owner_count; i++)
+        if (str_equal(s->root->owners[i].prefix, prefix))
+            return &s->root->owners[i];
+    return NULL;
+}
+
+size_t prefix_policies_count_prefixes(const struct prefix_policies *s, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    size_t count = 0;
+    for (size_t i = 0; i < s->root->owner_count; i++)
+        count += has_key(&s->root->owners[i], key);
+    return count;
+}
+
+/* Returns the first of the key's prefixes in `root` that it still has, or NULL. */
+static const struct root_owner *find_first(const struct prefix_policies *s, const struct root *root, const uint8_t *key)
+{
+    for (size_t i = 0; i < root->owner_count; i++) {
+        if (!has_key(&root->owners[i], key))
+            continue;
+
+        const struct root_owner *present = prefix_policies_find_prefix(s, root->owners[i].prefix);
+        if (has_key(present, key))
+            return present;
+    }
+    return NULL;
+}
+
+/* A network file may put a new prefix before the old ones, so the earlier roots decide. */
+static const struct root_owner *find_oldest(const struct prefix_policies *s, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    const size_t root_count = prefix_policies_count_prefixes(s, key) > 1 ? shelf_roots_count(s->shelf) : 0;
+    for (size_t i = 0; i < root_count; i++) {
+        const struct root_owner *first = find_first(s, &shelf_roots_at(s->shelf, i)->root, key);
+        if (first != NULL)
+            return first;
+    }
+    return find_first(s, s->root, key);
+}
+
+bool prefix_policies_is_oldest(const struct prefix_policies *s, const struct root_owner *o)
+{
+    return find_oldest(s, o->key.public) == o;
+}
+
+/* ---- policies */
+
+bool prefix_policies_is_signed(const struct prefix_policies *s, const struct prefix_policy *p,
+                               const struct root_owner *o)
+{
+    if (policy_owners_find(p->document, o->key.public) == NULL)
+        return false;
+    return p->is_planned || mutant("PREFIX_SIGNED") ||
+           shelf_team_check_policy(s->shelf, p->document, o->key.public, o->prefix, NULL) == 0;
+}
+
+static bool claims(const struct prefix_policy *p, const struct root_owner *o)
+{
+    return p->claim.is_claimed && str_equal(p->claim.text, o->prefix);
+}
+
+static bool is_unclaimed_of(const struct prefix_policy *p, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    return !p->claim.is_claimed && policy_owners_find(p->document, key) != NULL;
+}
+
+enum rank { RANK_NONE, RANK_UNSIGNED, RANK_EMPTY, RANK_GUESTS, RANK_ENROLLED, RANK_NAMED, RANK_CLAIMED };
+
+static bool is_named_after(const struct prefix_policies *s, const struct document *policy, const struct note_key *key)
+{
+    char name[sizeof(policy->network) + sizeof(policy->name)];
+    (void)snprintf(name, sizeof(name), "%s/%s", s->network, policy->name);
+    return str_equal(name, key->name);
+}
+
+static enum rank rank_of(const struct prefix_policies *s, const struct prefix_policy *p, const struct root_owner *o,
+                         bool is_oldest)
+{
+    if (claims(p, o))
+        return prefix_policies_is_signed(s, p, o) ? RANK_CLAIMED : RANK_NONE;
+    if (!is_oldest || !is_unclaimed_of(p, o->key.public))
+        return RANK_NONE;
+
+    if (!prefix_policies_is_signed(s, p, o))
+        return RANK_UNSIGNED;
+    if (is_named_after(s, p->document, &o->key))
+        return RANK_NAMED;
+    if (policy_devices_admits_nobody(p->document))
+        return RANK_EMPTY;
+    return policy_devices_admission(p->document, "") == DEVICE_IGNORED ? RANK_GUESTS : RANK_ENROLLED;
+}
+
+const struct document *prefix_policies_own(const struct prefix_policies *s, const struct root_owner *o)
+{
+    const bool is_oldest = prefix_policies_is_oldest(s, o);
+    const struct document *best = NULL;
+    enum rank highest = RANK_NONE;
+    for (size_t i = 0; i < s->count; i++) {
+        const enum rank rank = rank_of(s, &s->at[i], o, is_oldest);
+        if (rank < highest)
+            continue;
+
+        best = rank > highest ? s->at[i].document : NULL;
+        highest = rank;
+    }
+    return best;
+}
+
+bool prefix_policies_is_further(const struct prefix_policies *s, const struct prefix_policy *p,
+                                const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    if (!is_unclaimed_of(p, key))
+        return false;
+
+    const struct root_owner *oldest = find_oldest(s, key);
+    return oldest == NULL || prefix_policies_own(s, oldest) != p->document;
+}
+
+bool prefix_policies_may_serve(const struct prefix_policies *s, const struct prefix_policy *p,
+                               const struct root_owner *o)
+{
+    if (claims(p, o))
+        return policy_owners_find(p->document, o->key.public) != NULL;
+    return is_unclaimed_of(p, o->key.public) && (prefix_policies_is_oldest(s, o) || prefix_policies_own(s, o) == NULL);
+}

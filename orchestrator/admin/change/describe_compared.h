@@ -1,0 +1,49 @@
+/* describe_compared: the network and its policies before and after a change, for the files that compare access. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_DESCRIBE_COMPARED_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_DESCRIBE_COMPARED_H
+
+#include "orchestrator/admin/analysis/access.h"
+#include "orchestrator/admin/analysis/prefix_policies.h"
+#include "orchestrator/admin/change/describe.h"
+#include <jansson.h>
+
+enum side { BEFORE, AFTER, SIDES };
+
+struct compared_policy {
+    const struct document *version[SIDES]; /* NULL where it is not in force */
+    bool has_new_rules;
+    bool is_left_out;        /* of the change, which can affect only the prefixes that it protects */
+    json_t *prefixes[SIDES]; /* {PREFIX: true}: the secrets that it protects, from describe_prefixes_find */
+    json_t *entries[SIDES];  /* of describe_evidence.c, which lists them when it needs them */
+};
+
+struct compared {
+    const struct change *change;
+    const struct shelf *live;
+    struct remote *remote; /* may be NULL */
+    struct access_network network[SIDES];
+    struct prefix_policies in_force[SIDES];
+    struct compared_policy *policies;
+    size_t policy_count;
+};
+
+/* ---- describe_prefixes.c */
+
+/* Fills in `prefixes`. A policy protects the prefix to which it belongs, and those that have stored versions under
+ * it. Both sides use the prefixes of both roots, so that a prefix which is split off can be compared. */
+void describe_prefixes_find(struct compared *k, struct change_words *w);
+/* Warns where `put` can no longer choose a policy by itself. */
+void describe_prefixes_for_put(const struct compared *k, struct change_words *w);
+
+/* ---- describe_evidence.c */
+
+/* Says how the workloads that a changed policy names are checked, and where their PCR values come from. */
+void describe_evidence(const struct compared *k, struct compared_policy *p, struct change_words *w);
+/* Returns the name of another policy in force that has the same PCR values for this workload, or NULL. */
+const char *describe_evidence_source(const struct compared *k, struct compared_policy *p, const char *workload);
+
+/* ---- describe_workloads.c */
+
+void describe_workloads(const struct compared *k, struct change_words *w);
+
+#endif

@@ -1,0 +1,131 @@
+/* describe_evidence: compares the TPM factors that two versions of a policy have for each workload that they name. */
+#include "common/documents/devices.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/change/describe_compared.h"
+#include <string.h>
+
+static json_t *entries_of(struct compared_policy *p, enum side side)
+{
+    if (p->entries[side] == NULL)
+        p->entries[side] = policy_entries_list(p->version[side]);
+    return p->entries[side];
+}
+
+const char *describe_evidence_source(const struct compared *k, struct compared_policy *p, const char *workload)
+{
+    for (struct compared_policy *other = k->policies; other < k->policies + k->policy_count; other++) {
+        const struct document *source = other->version[BEFORE];
+        if (other == p || source == NULL ||
+            memmem(source->text.p, source->text.len, workload, strlen(workload)) == NULL)
+            continue;
+
+        const json_t *theirs = json_object_get(entries_of(other, BEFORE), workload);
+        const json_t *ours = json_object_get(entries_of(p, AFTER), workload);
+        if (json_array_size(ours) > 0 && policy_entries_have_same_pcrs(ours, theirs))
+            return source->name;
+    }
+    return NULL;
+}
+
+/* Does the policy check a TPM for some workload, and for each of them a PCR that `listed` lacks? */
+static bool demands_more(json_t *entries, uint32_t listed)
+{
+    bool checks_tpm = false;
+    for (EACH_MEMBER(i, entries))
+        for (size_t n = 0; n < json_array_size(json_object_iter_value(i)); n++) {
+            if ((pcr_factors_listed(json_array_get(json_object_iter_value(i), n)) & ~listed) == 0)
+                return false;
+            checks_tpm = true;
+        }
+    return checks_tpm;
+}
+
+static bool needs_evidence(const struct document *policy, const char *workload)
+{
+    struct device d = {.ak_hash = {1}};
+    WORDS_COPY(d.id, workload);
+    return access_workloads_match(&policy->policy, &d, NULL) != MATCH_ADMITTED;
+}
+
+/* The policy has checked TPMs so far, or checks those of others, or the workload has a TPM or a chip to be checked. */
+static bool could_be_checked(const struct compared *k, struct compared_policy *p, const char *workload)
+{
+    struct device d;
+    const struct document *before = p->version[BEFORE], *after = p->version[AFTER];
+    const struct bytes key = bytes_str("evidence:");
+    if (memmem(after->text.p, after->text.len, key.p, key.len) != NULL)
+        return true;
+    if (before != NULL && memmem(before->text.p, before->text.len, key.p, key.len) != NULL)
+        return true;
+    return devices_by_id(k->network[BEFORE].inventory, bytes_str(workload), &d, NULL) == 0 &&
+           (!bytes_is_zero(BYTES_OF(d.ak_hash)) || d.chip_id_len > 0);
+}
+
+static bool has_new_values(const json_t *was, const json_t *is)
+{
+    for (size_t i = 0; i < json_array_size(is); i++) {
+        bool is_old = false;
+        for (size_t n = 0; n < json_array_size(was); n++)
+            is_old |= json_equal(json_array_get(was, n), json_array_get(is, i)) != 0;
+        if (!is_old)
+            return true;
+    }
+    return json_is_null(is) && !json_is_null(was);
+}
+
+struct findings {
+    struct access_names unchecked, checked_less;
+    bool has_enrolled_values;
+};
+
+static void compare_entry(const struct compared *k, struct compared_policy *p, const char *workload,
+                          struct findings *found, struct change_words *w)
+{
+    const json_t *was = json_object_get(entries_of(p, BEFORE), workload);
+    const json_t *is = json_object_get(entries_of(p, AFTER), workload);
+    const bool was_unchecked = was != NULL && !needs_evidence(p->version[BEFORE], workload);
+    if (!was_unchecked && !needs_evidence(p->version[AFTER], workload) && could_be_checked(k, p, workload))
+        access_names_add(&found->unchecked, workload);
+    if (!has_new_values(was, is))
+        return;
+
+    const uint32_t listed = pcr_factors_listed(json_array_get(is, json_array_size(is) - 1));
+    if (json_array_size(is) > 0 && demands_more(entries_of(p, BEFORE), listed))
+        access_names_add(&found->checked_less, workload);
+
+    const char *source = describe_evidence_source(k, p, workload);
+    found->has_enrolled_values |= source == NULL;
+    if (source != NULL)
+        change_words_add(w, WORDS_ACCESS, "Policy %s accepts %s with the PCR values that policy %s has for it.",
+                         p->version[AFTER]->name, workload, source);
+}
+
+void describe_evidence(const struct compared *k, struct compared_policy *p, struct change_words *w)
+{
+    struct findings found = {.has_enrolled_values = false};
+    json_t *entries = entries_of(p, AFTER);
+    for (EACH_MEMBER(i, entries)) {
+        const char *name = json_object_iter_key(i);
+        const bool is_old = json_equal(json_object_get(entries_of(p, BEFORE), name), json_object_iter_value(i)) != 0;
+        if (!is_old && !str_equal(name, PRECHECK_NOBODY) && !str_equal(name, PRECHECK_NOBODY_ELSE))
+            compare_entry(k, p, name, &found, w);
+    }
+
+    const char *policy = p->version[AFTER]->name;
+    if (found.unchecked.count > 0)
+        change_words_add(w, WORDS_WEAKER,
+                         "Policy %s admits %s without checking a TPM or other evidence, so a copy of the workload's "
+                         "key file is enough.",
+                         policy, access_names_describe(&found.unchecked).text);
+    if (found.checked_less.count > 0)
+        change_words_add(w, WORDS_WEAKER, "Policy %s checks fewer PCRs of %s than of its other workloads.", policy,
+                         access_names_describe(&found.checked_less).text);
+    if (found.has_enrolled_values && w->is_short && p->version[BEFORE] != NULL)
+        change_words_add(w, WORDS_WEAKER,
+                         "Policy %s accepts the PCR values that each named workload has enrolled with, under that "
+                         "workload's name.",
+                         policy);
+}

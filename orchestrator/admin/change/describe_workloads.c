@@ -1,0 +1,341 @@
+/* describe_workloads: says which workloads gain and lose which prefixes.
+ *
+ * A workload gains a prefix if a policy newly admits it, or if a policy that admits it newly protects that prefix. */
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/analysis/access_subjects.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_devices.h"
+#include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/change/change_devices.h"
+#include "orchestrator/admin/change/change_rows.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/change/describe_compared.h"
+#include "orchestrator/admin/change/describe_pcrs.h"
+#include <stdlib.h>
+#include <string.h>
+
+enum gain { GAIN_NAMED, GAIN_UNMEASURED, GAIN_UNNAMED, GAIN_OTHER_PCRS, GAINS };
+
+struct difference { /* the workloads of one policy */
+    struct access_names gained[GAINS], lost;
+    struct access_names kept;     /* listed only if the policy's prefixes change */
+    struct access_names granted;  /* of `gained`: those that are admitted because they are enrolled */
+    struct access_names enrolled; /* of `gained`: those that were enrolled before */
+};
+
+struct comparison {
+    const struct compared *both;
+    struct change_document inventories; /* from change_rows_compared */
+    struct difference *differences;     /* for each policy */
+    struct access_names unused;         /* new workloads that no policy admits */
+    struct posted_requests requests;
+};
+
+/* ---- comparing */
+
+static bool admits_unenrolled(const struct document *policy)
+{
+    return policy != NULL && access_workloads_admission(&policy->policy, NULL, NULL) != ACCESS_REFUSED;
+}
+
+/* If a token is needed and enrolment is not, the change names the tokens' subjects instead of every workload. */
+static enum access_admission admission_of(const struct document *policy, const struct device *d)
+{
+    if (policy == NULL || d == NULL)
+        return ACCESS_REFUSED;
+
+    const enum access_admission admission = access_workloads_admission(&policy->policy, NULL, d);
+    if (admission == ACCESS_BY_FACTORS && admits_unenrolled(policy) && access_subjects_are_required(&policy->policy))
+        return ACCESS_REFUSED;
+    return admission;
+}
+
+static enum gain gain_of(enum access_admission admission, enum access_match match)
+{
+    if (match == MATCH_REFUSED)
+        return GAIN_OTHER_PCRS;
+    if (admission != ACCESS_BY_NAME)
+        return GAIN_UNNAMED;
+    return match == MATCH_ADMITTED ? GAIN_NAMED : GAIN_UNMEASURED;
+}
+
+static void add_gain(struct comparison *k, struct compared_policy *p, const struct device *d, bool was_enrolled)
+{
+    const struct document *policy = p->version[AFTER];
+    const enum access_admission admission = admission_of(policy, d);
+    const bool has_source = was_enrolled && describe_evidence_source(k->both, p, d->id) != NULL;
+    const enum access_match match = has_source ? MATCH_ADMITTED : describe_pcrs_match(&k->requests, policy, d);
+
+    struct difference *to = &k->differences[p - k->both->policies];
+    access_names_add(&to->gained[gain_of(admission, match)], d->id);
+    if (match == MATCH_REFUSED)
+        return;
+
+    if (!admits_unenrolled(policy) && (admission == ACCESS_BY_NAME || match == MATCH_ADMITTED))
+        access_names_add(&to->granted, d->id);
+    if (was_enrolled)
+        access_names_add(&to->enrolled, d->id);
+}
+
+static bool has_other_prefixes(const struct compared_policy *p)
+{
+    return !json_equal(p->prefixes[BEFORE], p->prefixes[AFTER]);
+}
+
+/* `before` and `after` are NULL where the workload is not enrolled. */
+static void compare_workload(struct comparison *k, const char *name, const struct device *before,
+                             const struct device *after)
+{
+    const struct compared *both = k->both;
+    const bool is_new = before == NULL;
+    const bool was_revoked = revoked_check_device(both->network[BEFORE].status, bytes_str(name), NULL) == ERR_REVOKED;
+    if (was_revoked)
+        before = NULL;
+    if (was_revoked && revoked_check_device(both->network[AFTER].status, bytes_str(name), NULL) != 0)
+        after = NULL;
+    if (change_has_edit(both->change, CHANGE_REVOKE_DEVICE, name))
+        after = NULL;
+
+    bool is_used = false;
+    const bool is_same = before != NULL && after != NULL && hash_equal(before->ak_hash, after->ak_hash);
+    for (size_t i = 0; i < both->policy_count; i++) {
+        struct compared_policy *p = &both->policies[i];
+        if (is_same && !p->has_new_rules && !has_other_prefixes(p))
+            continue;
+
+        const bool was = admission_of(p->version[BEFORE], before) != ACCESS_REFUSED;
+        const bool is = admission_of(p->version[AFTER], after) != ACCESS_REFUSED;
+        is_used |= is;
+        if (was)
+            access_names_add(is ? &k->differences[i].kept : &k->differences[i].lost, name);
+        else if (is)
+            add_gain(k, p, after, before != NULL);
+    }
+
+    if (is_new && after != NULL && !is_used)
+        access_names_add(&k->unused, name);
+}
+
+static int on_changed_workload(void *arg, const struct device *before, const struct device *after)
+{
+    compare_workload(arg, after != NULL ? after->id : before->id, before, after);
+    return 0;
+}
+
+static bool has_row(const struct document *inventory, const struct device *d)
+{
+    struct device found;
+    return devices_by_key(inventory, d->key_hash, &found, NULL) == 0 && str_equal(found.id, d->id) &&
+           change_devices_have_same_keys(&found, d);
+}
+
+static int on_workload(void *arg, const struct device *d)
+{
+    struct comparison *k = arg;
+    const struct change_document *both = &k->inventories;
+    const bool is_changed = both->before != both->next && has_row(both->before, d) && !has_row(both->next, d);
+    if (!is_changed)
+        compare_workload(k, d->id, d, d);
+    return 0;
+}
+
+/* Can a workload gain or lose access although its row stays the same? */
+static bool concerns_workloads(const struct compared *both)
+{
+    for (size_t i = 0; i < both->policy_count; i++)
+        if (both->policies[i].has_new_rules || has_other_prefixes(&both->policies[i]))
+            return true;
+    return both->network[BEFORE].status != both->network[AFTER].status ||
+           change_has_edit(both->change, CHANGE_REVOKE_DEVICE, NULL);
+}
+
+/* Returns false if a part is missing. */
+static bool compare_workloads(struct comparison *k)
+{
+    const struct change *c = k->both->change;
+    const struct document *before = k->both->network[BEFORE].inventory, *after = k->both->network[AFTER].inventory;
+    k->inventories = (struct change_document){.next = (struct document *)after, .before = before};
+    for (size_t i = 0; i < c->document_count; i++)
+        if (c->documents[i].next == after && c->documents[i].before == before)
+            k->inventories = change_rows_compared(&c->documents[i]);
+
+    bool is_complete = !concerns_workloads(k->both) || devices_each(before, on_workload, k, NULL) == 0;
+    if (before != after)
+        is_complete &= change_devices_each(&k->inventories, on_changed_workload, k, NULL) == 0;
+    return is_complete;
+}
+
+/* ---- sentences */
+
+/* Returns the prefixes that the policy protects only on this side. */
+static json_t *prefixes_only_on(const struct compared_policy *p, enum side side)
+{
+    json_t *only = json_copy(p->prefixes[side]);
+    for (EACH_MEMBER(i, p->prefixes[side == BEFORE ? AFTER : BEFORE]))
+        (void)json_object_del(only, json_object_iter_key(i));
+    return only;
+}
+
+/* Such as "pay/ (policy pay)". */
+static struct description secrets_of(const struct document *policy, json_t *prefixes)
+{
+    struct description text = {""};
+    for (EACH_MEMBER(i, prefixes))
+        if (json_object_iter_key(i)[0] != '\0')
+            description_add(&text, ", ", "%s", json_object_iter_key(i));
+
+    const bool names_owners = json_object_size(prefixes) == 0 || json_object_get(prefixes, "") != NULL;
+    for (size_t i = 0; names_owners && i < policy->policy.owner_count; i++)
+        description_add(&text, ", ", "the secrets of %s", change_key_name(policy->network, &policy->policy.owners[i]));
+
+    const bool is_divided = access_subjects_check_name(&policy->policy, "", NULL) != 0;
+    description_add(&text, " ", "(policy %s%s)", policy->name, is_divided ? ", only below its own name" : "");
+    return text;
+}
+
+struct subject_comparison {
+    const struct document *other; /* the other version of the policy, or NULL */
+    const char *when, *secrets;
+    struct change_words *words;
+};
+
+static void describe_subject(void *arg, const char *subject)
+{
+    const struct subject_comparison *c = arg;
+    if (c->other == NULL || !access_subjects_include(&c->other->policy, subject))
+        change_words_add(c->words, WORDS_ACCESS, "%s can %s open %s.", access_subjects_describe(subject).text, c->when,
+                         c->secrets);
+}
+
+/* A new policy protects no stored version yet. */
+static void note_grants(const struct compared_policy *p, json_t *prefixes, const struct access_names *workloads,
+                        struct change_words *w)
+{
+    if (p->version[BEFORE] == NULL || workloads->count == 0)
+        return;
+
+    for (EACH_MEMBER(i, prefixes))
+        change_words_add_grant(w, access_names_describe(workloads).text, json_object_iter_key(i),
+                               p->version[AFTER]->name);
+}
+
+/* describe_afterwards names this step for a prefix that the change itself adds. */
+static void describe_step(const struct compared *both, const struct compared_policy *p,
+                          const struct access_names *workloads, struct change_words *w)
+{
+    if (workloads->count == 0 || !w->is_short || both->in_force[AFTER].root->owner_count < 2)
+        return;
+
+    for (EACH_MEMBER(i, p->prefixes[AFTER]))
+        if (prefix_policies_find_prefix(&both->in_force[BEFORE], json_object_iter_key(i)) != NULL)
+            change_words_add(w, WORDS_AFTERWARDS,
+                             "If the prefix %s* was added after the enrolment of %s, run `enfilade enroll` there, so "
+                             "that it learns the owner.",
+                             json_object_iter_key(i), access_names_describe(workloads).text);
+}
+
+static void describe_gains(const struct compared_policy *p, const struct difference *d, struct change_words *w)
+{
+    const struct description secrets = secrets_of(p->version[AFTER], p->prefixes[AFTER]);
+    const bool is_opened = admits_unenrolled(p->version[AFTER]) && !admits_unenrolled(p->version[BEFORE]);
+
+    static const char *const phrases[GAINS][2] = {
+        [GAIN_NAMED] = {"can now open", ""},
+        [GAIN_UNMEASURED] = {"may open", ", but only with evidence that the policy accepts"},
+        [GAIN_UNNAMED] = {"can now open", ", by meeting its factors"},
+        [GAIN_OTHER_PCRS] = {"will be refused access to", ", which requires other PCR values than those enrolled"},
+    };
+    size_t gained_count = 0; /* with the refused ones, because they may boot other software */
+    for (enum gain g = 0; g < GAINS; g++) {
+        gained_count += d->gained[g].count;
+        if (d->gained[g].count > 0)
+            change_words_add(w, WORDS_ACCESS, "%s %s %s%s.", access_names_describe(&d->gained[g]).text, phrases[g][0],
+                             secrets.text, phrases[g][1]);
+    }
+    note_grants(p, p->prefixes[AFTER], &d->granted, w);
+
+    access_subjects_each(&p->version[AFTER]->policy, NULL, describe_subject,
+                         &(struct subject_comparison){p->version[BEFORE], "now", secrets.text, w});
+    if (is_opened && !access_subjects_are_required(&p->version[AFTER]->policy))
+        change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can now open %s, by meeting its factors.",
+                         secrets.text);
+    if (gained_count > 0 || is_opened)
+        change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
+    if (p->has_new_rules && policy_devices_admits_nobody(p->version[AFTER]))
+        change_words_add(w, WORDS_ACCESS, "No workload can open %s until one is added to it.", secrets.text);
+}
+
+static void describe_losses(const struct compared_policy *p, const struct difference *d, struct change_words *w)
+{
+    const struct description secrets = secrets_of(p->version[BEFORE], p->prefixes[BEFORE]);
+    if (d->lost.count > 0)
+        change_words_add(w, WORDS_ACCESS, "%s can no longer open %s.", access_names_describe(&d->lost).text,
+                         secrets.text);
+    access_subjects_each(&p->version[BEFORE]->policy, NULL, describe_subject,
+                         &(struct subject_comparison){p->version[AFTER], "no longer", secrets.text, w});
+    if (admits_unenrolled(p->version[BEFORE]) && !admits_unenrolled(p->version[AFTER]))
+        change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can no longer open %s.", secrets.text);
+}
+
+/* Describes the callers that stay admitted while the policy gains or loses a prefix. */
+static void describe_moved(const struct compared_policy *p, const struct difference *d, enum side side,
+                           struct change_words *w)
+{
+    json_auto_t *prefixes = prefixes_only_on(p, side);
+    const bool keeps_guests = admits_unenrolled(p->version[BEFORE]) && admits_unenrolled(p->version[AFTER]);
+    if (json_object_size(prefixes) == 0 || (d->kept.count == 0 && !keeps_guests))
+        return;
+
+    const struct description secrets = secrets_of(p->version[side], prefixes);
+    const char *when = side == AFTER ? "now" : "no longer";
+    if (d->kept.count > 0)
+        change_words_add(w, WORDS_ACCESS, "%s can %s open %s.", access_names_describe(&d->kept).text, when,
+                         secrets.text);
+    if (keeps_guests)
+        change_words_add(w, WORDS_ACCESS, "The policy's callers that are not enrolled can %s open %s.", when,
+                         secrets.text);
+    if (side == BEFORE)
+        return;
+
+    change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
+    note_grants(p, prefixes, &d->kept, w);
+}
+
+static void describe_policy_difference(const struct compared *both, struct compared_policy *p,
+                                       const struct difference *d, struct change_words *w)
+{
+    if (p->version[AFTER] != NULL) {
+        describe_gains(p, d, w);
+        describe_step(both, p, &d->enrolled, w);
+    }
+    if (p->version[AFTER] != NULL && p->has_new_rules)
+        describe_evidence(both, p, w);
+    if (p->version[BEFORE] != NULL)
+        describe_losses(p, d, w);
+    for (enum side side = BEFORE; side < SIDES; side++)
+        describe_moved(p, d, side, w);
+}
+
+void describe_workloads(const struct compared *both, struct change_words *w)
+{
+    struct comparison k = {.both = both, .requests.remote = both->remote};
+    k.differences = alloc_zeroed(both->policy_count + 1, sizeof(*k.differences));
+    const bool is_complete = compare_workloads(&k);
+
+    const size_t said_len = w->lines[WORDS_ACCESS].len;
+    for (size_t i = 0; i < both->policy_count; i++)
+        describe_policy_difference(both, &both->policies[i], &k.differences[i], w);
+
+    w->has_unlisted_versions &= w->lines[WORDS_ACCESS].len > said_len;
+    if (w->has_unlisted_versions)
+        change_words_add(w, WORDS_ACCESS,
+                         "The stored versions could not be listed, so these policies may protect further prefixes.");
+    if (k.unused.count > 0)
+        change_words_add(w, WORDS_ACCESS, "No policy admits %s yet.", access_names_describe(&k.unused).text);
+    if (!is_complete)
+        change_words_add(w, WORDS_ACCESS, "This machine lacks a part of the inventory, so workloads may be missing.");
+
+    free(k.differences);
+    remote_items_done(&k.requests.items);
+}

@@ -1,0 +1,27 @@
+/* plan_targets: finds the drafts that a prefix or `policy/NAME` in the arguments of `add` and `remove` stands for. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_PLAN_TARGETS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_PLAN_TARGETS_H
+
+#include "orchestrator/admin/analysis/prefix_policies.h"
+#include "orchestrator/admin/commands/plan/plan_inside.h"
+
+#define PLAN_BY_HAND "To edit the policies by hand, run `enfilade plan --export network.yaml`"
+
+/* Initialises the set with the final root, and the policies that are in force after the plan as it stands. It is
+ * invalid once a draft has been edited. */
+void plan_targets_open_policies(const struct planning *p, struct prefix_policies *ret);
+
+/* Returns the draft of the prefix's own policy or of policy/NAME, or NULL if no such policy is in force. */
+struct planned_policy *plan_targets_resolve(const struct planning *p, const struct prefix_policies *s,
+                                            const char *target);
+
+struct plan_targets { /* in the plan's memory, without duplicates */
+    struct planned_policy **at;
+    size_t count;
+};
+
+/* Resolves options->access->targets. A prefix without its own policy is left out unless `needs_policies` is set. It
+ * must then share another target's policy. ERR_CONFIG. */
+MUST_CHECK int plan_targets_find(struct planning *p, bool needs_policies, struct plan_targets *ret, struct err *err);
+
+#endif
