@@ -9,6 +9,7 @@ target_sources(enfilade-admin PRIVATE
   named.c
   put.c
   put_plan.c
+  put_policy.c
   put_version.c
   restore_versions.c
   show.c

@@ -4,6 +4,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
+#include "orchestrator/admin/commands/secret/put_policy.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/warnings.h"
 #include <string.h>
@@ -94,8 +95,7 @@ static void add_subject(void *readers, const char *subject)
 static struct description describe_readers(const struct remote *r, const struct put_plan *plan)
 {
     const struct policy *p = &plan->policy->policy;
-    const struct envelope *previous = &plan->held.latest->envelope;
-    const struct envelope *templates = plan->inherits[PUT_RULE_WEAKEST] ? previous : NULL;
+    const struct envelope *templates = plan->inherits[PUT_RULE_WEAKEST] ? &plan->held.latest->envelope : NULL;
     struct access_network n = {
         .root = shelf_root(r->shelf), .inventory = shelf_inventory(r->shelf), .status = plan->status};
     struct access_names names = {.count = 0};
@@ -131,6 +131,15 @@ static void warn(const struct remote *r, const struct put_plan *plan, const char
     memcpy(notice->hash, hash, HASH_LEN);
     notice->needs_answer = true;
     warnings_add("%s", warning.text);
+}
+
+void inherited_warn_of_other_prefix(const struct remote *r, const struct put_plan *plan, const struct put_choices *c)
+{
+    const char *other = put_policy_other_prefix(r, &plan->secret, plan->policy, c->policy == NULL);
+    if (other != NULL)
+        warnings_add("policy %s belongs to the names %s*, so %s can be opened by %s, and by every workload that is "
+                     "added for those names",
+                     plan->policy->name, other, plan->secret.name, describe_readers(r, plan).text);
 }
 
 /* A pipeline that replaces its own value needs no other version. */

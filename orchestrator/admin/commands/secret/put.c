@@ -64,6 +64,7 @@ static int store(struct put_command *c, struct err *err)
         TRY(require_new_name(p, err));
     TRY(put_version_check_condition(p, err));
     TRY(put_version_check_rules(p, err));
+    inherited_warn_of_other_prefix(p->remote, &p->plan, &p->choices);
 
     uint64_t planned_ms = clock_system_monotonic_ms();
     TRY(inherited_confirm(&p->notice.needs_answer, err));
@@ -286,7 +287,8 @@ static const struct command_option options[] = {
                 "In place of a value, store the reference to a key in an HSM that `enfilade node key` printed. "
                 "Separate the lines of several nodes by spaces."),
     OPTION_TEXT(struct put_command, put.choices.policy, "policy", "NAME",
-                "The policy that protects the secret. It is needed only if you have several."),
+                "The policy that protects the secret (default: that of its prefix). It is needed if you also have a "
+                "policy that belongs to no prefix."),
     OPTION_TEXT(struct put_command, put.choices.operation, "operation", "NAME",
                 "The policy's operation that opens the secret (default: its first)."),
     OPTION_TEXT(struct put_command, put.choices.weakest, "weakest", "TEMPLATE",

@@ -5,6 +5,7 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_leaving.h"
+#include "orchestrator/admin/commands/secret/put_policy.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "proto/status_get.h"
@@ -55,42 +56,12 @@ static enum consent consent_of(const struct remote *r, const struct document *po
     return shelf_team_check_policy(r->shelf, policy, n->owner, n->name, NULL) == 0 ? CONSENT_SIGNED : CONSENT_MISSING;
 }
 
-/* Only the policies that the owner has signed count as theirs, because the policy role can list any key. */
-static int find_only_policy(const struct remote *r, const struct put_plan *plan, const char **ret_name, struct err *err)
-{
-    const struct status *status = &plan->status->status;
-    const char *found = NULL;
-    char names[LIST_TEXT_MAX] = "";
-    size_t signed_count = 0;
-    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
-        if (shelf_find_hash(r->shelf, DOCUMENT_POLICY, e->hash) == NULL)
-            continue;
-
-        enum consent consent = consent_of(r, shelf_policy_in_force(r->shelf, bytes_str(e->name)), &plan->secret);
-        if (consent == CONSENT_SIGNED || (consent == CONSENT_MISSING && found == NULL))
-            found = e->name;
-        if (consent == CONSENT_SIGNED) {
-            list_add(names, e->name);
-            signed_count++;
-        }
-    }
-
-    if (found == NULL)
-        return err_set(err, ERR_POLICY,
-                       "no active policy lists your key as an owner: add one to the network with `enfilade plan`. "
-                       "`enfilade add --workloads NAME --for PREFIX` writes a first policy for a new workload");
-    if (signed_count > 1)
-        return err_set(err, ERR_USAGE, "you have several policies, so choose one with --policy: %s", names);
-    *ret_name = found;
-    return 0;
-}
-
 /* An envelope opens under the policy version that it names. Without the owner's signature, the policy role alone could
  * weaken the rules for the next value. */
 static int choose_policy(const struct remote *r, const char *name, struct put_plan *plan, struct err *err)
 {
     if (name == NULL)
-        TRY(find_only_policy(r, plan, &name, err));
+        TRY(put_policy_default(r, &plan->secret, &name, err));
     struct document *policy = shelf_policy_in_force(r->shelf, bytes_str(name));
     if (policy == NULL)
         return err_set(err, ERR_USAGE,
@@ -288,8 +259,8 @@ static int inherit(const struct remote *r, struct put_plan *plan, struct put_cho
         plan->warning = "this version keeps the rules of the one that you rolled back to, and a later one had others";
 
     bool has_templates = policy != NULL && policy->policy.templates[0].name[0] != '\0';
-    const char *only = NULL;
-    plan->inherits[PUT_RULE_POLICY] = c->policy == NULL && find_only_policy(r, plan, &only, NULL) == ERR_USAGE;
+    plan->inherits[PUT_RULE_POLICY] =
+        c->policy == NULL && put_policy_is_choice(r, &plan->secret, previous->policy_name);
     plan->inherits[PUT_RULE_OPERATION] = c->operation == NULL && policy != NULL && policy->policy.operation_count > 1;
 
     c->policy = previous->policy_name;

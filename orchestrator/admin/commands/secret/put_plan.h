@@ -22,7 +22,7 @@ struct put_plan { /* a zeroed one is empty */
     bool *is_leaving;               /* likewise: a signed change removes it */
     struct remote_secret held;      /* from remote_secret_get_latest */
     struct change_pending pending;  /* from own_removal_read */
-    bool inherits[PUT_RULES];       /* the rule is that of held.latest, and there are others to choose from */
+    bool inherits[PUT_RULES];       /* the rule is that of held.latest, and a new name could get another */
     const char *warning;            /* how the rules of the new version and of an earlier one differ; or NULL */
     name_text operation;
     struct seal_stage stages[STAGES_ALL_MAX];

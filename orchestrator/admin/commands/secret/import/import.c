@@ -297,7 +297,8 @@ static const struct command_option options[] = {
                 "their original names. If this option has written the file before, its other variables stay. Any other "
                 "file is refused."),
     OPTION_TEXT(struct import_command, import.settings.choices.policy, "policy", "NAME",
-                "The policy that protects the secrets. It is needed only if you have several."),
+                "The policy that protects the secrets (default: that of each name's prefix). It is needed if you also "
+                "have a policy that belongs to no prefix."),
     OPTION_TEXT(struct import_command, import.settings.choices.operation, "operation", "NAME",
                 "The policy's operation that opens the secrets (default: its first)."),
     OPTION_TEXT(struct import_command, import.settings.choices.weakest, "weakest", "TEMPLATE",

@@ -41,6 +41,13 @@ static bool is_in_group(const struct import_item *item)
     return item->action == IMPORT_CREATE && !item->is_alone && !item->is_stored;
 }
 
+/* Each prefix has its own policy, so a plan for new secrets serves only the names of one prefix. */
+static bool is_planned_for(const struct put *p, const struct import_item *item)
+{
+    return p->plan.policy != NULL &&
+           named_root_owner(p->remote, p->plan.secret.name) == named_root_owner(p->remote, item->entry->name);
+}
+
 /* ---- checking */
 
 static int compare_id(const void *id, const void *entry)
@@ -151,12 +158,14 @@ static int plan_alone(const struct import *im, struct import_item *item, struct 
     return put_version_check_value(p, err);
 }
 
-/* `shared` has the plan for all new secrets, once one of them has been checked. */
+/* `shared` has the plan for the new secrets of one prefix, once one of them has been checked. */
 static int check_item(struct import *im, struct import_item *item, struct put *shared, struct err *err)
 {
     if (item->is_alone) {
         struct put p = im->settings;
         int rc = plan_alone(im, item, &p, err);
+        if (rc == 0 && is_to_store(item))
+            inherited_warn_of_other_prefix(p.remote, &p.plan, &p.choices);
         im->needs_answer |= p.notice.needs_answer;
         memcpy(item->notice.hash, p.notice.hash, HASH_LEN);
         put_version_done(&p);
@@ -166,8 +175,10 @@ static int check_item(struct import *im, struct import_item *item, struct put *s
     }
 
     TRY(load(shared, item, err));
-    if (shared->plan.policy == NULL)
+    if (!is_planned_for(shared, item)) {
         TRY(put_version_plan(shared, err));
+        inherited_warn_of_other_prefix(shared->remote, &shared->plan, &shared->choices);
+    }
     return put_version_check_value(shared, err);
 }
 
@@ -322,7 +333,8 @@ static int publish_next(struct import *im, struct group *g, struct put *p, struc
         items[count]->version = p->version;
         notes[count++] = BYTES(alloc_copy(texts, BYTES(p->note.p, p->note.len)), p->note.len);
         size += p->note.len;
-    } while (g->published_count + count < g->count && size < SEALED_MAX && clock_system_monotonic_ms() < until_ms);
+    } while (g->published_count + count < g->count && is_planned_for(p, items[count]) && size < SEALED_MAX &&
+             clock_system_monotonic_ms() < until_ms);
 
     int rc = put_version_publish(p, notes, count, err);
     note_outcome(im, p, rc);

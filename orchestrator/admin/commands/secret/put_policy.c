@@ -1,0 +1,142 @@
+/* put_policy: takes a policy only if no other one could have been meant. */
+#include "orchestrator/admin/commands/secret/put_policy.h"
+#include "common/base/cleanup.h"
+#include "common/documents/policy_owners.h"
+#include "common/documents/shelf_team.h"
+#include "common/documents/team.h"
+#include "orchestrator/admin/analysis/policy_devices.h"
+#include "orchestrator/admin/analysis/prefix_policies.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/cli/description.h"
+
+struct candidates {
+    const struct document *found; /* a signed one if there is any */
+    size_t signed_count;
+    struct description names; /* of the signed ones */
+};
+
+/* Only the policies that the owner has signed count as theirs, because the policy role can list any key. */
+static void consider(const struct prefix_policies *s, const struct named *n, const struct document *policy,
+                     struct candidates *c)
+{
+    if (policy_owners_find(policy, n->owner) == NULL)
+        return;
+
+    const bool is_signed = shelf_team_check_policy(s->shelf, policy, n->owner, n->name, NULL) == 0;
+    if (is_signed || c->found == NULL)
+        c->found = policy;
+    if (is_signed) {
+        description_add(&c->names, ", ", "%s", policy->name);
+        c->signed_count++;
+    }
+}
+
+static struct candidates find_all(const struct prefix_policies *s, const struct named *n)
+{
+    struct candidates c = {.found = NULL};
+    for (size_t i = 0; i < s->count; i++)
+        consider(s, n, s->at[i].document, &c);
+    return c;
+}
+
+/* A claim that the owner has not signed is found only if nothing else is, so that the caller can ask for a signature.
+ */
+static struct candidates find_for_prefix(const struct prefix_policies *s, const struct named *n,
+                                         const struct root_owner *o)
+{
+    const struct document *own = prefix_policies_own(s, o);
+    struct candidates c = {.found = NULL};
+    for (const struct prefix_policy *p = s->at; p < s->at + s->count; p++) {
+        const bool is_claim = p->claim.is_claimed && str_equal(p->claim.text, o->prefix);
+        const bool is_further = prefix_policies_is_further(s, p, n->owner);
+        if (p->document == own || (own == NULL && is_claim) ||
+            (is_further && !policy_devices_admits_nobody(p->document)))
+            consider(s, n, p->document, &c);
+    }
+
+    /* A further policy is never taken without --policy. */
+    if (c.signed_count == 1 && c.found != own)
+        c.found = own;
+    return c;
+}
+
+/* `remove policy/NAME` usually halts a policy, so a halted one counts only for an owner who has no other. */
+static void open_policies(const struct remote *r, const struct named *n, struct prefix_policies *s)
+{
+    prefix_policies_open(s, r->shelf);
+    if (find_all(s, n).found != NULL)
+        return;
+
+    const struct status *status = &shelf_last_status(r->shelf)->status;
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
+        const struct document *policy = shelf_find_hash(r->shelf, DOCUMENT_POLICY, e->hash);
+        if (policy != NULL && policy_owners_find(policy, n->owner) != NULL)
+            prefix_policies_add(s, policy, false);
+    }
+}
+
+static int refuse_prefix(const struct prefix_policies *s, const struct root_owner *o, const char *others,
+                         struct err *err)
+{
+    const struct note_key *holders[TEAM_MEMBERS_MAX];
+    const size_t count = team_members(s->root, o, TEAM_HOLDER, holders);
+    struct description names = {{0}};
+    for (size_t i = 0; i < count; i++)
+        description_add(&names, ",", "%s", change_key_name(s->network, holders[i]));
+
+    return err_set(err, ERR_USAGE,
+                   "the names %s* have no policy of their own. `enfilade add --team %s=%s` gives them one. Or choose "
+                   "another with --policy, whose workloads can then open the secret: %s",
+                   o->prefix, o->prefix, names.text, others);
+}
+
+int put_policy_default(const struct remote *r, const struct named *n, const char **ret_name, struct err *err)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies s;
+    open_policies(r, n, &s);
+
+    const struct root_owner *o = named_root_owner(r, n->name);
+    const struct candidates all = find_all(&s, n);
+    const struct candidates c = o != NULL ? find_for_prefix(&s, n, o) : all;
+    if (c.signed_count > 1)
+        return err_set(err, ERR_USAGE, "you have several policies, so choose one with --policy: %s", c.names.text);
+    if (o != NULL && c.found == NULL && all.signed_count > 0)
+        return refuse_prefix(&s, o, all.names.text, err);
+    if (all.found == NULL)
+        return err_set(err, ERR_POLICY,
+                       "no active policy lists your key as an owner: add one to the network with `enfilade plan`. "
+                       "`enfilade add --workloads NAME --for PREFIX` writes a first policy for a new workload");
+
+    *ret_name = c.found != NULL ? c.found->name : all.found->name; /* the latter is not signed */
+    return 0;
+}
+
+bool put_policy_is_choice(const struct remote *r, const struct named *n, const char *policy)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies s;
+    open_policies(r, n, &s);
+
+    const char *usual = NULL;
+    if (find_all(&s, n).signed_count < 2)
+        return false;
+    return put_policy_default(r, n, &usual, NULL) != 0 || !str_equal(usual, policy);
+}
+
+const char *put_policy_other_prefix(const struct remote *r, const struct named *n, const struct document *policy,
+                                    bool is_inherited)
+{
+    const struct root_owner *o = named_root_owner(r, n->name);
+    if (o == NULL)
+        return NULL;
+
+    CLEANUP(prefix_policies_done) struct prefix_policies s;
+    open_policies(r, n, &s);
+    const struct document *own = prefix_policies_own(&s, o);
+    if (own == policy || (own == NULL && is_inherited))
+        return NULL;
+
+    for (const struct root_owner *other = s.root->owners; other < s.root->owners + s.root->owner_count; other++)
+        if (policy_owners_find(policy, other->key.public) != NULL && prefix_policies_own(&s, other) == policy)
+            return other->prefix;
+    return NULL;
+}

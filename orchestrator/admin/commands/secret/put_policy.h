@@ -1,0 +1,20 @@
+/* put_policy: finds the policy that a new name gets without --policy. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_PUT_POLICY_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_PUT_POLICY_H
+
+#include "orchestrator/admin/commands/secret/named.h"
+
+/* That is its prefix's own policy (prefix_policies.h), or the owner's only one if the name has no prefix. The caller
+ * must still check that the owner has signed it. The result borrows from the remote's shelf.
+ *
+ * Errors: ERR_USAGE if the user must choose, and ERR_POLICY if no policy lists the owner. */
+MUST_CHECK int put_policy_default(const struct remote *r, const struct named *n, const char **ret_name,
+                                  struct err *err);
+/* Has the owner signed several policies, and would a new name not get this one by default? */
+bool put_policy_is_choice(const struct remote *r, const struct named *n, const char *policy);
+/* Returns the other prefix that this policy belongs to, or NULL. An inherited policy counts only if the name's prefix
+ * has one of its own. */
+const char *put_policy_other_prefix(const struct remote *r, const struct named *n, const struct document *policy,
+                                    bool is_inherited);
+
+#endif
