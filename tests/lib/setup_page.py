@@ -7,12 +7,15 @@ gets it as options.
 `Network(page_of("0.6"))` follows that release's page instead, in which c1 writes and keeps a network file."""
 import json
 import re
+import shutil
 import subprocess
 import threading
+from unittest import mock
 
 import agreement
 import machines
 import releases
+import world
 from world import TOP, until
 
 ADDRESSES = {"c1": 10, "n1": 11, "n2": 12, "n3": 13, "n4": 14}
@@ -27,6 +30,22 @@ APPLIED = r"(?m)^Change \w+ is applied"
 def page_of(release):
     return subprocess.check_output(["git", "-c", "safe.directory=*", "-C", TOP, "show", f"{releases.COMMITS[release]}:deploy/manual/setup.md"],
                                    encoding="utf-8")
+
+
+def replace_programs(directory, source):
+    """Like a package upgrade, it leaves running programs alone."""
+    for installed in directory.glob("*bin/enfilade*"):
+        if (source / installed.name).exists():
+            installed.unlink()
+            shutil.copy(source / installed.name, installed)
+
+
+def programs_of(release):
+    """Within this context, a new network gets the programs of that release."""
+    def install(prefix, destination):
+        world.install(prefix, destination)
+        replace_programs(destination / "usr/local", releases.programs(release))
+    return mock.patch.object(machines, "install", install)
 
 
 def steps(page=PAGE):
@@ -202,14 +221,15 @@ class Network(machines.Site):
 class Opening:
     """Within this context, the workload opens the secret again and again. Every attempt must succeed."""
 
-    def __init__(self, network, values=(VALUE,)):
+    def __init__(self, network, values=(VALUE,), workload="web-1", name=NAME):
+        self.workload, self.name = workload, name
         self.network, self.values, self.results, self.stop = network, values, [], threading.Event()
         self.thread = threading.Thread(target=self.run)
 
     def run(self):
         while True:
             is_last = self.stop.is_set()
-            self.results.append(self.network.opens())
+            self.results.append(self.network.opens(self.workload, self.name))
             if is_last:
                 return
             self.stop.wait(0.2)

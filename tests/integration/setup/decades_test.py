@@ -6,7 +6,6 @@ import os
 import re
 import shutil
 import unittest
-from unittest import mock
 
 import machines
 import releases
@@ -23,20 +22,9 @@ OLD = "/usr/local/old"
 STEPS = "Remove the dates that nobody chose"
 
 
-def replace_programs(directory, source):
-    """Like a package upgrade, it leaves running programs alone."""
-    for installed in directory.glob("*bin/enfilade*"):
-        if (source / installed.name).exists():
-            installed.unlink()
-            shutil.copy(source / installed.name, installed)
-
-
 def network_of_release_0_6():
     """That release's programs follow its own setup.md."""
-    def install(prefix, destination):
-        world.install(prefix, destination)
-        replace_programs(destination / "usr/local", releases.programs("0.6"))
-    with mock.patch.object(machines, "install", install):
+    with setup_page.programs_of("0.6"):
         return setup_page.Network(setup_page.page_of("0.6"))
 
 
@@ -113,7 +101,7 @@ class Decades(unittest.TestCase):
     def test_made_by_release_0_6(self):
         net = network_of_release_0_6()
         self.start(net)
-        replace_programs(net.programs, world.BIN)
+        setup_page.replace_programs(net.programs, world.BIN)
         for name in ("c1", *HSM_NODES):
             net[name].run("enfilade node stop; enfilade node start", seconds=90)
         net.await_agreement("alice")

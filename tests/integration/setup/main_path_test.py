@@ -61,6 +61,19 @@ class MainPath(unittest.TestCase):
         self.change(*self.blocks("Remove something", "changes"))
         self.assertEqual(self.net.opens("web-2").code, 3)
 
+    def step_02_an_application_is_added(self):
+        net, (add, grant, take) = self.net, self.blocks("Add an application", "changes")
+        _, enroll, signing = add.split("\n", 2)
+        net.enroll(net.add("mail-1", 201), enroll.replace("INVITATION", net.do("alice", "invite").out.strip()))
+        self.change(signing)
+        net.finish_enrolling()
+        self.assertEqual((net.opens("mail-1", "mail/smtp").out, net.opens("mail-1").code), (VALUE, 3))
+
+        self.change(grant)
+        self.assertEqual(net.opens(name="mail/smtp").out, VALUE)
+        self.change(take)
+        self.assertEqual((net.opens(name="mail/smtp").code, net.opens().out), (3, VALUE))
+
     def step_03_a_new_kernel_is_admitted(self):
         self.net["web-1"].run(f"unset LD_PRELOAD; tpm measure /var/lib/tpm 4 {'1' * 64}")
         self.assertEqual(self.net.opens().code, 3)
