@@ -86,6 +86,9 @@ static void compare_entry(const struct compared *k, struct compared_policy *p, c
 {
     const json_t *was = json_object_get(entries_of(p, BEFORE), workload);
     const json_t *is = json_object_get(entries_of(p, AFTER), workload);
+    if (was != NULL && !w->is_short) /* each changed condition has its own line */
+        return;
+
     const bool was_unchecked = was != NULL && !needs_evidence(p->version[BEFORE], workload);
     if (!was_unchecked && !needs_evidence(p->version[AFTER], workload) && could_be_checked(k, p, workload))
         access_names_add(&found->unchecked, workload);

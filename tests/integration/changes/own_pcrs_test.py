@@ -134,7 +134,7 @@ class OwnPcrs(Case):
         self.boot("web-4", grub("web-18"))
         self.assertFalse(self.opens("web-4"), "the values count only under the new name")
 
-    def step_6_two_policies_are_no_clear_place(self):
+    def step_6_a_second_policy_does_not_take_the_place_of_the_full_one(self):
         self.enroll("web-19")
         self.w.describe("workloads", "web-19")
         self.w.on("frank", "plan", "--export", "network.yaml")
@@ -143,7 +143,7 @@ class OwnPcrs(Case):
         stages = [stage | {"factors": named("web-1")} for stage in policy["stages"]]
         (drafts / "test.json").write_text(json.dumps(policy | {"name": "test", "stages": stages}))
         self.apply(json.loads(self.w.on("frank", "plan", "--json").out))
-        self.assertIn("both policy frank and policy test protect shop/", self.add("web-19", ["alice"], code=2))
+        self.assertIn("web-19 cannot enter policy frank: it has no room", self.add("web-19", ["alice"], code=2))
 
 
 if __name__ == "__main__":

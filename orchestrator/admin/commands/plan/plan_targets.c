@@ -59,13 +59,18 @@ static int check_shared(const struct prefix_policies *s, const struct root_owner
             continue;
         if (includes(found, s->at[i].document->name))
             return 0;
+        if (s->at[i].claim.is_claimed && !prefix_policies_is_signed(s, &s->at[i], o))
+            return err_set(err, ERR_INTEGRITY,
+                           "nothing was signed, because this would also accept a version of policy %s that lacks the "
+                           "signature of an owner of %s*. Review it with `enfilade plan --export FILE`",
+                           s->at[i].document->name, o->prefix);
         description_add(&others, " or ", "--for policy/%s", s->at[i].document->name);
     }
 
     const struct note_key *holders[TEAM_MEMBERS_MAX] = {&o->key};
     (void)team_members(s->root, o, TEAM_HOLDER, holders);
     return err_set(err, ERR_CONFIG,
-                   "the names %s* have no policy of their own that is in force and has an owner's signature. To give "
+                   "the names %s* have no policy of their own that is in force. To give "
                    "them one, add --team %s=%s%s%.300s",
                    o->prefix, o->prefix, change_key_name(s->network, holders[0]),
                    others.text[0] != '\0' ? ". To use an existing policy, give " : "", others.text);
