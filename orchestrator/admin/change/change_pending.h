@@ -25,6 +25,7 @@ struct pending_change {
     struct change_progress progress;
     char result[ERR_TEXT_MAX]; /* printable ASCII; "" if there is none */
     bool is_from_role;         /* the nodes say that a role holder has posted it */
+    bool is_as_typed;          /* `add` or `remove` has found that it matches the arguments */
 };
 
 struct change_pending {        /* a zeroed one is empty */

@@ -6,6 +6,7 @@
 #include "common/documents/succession.h"
 #include "common/documents/team.h"
 #include "common/documents/team_lines.h"
+#include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/admin/change/change_rows.h"
@@ -17,6 +18,7 @@
 #define NEEDS_MAX (CHANGE_SIGNERS_MAX + 32u)
 #define RECORD_MAX (512u + 140u * (CHANGE_DOCUMENTS_MAX + ROOT_TEAM_LINES_MAX))
 #define STATEMENT_MAX 256u
+#define OPTIONAL_NEED "optional, for their own secrets"
 #define NO_DOCUMENT CHANGE_DOCUMENTS_MAX
 
 bool change_keys_include(const struct note_key *keys, size_t count, const uint8_t key[ED25519_PUBLIC_LEN])
@@ -121,7 +123,7 @@ static bool is_held_by_leavers(const struct root *root, const struct root_owner 
 }
 
 static int add_holders(struct change_signatures *s, const struct root *root, const struct root_owner *owner,
-                       size_t document, struct err *err)
+                       size_t document, bool is_optional, struct err *err)
 {
     const struct note_key *holders[TEAM_MEMBERS_MAX];
     const size_t count = team_members(root, owner, TEAM_HOLDER, holders);
@@ -133,34 +135,51 @@ static int add_holders(struct change_signatures *s, const struct root *root, con
 
     for (size_t i = 0; i < count; i++)
         who.keys[i] = *holders[i];
-    if (document == NO_DOCUMENT || !is_held_by_leavers(root, owner))
+    if (!is_optional)
         return add_need(s, count > 1 ? "holder" : "owner", &who, document, err);
 
     who.threshold = 0;
-    return add_need(s, "optional, for their own secrets", &who, document, err);
+    return add_need(s, OPTIONAL_NEED, &who, document, err);
+}
+
+/* Returns the prefix of this key that the policy claims, or NULL. */
+static const struct root_owner *find_claimed(const struct root *root, const struct document *policy,
+                                             const struct note_key *owner)
+{
+    const struct policy_prefix claim = policy_prefix_of(policy);
+    const struct root_owner *o = secret_name_owner(root->owners, root->owner_count, claim.text);
+    const bool is_found = claim.is_claimed && o != NULL && str_equal(o->prefix, claim.text);
+    return is_found && change_keys_include(&o->key, 1, owner->public) ? o : NULL;
 }
 
 /* Each team of the owner's key signs with one of its holders. For any other prefix, or without one, the key signs,
- * unless it was removed, because nodes would then ignore its signature. */
+ * unless it was removed, because nodes would then ignore its signature. The policy of one prefix needs only the
+ * signature for that prefix. The guard protects the others' secrets under it. */
 static int add_owner(struct change_signatures *s, const struct document *root, struct note_key *owner, size_t document,
                      struct err *err)
 {
+    const struct root_owner *claimed = find_claimed(&root->root, s->change->documents[document].next, owner);
+    bool needs_key = true;
     size_t prefix_count = 0, team_count = 0;
     for (size_t i = 0; i < root->root.owner_count; i++) {
         const struct root_owner *o = &root->root.owners[i];
         if (!change_keys_include(&o->key, 1, owner->public))
             continue;
+
         prefix_count++;
-        if (!change_team_has_lines(&root->root, o->key.public, o->prefix) && !is_held_by_leavers(&root->root, o))
+        const bool has_left = is_held_by_leavers(&root->root, o);
+        if (!change_team_has_lines(&root->root, o->key.public, o->prefix) && !has_left)
             continue;
+
         team_count++;
-        TRY(add_holders(s, &root->root, o, document, err));
+        needs_key &= o != claimed;
+        TRY(add_holders(s, &root->root, o, document, claimed != NULL ? o != claimed : has_left, err));
     }
 
     const bool has_ended = prefix_count == 0 && team_find_removal(root, owner->public, "", owner->public) != NULL;
     if (has_ended || (team_count > 0 && team_count == prefix_count))
         return 0;
-    return add_need(s, "owner", &(struct role_keys){1, owner, 1}, document, err);
+    return add_need(s, needs_key ? "owner" : OPTIONAL_NEED, &(struct role_keys){needs_key, owner, 1}, document, err);
 }
 
 static size_t first_new_line(const struct change_signatures *s)
@@ -198,7 +217,7 @@ static int add_granters(struct change_signatures *s, const struct change_documen
             return err_set(err, ERR_FORMAT, "the grant for %s is for no owner's prefix, or follows a removal",
                            line->key.name);
         s->root = d;
-        TRY(add_holders(s, before, o, NO_DOCUMENT, err));
+        TRY(add_holders(s, before, o, NO_DOCUMENT, false, err));
     }
     return 0;
 }

@@ -2,6 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_WORDS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_WORDS_H
 
+#include "common/documents/types.h"
 #include "orchestrator/cli/json.h"
 
 enum words_section {
@@ -22,7 +23,8 @@ struct change_words {
     size_t outage_count;              /* secrets that would close, and logs that would lose their quorum */
     bool is_unchecked;                /* one of those findings is that the secrets could not be checked */
     bool takes_names;                 /* a secret's name is taken from its owner, or that could not be checked */
-    bool keeps_other_versions;        /* a removal's list is not what the leaver had signed before the change's date */
+    bool keeps_other_versions;        /* a removal's list has more than the nodes have, or could not be checked */
+    name_text leaver_set_aside;       /* a leaver whose documents on the nodes the removal does not all keep, or "" */
     bool edits_unaccepted_policy;     /* the version before it is not in force, or lacks an owner's signature */
     bool has_unlisted_versions;       /* workloads may gain or lose more prefixes than the lines say */
     struct json_t *grants;            /* NULL, or [[WORKLOADS, PREFIX, POLICY]]: what they gain by existing policies */

@@ -58,7 +58,7 @@ static void add_policy(struct comparison *k, const char *name, const struct docu
 {
     const struct change *c = k->both.change;
     const struct document *after = change_find(c, c->phase_count, DOCUMENT_POLICY, name);
-    if (after == NULL) /* the base leaves it out */
+    if (after == NULL || (before != NULL && hash_equal(after->hash, before->hash))) /* it stays */
         after = before;
     if (is_halted(k->both.network[BEFORE].status, name))
         before = NULL;
@@ -90,10 +90,15 @@ static void add_current_policies(struct comparison *k, struct change_words *w)
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
         const struct document *policy = change_draft_policy(k->both.change->base, e);
         const bool is_left_out = policy == NULL && !needs_all;
-        if (policy == NULL && e->type == DOCUMENT_POLICY) {
-            policy = shelf_find_hash(k->both.live, DOCUMENT_POLICY, e->hash);
-            missing_count += policy == NULL && needs_all && !is_halted(k->both.network[AFTER].status, e->name);
-        }
+        if (e->type != DOCUMENT_POLICY)
+            continue;
+
+        /* The proposer could have removed signatures from the copy in the base. */
+        const struct document *held =
+            shelf_find_hash(k->both.live, DOCUMENT_POLICY, policy != NULL ? policy->hash : e->hash);
+        if (held != NULL)
+            policy = held;
+        missing_count += policy == NULL && needs_all && !is_halted(k->both.network[AFTER].status, e->name);
         if (policy != NULL)
             add_policy(k, e->name, policy, is_left_out);
     }

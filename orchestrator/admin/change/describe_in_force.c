@@ -128,7 +128,7 @@ static int list_all(struct listing *k, struct err *err)
 int describe_in_force(const struct in_force_request *q, struct change_words *w, struct err *err)
 {
     static const struct status no_status;
-    const struct document *status = shelf_last_status(q->base);
+    const struct document *status = q->status != NULL ? q->status : shelf_last_status(q->base);
     struct listing k = {.request = q, .status = status != NULL ? &status->status : &no_status};
     if (!is_needed(q, k.status) || mutant("SHOWS_IN_FORCE"))
         return 0;

@@ -12,6 +12,7 @@
 struct in_force_request {             /* borrowed pointers */
     const struct shelf *base;         /* the documents in force */
     const struct shelf *live;         /* supplies the parts and policies that `base` leaves out; it may be the same */
+    const struct document *status;    /* NULL for that of `base` */
     const struct note_key *signer;    /* the reader, or NULL if that is unknown or need not sign */
     const struct document *next_root; /* the root that is to be signed, or NULL */
     bool is_full;                     /* list every owner, workload and policy */

@@ -7,25 +7,45 @@
 #include <string.h>
 
 struct groups {
-    json_t *names; /* {GROUP: {VERB: {NAME: true}}} */
+    const struct document *roster; /* after the change */
+    json_t *names;                 /* {GROUP: {VERB: {NAME: true}}} */
     bool has_failed;
 };
 
 static void collect(void *groups, const char *group, const char *verb, const char *name)
 {
     struct groups *g = groups;
-    json_auto_t *part = json_pack("{s{s{sb}}}", group, verb, name, true);
+    const struct roster_node *n = strstr(group, " operates") != NULL ? roster_find(g->roster, bytes_str(name)) : NULL;
+    struct description label = {""};
+    description_add(&label, "", "%s", name);
+    if (n != NULL && (n->roles & NODE_HSM) != 0)
+        description_add(&label, " ", "(region %s, vendor %s)", n->region, n->vendor);
+    else if (n != NULL)
+        description_add(&label, " ", "(region %s)", n->region);
+
+    json_auto_t *part = json_pack("{s{s{sb}}}", group, verb, label.text, true);
     g->has_failed |= json_object_update_recursive(g->names, part) != 0;
+}
+
+static struct description list_names(json_t *names)
+{
+    struct description text = {""};
+    const size_t count = json_object_size(names);
+    size_t shown_count = 0;
+    for (EACH_MEMBER(i, names))
+        if (shown_count < ACCESS_NAMES_SHOWN)
+            description_add(&text, ++shown_count == count ? " and " : ", ", "%s", json_object_iter_key(i));
+    if (shown_count < count)
+        description_add(&text, " and ", "%zu more", count - shown_count);
+    return text;
 }
 
 static void add_group(const char *group, json_t *verbs, struct change_words *w)
 {
     struct description text = {""};
     for (EACH_MEMBER(verb, verbs)) {
-        struct access_names names = {.count = 0};
-        for (EACH_MEMBER(name, json_object_iter_value(verb)))
-            access_names_add(&names, json_object_iter_key(name));
-        description_add(&text, "; ", "%s %s", json_object_iter_key(verb), access_names_describe(&names).text);
+        description_add(&text, "; ", "%s %s", json_object_iter_key(verb),
+                        list_names(json_object_iter_value(verb)).text);
     }
     change_words_add(w, WORDS_CHANGES, "%s: %s.", group, text.text);
 }
@@ -52,7 +72,7 @@ static void delete_keys(const char *network, struct buf *lines)
 int describe_short(const struct change *c, struct change_words *w, struct err *err)
 {
     json_auto_t *names = json_object();
-    struct groups groups = {names, false};
+    struct groups groups = {change_find(c, c->phase_count, DOCUMENT_ROSTER, ""), names, false};
     TRY(change_names_each(c, collect, &groups, err));
     if (groups.has_failed)
         return err_nomem(err);

@@ -118,10 +118,11 @@ static void comparison_done(struct comparison *c)
 static void compare(const struct leaver *k, const struct leaver_document *d, struct comparison *c)
 {
     if (!shelf_team_is_kept(k->list, d->hash)) {
-        const bool is_later = d->version != NULL && d->version->issued_ms >= k->change->created_ms;
-        k->words->keeps_other_versions |= change_leaver_should_keep(d) && !is_later;
-        if (change_leaver_should_keep(d))
-            names_add(&c->omitted, d->name);
+        if (!change_leaver_should_keep(d))
+            return;
+
+        names_add(&c->omitted, d->name);
+        WORDS_COPY(k->words->leaver_set_aside, k->name);
         return;
     }
 

@@ -16,6 +16,11 @@
 #define NEXT_LINE_MS 500      /* the wait for a second line, because a paste can arrive in pieces */
 #define PASTE_END_MS 2000     /* a paste of several lines has ended after this much silence */
 
+bool terminal_has_input(void)
+{
+    return isatty(STDIN_FILENO) == 1;
+}
+
 bool terminal_is_there(void)
 {
     return isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1;
@@ -81,8 +86,9 @@ bool terminal_ask(const char *question, char *ret, size_t ret_size)
 {
     (void)fflush(stdout);
     (void)tcflush(STDIN_FILENO, TCIFLUSH);
-    (void)fputs(question, stdout);
-    (void)fflush(stdout);
+    FILE *screen = isatty(STDOUT_FILENO) == 1 ? stdout : stderr;
+    (void)fputs(question, screen);
+    (void)fflush(screen);
 
     ssize_t len = read_line(STDIN_FILENO, (uint8_t *)ret, ret_size);
     ret[len > 0 ? len : 0] = '\0';

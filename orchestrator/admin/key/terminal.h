@@ -8,7 +8,8 @@
 enum terminal_answer { TERMINAL_EMPTY, TERMINAL_YES, TERMINAL_NO, TERMINAL_OTHER };
 enum terminal_answer terminal_read_answer(const char *line); /* Letter case and surrounding spaces do not matter. */
 
-bool terminal_is_there(void); /* Are both stdin and stdout terminals? */
+bool terminal_has_input(void); /* Is stdin a terminal? */
+bool terminal_is_there(void);  /* Are both stdin and stdout terminals? */
 /* Reads one line without its newline, and truncates it if necessary. Input that was typed before the question is
  * discarded. Returns false at the end of the input, and if several lines were pasted, which it discards. */
 bool terminal_ask(const char *question, char *ret, size_t ret_size);

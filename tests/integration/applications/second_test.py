@@ -82,6 +82,10 @@ class SameOwner(Case):
             self.assertNotEqual(net.opens("web-2", name).code, 0, name)
         self.assertEqual((net.can_open("web-2", "shop/db"), net.opens("mail-1", "mail/smtp --version 1").code), (True, 0))
 
+    def step_5_the_shops_team_does_not_need_the_owner_of_the_mail(self):
+        self.net.agree("remove nobody --for shop/", ("alice", "bob"))
+        self.assertEqual([self.net.can_open(name, "shop/db") for name in ("nobody", "nobody-else")], [False, True])
+
     def step_6_a_file_without_comments_changes_nothing(self):
         net = self.net
         net.export("alice")

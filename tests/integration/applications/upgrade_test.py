@@ -83,7 +83,7 @@ class Upgrade(unittest.TestCase):
         self.assertIn("--policy", self.old("carol", "secret put mail/other", stdin=b"x", code=2).err)
         self.assertEqual(self.old("mail-1", "secret get mail/smtp").out, setup_page.VALUE)
 
-        change = json.loads(net.attempt("add --team logs/=carol --json").out)["id"]
+        change = json.loads(net.attempt("add --team logs/=carol --workloads web-1 --for logs/ --json").out)["id"]
         self.old("carol", f"change sign {change} --yes")
         net.await_agreement("alice")
         self.assertIn("under policy logs", net.put("logs/key").out)

@@ -143,7 +143,7 @@ class SharedKey(Case):
         self.w.plan("c1")
 
     def test_1_plan_warns(self):
-        self.assertIn("'lab/' and 'shop/' will share their policies", self.trial(self.add_lab).err)
+        self.assertIn("The names lab/* have no policy of their own", self.trial(self.add_lab).out)
 
     def test_2_plan_does_not_advise_the_other_teams_policy(self):
         w = self.w
@@ -154,7 +154,7 @@ class SharedKey(Case):
         planned = w.plan("c1")
         w.sign("alice", "bob")
         w.settle()
-        self.assertIn("write a policy for this workload's team", planned.out + planned.err)
+        self.assertIn("`enfilade add --team lab/=frank --workloads lab-1 --for lab/` writes one", planned.out + planned.err)
 
     def test_3_check_finds_a_policy_that_admits_both_teams(self):
         draft = self.w.home("c1") / "policies/frank.yaml"
@@ -162,7 +162,7 @@ class SharedKey(Case):
         self.addCleanup(draft.write_text, before)
         draft.write_text(before.replace("[web-1]", "[web-1, lab-1]"))
         done = self.trial(lambda described: None)
-        self.assertIn("each can open the other team's secrets", done.out + done.err)
+        self.assertIn("lab-1 stays admitted to the secrets of shop/", done.out + done.err)
 
     def test_4_a_holder_who_has_left_is_needed_only_for_his_own_secrets(self):
         w = self.w
@@ -182,7 +182,7 @@ class SharedKey(Case):
         self.edit_policy(3000)
         w.sign("frank", "alice", "bob", "heidi")
         w.settle()
-        w.put("frank", "lab/db", "of lab")
+        w.on("frank", "secret", "put", "lab/db", "--policy", "frank", stdin=b"of lab")
         self.edit_policy(2000)
         w.sign("alice", "bob")
         w.on("heidi", "change", "sign", w.planned, "--wait", 0)

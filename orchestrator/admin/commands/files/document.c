@@ -430,7 +430,7 @@ static int say_in_force(const struct signing *g, const struct note_key *signer, 
 
     CLEANUP(change_words_done) struct change_words words;
     change_words_init(&words);
-    TRY(describe_in_force(&(struct in_force_request){s, s, signer, .next_root = g->document}, &words, err));
+    TRY(describe_in_force(&(struct in_force_request){s, s, .signer = signer, .next_root = g->document}, &words, err));
 
     const struct buf *lines = &words.lines[WORDS_IN_FORCE];
     if (!buf_ok(lines))

@@ -27,15 +27,20 @@ static bool is_policy_of(const struct document *policy, const uint8_t *owner, co
 }
 
 /* Removed policies count too, so that a removal is not undone at once. */
+static bool has_published_policy(const struct planning *p, const uint8_t *owner, const char *prefix)
+{
+    for (size_t i = 0; i < p->status->status.document_count; i++)
+        if (is_policy_of(change_draft_policy(p->live->shelf, &p->status->status.documents[i]), owner, prefix))
+            return true;
+    return false;
+}
+
 static bool has_policy(const struct planning *p, const uint8_t *owner, const char *prefix)
 {
     for (size_t i = 0; i < p->policy_count; i++)
         if (is_policy_of(p->policies[i].document, owner, prefix))
             return true;
-    for (size_t i = 0; i < p->status->status.document_count; i++)
-        if (is_policy_of(change_draft_policy(p->live->shelf, &p->status->status.documents[i]), owner, prefix))
-            return true;
-    return false;
+    return has_published_policy(p, owner, prefix);
 }
 
 /* Finds a name that no policy and no file has, and returns the path of that file. */
@@ -310,20 +315,12 @@ static int add_first(struct planning *p, const struct file_owner *wanted, const 
     return add(p, &path, &text, err);
 }
 
-static bool is_named_by_workload(const struct network_file *f, const char *prefix)
-{
-    for (size_t i = 0; i < f->workloads_count; i++)
-        for (size_t k = 0; k < f->workloads[i].owners_count; k++)
-            if (str_equal(f->workloads[i].owners[k], prefix))
-                return true;
-    return false;
-}
-
-/* Prefixes that share a policy of release 0.7 keep it until somebody asks for another. */
-static bool asks_for_policy(const struct planning *p, const struct root_owner *o, bool is_new)
+/* A file that adds a prefix for an owner with a policy in force has never needed that owner's signature. And prefixes
+ * that share a policy of release 0.7 keep it until somebody asks for another. */
+static bool asks_for_policy(const struct planning *p, const struct root_owner *o)
 {
     if (plan_has_files(p))
-        return !has_policy(p, o->key.public, o->prefix) || (is_new && is_named_by_workload(p->file, o->prefix));
+        return !has_published_policy(p, o->key.public, NULL) && !has_policy(p, o->key.public, o->prefix);
 
     const struct plan_access *access = p->options->access;
     const bool is_target =
@@ -347,7 +344,7 @@ static int plan_prefix(struct planning *p, const struct prefix_policies *before,
 
     const size_t count = p->policy_count;
     TRY(copy_policies(p, before, o, err));
-    if (p->policy_count == count && asks_for_policy(p, o, former == NULL))
+    if (p->policy_count == count && asks_for_policy(p, o))
         TRY(add_first(p, wanted, o, err));
 
     for (size_t i = count; i < p->policy_count; i++)

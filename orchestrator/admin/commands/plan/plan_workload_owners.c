@@ -110,7 +110,7 @@ static void check_admitted(const struct checking *c, const struct file_member *w
     const char *prefix = c->owner->parsed_prefix;
     struct description text = {""};
     description_add(&text, "", "%s will not be admitted to the secrets of %s, because", w->name, c->holder);
-    if (c->count == 0)
+    if (c->count == 0 && str_equal(c->holder, c->owner->members[0]))
         description_add(&text, " ", "that owner has no policy");
     else if (naming != NULL)
         description_add(&text, " ",
@@ -222,7 +222,7 @@ static void check_prefix(const struct planning *p, const struct prefix_policies 
     const struct network_file *f = p->file;
     struct checking c = {.plan = p, .owner = owner, .has_own_policy = prefix_policies_own(s, o) != NULL};
     const bool is_only_prefix = prefix_policies_count_prefixes(s, o->key.public) == 1;
-    c.holder = is_only_prefix || o->prefix[0] == '\0' ? owner->members[0] : o->prefix;
+    c.holder = is_only_prefix || o->prefix[0] == '\0' ? owner->members[0] : owner->parsed_prefix;
     c.count = list_policies(p, s, o, c.policies);
 
     const bool is_shared = network_file_find_sharer(f, owner) != NULL && prefix_policies_is_oldest(s, o);

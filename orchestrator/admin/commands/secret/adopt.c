@@ -1,7 +1,9 @@
 /* adopt: renews the envelope under the holder's name. Nobody reads the value. */
 #include "orchestrator/admin/commands/secret/adopt.h"
+#include "common/admission/post_quantum.h"
 #include "common/base/cleanup.h"
 #include "common/documents/repair_record.h"
+#include "common/documents/shelf_team.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/remote/remote_publish.h"
@@ -73,6 +75,59 @@ static int fetch(const struct edit_job *j, struct document **ret, struct err *er
     return 0;
 }
 
+/* ---- the policy that the adopted version names */
+
+/* The caller checks the result, because the leaver may have written the text in any form. */
+static void replace_policy_hash(const struct document *policy, struct buf *text)
+{
+    static const char key[] = "\npolicy_hash: ";
+    char hex[2 * HASH_LEN + 1];
+    hex_encode(BYTES_OF(policy->hash), hex);
+
+    uint8_t *at = memmem(text->p, text->len, key, strlen(key));
+    if (at != NULL && (size_t)(text->p + text->len - at) > strlen(key) + strlen(hex))
+        memcpy(at + strlen(key), hex, sizeof(hex) - 1);
+}
+
+/* Repair records are bound to the policy version that an envelope names, so they cannot be taken along. */
+static int check_members(const struct remote *r, const struct envelope *original, struct err *err)
+{
+    for (const struct envelope_stage *s = original->stages; s < original->stages + original->stage_count; s++) {
+        size_t count = 0;
+        for (size_t i = 0; i < s->count; i++)
+            count += roster_find(shelf_roster(r->shelf), bytes_str(s->members[i].node)) != NULL;
+        if (count < s->need)
+            return err_set(err, ERR_POLICY,
+                           "its policy has changed, and too few of the nodes that it was put on are left; put the "
+                           "secret again");
+    }
+    return 0;
+}
+
+/* An owner's signature on an envelope is consent to the policy version that it names. The leaver has chosen that, so
+ * the text gets the version in force. *ret is the parsed text. */
+static int name_policy_in_force(const struct edit_job *j, const struct document *d, struct buf *text,
+                                struct document **ret, struct err *err)
+{
+    const struct shelf *s = j->remote->shelf;
+    const struct envelope *e = &d->envelope;
+    const struct document *policy = shelf_policy_in_force(s, bytes_str(e->policy_name));
+    if (policy == NULL || shelf_team_check_policy(s, policy, e->owner, e->secret_name, NULL) != 0)
+        return err_set(err, ERR_POLICY,
+                       "no version of policy %s that an owner has signed is in force. Review and sign it, or put the "
+                       "secret again",
+                       e->policy_name);
+
+    replace_policy_hash(policy, text);
+    TRY(document_parse(buf_view(text), "the adopted version", ret, err));
+    if (!hash_equal((*ret)->envelope.policy_hash, policy->hash))
+        return err_set(err, ERR_FORMAT, "the version is not written as usual; put the secret again");
+
+    if (!hash_equal(e->policy_hash, policy->hash))
+        TRY(check_members(j->remote, &(*ret)->envelope, err));
+    return post_quantum_check_envelope(policy, &(*ret)->envelope, shelf_level(s), err);
+}
+
 int adopt_version(struct edit_job *j, struct err *err)
 {
     TRY(edit_publish_connect(j, err));
@@ -85,9 +140,14 @@ int adopt_version(struct edit_job *j, struct err *err)
     struct required_signers who;
     CLEANUP(buf_done) struct buf note = {0};
     TRY(next_version_text(r->shelf, d, now_ms(), 0, &note, err));
-    TRY(next_version_for_holder(r->shelf, d, r->key->signer.public, &note, &who, err));
+    CLEANUP_POINTER(document_unref) struct document *next = NULL;
+    TRY(name_policy_in_force(j, d, &note, &next, err));
+    TRY(next_version_for_holder(r->shelf, next, r->key->signer.public, &note, &who, err));
     TRY(signing_add_by(&note, &r->key->signer, who.keys->name, err));
-    TRY(repair_record_copy_lines(d->note, &note, err));
+    if (hash_equal(next->envelope.policy_hash, d->envelope.policy_hash))
+        TRY(repair_record_copy_lines(d->note, &note, err));
+    else if (d->envelope.repairs.count > 0)
+        warnings_add("the adopted version is back on the nodes that it was put on; run `enfilade repair` again");
     TRY(remote_publish_note(r, buf_view(&note), err));
 
     /* The nodes now delete the leaver's copy, so `put` will take these rules for the holder's own choice. */

@@ -8,6 +8,7 @@
 #include <string.h>
 
 struct arguments {
+    bool is_forced;
     struct change_session session;
     struct change_signing signing;
     const char *out;
@@ -197,8 +198,10 @@ const struct command command_change_show = {
     .run = run_show,
 };
 
-static int sign(struct change_session *s, const struct change_signing *o, const char *word, struct err *err)
+static int sign(struct arguments *a, const char *word, struct err *err)
 {
+    struct change_session *s = &a->session;
+    const struct change_signing *o = &a->signing;
     struct bytes record = BYTES_NONE;
     TRY(change_signing_check_options(o, err));
     TRY(open_and_choose(s, word, true, err));
@@ -207,6 +210,8 @@ static int sign(struct change_session *s, const struct change_signing *o, const 
     const struct ed25519_signer *key = NULL;
     TRY(change_session_key(s, &key, err)); /* the description depends on what this key has signed */
     TRY(change_session_show(s, err));
+    if (!a->is_forced && s->chosen->progress.state == CHANGE_WAITING)
+        TRY(change_signing_check_kept(s, err));
     TRY(change_signing_sign(s, o, word != NULL, &record, err));
 
     if (s->loader.remote != NULL) {
@@ -231,12 +236,14 @@ static int run_sign(void *arguments, struct operands operands, struct err *err)
 {
     struct arguments *a = arguments;
     const enum change_record_verb verb = a->signing.yes ? CHANGE_RECORD_SIGN_CONFIRMED : CHANGE_RECORD_SIGN;
-    int rc = sign(&a->session, &a->signing, operands.at[0], err);
+    int rc = sign(a, operands.at[0], err);
     rc = change_record_command_run(rc, &a->session, operands.at[0], verb, err);
     return change_session_finish(&a->session, rc);
 }
 
 static const struct command_option sign_options[] = {
+    OPTION_FLAG(struct arguments, is_forced, "force",
+                "Sign even if the change sets aside versions or records of somebody who leaves a team."),
     CHANGE_SIGNING_ROWS(struct arguments, signing),
     CHANGE_SESSION_FULL_ROW(struct arguments, session),
     ROOT_HASH_ROW,
@@ -244,7 +251,8 @@ static const struct command_option sign_options[] = {
 };
 
 static const char sign_description[] =
-    "Without an operand, the command takes the only pending change that waits for your key. On a terminal it asks for "
+    "Without an operand, the command takes the only pending change that waits for your key. If stdin is a terminal, it "
+    "asks for "
     "confirmation. Elsewhere, an ID or a FILE counts as confirmation. After the last signature it waits until the "
     "signer service has applied the change. With a FILE it needs no network, and adds your signature to that file.\n"
     "\n" RECORDS_HELP;

@@ -158,7 +158,7 @@ static int print(const struct change_session *s, const struct change_record *c, 
 /* Without a terminal, naming the id counts as confirmation. */
 static int confirm(const struct request *q, struct err *err)
 {
-    if (q->verb == CHANGE_RECORD_SIGN_CONFIRMED || q->session->json || !terminal_is_there())
+    if (q->verb == CHANGE_RECORD_SIGN_CONFIRMED || q->session->json || !terminal_has_input())
         return 0;
     if (terminal_confirm("Sign this change for the policy role? [y/N] "))
         return 0;

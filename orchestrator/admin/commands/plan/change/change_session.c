@@ -2,8 +2,11 @@
 #include "orchestrator/admin/commands/plan/change/change_session.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/mutant.h"
 #include "common/base/normalize.h"
+#include "common/documents/shelf_parts.h"
 #include "common/documents/shelf_roots.h"
+#include "common/documents/succession.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_guard.h"
@@ -17,6 +20,7 @@
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/diagnostics.h"
+#include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
 
@@ -370,11 +374,43 @@ static const struct note_key *find_reader(const struct change_session *s)
     return signer != NULL ? signer->key : NULL;
 }
 
-static int add_in_force(struct change_session *s, struct err *err)
+/* A status key can sign any status for the base of a change, and need never publish it. So a change that has not begun
+ * is described against the status that this machine has from the nodes. The result borrows from the change. */
+static struct change with_verified_status(const struct change_session *s, struct change_words *w)
 {
-    const struct change *c = s->chosen->change;
+    const struct pending_change *p = s->chosen;
+    const struct document *live = shelf_last_status(s->loader.shelf), *base = p->change->base_status;
+    struct change c = *p->change;
+    if ((p->progress.state != CHANGE_WAITING && p->progress.state != CHANGE_READY) || c.restore_since_ms != 0)
+        return c;
+
+    if (s->loader.remote == NULL) {
+        change_words_add(w, WORDS_WARNINGS,
+                         "Without a connection, the current documents and status %" PRIu64
+                         " (halts: %zu) are taken from "
+                         "the proposer. If that status is false, workloads may gain more access than is listed here.",
+                         base->version, base->status.halt_count);
+        return c;
+    }
+    if (hash_equal(live->hash, base->hash) || mutant("VERIFIED_STATUS"))
+        return c;
+
+    /* The status that lifts something is a copy of the one in the base. */
+    shelf_share_parts(s->loader.shelf, base->parts);
+    if (!change_lifts_halts(&c))
+        c.base_status = live;
+    else if (!succession_keeps_lists(live, base))
+        change_words_add(w, WORDS_WEAKER,
+                         "The status that the administrators sign lacks further revocations, halts or withdrawals that "
+                         "are in force now. A status key could use it to lift those too, so plan this change again.");
+    return c;
+}
+
+static int add_in_force(struct change_session *s, const struct change *c, struct err *err)
+{
     const struct document *root = c->phases[c->phase_count - 1].root;
     const struct in_force_request request = {.base = c->base,
+                                             .status = c->base_status,
                                              .live = s->loader.shelf,
                                              .signer = find_reader(s),
                                              .next_root = root != c->base_root ? root : NULL,
@@ -391,10 +427,11 @@ int change_session_show(struct change_session *s, struct err *err)
     s->has_words = true;
     if (p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY)
         TRY(change_rows_verify(p->change, s->loader.shelf, err));
+    const struct change c = with_verified_status(s, &s->words);
     const bool is_base_compared = s->is_compared && p->change->base_root->root.is_founding;
     if (change_pending_is_open(p) && !is_base_compared)
-        TRY(add_in_force(s, err));
-    TRY(describe_change(p->change, s->loader.shelf, s->loader.remote, &s->words, err));
+        TRY(add_in_force(s, &c, err));
+    TRY(describe_change(&c, s->loader.shelf, s->loader.remote, &s->words, err));
     if (p->change->restore_since_ms != 0 && s->file != NULL) {
         backup_check_describe(s->file, &s->words);
         TRY(restore_losses_describe(p->change, s->file, s->loader.shelf, &s->words, err));

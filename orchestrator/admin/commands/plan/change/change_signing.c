@@ -3,6 +3,7 @@
 #include "common/admission/enrolled_keys.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/mutant.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/precheck.h"
@@ -48,7 +49,8 @@ int change_signing_check_state(const struct change_session *s, struct err *err)
 int change_signing_check_conflicts(const struct change_session *s, const struct note_key *key, struct err *err)
 {
     for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++) {
-        if (!change_pending_are_in_conflict(p, s->chosen) || !change_signatures_has(&p->signatures, key->public))
+        if (!change_pending_are_in_conflict(p, s->chosen) || !change_signatures_has(&p->signatures, key->public) ||
+            p->is_as_typed)
             continue;
         if (p->progress.state == CHANGE_WAITING || !change_guard_is_urgent(s->chosen->change))
             return err_set(err, ERR_USAGE,
@@ -58,6 +60,20 @@ int change_signing_check_conflicts(const struct change_session *s, const struct 
                            change_key_name(p->change->network, key), p->change->id, p->change->id);
     }
     return 0;
+}
+
+/* The proposer chooses the change's date and the leaver those of the versions, so no date excuses an omission. */
+int change_signing_check_kept(const struct change_session *s, struct err *err)
+{
+    if (s->words.leaver_set_aside[0] == '\0' || mutant("KEEPS_VERSIONS"))
+        return 0;
+    return err_set(
+        err, ERR_INTEGRITY,
+        "nothing was signed, because the proposal does not keep exactly what the leaver has signed, so "
+        "secrets could close or return to older values. Stop further versions with `enfilade revoke --member "
+        "%s`, run `enfilade change cancel %s`, and propose the change again. If you want to set aside what "
+        "the description names, give --force",
+        s->words.leaver_set_aside, s->chosen->change->id);
 }
 
 /* Nodes would refuse such a document in the middle of the change, or it would stop the network at once. */
@@ -90,7 +106,7 @@ static int confirm(const struct change_session *s, const struct change_signing *
     char question[NOTE_NAME_MAX + 64];
     if (o->yes)
         return 0;
-    if (s->json || !terminal_is_there()) {
+    if (s->json || !terminal_has_input()) {
         if (is_named)
             return 0;
         return err_set(err, ERR_USAGE, "nothing was signed; confirm with `enfilade change sign %s` or --yes", c->id);
@@ -183,6 +199,16 @@ static int check_absent(const struct enrolling *e)
                    absent_count, absent->why.text);
 }
 
+static void warn_of_absent(const struct enrolling *e)
+{
+    for (size_t i = 0; i < e->proof_count; i++)
+        if (!e->proofs[i].is_proven)
+            (void)fprintf(stderr,
+                          "enfilade: warning: %s. It gets no certificate from you now. When it is back and the change "
+                          "is in force, run `enfilade device certify %s`\n",
+                          e->proofs[i].why.text, e->proofs[i].device.id);
+}
+
 static int certify_device(void *arg, const struct device *before, const struct device *next)
 {
     const struct enrolling *e = arg;
@@ -192,10 +218,6 @@ static int certify_device(void *arg, const struct device *before, const struct d
 
     for (size_t i = 0; i < e->proof_count; i++)
         if (!e->proofs[i].is_proven && str_equal(e->proofs[i].device.id, next->id)) {
-            (void)fprintf(stderr,
-                          "enfilade: warning: %s. It gets no certificate from you now. When it is back and the change "
-                          "is in force, run `enfilade device certify %s`\n",
-                          e->proofs[i].why.text, next->id);
             if (has_new_key(before, next))
                 join_device_mark_uncertified(r, next);
             return 0;
@@ -225,23 +247,27 @@ static int each_device(struct enrolling *e, const uint8_t *key, change_devices_v
     return 0;
 }
 
-static int prove_and_certify(struct enrolling *e, const uint8_t *key)
+/* Each warning about a new workload comes before the question, and nothing is issued until it is answered. */
+static int prove_and_confirm(struct enrolling *e, bool is_named, const struct note_key *key)
 {
-    TRY(each_device(e, key, collect_device));
+    TRY(each_device(e, key->public, collect_device));
     TRY(join_device_prove(e->session->loader.remote, e->proofs, e->proof_count, &e->options->devices, e->err));
     TRY(check_absent(e));
-    return each_device(e, key, certify_device);
+    warn_of_absent(e);
+
+    TRY(confirm(e->session, e->options, is_named, key, e->err));
+    return each_device(e, key->public, certify_device);
 }
 
-static int enrol_devices(const struct change_session *s, const struct change_signing *o, const uint8_t *key,
-                         struct err *err)
+static int enrol_devices(const struct change_session *s, const struct change_signing *o, bool is_named,
+                         const struct note_key *key, struct err *err)
 {
     const struct change *c = s->chosen->change;
     struct enrolling e = {.session = s, .options = o, .root = c->phases[c->phase_count - 1].root, .err = err};
-    TRY(each_device(&e, key, count_device));
+    TRY(each_device(&e, key->public, count_device));
     e.proofs = alloc_zeroed(e.new_count + 1, sizeof(*e.proofs));
 
-    int rc = prove_and_certify(&e, key);
+    int rc = prove_and_confirm(&e, is_named, key);
     free(e.proofs);
     return rc;
 }
@@ -270,8 +296,7 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
     TRY(change_signing_check_conflicts(s, signer->key, err));
     TRY(check_documents(p->change, s->loader.remote, err));
     TRY(change_rows_verify(p->change, s->loader.shelf, err));
-    TRY(confirm(s, o, is_named, signer->key, err));
-    TRY(enrol_devices(s, o, key->public, err));
+    TRY(enrol_devices(s, o, is_named, signer->key, err));
 
     TRY(change_signatures_sign(&p->signatures, key, err));
     s->has_changed = true;

@@ -35,6 +35,8 @@ MUST_CHECK int change_signing_check_state(const struct change_session *s, struct
 /* Returns ERR_USAGE if this key has signed a pending change that conflicts with the chosen one. */
 MUST_CHECK int change_signing_check_conflicts(const struct change_session *s, const struct note_key *key,
                                               struct err *err);
+/* ERR_INTEGRITY if the shown change sets aside something that a leaver has signed. */
+MUST_CHECK int change_signing_check_kept(const struct change_session *s, struct err *err);
 
 /* Signs the chosen change, and does not post the signature. Call change_session_show first. On a terminal it asks for
  * confirmation. Without a terminal it needs --yes or is_named, which means that the user has named this very change.
