@@ -155,7 +155,8 @@ class Proposer(unittest.TestCase):
             self.assertIn("keep exactly", self.offer(forged, "remove frank"))
 
         self.w.on("frank", "secret", "put", "shop/later", stdin=b"two")
-        self.assertRegex(self.offer(honest, "remove frank", code=0), "does not keep .* shop/later")
+        self.assertIn("keep exactly", self.offer(honest, "remove frank"))
+        self.assertRegex(self.offer(honest, "remove frank --force", code=0), "does not keep .* shop/later")
 
     def step_8_the_administrators_weaken_the_policy_first(self):
         w, keys = self.w, StatusKeys(self.w)

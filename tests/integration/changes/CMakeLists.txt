@@ -1,4 +1,4 @@
-foreach(name access admit admit_fleet adopt capacity conditions defaults drift drop emergency guard in_force keys many_roots members old_copy signing unseen)
+foreach(name access admit admit_fleet adopt capacity conditions defaults drift drop emergency guard in_force keys many_roots members old_copy prompts signing unseen)
   enf_test(changes.${name} PYTHON ${name}_test.py TIMEOUT 600)
 endforeach()
 enf_test(changes.add PYTHON add_test.py TIMEOUT 1800 ENV ENFILADE_LONG=${LONG})
