@@ -18,6 +18,7 @@ struct parsed {
     const char **operands;
     size_t operand_count;
     bool wants_help, wants_json, allows_swap;
+    bool has_split_list; /* an argument begins or ends with a comma */
 };
 
 static void parsed_done(struct parsed *p)
@@ -69,6 +70,11 @@ static void warn_of_dropped_values(const struct command *command, const struct o
     }
 }
 
+static bool has_comma_at_edge(const char *text)
+{
+    return text != NULL && text[0] != '\0' && (text[0] == ',' || text[strlen(text) - 1] == ',');
+}
+
 /* Stops at --help. The caller calls parsed_done, also after an error. */
 static int parse(const struct command *command, int argc, char **argv, bool warns, struct parsed *p, struct err *err)
 {
@@ -92,6 +98,7 @@ static int parse(const struct command *command, int argc, char **argv, bool warn
             return rc;
         if (rc != OPTIONS_MORE)
             break;
+        p->has_split_list |= has_comma_at_edge(parser.text);
         if (parser.option == NULL) {
             p->operands[p->operand_count++] = parser.text;
             continue;
@@ -113,6 +120,9 @@ static int check_and_run(const struct command_row *row, const struct command *co
 {
     /* The message does not repeat an argument, because the user may have typed a secret there. */
     const bool has_too_many = p->operand_count > command->operands_max;
+    if (has_too_many && p->has_split_list)
+        return err_set(err, ERR_USAGE, "%s: too many arguments; write a list without spaces, as in alice,bob",
+                       row->path);
     if (has_too_many || p->operand_count < command->operands_min)
         return err_set(err, ERR_USAGE, "%s: %s; the usage is `enfilade %s%s%s` (see --help)", row->path,
                        has_too_many ? "too many arguments" : "an argument is missing", row->path,
