@@ -41,6 +41,7 @@ static int add_name(const char **names, size_t *count, const char *name, struct 
 
 struct approver_search {
     const char *name;
+    const uint8_t *key; /* NULL unless the name is a whole key */
     struct renew_changes *changes;
     struct err *err;
     int rc; /* ERR_NOT_FOUND until a key is found */
@@ -55,14 +56,18 @@ static void add_approver_keys(void *arg, struct document *d)
     for (size_t i = 0; i < d->policy.approver_set_count; i++) {
         const struct approver_set *set = &d->policy.approver_sets[i];
         for (size_t j = 0; j < set->count && s->rc != ERR_USAGE; j++)
-            if (str_equal(set->people[j].key.name, s->name))
+            if (str_equal(set->people[j].key.name, s->name) ||
+                (s->key != NULL && approver_by_key(set, s->key) == &set->people[j]))
                 s->rc = add(s->changes, REVOKED_APPROVER, set->people[j].key.public, s->err);
     }
 }
 
 static int add_approver(struct renew_changes *c, const struct shelf *shelf, const char *name, struct err *err)
 {
+    struct note_key key;
     struct approver_search s = {.name = name, .changes = c, .err = err, .rc = ERR_NOT_FOUND};
+    if (note_key_parse(name, &key, NULL) == 0)
+        s.key = key.public;
     shelf_each(shelf, add_approver_keys, &s);
     return s.rc == ERR_NOT_FOUND ? err_set(err, s.rc, "no policy here has an approver '%.70s'", name) : s.rc;
 }

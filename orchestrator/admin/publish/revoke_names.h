@@ -7,7 +7,7 @@
 enum revoke_kind {
     REVOKE_WORKLOAD, /* a device's id */
     REVOKE_NODE,
-    REVOKE_APPROVER, /* every key that a policy has under this name */
+    REVOKE_APPROVER, /* every key that a policy has under this name, or one whole key */
     REVOKE_SIGNER,   /* of builds or issuer keys: its name or its whole key */
     REVOKE_BUILD,    /* NAME@VERSION */
     REVOKE_STANDING, /* the hash of a standing approval */
