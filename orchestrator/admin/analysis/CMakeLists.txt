@@ -27,6 +27,7 @@ target_sources(enf_admin PRIVATE
   members.c
   pcr_alternatives.c
   pcr_factors.c
+  policy_approvers.c
   policy_body.c
   policy_context.c
   policy_devices.c

@@ -27,6 +27,7 @@ target_sources(enf_admin PRIVATE
   describe.c
   describe_access.c
   describe_afterwards.c
+  describe_approvers.c
   describe_attestation.c
   describe_certificates.c
   describe_evidence.c

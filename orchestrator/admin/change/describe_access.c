@@ -349,6 +349,8 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
     k->both.network[AFTER].before_repairs = k->both.network[BEFORE].roster;
     TRY(find_people(k, AFTER, &k->findings[AFTER], err));
     describe_people(k, w);
+    for (size_t i = 0; i < k->both.policy_count; i++)
+        describe_approvers(&k->both, &k->both.policies[i], w);
 
     for (const struct compared_policy *p = k->both.policies; p < k->both.policies + k->both.policy_count; p++)
         if (p->has_new_rules && p->version[AFTER] != NULL)

@@ -42,6 +42,10 @@ void describe_evidence(const struct compared *k, struct compared_policy *p, stru
 /* Returns the name of another policy in force that has the same PCR values for this workload, or NULL. */
 const char *describe_evidence_source(const struct compared *k, struct compared_policy *p, const char *workload);
 
+/* ---- describe_approvers.c */
+
+void describe_approvers(const struct compared *both, const struct compared_policy *p, struct change_words *w);
+
 /* ---- describe_workloads.c */
 
 void describe_workloads(const struct compared *k, struct change_words *w);

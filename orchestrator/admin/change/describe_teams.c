@@ -6,6 +6,7 @@
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
 #include "common/factors/leaves.h"
+#include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/change/change_leaver.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
@@ -13,9 +14,9 @@
 #include "orchestrator/admin/remote/remote_actions.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/cli/description.h"
+#include <jansson.h>
 #include <string.h>
 
-#define KEY_TEXT_LEN 44u /* the base64 at the end of a key's text */
 #define RECENT_DAYS 30u
 #define NAMES_MAX ((size_t)256 << 20) /* bytes */
 
@@ -214,59 +215,84 @@ static void describe_granted(const struct leaver *k)
                          names_text(&granted));
 }
 
-/* The first key stays in `owners` as the team's identifier. Any other mention gives the leaver a say. */
-static void describe_if_trusted(void *arg, struct document *d)
-{
-    const struct leaver *k = arg;
-    if (d->type != DOCUMENT_POLICY || d != change_find(k->change, k->change->phase_count, d->type, d->name))
-        return;
-
-    CLEANUP(buf_done) struct buf vkey;
-    buf_init(&vkey, NOTE_MAX);
-    note_key_text(&k->line->key, &vkey);
-    if (!buf_ok(&vkey))
-        return;
-
-    const uint8_t *key = vkey.p + vkey.len - KEY_TEXT_LEN, *end = d->text.p + d->text.len;
-    size_t count = 0;
-    for (const uint8_t *at = d->text.p; (at = memmem(at, (size_t)(end - at), key, KEY_TEXT_LEN)) != NULL; at++)
-        count++;
-    if (count > (policy_owners_find(d, k->line->key.public) != NULL ? 1u : 0u))
-        change_words_add(
-            k->words, WORDS_WARNINGS,
-            "Policy %s still trusts the key of %s, for example for vouchers or approvals. Replace it there.", d->name,
-            k->name);
-}
-
 static void describe_removal(struct leaver *k, struct remote *r)
 {
     change_words_add(k->words, WORDS_ACCESS,
                      "The present key of %s can no longer sign for the names %s*. That cannot be undone.",
                      describe_key(k->root, &k->line->key).text, k->line->prefix);
     describe_granted(k);
-    shelf_each(k->change->base, describe_if_trusted, k);
     if (r != NULL)
         describe_actions(k, r);
     describe_kept(k, r);
 }
 
-static void describe_former_administrators(const struct change *c, const struct change_document *root,
-                                           struct change_words *w)
+/* ---- policies that still trust a leaver */
+
+struct trust {
+    const struct change *change;
+    const struct change_document *root;
+    const struct note_key *key;
+    json_t *seen; /* {PUBLIC KEY: true} */
+    struct change_words *words;
+};
+
+static void describe_if_trusted(void *trust, struct document *d)
 {
-    const struct role_keys *before = &root->before->root.role[ROLE_ROOT], *after = &root->next->root.role[ROLE_ROOT];
-    for (size_t i = 0; i < before->count; i++) {
-        const struct team_line line = {.key = before->keys[i]};
-        struct leaver leaver = {.change = c, .line = &line, .name = change_key_name(c->network, &line.key), .words = w};
-        if (!change_keys_include(after->keys, after->count, line.key.public))
-            shelf_each(c->base, describe_if_trusted, &leaver);
-    }
+    const struct trust *t = trust;
+    if (d->type != DOCUMENT_POLICY || d != change_find(t->change, 0, d->type, d->name))
+        return;
+
+    const struct document *policy = change_find(t->change, t->change->phase_count, d->type, d->name);
+    const struct note_key *approver = policy_approvers_find(policy, t->key->public);
+    const char *name = change_key_name(policy->network, t->key);
+    if (approver != NULL)
+        change_words_add(t->words, WORDS_WARNINGS,
+                         "Policy %s still trusts the key of %s for approvals, so another change must follow. %s.",
+                         policy->name, name, policy_approvers_advice(t->root->next, policy, approver).text);
+    if (policy_approvers_has_other_use(policy, t->key))
+        change_words_add(t->words, WORDS_WARNINGS,
+                         "Policy %s still trusts the key of %s, for example for vouchers. Replace it there.",
+                         policy->name, name);
 }
+
+/* Somebody who leaves several places is described once. */
+static void describe_trust(struct trust *t, const struct note_key *key)
+{
+    char hex[2 * ED25519_PUBLIC_LEN + 1];
+    hex_encode(BYTES_OF(key->public), hex);
+    if (json_object_get(t->seen, hex) != NULL)
+        return;
+
+    (void)json_object_set_new(t->seen, hex, json_true());
+    t->key = key;
+    shelf_each(t->change->base, describe_if_trusted, t);
+}
+
+static void describe_trusted_leavers(const struct change *c, const struct change_document *root, struct change_words *w)
+{
+    const struct root *before = &root->before->root, *next = &root->next->root;
+    const struct role_keys *were = &before->role[ROLE_ROOT], *are = &next->role[ROLE_ROOT];
+    json_auto_t *seen = json_object();
+    struct trust t = {.change = c, .root = root, .seen = seen, .words = w};
+
+    for (size_t i = 0; i < were->count; i++)
+        if (!change_keys_include(are->keys, are->count, were->keys[i].public))
+            describe_trust(&t, &were->keys[i]);
+    for (size_t i = 0; i < before->auditor_count; i++)
+        if (!policy_approvers_is_person(next, before->auditors[i].public))
+            describe_trust(&t, &before->auditors[i]);
+    for (size_t i = before->team_line_count; i < next->team_line_count; i++)
+        if (next->team_lines[i].role == TEAM_REMOVED)
+            describe_trust(&t, &next->team_lines[i].key);
+}
+
+/* ---- all members */
 
 void describe_teams(const struct change *c, const struct change_document *root, struct remote *r,
                     struct change_words *w)
 {
     const struct root *next = &root->next->root;
-    describe_former_administrators(c, root, w);
+    describe_trusted_leavers(c, root, w);
     for (size_t i = root->before->root.team_line_count; i < next->team_line_count; i++) {
         const struct team_line *line = &next->team_lines[i];
         struct leaver leaver = {c,

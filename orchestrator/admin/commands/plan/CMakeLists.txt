@@ -3,6 +3,7 @@ target_sources(enfilade-admin PRIVATE
   network_file.c
   plan.c
   plan_admit.c
+  plan_approvers.c
   plan_command.c
   plan_context.c
   plan_drop.c

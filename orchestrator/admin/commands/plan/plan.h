@@ -6,12 +6,15 @@
 #include "orchestrator/admin/loader/loader.h"
 
 struct json_t;
-struct plan_access {         /* what `add` and `remove` ask of the policies; each member is a JSON object or NULL */
+struct plan_access {         /* what `add` and `remove` ask of the policies; each member may be NULL */
     struct json_t *targets;  /* {PREFIX or policy/NAME: true} */
     struct json_t *entering; /* {WORKLOAD: the policy whose PCR values it keeps, or ""} */
     struct json_t *weaker;   /* {WORKLOAD: true}: they may be checked less than the others */
     struct json_t *leaving;  /* {WORKLOAD: true} */
     struct json_t *teams;    /* {PREFIX: true}: it gets its own policy if it has none */
+
+    struct json_t *approvers;  /* [{"target": PREFIX or policy/NAME, "name": PERSON, "devices": [WORKLOAD]}], sorted */
+    struct json_t *successors; /* {APPROVER: PERSON or null}, in the policies of `targets`, or in all without any */
 };
 
 /* Returns NAME if the target is policy/NAME, and otherwise NULL. */

@@ -5,6 +5,7 @@
 #include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/pcr_alternatives.h"
+#include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_shape.h"
 #include "orchestrator/admin/base/precheck.h"
@@ -70,7 +71,7 @@ static int add(struct planning *p, const struct path *path, struct buf *text, st
 /* ---- an owner whose key is replaced gets copies of the old key's policies */
 
 static void write_copy(const struct planned_policy *from, const char *name, struct bytes old_key, struct bytes new_key,
-                       struct buf *out)
+                       bool keeps_approvers, struct buf *out)
 {
     struct bytes line;
     struct buf draft;
@@ -85,7 +86,7 @@ static void write_copy(const struct planned_policy *from, const char *name, stru
         const uint8_t *at = memmem(line.p, line.len, old_key.p, old_key.len);
         if (line.len > 5 && memcmp(line.p, "name:", 5) == 0) {
             buf_printf(out, "name: %s", name);
-        } else if (at != NULL) {
+        } else if (at != NULL && !(keeps_approvers && memmem(line.p, line.len, "- key:", 6) != NULL)) {
             buf_put(out, BYTES(line.p, (size_t)(at - line.p)));
             buf_put(out, new_key);
             buf_put(out, BYTES(at + old_key.len, line.len - (size_t)(at - line.p) - old_key.len));
@@ -111,8 +112,10 @@ static int copy_policy(struct planning *p, const struct planned_policy *from, co
     note_key_text(old, &old_key);
     note_key_text(new, &new_key);
 
+    const bool is_approver =
+        policy_approvers_find(from->document, new->public) != NULL; /* who may be listed only once */
     if (buf_ok(&old_key) && buf_ok(&new_key))
-        write_copy(from, name, buf_view(&old_key), buf_view(&new_key), &text);
+        write_copy(from, name, buf_view(&old_key), buf_view(&new_key), is_approver, &text);
     if (prefix != NULL)
         policy_prefix_write(name, prefix, &text);
     buf_done(&old_key);

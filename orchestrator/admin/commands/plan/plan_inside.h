@@ -67,7 +67,8 @@ MUST_CHECK int plan_roster(struct planning *p, struct err *err);
 MUST_CHECK int plan_inventory(struct planning *p, struct err *err);
 MUST_CHECK int plan_read_policies(struct planning *p, struct err *err);
 MUST_CHECK int plan_first_policies(struct planning *p, struct err *err);
-/* These two follow options->access. ERR_CONFIG if they cannot. */
+/* These three follow options->access. ERR_CONFIG if they cannot, and ERR_NOT_FOUND for an unknown approver. */
+MUST_CHECK int plan_approvers(struct planning *p, struct err *err);
 MUST_CHECK int plan_enter(struct planning *p, struct err *err);
 MUST_CHECK int plan_leave(struct planning *p, struct err *err);
 

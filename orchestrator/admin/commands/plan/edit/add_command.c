@@ -1,12 +1,14 @@
-/* add_command: `enfilade add` adds and replaces people, nodes and workloads.
+/* add_command: `enfilade add` adds and replaces people, nodes, workloads and approvers.
  *
  * Only the arguments give somebody a place. A line supplies the key or the fingerprint for a name in the arguments. */
 #include "common/base/cleanup.h"
 #include "common/base/io.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
+#include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/plan/edit/edit_session.h"
 #include "orchestrator/admin/commands/plan/edit/first_change.h"
@@ -27,7 +29,7 @@ struct item { /* "name", "name=value", or one name of "value=name,name" */
 
 struct adding {
     struct edit_session edit;
-    struct cli_list given[SUBJECTS], targets;
+    struct cli_list given[SUBJECTS], targets, approvers;
     struct item *items;
     size_t item_count, counts[SUBJECTS];
     struct arena memory;
@@ -39,8 +41,10 @@ static const struct command_option options[] = {
     [NODES] = OPTION_LIST(struct adding, given[NODES], "nodes", "NODE=OPERATOR,...",
                           "Add these nodes, or update them after a restore or a rotation."),
     [REPLACE] = OPTION_LIST(struct adding, given[REPLACE], "replace", "OLD=NEW,...",
-                            "Give all roles of a person to another, or a node's shares to one of --nodes, and remove "
-                            "OLD. For a lost or stolen key, give the same name twice."),
+                            "Give a person's places as an administrator, auditor, owner and writer to another, or a "
+                            "node's shares to one of --nodes, and remove "
+                            "OLD. For a lost or stolen key, give the same name twice. The approvers of policies stay. "
+                            "To replace one, in all policies or those of --for, write approver/OLD=NEW."),
     [ADMINS] = OPTION_LIST(struct adding, given[ADMINS], "admins", "NAME,...", "Add these administrators."),
     [ONLY_SIGNERS] = OPTION_LIST(struct adding, given[ONLY_SIGNERS], "only-signers", "NAME,...",
                                  "Give the status role to these keys, and take it from all others."),
@@ -63,6 +67,10 @@ static const struct command_option options[] = {
     OPTION_LIST(struct adding, targets, "for", "PREFIX,...",
                 "The secrets that those workloads may open. You need this only if there are several prefixes. Write "
                 "policy/NAME for a policy that belongs to no prefix."),
+    OPTION_LIST(struct adding, approvers, "approvers", "PREFIX=NAME[:WORKLOAD],...",
+                "Add approvers to the policy of PREFIX, or to policy/NAME. A policy that had none then needs two "
+                "approvals for each request. Each person needs a role in the network, and cannot approve the requests "
+                "of the WORKLOAD after their name."),
     EDIT_SESSION_ROWS(struct adding, edit),
 };
 
@@ -73,9 +81,16 @@ static bool is_of_team(enum subject subject)
     return subject == TEAM || subject == WRITERS;
 }
 
+/* Returns NAME for an item approver/NAME of --replace, and otherwise NULL. */
+static const char *replaced_approver(const struct item *item)
+{
+    const bool is_approver = item->subject == REPLACE && bytes_start_with(bytes_str(item->name), EDIT_SESSION_APPROVER);
+    return is_approver ? item->name + strlen(EDIT_SESSION_APPROVER) : NULL;
+}
+
 static bool is_valid(const struct item *item)
 {
-    if (!name_ok(bytes_str(item->name)))
+    if (replaced_approver(item) == NULL && !name_ok(bytes_str(item->name)))
         return false;
     if (is_of_team(item->subject))
         return secret_name_is_prefix(item->value);
@@ -93,6 +108,17 @@ static bool is_repeated(const struct adding *a, const struct item *item)
             return true;
     }
     return false;
+}
+
+static int add_successor(struct adding *a, const char *approver, const char *successor, struct err *err)
+{
+    if (json_object_get(a->edit.access.successors, approver) != NULL)
+        return err_set(err, ERR_USAGE, "--replace names approver/%s twice", approver);
+    if (json_object_set_new(a->edit.access.successors, approver, json_string(successor)) != 0)
+        return err_set(err, ERR_USAGE, "--replace: an approver's name is not valid text");
+
+    (void)json_object_set_new(a->edit.names, approver, json_true());
+    return 0;
 }
 
 static int parse_list(struct adding *a, enum subject subject, const char *text, struct err *err)
@@ -118,11 +144,56 @@ static int parse_list(struct adding *a, enum subject subject, const char *text, 
         if (is_repeated(a, &item))
             return err_set(err, ERR_USAGE, "--%s names %s twice", options[subject].name, item.name);
 
+        if (replaced_approver(&item) != NULL) {
+            TRY(add_successor(a, replaced_approver(&item), item.value, err));
+            continue;
+        }
+
         a->items = alloc_resize(a->items, a->item_count + 1, sizeof(item));
         a->items[a->item_count++] = item;
         a->counts[subject]++;
     } while (rest != NULL);
     return 0;
+}
+
+/* The rows are sorted by person and workload, whatever their targets are, because two targets can mean one policy. */
+static void insert_approver(json_t *rows, const char *target, const char *name, const char *workload)
+{
+    size_t i = 0;
+    for (; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *other = json_string_value(json_array_get(json_object_get(row, "devices"), 0));
+        const int order = strcmp(json_string_value(json_object_get(row, "name")), name);
+        if (order > 0 || (order == 0 && other != NULL && workload != NULL && strcmp(other, workload) > 0))
+            break;
+    }
+    (void)json_array_insert_new(rows, i,
+                                json_pack("{ss ss s[s*]}", "target", target, "name", name, "devices", workload));
+}
+
+static int parse_approvers(struct adding *a, const char *text, struct err *err)
+{
+    char *rest = alloc_text(&a->memory, text);
+    const char *target = strsep(&rest, "=");
+    do {
+        char *workload = strsep(&rest, ",");
+        const char *name = strsep(&workload, ":");
+        const bool is_target = secret_name_is_prefix(target) || plan_target_policy(target) != NULL;
+        if (!is_target || !name_ok(bytes_str(name)) || (workload != NULL && !name_ok(bytes_str(workload))))
+            return err_set(err, ERR_USAGE,
+                           "--approvers %.80s: give PREFIX=NAME[:WORKLOAD],... without spaces. A prefix ends with a "
+                           "slash, and a policy is written policy/NAME",
+                           text);
+
+        insert_approver(a->edit.access.approvers, target, name, workload);
+        (void)json_object_set_new(a->edit.names, name, json_true());
+    } while (rest != NULL);
+    return 0;
+}
+
+static bool edits_approvers(const struct adding *a)
+{
+    return a->approvers.count > 0 || json_object_size(a->edit.access.successors) > 0;
 }
 
 static int compare_items(const void *a, const void *b)
@@ -141,11 +212,14 @@ static int parse_arguments(struct adding *a, struct err *err)
             qsort(&a->items[first], a->item_count - first, sizeof(*a->items), compare_items);
     }
 
+    for (size_t i = 0; i < a->approvers.count; i++)
+        TRY(parse_approvers(a, a->approvers.at[i], err));
+
     TRY(edit_session_parse_targets(&a->edit, &a->targets, err));
-    if (a->item_count == 0 && a->targets.count == 0)
+    if (a->item_count == 0 && a->targets.count == 0 && !edits_approvers(a))
         return err_set(err, ERR_USAGE, "name what to add, as in --workloads web-2; see `enfilade add --help`");
-    if (a->targets.count > 0 && a->counts[WORKLOADS] == 0)
-        return err_set(err, ERR_USAGE, "--for needs --workloads");
+    if (a->targets.count > 0 && a->counts[WORKLOADS] == 0 && json_object_size(a->edit.access.successors) == 0)
+        return err_set(err, ERR_USAGE, "--for needs --workloads, or --replace approver/OLD=NEW");
     return 0;
 }
 
@@ -246,11 +320,13 @@ static int replace(struct adding *a, const char *old, const char *successor, str
     }
 
     if (network_edit_has_left(a->live, old))
-        return err_set(
-            err, ERR_NOT_FOUND,
-            "--replace: %s has left already. If %s has not taken over yet, name it with --admins, --team or --nodes",
-            old, successor);
-    return err_set(err, ERR_NOT_FOUND, "--replace: the network has no person or node %s", old);
+        return err_set(err, ERR_NOT_FOUND,
+                       "--replace: %s has left already. If %s has not taken over yet, name it with --admins, --team or "
+                       "--nodes. For an approver, write approver/%s=%s",
+                       old, successor, old, successor);
+    return err_set(err, ERR_NOT_FOUND,
+                   "--replace: the network has no person or node %s. For an approver, write approver/%s=%s", old, old,
+                   successor);
 }
 
 /* `source` is the policy whose PCR values an enrolled workload keeps, or NULL. */
@@ -399,6 +475,23 @@ static void find_teams_for_policies(struct adding *a)
     (void)json_object_update(a->edit.names, teams);
 }
 
+/* A mistyped workload would let a person approve their own requests. */
+static int check_approvers(const struct adding *a, struct err *err)
+{
+    const json_t *rows = a->edit.access.approvers;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *name = json_string_value(json_object_get(json_array_get(rows, i), "name"));
+        const char *own = json_string_value(json_array_get(json_object_get(json_array_get(rows, i), "devices"), 0));
+        if (network_edit_find(a->edit.file, "holders", name) == NULL)
+            return err_set(err, ERR_NOT_FOUND, "--approvers: " APPROVER_UNKNOWN, name);
+        if (own != NULL && network_edit_find(a->edit.file, "workloads", own) == NULL)
+            return err_set(err, ERR_NOT_FOUND,
+                           "--approvers: the network has no workload %s. If it is new, name it under --workloads too",
+                           own);
+    }
+    return 0;
+}
+
 static int edit(struct adding *a, struct err *err)
 {
     find_teams_for_policies(a);
@@ -409,10 +502,13 @@ static int edit(struct adding *a, struct err *err)
     if (a->counts[WORKLOADS] > 0 && a->targets.count == 0)
         TRY(choose_only_prefix(a, err));
     TRY(edit_session_check_targets(&a->edit, err));
+    TRY(check_approvers(a, err));
 
     /* A thief of the status key decides which policies the status names, so his removal must not depend on them. */
     const bool may_replace_owner = a->counts[REPLACE] > 0 && a->counts[ONLY_SIGNERS] == 0;
-    if (a->counts[WORKLOADS] == 0 && json_object_size(a->edit.access.teams) == 0 && !may_replace_owner)
+    const bool edits_policies =
+        a->counts[WORKLOADS] > 0 || json_object_size(a->edit.access.teams) > 0 || edits_approvers(a);
+    if (!edits_policies && !may_replace_owner)
         (void)json_object_del(a->edit.file, "policies");
 
     skip_keys_in_force(a);
@@ -484,7 +580,9 @@ const struct command command_add = {
     .notes = USER_KEY_HELP,
     .example = "enfilade add --workloads web-2 --for shop/\n"
                "enfilade add --team pay/=ivan,judy --writers pay/=ci --workloads web-2 --for pay/\n"
-               "enfilade add --replace bob=dave,n2=n5 --nodes n5=dave --signers n5",
+               "enfilade add --approvers pay/=ivan:laptop-ivan,judy,carol\n"
+               "enfilade add --replace bob=dave,n2=n5 --nodes n5=dave --signers n5\n"
+               "enfilade add --replace approver/bob=dave --for pay/",
     .exit_codes = EDIT_SESSION_EXIT_CODES,
     .locks_memory = true,
     .run = run,

@@ -15,7 +15,13 @@ void edit_session_init(struct edit_session *e)
 {
     network_edit_setup();
     e->names = json_object();
-    e->access = (struct plan_access){json_object(), json_object(), json_object(), json_object(), json_object()};
+    e->access = (struct plan_access){.targets = json_object(),
+                                     .entering = json_object(),
+                                     .weaker = json_object(),
+                                     .leaving = json_object(),
+                                     .teams = json_object(),
+                                     .approvers = json_array(),
+                                     .successors = json_object()};
 }
 
 int edit_session_parse_targets(struct edit_session *e, const struct cli_list *given, struct err *err)
@@ -146,7 +152,12 @@ static int compare(struct edit_session *e, const struct change *proposal, struct
     const int rc = plan(e, proposal, &own, err);
     if (rc == 0)
         reason = own != NULL ? proposal_compare(proposal, own) : "your arguments and lines change nothing";
-    if (reason != NULL && own != NULL)
+
+    const bool differs = reason != NULL && own != NULL;
+    const struct description order = differs ? proposal_compare_order(proposal, own) : (struct description){""};
+    if (order.text[0] != '\0')
+        reason = order.text;
+    else if (differs)
         proposal_print_differences(proposal, own, live);
     change_free(own);
 
@@ -353,6 +364,8 @@ int edit_session_finish(struct edit_session *e, int rc)
     json_decref(e->access.weaker);
     json_decref(e->access.leaving);
     json_decref(e->access.teams);
+    json_decref(e->access.approvers);
+    json_decref(e->access.successors);
     buf_done(&e->text);
     buf_done(&e->requests);
     buf_done(&e->not_applied);

@@ -45,6 +45,8 @@ struct edit_session { /* zeroed at first */
     struct buf text, requests, not_applied;
 };
 
+#define EDIT_SESSION_APPROVER "approver/"
+
 /* Creates `names` and the members of `access`. */
 void edit_session_init(struct edit_session *e);
 /* Adds the items of --for to access.targets. ERR_USAGE. */

@@ -5,10 +5,12 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/documents/team.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_names.h"
+#include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe.h"
 #include <stdio.h>
 #include <string.h>
@@ -108,6 +110,39 @@ const char *proposal_compare(const struct change *proposal, const struct change 
 }
 
 /* ---- how does it differ? */
+
+static bool is_in_other_order(const struct note_key **theirs, const struct note_key **ours, size_t count)
+{
+    size_t found_count = 0, in_place_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        in_place_count += change_keys_include(theirs[i], 1, ours[i]->public);
+        for (size_t k = 0; k < count; k++)
+            found_count += change_keys_include(theirs[i], 1, ours[k]->public);
+    }
+    return found_count == count && in_place_count < count;
+}
+
+struct description proposal_compare_order(const struct change *proposal, const struct change *own)
+{
+    const struct root *a = &proposal->phases[proposal->phase_count - 1].root->root;
+    const struct root *b = &own->phases[own->phase_count - 1].root->root;
+    struct description text = {""};
+    for (size_t i = 0; i < a->owner_count && i < b->owner_count && text.text[0] == '\0'; i++) {
+        const struct note_key *theirs[TEAM_MEMBERS_MAX], *ours[TEAM_MEMBERS_MAX];
+        const size_t count = team_members(a, &a->owners[i], TEAM_HOLDER, theirs);
+        if (!str_equal(a->owners[i].prefix, b->owners[i].prefix) ||
+            team_members(b, &b->owners[i], TEAM_HOLDER, ours) != count || !is_in_other_order(theirs, ours, count))
+            continue;
+
+        description_add(&text, "",
+                        "it has the owners in another order. The order matters, because the first owner's key "
+                        "identifies a new team. To agree with it, give --team %s",
+                        a->owners[i].prefix);
+        for (size_t k = 0; k < count; k++)
+            description_add(&text, k == 0 ? "=" : ",", "%s", change_key_name(own->network, theirs[k]));
+    }
+    return text;
+}
 
 static void print_unmatched(const char *heading, const struct change_words *words, const struct change_words *others)
 {

@@ -4,6 +4,7 @@
 
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/cli/description.h"
 #include <jansson.h>
 
 /* Does the proposal add, update or remove one of these names, or change a policy that mentions one? `names` has a
@@ -15,6 +16,10 @@ bool proposal_concerns(const struct change *proposal, json_t *names);
  */
 const char *proposal_check_base(const struct change *proposal, const struct shelf *live, uint64_t now_ms);
 const char *proposal_compare(const struct change *proposal, const struct change *own);
+
+/* Returns such a clause, with the option to type, if a team has the same owners in another order. Otherwise it is
+ * empty. */
+struct description proposal_compare_order(const struct change *proposal, const struct change *own);
 
 /* Prints on stderr the sentences that only one of the two descriptions has. */
 void proposal_print_differences(const struct change *proposal, const struct change *own, const struct loader *live);

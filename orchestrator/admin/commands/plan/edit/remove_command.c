@@ -1,5 +1,5 @@
-/* remove_command: `enfilade remove` removes people, nodes, workloads, teams and policies, or takes a prefix from
- * workloads. */
+/* remove_command: `enfilade remove` removes people, nodes, workloads, teams, policies and approvers, or takes a prefix
+ * from workloads. */
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/documents/revoked.h"
@@ -101,8 +101,8 @@ static int remove_one(struct edit_session *e, const char *operand, struct err *e
     if (count == 0 && !network_edit_has_left(e->session.loader.shelf, name))
         return err_set(err, ERR_NOT_FOUND,
                        "the network has no '%.100s', or it was removed already; `enfilade plan --export` lists the "
-                       "names, and `enfilade remove --help` their forms. To remove a key that only a policy lists, "
-                       "edit that policy",
+                       "names, and `enfilade remove --help` their forms. Write approver/NAME for an approver. To "
+                       "remove another key that only a policy lists, edit that policy",
                        operand);
     return 0;
 }
@@ -114,15 +114,29 @@ static void remove_empty_teams(json_t *owners)
             (void)json_array_remove(owners, i - 1);
 }
 
+static bool take_approver(struct edit_session *e, const char *operand)
+{
+    if (!bytes_start_with(bytes_str(operand), EDIT_SESSION_APPROVER))
+        return false;
+
+    const char *name = operand + strlen(EDIT_SESSION_APPROVER);
+    (void)json_object_set_new(e->names, name, json_true());
+    return json_object_set_new(e->access.successors, name, json_null()) == 0;
+}
+
 static int take_access(struct edit_session *e, struct operands operands, struct err *err)
 {
     static const char word[] = "workload/";
     TRY(edit_session_check_targets(e, err));
     for (size_t i = 0; i < operands.count; i++) {
+        if (take_approver(e, operands.at[i]))
+            continue;
+
         const char *name = operands.at[i] + (bytes_start_with(bytes_str(operands.at[i]), word) ? strlen(word) : 0);
         if (network_edit_find(e->file, "workloads", name) == NULL)
             return err_set(err, ERR_NOT_FOUND,
-                           "with --for, name only workloads; the network has no workload '%.100s', or it is revoked",
+                           "with --for, name only workloads and approver/NAME; the network has no workload '%.100s', "
+                           "or it is revoked",
                            name);
 
         (void)json_object_set_new(e->names, name, json_true());
@@ -141,9 +155,10 @@ static int remove_all(struct removing *r, struct operands operands, struct err *
         return take_access(e, operands, err);
 
     for (size_t i = 0; i < operands.count; i++)
-        TRY(remove_one(e, operands.at[i], err));
+        if (!take_approver(e, operands.at[i]))
+            TRY(remove_one(e, operands.at[i], err));
     remove_empty_teams(json_object_get(e->file, "owners"));
-    if (json_array_size(json_object_get(e->file, "removed")) == 0)
+    if (json_array_size(json_object_get(e->file, "removed")) == 0 && json_object_size(e->access.successors) == 0)
         (void)json_object_del(e->file, "policies");
     return edit_session_run(e, err);
 }
@@ -158,7 +173,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_LIST(struct removing, targets, "for", "PREFIX,...",
-                "Take only these secrets from the named workloads, which stay enrolled. Write policy/NAME for a policy "
+                "Take only these secrets from the named workloads, which stay enrolled, or remove approvers only "
+                "there. Write policy/NAME for a policy "
                 "that belongs to no prefix."),
     EDIT_SESSION_ROWS(struct removing, edit),
 };
@@ -172,11 +188,13 @@ const struct command command_remove = {
         "NAME is a person, a node or a workload. If it has several meanings, write person/NAME, node/NAME or "
         "workload/NAME. A person loses all roles, and a node its status key. Removed nodes and workloads are revoked. "
         "You can also remove one member of a team (member/shop/frank), a whole team (team/shop/), a status key "
-        "(signer/n2) or a policy (policy/NAME).\n\n" EDIT_SESSION_HELP,
+        "(signer/n2), a policy (policy/NAME), or an approver from the policies (approver/bob). Removing a person edits "
+        "no policy, and removing an approver never lowers the number of approvals.\n\n" EDIT_SESSION_HELP,
     .notes = USER_KEY_HELP,
     .example = "enfilade remove frank\n"
                "enfilade remove web-2 web-3\n"
-               "enfilade remove web-1 --for pay/",
+               "enfilade remove web-1 --for pay/\n"
+               "enfilade remove approver/frank --for glass/",
     .exit_codes = EDIT_SESSION_EXIT_CODES,
     .locks_memory = true,
     .run = run,

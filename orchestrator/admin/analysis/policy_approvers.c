@@ -1,0 +1,148 @@
+/* policy_approvers: searches a root for names, and a policy for keys. */
+#include "orchestrator/admin/analysis/policy_approvers.h"
+#include "common/base/cleanup.h"
+#include "common/base/mutant.h"
+#include "common/documents/policy_owners.h"
+#include "common/documents/team.h"
+#include "common/factors/approvals.h"
+#include <string.h>
+
+#define KEY_TEXT_LEN 44u /* the base64 at the end of a key's text */
+
+static bool includes(const struct note_key *keys, size_t count, const uint8_t *key)
+{
+    for (size_t i = 0; i < count; i++)
+        if (memcmp(keys[i].public, key, ED25519_PUBLIC_LEN) == 0)
+            return true;
+    return false;
+}
+
+static const char *short_name(const char *network, const struct note_key *key)
+{
+    const size_t len = strlen(network);
+    return strncmp(key->name, network, len) == 0 && key->name[len] == '/' ? key->name + len + 1 : key->name;
+}
+
+/* ---- the root */
+
+void policy_approvers_each_key(const struct root *root, void (*visit)(void *arg, const struct note_key *key), void *arg)
+{
+    for (enum role role = 0; role < ROLE_COUNT; role++)
+        for (size_t i = 0; i < root->role[role].count; i++)
+            visit(arg, &root->role[role].keys[i]);
+    for (size_t i = 0; i < root->auditor_count; i++)
+        visit(arg, &root->auditors[i]);
+    for (size_t i = 0; i < root->owner_count; i++)
+        visit(arg, &root->owners[i].key);
+    for (size_t i = 0; i < root->team_line_count; i++)
+        visit(arg, &root->team_lines[i].key);
+}
+
+bool policy_approvers_is_person(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    for (enum role role = 0; role < ROLE_COUNT; role++)
+        if (role != ROLE_STATUS && includes(root->role[role].keys, root->role[role].count, key))
+            return true;
+    return includes(root->auditors, root->auditor_count, key) || team_has_member(root, NULL, key, TEAM_HOLDER) ||
+           team_has_member(root, NULL, key, TEAM_WRITER);
+}
+
+struct search {
+    const struct document *root;
+    const char *name;
+    const struct note_key *found;
+    bool is_ambiguous;
+};
+
+static void search_name(void *search, const struct note_key *key)
+{
+    struct search *s = search;
+    if (!str_equal(short_name(s->root->network, key), s->name))
+        return;
+    if (!policy_approvers_is_person(&s->root->root, key->public) && !mutant("APPROVER_IS_PERSON"))
+        return;
+
+    s->is_ambiguous |= s->found != NULL && !includes(s->found, 1, key->public);
+    s->found = key;
+}
+
+int policy_approvers_resolve(const struct document *root, const char *name, const struct note_key **ret,
+                             struct err *err)
+{
+    struct search s = {.root = root, .name = name};
+    policy_approvers_each_key(&root->root, search_name, &s);
+    if (s.found == NULL)
+        return err_set(err, ERR_CONFIG, APPROVER_UNKNOWN, name);
+    if (s.is_ambiguous)
+        return err_set(err, ERR_CONFIG, "several keys have the name %s; write the right one into the policy's file",
+                       name);
+    *ret = s.found;
+    return 0;
+}
+
+/* ---- a policy */
+
+const struct note_key *policy_approvers_find(const struct document *policy, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    for (size_t i = 0; i < policy->policy.approver_set_count; i++) {
+        const struct approver *who = approver_by_key(&policy->policy.approver_sets[i], key);
+        if (who != NULL)
+            return &who->key;
+    }
+    return NULL;
+}
+
+/* A team's first key stays in `owners` as its identifier, which gives its holder no say. */
+bool policy_approvers_has_other_use(const struct document *policy, const struct note_key *key)
+{
+    CLEANUP(buf_done) struct buf vkey;
+    buf_init(&vkey, NOTE_MAX);
+    note_key_text(key, &vkey);
+    if (!buf_ok(&vkey))
+        return false;
+
+    const uint8_t *text = vkey.p + vkey.len - KEY_TEXT_LEN, *end = policy->text.p + policy->text.len;
+    size_t count = 0;
+    for (const uint8_t *at = policy->text.p; (at = memmem(at, (size_t)(end - at), text, KEY_TEXT_LEN)) != NULL; at++)
+        count++;
+
+    size_t known_count = policy_owners_find(policy, key->public) != NULL;
+    for (size_t i = 0; i < policy->policy.approver_set_count; i++)
+        known_count += approver_by_key(&policy->policy.approver_sets[i], key->public) != NULL;
+    return count > known_count;
+}
+
+bool policy_approvers_is_orphaned(const struct root *root, const struct document *policy)
+{
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (policy_owners_find(policy, root->owners[i].key.public) != NULL)
+            return false;
+    for (size_t i = 0; i < policy->policy.owner_count; i++)
+        if (!team_has_left(root, policy->policy.owners[i].public))
+            return false;
+    return true;
+}
+
+struct description policy_approvers_advice(const struct document *root, const struct document *policy,
+                                           const struct note_key *approver)
+{
+    struct description text = {""};
+    if (policy_approvers_is_orphaned(&root->root, policy)) {
+        description_add(&text, "",
+                        "The policy's owner has left. Once the new owner has put its secrets again, run `enfilade "
+                        "remove policy/%s`",
+                        policy->name);
+        return text;
+    }
+
+    const char *name = short_name(root->network, approver);
+    const struct note_key *present = NULL;
+    const bool has_new_key = policy_approvers_resolve(root, name, &present, &(struct err){0}) == 0 &&
+                             !includes(present, 1, approver->public);
+    description_add(&text, "",
+                    "The administrators and an owner run `enfilade add --replace approver/%s=%s --for policy/%s`", name,
+                    has_new_key ? name : "SUCCESSOR", policy->name);
+    if (!has_new_key)
+        description_add(&text, ", ", "or `enfilade remove approver/%s --for policy/%s`", name, policy->name);
+    return text;
+}

@@ -1,0 +1,100 @@
+/* describe_approvers: says who can approve the requests under each policy whose approvers or workloads change. */
+#include "common/factors/approvals.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_approvers.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/change/describe_compared.h"
+
+struct workloads {
+    const struct policy *policy;
+    struct access_names all, unlinked;
+};
+
+static bool is_linked(const struct policy *policy, const char *workload)
+{
+    for (const struct approver_set *set = policy->approver_sets;
+         set < policy->approver_sets + policy->approver_set_count; set++)
+        for (size_t i = 0; i < set->count; i++)
+            if (approver_is_requester(set, &set->people[i], workload))
+                return true;
+    return false;
+}
+
+static void add_workload(void *workloads, const char *name)
+{
+    struct workloads *k = workloads;
+    access_names_add(&k->all, name);
+    if (!is_linked(k->policy, name))
+        access_names_add(&k->unlinked, name);
+}
+
+static void describe_terms(const struct document *policy, const struct approvals_terms *t, struct change_words *w)
+{
+    struct description people = {""};
+    for (const struct approver *who = t->set->people; who < t->set->people + t->set->count; who++) {
+        struct access_names own = {.count = 0};
+        for (size_t i = 0; i < who->device_count; i++)
+            access_names_add(&own, who->devices[i]);
+
+        description_add(&people, ", ", "%s", change_key_name(policy->network, &who->key));
+        if (own.count > 0)
+            description_add(&people, " ", "(not for %s)", access_names_describe(&own).text);
+    }
+    change_words_add(w, WORDS_ACCESS, "Policy %s asks for %u approval%s from these people: %s.", policy->name, t->count,
+                     description_plural(t->count), people.text);
+}
+
+/* Writes a line for each approver of `policy` whom `other` lacks. */
+static void describe_missing(const struct document *policy, const struct document *other, enum words_section section,
+                             const char *words, struct change_words *w)
+{
+    const struct policy *p = &policy->policy;
+    for (size_t set = 0; set < p->approver_set_count; set++)
+        for (size_t i = 0; i < p->approver_sets[set].count; i++) {
+            const struct note_key *key = &p->approver_sets[set].people[i].key;
+            if (policy_approvers_find(other, key->public) == NULL && policy_approvers_find(policy, key->public) == key)
+                change_words_add(w, section, "Policy %s %s of %s for approvals.", p->name, words,
+                                 change_key_name(policy->network, key));
+        }
+}
+
+/* Programs that open these secrets unattended will stop working. */
+static void describe_first(const struct compared_policy *p, const struct workloads *k, struct change_words *w)
+{
+    struct access_names prefixes = {.count = 0};
+    for (EACH_MEMBER(i, p->prefixes[AFTER]))
+        if (json_object_iter_key(i)[0] != '\0')
+            access_names_add(&prefixes, json_object_iter_key(i));
+
+    if (k->all.count > 0)
+        change_words_add(w, WORDS_WARNINGS, "%s must now wait for people to approve each request under policy %s%s%s.",
+                         access_names_describe(&k->all).text, k->policy->name,
+                         prefixes.count > 0 ? ", which protects " : "",
+                         prefixes.count > 0 ? access_names_describe(&prefixes).text : "");
+}
+
+void describe_approvers(const struct compared *both, const struct compared_policy *p, struct change_words *w)
+{
+    const struct document *before = p->version[BEFORE], *after = p->version[AFTER];
+    if (!p->has_new_rules || after == NULL || after->policy.approver_set_count == 0)
+        return;
+
+    struct workloads k = {.policy = &after->policy};
+    (void)access_workloads_each(&both->network[AFTER], k.policy, NULL, add_workload, &k);
+    for (size_t i = 0; i < k.policy->stage_count; i++)
+        if (approvals_in(&k.policy->stages[i].factors) != NULL)
+            describe_terms(after, approvals_in(&k.policy->stages[i].factors), w);
+    if (k.unlinked.count > 0)
+        change_words_add(w, WORDS_WARNINGS,
+                         "Policy %s links no approver to %s, so an approver can ask from there and approve that "
+                         "request. To prevent it, add --approvers policy/%s=PERSON:WORKLOAD.",
+                         after->name, access_names_describe(&k.unlinked).text, after->name);
+
+    if (before != NULL && before->policy.approver_set_count > 0) {
+        describe_missing(before, after, WORDS_ACCESS, "no longer accepts a key", w);
+        describe_missing(after, before, WORDS_WEAKER, "now accepts a key", w);
+    } else if (before != NULL && w->is_short) { /* a file may ask for approvals only in some cases */
+        describe_first(p, &k, w);
+    }
+}
