@@ -6,6 +6,7 @@ target_sources(enfilade-admin PRIVATE
   network_status.c
   network_watch.c
   survey_access.c
+  survey_approvers.c
   survey_backups.c
   survey_builds.c
   survey_clock.c

@@ -16,6 +16,7 @@
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
+#include "orchestrator/admin/commands/status/survey_approvers.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_builds.h"
 #include "orchestrator/admin/commands/status/survey_clock.h"
@@ -622,6 +623,7 @@ void survey_findings_take(struct survey *s)
     find_exposures(s);
     survey_access_find(s);
     survey_teams_find(s);
+    survey_approvers_find(s);
     survey_losses_find(s);
 
     findings_share_lines(s);
