@@ -2,6 +2,7 @@ target_sources(enfilade-admin PRIVATE
   diff.c
   lint.c
   new.c
+  new_approvers.c
   new_defaults.c
   object.c
   test.c

@@ -11,6 +11,7 @@
 #include "common/base/word_list.h"
 #include "common/evidence/format.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/commands/policy/new_approvers.h"
 #include "orchestrator/admin/commands/policy/new_defaults.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/warnings.h"
@@ -73,7 +74,10 @@ static const struct command_option options[] = {
     ANSWER(HOURS, "hours", "WINDOW", "The allowed hours, like 08:00-18:00."),
     ANSWER(DAYS, "days", "LIST", "With --hours, the allowed days, like mon,tue. Default: Monday to Friday."),
     ANSWER(ZONE, "zone", "NAME", "With --hours, the time zone, like Europe/Berlin. Default: UTC"),
-    ANSWER(APPROVERS, "approvers", "LIST", "The keys of the people who approve in the last stage."),
+    ANSWER(APPROVERS, "approvers", "LIST",
+           "The people who approve in the last stage: their keys, or on a connected machine the names of people with a "
+           "role. Without --evidence and --network, the workloads then keep the TPM checks that the policy of the "
+           "owner's prefix has for them."),
     ANSWER(APPROVALS, "approvals", "N", "How many of them must approve. Default: 1"),
     ANSWER(PER_DAY, "per-day", "N", "The daily limit of releases to one workload, at each node of the first stage."),
     ANSWER(VOUCHERS, "vouchers", "LIST",
@@ -112,7 +116,7 @@ static const struct question {
     [HOURS] = {"Only at these hours (like 08:00-18:00)", "none", NETWORK},
     [DAYS] = {"On these days", "mon,tue,wed,thu,fri", HOURS},
     [ZONE] = {"In this time zone (like Europe/Berlin)", "UTC", HOURS},
-    [APPROVERS] = {"People who must approve (their keys)", "none", NETWORK},
+    [APPROVERS] = {"People who must approve (their names or keys)", "none", NETWORK},
     [APPROVALS] = {"How many of them", "1", APPROVERS},
     [PER_DAY] = {"The most releases to one workload in a day", "none", NETWORK},
     [VOUCHERS] = {"Who must confirm a workload's keys, so that enrolling one is not enough (keys, or: owners)", "none",
@@ -129,8 +133,10 @@ struct answers {
     struct new_defaults network;
     struct cli_list evidence_files; /* from the options, each once; empty if the question is asked */
     struct buf evidence;            /* their factors, as items of a stage's list */
+    json_t *checks;                 /* NULL, or those of new_approvers.h, which replace the workloads' names */
     bool admits_guests;
-    bool is_for_plan; /* `plan` adds the version and the dates, which `document sign` needs in the text */
+    bool keeps_checks; /* if it has approvers and no evidence */
+    bool is_for_plan;  /* `plan` adds the version and the dates, which `document sign` needs in the text */
 };
 
 static bool has(const struct answers *a, int question)
@@ -207,7 +213,9 @@ static void write_factors(const struct answers *a, bool is_first, bool is_last, 
     size_t from_len = strcspn(hours, "-");
     buf_str(out, "    factors:\n      all:\n");
 
-    if (has(a, DEVICES))
+    if (a->checks != NULL)
+        new_approvers_write_checks(a->checks, out);
+    else if (has(a, DEVICES))
         write_list("        - device_name: {patterns: ", a->at[DEVICES], "}", out);
     else if (!a->admits_guests || a->evidence.len == 0)
         buf_str(out, "        - device: enrolled\n");
@@ -365,6 +373,31 @@ static int strip_location(const struct err *why, struct err *err)
     return err_set(err, ERR_USAGE, "%s", text);
 }
 
+/* Asking people must not make a secret easier to get for a host with other software. */
+static int take_approvers(struct answers *a, struct err *err)
+{
+    json_decref(a->checks);
+    a->checks = NULL;
+    if (!has(a, APPROVERS))
+        return 0;
+
+    CLEANUP(buf_done) struct buf keys;
+    buf_init(&keys, ANSWER_MAX - 1);
+    TRY(new_approvers_resolve(a->network.root, a->at[APPROVERS], &keys, err));
+    if (buf_cstr(&keys) == NULL)
+        return err_set(err, ERR_USAGE, "these keys are too long together; add the others to the file");
+    words_copy(a->at[APPROVERS], ANSWER_MAX, buf_cstr(&keys));
+
+    const struct document *model = a->network.own_policy;
+    if (a->keeps_checks && !has(a, EVIDENCE) && str_equal(a->at[OWNERS], a->network.owner))
+        a->checks = new_approvers_find_checks(model, has(a, DEVICES) ? a->at[DEVICES] : NULL);
+    if (json_array_size(a->checks) > FACTOR_CHILDREN_MAX)
+        return err_set(err, ERR_USAGE,
+                       "policy %s has too many different TPM checks to copy; name fewer workloads with --workloads",
+                       model->name);
+    return 0;
+}
+
 static int take(struct answers *a, int question, const char *answer, struct err *err)
 {
     struct buf draft, text;
@@ -378,6 +411,8 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     words_copy(a->at[question], ANSWER_MAX, answer);
     if (question == EVIDENCE)
         TRY(read_evidence(a, err));
+    if (question == APPROVERS)
+        TRY(take_approvers(a, err));
 
     write_policy(a, true, &draft);
     int rc = precheck_read(buf_view(&draft), SOURCE, &text, said, &d, &why);
@@ -472,7 +507,12 @@ static int deliver(const struct answers *a, const char *path, struct err *err)
     struct buf text;
     if (has_fitted_stages(a))
         policy_shape_warn(&a->network.shape, a->at[NAME]);
-    if (a->network.has_several_owners && !has(a, DEVICES) && !has(a, VOUCHERS) && !has(a, EVIDENCE))
+    if (a->checks != NULL)
+        fprintf(stderr,
+                "enfilade: policy %s has the TPM checks of policy %s, and admits only the workloads that it lists. To "
+                "leave the checks out, give --evidence none\n",
+                a->at[NAME], a->network.own_policy->name);
+    else if (a->network.has_several_owners && !has(a, DEVICES) && !has(a, VOUCHERS) && !has(a, EVIDENCE))
         fprintf(stderr,
                 "enfilade: warning: policy %s admits the workloads of all owners; name yours with --workloads\n",
                 a->at[NAME]);
@@ -511,11 +551,14 @@ static int run(void *arguments, struct operands operands, struct err *err)
     /* Scripts for earlier releases had to give the network's name, and may sign the result with `document sign`. */
     answers.is_for_plan =
         answers.network.is_connected && given[NETWORK] == NULL && (a->takes_defaults || isatty(STDIN_FILENO));
+    answers.keeps_checks = answers.is_for_plan && given[EVIDENCE] == NULL;
 
     int result = interview(&answers, given, a->takes_defaults, err);
     if (result == 0)
         result = deliver(&answers, a->out, err);
     buf_done(&answers.evidence);
+    json_decref(answers.checks);
+    new_defaults_done(&answers.network);
     return result;
 }
 

@@ -1,6 +1,8 @@
 /* new_defaults: fetches the root and the roster, and takes the owner and the stages from them. */
 #include "orchestrator/admin/commands/policy/new_defaults.h"
+#include "common/base/cleanup.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/cli/cli.h"
 #include "proto/level.h"
@@ -62,6 +64,18 @@ static void set_holders(const struct root *root, const struct note_key *owner, s
     buf_done(&text);
 }
 
+static struct document *find_own_policy(const struct shelf *shelf, const struct note_key *owner)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies s;
+    prefix_policies_open(&s, shelf);
+    const struct root_owner *o = s.root->owners;
+    while (&o->key != owner)
+        o++;
+
+    const struct document *own = prefix_policies_own(&s, o);
+    return own != NULL ? document_ref(shelf_find_hash(shelf, DOCUMENT_POLICY, own->hash)) : NULL;
+}
+
 static int read_network(const struct loader *l, const char *owners, struct new_defaults *ret, struct err *err)
 {
     const struct document *root = shelf_root(l->shelf);
@@ -85,7 +99,9 @@ static int read_network(const struct loader *l, const char *owners, struct new_d
     if (owner != NULL) {
         set_owner(owner, &d);
         set_holders(&root->root, owner, &d);
+        d.own_policy = find_own_policy(l->shelf, owner);
     }
+    d.root = document_ref(shelf_root(l->shelf));
     *ret = d;
     return 0;
 }
@@ -113,4 +129,10 @@ int new_defaults_load(const char *config, const char *network, const char *owner
     (void)fprintf(stderr, "enfilade: warning: the policy is not fitted to the roster: %s\n", err->text);
     *err = (struct err){0};
     return 0;
+}
+
+void new_defaults_done(struct new_defaults *d)
+{
+    document_unref(d->root);
+    document_unref(d->own_policy);
 }

@@ -13,7 +13,8 @@ struct new_defaults {
     bool has_several_owners;
     bool has_checks; /* the network's level allows the key `checks` */
     struct policy_shape shape;
-    char needs[32]; /* of the shape, such as "1,2" */
+    char needs[32];                     /* of the shape, such as "1,2" */
+    struct document *root, *own_policy; /* references; the policy of the owner's prefix may be NULL */
 };
 
 /* config, network and owners are the options, or NULL. A machine counts as not connected if it belongs to another
@@ -21,5 +22,6 @@ struct new_defaults {
  * warning. Errors: ERR_USAGE if `config` is given and is not connected to the network, and those of loader_open. */
 MUST_CHECK int new_defaults_load(const char *config, const char *network, const char *owners, struct new_defaults *ret,
                                  struct err *err);
+void new_defaults_done(struct new_defaults *d);
 
 #endif
