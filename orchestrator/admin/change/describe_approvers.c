@@ -88,7 +88,7 @@ void describe_approvers(const struct compared *both, const struct compared_polic
     if (k.unlinked.count > 0)
         change_words_add(w, WORDS_WARNINGS,
                          "Policy %s links no approver to %s, so an approver can ask from there and approve that "
-                         "request. To prevent it, add --approvers policy/%s=PERSON:WORKLOAD.",
+                         "request. `enfilade add --approvers policy/%s=PERSON:WORKLOAD` prevents that.",
                          after->name, access_names_describe(&k.unlinked).text, after->name);
 
     if (before != NULL && before->policy.approver_set_count > 0) {
