@@ -34,6 +34,10 @@ GROUPS = {
         Row("Admit.step_5", "TUPLE", 'self.admit("db-1", code=3)', EXIT_0),
         Row("Admit.step_6_two", "ADMIT_OPERATORS", 'self.admit("db-2", code=3)', EXIT_0),
         Row("Admit.step_6_with_fewer", "ENTER_PINNED_PCRS", '"--workloads", "db-3"', EXIT_0)]),
+    "approvers": ("integration/approvals/by_name_test.py", [
+        Row("ByName.step_1"),
+        Row("ByName.step_2", "APPROVER_IS_PERSON", '"shop/=n2"', EXIT_0),
+        Row("ByName.step_3", "APPROVERS_SUFFICE", '"shop/=alice:web-2,bob:web-2"', EXIT_0)]),
     "auditor": ("attacks/attack_auditor.py", [
         Row("RolledBack.test_verify_notices_a_shorter_log", "VERIFY_SHORTER", "self.verify(5)", EXIT_0),
         Row("RolledBack.test_verify_notices_a_rewritten_log", "VERIFY_REWRITTEN", "self.verify(5)", EXIT_0),

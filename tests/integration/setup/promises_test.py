@@ -100,7 +100,7 @@ class Promises(unittest.TestCase):
         only_elsewhere = {code for code, _ in REPORTED} - {code for code, example in REPORTED if example == "setup.md"}
         self.assertEqual(found["setup.md"] & only_elsewhere, set())
         self.assertIn("no-person", found["setup.md"])
-        self.assertNotIn("approval-node", found["approvals.md"])
+        self.assertEqual({"approval-node", "no-evidence"} & found["approvals.md"], set())
 
     def step_3_one_owner_can_remove_a_secret_but_not_destroy_it(self):
         self.net.do("bob", "secret rm shop/db --yes", seconds=90)
