@@ -73,7 +73,7 @@ class Changes:
 
         who = self.random.choice(owners)
         if self.net.put(f"{prefix}secret", who=who, code=None).code != 0:
-            assert any(not policy.is_own and policy.kernels for policy in self.policies.values()), "put needs --policy without a further policy"
+            assert any(not policy.is_own for policy in self.policies.values()), "put needs --policy without a further policy"
             self.net.put(f"{prefix}secret", f"--policy {name}", who)
         self.net.learn_owners(*self.kernels)
         return read

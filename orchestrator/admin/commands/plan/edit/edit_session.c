@@ -1,5 +1,6 @@
 /* edit_session: chooses a change, shows it, checks it, and only then signs it. */
 #include "orchestrator/admin/commands/plan/edit/edit_session.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/documents/secret_name.h"
@@ -176,22 +177,36 @@ static int check_not_begun(const struct pending_change *p, struct err *err)
                    p->change->id);
 }
 
-/* A differing proposal does not keep anybody from signing the right one. */
+static bool is_rival(const struct edit_session *e, const struct pending_change *p)
+{
+    return change_pending_is_open(p) && proposal_concerns(p->change, e->names);
+}
+
+/* A differing proposal does not keep anybody from signing the right one. Of several right ones, this takes the oldest
+ * that still lacks the user's signature, because two people may each have proposed their own. */
 static int choose_pending(struct edit_session *e, struct err *err)
 {
     struct change_session *s = &e->session;
+    const struct ed25519_signer *key = NULL;
+    TRY(change_session_key(s, &key, err));
+
     int rc = 0;
-    for (size_t i = 0; i < s->pending.count && s->chosen == NULL; i++) {
+    for (size_t i = 0; i < s->pending.count; i++) {
         struct pending_change *p = &s->pending.at[i];
-        if (!change_pending_is_open(p) || !proposal_concerns(p->change, e->names))
+        if (!is_rival(e, p))
             continue;
 
         TRY(check_not_begun(p, err));
         rc = compare(e, p->change, err);
-        if (rc == 0)
+        p->is_as_typed = rc == 0;
+
+        const bool is_better = s->chosen == NULL || (s->chosen->progress.state == CHANGE_WAITING &&
+                                                     change_signatures_has(&s->chosen->signatures, key->public) &&
+                                                     !change_signatures_has(&p->signatures, key->public));
+        if (p->is_as_typed && is_better)
             s->chosen = p;
     }
-    return rc;
+    return s->chosen != NULL ? 0 : rc;
 }
 
 static int choose_own(struct edit_session *e, struct err *err)
@@ -279,16 +294,47 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
         return err_set(err, ERR_USAGE,
                        "nothing was signed, because secrets would lose their owner. First add another owner with "
                        "`enfilade add --team`, or remove the secrets. --force accepts the loss");
+
+    TRY(change_signing_check_kept(s, err));
     if (s->words.keeps_other_versions && is_administrator)
         return err_set(err, ERR_INTEGRITY,
-                       "nothing was signed, because the proposal does not keep exactly what the leaver had signed when "
-                       "it was made. Cancel it with `enfilade change cancel %s`, and run this command again. If the "
-                       "leaver keeps changing secrets, read the description, and give --force",
+                       "nothing was signed, because the proposal does not keep exactly what the leaver has signed, or "
+                       "that could not be checked. Cancel it with `enfilade change cancel %s`, and run this command "
+                       "again, or read the description and give --force",
                        c->id);
     return 0;
 }
 
 /* ---- signing */
+
+/* Each of two people who propose at the same moment posts before reading, so at least one sees the other's change. */
+static int check_alone(const struct edit_session *e, struct err *err)
+{
+    const struct change_session *s = &e->session;
+    CLEANUP(change_pending_done) struct change_pending now = {0};
+    if (change_pending_read(s->loader.remote, s->loader.shelf, &now, &(struct err){0}) != 0)
+        return 0;
+
+    for (size_t i = 0; i < now.count; i++)
+        if (!str_equal(now.at[i].change->id, s->own.change->id) && is_rival(e, &now.at[i]))
+            return err_set(err, ERR_BUSY,
+                           "somebody else has proposed a change for these names at the same time. Run this command "
+                           "again, which signs that change if it matches");
+    return 0;
+}
+
+static void cancel_duplicates(struct change_session *s)
+{
+    const struct ed25519_signer *key = NULL;
+    if (s->chosen->progress.state != CHANGE_APPLIED || change_session_key(s, &key, &(struct err){0}) != 0)
+        return;
+
+    for (size_t i = 0; i < s->pending.count; i++) {
+        const struct pending_change *p = &s->pending.at[i];
+        if (p != s->chosen && p->is_as_typed)
+            (void)!change_pending_cancel(s->loader.remote, &p->signatures, key, &(struct err){0});
+    }
+}
 
 static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
 {
@@ -304,9 +350,15 @@ static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
     if (s->chosen == &s->own)
         TRY(change_pending_post_requests(s->loader.remote, s->own.change, buf_view(&e->requests), err));
     TRY(change_session_post(s, record, err));
-    if (s->chosen == &s->own)
+    if (s->chosen == &s->own) {
+        if (!change_signatures_are_complete(&s->own.signatures))
+            TRY(check_alone(e, err));
         change_session_say(s, "The change is proposed. The others who must sign run the same command.");
-    return change_signing_await(s, &e->signing, err);
+    }
+
+    TRY(change_signing_await(s, &e->signing, err));
+    cancel_duplicates(s);
+    return 0;
 }
 
 static int print_unchanged(const struct change_session *s)
@@ -318,7 +370,9 @@ static int print_unchanged(const struct change_session *s)
         json_text(o.json, "state", "unchanged");
         json_flag(o.json, "changed", false);
     } else {
-        buf_str(&o.out, "There is nothing to sign, because the network is already as you have described it.\n");
+        buf_str(&o.out,
+                "There is nothing to sign, because the network already has what your arguments name. The policies "
+                "were not compared otherwise; `enfilade plan --export FILE` shows them.\n");
     }
     return diagnostics_output_print(&o);
 }

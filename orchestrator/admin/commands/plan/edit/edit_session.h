@@ -22,10 +22,11 @@
 
 #define EDIT_SESSION_HELP                                                                                              \
     "Each signer types the same command. The first one proposes the change. The others' machines plan it again, and "  \
-    "sign the proposal only if it has the same effect. On a terminal, the command asks for confirmation."
+    "sign the proposal only if it has the same effect. If stdin is a terminal, the command asks for confirmation."
 #define EDIT_SESSION_EXIT_CODES                                                                                        \
     "0 signed or nothing to do, 1 internal, 2 usage or a change that needs --force, 3 not confirmed or the nodes do "  \
-    "not know your key, 4 too few nodes answer or the change was not applied in time, 5 the proposal differs."
+    "not know your key, 4 too few nodes answer, the change was not applied in time or somebody else has just "         \
+    "proposed it, 5 the proposal differs."
 
 struct edit_session { /* zeroed at first */
     struct change_session session;
