@@ -142,10 +142,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refuses workloads that were granted before"
+          summary: "{{ $labels.instance }} refuses workloads"
           description: >-
-            A workload that opened a secret before is refused, or a revoked one still asks. The alert ends with its next grant, or a day
-            after its last attempt.
+            A workload is refused under a policy that names it or that it passed before, has never opened any secret, or is revoked and
+            still asks. The alert ends with its next grant, or a day after its last attempt.
           action: >-
             `enfilade network status` names the policy and the cause, and shows auditors and owners the workload. See
             monitoring.md#why-was-it-refused.

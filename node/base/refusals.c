@@ -18,7 +18,6 @@
 #define POLICY_HASH_LEN 8u
 #define USERS_MAX ((size_t)20000 * (HASH_LEN + 8 + 1))            /* as in proto/shape.c */
 #define ISSUERS_MAX ((size_t)20000 * (HASH_LEN + ISSUER_LEN + 8)) /* as in proto/shape.c */
-#define CAUSE_MAX 200u
 
 struct last_grant {
     uint8_t tag[REFUSALS_TAG_LEN];
@@ -35,6 +34,8 @@ enum refusal_kind {
     REFUSAL_REVOKED,    /* reported while the workload is revoked */
     REFUSAL_CA_REMOVED, /* the handshake fails, so this is deduced from the last grant, and does not expire */
     REFUSAL_UNVERIFIED,
+    REFUSAL_NAMED,    /* like REFUSAL_DENIED, but the stage names the workload, so it is always reported */
+    REFUSAL_NO_GRANT, /* under the tag of an enrolled workload's key; reported until some node has granted that */
 };
 
 struct refusal {
@@ -43,7 +44,7 @@ struct refusal {
     bool was_granted;
     uint64_t time_ms;
     name_text policy;
-    char cause[CAUSE_MAX];
+    char cause[REFUSALS_CAUSE_MAX];
 };
 
 /* The file has this header, the refusals and then the grants, all in this host's byte order. */
@@ -148,7 +149,14 @@ static void remove_refusal(struct refusals *r, struct refusal *f)
 
 static bool is_confirmed(const struct refusal *f)
 {
-    return f->kind == REFUSAL_DENIED ? f->was_granted : f->kind != REFUSAL_UNVERIFIED;
+    if (f->kind == REFUSAL_DENIED || f->kind == REFUSAL_NAMED)
+        return f->was_granted;
+    return f->kind != REFUSAL_UNVERIFIED && f->kind != REFUSAL_NO_GRANT;
+}
+
+static bool is_never_granted(const struct refusal *f)
+{
+    return (f->kind == REFUSAL_NAMED || f->kind == REFUSAL_NO_GRANT) && !f->was_granted;
 }
 
 /* Callers that never had a grant cannot displace those that had one. Returns NULL if there is no room. */
@@ -169,7 +177,7 @@ static struct refusal *find_room(struct refusals *r, const struct refusal *wante
 static void put_refusal(struct refusals *r, struct refusal f, const char *cause)
 {
     struct refusal *place = find_refusal(r, f.tag);
-    if (place != NULL && is_confirmed(place) && f.kind == REFUSAL_UNVERIFIED)
+    if (place != NULL && is_confirmed(place) && (f.kind == REFUSAL_UNVERIFIED || f.kind == REFUSAL_NO_GRANT))
         return;
 
     f.was_granted = find_grant(r, f.tag) != NULL || (place != NULL && place->was_granted);
@@ -251,7 +259,13 @@ static void note_refusal(const struct node *n, const struct refusal_party *p, en
         return;
 
     struct refusal f = {.kind = kind, .time_ms = clock_now_ms(&n->clock)};
-    make_tag(p->issuer_keys != NULL ? bytes_str(p->issuer_keys) : p->identity, p->policy, p->stage, f.tag);
+    if (kind == REFUSAL_NO_GRANT)
+        make_tag(p->identity, "", 0, f.tag);
+    else
+        make_tag(p->issuer_keys != NULL ? bytes_str(p->issuer_keys) : p->identity, p->policy, p->stage, f.tag);
+    if (kind == REFUSAL_NO_GRANT && find_grant(n->refusals, f.tag) != NULL)
+        return;
+
     WORDS_COPY(f.policy, p->policy);
     if (p->key_hash != NULL)
         memcpy(f.key_hash, p->key_hash, HASH_LEN);
@@ -263,7 +277,13 @@ static void note_refusal(const struct node *n, const struct refusal_party *p, en
 
 void refusals_note_denial(const struct node *n, const struct refusal_party *p, const char *cause)
 {
-    note_refusal(n, p, p->identity.len > 0 ? REFUSAL_DENIED : REFUSAL_UNVERIFIED, cause);
+    if (p->identity.len == 0)
+        note_refusal(n, p, REFUSAL_UNVERIFIED, cause);
+    else
+        note_refusal(n, p, p->is_named ? REFUSAL_NAMED : REFUSAL_DENIED, cause);
+
+    if (p->is_enrolled && !p->is_named)
+        note_refusal(n, p, REFUSAL_NO_GRANT, cause);
 }
 
 void refusals_note_key(const struct node *n, const uint8_t key_hash[HASH_LEN], bool is_revoked)
@@ -286,7 +306,7 @@ static struct refusal_party party_of_certificate(const struct node *n, const uin
 
 void refusals_note_outdated(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri, bool has_expired)
 {
-    char cause[CAUSE_MAX];
+    char cause[REFUSALS_CAUSE_MAX];
     (void)snprintf(cause, sizeof(cause),
                    "it %s. Issue a new one; on an enrolled workload, run `enfilade enroll` again with the same "
                    "options, and then `enfilade device certify NAME` here",
@@ -408,6 +428,8 @@ static bool is_over(const struct node *n, const struct refusal *f, bool have_doc
         return have_documents_changed;
     if (f->kind == REFUSAL_REVOKED && have_documents_changed && find_workload(n, f->key_hash, &d) == ENROLLED)
         return true;
+    if (is_never_granted(f) && have_documents_changed && find_workload(n, f->key_hash, &d) != ENROLLED)
+        return true;
     if (f->kind == REFUSAL_UNVERIFIED && have_documents_changed && find_workload(n, f->key_hash, &d) == REVOKED)
         return true;
 
@@ -467,15 +489,19 @@ void refusals_report(const struct node *n, const struct caller *who, struct refu
 
     follow_documents(n);
     for (const struct refusal *f = n->refusals->at; f < n->refusals->at + n->refusals->count; f++) {
-        if (f->kind == REFUSAL_DENIED && !f->was_granted)
+        if ((f->kind == REFUSAL_DENIED && !f->was_granted) || (f->kind == REFUSAL_NO_GRANT && f->was_granted))
             continue;
+
+        char *cause = ret->causes[ret->count];
+        (void)snprintf(cause, sizeof(ret->causes[0]), "%s%s", is_never_granted(f) ? REFUSAL_CAUSE_NEVER : "",
+                       cause_of(n, f));
 
         struct device d;
         const bool is_named = may_see_name(n, who, f) && find_workload(n, f->key_hash, &d) != NOT_ENROLLED;
         char *name = ret->names[ret->count];
         words_copy(name, sizeof(name_text), is_named ? d.id : "");
         ret->at[ret->count++] = (struct msg_refusal){.policy = bytes_str(f->policy),
-                                                     .cause = bytes_str(cause_of(n, f)),
+                                                     .cause = bytes_str(cause),
                                                      .workload = bytes_str(name),
                                                      .is_unverified = f->kind == REFUSAL_UNVERIFIED};
     }

@@ -1,5 +1,7 @@
 /* refusals: remembers which workloads this node has granted, to report those of them that it now refuses.
  *
+ * It also reports an enrolled workload that was never granted anything, or never granted a stage that names it.
+ *
  * A tag is a hash of a workload's identity, a policy and a stage. A workload asks any member of a stage, so the nodes
  * ask each other when they last granted the tags that they have refused (PeerStateGet). Grants and refusals are saved
  * in one file of the state directory, at most once a minute and when the node stops. The log cannot replace that file:
@@ -10,10 +12,12 @@
 
 #include "node/base/caller.h"
 #include "node/base/node.h"
+#include "proto/refusal_cause.h"
 
 #define REFUSALS_MAX 256u          /* as in proto/shape.c; beyond it, the least important one is forgotten */
 #define REFUSALS_GRANTS_MAX 65536u /* tags; beyond it, the oldest one is forgotten */
 #define REFUSALS_TAG_LEN 16u
+#define REFUSALS_CAUSE_MAX 200u
 #define REFUSALS_KEEP_MS 86400000u
 #define REFUSALS_FILE "last-grants"
 
@@ -24,8 +28,9 @@ struct refusal_party {
     const uint8_t *owner;       /* the key of the secret's owner, or NULL */
     const char *policy;         /* "" if it was refused before it had named one */
     uint64_t stage;             /* 0 in that case */
-    unsigned level;             /* of its connection; only for a grant, as is the next one */
+    unsigned level;             /* of its connection; only for a grant */
     bool is_enrolled;
+    bool is_named; /* only for a denial: the stage admits it because of its name, if it meets the other factors */
     const char *issuer_keys; /* NULL, or the name of those that a hint is about */
 };
 
@@ -60,8 +65,9 @@ void refusals_write_users(const struct node *n, struct bytes policy, struct buf 
 void refusals_write_issuers(const struct node *n, struct buf *ret_rows);
 
 struct refusals_report {
-    struct msg_refusal at[REFUSALS_MAX]; /* views of `names` and of the table */
+    struct msg_refusal at[REFUSALS_MAX]; /* views of the next two and of the table */
     name_text names[REFUSALS_MAX];
+    char causes[REFUSALS_MAX][sizeof(REFUSAL_CAUSE_NEVER) + REFUSALS_CAUSE_MAX];
     size_t count;
 };
 /* Names a workload only to an auditor, or to the owner of the secret. `who` may be NULL. */

@@ -260,7 +260,7 @@ static void evaluate_template(struct evaluation *e, const struct document *inven
     else if (e->admits_revoked)
         add_closure(e, 0, "every workload that it admits is revoked; enrol another one, or lift a revocation", false);
     else
-        add_closure(e, 0, "it admits no enrolled workload; run `enfilade enroll` on one", true);
+        add_closure(e, 0, "it admits no enrolled workload; run `enfilade add --workloads NAME --for PREFIX`", true);
 }
 
 /* ---- the cache */

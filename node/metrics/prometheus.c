@@ -149,7 +149,8 @@ static void write_refusals(const struct msg_health *health, struct buf *out)
         unverified += health->refusals.at[i].is_unverified != 0;
 
     put(gauge(out, "workloads_refused",
-              "Workloads that were granted before and are refused now, once for each policy and stage."),
+              "Workloads that are refused although they were granted before, are named by the policy, or have never "
+              "opened anything. Each counts once for each policy and stage."),
         (double)(health->refusals.count - unverified));
     put(gauge(out, "unverified_refusals",
               "Refusals that anybody can cause, with an untrusted token, missing collateral or a certificate that is "

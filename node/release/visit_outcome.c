@@ -21,6 +21,7 @@ static struct refusal_party party_of(const struct visit *v)
     if (v->peer.is_guest)
         return p;
 
+    p.is_enrolled = v->device != NULL;
     p.key_hash = v->peer.key_hash;
     p.issuer_hash = v->peer.issuer_hash;
     p.identity = v->device == NULL && v->peer.uri[0] != '\0' ? bytes_str(v->peer.uri) : BYTES_OF(v->peer.key_hash);
@@ -104,7 +105,6 @@ void visit_outcome_note_grant(const struct visit *v)
 {
     struct refusal_party p = party_of(v);
     p.level = v->peer.level;
-    p.is_enrolled = p.key_hash != NULL && v->device != NULL;
     refusals_note_grant(v->node, &p);
     end_issuer_hints(v, p);
     for (size_t i = 0; i < v->secret_count; i++)
@@ -136,6 +136,13 @@ static const char *failed_factor(const struct visit *v)
     return NULL;
 }
 
+/* No workload has an empty name, so only a stage that ignores names admits that. */
+static bool is_named(const struct visit *v)
+{
+    return v->stage != NULL && factors_may_hold(&v->stage->factors, v->device->id) &&
+           !factors_may_hold(&v->stage->factors, "");
+}
+
 void visit_outcome_note_denial(const struct visit *v)
 {
     /* The key decides, because v->device may have the former name of a dropped one. */
@@ -147,7 +154,7 @@ void visit_outcome_note_denial(const struct visit *v)
         return;
 
     /* A guest whose token was not examined has no identity either, but its cause is known. */
-    const struct refusal_party p = party_of(v);
+    struct refusal_party p = party_of(v);
     if (p.identity.len == 0 && !v->is_evidence_unexamined) {
         if (v->suspected_leaves != 0)
             note_issuer_hints(v, p);
@@ -169,5 +176,7 @@ void visit_outcome_note_denial(const struct visit *v)
         (void)snprintf(cause, sizeof(cause), "%s (factor %s)", v->err.text, factor);
     else
         WORDS_COPY(cause, has_public_text ? v->err.text : err_advice_text(v->err.code));
+
+    p.is_named = p.is_enrolled && is_named(v);
     refusals_note_denial(v->node, &p, cause);
 }
