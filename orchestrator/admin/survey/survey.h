@@ -106,6 +106,7 @@ struct survey {
     struct survey_secret *secrets; /* the worst first, and the expired ones last */
     size_t secret_count, secret_total;
     size_t withdrawn_count;   /* of further secrets, whose current version a status has withdrawn */
+    size_t unadmitted_count;  /* of the examined secrets that enough nodes serve, but to no workload */
     struct err secrets_error; /* the list may be incomplete */
 
     struct access_network network;

@@ -3,9 +3,12 @@
 #include "common/admission/holders.h"
 #include "common/admission/rules.h"
 #include "common/admission/tolerance.h"
+#include "common/base/cleanup.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/policy_owners.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/shelf_team.h"
+#include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
@@ -233,6 +236,34 @@ bool survey_secrets_is_at_risk(const struct survey_secret *secret)
 bool survey_secrets_is_closed(const struct survey_secret *secret)
 {
     return secret->margin < 0 && !secret->has_expired;
+}
+
+bool survey_secrets_awaits_workload(const struct survey *s, const struct envelope *e)
+{
+    const struct msg_closure *found = NULL;
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        if (n->health == NULL || (n->entry->roles & NODE_HSM) == 0)
+            continue;
+
+        found = closure_of_envelope(survey_nodes_closures(n), e);
+        if (found == NULL || found->awaits_enrolment == 0)
+            return false;
+    }
+    return found != NULL;
+}
+
+struct description survey_secrets_advise_workload(const struct survey *s, const struct envelope *e)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies policies;
+    prefix_policies_open(&policies, s->remote->shelf);
+    const struct root_owner *o = secret_name_owner(policies.root->owners, policies.root->owner_count, e->secret_name);
+    const struct document *own = o != NULL && o->prefix[0] != '\0' ? prefix_policies_own(&policies, o) : NULL;
+    const bool is_own = own != NULL && str_equal(own->name, e->policy_name);
+
+    struct description advice = {""};
+    description_add(&advice, "", "`enfilade add --workloads NAME --for %s%s` adds one", is_own ? "" : "policy/",
+                    is_own ? o->prefix : e->policy_name);
+    return advice;
 }
 
 /* ---- choosing and fetching the envelopes */

@@ -3,6 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_SECRETS_H
 
 #include "orchestrator/admin/survey/survey.h"
+#include "orchestrator/cli/description.h"
 
 /* Call it after survey_nodes_take. The nodes' failures go into s->secrets_error. */
 void survey_secrets_take(struct survey *s);
@@ -13,6 +14,11 @@ void survey_secrets_examine(struct survey *s, struct survey_secret *secret);
 /* Returns true if the secret cannot be opened, tolerates no failure, has lost a member, or has an unverified share. */
 bool survey_secrets_is_at_risk(const struct survey_secret *secret);
 bool survey_secrets_is_closed(const struct survey_secret *secret); /* it has not expired, but cannot be opened */
+
+/* Do all HSM nodes that answer say that the envelope's policy admits no enrolled workload? */
+bool survey_secrets_awaits_workload(const struct survey *s, const struct envelope *e);
+struct description survey_secrets_advise_workload(const struct survey *s,
+                                                  const struct envelope *e); /* how to add one */
 
 struct survey_stage {            /* one stage of survey_secret.sharing */
     const char *fault[SLOT_MAX]; /* for each member: NULL if it serves this stage, else a few words */

@@ -17,10 +17,12 @@ target_sources(enfilade-admin PRIVATE
   survey_members.c
   survey_page.c
   survey_picture.c
+  survey_prefixes.c
   survey_signer.c
   survey_take.c
   survey_teams.c
   survey_text.c
+  survey_unadmitted.c
   survey_workloads.c
 )
 enf_assets(enfilade-admin status.css)

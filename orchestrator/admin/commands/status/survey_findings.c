@@ -22,8 +22,10 @@
 #include "orchestrator/admin/commands/status/survey_dates.h"
 #include "orchestrator/admin/commands/status/survey_losses.h"
 #include "orchestrator/admin/commands/status/survey_members.h"
+#include "orchestrator/admin/commands/status/survey_prefixes.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/commands/status/survey_teams.h"
+#include "orchestrator/admin/commands/status/survey_unadmitted.h"
 #include "orchestrator/admin/commands/status/survey_workloads.h"
 #include "orchestrator/admin/join/join_device.h"
 #include "orchestrator/admin/publish/capacity.h"
@@ -600,6 +602,8 @@ void survey_findings_take(struct survey *s)
     for (size_t i = 0; i < s->node_count; i++)
         find_node_faults(s, &s->nodes[i]);
     survey_workloads_find(s);
+    survey_unadmitted_find(s);
+    survey_prefixes_find(s);
     find_secret_faults(s);
     find_payload_faults(s);
     find_document_faults(s);

@@ -70,7 +70,11 @@ void survey_text_verdict(const struct survey *s, struct buf *out)
                    closed + expired, s->secret_total);
     } else if (expired > 0) {
         buf_printf(out, "%zu of %zu secrets %s expired.%s", expired, s->secret_total, expired == 1 ? "has" : "have",
-                   expired < s->secret_total ? " The rest can be opened." : "");
+                   expired < s->secret_total && s->unadmitted_count == 0 ? " The rest can be opened." : "");
+    } else if (s->unadmitted_count > 0) {
+        buf_str(out, s->secret_total == 1 ? "The secret " : "The weakest secret ");
+        survey_text_margin(s->secrets[0].margin, out);
+        buf_str(out, ".");
     } else {
         if (s->secret_total == 1)
             buf_str(out, "The secret can be opened, and it ");
@@ -80,6 +84,10 @@ void survey_text_verdict(const struct survey *s, struct buf *out)
         buf_str(out, ".");
     }
 
+    if (s->unadmitted_count > 0)
+        buf_printf(out, " No workload is admitted to %s%zu of %zu secret%s.",
+                   s->secret_total > s->secret_count ? "at least " : "", s->unadmitted_count, s->secret_total,
+                   description_plural(s->secret_total));
     if (s->withdrawn_count > 0)
         buf_printf(out, " A status has withdrawn %zu %ssecret%s.", s->withdrawn_count,
                    s->secret_count > 0 ? "other " : "", description_plural(s->withdrawn_count));

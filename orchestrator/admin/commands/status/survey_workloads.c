@@ -1,20 +1,26 @@
 /* survey_workloads: combines what the nodes say in their Health. It evaluates no rule itself. */
 #include "orchestrator/admin/commands/status/survey_workloads.h"
 #include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
+#include "proto/refusal_cause.h"
 #include <string.h>
 
 #define TEXT(b) (int)(b).len, (b).len > 0 ? (const char *)(b).p : ""
 
 /* ---- closures */
 
-/* A closure that has closed a secret is reported with that secret, and one of an unused policy does not matter. */
+/* A closure that has closed a secret is reported with that secret, and one of an unused policy does not matter.
+ * survey_unadmitted reports the policies that await a workload. */
 static bool needs_own_finding(const struct survey *s, const struct msg_closure *c)
 {
-    bool is_used = s->secret_total > s->secret_count && c->awaits_enrolment == 0;
+    if (c->awaits_enrolment != 0)
+        return false;
+
+    bool is_used = s->secret_total > s->secret_count;
     for (size_t i = 0; i < s->secret_count; i++) {
         if (s->secrets[i].has_expired || !bytes_is(c->policy, s->secrets[i].envelope->envelope.policy_name))
             continue;
@@ -111,6 +117,13 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
                      TEXT(r->cause));
     else if (r->policy.len == 0)
         findings_add(s, SURVEY_WARNING, NULL, "%s %s refused under every policy: %.*s", who.text, verb, TEXT(r->cause));
+    else if (bytes_start_with(r->cause, REFUSAL_CAUSE_NEVER))
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "%s %s only ever been refused under policy %.*s: %.*s. `enfilade audit explain --workload NAME` "
+                     "says why%s",
+                     who.text, count == 1 ? "has" : "have", TEXT(r->policy),
+                     (int)(r->cause.len - strlen(REFUSAL_CAUSE_NEVER)),
+                     (const char *)r->cause.p + strlen(REFUSAL_CAUSE_NEVER), advice_for(r->cause));
     else
         findings_add(
             s, SURVEY_WARNING, NULL,
