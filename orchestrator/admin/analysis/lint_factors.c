@@ -10,6 +10,7 @@
 #include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/vendor_advice.h"
 #include "orchestrator/admin/base/policy_location.h"
+#include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/base/time_zones.h"
 #include "orchestrator/cli/description.h"
 #include <limits.h>
@@ -51,6 +52,14 @@ static struct way easiest(const struct factor *f, struct span when)
 struct cost {
     unsigned nodes, effort;
 };
+
+static bool is_empty(const struct policy_context *s, const struct policy_template *t)
+{
+    for (size_t i = 0; i < t->stage_count; i++)
+        if (precheck_stage_is_empty(s->policy, &t->stages[i]))
+            return true;
+    return false;
+}
 
 static struct cost report_easiest(const struct policy_context *s, const struct policy_template *t,
                                   struct diagnostics *r)
@@ -148,7 +157,7 @@ static void report_approvers(const struct policy *p, const struct policy_templat
 static void report_gaps(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     bool is_confirmed = false;
-    if (lint_template_is_passable(t, is_not_of, &evidence_factor))
+    if (!is_empty(s, t) && lint_template_is_passable(t, is_not_of, &evidence_factor))
         diagnostics_warn(r, TOPIC_WEAKEST, "no-evidence", "",
                          "a workload can pass without evidence: no stage checks which software uses its key");
 
@@ -226,7 +235,8 @@ static void report_patterns(const struct document *inventory, const struct devic
 static void report_tree(const struct policy_context *s, const struct factor *f, struct diagnostics *r)
 {
     char path[POLICY_LOCATION_PATH_MAX];
-    if (solver_can_meet(f, NULL, time_zones_span(s->policy)) == ANSWER_NO) {
+    const bool has_placeholder = precheck_stage_is_empty(s->policy, r->stage);
+    if (!has_placeholder && solver_can_meet(f, NULL, time_zones_span(s->policy)) == ANSWER_NO) {
         policy_location_path(&(struct policy_location){s->policy, "", r->stage, f}, NULL, path);
         diagnostics_warn(r, TOPIC_FACTORS, "dead", path, "no workload can meet the factor in line %u",
                          draft_line(s->policy, path));
@@ -241,7 +251,7 @@ static void report_tree(const struct policy_context *s, const struct factor *f, 
     }
     if (f->type == &network_factor)
         report_networks(f->terms, r);
-    if (f->type == &device_name_factor && !device_name_is_spiffe(f) && s->inventory != NULL)
+    if (f->type == &device_name_factor && !device_name_is_spiffe(f) && s->inventory != NULL && !has_placeholder)
         report_patterns(s->inventory, f->terms, r);
 }
 
@@ -261,25 +271,39 @@ static void report_approver(const struct policy_context *s, const struct approve
                              "approver %s's own workload %s is not in the inventory", who->key.name, who->devices[i]);
 }
 
+/* `before` is the cost of the previous template, and becomes that of this one. */
+static void report_order(const struct policy_context *s, const struct policy_template *t, struct cost *before,
+                         struct diagnostics *r)
+{
+    const struct cost own = report_easiest(s, t, r);
+    if (own.nodes < before->nodes || own.effort < before->effort)
+        diagnostics_warn(
+            r, TOPIC_WEAKEST, "order", t[-1].name,
+            "it %s than %s, which is listed before it: secrets put for that template also open under this one",
+            own.nodes < before->nodes ? "needs fewer nodes" : "seems to ask for less", t[-1].name);
+    *before = own;
+}
+
 void lint_factors(const struct policy_context *s, struct diagnostics *r)
 {
     const struct policy *p = &s->policy->policy;
     struct cost before = {0, 0};
     for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
         r->template = t;
-        struct cost own = report_easiest(s, t, r);
-        if (t > p->templates && (own.nodes < before.nodes || own.effort < before.effort))
-            diagnostics_warn(
-                r, TOPIC_WEAKEST, "order", t[-1].name,
-                "it %s than %s, which is listed before it: secrets put for that template also open under this one",
-                own.nodes < before.nodes ? "needs fewer nodes" : "seems to ask for less", t[-1].name);
-        before = own;
+        if (is_empty(s, t)) {
+            diagnostics_note(r, TOPIC_WEAKEST, "no-workload", "",
+                             "it has no workload yet; `enfilade add --workloads NAME --for policy/%s` adds one",
+                             p->name);
+            before = (struct cost){0, 0};
+        } else {
+            report_order(s, t, &before, r);
+            report_conflicts(t, time_zones_span(s->policy), r);
+        }
 
         report_gaps(s, t, r);
         lint_guests(s, t, r);
         report_approvers(p, t, r);
         lint_tokens(s, t, r);
-        report_conflicts(t, time_zones_span(s->policy), r);
         for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
             report_tree(s, &r->stage->factors, r);
         r->stage = NULL;
