@@ -11,6 +11,7 @@
 #include "orchestrator/admin/join/join_link.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/remote/remote_busy.h"
+#include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/documents/restored_copy.h"
 #include <stdlib.h>
@@ -35,6 +36,7 @@ struct enrolment {
     struct enrollee me;
     struct join_link link;
     bool has_posted;
+    char fingerprint[JOIN_FINGERPRINT_LEN + 1]; /* of the request that was posted, or "" */
     uint8_t files_before[HASH_LEN];
     uint8_t seen[SEEN_MAX][HASH_LEN]; /* the hashes of the last challenges that were handled, and of old certificates */
     size_t seen_count;
@@ -146,11 +148,17 @@ static int choose_invitation(const struct enrolment *e, struct invitation *ret, 
     return 0;
 }
 
-static int print_request(const struct enrolment *e, struct bytes body, struct err *err)
+static struct description line_of(const struct enrolment *e)
 {
-    char fingerprint[JOIN_FINGERPRINT_LEN + 1], key[2 * HASH_LEN + 1], lines[256];
+    struct description line = {""};
+    description_add(&line, "", "\nworkloads:\n  - {name: %s, fingerprint: %s}\n", e->me.row.id, e->fingerprint);
+    return line;
+}
+
+static int print_request(const struct enrolment *e, struct err *err)
+{
+    char key[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(e->me.row.key_hash), key); /* holders compare it with `enfilade change show` */
-    join_request_fingerprint(body, fingerprint);
 
     const char *next =
         e->wait_ms > 0
@@ -159,13 +167,15 @@ static int print_request(const struct enrolment *e, struct bytes body, struct er
               "--wait 0";
     if (e->needs_new_certificate)
         next = "have the holder of a device CA run `enfilade device certify`; this command waits for that";
-    const char *const rows[][2] = {
-        {"workload", e->me.row.id}, {"state", "pending"}, {"fingerprint", fingerprint}, {"key", key}, {"next", next}};
-    (void)snprintf(lines, sizeof(lines), "\nworkloads:\n  - {name: %s, fingerprint: %s}\n", e->me.row.id, fingerprint);
-    return print_rows(e, rows, COUNT_OF(rows), lines, err);
+    const char *const rows[][2] = {{"workload", e->me.row.id},
+                                   {"state", "pending"},
+                                   {"fingerprint", e->fingerprint},
+                                   {"key", key},
+                                   {"next", next}};
+    return print_rows(e, rows, COUNT_OF(rows), line_of(e).text, err);
 }
 
-static int post_request(struct enrolment *e, struct err *err)
+static int put_request(struct enrolment *e, struct err *err)
 {
     struct remote *r = e->link.remote;
     CLEANUP(buf_done) struct buf body = {0};
@@ -174,8 +184,15 @@ static int post_request(struct enrolment *e, struct err *err)
 
     TRY(join_items_put(r, join_items_topic(e->me.row.key_hash, "keys"), buf_view(&body), JOIN_ITEMS_LONG_MS, err));
     TRY(join_items_put_request(r, buf_view(&body), err));
+    join_request_fingerprint(buf_view(&body), e->fingerprint);
+    return 0;
+}
+
+static int post_request(struct enrolment *e, struct err *err)
+{
+    TRY(put_request(e, err));
     if (!e->has_posted)
-        TRY(print_request(e, buf_view(&body), err));
+        TRY(print_request(e, err));
 
     join_link_posted(&e->link);
     e->has_posted = true;
@@ -373,6 +390,21 @@ static int await_enrolment(struct enrolment *e, bool *ret_is_enrolled, struct er
     }
 }
 
+/* `enfilade add` needs the present PCR values if no policy has any for this workload. The machine stays enrolled
+ * whatever happens here, so a failure is only reported. */
+static void post_measurements(struct enrolment *e)
+{
+    struct err why = {0};
+    int rc = enrollee_read_configured_tpm(&e->me, &why);
+    if (rc == 0 && e->options.tpm.tcti != NULL)
+        rc = put_request(e, &why);
+    if (rc == 0)
+        return;
+
+    (void)err_wrap(&why, rc, "warning: there is no line for `enfilade add`");
+    report(e, why.text);
+}
+
 static int print_result(const struct enrolment *e, struct err *err)
 {
     char hash[2 * HASH_LEN + 1], next[PATH_MAX + 64] = "run `enfilade secret get NAME`";
@@ -380,12 +412,12 @@ static int print_result(const struct enrolment *e, struct err *err)
     if (e->options.dir != NULL)
         (void)snprintf(next, sizeof(next), "run `enfilade secret get NAME --config %s`", e->me.config_path.text);
 
-    const char *const rows[][2] = {{"workload", e->me.row.id},
-                                   {"state", "enrolled"},
-                                   {"config", e->me.config_path.text},
-                                   {"root_hash", hash},
-                                   {"next", next}};
-    return print_rows(e, rows, COUNT_OF(rows), "", err);
+    const char *const rows[][2] = {
+        {"workload", e->me.row.id}, {"state", "enrolled"}, {"config", e->me.config_path.text},
+        {"root_hash", hash},        {"next", next},        {"fingerprint", e->fingerprint}};
+    if (e->has_posted || e->fingerprint[0] == '\0')
+        return print_rows(e, rows, COUNT_OF(rows) - 1, "", err);
+    return print_rows(e, rows, COUNT_OF(rows), line_of(e).text, err);
 }
 
 /* ---- the client.yaml of an image */
@@ -505,6 +537,9 @@ static int enrol(struct enrolment *e, struct err *err)
                                  err));
     if (has_left_copy)
         report(e, "this machine has forgotten a restored copy of the network: restart the programs that open secrets");
+
+    if (e->invitation != NULL && e->me.config != NULL && !e->has_posted)
+        post_measurements(e);
     return print_result(e, err);
 }
 
@@ -584,7 +619,8 @@ const struct command command_enroll = {
         "command updates the root, the owners and the servers in client.yaml, and needs no arguments. It names each "
         "owner that changes, and on a terminal it asks before it replaces one. If client.yaml "
         "has `host`, it belongs to an image and stays as it is. With an INVITATION, the machine also forgets the "
-        "documents of a restored copy of the network.",
+        "documents of a restored copy of the network. If it has a TPM, it then posts its present measurements and "
+        "prints a new line, but does not wait.",
     .notes = "With --json, the request and the result are one line each.",
     .example = "sudo enfilade enroll \"$INVITATION\"",
     .exit_codes = "0 done, 1 internal, 2 usage or configuration, 3 the workload is revoked or its TPM is refused, 4 "
