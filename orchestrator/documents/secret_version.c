@@ -1,8 +1,10 @@
 /* secret_version: compares the envelopes on the shelf with the request, the owner's record and the status. */
 #include "orchestrator/documents/secret_version.h"
 #include "common/base/mutant.h"
+#include "common/documents/secret_name.h"
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #define ADVICE_MAX (SECRET_NAME_MAX + 128u)
 
@@ -75,6 +77,14 @@ static bool is_closed(struct depot *d, const struct client_operation *wanted, co
     return state->bounds.removed_below > state->current || state->bounds.withdrawn_below > state->as_of;
 }
 
+/* The root only explains the error. A workload trusts the owners that client.yaml pins. */
+static bool has_other_owner(struct depot *d, const struct client_operation *wanted)
+{
+    const struct root *root = &shelf_root(depot_shelf(d))->root;
+    const struct root_owner *o = secret_name_owner(root->owners, root->owner_count, config_secret_name(wanted));
+    return wanted->is_derived && o != NULL && memcmp(o->key.public, wanted->owner.public, ED25519_PUBLIC_LEN) != 0;
+}
+
 static int explain_absence(struct depot *d, const struct client_operation *wanted, const struct shelf_secret *secret,
                            struct err *err)
 {
@@ -121,8 +131,14 @@ int secret_version_select(struct depot *d, const struct client_operation *wanted
     }
 
     struct document *found = secret_version_find(d, wanted);
-    if (found == NULL || found->version < secret.state.blocked_below)
-        return explain_absence(d, wanted, &secret, err);
-    *ret = found;
-    return 0;
+    if (found != NULL && found->version >= secret.state.blocked_below) {
+        *ret = found;
+        return 0;
+    }
+
+    struct err why = {.code = 0};
+    const int rc = explain_absence(d, wanted, &secret, &why);
+    const char *advice =
+        has_other_owner(d, wanted) ? ". This name has a new owner, so run `enfilade enroll` again" : "";
+    return err_set(err, rc, "%s%s", why.text, advice);
 }
