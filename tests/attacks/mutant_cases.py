@@ -60,6 +60,8 @@ GROUPS = {
         Row("Snp.test_rollback_below_the_floor_entrysign", "CLAIM_RULES", 'self.gives("tcb"', "^'ok' != 'tcb'")]),
     "hsm": ("integration/key_attestation/offline_test.py", [
         Row("Offline.test_the_signers_cannot_lend", "ATTESTED_KEYS", "moved, code=5", EXIT_0)]),
+    "claim": ("integration/names/claim_test.py", [
+        Row("Claim.test_an_unsigned_claim", "PREFIX_SIGNED", '"db/new", "--json"', "you have not signed version 1 of policy planted")]),
     "in_force": ("integration/changes/in_force_test.py", [
         Row("InForce.step_2", "SHOWS_IN_FORCE", "HEADING in from_file", "False != True")]),
     "inherit": ("integration/teams/inherit_test.py", [
