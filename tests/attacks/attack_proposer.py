@@ -107,7 +107,7 @@ class Proposer(unittest.TestCase):
         keys = StatusKeys(w)
         wanted = {"wants": [{"type": "envelope", "name": version["envelope"]}]}
         [envelope] = keys.line("n1").get("GetDocuments", wanted, "Documents")["notes"]
-        self.assertIn(f"policy_hash: {sha256(text_of(keys.held('n1', 'policy')))}", envelope.decode())
+        self.assertIn(f"policy_hash: {sha256(text_of(keys.held('n1', 'policy')))}", envelope["text"].decode())
 
     def step_5_nobody_adopts_under_a_policy_that_no_owner_has_signed(self):
         w, keys = self.w, StatusKeys(self.w)

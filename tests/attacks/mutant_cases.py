@@ -38,6 +38,16 @@ GROUPS = {
         Row("ByName.step_1"),
         Row("ByName.step_2", "APPROVER_IS_PERSON", '"shop/=n2"', EXIT_0),
         Row("ByName.step_3", "APPROVERS_SUFFICE", '"shop/=alice:web-2,bob:web-2"', EXIT_0)]),
+    "prefixes": ("attacks/attack_prefixes.py", [
+        Row("Prefixes.step_1", "ENTER_EXCEPTION", "requires a TPM", EXIT_0),
+        Row("Prefixes.step_2", "UNNAMED_PREFIX", "could also open", EXIT_0),
+        Row("Prefixes.step_3", "LEAVE_VERSIONS", "could still open", EXIT_0),
+        Row("Prefixes.step_4", "SOURCE_SIGNED", "no signed policy planted", EXIT_0)]),
+    "false_status": ("attacks/attack_proposer.py", [
+        Row("Proposer.step_1", "VERIFIED_STATUS", "web-2 can now open shop/", "No policy admits web-2 yet")]),
+    "false_date": ("attacks/attack_proposer.py", [
+        Row("Proposer.step_1"),
+        Row("Proposer.step_3", "KEEPS_VERSIONS", "enfilade revoke --member heidi", EXIT_0)]),
     "auditor": ("attacks/attack_auditor.py", [
         Row("RolledBack.test_verify_notices_a_shorter_log", "VERIFY_SHORTER", "self.verify(5)", EXIT_0),
         Row("RolledBack.test_verify_notices_a_rewritten_log", "VERIFY_REWRITTEN", "self.verify(5)", EXIT_0),

@@ -47,6 +47,7 @@ class Prompts(unittest.TestCase):
         terminal.shows(rf"(?s)nothing proves that this TPM is genuine.*{QUESTION}")
         terminal.types("n\n")
         self.assertEqual((terminal.ends(), self.pending()), (3, []))
+        adding.agree(self.w, ("alice", "bob", "frank"), "add --workloads web-2", "web-2")
 
     def answer_at_once(self, command, names=""):
         """Both have planned their change before either is posted. They plan in different seconds, so the changes differ."""
@@ -74,7 +75,7 @@ class Prompts(unittest.TestCase):
         self.answer_at_once("remove web-1")
 
     def step_5_a_late_signer_is_told_what_was_not_compared(self):
-        self.assertIn("The policies were not compared", adding.run(self.w, "carol", "add --auditors dave", "dave").out)
+        self.assertIn("The policies were not compared otherwise", adding.run(self.w, "carol", "add --auditors dave", "dave").out)
 
 
 if __name__ == "__main__":

@@ -192,10 +192,11 @@ static int find_groups(const struct planning *p, const struct file_owner *owner,
         if (!is_workload_of(p, &p->file->workloads[i], owner))
             continue;
         if (!fetch_request(p, &p->file->workloads[i], &p->requests[i]))
-            return err_set(why, ERR_NOT_FOUND,
-                           "the measurements of %s are unknown, because its request has expired or its line has no "
-                           "fingerprint. Run `enfilade enroll` there again, and copy the line that it prints",
-                           p->file->workloads[i].name);
+            return err_set(
+                why, ERR_NOT_FOUND,
+                "the measurements of %s are unknown, because its request has expired or its line has no "
+                "fingerprint. Run `enfilade enroll INVITATION` there again, and copy the line that it prints",
+                p->file->workloads[i].name);
 
         const struct bytes evidence = buf_view(&p->requests[i].evidence);
         size_t k = 0;
