@@ -233,10 +233,10 @@ class Founded(world.World):
         self.planned = json.loads(done.out)["id"] if done.code == 0 else None
         return done
 
-    def sign(self, *holders, change=None):
+    def sign(self, *holders, change=None, is_forced=False):
         """Without a terminal, a holder confirms by naming the change."""
         for who in holders:
-            self.on(who, "change", "sign", change or self.planned)
+            self.on(who, "change", "sign", change or self.planned, *["--force"] * is_forced)
 
     def is_settled(self, who):
         done = self.on(who, "change", "list", "--json", code=None)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # second_test: the three people of setup.md add further applications, and only each one's own workloads open its secrets.
-"""Each class has its own network."""
+"""Each class builds its own network, so run one at a time: `second_test.py SameOwner`."""
 import json
 import unittest
 

@@ -29,7 +29,7 @@ class Backup(unittest.TestCase):
 
         w.plan_removal("frank")
         w.put("frank", "shop/late", "late", "--allow-outage")
-        w.sign("alice", "bob")
+        w.sign("alice", "bob", is_forced=True)
         w.settle()
         until(lambda: w.listed("c1", set_aside=1), 20, "c1 has set the version aside")
         lost = "version 2 of shop/late is set aside"

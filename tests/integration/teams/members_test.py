@@ -142,7 +142,7 @@ class Members(unittest.TestCase):
         self.addCleanup(watcher.terminate)
         until(lambda: seen.exists() and seen.read_text() == "late\n", 10, "the program has the late value")
 
-        w.sign("alice", "bob")
+        w.sign("alice", "bob", is_forced=True)
         w.settle()
         for name, value in (("spared", "spared"), ("late", "kept")):
             fresh = shutil.copytree(misled, w.home("web-1") / name)

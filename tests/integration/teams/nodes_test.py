@@ -59,7 +59,7 @@ class Removal(unittest.TestCase):
         w = self.w
         w.kill("n3")
         with w.line("n1", "frank") as line:
-            w.sign("alice", "bob")
+            w.sign("alice", "bob", is_forced=True)
             w.settle()
             until(lambda: line.ask("ViewGet")[0] == "refused", 10, "the open session has no rights")
         self.assert_settled([node for node in NODES if node != "n3"])

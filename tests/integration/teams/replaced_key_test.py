@@ -58,7 +58,7 @@ class Pending(Team):
         self.assertIn(w.planned, w.on("ci", "change", "list").out)
         self.assertEqual(w.put("ci", "shop/db", "second").err, "")
 
-        w.sign("bob")
+        w.sign("bob", is_forced=True)
         self.assertIn(w.planned, self.error("ci", "shop/db"))
         w.on("alice", "change", "cancel", w.planned)
         self.assertEqual(w.put("ci", "shop/db", "third").err, "")
@@ -141,7 +141,7 @@ class SetAside(Team):
         w.plan_removal("ci")
         for name in ("shop/key", "shop/replaced", "shop/hidden"):
             w.put("ci", name, "data key", "--allow-outage")
-        w.sign("alice", "bob")
+        w.sign("alice", "bob", is_forced=True)
         w.settle()
         until(lambda: cls.set_aside("shop/hidden"), 10, "the nodes have set the versions aside")
 
