@@ -1,6 +1,7 @@
 target_sources(enf_admin PRIVATE
   access.c
   access_findings.c
+  access_former.c
   access_people.c
   access_ways.c
   access_subjects.c

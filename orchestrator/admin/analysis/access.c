@@ -1,7 +1,10 @@
 /* access: decides which factors somebody can meet with a machine of their own. */
 #include "orchestrator/admin/analysis/access.h"
 #include "common/documents/devices.h"
+#include "common/documents/former_nodes.h"
 #include "common/documents/revoked.h"
+#include "common/documents/roster_attestation.h"
+#include "common/documents/roster_keys.h"
 #include "common/documents/team.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/factors/approvals.h"
@@ -9,6 +12,9 @@
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "common/factors/vouched.h"
+#include "orchestrator/admin/analysis/members.h"
+#include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/precheck.h"
 #include <string.h>
 
 void access_network_open(struct access_network *n)
@@ -74,21 +80,90 @@ static void find_usable_names(struct access *a, size_t stage)
     }
 }
 
+/* ---- who has shares */
+
+static int find_former(struct access *a, const struct document *sealed, const struct envelope *effective,
+                       struct buf *shares, struct err *err)
+{
+    TRY(access_former_find(a->network->history, a->network->roster, sealed, effective, shares, err));
+
+    const struct access_former_share *found = (const void *)shares->p;
+    for (size_t i = 0; i < shares->len / sizeof(*found); i++)
+        access_people_add_name(&a->people, alloc_copy(&a->memory, BYTES_OF(found[i].operator_)));
+    return 0;
+}
+
+int access_examine(struct access *a, const struct document *sealed, const struct envelope *effective, struct err *err)
+{
+    return find_former(a, sealed, effective, &a->former, err);
+}
+
+static struct envelope_stage stage_of(struct access *a, const struct seal_stage *chosen)
+{
+    struct envelope_stage stage = {.need = chosen->need, .count = chosen->count};
+    stage.members = alloc_in(&a->memory, stage.count, sizeof(*stage.members));
+    for (size_t i = 0; i < stage.count; i++) {
+        const struct roster_node *n = former_nodes_find_hsm(a->network->roster, chosen->nodes[i]);
+        stage.members[i].slot = (unsigned)i + 1;
+        WORDS_COPY(stage.members[i].node, n->name);
+        memcpy(stage.members[i].seal, roster_keys_newest_seal(n), EC_POINT_LEN);
+    }
+    return stage;
+}
+
+/* All secrets of a policy get the same members while the nodes are up. Key attestations are assumed to verify. */
+static bool choose_next_members(struct access *a, const struct document *policy, struct envelope *ret)
+{
+    const struct roster *roster = a->network->roster;
+    bool *is_attested = alloc_in(&a->memory, roster->count + 1, sizeof(*is_attested));
+    for (size_t i = 0; i < roster->count; i++)
+        is_attested[i] = roster_attestation_exists(&roster->nodes[i]);
+
+    const struct members_request request = {.policy = policy,
+                                            .roster = &(struct document){.roster = *roster},
+                                            .status = a->network->status,
+                                            .is_attested = is_attested};
+    struct seal_stage chosen[STAGES_ALL_MAX];
+    if (members_choose(&request, chosen, &ret->stage_count, &(struct err){.code = 0}) != 0)
+        return false;
+
+    ret->stages = alloc_in(&a->memory, ret->stage_count, sizeof(*ret->stages));
+    for (size_t i = 0; i < ret->stage_count; i++)
+        ret->stages[i] = stage_of(a, &chosen[i]);
+
+    ret->sharing_count = a->policy->template_count;
+    ret->sharings = alloc_in(&a->memory, ret->sharing_count, sizeof(*ret->sharings));
+    for (size_t i = 0; i < ret->sharing_count; i++) {
+        const struct policy_template *t = &a->policy->templates[i];
+        WORDS_COPY(ret->sharings[i].template, t->name);
+        ret->sharings[i].stages = &ret->stages[t->stages - a->policy->stages];
+        ret->sharings[i].stage_count = t->stage_count;
+    }
+    return true;
+}
+
 int access_open(const struct access_network *n, const struct document *policy, struct access *ret, struct err *err)
 {
     *ret = (struct access){.network = n, .policy = &policy->policy};
-    for (size_t i = 0; i < ret->policy->stage_count; i++)
+    for (size_t i = 0; i < ret->policy->stage_count; i++) {
         find_usable_names(ret, i);
+        ret->is_empty[i] = precheck_stage_is_empty(policy, &ret->policy->stages[i]);
+    }
     TRY(access_people_open(n->root, n->roster, policy, &ret->people, err));
 
-    for (size_t i = 0; i < n->former_count; i++)
-        access_people_add_name(&ret->people, n->former[i].operator_);
-    return 0;
+    struct document *next = alloc_in(&ret->memory, 1, sizeof(*next));
+    if (n->roster == NULL || n->status == NULL || !choose_next_members(ret, policy, &next->envelope))
+        return 0;
+    ret->next = &next->envelope;
+    return find_former(ret, next, ret->next, &ret->next_former, err);
 }
 
 void access_close(struct access *a)
 {
     access_people_close(&a->people);
+    buf_done(&a->former);
+    buf_done(&a->next_former);
+    arena_done(&a->memory);
 }
 
 /* The root of a planned change has no grants yet, so they are not verified. */
@@ -107,12 +182,31 @@ bool access_has_holder(const struct access *a, const struct access_group *g, con
     return access_group_has_key(g, owner) && team_find_removal(root, owner, name != NULL ? name : "", owner) == NULL;
 }
 
-bool access_has_former_share(const struct access *a, const struct access_group *g, const struct envelope_member *m)
+bool access_is_sole_owner(const struct access *a, const struct access_group *g, const uint8_t owner[ED25519_PUBLIC_LEN],
+                          const char *name)
 {
-    for (size_t i = 0; i < a->network->former_count; i++)
-        if (a->network->former[i].member == m && access_group_has_name(g, a->network->former[i].operator_))
+    const struct document *root = a->network->root;
+    for (size_t i = 0; root != NULL && i < root->root.team_line_count; i++) {
+        const struct team_line *line = &root->root.team_lines[i];
+        if (team_line_covers(line, owner, name != NULL ? name : line->prefix) &&
+            !access_group_has_key(g, line->key.public))
+            return false;
+    }
+    return access_group_has_key(g, owner) && access_has_holder(a, g, owner, name);
+}
+
+static bool has_share_among(const struct buf *shares, const struct access_group *g, const struct envelope_member *m)
+{
+    const struct access_former_share *all = (const void *)shares->p;
+    for (size_t i = 0; i < shares->len / sizeof(*all); i++)
+        if (all[i].member == m && access_group_has_name(g, all[i].operator_))
             return true;
     return false;
+}
+
+bool access_has_former_share(const struct access *a, const struct access_group *g, const struct envelope_member *m)
+{
+    return has_share_among(&a->former, g, m) || has_share_among(&a->next_former, g, m);
 }
 
 /* ---- one factor */
@@ -218,6 +312,9 @@ static bool passes_as(const struct access *a, const struct policy_stage *stage, 
 bool access_passes_stage(const struct access *a, const struct policy_stage *stage, struct access_powers powers)
 {
     const ptrdiff_t index = stage - a->policy->stages;
+    if (a->is_empty[index])
+        return false;
+
     powers.has_inventory |= powers.has_root;
     if (!powers.has_inventory)
         return passes_as(a, stage, &powers, 0, false);

@@ -7,21 +7,16 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_H
 
 #include "common/documents/row_set.h"
+#include "orchestrator/admin/analysis/access_former.h"
 #include "orchestrator/admin/analysis/access_people.h"
-
-struct access_former_share { /* A node that has handed over its share or has left the roster keeps that share. */
-    const struct envelope_member *member; /* of the effective envelope, in the same slot */
-    name_text node, operator_;
-};
 
 struct access_network { /* the caller sets the first four members; they are borrowed, and NULL if unknown */
     const struct document *root, *inventory, *status;
     const struct roster *roster;
-    const struct roster *before_repairs; /* NULL, or the roster with the nodes that a change removes after a repair */
-    const struct access_former_share *former; /* optional, and only for one envelope */
-    size_t former_count;
-    struct row_set ids; /* of the inventory's parts; names in a missing part count as unused */
-    bool has_ids;       /* they are indexed on first use */
+    const struct roster *before_repairs;  /* NULL, or the roster with the nodes that a change removes after a repair */
+    const struct access_history *history; /* NULL if no past roster is known */
+    struct row_set ids;                   /* of the inventory's parts; names in a missing part count as unused */
+    bool has_ids;                         /* they are indexed on first use */
 };
 
 void access_network_open(struct access_network *n);
@@ -35,12 +30,21 @@ struct access { /* one policy in a network */
     /* Each stage has a bit for each leaf. In names_for_key, it is set if the inventory role can enrol a key of its own
      * under a name that this `device_name` leaf admits. In names_for_tpm, the role can enrol its own TPM too. */
     uint64_t names_for_key[STAGES_ALL_MAX], names_for_tpm[STAGES_ALL_MAX];
+    bool is_empty[STAGES_ALL_MAX]; /* the stage has no workload yet, and no name lets anybody pass it */
+
+    const struct envelope *next;    /* has only the members that `secret put` would choose; NULL if it would fail */
+    struct buf former, next_former; /* struct access_former_share, of the examined secret and of `next` */
+    struct arena memory;
 };
 
-/* Call access_close also after an error. Errors: those of access_people_open. */
+/* Call access_close also after an error. Errors: ERR_NOMEM, ERR_FULL. */
 MUST_CHECK int access_open(const struct access_network *n, const struct document *policy, struct access *ret,
                            struct err *err);
 void access_close(struct access *a);
+/* Finds who has kept shares of this secret. Call it before any question about `effective`, which is the envelope of
+ * `sealed` or a prediction of it. Errors: ERR_NOMEM. */
+MUST_CHECK int access_examine(struct access *a, const struct document *sealed, const struct envelope *effective,
+                              struct err *err);
 
 /* ---- passing the factors */
 
@@ -62,6 +66,9 @@ bool access_passes(const struct access *a, const struct policy_template *t, stru
 /* Returns whether the group has a present holder of this owner's secret, or with a name of NULL of any of them. */
 bool access_has_holder(const struct access *a, const struct access_group *g, const uint8_t owner[ED25519_PUBLIC_LEN],
                        const char *name);
+/* Returns whether the group is such a holder, and nobody else has ever been able to put a value there. */
+bool access_is_sole_owner(const struct access *a, const struct access_group *g, const uint8_t owner[ED25519_PUBLIC_LEN],
+                          const char *name);
 bool access_has_former_share(const struct access *a, const struct access_group *g, const struct envelope_member *m);
 /* Counts the keys that the group has, and that the status does not revoke. */
 unsigned access_count_signers(const struct access *a, const struct access_group *g, const struct note_key *keys,

@@ -14,54 +14,60 @@ const struct access_finding *access_findings_match(const struct access_findings 
     return NULL;
 }
 
+void access_findings_add(struct access_findings *f, const struct access_finding *added)
+{
+    const struct access_finding *known = access_findings_match(f, added);
+    if (known == NULL && f->count == ACCESS_FINDINGS_MAX) {
+        f->has_more = true;
+    } else if (known == NULL) {
+        f->at[f->count++] = *added;
+    } else if (!str_equal(known->last_policy, added->last_policy)) {
+        f->at[known - f->at].policy_count++;
+        WORDS_COPY(f->at[known - f->at].last_policy, added->last_policy);
+    }
+}
+
 static void add(struct access_findings *f, const char *who, const struct access_way *way, const char *policy)
 {
-    struct access_finding added = {.way = way};
+    struct access_finding added = {.way = way, .policy_count = 1};
     struct buf printable;
     buf_init(&printable, 4 * sizeof(added.who));
     buf_printable(&printable, bytes_str(who));
     const char *text = buf_cstr(&printable);
     WORDS_COPY(added.who, text != NULL ? text : "?");
     buf_done(&printable);
+
     WORDS_COPY(added.first_policy, policy);
-
-    const struct access_finding *known = access_findings_match(f, &added);
-    const size_t index = known != NULL ? (size_t)(known - f->at) : f->count;
-    if (index == ACCESS_FINDINGS_MAX) {
-        f->has_more = true;
-        return;
-    }
-
-    if (known == NULL)
-        f->at[f->count++] = added;
-    f->at[index].policy_count += !str_equal(f->at[index].last_policy, policy);
-    words_copy(f->at[index].last_policy, sizeof(added.last_policy), policy);
+    WORDS_COPY(added.last_policy, policy);
+    access_findings_add(f, &added);
 }
 
-static bool owns_everything(const struct access_question *q)
+static bool is_sole_owner(const struct access_question *q)
 {
     const struct policy *p = q->access->policy;
     if (q->envelope != NULL)
-        return access_has_holder(q->access, q->group, q->envelope->owner, q->envelope->secret_name);
+        return access_is_sole_owner(q->access, q->group, q->envelope->owner, q->envelope->secret_name);
     for (size_t i = 0; i < p->owner_count; i++)
-        if (!access_has_holder(q->access, q->group, p->owners[i].public, NULL))
+        if (!access_is_sole_owner(q->access, q->group, p->owners[i].public, NULL))
             return false;
     return true;
 }
 
-void access_findings_add(struct access_findings *f, const struct access *a, const struct envelope *envelope)
+static void add_each_person(struct access_findings *f, const struct access *a, const struct envelope *envelope)
 {
     struct access_group group = {.people = &a->people};
-    const struct access_question q = {a, envelope, &group};
+    struct access_question q = {.access = a, .envelope = envelope, .group = &group};
     const struct access_way *unnamed = access_ways_find(&q, ACCESS_READS);
     if (unnamed != NULL)
         add(f, unnamed->holder, unnamed, a->policy->name);
 
     group.count = 1;
     for (size_t i = 0; i < a->people.count; i++) {
-        group.persons[0] = i;
-        if (a->people.at[i].person != i || owns_everything(&q))
+        if (a->people.at[i].person != i)
             continue;
+
+        group.persons[0] = i;
+        q.is_sole_owner = is_sole_owner(&q);
         for (enum access_effect effect = 0; effect <= ACCESS_DESTROYS; effect++) {
             const struct access_way *way = access_ways_find(&q, effect);
             if (way != NULL)
@@ -70,12 +76,24 @@ void access_findings_add(struct access_findings *f, const struct access *a, cons
     }
 }
 
+void access_findings_add_policy(struct access_findings *f, const struct access *a)
+{
+    add_each_person(f, a, NULL);
+}
+
+int access_findings_add_secret(struct access_findings *f, struct access *a, const struct document *sealed,
+                               const struct envelope *effective, struct err *err)
+{
+    TRY(access_examine(a, sealed, effective, err));
+    add_each_person(f, a, effective);
+    return 0;
+}
+
 struct description access_findings_describe(const struct access_finding *f)
 {
-    static const char *const effects[] = {"read a secret", "read a secret that is stored later", "destroy a secret"};
     struct description text = {""};
     description_add(&text, "", "%s%s can %s under policy %s", f->who, f->way->holder == NULL ? " alone" : "",
-                    effects[f->way->effect], f->first_policy);
+                    access_ways_deed(f->way), f->first_policy);
     if (f->policy_count > 1)
         description_add(&text, " ", "and %zu more", f->policy_count - 1);
     description_add(&text, ", ", "%s", f->way->how);
@@ -95,7 +113,8 @@ static bool matters(const struct access *a, const struct envelope *envelope, siz
     for (size_t i = 0; i < envelope->recovery.count; i++)
         if (access_group_has_name(&alone, envelope->recovery.shares[i].name))
             return true;
-    return access_ways_has_member(&(struct access_question){a, envelope, &alone});
+    return access_ways_has_member(a, envelope, &alone) ||
+           (a->next != NULL && access_ways_has_member(a, a->next, &alone));
 }
 
 /* Advances to the next combination of `size` ascending numbers below `count`. Returns false after the last. */
@@ -124,6 +143,7 @@ struct search {
 static void try_size(const struct search *s, size_t size, struct access_groups *found)
 {
     struct access_group group = {.people = &s->access->people, .count = size};
+    const struct access_question q = {.access = s->access, .envelope = s->envelope, .group = &group};
     size_t chosen[ACCESS_GROUP_MAX] = {0};
     for (size_t i = 0; i < size; i++)
         chosen[i] = i;
@@ -131,8 +151,7 @@ static void try_size(const struct search *s, size_t size, struct access_groups *
     do {
         for (size_t i = 0; i < size; i++)
             group.persons[i] = s->persons[chosen[i]];
-        const struct access_way *way =
-            access_ways_find(&(struct access_question){s->access, s->envelope, &group}, s->effect);
+        const struct access_way *way = access_ways_find(&q, s->effect);
         if (way == NULL)
             continue;
 

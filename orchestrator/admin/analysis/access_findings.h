@@ -28,9 +28,13 @@ struct access_findings { /* a zeroed struct is empty */
     bool has_more;
 };
 
-/* Adds what one person can do to this secret. A NULL envelope stands for any secret of the policy. Add all secrets of
- * one policy before those of the next. */
-void access_findings_add(struct access_findings *f, const struct access *a, const struct envelope *envelope);
+/* Adds what one person can do to any secret of the policy. Add its secrets before those of the next policy. */
+void access_findings_add_policy(struct access_findings *f, const struct access *a);
+/* Adds what one person can do to this secret. The last three arguments and the errors are those of access_examine. */
+MUST_CHECK int access_findings_add_secret(struct access_findings *f, struct access *a, const struct document *sealed,
+                                          const struct envelope *effective, struct err *err);
+/* Adds a finding that concerns one policy. */
+void access_findings_add(struct access_findings *f, const struct access_finding *added);
 /* Returns the finding with the same person and way, or NULL. */
 const struct access_finding *access_findings_match(const struct access_findings *f, const struct access_finding *like);
 /* Returns a text like "dave alone can read ..., by adding nodes of their own". It has no fix and no full stop. */

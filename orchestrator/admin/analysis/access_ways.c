@@ -25,7 +25,7 @@ static bool has_or_appoints(const struct access_question *q, enum role role)
 
 struct shares {
     unsigned own, others; /* a member that has left the roster is in neither */
-    unsigned known;       /* the own ones, and those that a former member has kept */
+    unsigned known;       /* the own ones, and those that the group has kept from earlier nodes */
 };
 
 static bool lists_node(const struct roster *roster, const char *name)
@@ -73,10 +73,11 @@ static struct shares count_shares(const struct access_question *q, const struct 
     return count;
 }
 
-bool access_ways_has_member(const struct access_question *q)
+bool access_ways_has_member(const struct access *a, const struct envelope *e, const struct access_group *g)
 {
-    for (size_t i = 0; i < q->envelope->stage_count; i++)
-        if (count_shares(q, &q->envelope->stages[i]).known > 0)
+    const struct access_question q = {.access = a, .envelope = e, .group = g};
+    for (size_t i = 0; i < e->stage_count; i++)
+        if (count_shares(&q, &e->stages[i]).known > 0)
             return true;
     return false;
 }
@@ -211,6 +212,32 @@ static bool by_single_share(const struct access_question *q)
     return weakest->stage_count == 1 && weakest->stages[0].need == 1 && opens_sharing(q, weakest) && by_shares(q);
 }
 
+static bool by_next_shares(const struct access_question *q)
+{
+    const bool is_token_key = q->envelope != NULL && q->envelope->key.use != KEY_USE_NONE;
+    return !is_token_key &&
+           by_shares(&(struct access_question){.access = q->access, .envelope = q->access->next, .group = q->group});
+}
+
+/* A token key is not split. Each member of the last stage has all of it. */
+static struct shares count_token_keys(const struct access_question *q)
+{
+    const struct envelope *e = q->envelope;
+    if (e == NULL || e->key.use == KEY_USE_NONE)
+        return (struct shares){0, 0, 0};
+    return count_shares(q, &e->stages[e->stage_count - 1]);
+}
+
+static bool by_token_key(const struct access_question *q)
+{
+    return count_token_keys(q).own > 0;
+}
+
+static bool by_former_token_key(const struct access_question *q)
+{
+    return count_token_keys(q).known > 0;
+}
+
 static bool by_recovery(const struct access_question *q)
 {
     const struct policy_recovery *all = &q->access->policy->recovery;
@@ -330,10 +357,15 @@ static const struct access_way ways[] = {
      THRESHOLD_FIX("root"), by_root},
     {"builds", ACCESS_READS, NULL, "by signing code of their own that a workload then runs",
      "Raise the `threshold` of `builds`", by_build},
+    {"token-key", ACCESS_READS, NULL, "by asking the HSM of their node, without an approval or a log entry",
+     "Give a key only to nodes whose operators may use it", by_token_key},
+    {"former-token-key", ACCESS_READS, NULL, "by using the HSM or a backup of a node that they have operated",
+     "Move its users to a new key, on a node that has had no other operator", by_former_token_key},
     {"shares", ACCESS_READS, NULL, "by using the share in their node",
      "Its weakest template needs only one node, and `secret put --weakest` leaves that out", by_single_share},
     {"shares", ACCESS_READS, NULL, "by using the shares in their nodes",
-     "Add nodes of other operators, and store the secrets again", by_shares},
+     "Add nodes of other operators, rotate the keys of any node that had another operator, and store the secrets again",
+     by_shares},
     {"recovery", ACCESS_READS, NULL, "by using their recovery keys",
      "Raise the `need` of `recovery`, and store the secrets again", by_recovery},
     {"rules", ACCESS_READS, NULL, "by signing a weaker policy as its owner and as the policy role", OWNER_FIX,
@@ -341,6 +373,8 @@ static const struct access_way ways[] = {
     {"roster", ACCESS_READS_LATER, NULL, "by adding nodes of their own", THRESHOLD_FIX("roster"), by_roster},
     {"root-roster", ACCESS_READS_LATER, NULL, "by using their rights as administrators to add nodes of their own",
      THRESHOLD_FIX("root"), by_appointed_roster},
+    {"next-shares", ACCESS_READS_LATER, NULL, "by using the shares that their nodes would get",
+     "Before you put a value there, add nodes of other operators or raise a stage's `need`", by_next_shares},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
      "The policy reserves a stage for them, so more nodes would not prevent that", by_erasing_own_stage},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing a token key in their node",
@@ -354,10 +388,23 @@ static const struct access_way ways[] = {
     {"status", ACCESS_HALTS, NULL, "by using a status key, until the administrators lift that", NULL, by_halt},
 };
 
+static bool uses_token_key(const struct access_way *way)
+{
+    return way->is_open == by_token_key || way->is_open == by_former_token_key;
+}
+
+/* An owner does not know a token key. A key that signs builds is usually on a build machine, whatever its name. */
+static bool concerns(const struct access_way *way, const struct access_question *q)
+{
+    if (q->is_sole_owner)
+        return uses_token_key(way) || way->is_open == by_build;
+    return (way->holder != NULL) == (q->group->count == 0);
+}
+
 const struct access_way *access_ways_find(const struct access_question *q, enum access_effect effect)
 {
     for (const struct access_way *w = ways; w < ways + COUNT_OF(ways); w++)
-        if (w->effect == effect && (w->holder != NULL) == (q->group->count == 0) && w->is_open(q))
+        if (w->effect == effect && concerns(w, q) && w->is_open(q))
             return w;
     return NULL;
 }
@@ -365,12 +412,20 @@ const struct access_way *access_ways_find(const struct access_question *q, enum 
 bool access_ways_is_intended(const struct access_way *way)
 {
     static bool (*const intended[])(const struct access_question *q) = {
-        by_issuer,   by_verifier,          by_pcr11_key,         by_own_keys,    by_build,
-        by_recovery, by_erasing_own_stage, by_erasing_token_key, by_single_share};
+        by_issuer,       by_verifier,  by_pcr11_key,         by_own_keys,
+        by_build,        by_recovery,  by_erasing_own_stage, by_erasing_token_key,
+        by_single_share, by_token_key, by_next_shares};
     for (size_t i = 0; i < COUNT_OF(intended); i++)
         if (way->is_open == intended[i])
             return true;
     return false;
+}
+
+const char *access_ways_deed(const struct access_way *way)
+{
+    static const char *const deeds[ACCESS_EFFECTS] = {"read a secret", "read a secret that is stored later",
+                                                      "destroy a secret", "halt a secret"};
+    return uses_token_key(way) ? "use a token key" : deeds[way->effect];
 }
 
 const char *access_ways_effect_name(enum access_effect effect)

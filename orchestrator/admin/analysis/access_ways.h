@@ -16,6 +16,7 @@ struct access_question {
     const struct access *access;
     const struct envelope *envelope; /* NULL for any secret of the policy, whoever holds its shares */
     const struct access_group *group;
+    bool is_sole_owner; /* the group has put every value itself, so only the ways that give it more count */
 };
 
 struct access_way {
@@ -29,10 +30,11 @@ struct access_way {
 
 /* Returns the first way that is open to the group, or NULL. For an empty group, that is a way with a `holder`. */
 const struct access_way *access_ways_find(const struct access_question *q, enum access_effect effect);
-/* Returns whether the policy itself names who has this power, so that there is nothing to repair. */
+/* Returns whether the policy or the owner has chosen who has this power, so that there is nothing to repair. */
 bool access_ways_is_intended(const struct access_way *way);
+const char *access_ways_deed(const struct access_way *way);     /* such as "read a secret" */
 const char *access_ways_effect_name(enum access_effect effect); /* "read", "read_later", "destroy" or "halt" */
-/* Returns whether the group includes the operator of one of the envelope's members. */
-bool access_ways_has_member(const struct access_question *q);
+/* Returns whether the group includes a present or former operator of one of the envelope's members. */
+bool access_ways_has_member(const struct access *a, const struct envelope *e, const struct access_group *g);
 
 #endif

@@ -309,7 +309,8 @@ static void report_template(const struct policy_context *s, const struct policy_
 
     has_failure |= uses_majority(t) && lint_majority_committees(s->roster, r);
     if (!has_alone)
-        diagnostics_note(r, TOPIC_ALONE, "none", "", "no single node, operator, region or vendor");
+        diagnostics_note(r, TOPIC_ALONE, "none", "",
+                         "no single node, operator, region or vendor has enough of the present members");
     if (!has_failure)
         diagnostics_note(r, TOPIC_FAILURE, "none", "", "no single node, operator, region or vendor");
     report_lost_nodes(lost, now.is_sealed, r);

@@ -105,20 +105,26 @@ static void report_other_roles(struct diagnostics *r)
 }
 
 /* These are notes, because other checks warn about most of them, and because --strict must keep its exit code. */
-static void report_people(const struct policy_context *s, const struct access *a, struct diagnostics *r)
+static int report_people(const struct policy_context *s, struct access *a, struct diagnostics *r, struct err *err)
 {
     struct access_findings found = {.count = 0};
-    access_findings_add(&found, a, NULL);
+    access_findings_add_policy(&found, a);
     for (size_t i = 0; i < s->group_count; i++)
-        access_findings_add(&found, a, &s->groups[i].envelope->envelope);
+        TRY(access_findings_add_secret(&found, a, s->groups[i].envelope, &s->groups[i].envelope->envelope, err));
 
     for (const struct access_finding *f = found.at; f < found.at + found.count; f++)
         diagnostics_note(r, TOPIC_ALONE, "person", f->who, "%s. %s", access_findings_describe(f).text, f->way->fix);
-    if (found.count == 0)
-        diagnostics_note(r, TOPIC_ALONE, "no-person", "", ACCESS_NOBODY " under this policy");
+
+    if (s->group_count == 0 || s->roster == NULL)
+        diagnostics_note(r, TOPIC_ALONE, "no-secret", "",
+                         "no secret was examined, so it is not known who has enough shares of a stored one");
+    else if (found.count == 0)
+        diagnostics_note(r, TOPIC_ALONE, "no-person", "", ACCESS_NOBODY " under this policy%s",
+                         s->unchecked_count > 0 ? ", among those that were examined" : "");
+    return 0;
 }
 
-static void report_policy(const struct policy_context *s, const struct access *a, struct diagnostics *r)
+static int report_policy(const struct policy_context *s, struct access *a, struct diagnostics *r, struct err *err)
 {
     const struct policy *p = a->policy;
     for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
@@ -128,20 +134,21 @@ static void report_policy(const struct policy_context *s, const struct access *a
 
     r->template = NULL;
     report_other_roles(r);
-    if (s->root != NULL)
-        report_people(s, a, r);
+    return s->root != NULL ? report_people(s, a, r, err) : 0;
 }
 
 void lint_roles(const struct policy_context *s, struct diagnostics *r)
 {
-    struct access_network n = {.root = s->root, .inventory = s->inventory, .status = s->status, .roster = s->roster};
+    struct access_network n = {
+        .root = s->root, .inventory = s->inventory, .status = s->status, .roster = s->roster, .history = &s->history};
     struct access a;
     struct err why = {0};
 
     access_network_open(&n);
-    if (access_open(&n, s->policy, &a, &why) == 0)
-        report_policy(s, &a, r);
-    else
+    int rc = access_open(&n, s->policy, &a, &why);
+    if (rc == 0)
+        rc = report_policy(s, &a, r, &why);
+    if (rc != 0)
         diagnostics_warn(r, TOPIC_ALONE, "unknown", "", "cannot tell for the signers: %s", why.text);
 
     access_close(&a);

@@ -5,6 +5,7 @@
 #include "common/base/duration.h"
 #include "common/base/normalize.h"
 #include "common/documents/lifetime.h"
+#include "common/documents/repair.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -233,6 +234,9 @@ static void shape_of(const struct envelope *e, uint8_t ret[HASH_LEN])
         }
     }
 
+    for (size_t i = 0; i < e->repairs.count; i++) /* these nodes keep their shares */
+        buf_printf(&words, "%s ", e->repairs.records[i].member.node);
+
     sha256(buf_ok(&words) ? buf_view(&words) : BYTES_OF(e->id), ret); /* without memory it is like no other */
     buf_done(&words);
 }
@@ -243,30 +247,39 @@ static int of_other_network(const struct policy_context *s, const char *path, co
                    s->policy->network);
 }
 
-static int keep_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
+static void add_to_group(struct policy_context *s, struct document *envelope)
 {
-    struct policy_context *s = arg;
     struct envelope_group own = {.count = 1};
-    if (e->path != NULL && !is_wanted(s, e->document->network))
-        return of_other_network(s, e->path, e->document->network, err);
-
-    shape_of(&e->document->envelope, own.shape);
+    shape_of(&envelope->envelope, own.shape);
     size_t i = s->group_count < POLICY_CONTEXT_GROUPS_MAX / 4 ? s->group_count : 0;
     while (i < s->group_count && !hash_equal(s->groups[i].shape, own.shape))
         i++;
     if (i == POLICY_CONTEXT_GROUPS_MAX) {
         s->unchecked_count++;
-        return 0;
+        return;
     }
 
     s->envelope_count++;
     if (i < s->group_count) {
         s->groups[i].count++;
-        return 0;
+        return;
     }
 
-    own.envelope = document_ref(e->document);
+    own.envelope = document_ref(envelope);
     s->groups[s->group_count++] = own;
+}
+
+static int keep_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    struct policy_context *s = arg;
+    if (e->path != NULL && !is_wanted(s, e->document->network))
+        return of_other_network(s, e->path, e->document->network, err);
+
+    struct document *effective = NULL;
+    if (repair_apply(e->document, s->roster_document, s->status, &effective) != 0)
+        return err_nomem(err);
+    add_to_group(s, effective);
+    document_unref(effective);
     return 0;
 }
 
@@ -294,6 +307,8 @@ static int add_config(struct policy_context *s, struct err *err)
     s->all_policies_allow_repair = rc == 0;
     if (rc == 0)
         shelf_each(shelf.shelf, keep, s);
+    if (rc == 0 && s->wants_history)
+        access_history_fetch(shelf.remote, &s->history);
     loader_close(&shelf);
     return rc;
 }
@@ -388,6 +403,7 @@ void policy_context_done(struct policy_context *s)
     while (s->group_count > 0)
         document_unref(s->groups[--s->group_count].envelope);
     free(s->groups);
+    access_history_done(&s->history);
     envelope_index_done(&s->envelopes);
     free(s->planned.nodes);
 }

@@ -5,6 +5,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_CONTEXT_H
 
 #include "common/documents/folder.h"
+#include "orchestrator/admin/analysis/access_former.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/diagnostics.h"
@@ -23,6 +24,7 @@ struct policy_context { /* zero it, and then set the options */
     const char *config, *spec;
     struct cli_list documents, set;
     bool json;
+    bool wants_history; /* fetch the past rosters */
 
     uint64_t now_ms;           /* the issue time of drafts */
     uint64_t last_version;     /* of the policy that was read last; a draft without a version gets the next */
@@ -31,9 +33,10 @@ struct policy_context { /* zero it, and then set the options */
 
     const struct roster *roster; /* this and the next three are NULL if unknown */
     struct document *root, *inventory, *status;
+    struct access_history history;
     bool all_policies_allow_repair; /* false if the network's policies are unknown */
 
-    struct envelope_group *groups; /* the newest generation of each of this policy's envelopes */
+    struct envelope_group *groups; /* the newest generation of each of this policy's envelopes, with its repairs */
     size_t group_count, envelope_count;
     size_t unchecked_count; /* envelopes that were skipped because there are too many groups */
 

@@ -1,6 +1,10 @@
 /* describe_access: compares who can open what before and after a change, and adds lint's warnings. */
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "common/documents/repair.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_findings.h"
 #include "orchestrator/admin/analysis/lint.h"
 #include "orchestrator/admin/analysis/policy_body.h"
@@ -8,6 +12,7 @@
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_compared.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/change/describe_pcrs.h"
@@ -23,7 +28,10 @@ struct comparison {
     struct document *envelopes[ENVELOPES_MAX];
     size_t envelope_count;
     bool has_more_envelopes;
-    struct access_findings findings[SIDES];
+    bool lacks_envelopes; /* the change can affect who has shares, but the nodes have not sent them */
+    struct access_history history;
+    struct change_repairs repairs;
+    struct access_findings gained, kept, lost;
     struct access_findings unrepaired; /* after the change, but before the shares of dead nodes are repaired */
     size_t folded_count; /* warnings that the change does not affect, and that a brief description only counts */
 };
@@ -141,6 +149,11 @@ static void list_in_force(struct compared *both, enum side side)
 
 /* ---- people */
 
+static bool is_same_member(const struct envelope_member *a, const struct envelope_member *b)
+{
+    return str_equal(a->node, b->node) && memcmp(a->seal, b->seal, sizeof(a->seal)) == 0;
+}
+
 static bool has_same_members(const struct envelope_sharing *a, const struct envelope_sharing *b)
 {
     bool is_same = str_equal(a->template, b->template) && a->stage_count == b->stage_count;
@@ -148,7 +161,7 @@ static bool has_same_members(const struct envelope_sharing *a, const struct enve
         const struct envelope_stage *x = &a->stages[i], *y = &b->stages[i];
         is_same = x->need == y->need && x->count == y->count;
         for (size_t k = 0; is_same && k < x->count; k++)
-            is_same = str_equal(x->members[k].node, y->members[k].node);
+            is_same = is_same_member(&x->members[k], &y->members[k]);
     }
     return is_same;
 }
@@ -158,12 +171,31 @@ static bool has_same_holders(const struct envelope *a, const struct envelope *b)
 {
     bool is_same = memcmp(a->owner, b->owner, sizeof(a->owner)) == 0 && str_equal(a->policy_name, b->policy_name) &&
                    a->sharing_count == b->sharing_count && a->recovery.need == b->recovery.need &&
-                   a->recovery.count == b->recovery.count;
+                   a->recovery.count == b->recovery.count && a->key.use == b->key.use;
     for (size_t i = 0; is_same && i < a->sharing_count; i++)
         is_same = has_same_members(&a->sharings[i], &b->sharings[i]);
     for (size_t i = 0; is_same && i < a->recovery.count; i++)
         is_same = str_equal(a->recovery.shares[i].name, b->recovery.shares[i].name);
     return is_same;
+}
+
+static bool has_same_former_holders(const struct document *a, const struct document *b)
+{
+    const struct envelope *x = &repair_original(a)->envelope, *y = &repair_original(b)->envelope;
+    bool is_same = x->repairs.count == y->repairs.count && has_same_holders(x, y);
+    for (size_t i = 0; is_same && i < x->repairs.count; i++) {
+        const struct repair_record *r = &x->repairs.records[i], *s = &y->repairs.records[i];
+        is_same = r->stage == s->stage && r->member.slot == s->member.slot && is_same_member(&r->member, &s->member);
+    }
+    return is_same;
+}
+
+/* One key can be the first owner of several prefixes, each with its own team. */
+static bool is_alike(const struct root *root, const struct document *a, const struct document *b)
+{
+    return has_same_holders(&a->envelope, &b->envelope) && has_same_former_holders(a, b) &&
+           secret_name_owner(root->owners, root->owner_count, a->envelope.secret_name) ==
+               secret_name_owner(root->owners, root->owner_count, b->envelope.secret_name);
 }
 
 /* Most secrets of a policy have the same members, so one envelope stands for all of them. */
@@ -172,7 +204,7 @@ static int keep_envelope(void *arg, struct document *d, struct err *err)
     struct comparison *k = arg;
     (void)err;
     for (size_t i = 0; i < k->envelope_count; i++)
-        if (has_same_holders(&k->envelopes[i]->envelope, &d->envelope))
+        if (is_alike(&k->both.network[AFTER].root->root, k->envelopes[i], d))
             return 0;
 
     if (k->envelope_count < ENVELOPES_MAX)
@@ -182,8 +214,7 @@ static int keep_envelope(void *arg, struct document *d, struct err *err)
     return 0;
 }
 
-/* Only the envelopes show who holds the shares. Under the same conditions the guard reads them too, and it reports if
- * that fails. */
+/* Only the envelopes show who holds the shares. */
 static void fetch_envelopes(struct comparison *k, struct remote *r)
 {
     const char *edited[CHANGE_DOCUMENTS_MAX];
@@ -196,72 +227,149 @@ static void fetch_envelopes(struct comparison *k, struct remote *r)
     }
 
     const bool has_new_roster = k->both.network[BEFORE].roster != k->both.network[AFTER].roster;
-    if (r == NULL || !has_secrets || (count == 0 && !has_new_roster))
+    const bool concerns_all = has_new_roster || k->both.network[BEFORE].root != k->both.network[AFTER].root;
+    if (!has_secrets || (count == 0 && !concerns_all))
         return;
 
-    const bool concerns_all = has_new_roster || k->both.network[BEFORE].root != k->both.network[AFTER].root;
+    k->lacks_envelopes = r == NULL && concerns_all;
     struct err why = {0};
-    if (remote_envelopes_each_layout(r, edited, concerns_all ? 0 : count, keep_envelope, k, &why) == 0)
+    if (r == NULL || remote_envelopes_each_layout(r, edited, concerns_all ? 0 : count, keep_envelope, k, &why) == 0)
         return;
 
     struct remote_envelopes list = {0};
-    (void)!remote_envelopes_list(r, NULL, NULL, &list, &why);
+    k->lacks_envelopes = remote_envelopes_list(r, NULL, NULL, &list, &why) != 0;
     if (list.count > 0)
-        (void)!remote_listed_fetch(r, list.at, list.count, keep_envelope, k, &why);
+        k->lacks_envelopes |= remote_listed_fetch(r, list.at, list.count, keep_envelope, k, &why) != 0;
     remote_envelopes_done(&list);
 }
 
-static int find_people(struct comparison *k, enum side side, struct access_findings *found, struct err *err)
-{
-    for (const struct compared_policy *p = k->both.policies; p < k->both.policies + k->both.policy_count; p++) {
-        struct access a;
-        if (p->version[side] == NULL || p->is_left_out)
-            continue;
+enum moment { BEFORE_CHANGE, BEFORE_REPAIRS, AFTER_REPAIRS };
 
-        const int rc = access_open(&k->both.network[side], p->version[side], &a, err);
-        if (rc == 0)
-            access_findings_add(found, &a, NULL);
-        for (size_t i = 0; rc == 0 && i < k->envelope_count; i++)
-            if (str_equal(k->envelopes[i]->envelope.policy_name, p->version[side]->name))
-                access_findings_add(found, &a, &k->envelopes[i]->envelope);
-        access_close(&a);
-        TRY(rc);
+/* A repair may choose another new node than the successor. If none is predicted, for example because of a halt, the
+ * analysis gives the share to the successor that the roster names. */
+static const struct envelope *predict_repairs(struct comparison *k, const struct document *policy,
+                                              const struct document *envelope)
+{
+    const struct change *c = k->both.change;
+    const struct chain_world w = {policy, envelope, change_find(c, change_repair_phase(c), DOCUMENT_ROSTER, ""),
+                                  k->both.network[AFTER].status};
+    const struct document *repaired = NULL;
+    struct err why = {0};
+    return change_repair_predict(&k->repairs, &w, &repaired, &why, &why) == 0 ? &repaired->envelope
+                                                                              : &envelope->envelope;
+}
+
+static int find_people(struct comparison *k, const struct compared_policy *p, enum moment when,
+                       struct access_findings *found, struct err *err)
+{
+    const struct change *c = k->both.change;
+    const enum side side = when == BEFORE_CHANGE ? BEFORE : AFTER;
+    const struct document *policy = p->version[side];
+    if (policy == NULL)
+        return 0;
+
+    const size_t phases = when == BEFORE_REPAIRS ? change_repair_phase(c) : 0;
+    if (side == AFTER)
+        k->both.network[AFTER].before_repairs = &change_find(c, phases, DOCUMENT_ROSTER, "")->roster;
+
+    CLEANUP(access_close) struct access a;
+    TRY(access_open(&k->both.network[side], policy, &a, err));
+    access_findings_add_policy(found, &a);
+
+    for (size_t i = 0; i < k->envelope_count; i++) {
+        const struct document *d = k->envelopes[i];
+        if (!str_equal(d->envelope.policy_name, policy->name))
+            continue;
+        const struct envelope *e = when == AFTER_REPAIRS ? predict_repairs(k, policy, d) : &d->envelope;
+        TRY(access_findings_add_secret(found, &a, d, e, err));
     }
+    return 0;
+}
+
+/* Adds the findings of `these` to `shared` if `others` has them too, and otherwise to `own`. `shared` may be NULL. */
+static void sort_findings(const struct access_findings *these, const struct access_findings *others,
+                          struct access_findings *shared, struct access_findings *own)
+{
+    for (const struct access_finding *f = these->at; f < these->at + these->count; f++) {
+        struct access_findings *list = access_findings_match(others, f) != NULL ? shared : own;
+        if (list != NULL)
+            access_findings_add(list, f);
+    }
+    own->has_more |= these->has_more;
+}
+
+/* A halt or the end of a policy takes no share from anybody, so nothing is then reported as lost. */
+static int compare_people(struct comparison *k, const struct compared_policy *p, struct err *err)
+{
+    struct access_findings before = {.count = 0}, unrepaired = {.count = 0}, after = {.count = 0};
+    TRY(find_people(k, p, BEFORE_CHANGE, &before, err));
+    if (k->both.network[AFTER].roster != k->both.network[BEFORE].roster)
+        TRY(find_people(k, p, BEFORE_REPAIRS, &unrepaired, err));
+    TRY(find_people(k, p, AFTER_REPAIRS, &after, err));
+
+    sort_findings(&after, &before, &k->kept, &k->gained);
+    sort_findings(&unrepaired, &after, NULL, &k->unrepaired);
+    if (p->version[AFTER] != NULL)
+        sort_findings(&before, &after, NULL, &k->lost);
     return 0;
 }
 
 static void describe_people(struct comparison *k, struct change_words *w)
 {
-    const struct access_findings *before = &k->findings[BEFORE], *after = &k->findings[AFTER];
-    for (const struct access_finding *f = after->at; f < after->at + after->count; f++) {
-        const struct access_finding *old = access_findings_match(before, f);
-        const bool is_new = old == NULL || old->policy_count < f->policy_count;
-        if (!is_new && w->is_brief) {
-            k->folded_count++;
-            continue;
-        }
-        change_words_add(w, is_new ? WORDS_WEAKER : WORDS_WARNINGS, "%s, %s. %s.", is_new ? "From now on" : "As before",
-                         access_findings_describe(f).text, f->way->fix);
-    }
-
+    for (const struct access_finding *f = k->gained.at; f < k->gained.at + k->gained.count; f++)
+        change_words_add(w, WORDS_WEAKER, "From now on, %s. %s.", access_findings_describe(f).text, f->way->fix);
     for (const struct access_finding *f = k->unrepaired.at; f < k->unrepaired.at + k->unrepaired.count; f++)
-        if (access_findings_match(after, f) == NULL)
-            change_words_add(w, WORDS_WEAKER, "Until the repair is done, %s.", access_findings_describe(f).text);
+        change_words_add(w, WORDS_WEAKER, "Until the repair is done, %s.", access_findings_describe(f).text);
+
+    if (w->is_brief)
+        k->folded_count += k->kept.count;
+    for (const struct access_finding *f = k->kept.at; !w->is_brief && f < k->kept.at + k->kept.count; f++)
+        change_words_add(w, WORDS_WARNINGS, "As before, %s. %s.", access_findings_describe(f).text, f->way->fix);
 
     if (k->has_more_envelopes)
         change_words_add(w, WORDS_WARNINGS,
                          "The secrets have more than %u different sets of members, and only those were checked for "
                          "people who can read or destroy them alone.",
                          ENVELOPES_MAX);
+    if (k->lacks_envelopes)
+        change_words_add(w, WORDS_WARNINGS,
+                         "Without the nodes' secrets, it was not checked who has enough shares to read one alone.");
 
-    if (after->has_more || k->unrepaired.has_more) {
+    if (k->gained.has_more || k->kept.has_more || k->unrepaired.has_more) {
         change_words_add(w, WORDS_WEAKER, "More people than these can read or destroy a secret alone.");
         return;
     }
 
-    for (const struct access_finding *f = before->at; f < before->at + before->count; f++)
-        if (access_findings_match(after, f) == NULL)
-            change_words_add(w, WORDS_ACCESS, "It is no longer true that %s.", access_findings_describe(f).text);
+    for (const struct access_finding *f = k->lost.at; f < k->lost.at + k->lost.count; f++)
+        change_words_add(w, WORDS_ACCESS, "It is no longer true that %s.", access_findings_describe(f).text);
+}
+
+static bool loses_person(const struct document *before, const struct document *after)
+{
+    const struct role_keys *administrators = &before->root.role[ROLE_ROOT];
+    bool loses = false;
+    for (size_t i = 0; i < administrators->count; i++)
+        loses |= !access_people_root_has(&after->root, change_key_name(before->network, &administrators->keys[i]));
+
+    for (const struct root_owner *o = before->root.owners; o < before->root.owners + before->root.owner_count; o++) {
+        const struct note_key *holders[TEAM_MEMBERS_MAX];
+        const size_t count = team_members(&before->root, o, TEAM_HOLDER, holders);
+        for (size_t i = 0; i < count; i++)
+            loses |= !access_people_root_has(&after->root, change_key_name(before->network, holders[i]));
+    }
+    return loses;
+}
+
+/* Any unknown operator may be a person who leaves, so all are named then. The temporary key of the founding leaves with
+ * the first change. */
+static void describe_unknown_operators(const struct access_network *before, const struct access_network *after,
+                                       struct change_words *w)
+{
+    const bool names_all = before->root != after->root && loses_person(before->root, after->root);
+    const struct description text =
+        access_people_describe_unknown(&after->root->root, after->roster, names_all ? NULL : before->roster);
+    if (text.text[0] != '\0')
+        change_words_add(w, WORDS_WARNINGS, "%s", text.text);
 }
 
 /* ---- lint */
@@ -346,14 +454,13 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
                                             p->version[AFTER], w);
 
     fetch_envelopes(k, r);
-    TRY(find_people(k, BEFORE, &k->findings[BEFORE], err));
     if (k->both.network[AFTER].inventory->parts != NULL)
         parts_share(k->both.network[AFTER].inventory->parts, k->both.network[BEFORE].inventory->parts);
-    if (k->both.network[AFTER].roster != k->both.network[BEFORE].roster)
-        TRY(find_people(k, AFTER, &k->unrepaired, err));
-    k->both.network[AFTER].before_repairs = k->both.network[BEFORE].roster;
-    TRY(find_people(k, AFTER, &k->findings[AFTER], err));
+    for (const struct compared_policy *p = k->both.policies; p < k->both.policies + k->both.policy_count; p++)
+        if (!p->is_left_out)
+            TRY(compare_people(k, p, err));
     describe_people(k, w);
+    describe_unknown_operators(&k->both.network[BEFORE], &k->both.network[AFTER], w);
     for (size_t i = 0; i < k->both.policy_count; i++)
         describe_approvers(&k->both, &k->both.policies[i], w);
 
@@ -380,10 +487,13 @@ static void close_side(struct compared *both, enum side side)
 int describe_access(const struct change *c, const struct shelf *live, struct remote *r, struct change_words *w,
                     struct err *err)
 {
-    struct comparison k = {.both = {.change = c, .live = live, .remote = r}};
+    struct comparison k = {.both = {.change = c, .live = live, .remote = r}, .repairs = {.change = c, .remote = r}};
     open_network(c, 0, live, &k.both.network[BEFORE]);
     open_network(c, c->phase_count, live, &k.both.network[AFTER]);
-    k.both.network[AFTER].before_repairs = &change_find(c, change_repair_phase(c), DOCUMENT_ROSTER, "")->roster;
+
+    access_history_fetch(r, &k.history);
+    access_history_add(&k.history, k.both.network[BEFORE].roster);
+    k.both.network[BEFORE].history = k.both.network[AFTER].history = &k.history;
     const int rc = compare(&k, r, w, err);
 
     while (k.envelope_count > 0)
@@ -391,5 +501,7 @@ int describe_access(const struct change *c, const struct shelf *live, struct rem
     close_side(&k.both, BEFORE);
     close_side(&k.both, AFTER);
     free(k.both.policies);
+    change_repair_done(&k.repairs);
+    access_history_done(&k.history);
     return rc;
 }

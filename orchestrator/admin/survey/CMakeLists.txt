@@ -1,5 +1,4 @@
 target_sources(enf_admin PRIVATE
-  former_shares.c
   obstacle.c
   survey_nodes.c
   survey_payloads.c

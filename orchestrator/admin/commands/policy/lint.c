@@ -61,6 +61,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct arguments *a = arguments;
     struct document *policy = NULL;
     TRY(policy_context_read_policy(&a->context, operands.at[0], NULL, &policy, err));
+    a->context.wants_history = true;
     int result = policy_context_load(&a->context, policy, err);
     if (result == 0)
         result = report(&a->context, operands.at[0], a->is_strict, a->context.json);

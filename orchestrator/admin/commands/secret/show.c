@@ -10,8 +10,6 @@
 #include "orchestrator/admin/analysis/secret_tolerance.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/secret/closed.h"
-#include "orchestrator/admin/remote/remote_rosters.h"
-#include "orchestrator/admin/survey/former_shares.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
@@ -80,10 +78,14 @@ static void write_members(const struct showing *s, struct buf *out)
         buf_str(out, "\n");
     }
 
-    const struct access_network *n = s->access.network;
-    for (size_t i = 0; i < n->former_count; i++)
-        buf_printf(out, "  The former member %s (%s) still has a valid share.\n", n->former[i].node,
-                   n->former[i].operator_);
+    const struct access_former_share *former = (const void *)s->access.former.p;
+    for (size_t i = 0; i < s->access.former.len / sizeof(*former); i++) {
+        const struct access_former_share *f = &former[i];
+        const bool is_member =
+            str_equal(f->node, f->member->node) && roster_find(s->roster, bytes_str(f->node)) != NULL;
+        buf_printf(out, "  The former %s %s (%s) still has a valid share.\n", is_member ? "operator of" : "member",
+                   f->node, f->operator_);
+    }
 
     if (s->tolerance.nodes.margin < 0) /* write_text has said why */
         return;
@@ -168,7 +170,8 @@ static void write_text(const struct showing *s, struct buf *out)
     write_workloads(s, out);
 
     for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
-        buf_printf(out, "\nThe smallest groups of people who could %s\n", headings[effect]);
+        const bool is_use = effect == ACCESS_READS && s->envelope->envelope.key.use != KEY_USE_NONE;
+        buf_printf(out, "\nThe smallest groups of people who could %s\n", is_use ? "use it" : headings[effect]);
         if (effect == ACCESS_READS && s->unnamed != NULL)
             buf_printf(out, "  %s, %s\n", s->unnamed->holder, s->unnamed->how);
         write_groups(&s->groups[effect], out);
@@ -300,13 +303,15 @@ static int analyse(struct showing *s, const struct access_network *n, const stru
     const struct secret_tolerance_question question = {
         .policy = policy, .roster = s->roster, .envelope = s->envelope, .can_serve = serves, .arg = s->survey};
     TRY(access_open(n, policy, &s->access, err));
+    TRY(access_examine(&s->access, s->envelope, e, err));
     secret_tolerance_count(&question, &s->tolerance);
     s->tolerance.nodes = s->closed.now;
 
     for (size_t i = 0; i < policy->policy.stage_count; i++)
         evidence_each_with_builds(&policy->policy.stages[i].factors, add_build, s);
     const struct access_group nobody = {.people = &s->access.people};
-    s->unnamed = access_ways_find(&(struct access_question){&s->access, e, &nobody}, ACCESS_READS);
+    s->unnamed = access_ways_find(&(struct access_question){.access = &s->access, .envelope = e, .group = &nobody},
+                                  ACCESS_READS);
     for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++)
         access_findings_smallest(&s->access, e, effect, &s->groups[effect]);
     return 0;
@@ -329,16 +334,14 @@ int show_write(struct remote *r, struct document *envelope, struct json *j, stru
                        name);
     closed_check(&survey, envelope, &s.closed);
 
-    CLEANUP(remote_rosters_done) struct remote_rosters rosters = {.first = NULL};
-    CLEANUP(buf_done) struct buf former = {0};
-    TRY(former_shares_find(envelope, s.roster, remote_rosters_past(&rosters, r), &former, err));
+    CLEANUP(access_history_done) struct access_history history;
+    access_history_fetch(r, &history);
 
     struct access_network n = {.root = shelf_root(r->shelf),
                                .inventory = shelf_inventory(r->shelf),
                                .status = shelf_last_status(r->shelf),
                                .roster = &s.roster->roster,
-                               .former = (const void *)former.p,
-                               .former_count = former.len / sizeof(*n.former)};
+                               .history = &history};
     access_network_open(&n);
     const int rc = analyse(&s, &n, policy, err);
     if (rc == 0 && j != NULL)

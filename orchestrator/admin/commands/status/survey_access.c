@@ -3,8 +3,6 @@
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/findings.h"
-#include "orchestrator/admin/remote/remote_rosters.h"
-#include "orchestrator/admin/survey/former_shares.h"
 #include <string.h>
 
 #define FORMER_OPERATORS "the former operators" /* no operator has this name, because it has spaces */
@@ -17,67 +15,43 @@ static bool operates_node(const struct roster *roster, const char *name)
     return false;
 }
 
-/* The former members' operators are further people, so a secret with former shares needs an analysis of its own. */
-static int ask_about_each_person(struct survey *s, const struct survey_secret *secret, struct err *err)
-{
-    CLEANUP(access_close) struct access a;
-    TRY(access_open(&s->network, secret->policy, &a, err));
-    access_findings_add(&s->access, &a, &secret->envelope->envelope);
-    return 0;
-}
-
 /* Gives the shares of all who no longer operate a node to one person. That person has no key, so only shares count. */
-static int ask_about_former_operators(struct survey *s, struct survey_secret *secret,
-                                      struct access_former_share *shares, struct err *err)
+static bool opens_for_former_operators(struct access *a, const struct envelope *examined)
 {
-    for (size_t i = 0; i < s->network.former_count; i++)
-        if (!operates_node(s->network.roster, shares[i].operator_))
+    struct access_former_share *shares = (void *)a->former.p;
+    for (size_t i = 0; i < a->former.len / sizeof(*shares); i++)
+        if (!operates_node(a->network->roster, shares[i].operator_))
             WORDS_COPY(shares[i].operator_, FORMER_OPERATORS);
 
-    CLEANUP(access_close) struct access a;
-    TRY(access_open(&s->network, secret->policy, &a, err));
-
-    for (size_t i = 0; i < a.people.count; i++) {
-        const struct access_group group = {.people = &a.people, .persons = {i}, .count = 1};
-        const struct access_question q = {&a, &secret->envelope->envelope, &group};
-        if (str_equal(a.people.at[i].name, FORMER_OPERATORS))
-            secret->opens_for_former_operators = access_ways_find(&q, ACCESS_READS) != NULL;
-    }
-    return 0;
+    struct access_entry entry = {.name = FORMER_OPERATORS};
+    const struct access_group group = {.people = &(struct access_people){.at = &entry, .count = 1}, .count = 1};
+    const struct access_question q = {.access = a, .envelope = examined, .group = &group};
+    return access_ways_has_member(a, examined, &group) && access_ways_find(&q, ACCESS_READS) != NULL;
 }
 
-static int take_secret(struct survey *s, const struct access *a, struct survey_secret *secret, struct past_nodes *past,
-                       struct err *err)
-{
-    CLEANUP(buf_done) struct buf former = {0};
-    TRY(former_shares_find(secret->envelope, s->roster, past, &former, err));
-    if (former.len == 0) {
-        access_findings_add(&s->access, a, &secret->envelope->envelope);
-        return 0;
-    }
-
-    struct access_former_share *shares = (void *)former.p;
-    s->network.former = shares;
-    s->network.former_count = former.len / sizeof(*shares);
-
-    int rc = ask_about_each_person(s, secret, err);
-    if (rc == 0)
-        rc = ask_about_former_operators(s, secret, shares, err);
-
-    s->network.former = NULL;
-    s->network.former_count = 0;
-    return rc;
-}
-
-static int take_policy(struct survey *s, const struct document *policy, struct past_nodes *past, struct err *err)
+static int take_policy(struct survey *s, const struct document *policy, struct err *err)
 {
     CLEANUP(access_close) struct access a;
     TRY(access_open(&s->network, policy, &a, err));
 
-    access_findings_add(&s->access, &a, NULL);
-    for (size_t i = 0; i < s->secret_count; i++)
-        if (s->secrets[i].policy == policy)
-            TRY(take_secret(s, &a, &s->secrets[i], past, err));
+    access_findings_add_policy(&s->access, &a);
+    for (struct survey_secret *secret = s->secrets; secret < s->secrets + s->secret_count; secret++) {
+        if (secret->policy != policy)
+            continue;
+        TRY(access_findings_add_secret(&s->access, &a, secret->envelope, &secret->envelope->envelope, err));
+        secret->opens_for_former_operators = opens_for_former_operators(&a, &secret->envelope->envelope);
+    }
+    return 0;
+}
+
+static int take_policies(struct survey *s, struct err *err)
+{
+    for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
+        const struct status_entry *e = &s->status->status.documents[i];
+        const struct document *policy = shelf_policy_in_force(s->remote->shelf, bytes_str(e->name));
+        if (e->type == DOCUMENT_POLICY && policy != NULL)
+            TRY(take_policy(s, policy, err));
+    }
     return 0;
 }
 
@@ -90,18 +64,19 @@ int survey_access_take(struct survey *s, struct err *err)
                                          .roster = &s->roster->roster};
     access_network_open(&s->network);
 
-    CLEANUP(remote_rosters_done) struct remote_rosters rosters = {.first = NULL};
-    for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
-        const struct status_entry *e = &s->status->status.documents[i];
-        const struct document *policy = shelf_policy_in_force(shelf, bytes_str(e->name));
-        if (e->type == DOCUMENT_POLICY && policy != NULL)
-            TRY(take_policy(s, policy, remote_rosters_past(&rosters, s->remote), err));
-    }
-    return 0;
+    CLEANUP(access_history_done) struct access_history history;
+    access_history_fetch(s->remote, &history);
+    s->network.history = &history;
+    const int rc = take_policies(s, err);
+    s->network.history = NULL;
+    return rc;
 }
 
 static bool is_complete(const struct survey *s)
 {
+    for (size_t i = 0; i < s->secret_count; i++)
+        if (s->secrets[i].policy == NULL)
+            return false;
     return s->secrets_error.code == 0 && s->secret_count >= s->secret_total;
 }
 
@@ -157,6 +132,13 @@ static struct description summary_of(const struct survey *s)
     return text;
 }
 
+static struct description unknown_operators_of(const struct survey *s)
+{
+    if (s->network.root == NULL)
+        return (struct description){""};
+    return access_people_describe_unknown(&s->network.root->root, s->network.roster, NULL);
+}
+
 void survey_access_find(struct survey *s)
 {
     const struct access_finding *f = first_unintended(&s->access);
@@ -172,9 +154,12 @@ void survey_access_write(const struct survey *s, struct buf *out)
         return;
     }
 
+    const struct description unknown = unknown_operators_of(s);
     buf_printf(out, "\n%s\n", summary_of(s).text);
     for (const struct access_finding *f = s->access.at; f < s->access.at + s->access.count; f++)
         buf_printf(out, "  %s. %s.\n", access_findings_describe(f).text, f->way->fix);
+    if (unknown.text[0] != '\0')
+        buf_printf(out, "%s\n", unknown.text);
 }
 
 void survey_access_write_html(const struct survey *s, struct buf *out)
@@ -184,6 +169,8 @@ void survey_access_write_html(const struct survey *s, struct buf *out)
     buf_printf(out, "<div class=\"verdict %s\"><p><b>%s</b> ", is_intended ? "good" : "warn",
                is_safe ? "&check; Access" : "Access");
     html_text(out, summary_of(s).text);
+    buf_str(out, " ");
+    html_text(out, unknown_operators_of(s).text);
     buf_str(out, s->access.count > 0 ? "</p><ul>\n" : "</p>");
     for (const struct access_finding *f = s->access.at; f < s->access.at + s->access.count; f++) {
         buf_str(out, "<li><span>");
@@ -200,6 +187,7 @@ void survey_access_write_json(const struct survey *s, struct json *j)
     json_open(j, "access", '{');
     json_text(j, "summary", summary_of(s).text);
     json_flag(j, "complete", is_complete(s) && !s->access.has_more);
+    json_text(j, "unknown_operators", unknown_operators_of(s).text);
     json_open(j, "alone", '[');
     for (const struct access_finding *f = s->access.at; f < s->access.at + s->access.count; f++) {
         json_open(j, NULL, '{');

@@ -5,8 +5,8 @@
 #include "orchestrator/admin/survey/survey.h"
 #include "orchestrator/cli/json.h"
 
-/* Call it after survey_secrets_take. It does not change the survey's state. It asks the nodes for past rosters if a
- * secret has a former member. Errors: those of access_open, and ERR_NOMEM. */
+/* Call it after survey_secrets_take. It does not change the survey's state. It asks the nodes for past rosters.
+ * Errors: those of access_open, and ERR_NOMEM. */
 MUST_CHECK int survey_access_take(struct survey *s, struct err *err);
 
 void survey_access_write(const struct survey *s, struct buf *out);

@@ -3,7 +3,6 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/documents/shelf_roots.h"
-#include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/status/findings.h"
@@ -50,35 +49,13 @@ static void find_former_readers(struct survey *s)
 
 /* ---- former administrators */
 
-static bool has_name(const struct note_key *keys, size_t count, const char *name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (members_has_name(&keys[i], name))
-            return true;
-    return false;
-}
-
-static bool has_any_key(const struct root *root, const char *name)
-{
-    bool has_key = has_name(root->auditors, root->auditor_count, name);
-    for (enum role role = 0; role < ROLE_COUNT; role++)
-        has_key |= has_name(root->role[role].keys, root->role[role].count, name);
-
-    for (size_t i = 0; i < root->owner_count; i++) {
-        const struct note_key *owners[TEAM_MEMBERS_MAX];
-        const size_t count = team_members(root, &root->owners[i], TEAM_HOLDER, owners);
-        for (size_t k = 0; k < count; k++)
-            has_key |= members_has_name(owners[k], name);
-    }
-    return has_key;
-}
-
 static bool was_administrator(const struct shelf *shelf, const char *name)
 {
     for (size_t i = 0; i < shelf_roots_count(shelf); i++) {
         const struct root *root = &shelf_roots_at(shelf, i)->root;
-        if (!root->is_founding && has_name(root->role[ROLE_ROOT].keys, root->role[ROLE_ROOT].count, name))
-            return true;
+        for (size_t k = 0; !root->is_founding && k < root->role[ROLE_ROOT].count; k++)
+            if (members_has_name(&root->role[ROLE_ROOT].keys[k], name))
+                return true;
     }
     return false;
 }
@@ -89,7 +66,7 @@ static void find_removed_operators(struct survey *s)
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
         const char *name = n->entry->operator_;
         if (n->state != SURVEY_REVOKED && was_administrator(shelf, name) &&
-            !has_any_key(&shelf_root(shelf)->root, name))
+            !access_people_root_has(&shelf_root(shelf)->root, name))
             findings_add(s, SURVEY_WARNING, NULL,
                          "the former administrator %s still operates %s; replace that node with `enfilade add "
                          "--replace`. If that person stays as its operator, add them with `enfilade add --auditors`",
