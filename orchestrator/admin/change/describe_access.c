@@ -31,7 +31,7 @@ struct comparison {
     bool lacks_envelopes; /* the change can affect who has shares, but the nodes have not sent them */
     struct access_history history;
     struct change_repairs repairs;
-    struct access_findings gained, kept, lost;
+    struct access_findings gained, lost, remaining; /* the last has all that is true after the change */
     struct access_findings unrepaired; /* after the change, but before the shares of dead nodes are repaired */
     size_t folded_count; /* warnings that the change does not affect, and that a brief description only counts */
 };
@@ -243,7 +243,13 @@ static void fetch_envelopes(struct comparison *k, struct remote *r)
     remote_envelopes_done(&list);
 }
 
-enum moment { BEFORE_CHANGE, BEFORE_REPAIRS, AFTER_REPAIRS };
+enum moment { BEFORE_CHANGE, BEFORE_REPAIRS, AFTER_REPAIRS, MOMENTS };
+
+struct policy_comparison {
+    const struct document *version[MOMENTS]; /* NULL where the policy is not in force, or the moment does not occur */
+    struct access access[MOMENTS];
+    struct access_findings before, after; /* about the policy and all its secrets */
+};
 
 /* A repair may choose another new node than the successor. If none is predicted, for example because of a halt, the
  * analysis gives the share to the successor that the roster names. */
@@ -259,58 +265,76 @@ static const struct envelope *predict_repairs(struct comparison *k, const struct
                                                                               : &envelope->envelope;
 }
 
-static int find_people(struct comparison *k, const struct compared_policy *p, enum moment when,
-                       struct access_findings *found, struct err *err)
+/* A NULL secret stands for any secret of the policy. */
+static int find_people(struct comparison *k, struct policy_comparison *p, const struct document *secret,
+                       enum moment when, struct access_findings *found, struct err *err)
 {
     const struct change *c = k->both.change;
-    const enum side side = when == BEFORE_CHANGE ? BEFORE : AFTER;
-    const struct document *policy = p->version[side];
-    if (policy == NULL)
-        return 0;
-
     const size_t phases = when == BEFORE_REPAIRS ? change_repair_phase(c) : 0;
-    if (side == AFTER)
-        k->both.network[AFTER].before_repairs = &change_find(c, phases, DOCUMENT_ROSTER, "")->roster;
+    k->both.network[AFTER].before_repairs = &change_find(c, phases, DOCUMENT_ROSTER, "")->roster;
 
-    CLEANUP(access_close) struct access a;
-    TRY(access_open(&k->both.network[side], policy, &a, err));
-    access_findings_add_policy(found, &a);
-
-    for (size_t i = 0; i < k->envelope_count; i++) {
-        const struct document *d = k->envelopes[i];
-        if (!str_equal(d->envelope.policy_name, policy->name))
-            continue;
-        const struct envelope *e = when == AFTER_REPAIRS ? predict_repairs(k, policy, d) : &d->envelope;
-        TRY(access_findings_add_secret(found, &a, d, e, err));
+    *found = (struct access_findings){.count = 0};
+    if (p->version[when] == NULL)
+        return 0;
+    if (secret == NULL) {
+        access_findings_add_policy(found, &p->access[when]);
+        return 0;
     }
+
+    const struct envelope *e = when == AFTER_REPAIRS ? predict_repairs(k, p->version[when], secret) : &secret->envelope;
+    return access_findings_add_secret(found, &p->access[when], secret, e, err);
+}
+
+/* `except` may be NULL. */
+static void add_findings(struct access_findings *list, const struct access_findings *added,
+                         const struct access_findings *except)
+{
+    for (const struct access_finding *f = added->at; f < added->at + added->count; f++)
+        if (except == NULL || access_findings_match(except, f) == NULL)
+            access_findings_add(list, f);
+    list->has_more |= added->has_more;
+}
+
+/* Each secret is compared by itself, so that a way to one secret does not hide a new way to another. */
+static int compare_secret(struct comparison *k, struct policy_comparison *p, const struct document *secret,
+                          struct err *err)
+{
+    struct access_findings found[MOMENTS];
+    for (enum moment when = 0; when < MOMENTS; when++)
+        TRY(find_people(k, p, secret, when, &found[when], err));
+
+    add_findings(&k->gained, &found[AFTER_REPAIRS], &found[BEFORE_CHANGE]);
+    add_findings(&k->unrepaired, &found[BEFORE_REPAIRS], &found[AFTER_REPAIRS]);
+    add_findings(&p->before, &found[BEFORE_CHANGE], NULL);
+    add_findings(&p->after, &found[AFTER_REPAIRS], NULL);
     return 0;
 }
 
-/* Adds the findings of `these` to `shared` if `others` has them too, and otherwise to `own`. `shared` may be NULL. */
-static void sort_findings(const struct access_findings *these, const struct access_findings *others,
-                          struct access_findings *shared, struct access_findings *own)
+static void policy_comparison_done(struct policy_comparison *p)
 {
-    for (const struct access_finding *f = these->at; f < these->at + these->count; f++) {
-        struct access_findings *list = access_findings_match(others, f) != NULL ? shared : own;
-        if (list != NULL)
-            access_findings_add(list, f);
-    }
-    own->has_more |= these->has_more;
+    for (enum moment when = 0; when < MOMENTS; when++)
+        access_close(&p->access[when]);
 }
 
-/* A halt or the end of a policy takes no share from anybody, so nothing is then reported as lost. */
-static int compare_people(struct comparison *k, const struct compared_policy *p, struct err *err)
+static int compare_people(struct comparison *k, const struct compared_policy *policy, struct err *err)
 {
-    struct access_findings before = {.count = 0}, unrepaired = {.count = 0}, after = {.count = 0};
-    TRY(find_people(k, p, BEFORE_CHANGE, &before, err));
-    if (k->both.network[AFTER].roster != k->both.network[BEFORE].roster)
-        TRY(find_people(k, p, BEFORE_REPAIRS, &unrepaired, err));
-    TRY(find_people(k, p, AFTER_REPAIRS, &after, err));
+    const struct document *before = policy->version[BEFORE], *after = policy->version[AFTER];
+    const bool has_new_roster = k->both.network[AFTER].roster != k->both.network[BEFORE].roster;
+    CLEANUP(policy_comparison_done)
+    struct policy_comparison p = {.version = {before, has_new_roster ? after : NULL, after}};
+    for (enum moment when = 0; when < MOMENTS; when++)
+        if (p.version[when] != NULL)
+            TRY(access_open(&k->both.network[when == BEFORE_CHANGE ? BEFORE : AFTER], p.version[when], &p.access[when],
+                            err));
 
-    sort_findings(&after, &before, &k->kept, &k->gained);
-    sort_findings(&unrepaired, &after, NULL, &k->unrepaired);
-    if (p->version[AFTER] != NULL)
-        sort_findings(&before, &after, NULL, &k->lost);
+    TRY(compare_secret(k, &p, NULL, err));
+    for (size_t i = 0; i < k->envelope_count; i++)
+        if (str_equal(k->envelopes[i]->envelope.policy_name, (after != NULL ? after : before)->name))
+            TRY(compare_secret(k, &p, k->envelopes[i], err));
+
+    add_findings(&k->remaining, &p.after, NULL);
+    if (after != NULL) /* a halt or the end of a policy takes no share from anybody */
+        add_findings(&k->lost, &p.before, &p.after);
     return 0;
 }
 
@@ -321,10 +345,14 @@ static void describe_people(struct comparison *k, struct change_words *w)
     for (const struct access_finding *f = k->unrepaired.at; f < k->unrepaired.at + k->unrepaired.count; f++)
         change_words_add(w, WORDS_WEAKER, "Until the repair is done, %s.", access_findings_describe(f).text);
 
-    if (w->is_brief)
-        k->folded_count += k->kept.count;
-    for (const struct access_finding *f = k->kept.at; !w->is_brief && f < k->kept.at + k->kept.count; f++)
-        change_words_add(w, WORDS_WARNINGS, "As before, %s. %s.", access_findings_describe(f).text, f->way->fix);
+    for (const struct access_finding *f = k->remaining.at; f < k->remaining.at + k->remaining.count; f++) {
+        if (access_findings_match(&k->gained, f) != NULL)
+            continue;
+        if (w->is_brief)
+            k->folded_count++;
+        else
+            change_words_add(w, WORDS_WARNINGS, "As before, %s. %s.", access_findings_describe(f).text, f->way->fix);
+    }
 
     if (k->has_more_envelopes)
         change_words_add(w, WORDS_WARNINGS,
@@ -335,7 +363,7 @@ static void describe_people(struct comparison *k, struct change_words *w)
         change_words_add(w, WORDS_WARNINGS,
                          "Without the nodes' secrets, it was not checked who has enough shares to read one alone.");
 
-    if (k->gained.has_more || k->kept.has_more || k->unrepaired.has_more) {
+    if (k->remaining.has_more || k->unrepaired.has_more) {
         change_words_add(w, WORDS_WEAKER, "More people than these can read or destroy a secret alone.");
         return;
     }
