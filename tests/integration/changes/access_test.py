@@ -59,7 +59,8 @@ class Access(changes.Case):
         self.assertEqual(([row["version"] for row in shown["versions"]], shown["workloads"], shown["tolerated_failures"]), ([1], ["web-1"], 1))
         gate, vault = ({OPERATORS[node] for node in stage["members"]} for stage in shown["stages"])
         self.assertEqual(set(self.groups("shop/db", "read")), pairs(ADMINS) | set(map(frozenset, itertools.product(gate, vault))))
-        self.assertEqual(self.groups("shop/db", "read_later"), dict.fromkeys(pairs(ADMINS), "roster"))
+        operators = dict.fromkeys(map(frozenset, itertools.product(gate, vault)), "next-shares")
+        self.assertEqual(self.groups("shop/db", "read_later"), operators | dict.fromkeys(pairs(ADMINS), "roster"))
         self.assertEqual(self.groups("shop/db", "destroy"), {frozenset(gate): "erase", frozenset(vault): "erase"})
         self.assertEqual(self.groups("shop/db", "halt"), {frozenset({OPERATORS["c1"]}): "status"})
         text = self.w.on("bob", "secret", "show", "shop/db").out
@@ -146,7 +147,8 @@ class Access(changes.Case):
         w.on("frank", "secret", "put", "shop/narrow", "--policy", "narrow", stdin=b"x")
         page = w.home("alice") / "status.html"
         found = self.said("alice", "network", "status", "--html", page)["access"]["alone"]
-        self.assertEqual({(row["who"], row["way"], row["policy"]) for row in found}, {("bob", "shares", "narrow"), ("bob", "erase", "narrow")})
+        self.assertEqual({(row["who"], row["way"], row["policy"]) for row in found},
+                         {("bob", way, "narrow") for way in ("shares", "next-shares", "erase")})
         self.assertEqual(page.read_text().count("<figure>"), 2)
         self.assertIn("bob alone can destroy a secret under policy narrow", page.read_text())
         self.says(self.said("alice", "plan", "--renew", "--dry-run"), "warnings", "As before, bob alone can read a secret under policy narrow")

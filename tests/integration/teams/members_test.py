@@ -220,7 +220,7 @@ class Powers(unittest.TestCase):
         w.described["roles"] = {"policy": {"threshold": 1, "holders": ["frank", "heidi", "ci"]}}
         w.change("alice", "bob", planner="alice")
         self.assertEqual((self.who_could("read", "rules"), self.who_could("destroy", "destroy")), ([["frank"], ["heidi"]],) * 2)
-        self.assertIn(wording.NOBODY_ALONE, w.on("alice", "network", "status", code=None).out, "each holder is an owner")
+        self.assertIn(f"{wording.SOMEBODY_ALONE}: frank, heidi.", w.on("alice", "network", "status", code=None).out, "each reads what the other puts")
 
         w.team["holders"].remove("frank")
         w.described["removed"] = ["member/shop/frank"]
