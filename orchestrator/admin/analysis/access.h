@@ -2,7 +2,7 @@
  *
  * `policy lint`, `plan`, `secret show` and `network status` all get their answers from here. The analysis assumes that
  * the group calls from an allowed address at an allowed time, and that it cannot forge a vendor's evidence. No document
- * says who holds a device CA's key, so every group is assumed to have it. Nothing here does I/O. */
+ * says who holds a device CA's key, so every group is assumed to have it. Only access_history_fetch does I/O. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_H
 
