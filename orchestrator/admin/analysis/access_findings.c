@@ -1,5 +1,6 @@
 /* access_findings: tries each person, and then each combination of people in the order of their size. */
 #include "orchestrator/admin/analysis/access_findings.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
 #include <string.h>
 
 #define COMBINATIONS_MAX 100000u /* of one size */
@@ -97,6 +98,35 @@ struct description access_findings_describe(const struct access_finding *f)
     if (f->policy_count > 1)
         description_add(&text, " ", "and %zu more", f->policy_count - 1);
     description_add(&text, ", ", "%s", f->way->how);
+    return text;
+}
+
+static bool lists_operator(const struct roster *roster, const struct roster_node *node)
+{
+    for (size_t i = 0; roster != NULL && i < roster->count; i++)
+        if (str_equal(roster->nodes[i].name, node->name))
+            return str_equal(roster->nodes[i].operator_, node->operator_);
+    return false;
+}
+
+struct description access_findings_unknown_operators(const struct root *root, const struct roster *roster,
+                                                     const struct roster *known)
+{
+    struct access_names unknown = {.count = 0};
+    for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++) {
+        if (root->is_founding || lists_operator(known, n) || access_people_root_has(root, n->operator_))
+            continue;
+        struct description label = {""};
+        description_add(&label, "", "%s (%s)", n->operator_, n->name);
+        access_names_add(&unknown, label.text);
+    }
+
+    struct description text = {""};
+    if (unknown.count > 0)
+        description_add(&text, "",
+                        "These operators are none of the network's people: %s. If one of them has connected under "
+                        "another name, no warning links that person to their nodes.",
+                        access_names_describe(&unknown).text);
     return text;
 }
 

@@ -40,6 +40,11 @@ const struct access_finding *access_findings_match(const struct access_findings 
 /* Returns a text like "dave alone can read ..., by adding nodes of their own". It has no fix and no full stop. */
 struct description access_findings_describe(const struct access_finding *f);
 
+/* Returns sentences about the operators whom the root does not have, or "". It leaves out the nodes that `known`, which
+ * may be NULL, lists with the same operator. */
+struct description access_findings_unknown_operators(const struct root *root, const struct roster *roster,
+                                                     const struct roster *known);
+
 /* ---- which groups can read or destroy one secret */
 
 struct access_groups {

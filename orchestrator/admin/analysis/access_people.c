@@ -7,7 +7,6 @@
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "common/factors/vouched.h"
-#include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/publish/members.h"
 #include <stdlib.h>
@@ -166,35 +165,6 @@ bool access_people_root_has(const struct root *root, const char *name)
     for (const struct root_owner *o = root->owners; !has && o < root->owners + root->owner_count; o++)
         has = has_member(root, o, TEAM_HOLDER, name) || has_member(root, o, TEAM_WRITER, name);
     return has;
-}
-
-static bool lists_operator(const struct roster *roster, const struct roster_node *node)
-{
-    for (size_t i = 0; roster != NULL && i < roster->count; i++)
-        if (str_equal(roster->nodes[i].name, node->name))
-            return str_equal(roster->nodes[i].operator_, node->operator_);
-    return false;
-}
-
-struct description access_people_describe_unknown(const struct root *root, const struct roster *roster,
-                                                  const struct roster *known)
-{
-    struct access_names unknown = {.count = 0};
-    for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++) {
-        if (root->is_founding || lists_operator(known, n) || access_people_root_has(root, n->operator_))
-            continue;
-        struct description label = {""};
-        description_add(&label, "", "%s (%s)", n->operator_, n->name);
-        access_names_add(&unknown, label.text);
-    }
-
-    struct description text = {""};
-    if (unknown.count > 0)
-        description_add(&text, "",
-                        "These operators are none of the network's people: %s. If one of them has connected under "
-                        "another name, no warning links that person to their nodes.",
-                        access_names_describe(&unknown).text);
-    return text;
 }
 
 static bool has_person(const struct access_group *g, size_t person)

@@ -6,7 +6,6 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_PEOPLE_H
 
 #include "common/documents/document.h"
-#include "orchestrator/cli/description.h"
 
 #define ACCESS_ENTRIES_MAX 8192u
 #define ACCESS_GROUP_MAX 16u
@@ -39,10 +38,6 @@ void access_people_close(struct access_people *p);
 
 /* Returns whether the root has a role's holder, an owner, a writer or an auditor of this name. */
 bool access_people_root_has(const struct root *root, const char *name);
-/* Returns sentences about the operators whom the root does not have, or "". It leaves out the nodes that `known`, which
- * may be NULL, lists with the same operator. */
-struct description access_people_describe_unknown(const struct root *root, const struct roster *roster,
-                                                  const struct roster *known);
 
 /* These functions treat a NULL group as empty. */
 bool access_group_has_key(const struct access_group *g, const uint8_t key[ED25519_PUBLIC_LEN]);

@@ -395,7 +395,7 @@ static void describe_unknown_operators(const struct access_network *before, cons
 {
     const bool names_all = before->root != after->root && loses_person(before->root, after->root);
     const struct description text =
-        access_people_describe_unknown(&after->root->root, after->roster, names_all ? NULL : before->roster);
+        access_findings_unknown_operators(&after->root->root, after->roster, names_all ? NULL : before->roster);
     if (text.text[0] != '\0')
         change_words_add(w, WORDS_WARNINGS, "%s", text.text);
 }

@@ -136,7 +136,7 @@ static struct description unknown_operators_of(const struct survey *s)
 {
     if (s->network.root == NULL)
         return (struct description){""};
-    return access_people_describe_unknown(&s->network.root->root, s->network.roster, NULL);
+    return access_findings_unknown_operators(&s->network.root->root, s->network.roster, NULL);
 }
 
 void survey_access_find(struct survey *s)
