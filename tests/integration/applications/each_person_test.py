@@ -301,7 +301,8 @@ class EachPerson(unittest.TestCase):
         draft = yaml.safe_load(self.net["carol"].run(f"cat exported/policies/{shown['policy']}.yaml").out)
         signer = self.net.do("carol", "document key --name example.net/alice ci.pem").out.strip()
         builds = {"name": "web", "signers": [signer], "threshold": 1, "least_version": 1, "measures": ["measurement"]}
-        draft["stages"] = [stage | {"factors": {"evidence": {"format": "snp", "builds": json.loads(json.dumps(builds))}}} for stage in draft["stages"]]
+        for stage in draft["stages"]:
+            stage["factors"] = {"evidence": {"format": "snp", "builds": json.loads(json.dumps(builds))}}  # a copy, so that YAML has no alias
         self.net["carol"].run("cat >draft.yaml", stdin=yaml.safe_dump(draft, sort_keys=False).encode())
         with self.subTest("a build signer's key is named like the only owner"):
             self.assertRegex(" ".join(remark["text"] for remark in self.linted("draft.yaml")), "alice alone can read .*, by signing code")

@@ -78,7 +78,8 @@ class Intended(unittest.TestCase):
         w.on(OWNER, "secret", "put", "shop/web/db", "--policy", "pods", stdin=b"for pods")
 
         listed = self.await_ok()["access"]["alone"]
-        self.assertEqual({(way["way"], way["policy"]) for way in listed}, {("token-key", OWNER), ("erase", OWNER), ("issuer", "pods"), ("signers", "pods")})
+        self.assertEqual({(way["way"], way["policy"]) for way in listed},
+                         {("token-key", OWNER), ("erase", OWNER), ("issuer", "pods"), ("signers", "pods")})
         self.assertRegex(self.status(), r"as the policies intend: .*the issuer of the signed tokens, prod-cluster")
 
     def step_4_an_expired_version_is_a_warning_until_it_is_renewed_or_removed(self):
