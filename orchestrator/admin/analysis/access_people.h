@@ -36,6 +36,9 @@ MUST_CHECK int access_people_open(const struct document *root, const struct rost
 void access_people_add_name(struct access_people *p, const char *name); /* borrowed */
 void access_people_close(struct access_people *p);
 
+/* Returns whether the root has a role's holder, an owner, a writer or an auditor of this name. */
+bool access_people_root_has(const struct root *root, const char *name);
+
 /* These functions treat a NULL group as empty. */
 bool access_group_has_key(const struct access_group *g, const uint8_t key[ED25519_PUBLIC_LEN]);
 bool access_group_has_name(const struct access_group *g, const char *name);
