@@ -210,6 +210,18 @@ static bool was_status_overridden(const struct change *c, const struct shelf *li
     return has_edits && has_newer_baseline && !is_published_by(c, baseline);
 }
 
+/* A status of the root role that does not name a phase's new roster was signed before that phase, and so has not
+ * undone it. A change that waits for a repair therefore continues after a lift. */
+static bool continues_after_lift(const struct change *c, size_t phases_done, const struct shelf *live)
+{
+    const struct document *baseline = shelf_baseline(live, DOCUMENT_STATUS);
+    if (phases_done == 0 || baseline == NULL || baseline->version <= c->base_status->version)
+        return false;
+
+    const struct document *roster = change_find(c, phases_done + 1, DOCUMENT_ROSTER, "");
+    return roster != change_find(c, phases_done, DOCUMENT_ROSTER, "") && !is_named(baseline, roster);
+}
+
 struct change_progress change_progress_of(const struct change_signatures *s, const struct shelf *live)
 {
     const struct change *c = s->change;
@@ -235,7 +247,7 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
         p.phases_done++;
     if (p.phases_done == c->phase_count)
         p.state = CHANGE_APPLIED;
-    else if (was_status_overridden(c, live))
+    else if (was_status_overridden(c, live) && !continues_after_lift(c, p.phases_done, live))
         p = (struct change_progress){CHANGE_OUTDATED, 0, "the root role has signed a status since it was planned"};
     else if (k.has_begun || p.phases_done > 0)
         p.state = CHANGE_APPLYING;

@@ -1,8 +1,10 @@
 /* change_repair: pairs removed nodes with added ones, and asks common/admission which shares can follow. */
 #include "orchestrator/admin/change/change_repair.h"
 #include "common/admission/holders.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/documents/policy_end.h"
 #include "common/documents/repair.h"
 #include "common/documents/roster_successors.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -102,12 +104,26 @@ static int find_route(struct change_repairs *r, const struct chain_world *w, con
     return ERR_CHAIN;
 }
 
+/* Returns a shallow copy of the status that names only w's policy, with *entry as its list. */
+static struct document status_naming_policy(const struct chain_world *w, struct status_entry *entry)
+{
+    *entry = (struct status_entry){.type = DOCUMENT_POLICY, .version = w->policy->version};
+    memcpy(entry->name, w->policy->policy.name, sizeof(entry->name));
+    memcpy(entry->hash, w->policy->hash, HASH_LEN);
+
+    struct document status = *w->status;
+    status.status.documents = entry;
+    status.status.document_count = 1;
+    return status;
+}
+
 /* ---- holding a phase back */
 
 struct holding {
     struct change_repairs *repairs;
     const struct shelf *shelf;
     const struct document *next_roster;
+    struct err obstacle; /* the first one that delays a repair; code 0 if there is none */
 };
 
 static bool is_removed(const void *arg, const char *node)
@@ -116,21 +132,51 @@ static bool is_removed(const void *arg, const char *node)
     return is_missing_from(h->next_roster, roster_find(shelf_roster(h->shelf), bytes_str(node)));
 }
 
-static const char *find_movable(const struct holding *h, const struct chain_world *w)
+/* Could the share move once nothing is halted, revoked, expired or objected to? Only an end date is final. */
+static bool is_movable_later(const struct holding *h, const struct chain_world *w, size_t stage,
+                             const struct envelope_member *m)
+{
+    CLEANUP(arena_done) struct arena memory = {0};
+    struct status_entry entry;
+    struct document status = status_naming_policy(w, &entry), policy = *w->policy, roster = *w->roster;
+    status.status.halt_count = 0;
+    status.status.revocation_count = 0;
+    status.expires_ms = UINT64_MAX;
+    roster.expires_ms = UINT64_MAX;
+    if (policy_end_ms(w->policy) == 0)
+        policy.expires_ms = UINT64_MAX;
+    policy.policy.owner_objects = alloc_in(&memory, policy.policy.owner_count + 1, sizeof(bool));
+
+    struct repair_route route;
+    const struct chain_world later = {&policy, w->envelope, &roster, &status};
+    return find_route(h->repairs, &later, w->envelope, stage, m, &route, NULL) == 0;
+}
+
+/* Returns a leaving node whose share can move now, or NULL. It notes why another share can move only later. */
+static const char *find_movable(struct holding *h, const struct chain_world *w)
 {
     const struct envelope *e = &w->envelope->envelope;
-    struct repair_route route;
     for (size_t s = 0; s < e->stage_count; s++)
         for (size_t i = 0; i < e->stages[s].count; i++) {
             const struct envelope_member *m = &e->stages[s].members[i];
-            if (is_removed(h, m->node) && repair_is_in_service(m, w->roster, w->status) &&
-                find_route(h->repairs, w, w->envelope, s, m, &route, NULL) == 0)
+            if (!is_removed(h, m->node) || !repair_is_in_service(m, w->roster, w->status))
+                continue;
+
+            struct repair_route route;
+            struct err why = {.code = 0};
+            if (find_route(h->repairs, w, w->envelope, s, m, &route, &why) == 0)
                 return m->node;
+            if (h->obstacle.code == 0 && is_movable_later(h, w, s, m))
+                (void)err_set(&h->obstacle, ERR_BUSY,
+                              "waiting, because the shares of %s cannot move yet: %.300s. Run `enfilade repair` when "
+                              "that has ended. If it never will, and `repair` finds no other node, give up those "
+                              "shares with `enfilade change apply --skip-repair` on a signer's host",
+                              m->node, why.text);
         }
     return NULL;
 }
 
-static int check_effective(const struct holding *h, const struct chain_world *w, struct err *err)
+static int check_effective(struct holding *h, const struct chain_world *w, struct err *err)
 {
     const struct envelope *e = &w->envelope->envelope;
     const char *name = e->secret_name[0] != '\0' ? e->secret_name : w->envelope->name;
@@ -152,11 +198,19 @@ static int check_effective(const struct holding *h, const struct chain_world *w,
     return 0;
 }
 
+/* If the status names a version that has not arrived, the newest one that is here takes its place. */
+static const struct document *find_policy(const struct shelf *s, struct bytes name)
+{
+    const struct document *policy = shelf_policy_in_force(s, name);
+    if (policy == NULL && status_find_entry(&shelf_last_status(s)->status, DOCUMENT_POLICY, name) != NULL)
+        return shelf_find(s, DOCUMENT_POLICY, name);
+    return policy;
+}
+
 static int check_envelope(void *arg, const struct indexed_envelope *indexed, struct err *err)
 {
-    const struct holding *h = arg;
-    struct chain_world w = {.policy =
-                                shelf_policy_in_force(h->shelf, bytes_str(indexed->document->envelope.policy_name)),
+    struct holding *h = arg;
+    struct chain_world w = {.policy = find_policy(h->shelf, bytes_str(indexed->document->envelope.policy_name)),
                             .roster = shelf_roster(h->shelf),
                             .status = shelf_last_status(h->shelf)};
     if (w.policy == NULL || !w.policy->policy.repair.is_allowed)
@@ -183,8 +237,14 @@ int change_repair_check_phase(struct remote *r, const struct change *c, size_t p
     struct change_repairs repairs = {.change = c, .remote = r};
     struct holding h = {.repairs = &repairs, .shelf = live.shelf, .next_roster = roster_after(c, phase + 1)};
     int rc = envelope_index_each_of(&live, NULL, check_envelope, &h, err);
+    if (rc == 0 && repairs.rosters.has_failed) /* without them, a possible repair can look forbidden */
+        rc = err_set(err, ERR_BUSY, "waiting for a node to send the past rosters");
     change_repair_done(&repairs);
     loader_close(&live);
+
+    /* An obstacle is reported last, because its advice would also skip the repairs that are possible. */
+    if (rc == 0 && h.obstacle.code != 0)
+        return err_set(err, ERR_BUSY, "%s", h.obstacle.text);
     return rc;
 }
 
@@ -273,12 +333,8 @@ int change_repair_predict(struct change_repairs *r, const struct chain_world *w,
                           struct err *ret_why, struct err *err)
 {
     /* The status need not name the policy yet, so the prediction uses a copy that does. */
-    struct document status = *w->status;
-    struct status_entry active = {.type = DOCUMENT_POLICY, .version = w->policy->version};
-    memcpy(active.name, w->policy->policy.name, sizeof(active.name));
-    memcpy(active.hash, w->policy->hash, HASH_LEN);
-    status.status.documents = &active;
-    status.status.document_count = 1;
+    struct status_entry active;
+    const struct document status = status_naming_policy(w, &active);
 
     arena_done(&r->memory);
     *ret = w->envelope;

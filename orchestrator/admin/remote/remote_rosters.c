@@ -55,10 +55,12 @@ void remote_rosters_fetch(struct remote_rosters *rosters)
         return;
 
     const struct remote *r = rosters->remote;
-    for (size_t i = 0, count = 0; i < r->count && count < SOURCES_MAX; i++)
+    size_t count = 0;
+    for (size_t i = 0; i < r->count && count < SOURCES_MAX; i++)
         if (r->nodes[i]->is_voter && r->nodes[i]->view != NULL)
             count += fetch_from(rosters, r->nodes[i]) == 0;
     rosters->is_fetched = true;
+    rosters->has_failed = count == 0;
 }
 
 static int each_roster(void *source, past_roster_visit visit, void *arg)

@@ -9,6 +9,7 @@ struct remote_rosters { /* a zeroed one is empty */
     struct past_nodes past;
     struct remote *remote;
     bool is_fetched;
+    bool has_failed; /* no node sent its rosters */
     struct remote_roster *first;
     struct arena memory;
 };

@@ -153,12 +153,17 @@ static int add_edit(struct building *b, const char *name, const struct roster_no
     return 0;
 }
 
+/* Where repairs are allowed, a halted node counts as serving, because it can pass its shares on after the lift. */
 static int remove_nodes(struct building *b, bool that_serve, struct err *err)
 {
     const struct planning *p = b->plan;
     const struct document *current = plan_current(p, DOCUMENT_ROSTER);
+    struct document status = *p->status;
+    if (change_repair_is_allowed(p->live->shelf))
+        status.status.halt_count = 0;
+
     for (const struct roster_node *n = current->roster.nodes; n < current->roster.nodes + current->roster.count; n++)
-        if (!is_wanted(p->file, n->name) && guard_nodes_serves(&b->nodes, current, p->status, n) == that_serve)
+        if (!is_wanted(p->file, n->name) && guard_nodes_serves(&b->nodes, current, &status, n) == that_serve)
             TRY(add_edit(b, n->name, NULL, err));
     return 0;
 }

@@ -127,7 +127,10 @@ int change_session_check_new(const struct change_session *s, struct err *err)
     for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++)
         if (p->progress.state == CHANGE_APPLYING && change_pending_are_in_conflict(p, s->chosen) &&
             !change_guard_is_urgent(s->chosen->change))
-            return err_set(err, ERR_BUSY, "change %s is half applied; plan again when it is finished", p->change->id);
+            return err_set(err, ERR_BUSY,
+                           "change %s is half applied; plan again when it is finished. `enfilade change show %s` says "
+                           "what it waits for",
+                           p->change->id, p->change->id);
 
     const struct pending_change *same = change_pending_find(&s->pending, s->chosen->change->id);
     if (same != NULL && !change_pending_is_open(same))
