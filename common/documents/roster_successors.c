@@ -150,10 +150,34 @@ static void pair_node(struct pairing *p, const name_text replaced, const char *o
     }
 }
 
+static bool is_added(const struct pairing *p, const char *name)
+{
+    const struct roster_node *n = former_nodes_find_hsm(p->after, name);
+    return n != NULL && is_missing_from(p->before, n);
+}
+
+static bool has_added_successor(const struct pairing *p, const char *replaced)
+{
+    for (size_t i = 0; i < p->after->successor_count; i++)
+        if (str_equal(p->after->successors[i].replaced, replaced) && is_added(p, p->after->successors[i].successor))
+            return true;
+    return false;
+}
+
+static void pair_named_nodes(struct pairing *p)
+{
+    for (size_t i = 0; i < p->after->successor_count; i++) {
+        const struct successor_pair *line = &p->after->successors[i];
+        const bool is_free = find_pair(p->pairs, p->count, line->replaced, line->successor) == NULL;
+        if (is_free && is_added(p, line->successor) && former_nodes_find_hsm(p->after, line->replaced) == NULL)
+            p->pairs[p->count++] = *line;
+    }
+}
+
 static void pair_removed_nodes(struct pairing *p, bool within_operator)
 {
     for (const struct roster_node *n = p->before->nodes; n < p->before->nodes + p->before->count; n++)
-        if (is_missing_from(p->after, n))
+        if (is_missing_from(p->after, n) && !has_added_successor(p, n->name))
             pair_node(p, n->name, within_operator ? n->operator_ : NULL);
 }
 
@@ -167,6 +191,7 @@ int roster_successors_pair(const struct roster *before, const struct roster *aft
     if (p.pairs == NULL)
         return err_nomem(err);
 
+    pair_named_nodes(&p);
     pair_removed_nodes(&p, true);
     pair_removed_nodes(&p, false);
 

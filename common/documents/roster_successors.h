@@ -24,9 +24,9 @@ MUST_CHECK int roster_successors_check(const struct roster *last, const struct r
                                        const struct document *status, const char *replaced, const char *successor,
                                        struct err *err);
 
-/* Pairs the HSM nodes that `after` lacks with those that it adds: first within each operator, and then in the order of
- * the rosters. An added node that is left over gets the newest former node that has no successor. No node is in two
- * pairs. *ret is allocated in `memory`. ERR_NOMEM. */
+/* Pairs the HSM nodes that `after` lacks with those that it adds: first as the lines of `after` say, then within each
+ * operator, and then in the order of the rosters. An added node that is left over gets the newest former node that has
+ * no successor. No node is in two pairs. *ret is allocated in `memory`. ERR_NOMEM. */
 MUST_CHECK int roster_successors_pair(const struct roster *before, const struct roster *after, struct arena *memory,
                                       struct successor_pair **ret, size_t *ret_count, struct err *err);
 

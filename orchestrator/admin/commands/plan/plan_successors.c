@@ -77,10 +77,7 @@ int plan_successors(struct planning *p, struct roster *wanted, struct err *err)
 {
     const struct roster *current = &plan_current(p, DOCUMENT_ROSTER)->roster;
     struct lines paired = {.count = 0}, l = {.count = 0};
-    if (shelf_level(p->live->shelf) >= LEVEL_SUCCESSORS)
-        TRY(roster_successors_pair(current, wanted, &p->memory, &paired.at, &paired.count, err));
-
-    size_t most = current->successor_count + paired.count + current->count + 1;
+    size_t most = current->successor_count + wanted->count + current->count + 1;
     for (size_t i = 0; i < p->file->nodes_count; i++)
         most += p->file->nodes[i].succeeds_count;
     l.at = alloc_in(&p->memory, most, sizeof(*l.at));
@@ -92,6 +89,13 @@ int plan_successors(struct planning *p, struct roster *wanted, struct err *err)
     }
 
     TRY(add_from_file(p, wanted, &l, err));
+
+    struct roster named = *wanted;
+    named.successors = l.at;
+    named.successor_count = l.count;
+    if (shelf_level(p->live->shelf) >= LEVEL_SUCCESSORS)
+        TRY(roster_successors_pair(current, &named, &p->memory, &paired.at, &paired.count, err));
+
     add_for_leaving(p->file, current, wanted, &paired, &l);
     return roster_successors_inherit(&(struct roster){.count = 0}, l.at, l.count, wanted, &p->memory, err);
 }

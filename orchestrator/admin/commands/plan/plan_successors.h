@@ -8,7 +8,7 @@
  *
  *   1. those of the current roster, except where the replaced node stays and the file does not repeat the line
  *   2. those of the file's `succeeds`
- *   3. those that pair the nodes that leave with the added ones, unless these have `succeeds`
+ *   3. those that pair the nodes that leave with the added ones, unless `succeeds` names either
  *
  * There are none below LEVEL_SUCCESSORS. ERR_CONFIG, ERR_NOMEM. */
 MUST_CHECK int plan_successors(struct planning *p, struct roster *wanted, struct err *err);
