@@ -93,6 +93,7 @@ int consent_list_add(struct consent_list *l, const struct chain_world *w, const 
         if (!str_equal(c->successor, route->successor->name))
             continue;
 
+        c->need = s->need > c->need ? s->need : c->need;
         c->is_missing = c->is_missing || (missing >> m->slot & 1) != 0;
         if (route->method == REPAIR_BY_REBUILD)
             add_helpers(c, w, s);

@@ -20,6 +20,7 @@ struct wanted_consent {
     name_text node, operator_, replaced, successor;
     char successor_word[CONSENT_WORD_MAX];
     struct consent_words helpers, policies; /* of the shares that must be rebuilt */
+    unsigned need;                          /* the most members that one of the repairs takes */
     bool is_missing;                        /* the node has refused for lack of it */
 };
 

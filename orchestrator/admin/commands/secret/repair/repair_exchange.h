@@ -11,6 +11,7 @@ struct repair_task {           /* one slot that needs a repair */
     size_t stage;              /* the index in envelope.stages */
     unsigned slot;
     bool is_removed;        /* or withdrawn; it is repaired because that can be undone */
+    bool is_older;          /* the secret has a newer readable version */
     uint8_t kind[HASH_LEN]; /* equal for tasks that can share a batch */
 
     struct repair_route route; /* the one to try */

@@ -102,7 +102,8 @@ static int on_envelope(void *arg, struct document *d, struct err *err)
     if (policy != NULL && !replaces_renewal(p, d))
         p->tasks[p->task_count++] = (struct repair_task){.envelope = document_ref(d),
                                                          .world = {policy, d, p->roster, p->status},
-                                                         .is_removed = p->versions == VERSIONS_REMOVED};
+                                                         .is_removed = p->versions == VERSIONS_REMOVED,
+                                                         .is_older = p->versions == VERSIONS_OLDER};
     return 0;
 }
 

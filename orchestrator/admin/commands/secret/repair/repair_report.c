@@ -25,6 +25,7 @@ struct repair_leftover {
     struct repair_leftover *next;
     enum repair_outcome outcome;
     int code;
+    bool is_older;
     uint8_t owner[ED25519_PUBLIC_LEN];
     uint64_t generation;
     const char *id, *secret, *owner_name, *stage, *node, *reason;
@@ -55,6 +56,7 @@ void repair_report_add(struct repair_report *r, const struct repair_task *t, enu
 
     l->outcome = outcome;
     l->code = why->code;
+    l->is_older = t->is_older;
     l->generation = e->generation;
     memcpy(l->owner, e->owner, sizeof(l->owner));
 
@@ -152,6 +154,16 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
 
 /* ---- text */
 
+static void write_remedy(const struct repair_leftover *l, struct buf *out)
+{
+    if (l->code == ERR_HALTED)
+        buf_str(out, ". Repeat the repair after `enfilade plan --lift-halt`");
+    else if (l->is_older && l->secret[0] != '\0')
+        buf_printf(out,
+                   ". If the newer versions suffice, the owner runs `enfilade secret withdraw %s --before %" PRIu64 "`",
+                   l->secret, l->generation + 1);
+}
+
 static void write_leftovers(const struct repair_report *r, enum repair_outcome outcome, struct buf *out)
 {
     if (r->counts[outcome] == 0)
@@ -171,11 +183,41 @@ static void write_leftovers(const struct repair_report *r, enum repair_outcome o
             buf_hex(out, BYTES_OF(l->owner));
         buf_printf(out, "), share of %s: ", l->node);
         buf_printable(out, bytes_str(l->reason));
+        if (outcome == REPAIR_IMPOSSIBLE)
+            write_remedy(l, out);
         buf_str(out, "\n");
     }
 
     if (shown < r->counts[outcome])
         buf_printf(out, "  and %zu more\n", r->counts[outcome] - shown);
+}
+
+/* The list has every member that could take part, so that an absent operator delays nothing. */
+static void write_sufficient(const struct consent_list *consents, size_t first, struct buf *out)
+{
+    const char *replaced = consents->at[first]->replaced;
+    unsigned need = 0, count = 0;
+    bool has_holder = false, is_missing = false;
+    for (size_t i = 0; i < consents->count; i++) {
+        const struct wanted_consent *c = consents->at[i];
+        if (!str_equal(c->replaced, replaced))
+            continue;
+        if (i < first)
+            return;
+
+        count++;
+        need = c->need > need ? c->need : need;
+        has_holder |= str_equal(c->node, replaced);
+        is_missing |= c->is_missing;
+    }
+    if (!is_missing || count <= need)
+        return;
+
+    buf_printf(out, "  For the shares of %s, it is enough that %u node%s of each stage consent%s", replaced, need,
+               need == 1 ? "" : "s", need == 1 ? "s" : "");
+    if (has_holder)
+        buf_printf(out, ", of which %s must be one", replaced);
+    buf_str(out, ".\n");
 }
 
 static void write_consents(const struct consent_list *consents, struct buf *out)
@@ -196,6 +238,9 @@ static void write_consents(const struct consent_list *consents, struct buf *out)
         consent_list_write_command(c, out);
         buf_str(out, "\n");
     }
+
+    for (size_t i = 0; i < consents->count; i++)
+        write_sufficient(consents, i, out);
 }
 
 static size_t left_count(const struct repair_report *r)
