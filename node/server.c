@@ -414,6 +414,7 @@ static int start_metrics(struct server *s, struct err *err)
                                       .expiry_monitor = &s->expiry_monitor,
                                       .papers = &s->papers,
                                       .sweep = &s->sweep,
+                                      .control = s->control,
                                       .ask = s->ask,
                                       .token_monitor = &s->token_monitor,
                                       .backup_monitor = &s->backup_monitor,

@@ -312,6 +312,20 @@ groups:
             can renew the status with `enfilade document status`.
           runbook: reference/metrics.md#enfiladenosigner
 
+      - alert: EnfiladeStandbyAbsent
+        expr: enfilade_signers_absent > 0 and enfilade_signer_active == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no contact with a standby signer"
+          description: >-
+            A host has a status key, but its signer service is not connected. Unless another standby runs, all secrets close within days
+            if the active signer stops too.
+          action: >-
+            `enfilade network status` names the host. Run `systemctl status enfilade-signer` there, and start the service. If only some
+            nodes report this, check the firewalls between them and that host.
+          runbook: reference/metrics.md#enfiladestandbyabsent
+
       - alert: EnfiladeRenewSoon
         expr: enfilade_endings{within=~"14d|3d"} > 0 or enfilade_secret_endings > 0
         for: 15m

@@ -6,6 +6,7 @@
 #include "node/documents/papers.h"
 #include "node/metrics/backup_monitor.h"
 #include "node/metrics/token_monitor.h"
+#include "node/operator/control.h"
 #include "node/release/sweep.h"
 #include "node/release/visits.h"
 
@@ -15,6 +16,7 @@ struct metrics_sources {
     const struct expiry_monitor *expiry_monitor;
     const struct papers *papers;
     const struct sweep *sweep;
+    const struct control *control;
     const struct ask *ask; /* NULL on a configuration server */
     const struct token_monitor *token_monitor;
     const struct backup_monitor *backup_monitor;

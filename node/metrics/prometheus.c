@@ -85,6 +85,8 @@ static void write_node(const struct metrics_sources *w, struct buf *out)
     put(counter(out, "connections_total", "Connections to the port for workloads."), (double)n->counters.connections);
     put(counter(out, "connections_refused_total", "Connections that were closed because of a limit."),
         (double)n->counters.refused);
+    put(gauge(out, "signers_absent", "Hosts with a status key whose signer service is not connected to this node."),
+        (double)control_count_absent_signers(w->control));
 }
 
 static void track_first_expiry(void *arg, const struct document *d, enum expiry_step step)

@@ -261,6 +261,32 @@ static size_t list_signers(const struct clients *all, struct msg_signer ret[SIGN
     return count;
 }
 
+static bool is_listed(const struct msg_signer *signers, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++)
+        if (bytes_is(signers[i].name, name))
+            return true;
+    return false;
+}
+
+size_t clients_count_absent_signers(const struct clients *all)
+{
+    const struct shelf *shelf = all->context.node->shelf;
+    if (shelf_root(shelf) == NULL || shelf_roster(shelf) == NULL)
+        return 0;
+
+    struct msg_signer signers[SIGNERS_MAX];
+    const size_t count = list_signers(all, signers);
+    const struct role_keys *role = &shelf_root(shelf)->root.role[ROLE_STATUS];
+    size_t absent_count = 0;
+    for (size_t i = 0; i < role->count; i++) {
+        const char *name = role->keys[i].name, *slash = strrchr(name, '/');
+        const bool is_of_host = slash != NULL && roster_find(shelf_roster(shelf), bytes_str(slash + 1)) != NULL;
+        absent_count += is_of_host && !is_listed(signers, count, name);
+    }
+    return absent_count;
+}
+
 /* ---- requests */
 
 static void send_answer(struct client *c, const struct message *m)

@@ -11,6 +11,8 @@ struct clients;
 MUST_CHECK int clients_start(const struct request_context *context, struct clients **ret);
 /* Takes over a pending connection of the control socket. Its errors are those of conn_accept. */
 MUST_CHECK int clients_accept_local(struct clients *all, uv_stream_t *listener);
+/* Counts the status keys that are named NETWORK/NODE after a node of the roster, and whose signer is not connected. */
+size_t clients_count_absent_signers(const struct clients *all);
 /* Closes all connections, waits for their requests, frees `all`, and calls stopped, possibly before it returns. */
 void clients_stop(struct clients *all, void (*stopped)(void *arg), void *arg);
 

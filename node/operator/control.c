@@ -32,6 +32,11 @@ void control_accept_again(struct control *o)
         on_connection((uv_stream_t *)&o->listener, 0);
 }
 
+size_t control_count_absent_signers(const struct control *o)
+{
+    return o != NULL ? clients_count_absent_signers(o->clients) : 0;
+}
+
 static int prepare(struct control *o, const struct request_context *context, struct err *err)
 {
     const char *state = context->node->config->state;

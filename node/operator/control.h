@@ -12,6 +12,7 @@ MUST_CHECK int control_start(uv_loop_t *loop, const struct request_context *cont
 /* Retries a connection that could not be allocated. Call it regularly, because the socket accepts nothing until
  * then. */
 void control_accept_again(struct control *c);
+size_t control_count_absent_signers(const struct control *c); /* see clients.h; 0 for NULL */
 void control_stop(struct control *c, void (*stopped)(void *arg), void *arg);
 
 #endif
