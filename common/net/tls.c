@@ -128,8 +128,9 @@ static int explain_refusal(struct tls *t, struct err *err)
         return err_set(
             err, ERR_CLOCK,
             "the node's certificate %s by this host's clock, which says %s. The node's clock said %s when it "
-            "last renewed it, as it does every day: set the clock that is wrong, and wait five minutes",
-            now < from ? "is not valid yet" : "has expired", time, theirs);
+            "last renewed it, as it does every day: set the clock that is wrong, and wait five minutes%s",
+            now < from ? "is not valid yet" : "has expired", time, theirs,
+            now < from ? "" : ". If both are right, check that node's HSM and disk, which a renewal needs");
     }
     return err_set(err, ERR_TLS, "we refused the certificate of %s: %s", peer_word(t),
                    X509_verify_cert_error_string(code));

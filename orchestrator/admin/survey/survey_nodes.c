@@ -303,9 +303,11 @@ static int take_settled_views(struct survey *s, struct err *err)
 static void explain_silence(const struct survey *s, struct survey_node *n)
 {
     if (n->clocks_differ) {
-        (void)snprintf(n->why, sizeof(n->why),
-                       "its clock differs from this machine's, as its certificate shows; correct the wrong one, and "
-                       "wait five minutes");
+        (void)snprintf(
+            n->why, sizeof(n->why),
+            "its certificate is not valid now. Either its clock differs from this machine's, or it could not "
+            "renew the certificate because its HSM has failed or its disk is full. Read `journalctl -u "
+            "enfilade-node` there, and compare the clocks. After correcting a clock, wait five minutes");
         return;
     }
 

@@ -164,7 +164,7 @@ class Old(Case):
         found = self.findings()
         self.assertRegex(found, f"the root, the roster, the inventory, policy frank .*{RENEW}")
         self.assertRegex(found, "secret shop/db .*`enfilade renew --keep-dates`")
-        self.assertRegex(found, "the identity of c1, the identity of n1, .*`enfilade node rotate identity`")
+        self.assertRegex(found, "the identity of c1, the identity of n1, .*nothing needs to be done unless .*`enfilade node rotate identity`")
 
     def test_2_a_workload_is_told_the_command_that_renews(self):
         self.jump(424)

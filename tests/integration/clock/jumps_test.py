@@ -4,6 +4,7 @@ import collections
 import concurrent.futures
 import contextlib
 import json
+import re
 import shutil
 import time
 import unittest
@@ -218,7 +219,7 @@ class Jumps(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             started = pool.submit(w.node, "n2", "start")  # it returns when the node serves
             try:
-                until(lambda: "n2 has a clock that differs" in self.status().out, 3, "the status names the clock")
+                until(lambda: re.search("n2 .*its clock differs", self.status().out), 3, "the status names the clock")
                 self.assert_opens()
             finally:
                 w.wrong_s["n2"] = 0

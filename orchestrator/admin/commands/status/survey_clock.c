@@ -23,11 +23,12 @@ static bool is_shown_by_most(const struct survey *s, uint64_t time_ms)
     return 2 * count > s->node_count;
 }
 
-/* With a large difference, the node's certificate or the login fails before the node can tell its time. */
+/* With a large difference, the login fails before the node can tell its time. An invalid certificate can have other
+ * causes, and has a finding already. */
 static void find_in_silence(struct survey *s, const struct survey_node *n)
 {
     const int code = s->remote->nodes[n - s->nodes]->err.code;
-    const bool differs = n->clocks_differ || code == ERR_CLOCK || code == ERR_EXPIRED;
+    const bool differs = !n->clocks_differ && (code == ERR_CLOCK || code == ERR_EXPIRED);
     if (differs && is_shown_by_most(s, s->now_ms))
         findings_add(s, SURVEY_DEGRADED, n, "%s has a clock that differs from this machine's: " NODE_IS_WRONG,
                      n->entry->name);

@@ -84,7 +84,8 @@ static void find_identities(struct survey *s)
             add(&list, "the identity of ", n->entry->name, to_ms);
     }
     report(s, SURVEY_OK, &list,
-           "only workloads of earlier releases check it, and `enfilade node rotate identity` on each node removes it");
+           "only programs of release 0.6 or earlier check it, so nothing needs to be done unless one will still run "
+           "then. In that case, `enfilade node rotate identity` on each node removes it");
 }
 
 void survey_dates_find(struct survey *s)

@@ -421,6 +421,47 @@ static bool is_halted_policy(const struct survey *s, const struct expiry_item *i
            status_halts(s->status, BYTES_NONE, bytes_str(item->name));
 }
 
+/* A removed policy stays halted, so a policy's halt counts only while it closes a secret. */
+static bool is_in_effect(const struct survey *s, const struct halt *h)
+{
+    for (size_t i = 0; i < s->secret_count; i++)
+        if (!s->secrets[i].has_expired && str_equal(s->secrets[i].envelope->envelope.policy_name, h->policy))
+            return true;
+    return h->network || survey_nodes_find(s, h->node) != NULL;
+}
+
+static void find_halts(struct survey *s)
+{
+    for (size_t i = 0; s->status != NULL && i < s->status->status.halt_count; i++) {
+        char name[NAME_MAX_LEN + 8];
+        change_halt_name(&s->status->status.halts[i], name);
+        if (is_in_effect(s, &s->status->status.halts[i]))
+            findings_add(s, SURVEY_WARNING, NULL,
+                         "once the reason for the halt has ended, the administrators lift it with `enfilade plan "
+                         "--lift-halt %s --sign`",
+                         name);
+    }
+}
+
+/* Every later status must name at least that version, even one of a new status key. */
+static void find_unknown_versions(struct survey *s)
+{
+    for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
+        const struct status_entry *e = &s->status->status.documents[i];
+        const struct document *d = shelf_find(s->remote->shelf, e->type, bytes_str(e->name));
+        if (d == NULL || d->version >= e->version)
+            continue;
+
+        findings_add(s, SURVEY_OUTAGE, NULL,
+                     "the status names version %" PRIu64 " of the %s%s%s, which the nodes do not have. Either it is "
+                     "still being published, or a stolen status key has made it up. In that case, replace the key. Its "
+                     "new holder then runs `enfilade document status --lift-halts --lift-revocations --out FILE`, and "
+                     "the administrators sign that file (manual: The status key is stolen)",
+                     e->version, document_type_name(e->type), e->name[0] != '\0' ? " " : "", e->name);
+        return;
+    }
+}
+
 /* These stop all nodes at once, so they come before the nodes' own findings. */
 static void find_common_causes(struct survey *s)
 {
@@ -436,6 +477,8 @@ static void find_common_causes(struct survey *s)
     struct err why = {0};
     if (shelf_fresh(s->remote->shelf, s->now_ms, &why) != 0)
         findings_add(s, SURVEY_OUTAGE, NULL, "nothing is released: %s", why.text);
+    find_unknown_versions(s);
+    find_halts(s);
 }
 
 static void find_document_faults(struct survey *s)

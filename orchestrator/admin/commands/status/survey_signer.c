@@ -39,6 +39,37 @@ static struct signers list_signers(const struct survey *s)
     return l;
 }
 
+static const struct survey_node *host_of(const struct survey *s, const char *key_name)
+{
+    const char *slash = strrchr(key_name, '/');
+    return slash != NULL ? survey_nodes_find(s, slash + 1) : NULL;
+}
+
+static bool is_listed(const struct signers *l, const char *key_name)
+{
+    for (size_t i = 0; i < l->count; i++)
+        if (bytes_is(l->at[i]->name, key_name))
+            return true;
+    return false;
+}
+
+/* Older nodes list no signers. A host that is down, and the absence of all signers, have findings of their own. */
+static void find_dead_standbys(struct survey *s, const struct signers *l)
+{
+    if (!is_listed(l, s->signer))
+        return;
+
+    const struct role_keys *role = &shelf_root(s->remote->shelf)->root.role[ROLE_STATUS];
+    for (size_t i = 0; i < role->count; i++) {
+        const struct survey_node *host = host_of(s, role->keys[i].name);
+        if (host != NULL && host->state < SURVEY_UNREACHABLE && !is_listed(l, role->keys[i].name))
+            findings_add(s, SURVEY_WARNING, host,
+                         "no signer runs on %s, although it has a status key, so it cannot take over from the active "
+                         "one; see `systemctl status enfilade-signer` there, or run `enfilade node start`",
+                         host->entry->name);
+    }
+}
+
 /* While some node still waits for its upgrade, the signer's host may be that one. */
 void survey_signer_find(struct survey *s)
 {
@@ -53,6 +84,7 @@ void survey_signer_find(struct survey *s)
         if (level_check_signer(l.at[i], level, &why) != 0)
             findings_add(s, SURVEY_WARNING, NULL, "%s", why.text);
     }
+    find_dead_standbys(s, &l);
 }
 
 static bool is_status_valid(const struct survey *s)
@@ -144,12 +176,6 @@ void survey_signer_write_json(const struct survey *s, struct json *j)
 }
 
 /* ---- without the active signer's host */
-
-static const struct survey_node *host_of(const struct survey *s, const char *key_name)
-{
-    const char *slash = strrchr(key_name, '/');
-    return slash != NULL ? survey_nodes_find(s, slash + 1) : NULL;
-}
 
 /* Older nodes list no standby, so this goes by the keys. */
 static bool may_have_standby(const struct survey *s)
